@@ -1,10 +1,11 @@
 //! The server as a library. The binary (`main.rs`) only calls it; tests start the same parts in their own process.
 //!
-//! Imports point one way: `cli` > `app` > `admin` > `http` > `edge` > `config` > `auth`, `telemetry`.
+//! Imports point one way: `cli` > `app` > `admin` > `http` > `edge` > `config` > `auth`, `before_send`, `telemetry`.
 
 pub mod admin;
 pub mod app;
 pub mod auth;
+mod before_send;
 pub mod cli;
 pub mod config;
 pub mod edge;

@@ -34,6 +34,35 @@ jobs:
       - run: .ci/run
       - run: cargo xtask compat
 
+  scylladb:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        version: ["6.2", "2025.1", "2026.1"]
+    steps:
+      - uses: actions/checkout@v5
+      - name: Start ScyllaDB with default settings
+        run: docker run --detach --name scylla --publish 127.0.0.1:9042:9042 scylladb/scylla:${{ matrix.version }} --smp 1 --memory 2G
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
+      - uses: Swatinem/rust-cache@v2
+      - run: cargo build --locked --workspace --bins
+      - run: timeout 300 sh -c 'until docker exec scylla cqlsh -e "SELECT key FROM system.local"; do sleep 2; done'
+      - name: Run the conformance checks
+        env:
+          HUBBUB_STORE_BACKEND: cql
+          HUBBUB_CQL_CONTACT_POINTS: 127.0.0.1:9042
+        run: |
+          target/debug/hubbub schema migrate --replication 1
+          target/debug/hubbub schema verify --deep
+      - name: Test backups and the migration of a released keyspace
+        env:
+          HUBBUB_CQL: 127.0.0.1:9042
+        run: cargo test --locked --workspace --test services -- cql::backup cql::release cql::duel cql::recreated
+      - if: failure()
+        run: docker logs scylla
+
   package:
     # An older glibc, so that the binary also runs on Debian 12.
     runs-on: ubuntu-22.04

@@ -1,6 +1,7 @@
 # Hubbub on one machine. Choose a storage profile, then add optional ones:
 #
 #   docker compose --profile core up -d                                 embedded store
+#   docker compose --profile scylla up -d                               ScyllaDB (see docs/scylladb.md for its licence)
 #   docker compose --profile cassandra up -d                            Cassandra
 #   HUBBUB_REDIS_URL=redis://redis:6379 docker compose --profile core --profile redis up -d
 #   docker compose --profile core --profile observability up -d         Prometheus, and Grafana on port 3000
@@ -27,7 +28,7 @@ x-node: &node
   volumes: ["data:/data"]
   networks:
     default:
-      # One scrape target for both storage profiles.
+      # One scrape target for all storage profiles.
       aliases: [hubbub]
 
 x-settings: &settings
@@ -39,7 +40,13 @@ x-settings: &settings
 x-on-cassandra: &on-cassandra
   <<: *settings
   HUBBUB_STORE_BACKEND: cql
+  # Further nodes would have to share this directory, or use S3.
+  HUBBUB_FILES_DIR: /data/files
   HUBBUB_CQL_CONTACT_POINTS: cassandra:9042
+
+x-on-scylla: &on-scylla
+  <<: *on-cassandra
+  HUBBUB_CQL_CONTACT_POINTS: scylla:9042
 
 services:
   node:
@@ -56,7 +63,7 @@ services:
       schema: {condition: service_completed_successfully}
 
   # Applies schema migrations and exits.
-  schema:
+  schema: &schema
     <<: *node
     profiles: [cassandra]
     restart: "no"
@@ -86,12 +93,42 @@ services:
       timeout: 10s
       start_period: 120s
 
+  node-on-scylla:
+    <<: *node
+    profiles: [scylla]
+    environment: *on-scylla
+    volumes: ["data-on-scylla:/data"]
+    depends_on:
+      schema-on-scylla: {condition: service_completed_successfully}
+
+  schema-on-scylla:
+    <<: *schema
+    profiles: [scylla]
+    environment: *on-scylla
+    depends_on:
+      scylla: {condition: service_healthy}
+
+  scylla:
+    profiles: [scylla]
+    image: scylladb/scylla:2026.1
+    restart: unless-stopped
+    # The default commit log mode is safe too, but it limits the message rate of a busy room.
+    command: [--smp=2, --memory=2G, --overprovisioned=1, --commitlog-sync=batch]
+    volumes: ["scylla:/var/lib/scylla"]
+    healthcheck:
+      test: [CMD, cqlsh, scylla, -e, "SELECT release_version FROM system.local"]
+      interval: 10s
+      timeout: 10s
+      start_period: 120s
+
   # Holds only disposable data, so persistence is off.
   redis:
     profiles: [redis]
     image: valkey/valkey:8-alpine
     restart: unless-stopped
     command: [valkey-server, --save, "", --appendonly, "no", --maxmemory, 64mb]
+    # As root, the entrypoint would switch users, which needs capabilities.
+    user: valkey
     read_only: true
     cap_drop: [ALL]
 
@@ -99,6 +136,8 @@ services:
     profiles: [observability]
     image: prom/prometheus:v3.5.0
     restart: unless-stopped
+    # The error budget panels cover 30 days.
+    command: [--config.file=/etc/prometheus/prometheus.yml, --storage.tsdb.path=/prometheus, --storage.tsdb.retention.time=31d]
     volumes:
       - ../../monitoring/prometheus:/etc/prometheus:ro
       - ./targets.yml:/etc/prometheus/targets.yml:ro
@@ -124,5 +163,7 @@ volumes:
   data:
   data-on-cassandra:
   cassandra:
+  data-on-scylla:
+  scylla:
   prometheus:
   grafana:

@@ -24,7 +24,7 @@ function type(schema = {}) {
   const choices = schema.anyOf ?? schema.oneOf;
   if (choices) return choices.flatMap((choice, index) => [...(index ? [' or '] : []), ...type(choice)]);
   if (schema.enum) return [schema.enum.map((word) => JSON.stringify(word)).join(' or ')];
-  if ('const' in schema) return [JSON.stringify(schema.const)];
+  if (schema.const !== undefined) return [JSON.stringify(schema.const)];
   return [[schema.format ?? schema.type ?? 'anything'].flat().join(' or ')];
 }
 
@@ -44,7 +44,7 @@ function fields(schema) {
 /** What a value of the schema could look like. */
 function example(schema, all, depth = 0) {
   if (schema.$ref) return depth > 5 ? {} : example(all[named(schema.$ref)], all, depth + 1);
-  if ('const' in schema) return schema.const;
+  if (schema.const !== undefined) return schema.const;
   if (schema.enum) return schema.enum[0];
   const choices = schema.oneOf ?? schema.anyOf;
   if (choices) return example(choices.find((choice) => choice.properties?.message) ?? choices[0], all, depth + 1);
@@ -54,7 +54,7 @@ function example(schema, all, depth = 0) {
     return Object.fromEntries(required.map((name) => [name, example(schema.properties[name], all, depth + 1)]));
   }
   if (schema.format === 'uuid') return '01937b2c-4e5f-7a6b-8c7d-9eafb0c1d210';
-  return { integer: 1, number: 1, boolean: true, string: 'text', object: {}, array: [] }[schema.type] ?? null;
+  return { integer: 1, number: 1, boolean: true, string: 'text', object: {}, array: [] }[[schema.type].flat()[0]] ?? null;
 }
 
 function shown(schema, all) {
@@ -69,9 +69,9 @@ function entry(id, title, about, ...rest) {
 
 function operation(path, method, spec, shared, api) {
   const parameters = [...shared, ...(spec.parameters ?? [])].map((p) => (p.$ref ? api.components.parameters[named(p.$ref)] : p));
-  const body = spec.requestBody?.content['application/json'].schema;
+  const body = spec.requestBody?.content['application/json']?.schema;
   const answer = Object.entries(spec.responses).find(([status]) => status.startsWith('2'));
-  const schema = answer?.[1].content?.['application/json'].schema;
+  const schema = answer?.[1].content?.['application/json']?.schema;
   const refused = Object.values(spec.responses).filter((response) => response.$ref).map((response) => api.components.responses[named(response.$ref)]);
   const rows = parameters.map((p) =>
     el('tr', {}, el('td', {}, el('code', {}, p.name), p.required ? '' : ' ?'), el('td', { class: 'type' }, `${p.in}, `, type(p.schema)), el('td', {}, words(p.description))));

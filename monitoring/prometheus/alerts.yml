@@ -131,3 +131,35 @@ groups:
         annotations:
           summary: "a change feed consumer on {{ $labels.instance }} is {{ $value | humanizeDuration }} behind"
           runbook: docs/runbooks/HubbubFeedBehind.md
+      - alert: HubbubPushFailing
+        expr: |-
+          sum by (provider) (increase(hubbub_push_requests_total{result=~"retry|rejected"}[10m])) / clamp_min(sum by (provider) (increase(hubbub_push_requests_total[10m])), 20) > 0.5
+        for: 5m
+        labels: { service: hubbub, severity: ticket }
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of push attempts through {{ $labels.provider }} fail"
+          runbook: docs/runbooks/HubbubPushFailing.md
+      - alert: HubbubProjectionFailing
+        expr: |-
+          hubbub_health_failing{check="projection"} > 0
+        for: 3m
+        labels: { service: hubbub, severity: page }
+        annotations:
+          summary: "{{ $labels.instance }} cannot write some rooms to history, so posting there will stop"
+          runbook: docs/runbooks/HubbubProjectionFailing.md
+      - alert: HubbubTrimFailing
+        expr: |-
+          hubbub_health_failing{check="trim"} > 0
+        for: 3m
+        labels: { service: hubbub, severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} cannot trim a journal, which keeps growing and retains deleted text"
+          runbook: docs/runbooks/HubbubTrimFailing.md
+      - alert: HubbubDatabaseSettings
+        expr: |-
+          (hubbub_health_failing{check="database"} or vector(0)) > 0
+        for: 3m
+        labels: { service: hubbub, severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} found unsafe database settings"
+          runbook: docs/runbooks/HubbubDatabaseSettings.md

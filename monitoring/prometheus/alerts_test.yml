@@ -270,3 +270,71 @@ tests:
       - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
         eval_time: 10m
         exp_samples: []
+  - name: HubbubPushFailing fires, a ticket
+    interval: 1m
+    input_series:
+      - { series: "hubbub_push_requests_total{instance=\"a\",provider=\"web\",result=\"retry\"}", values: "0+60x20" }
+    promql_expr_test:
+      - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
+        eval_time: 10m
+        exp_samples: [{ labels: "{alertname=\"HubbubPushFailing\", severity=\"ticket\"}", value: 1 }]
+  - name: HubbubPushFailing is quiet
+    interval: 1m
+    input_series:
+      - { series: "hubbub_push_requests_total{instance=\"a\",provider=\"web\",result=\"retry\"}", values: "0+5x20" }
+      - { series: "hubbub_push_requests_total{instance=\"a\",provider=\"web\",result=\"sent\"}", values: "0+60x20" }
+    promql_expr_test:
+      - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
+        eval_time: 10m
+        exp_samples: []
+  - name: HubbubProjectionFailing fires, a page
+    interval: 1m
+    input_series:
+      - { series: "hubbub_health_failing{check=\"projection\", instance=\"a\"}", values: "1x20" }
+    promql_expr_test:
+      - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
+        eval_time: 10m
+        exp_samples: [{ labels: "{alertname=\"HubbubProjectionFailing\", severity=\"page\"}", value: 1 }]
+  - name: HubbubProjectionFailing is quiet
+    interval: 1m
+    input_series:
+      - { series: "hubbub_health_failing{check=\"projection\", instance=\"a\"}", values: "0x20" }
+      - { series: "hubbub_health_failing{check=\"store\", instance=\"a\"}", values: "1x20" }
+    promql_expr_test:
+      - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
+        eval_time: 10m
+        exp_samples: []
+  - name: HubbubTrimFailing fires, a ticket
+    interval: 1m
+    input_series:
+      - { series: "hubbub_health_failing{check=\"trim\", instance=\"a\"}", values: "1x20" }
+    promql_expr_test:
+      - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
+        eval_time: 10m
+        exp_samples: [{ labels: "{alertname=\"HubbubTrimFailing\", severity=\"ticket\"}", value: 1 }]
+  - name: HubbubTrimFailing is quiet
+    interval: 1m
+    input_series:
+      - { series: "hubbub_health_failing{check=\"store\", instance=\"a\"}", values: "1x20" }
+      - { series: "hubbub_health_failing{check=\"trim\", instance=\"a\"}", values: "0x20" }
+    promql_expr_test:
+      - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
+        eval_time: 10m
+        exp_samples: []
+  - name: HubbubDatabaseSettings fires, a ticket
+    interval: 1m
+    input_series:
+      - { series: "hubbub_health_failing{check=\"database\", instance=\"a\"}", values: "1x20" }
+    promql_expr_test:
+      - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
+        eval_time: 10m
+        exp_samples: [{ labels: "{alertname=\"HubbubDatabaseSettings\", severity=\"ticket\"}", value: 1 }]
+  - name: HubbubDatabaseSettings is quiet
+    interval: 1m
+    input_series:
+      - { series: "hubbub_health_failing{check=\"database\", instance=\"a\"}", values: "0x20" }
+      - { series: "hubbub_health_failing{check=\"store\", instance=\"a\"}", values: "1x20" }
+    promql_expr_test:
+      - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
+        eval_time: 10m
+        exp_samples: []

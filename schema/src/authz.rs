@@ -52,9 +52,13 @@ pub enum Action {
         to: Role,
     },
     ChangeSettings,
+    /// Manage rules, reports, sanctions and posting limits, and be exempt from those limits.
+    Moderate,
     /// Become the owner of a channel by virtue of a workspace role.
     Recover,
     DeleteRoom,
+    /// Set the maximum age of messages, including existing ones.
+    SetRetention,
     /// In a workspace: list or revoke its invitation links.
     ManageInvites,
     /// In a workspace: find public channels.
@@ -137,6 +141,10 @@ pub fn authorize(principal: Principal, action: Action, context: &Context) -> Res
     if action == Action::Administer {
         return permit(principal != Principal::User);
     }
+    // Erasure and retention must reach archived and deleted rooms.
+    if principal == Principal::System && matches!(action, Action::DeleteMessage { .. }) {
+        return Ok(());
+    }
     if context.deleted && !matches!(action, Action::Leave | Action::Remove { .. }) {
         return Err(ErrorCode::NotFound);
     }
@@ -157,13 +165,14 @@ pub fn authorize(principal: Principal, action: Action, context: &Context) -> Res
         Action::MentionAll | Action::Pin | Action::BrowseChannels | Action::CreateChannel => is_member,
         Action::EditMessage { own } => own,
         Action::DeleteMessage { own } => own || is_moderator,
+        Action::SetRetention => role == Role::Owner,
         // The two members of a direct room and its settings never change.
         _ if is(RoomKind::Direct) => false,
         Action::Leave => true,
         Action::Invite { role: granted } => outranks(granted) || is_member && granted <= Role::Member && !is(RoomKind::Workspace),
         Action::Remove { target } => is_manager || is_moderator && role > target,
         Action::ChangeRole { from, to } => outranks(from) && outranks(to),
-        Action::ChangeSettings | Action::ManageInvites | Action::ListAllChannels => is_moderator,
+        Action::ChangeSettings | Action::Moderate | Action::ManageInvites | Action::ListAllChannels => is_moderator,
         Action::Recover => is_manager,
         Action::DeleteRoom => is(RoomKind::Channel) && role == Role::Owner,
         Action::Administer => false,

@@ -4,7 +4,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::event::{AskedSettings, Origin, Role, RoomKind, RoomSettings};
+use crate::content::{Attachment, Custom, Thread};
+use crate::event::{AskedSettings, Message, Origin, Role, RoomKind, RoomSettings};
 use crate::id::{Cmid, DeviceId, RoomId, UserId};
 
 /// Fields that make an ordered request exactly-once. Retry it unchanged, on any node, until it is answered.
@@ -37,6 +38,36 @@ pub enum Act {
     Create { kind: RoomKind, settings: RoomSettings, members: Vec<UserId> },
     Settings { settings: RoomSettings },
     DeleteRoom,
+    // A post with fields that `Post` lacks. Build it with `Act::post`.
+    PostMessage(Box<Message>),
+}
+
+impl Act {
+    /// The command that posts `message`. It fills in `text` and `reply` for clients that know neither attachments nor threads.
+    pub fn post(mut message: Message) -> Self {
+        if message.attachments.is_empty()
+            && message.thread.is_none()
+            && message.custom.is_none()
+            && !message.rewritten
+            && !message.converted
+        {
+            return Self::Post { text: message.text, reply: message.reply, origin: message.origin };
+        }
+        if message.text.trim().is_empty() {
+            message.text = Attachment::fallback_text(&message.attachments);
+        }
+        message.reply = message.reply.or(message.thread.map(|thread| thread.root));
+        Self::PostMessage(Box::new(message))
+    }
+
+    /// The text of a post or an edit.
+    pub fn text(&self) -> Option<&str> {
+        match self {
+            Self::Post { text, .. } | Self::Edit { text, .. } => Some(text),
+            Self::PostMessage(message) => Some(&message.text),
+            _ => None,
+        }
+    }
 }
 
 macro_rules! ordered {
@@ -72,7 +103,16 @@ ordered! {
         text: String,
         #[serde(default, skip_serializing_if = "Option::is_none")]
         reply: Option<u64>,
-    } => Act::Post { text, reply, origin: None };
+        /// Files uploaded to this room, at most 10. With attachments, `text` may be empty.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        attachments: Vec<Attachment>,
+        /// Set on a thread reply.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        thread: Option<Thread>,
+        /// Application data.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        custom: Option<Custom>,
+    } => Act::post(Message { text, reply, origin: None, attachments, thread, custom, rewritten: false, converted: false });
     /// Edit your own message.
     Edit { target: u64, text: String } => Act::Edit { target, text };
     /// Delete your own message. Moderators can delete any message and give a reason.

@@ -25,10 +25,14 @@ codes! {
     BadRequest = 1000, "bad_request", 400, false, "invalid request";
     UnknownEvent = 1001, "unknown_event", 400, false, "unknown request type";
     TooLong = 1002, "too_long", 413, false, "the content exceeds the size limit";
+    QuotaExceeded = 1010, "quota_exceeded", 413, false, "your storage quota is used up; delete files to free space";
     Unauthenticated = 1100, "unauthenticated", 401, false, "authentication required";
     TokenExpired = 1101, "token_expired", 401, false, "the access token has expired; refresh it";
     WrongPassword = 1102, "wrong_password", 401, false, "incorrect username or password";
     LoginRevoked = 1103, "login_revoked", 401, false, "this device was signed out";
+    TotpRequired = 1110, "totp_required", 401, false, "a two-factor code is required; repeat the request with `code`";
+    WrongCode = 1111, "wrong_code", 401, false, "the two-factor code is incorrect or was already used";
+    ReauthenticationRequired = 1112, "reauthentication_required", 403, false, "confirm your identity to continue";
     Forbidden = 1200, "forbidden", 403, false, "your role does not allow this action";
     NotFound = 1201, "not_found", 404, false, "not found, or you do not have access";
     NotMember = 1202, "not_member", 403, false, "you are not a member of this room";

@@ -4,6 +4,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::content::{Attachment, Custom, Thread};
 use crate::id::{Cmid, RoomId, UserId};
 
 /// An entry in a room's ordered history.
@@ -28,7 +29,7 @@ pub struct Event {
 #[cfg_attr(feature = "generate", derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum EventBody {
-    /// The room was created with these settings and members. Always seq 1; the author is the owner.
+    /// The room was created with these settings and members. Always seq 1; the author is the owner, unless it is the system user.
     Created { kind: RoomKind, settings: RoomSettings, members: Vec<Member> },
     /// A message was posted.
     Message(Message),
@@ -60,7 +61,7 @@ pub enum EventBody {
     RoomDeleted { workspace: RoomId },
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "generate", derive(schemars::JsonSchema))]
 pub struct Message {
     /// Markdown; a mention is `<@user-id>`.
@@ -71,6 +72,21 @@ pub struct Message {
     /// Source metadata, for imported messages.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub origin: Option<Origin>,
+    /// Files uploaded to this room, at most 10. If the sender gave no text, `text` lists their names, one per line.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub attachments: Vec<Attachment>,
+    /// Set on a thread reply.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub thread: Option<Thread>,
+    /// Application data.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub custom: Option<Custom>,
+    /// The import converted `text` to our Markdown. Other imported text may contain Slack's markup.
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub converted: bool,
+    /// Whether the before-send hook changed what the author sent.
+    #[serde(default, skip_serializing_if = "is_false")]
+    pub rewritten: bool,
 }
 
 /// Source metadata of an imported message.

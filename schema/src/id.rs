@@ -88,12 +88,38 @@ id!(/// The data set a node serves; when it changes, clients must discard cached
 id!(/// An invitation to sign up.
     InviteId);
 
+id!(/// A moderation rule.
+    RuleId);
+id!(/// A reported message in a moderation queue.
+    ReportId);
+
+id!(/// An API key or a webhook.
+    IntegrationId);
+
 id!(/// A durable job.
     JobId);
+
+id!(/// An uploaded file.
+    FileId);
 
 impl UserId {
     /// The author of events that the server creates itself. No account has this id.
     pub const SYSTEM: Self = Self::from_bytes([0xff; 16]);
+}
+
+impl Cmid {
+    const IMPORT_PREFIX: [u8; 3] = *b"imp";
+
+    /// The id of an imported event, from a hash of its identity in the source.
+    pub fn imported(mut hash: [u8; 16]) -> Self {
+        hash[..Self::IMPORT_PREFIX.len()].copy_from_slice(&Self::IMPORT_PREFIX);
+        Self(uuid::Builder::from_sha1_bytes(hash).into_uuid())
+    }
+
+    /// Clients choose their own ids, so this must not grant anything.
+    pub fn is_imported(&self) -> bool {
+        self.0.get_version_num() == 5 && self.as_bytes().starts_with(&Self::IMPORT_PREFIX)
+    }
 }
 
 struct IdVisitor;

@@ -2,7 +2,7 @@
 #![deny(clippy::wildcard_enum_match_arm)]
 
 use crate::client::Act;
-use crate::event::Origin;
+use crate::event::{Message, Origin};
 use crate::level::FeatureLevel;
 use crate::{Event, EventBody, RoomSettings, UserId};
 
@@ -53,7 +53,7 @@ impl Event {
         const ENVELOPE: usize = 160;
         ENVELOPE
             + match &self.body {
-                EventBody::Message(message) => message.text.len() + 48 + origin_bytes(message.origin.as_ref()),
+                EventBody::Message(message) => message_bytes(message) + 48,
                 EventBody::Edit { text, .. } => text.len() + 24,
                 EventBody::Delete { reason, .. } => reason.as_ref().map_or(0, String::len) + 24,
                 EventBody::React { emoji, .. } => emoji.len() + 32,
@@ -96,7 +96,7 @@ impl Act {
             | Self::Role { user: _, role: _ }
             | Self::Create { kind: _, settings: _, members: _ }
             | Self::Settings { settings: _ } => FeatureLevel::BASE,
-            Self::DeleteRoom => FeatureLevel::WORKSPACES,
+            Self::DeleteRoom | Self::PostMessage(_) => FeatureLevel::WORKSPACES,
         }
     }
 
@@ -106,6 +106,7 @@ impl Act {
         ENVELOPE
             + match self {
                 Self::Post { text, origin, .. } => text.len() + origin_bytes(origin.as_ref()),
+                Self::PostMessage(message) => message_bytes(message),
                 Self::Edit { text, .. } => text.len(),
                 Self::Delete { reason, .. } => reason.as_ref().map_or(0, String::len),
                 Self::React { emoji, .. } => emoji.len(),
@@ -124,7 +125,11 @@ impl Act {
     /// Whether this command, sent by `sender`, produces `body`. It tells a retry from a reused request id.
     pub fn produces(&self, sender: UserId, body: &EventBody) -> bool {
         match self {
+            // The before-send hook may answer a retry differently, so a rewritten message is identified by its cmid alone.
+            Self::Post { .. } | Self::PostMessage(_) if matches!(body, EventBody::Message(m) if m.rewritten) => true,
+            Self::PostMessage(message) if message.rewritten => body.is_message(),
             Self::Post { text, reply, .. } => matches!(body, EventBody::Message(m) if m.text == *text && m.reply == *reply),
+            Self::PostMessage(message) => matches!(body, EventBody::Message(m) if *m == **message),
             Self::Edit { target, text } => matches!(body, EventBody::Edit { target: t, text: x } if t == target && x == text),
             Self::Delete { target, .. } => matches!(body, EventBody::Delete { target: t, .. } if t == target),
             Self::React { target, emoji, on } => {
@@ -149,4 +154,12 @@ fn settings_bytes(settings: &RoomSettings) -> usize {
 
 fn origin_bytes(origin: Option<&Origin>) -> usize {
     origin.and_then(|origin| origin.thread.as_ref()).map_or(0, String::len)
+}
+
+fn message_bytes(message: &Message) -> usize {
+    const FIELD_NAMES: usize = 64;
+    let Message { text, reply: _, origin, attachments, thread, custom, rewritten, converted } = message;
+    let is_plain = attachments.is_empty() && thread.is_none() && custom.is_none() && !rewritten && !converted;
+    let content = if is_plain { 0 } else { FIELD_NAMES + crate::wire::to_msgpack(&(attachments, thread, custom)).len() };
+    text.len() + origin_bytes(origin.as_ref()) + content
 }

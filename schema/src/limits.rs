@@ -4,6 +4,13 @@
 /// A whole message after reassembly.
 pub const MESSAGE_BYTES_MAX: usize = 64 * 1024;
 pub const TEXT_BYTES_MAX: usize = 16 * 1024;
+pub const ATTACHMENTS_MAX: usize = 10;
+/// All attachment descriptors of a message, encoded.
+pub const ATTACHMENT_BYTES_MAX: usize = 12 * 1024;
+/// Custom data, as JSON.
+pub const CUSTOM_BYTES_MAX: usize = 4 * 1024;
+/// Well below `wire::DEPTH_MAX`, so that every block and peer message that contains custom data still decodes.
+pub const CUSTOM_DEPTH_MAX: usize = 8;
 pub const REASON_BYTES_MAX: usize = 500;
 pub const EMOJI_BYTES_MAX: usize = 64;
 pub const NAME_BYTES_MAX: usize = 80;
@@ -26,7 +33,7 @@ pub const BLOCK_EVENTS_MAX: usize = 128;
 pub const BLOCK_BYTES_MAX: usize = 64 * 1024;
 /// A journal segment: blocks, and age in milliseconds, after which it is sealed.
 pub const SEGMENT_BLOCKS_MAX: u64 = 512;
-pub const SEGMENT_MS_MAX: u64 = 24 * 3600 * 1000;
+pub const SEGMENT_MS_MAX: u64 = 5 * 60 * 1000;
 /// Events that a look-up of a cmid may have to pass over before it is refused as `expired_id`.
 pub const CMID_SCAN_MAX: u64 = 50_000;
 /// History rows of one partition.

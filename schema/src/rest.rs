@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::client::Status;
+use crate::content::{Attachment, Custom, Thread};
 use crate::event::{AskedSettings, Event, Role, RoomKind, RoomSettings};
 use crate::id::{Cmid, DeviceId, InviteId, LoginId, RoomId, UserId};
 use crate::server::RoomState;
@@ -31,9 +32,25 @@ macro_rules! told {
 
 // Declared after the macros, which they use.
 mod accounts;
+mod files;
+mod identity;
+mod integration;
+mod moderation;
+mod notify;
+mod previews;
+mod privacy;
+mod search;
 mod workspaces;
 
 pub use accounts::*;
+pub use files::*;
+pub use identity::*;
+pub use integration::*;
+pub use moderation::*;
+pub use notify::*;
+pub use previews::*;
+pub use privacy::*;
+pub use search::*;
 pub use workspaces::*;
 
 fn once() -> u32 {
@@ -108,6 +125,15 @@ asked! {
         /// The latest seq known to the caller. Without it, the idempotency key is stored permanently.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         after: Option<u64>,
+        /// Files uploaded to this room, at most 10. With attachments, `text` may be empty.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        attachments: Vec<Attachment>,
+        /// Set on a thread reply.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        thread: Option<Thread>,
+        /// Application data.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        custom: Option<Custom>,
     }
     /// `PATCH /v1/rooms/{room}/messages/{seq}`
     EditMessage { text: String }

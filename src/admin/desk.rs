@@ -6,10 +6,12 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use actors::{Command, Node, Reply};
+use features::privacy::Erasures;
 use schema::peer::trace::Whose;
 use schema::record::{RoomHead, RoomRow, RoomSize, SettingsRow};
 use schema::{Cmid, DeviceId, ErrorCode, RoomId, RoomKind, RoomSettings, SlotId, UserId, client, rest};
 use store::embedded::BackupSummary;
+use store::encryption::keyring;
 use store::{Range, Records, RecordsExt};
 use tokio::sync::oneshot;
 use uuid::Uuid;
@@ -41,6 +43,7 @@ pub struct Desk {
     pub group: Option<Group>,
     pub observer: Observer,
     pub watch: Option<Watch>,
+    pub transfers: Option<super::transfer::Transfers>,
     /// Of the cluster: every one has a partition of rooms.
     pub slots: u16,
 }
@@ -62,6 +65,17 @@ pub fn set_log_level(level: &str) -> Result<Answer, Refused> {
 
 impl Carry for Desk {
     async fn carry_out(&self, order: Order) -> Result<Answer, Refused> {
+        let entry = super::audit::Entry::of(self, &order).await;
+        let answer = self.execute(order).await?;
+        if let Some(entry) = entry {
+            entry.record(self, &answer).await;
+        }
+        Ok(answer)
+    }
+}
+
+impl Desk {
+    async fn execute(&self, order: Order) -> Result<Answer, Refused> {
         match order {
             Order::AddUser { name, display, password, admin } => {
                 let user = self.auth.add_user(NewUser { name, display, password, admin }).await?;
@@ -80,9 +94,33 @@ impl Carry for Desk {
                 self.auth.set_disabled(&name, disabled).await?;
                 Ok(Answer::Done {})
             }
+            Order::PromoteUser { name } => {
+                let update = rest::UpdateUser { admin: Some(true), disabled: None };
+                self.auth.update_account(UserId::SYSTEM, self.person(&name).await?, update).await?;
+                Ok(Answer::Done {})
+            }
+            Order::ResetTotp { name } => {
+                self.auth.remove_totp(self.person(&name).await?).await?;
+                Ok(Answer::Done {})
+            }
+            Order::EraseUser { user } => self.erase(&user).await,
+            Order::ErasureReceipt { receipt } => Ok(Answer::Erasure(self.erasures().receipt(&receipt).await?)),
             Order::Invite(asked) => Ok(Answer::Invited(self.auth.make_invite(None, asked).await?)),
             Order::Token { name, label } => self.token(&name, label).await,
             Order::RotateKeys {} => Ok(Answer::Key { kid: self.auth.rotate_keys().await? }),
+            Order::AddMasterKey { current, new } => {
+                keyring::add_key(&*self.records, &current, &new).await?;
+                Ok(Answer::Done {})
+            }
+            Order::RemoveOtherMasterKeys { current } => {
+                keyring::remove_other_keys(&*self.records, &current).await?;
+                Ok(Answer::Done {})
+            }
+            Order::ApiKey(order) => super::api_keys::execute(&self.auth, &self.node, order).await,
+            Order::Transfer(order) => {
+                let transfers = self.transfers.as_ref().ok_or_else(|| Refused::new(ErrorCode::Unavailable, "start a node and retry"))?;
+                transfers.execute(order).await.map(Answer::Transfer).map_err(|error| Refused::new(error.code, error.detail))
+            }
             Order::ListRooms {} => Ok(Answer::Rooms { rooms: self.rooms().await? }),
             Order::Import(batch) => {
                 let importer = Importer { auth: &self.auth, node: &self.node, records: &*self.records };
@@ -124,6 +162,19 @@ impl Carry for Desk {
 }
 
 impl Desk {
+    fn erasures(&self) -> Erasures {
+        Erasures::new(features::Host::new(self.node.clone()))
+    }
+
+    async fn erase(&self, user: &str) -> Result<Answer, Refused> {
+        // An id without hyphens could also be a username.
+        let user = match user.parse::<UserId>() {
+            Ok(id) if user.contains('-') => id,
+            _ => self.person(user).await?,
+        };
+        Ok(Answer::Erasure(self.auth.request_erasure(&self.erasures(), user, rest::ErasureRequester::Cli).await?))
+    }
+
     async fn measured(&self) -> Result<Measured, Refused> {
         let nobody = || Refused::new(ErrorCode::BadRequest, "no measurements are available because no node is running");
         let (watch, group) = self.watch.as_ref().zip(self.group.as_ref()).ok_or_else(nobody)?;

@@ -5,11 +5,12 @@ use std::path::PathBuf;
 
 use actors::trace::Journey;
 use schema::peer::trace::Which;
-use schema::rest::{MadeInvite, MakeInvite, Page};
+use schema::rest::{ApiKey, CreatedApiKey, MadeInvite, MakeInvite, Page};
 use schema::{Cmid, DeviceId, ErrorCode, LoginId, RoomId, RoomKind, RoomSettings, UserId};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
+use crate::admin::api_keys::ApiKeyOrder;
 use crate::admin::cluster::order as cluster;
 use crate::admin::import::line::Written;
 use crate::admin::import::{Batch, Progress};
@@ -44,6 +45,19 @@ pub enum Order {
         name: String,
         disabled: bool,
     },
+    PromoteUser {
+        name: String,
+    },
+    ResetTotp {
+        name: String,
+    },
+    /// By username or id.
+    EraseUser {
+        user: String,
+    },
+    ErasureReceipt {
+        receipt: String,
+    },
     /// An invitation to sign up.
     Invite(MakeInvite),
     /// An access and a refresh token for a user, as if they had signed in.
@@ -52,8 +66,17 @@ pub enum Order {
         label: String,
     },
     RotateKeys {},
+    ApiKey(ApiKeyOrder),
+    AddMasterKey {
+        current: [u8; 32],
+        new: [u8; 32],
+    },
+    RemoveOtherMasterKeys {
+        current: [u8; 32],
+    },
     ListRooms {},
     Import(Batch),
+    Transfer(super::transfer::TransferOrder),
     /// Events of a room from `after` on, as the store has them.
     Export {
         room: RoomId,
@@ -128,6 +151,7 @@ pub enum Answer {
     Measured(Measured),
     Done {},
     User(UserEntry),
+    Erasure(schema::rest::ErasureReceipt),
     Users {
         users: Vec<UserEntry>,
     },
@@ -145,10 +169,15 @@ pub enum Answer {
         kid: String,
     },
     Invited(MadeInvite),
+    CreatedApiKey(CreatedApiKey),
+    ApiKeys {
+        keys: Vec<ApiKey>,
+    },
     Rooms {
         rooms: Vec<RoomEntry>,
     },
     Imported(Progress),
+    Transfer(super::transfer::Chunk),
     Exported(Page),
     /// Up to and including the event `to`.
     Said {
@@ -235,6 +264,12 @@ impl Refused {
 impl From<crate::auth::Error> for Refused {
     fn from(error: crate::auth::Error) -> Self {
         Self::new(error.code(), error.to_string())
+    }
+}
+
+impl From<features::Error> for Refused {
+    fn from(error: features::Error) -> Self {
+        Self::new(error.code, error.detail)
     }
 }
 

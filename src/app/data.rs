@@ -12,6 +12,7 @@ use futures_util::future::try_join_all;
 use schema::record::{Installation, SLOTS};
 use schema::{InstallationId, SlotId};
 use store::embedded::Lock;
+use store::encryption::{Encrypted, Keys, keyring};
 use store::ephemeral::{Ephemeral, Memory, Redis, Soft};
 use store::remote::Secret;
 use store::{Cql, Embedded, Expect, Fenced, Journal, Put, Records, RecordsExt, Remote, RemoteConfig, insist};
@@ -36,6 +37,21 @@ pub struct Opened {
     pub findings: Vec<String>,
     /// Of a data directory that the store itself does not lock: held while the node runs.
     pub lock: Option<Lock>,
+    /// Set if the data is encrypted at rest. `journal` and `records` already apply them.
+    pub keys: Option<Arc<Keys>>,
+}
+
+impl Opened {
+    fn with_keys(self, keys: Option<Arc<Keys>>) -> Self {
+        let Some(keys) = keys else { return self };
+        let (journal, records) = (Encrypted::new(self.journal, keys.clone()), Encrypted::new(self.records, keys.clone()));
+        Self { journal: Arc::new(journal), records: Arc::new(records), keys: Some(keys), ..self }
+    }
+}
+
+/// Opens the keyring with the configured master key. It must precede any other write to the store.
+pub async fn unlock(records: &dyn Records, config: &Config) -> anyhow::Result<Option<Arc<Keys>>> {
+    Ok(keyring::open(records, config.encryption.master_key()?.as_ref()).await?.map(Arc::new))
 }
 
 /// Whether the files are there by which a store or a Redis is reached. Errors: one sentence.
@@ -110,9 +126,11 @@ async fn embedded(config: &Config) -> anyhow::Result<Opened> {
 
 /// What a node needs of a store that is open already.
 pub async fn over(store: Arc<Embedded>, config: &Config) -> anyhow::Result<Opened> {
+    let keys = unlock(&*store, config).await?;
     let (data, backup, check) = (installation(&*store, config).await?, backup_of(&store), check_of(&store));
     let (installation, slots) = (data.id, data.slots);
-    Ok(Opened { journal: store.clone(), records: store, installation, slots, backup, check, findings: Vec::new(), lock: None })
+    Ok(Opened { journal: store.clone(), records: store, installation, slots, backup, check, findings: Vec::new(), lock: None, keys: None }
+        .with_keys(keys))
 }
 
 /// Of a node whose data are elsewhere. Errors: another node has the directory, or a store process has.
@@ -129,8 +147,9 @@ async fn remote(config: &Config) -> anyhow::Result<Opened> {
     let store = Arc::new(open_remote(&config.store).await?);
     tracing::warn!(address = %config.store.address, "the store process is a single point of failure: no node accepts posts while it is down");
     let elsewhere: Backup = Arc::new(|_| Box::pin(async { Err(store::Error::Unusable(BACKUP_OF_STORE_PROCESS.into())) }));
+    let keys = unlock(&*store, config).await?;
     let data = installation(&*store, config).await?;
-    Ok(shared(store, data, Remote::check, elsewhere, lock))
+    Ok(shared(store, data, Remote::check, elsewhere, lock).with_keys(keys))
 }
 
 async fn cql(config: &Config) -> anyhow::Result<Opened> {
@@ -138,13 +157,14 @@ async fn cql(config: &Config) -> anyhow::Result<Opened> {
     let store = Arc::new(Cql::open(&config.cql.settings(config.store.call_ms)).await?);
     let findings = store.findings().to_vec();
     findings.iter().for_each(|finding| tracing::warn!("{finding}"));
+    let keys = unlock(&*store, config).await?;
     let (data, read) = (installation(&*store, config).await?, store.clone());
     let slots = data.slots;
     let backup: Backup = Arc::new(move |to| {
         let read = read.clone();
         Box::pin(async move { read.backup(to, slots).await })
     });
-    Ok(Opened { findings, ..shared(store, data, Cql::check, backup, lock) })
+    Ok(Opened { findings, ..shared(store, data, Cql::check, backup, lock) }.with_keys(keys))
 }
 
 /// Of a store that other nodes use too.
@@ -165,6 +185,7 @@ fn shared<S: Journal + Records>(
         check: Box::new(move || check(&looked_at)),
         findings: Vec::new(),
         lock: Some(lock),
+        keys: None,
     }
 }
 

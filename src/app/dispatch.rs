@@ -20,6 +20,7 @@ use tokio::sync::Semaphore;
 
 use crate::app::active::Active;
 use crate::auth::{Auth, Identity};
+use crate::before_send::Gate;
 use crate::edge::{Up, UpFn};
 use crate::telemetry::logs::Served;
 
@@ -34,6 +35,7 @@ const READ_RETRY_MS: u32 = 1_000;
 
 struct Upward {
     node: Node,
+    gate: Arc<Gate>,
     auth: Auth,
     active: Active,
     outlets: Vec<Outlet>,
@@ -45,9 +47,10 @@ struct Upward {
 }
 
 /// The way up for all lots of a node.
-pub fn upward(node: Node, auth: Auth, active: Active, outlets: Vec<Outlet>, runtime: Handle) -> UpFn {
+pub fn upward(node: Node, gate: Arc<Gate>, auth: Auth, active: Active, outlets: Vec<Outlet>, runtime: Handle) -> UpFn {
     let upward = Arc::new(Upward {
         node,
+        gate,
         auth,
         active,
         outlets,
@@ -81,7 +84,7 @@ impl Upward {
 
     fn submit(&self, commands: &mut Vec<Command>) {
         self.active.saw(commands.iter().map(|command| command.user));
-        self.node.commands(commands.drain(..));
+        self.gate.commands(commands.drain(..));
     }
 
     fn other(self: &Arc<Self>, up: Up) {

@@ -8,6 +8,7 @@ mod configured;
 pub mod data;
 mod dispatch;
 mod feature_level;
+pub mod file_transfer;
 mod look;
 pub mod memory;
 mod operators;
@@ -15,6 +16,7 @@ mod router;
 mod serve;
 pub mod store_process;
 mod systemd;
+mod wiring;
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -22,6 +24,8 @@ use std::sync::Arc;
 use ::cluster::{Member, NodeId, Ring, Table};
 use actors::peer::Peers;
 use actors::{Among, Node};
+use features::engagement::Engagement;
+use features::moderation::Moderation;
 use store::embedded::Lock;
 use store::ephemeral::Cache;
 use tokio::runtime::Handle;
@@ -37,6 +41,7 @@ use crate::admin::observe::{self, Observer};
 use crate::admin::plan::Watch;
 use crate::admin::{self, Desk};
 use crate::auth::Auth;
+use crate::before_send::Gate;
 use crate::config::Config;
 use crate::edge::{Door, Lots};
 use crate::telemetry::health::Health;
@@ -55,6 +60,7 @@ pub struct Running {
     pub http: SocketAddr,
     pub admin: SocketAddr,
     active: Active,
+    engagement: Arc<Engagement>,
     member: Arc<Member>,
     door: Arc<Door>,
     lots: Arc<Lots>,
@@ -68,6 +74,16 @@ pub async fn desk(config: &Config) -> anyhow::Result<Desk> {
     desk_over(config, data::open(config).await?).await
 }
 
+/// Like `desk`, with imports and exports. It raises the feature level, as starting a node on this embedded store would.
+pub async fn upgraded_desk(config: &Config) -> anyhow::Result<Desk> {
+    let opened = data::open(config).await?;
+    store::level::raise(&*opened.records, schema::level::FeatureLevel::CURRENT).await?;
+    let files_key = opened.keys.as_ref().map(|keys| keys.derive("files"));
+    let desk = desk_over(config, opened).await?;
+    let transfers = wiring::transfer::offline(config, features::Host::new(desk.node.clone()), desk.auth.clone(), files_key).await?;
+    Ok(Desk { transfers: Some(admin::transfer::Transfers::new(transfers)), ..desk })
+}
+
 pub async fn desk_over(config: &Config, opened: Opened) -> anyhow::Result<Desk> {
     let Opened { journal, records, installation, slots, backup, .. } = opened;
     let level = store::level::read(&*records).await?;
@@ -79,7 +95,8 @@ pub async fn desk_over(config: &Config, opened: Opened) -> anyhow::Result<Desk> 
     let among = Among { ring, peers: Arc::default() };
     let node = Node::start_among(among, configured::actors(config, installation, slots), journal, records.clone(), Vec::new()).await?;
     let observer = Observer::new(node.clone(), None);
-    Ok(Desk { auth, records, node, backup, group: None, observer, watch: None, slots })
+    let backup = file_transfer::with_files(backup, config);
+    Ok(Desk { auth, records, node, backup, group: None, observer, watch: None, transfers: None, slots })
 }
 
 /// Starts a node and answers when it serves.
@@ -90,10 +107,10 @@ pub async fn start(config: &Config) -> anyhow::Result<Running> {
     let socket = hold(config.listen.http, "listen.http")?;
     let http = socket.local_addr()?;
 
-    let Opened { journal, records, installation, slots, backup, check, findings, lock } = data::open(config).await?;
+    let Opened { journal, records, installation, slots, backup, check, findings, lock, keys } = data::open(config).await?;
     let level = store::level::read(&*records).await?;
     health.ready_while("store", check);
-    findings.into_iter().for_each(|finding| health.note_while("store", move || Err(finding.clone())));
+    findings.into_iter().for_each(|finding| health.note_while("database", move || Err(finding.clone())));
     let memory = Memory::new(&config.limits);
     let watched = memory.clone();
     health.ready_while("memory", move || watched.check());
@@ -114,7 +131,7 @@ pub async fn start(config: &Config) -> anyhow::Result<Running> {
     let ephemeral = data::ephemeral(config, installation, &health)?;
     let cache = config.redis.settings(installation).is_some().then(|| member.secret("hubbub shared pages"));
     let cache = cache.transpose()?.map(|secret| Arc::new(Cache::new(ephemeral.clone(), &secret)));
-    let auth = Auth::open_among(records.clone(), ephemeral, config.auth.settings()).await?;
+    let auth = Auth::open_among(records.clone(), ephemeral.clone(), config.auth.settings()).await?;
     let ring = member.ring();
     auth.follow_feature_level(move || ring.feature_level());
     let prepared = Lots::prepare(&config.limits, lots(config))?;
@@ -122,13 +139,36 @@ pub async fn start(config: &Config) -> anyhow::Result<Running> {
     let (among, placed) = (place::among(&member, peers, alone), member.ring().table());
     let settings = actors::Config { cache, ..configured::actors(config, installation, slots) };
     let node = Node::begin_among(among, settings, journal, records.clone(), outlets.clone()).await?;
+    let host = features::Host::new(node.clone());
+    let active = Active::new(member.secret("hubbub active users")?, records.clone());
+    // Other nodes forward posts as soon as the first slot is served.
+    let (moderation, engagement) = (Moderation::start(&host), Engagement::new(host.clone(), active.clone()));
     place::follow(member.clone(), node.clone(), placed);
     node.until_serving().await?;
-    let features = features::start(&features::Host::new(node.clone()));
+    let (projecting, trimming) = (node.clone(), node.clone());
+    health.note_while("projection", move || projecting.check_projection());
+    health.note_while("trim", move || trimming.check_trim());
+    let mut wired = wiring::Wiring {
+        config,
+        tasks: features::start(&host),
+        host,
+        auth: auth.clone(),
+        outbound: config.outbound.client(&config.outbound.allow)?,
+        ephemeral,
+        cluster_secret: member.secret("hubbub features")?,
+        keys,
+        services: Default::default(),
+        personal_data: Vec::new(),
+    };
+    wired.provide(moderation);
+    wired.provide(engagement.clone());
+    wiring::start(&mut wired).await?;
+    let gate = Arc::new(Gate::new(node.clone(), wired.get().expect("wiring provides the before-send hook"), outlets.clone()));
+    wired.provide(gate.clone());
+    let wiring::Wiring { tasks: features, services, .. } = wired;
 
-    let active = Active::new(member.secret("hubbub active users")?, records.clone());
     tokio::spawn(active.clone().run());
-    let lots = Arc::new(prepared.start(dispatch::upward(node.clone(), auth.clone(), active.clone(), outlets, Handle::current()))?);
+    let lots = Arc::new(prepared.start(dispatch::upward(node.clone(), gate, auth.clone(), active.clone(), outlets, Handle::current()))?);
     revoke_everywhere(&auth, &node);
     tokio::spawn(auth.clone().upkeep());
 
@@ -141,16 +181,33 @@ pub async fn start(config: &Config) -> anyhow::Result<Running> {
         tokio::spawn(canary.run());
     }
     let group = Some(Group { member: member.clone(), alone, news });
-    let desk = Desk { auth: auth.clone(), records, node: node.clone(), backup, group, observer: seen, watch: Some(watch), slots };
+    let backup = file_transfer::with_files(backup, config);
+    let transfers = services.get().cloned().map(admin::transfer::Transfers::new);
+    let desk =
+        Desk { auth: auth.clone(), records, node: node.clone(), backup, group, observer: seen, watch: Some(watch), transfers, slots };
     operators::take_orders(config, desk)?;
 
-    let router = router::router(config, &auth, &node, &active, &lots);
+    let router = router::router(config, &auth, &node, &active, &lots, services);
     let door = Door::new(lots.clone(), router, origins, config.edge.trusted_proxies.clone(), certificates);
     look::look_around(memory, node.clone(), &door, &lots);
     let (serving, listener) = (door.clone(), listen(socket, config.listen.http, "listen.http")?);
     tokio::spawn(async move { serving.serve(listener).await });
     health.serving();
-    Ok(Running { node, auth, health, http, admin, active, member, door, lots, features, drain_ms: config.node.drain_ms, _lock: lock })
+    Ok(Running {
+        node,
+        auth,
+        health,
+        http,
+        admin,
+        active,
+        engagement,
+        member,
+        door,
+        lots,
+        features,
+        drain_ms: config.node.drain_ms,
+        _lock: lock,
+    })
 }
 
 /// Whoever hears that a login is over, here or from another node, closes its connections and takes its tokens no more.

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use actors::Node;
 use axum::Router;
 use axum::extract::{ConnectInfo, Request};
+use axum::http::Extensions;
 
 use crate::app::active::Active;
 use crate::auth::Auth;
@@ -13,7 +14,7 @@ use crate::config::Config;
 use crate::edge::{Lots, Secure};
 use crate::http::{self, Http, Peer};
 
-pub fn router(config: &Config, auth: &Auth, node: &Node, active: &Active, lots: &Arc<Lots>) -> Router {
+pub fn router(config: &Config, auth: &Auth, node: &Node, active: &Active, lots: &Arc<Lots>, services: Extensions) -> Router {
     let (active, counted) = (active.clone(), lots.clone());
     let admit = Box::new(move |user| counted.users().admit(user, None, counted.now_ms()).inspect(|()| active.saw([user])));
     let settings = http::Config {
@@ -35,6 +36,7 @@ pub fn router(config: &Config, auth: &Auth, node: &Node, active: &Active, lots: 
         request
     };
     Http::with_directory(auth.clone(), node.clone(), admit, settings, config.auth.directory)
+        .with_services(services)
         .router()
         .layer(axum::middleware::map_request(peer))
 }

@@ -74,6 +74,7 @@ impl Running {
             place::give_away(&self.member).await;
         }
         self.features.shutdown().await;
+        self.engagement.save().await;
         self.node.flush().await?;
         self.node.end();
         self.active.save().await;

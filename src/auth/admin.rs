@@ -23,6 +23,7 @@ impl Auth {
     /// `by` must be an administrator. Errors: `NotFound`, `Forbidden`.
     pub async fn update_account(&self, by: UserId, id: UserId, update: UpdateUser) -> Result<AdminUser, Error> {
         let UpdateUser { admin, disabled } = update;
+        self.check_not_erased(id).await?;
         if by == id && (admin == Some(false) || disabled == Some(true)) {
             return Err(Error::Forbidden("you cannot demote or disable your own account; ask another administrator"));
         }
@@ -41,6 +42,7 @@ impl Auth {
     async fn account(&self, user: User) -> Result<AdminUser, Error> {
         let User { id, name, display, admin, created_at, last_seen: _ } = user;
         let has_password = self.records().get(Credential::key_of(id)).await?.is_some();
-        Ok(AdminUser { id, name, display, admin, disabled: self.is_disabled(id).await?, has_password, created_at })
+        let has_totp = has_password && self.has_totp(id).await?;
+        Ok(AdminUser { id, name, display, admin, disabled: self.is_disabled(id).await?, has_password, has_totp, created_at })
     }
 }

@@ -14,8 +14,11 @@ const ORPHAN_MS: u64 = 60_000;
 pub(super) const FIRST_USER: &str = "!first";
 
 impl Auth {
-    /// Whether the next account with a password becomes the administrator.
+    /// Whether the next sign-up becomes the administrator.
     pub async fn is_setup_required(&self) -> Result<bool, Error> {
+        if self.is_setup_closed().await? {
+            return Ok(false);
+        }
         match self.records().fetch::<Username>(Username::key_of(FIRST_USER)).await? {
             Some((claim, _)) => Ok(self.user(claim.user).await?.is_none()),
             None => Ok(true),

@@ -14,8 +14,9 @@ impl Auth {
         self.set_disabled_by_id(user, disabled).await
     }
 
-    pub(super) async fn set_disabled_by_id(&self, user: UserId, disabled: bool) -> Result<(), Error> {
+    pub async fn set_disabled_by_id(&self, user: UserId, disabled: bool) -> Result<(), Error> {
         if !disabled {
+            self.check_not_erased(user).await?;
             return Ok(self.records().delete(Disabled::key_of(user)).await?);
         }
         // First the word, then the devices: a log-in in between sees it when it is done.

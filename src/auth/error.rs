@@ -38,9 +38,16 @@ pub enum Error {
     /// The machine's cryptography refused; the log has the reason.
     #[error("internal error: {0}")]
     Broken(&'static str),
+    /// Any other refusal, with its explanation.
+    #[error("{1}")]
+    Refused(ErrorCode, String),
 }
 
 impl Error {
+    pub(super) fn of(code: ErrorCode) -> Self {
+        Self::Refused(code, code.sentence().to_owned())
+    }
+
     pub fn code(&self) -> ErrorCode {
         match self {
             Self::WrongPassword => ErrorCode::WrongPassword,
@@ -52,6 +59,7 @@ impl Error {
             Self::NotFound | Self::NoUser(_) => ErrorCode::NotFound,
             Self::Limited { .. } => ErrorCode::RateLimited,
             Self::Busy => ErrorCode::Busy,
+            Self::Refused(code, _) => *code,
             Self::Again => ErrorCode::Unavailable,
             Self::Store(store::Error::Unknown(_)) => ErrorCode::Unavailable,
             Self::Store(store::Error::ReadOnly(_)) => ErrorCode::ReadOnly,

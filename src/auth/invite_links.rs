@@ -109,6 +109,7 @@ impl Auth {
 
     /// Reserves a use before it creates the account; a crash in between loses that use. Errors: those of `sign_up` and `use_link`.
     pub async fn sign_up_by_link(&self, link: &InviteLink, request: SignUp, origin: Origin) -> Result<SignedIn, Error> {
+        self.check_passwords_allowed()?;
         if !self.link_allows_signup(link).await? {
             return Err(Error::Forbidden("this link is for existing accounts only; ask an administrator for an account"));
         }
@@ -116,7 +117,7 @@ impl Auth {
         let id = UserId(Uuid::now_v7());
         self.use_link(link, id).await?;
         let new = NewUser { name: request.name, display: request.display, password: request.password, admin: false };
-        let added = self.add_user_with_id(new, || id).await;
+        let added = self.add_signed_up_user(new, || id).await;
         if added.is_err() && self.user(id).await?.is_none() {
             self.update(link.key(), |stored: Option<InviteLink>| {
                 let mut link = stored.ok_or(Error::NotFound)?;

@@ -1,6 +1,10 @@
 //! The keys of access tokens at rest: made at the first start, rotated by a command, dropped when nothing they signed lives.
 
+use aws_lc_rs::signature::{Ed25519KeyPair, KeyPair};
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use schema::record::SigningKey;
+use schema::rest::{JsonWebKey, JsonWebKeySet};
 use store::{Expect, Put, Range, Records, RecordsExt};
 
 use super::token::{self, Keyring};
@@ -55,6 +59,17 @@ impl Auth {
         }
         self.reload_keys().await?;
         Ok(key.kid)
+    }
+
+    /// The public keys (RFC 8037). They are read from the store, so a rotation on another node shows at once.
+    pub async fn public_keys(&self) -> Result<JsonWebKeySet, Error> {
+        let mut keys = Vec::new();
+        for key in load(self.records(), self.now()).await? {
+            let pair = Ed25519KeyPair::from_pkcs8(&key.pkcs8).map_err(|_| Error::Broken("a signing key cannot be read"))?;
+            let x = URL_SAFE_NO_PAD.encode(pair.public_key());
+            keys.push(JsonWebKey { kty: "OKP".into(), crv: "Ed25519".into(), alg: "EdDSA".into(), r#use: "sig".into(), kid: key.kid, x });
+        }
+        Ok(JsonWebKeySet { keys })
     }
 
     /// The one that signs now.

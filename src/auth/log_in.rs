@@ -8,18 +8,25 @@ use schema::record::{Credential, User, Username};
 use store::{Expect, Put, RecordsExt};
 
 use super::metrics::metrics;
+use super::password::is_bcrypt;
 use super::{Auth, Error, Identity, Origin, SignedIn, name, unicode};
 
 impl Auth {
     /// Errors: `WrongPassword`, `Limited`, `Busy`.
     pub async fn log_in(&self, name: &str, password: &str, origin: Origin) -> Result<SignedIn, Error> {
+        self.log_in_with_code(name, password, None, origin).await
+    }
+
+    /// Like `log_in`, with the TOTP or recovery code of an account that has a second factor.
+    pub async fn log_in_with_code(&self, name: &str, password: &str, code: Option<&str>, origin: Origin) -> Result<SignedIn, Error> {
+        self.check_passwords_allowed()?;
         // Neither can be right; hashing them would only be a way to make us work.
         if name.len() > 256 || name::is_password_too_long(password) {
             return Err(Error::WrongPassword);
         }
         let (account, address) = (name.to_lowercase().into_bytes(), address_key(origin.address));
         self.count_attempt(&account, &address).await?;
-        let outcome = self.log_in_counted(name, password, origin).await;
+        let outcome = self.log_in_counted(name, password, code, origin).await;
         let counter = if outcome.is_ok() { &metrics().signed_in } else { &metrics().refused };
         counter.increment(1);
         if !matches!(outcome, Err(Error::WrongPassword)) {
@@ -29,26 +36,37 @@ impl Auth {
         outcome
     }
 
-    async fn log_in_counted(&self, name: &str, password: &str, origin: Origin) -> Result<SignedIn, Error> {
+    async fn log_in_counted(&self, name: &str, password: &str, code: Option<&str>, origin: Origin) -> Result<SignedIn, Error> {
         let claim = self.records().fetch::<Username>(Username::key_of(name)).await?;
         let claimed = claim.filter(|_| name::check_username(name).is_ok()).map(|(claim, _)| claim.user);
         // For a name that nobody has, the reads of one that somebody has.
         let user = claimed.unwrap_or_default();
         let exists = self.user(user).await?.is_some_and(|user| user.name.eq_ignore_ascii_case(name));
-        let credential = self.records().fetch::<Credential>(Credential::key_of(user)).await?.filter(|_| exists);
-        let (phc, version) = credential.map(|(credential, version)| (credential.password_hash, version)).unzip();
-        if !self.0.passwords.verify(password, phc).await? {
-            return Err(Error::WrongPassword);
+        let (mut version, is_imported) = self.verify_password(user, exists, password).await?;
+        if is_imported {
+            self.upgrade_hash(user, password, version).await?;
+            // The new hash may come from a concurrent sign-in or password change.
+            version = self.verify_password(user, exists, password).await?.0;
         }
         self.check_enabled(user).await?;
+        self.check_second_factor(user, code).await?;
         let signed_in = self.start_login(user, origin).await?;
         // A password change that came meanwhile has listed the logins before this one was there.
         let now = self.records().get(Credential::key_of(user)).await?.map(|row| row.stamp);
-        if now != version {
+        if now != Some(version) {
             self.end_login(user, signed_in.identity.login).await?;
             return Err(Error::WrongPassword);
         }
         Ok(signed_in)
+    }
+
+    /// Returns the version of the credential, and whether it is an imported hash.
+    async fn verify_password(&self, user: UserId, exists: bool, password: &str) -> Result<(u64, bool), Error> {
+        let credential = self.records().fetch::<Credential>(Credential::key_of(user)).await?.filter(|_| exists);
+        let (phc, version) = credential.map(|(credential, version)| (credential.password_hash, version)).unzip();
+        let is_imported = phc.as_deref().is_some_and(is_bcrypt);
+        let matches = self.0.passwords.verify(password, phc).await?;
+        version.filter(|_| matches).map(|version| (version, is_imported)).ok_or(Error::WrongPassword)
     }
 
     /// Signs out all other devices. Errors: `WrongPassword`, `Rule`, `Limited`, `Busy`.
@@ -89,6 +107,15 @@ impl Auth {
             Put::Done { .. } => Ok(()),
             Put::Conflict { .. } => Err(Error::Again),
         }
+    }
+
+    /// Runs a sign-in attempt that needs no password. A failure counts against the address like a wrong password.
+    pub async fn limit_failures<T>(&self, address: IpAddr, attempt: impl Future<Output = Result<T, Error>>) -> Result<T, Error> {
+        let address = address_key(address);
+        self.count(self.0.addresses, &address).await?;
+        let outcome = attempt.await?;
+        self.give_back(self.0.addresses, &address).await;
+        Ok(outcome)
     }
 
     async fn count_attempt(&self, account: &[u8], address: &[u8]) -> Result<(), Error> {

@@ -12,17 +12,24 @@ use super::{Auth, Error, Identity, Origin, SignedIn, clean_label, refresh, secre
 const DAY_MS: u64 = 24 * 3600 * 1000;
 /// Rows of one user: the living and those not yet cleared away.
 const ROWS_MAX: usize = 500;
-const REVOCATIONS_PAGE: usize = 1000;
 /// How often a write is tried again after another got in between.
 const TRIES: usize = 8;
 
 impl Auth {
     pub(super) async fn make_login(&self, identity: Identity, origin: &Origin) -> Result<SignedIn, Error> {
         self.make_room(identity.user).await?;
+        let refresh = refresh::write(refresh::Claim { user: identity.user, login: identity.login, rotation: 0 }, &secret::make()?);
+        let login = self.new_login(identity, origin, secret::hash(&refresh));
+        match self.put(&login, Expect::Absent).await? {
+            Put::Done { .. } => Ok(SignedIn { identity, access: self.sign(identity, login.created_at)?, refresh }),
+            Put::Conflict { .. } => Err(Error::Again),
+        }
+    }
+
+    pub(super) fn new_login(&self, identity: Identity, origin: &Origin, token_hash: [u8; 32]) -> Login {
         let Identity { user, login: id, device } = identity;
         let now = self.now();
-        let refresh = refresh::write(refresh::Claim { user, login: id, rotation: 0 }, &secret::make()?);
-        let login = Login {
+        Login {
             user,
             id,
             device,
@@ -31,14 +38,10 @@ impl Auth {
             created_at: now,
             last_used: now,
             expires_at: now + self.refresh_ms(),
-            token_hash: secret::hash(&refresh),
+            token_hash,
             rotation: 0,
             revoked: false,
             previous: None,
-        };
-        match self.put(&login, Expect::Absent).await? {
-            Put::Done { .. } => Ok(SignedIn { identity, access: self.sign(identity, now)?, refresh }),
-            Put::Conflict { .. } => Err(Error::Again),
         }
     }
 
@@ -166,7 +169,7 @@ impl Auth {
             if !login.revoked {
                 let now = self.now();
                 let until = now + token::LAST_MS;
-                self.put(&Revocation { login: id, user, until }, Expect::Any).await?;
+                self.store_revocation(Revocation { login: id, user, until }).await?;
                 let ended = Login { revoked: true, ..login };
                 if let Put::Conflict { .. } = self.put(&ended, Expect::Version(version)).await? {
                     continue;
@@ -180,7 +183,7 @@ impl Auth {
     }
 
     /// Clears away what is over; signs out the longest unused device when there are as many as may be.
-    async fn make_room(&self, user: UserId) -> Result<(), Error> {
+    pub(super) async fn make_room(&self, user: UserId) -> Result<(), Error> {
         let now = self.now();
         let (living, over): (Vec<_>, Vec<_>) =
             self.logins(user).await?.into_iter().partition(|(login, _)| !login.revoked && now <= login.expires_at);
@@ -195,46 +198,17 @@ impl Auth {
         Ok(())
     }
 
-    fn tell_revoked(&self, user: UserId, login: LoginId) {
+    pub(super) fn tell_revoked(&self, user: UserId, login: LoginId) {
         if let Some(tell) = self.0.on_revoked.get() {
             tell(user, login);
         }
     }
 
-    pub(super) async fn load_revocations(&self) -> Result<(), Error> {
-        let (now, mut from) = (self.now(), bytes::Bytes::new());
-        loop {
-            let page = Range::all(Revocation::partition(), REVOCATIONS_PAGE).from(from);
-            let rows = self.records().list::<Revocation>(page).await?;
-            for (revocation, _) in rows.iter().filter(|(revocation, _)| revocation.until >= now) {
-                if self.revoke_until(revocation.login, revocation.until) {
-                    self.tell_revoked(revocation.user, revocation.login);
-                }
-            }
-            match rows.last() {
-                Some((last, _)) if rows.len() == REVOCATIONS_PAGE => from = [last.login.as_bytes(), &[0][..]].concat().into(),
-                _ => return Ok(()),
-            }
-        }
-    }
-
-    pub(super) async fn forget_revocations(&self) -> Result<(), Error> {
-        let now = self.now();
-        self.0.revoked.lock().forget_over(now);
-        let page = Range::all(Revocation::partition(), REVOCATIONS_PAGE);
-        for (revocation, _) in self.records().list::<Revocation>(page).await? {
-            if revocation.until < now {
-                self.records().delete(Revocation::key_of(revocation.login)).await?;
-            }
-        }
-        self.load_revocations().await
-    }
-
-    async fn login(&self, user: UserId, id: LoginId) -> Result<Option<(Login, u64)>, Error> {
+    pub(super) async fn login(&self, user: UserId, id: LoginId) -> Result<Option<(Login, u64)>, Error> {
         Ok(self.records().fetch::<Login>(Login::key_of(user, id)).await?)
     }
 
-    async fn logins(&self, user: UserId) -> Result<Vec<(Login, u64)>, Error> {
+    pub(super) async fn logins(&self, user: UserId) -> Result<Vec<(Login, u64)>, Error> {
         Ok(self.records().list::<Login>(Range::all(Login::partition(user), ROWS_MAX)).await?)
     }
 

@@ -3,23 +3,33 @@
 //! One handle, `Auth`, cheap to clone, over `Records`. `check` is what every request pays: the signature of a token that this
 //! node has not seen yet, and one look-up in memory. Does not know HTTP, sockets or rooms; what a person may do in a room is the room's business.
 
+mod account_data;
 mod admin;
 mod claims;
 mod directory;
 mod disable;
+mod erase;
 mod error;
+mod external;
+mod imported_hash;
 mod invite_links;
 mod invites;
+mod issued;
+pub mod issuer;
 mod keys;
 mod log_in;
 mod logins;
+mod mail;
 mod metrics;
 mod name;
 mod password;
 mod password_reset;
 mod people;
+mod policy;
 mod profile;
+mod reauthenticate;
 mod refresh;
+mod revocations;
 mod revoked;
 mod rows;
 mod seal;
@@ -27,6 +37,7 @@ mod secret;
 mod sign_up;
 mod ticket;
 mod token;
+mod totp;
 mod unicode;
 mod verified;
 
@@ -42,11 +53,15 @@ use serde::{Deserialize, Serialize};
 use store::Records;
 use store::ephemeral::{Budget, Clock, Ephemeral, Memory};
 
+pub use account_data::{DeviceData, ProfileData};
 pub use directory::{UserOrder, UserQuery};
 pub use error::Error;
+pub use external::ExternalUser;
+pub use imported_hash::check_password_hash;
 pub use invite_links::is_link_code;
 pub use name::{check_display, check_username, clean_label, is_treacherous};
 pub(crate) use people::profile as profile_of;
+pub use policy::SignInPolicy;
 pub use sign_up::NewUser;
 pub use ticket::LIFE_S as TICKET_S;
 pub use token::LIFE_S as ACCESS_S;
@@ -159,6 +174,8 @@ struct Inner {
     revoked: Mutex<Revoked>,
     on_revoked: OnceLock<OnRevoked>,
     directory: directory::Directory,
+    creations: rows::StripedLock,
+    policy: OnceLock<SignInPolicy>,
     feature_level: OnceLock<Box<dyn Fn() -> FeatureLevel + Send + Sync>>,
 }
 
@@ -190,6 +207,8 @@ impl Auth {
             revoked: Mutex::default(),
             on_revoked: OnceLock::new(),
             directory: directory::Directory::default(),
+            creations: rows::StripedLock::default(),
+            policy: OnceLock::new(),
             feature_level: OnceLock::new(),
             records,
             ephemeral,

@@ -79,7 +79,14 @@ fn hash(password: &[u8]) -> Result<String, Error> {
     Ok(hash.to_string())
 }
 
+pub fn is_bcrypt(hash: &str) -> bool {
+    ["$2a$", "$2b$", "$2y$"].iter().any(|prefix| hash.starts_with(prefix))
+}
+
 fn verify(password: &[u8], phc: &str) -> bool {
+    if is_bcrypt(phc) {
+        return bcrypt::verify(password, phc).unwrap_or(false);
+    }
     PasswordHash::new(phc).is_ok_and(|hash| argon2().verify_password(password, &hash).is_ok())
 }
 

@@ -13,8 +13,15 @@ const LIFETIME_MS: u64 = 24 * 3600 * 1000;
 impl Auth {
     /// Replaces any earlier code. `by` must be an administrator. Errors: `NotFound`.
     pub async fn create_password_reset(&self, by: UserId, user: UserId) -> Result<PasswordResetCode, Error> {
+        self.issue_reset(by, user, LIFETIME_MS).await
+    }
+
+    /// `by` is the system user for a code that is sent by e-mail.
+    pub(super) async fn issue_reset(&self, by: UserId, user: UserId, lifetime_ms: u64) -> Result<PasswordResetCode, Error> {
+        self.check_passwords_allowed()?;
         self.user(user).await?.ok_or(Error::NotFound)?;
-        let (code, expires_at) = (secret::make_scoped(PREFIX, user.0)?, self.now() + LIFETIME_MS);
+        self.check_not_erased(user).await?;
+        let (code, expires_at) = (secret::make_scoped(PREFIX, user.0)?, self.now() + lifetime_ms);
         let (code_hash, _) = self.bind_to_password(user, &code).await?;
         if let Put::Conflict { .. } = self.put(&PasswordReset { user, code_hash, created_by: by, expires_at }, Expect::Any).await? {
             return Err(Error::Again);
@@ -25,11 +32,13 @@ impl Auth {
 
     /// Sets the password and signs out every device. Errors: `NotFound` for any invalid code, `Rule`, `Busy`, `Again`.
     pub async fn reset_password(&self, code: &str, password: &str) -> Result<PasswordResetDone, Error> {
+        self.check_passwords_allowed()?;
         let code = code.trim();
         let id = secret::scope_of(PREFIX, code).map(UserId).ok_or(Error::NotFound)?;
         let (reset, _) = self.records().fetch::<PasswordReset>(PasswordReset::key_of(id)).await?.ok_or(Error::NotFound)?;
         let (code_hash, unchanged) = self.bind_to_password(id, code).await?;
-        if reset.code_hash != code_hash || self.now() > reset.expires_at || !self.may_administer(reset.created_by).await? {
+        let is_authorized = reset.created_by == UserId::SYSTEM || self.may_administer(reset.created_by).await?;
+        if reset.code_hash != code_hash || self.now() > reset.expires_at || !is_authorized {
             return Err(Error::NotFound);
         }
         let user = self.user(id).await?.ok_or(Error::NotFound)?;

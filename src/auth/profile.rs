@@ -19,6 +19,7 @@ impl Auth {
         let UpdateProfile { display, name, status_text, hide_last_seen } = update;
         let display = display.as_deref().map(name::check_display).transpose()?;
         let status_text = status_text.as_deref().map(name::check_status_text).transpose()?;
+        self.check_not_erased(user).await?;
         let current = self.user(user).await?.ok_or(Error::NotFound)?;
         let name = name.as_deref().map(str::trim);
         if let Some(name) = name.filter(|name| *name != current.name) {
@@ -48,6 +49,9 @@ impl Auth {
             let name = name.unwrap_or(&user.name).to_owned();
             if name != user.name && self.claim(&name, id).await?.is_none() {
                 return Err(Error::NameTaken);
+            }
+            if name != user.name {
+                self.remember_name(&user).await?;
             }
             let display = match display {
                 Some("") => name.clone(),

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use schema::record::{Key, Record};
 use store::{Expect, Put, RecordsExt};
+use tokio::sync::{Mutex, MutexGuard};
 
 use super::{Auth, Error};
 
@@ -13,6 +14,21 @@ pub(super) const CONFLICT_RETRIES: u64 = 32;
 /// Waits a random time that grows with each attempt, so that competing writers separate.
 pub(super) async fn back_off(attempt: u64) {
     tokio::time::sleep(Duration::from_millis(rand::random_range(0..=10 * (attempt + 1)))).await;
+}
+
+/// Serialises a node's concurrent attempts to create the same rows. A task must hold only one stripe at a time.
+pub(super) struct StripedLock(Vec<Mutex<()>>);
+
+impl Default for StripedLock {
+    fn default() -> Self {
+        Self((0..=u8::MAX).map(|_| Mutex::new(())).collect())
+    }
+}
+
+impl StripedLock {
+    pub(super) async fn lock(&self, stripe: u8) -> MutexGuard<'_, ()> {
+        self.0[usize::from(stripe)].lock().await
+    }
 }
 
 impl Auth {

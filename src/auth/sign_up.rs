@@ -22,6 +22,7 @@ pub struct NewUser {
 impl Auth {
     /// Errors: `Forbidden`, `Rule`, `NameTaken`, `Limited`, `Busy`.
     pub async fn sign_up(&self, request: schema::rest::SignUp, origin: Origin) -> Result<SignedIn, Error> {
+        self.check_passwords_allowed()?;
         if self.0.config.signup == SignUpPolicy::Closed {
             return Err(Error::Forbidden("sign-up is closed; ask an administrator for an account"));
         }
@@ -32,7 +33,7 @@ impl Auth {
             SignUpPolicy::Invite => Some(self.use_invite(invite.as_deref()).await?),
             SignUpPolicy::Open | SignUpPolicy::Closed => None,
         };
-        let added = self.add_user(NewUser { name, display, password, admin: false }).await;
+        let added = self.add_signed_up_user(NewUser { name, display, password, admin: false }, || UserId(Uuid::now_v7())).await;
         if let (Err(_), Some(invite)) = (&added, used) {
             self.give_back_invite(invite).await?;
         }
@@ -41,11 +42,16 @@ impl Auth {
 
     /// Makes an account whatever the sign-up policy says. The very first is admin.
     pub async fn add_user(&self, new: NewUser) -> Result<User, Error> {
-        self.add_user_with_id(new, || UserId(Uuid::now_v7())).await
+        self.add_user_with_id(new, true, || UserId(Uuid::now_v7())).await
+    }
+
+    pub(super) async fn add_signed_up_user(&self, new: NewUser, id: impl FnOnce() -> UserId) -> Result<User, Error> {
+        let promote_first = !self.is_setup_closed().await?;
+        self.add_user_with_id(new, promote_first, id).await
     }
 
     /// `id` is called after hashing, because the time in the id dates the claim.
-    pub(super) async fn add_user_with_id(&self, new: NewUser, id: impl FnOnce() -> UserId) -> Result<User, Error> {
+    async fn add_user_with_id(&self, new: NewUser, promote_first: bool, id: impl FnOnce() -> UserId) -> Result<User, Error> {
         name::check_username(&new.name)?;
         name::check_password(&new.name, &new.password)?;
         let mut display = name::check_display(&new.display)?;
@@ -59,7 +65,8 @@ impl Auth {
         let (id, created_at) = (id(), self.now());
         let Some(claim) = self.claim(&new.name, id).await? else { return Err(Error::NameTaken) };
         let first = self.claim(FIRST_USER, id).await?;
-        let user = User { id, name: new.name, display, admin: new.admin || first.is_some(), created_at, last_seen: None };
+        let user =
+            User { id, name: new.name, display, admin: new.admin || (promote_first && first.is_some()), created_at, last_seen: None };
         self.put(&Credential { user: id, password_hash, changed_at: created_at }, Expect::Absent).await?;
         self.index_new_user(&user).await?;
         self.put(&user, Expect::Absent).await?;
@@ -81,15 +88,19 @@ impl Auth {
         name::check_username(name)?;
         for name in [name.to_owned(), format!("{name}.imported")] {
             match self.user_named(&name).await? {
-                Some(user) if self.records().get(Credential::key_of(user.id)).await?.is_none() => return Ok(user.id),
+                Some(user) if self.is_placeholder(user.id).await? => return Ok(user.id),
                 Some(_) => continue,
                 None => {}
             }
-            if let Some(user) = self.add_without_password(name.clone(), name).await? {
+            if let Some(user) = self.add_without_password(UserId(Uuid::now_v7()), name.clone(), name).await? {
                 return Ok(user.id);
             }
         }
         Err(Error::NameTaken)
+    }
+
+    async fn is_placeholder(&self, user: UserId) -> Result<bool, Error> {
+        Ok(self.records().get(Credential::key_of(user)).await?.is_none() && self.managed_account(user).await?.is_none())
     }
 
     /// The account of this name, and whether it was made now: without a password, and never an administrator. One that is
@@ -101,15 +112,15 @@ impl Auth {
             return Ok((user, false));
         }
         let display = if display.is_empty() { name.to_owned() } else { display };
-        match self.add_without_password(name.to_owned(), display).await? {
+        match self.add_without_password(UserId(Uuid::now_v7()), name.to_owned(), display).await? {
             Some(user) => Ok((user, true)),
             None => self.user_named(name).await?.map(|user| (user, false)).ok_or(Error::Again),
         }
     }
 
     /// `None`: somebody else has the name.
-    async fn add_without_password(&self, name: String, display: String) -> Result<Option<User>, Error> {
-        let (id, created_at) = (UserId(Uuid::now_v7()), self.now());
+    pub(super) async fn add_without_password(&self, id: UserId, name: String, display: String) -> Result<Option<User>, Error> {
+        let created_at = self.now();
         let Some(claim) = self.claim(&name, id).await? else { return Ok(None) };
         let user = User { id, name, display, admin: false, created_at, last_seen: None };
         self.index_new_user(&user).await?;

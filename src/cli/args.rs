@@ -12,6 +12,7 @@ use schema::{RoomId, RoomKind, RoomSettings};
 use crate::admin::Order;
 use crate::config::{self, Backend};
 
+use super::api_keys::ApiKeyCommand;
 use super::cluster::ClusterCommand;
 use super::plan::Wanted;
 use super::schema::SchemaCommand;
@@ -54,6 +55,11 @@ pub enum Command {
     Trace(TraceCommand),
     /// Estimate the nodes, CPU, memory and storage for a workload from local measurements
     Plan(Wanted),
+    /// Rotate the master key of encryption at rest (online or offline)
+    Encryption {
+        #[command(subcommand)]
+        command: super::encryption::EncryptionCommand,
+    },
     /// Manage the cluster
     Cluster {
         #[command(subcommand)]
@@ -63,6 +69,11 @@ pub enum Command {
     User {
         #[command(subcommand)]
         command: UserCommand,
+    },
+    /// Manage the keys of the server API
+    Apikey {
+        #[command(subcommand)]
+        command: ApiKeyCommand,
     },
     /// Create and list rooms
     Room {
@@ -103,27 +114,15 @@ pub enum Command {
         /// Directory written by `hubbub backup`
         #[arg(value_name = "DIR")]
         from: PathBuf,
+        /// Current erasure ledger (erasures.jsonl); the accounts in it are erased again at the first start
+        #[arg(long, value_name = "FILE")]
+        ledger: Option<PathBuf>,
     },
-    /// Import a conversation into a channel
+    /// Import history from Slack, Discord, Mattermost, a Hubbub archive or JSON Lines
     ///
-    /// Each line is a JSON object with `ts` (UTC, such as 2019-06-30T12:00:00), `user`, `text` and optionally `thread`. Nothing is
-    /// created before the first valid line, and running the command again resumes the import.
-    ///
-    /// Authors get accounts without passwords, and the user `importer` owns the workspace. To give others access, run `hubbub user
-    /// password importer`, sign in as that user and invite them.
-    Import {
-        /// JSON Lines file, optionally gzip-compressed
-        file: PathBuf,
-        /// Channel name; only a channel created by an earlier import is reused
-        #[arg(long)]
-        room: String,
-        /// Workspace for the channel; created if missing
-        #[arg(long, default_value = "imported")]
-        workspace: String,
-        /// Report and skip invalid lines instead of stopping at the first
-        #[arg(long)]
-        skip_bad: bool,
-    },
+    /// The format is detected. Running the command again adds only what is missing. Authors get accounts without passwords unless
+    /// --map names an existing one.
+    Import(super::import::ImportArgs),
     /// Export a room's messages as JSON Lines that `import` accepts
     ///
     /// Includes the latest text, author, original time and thread of each message. Omits deleted messages, reply links, reactions and
@@ -135,6 +134,9 @@ pub enum Command {
         /// Export all events in API format, including reactions, pins and membership changes
         #[arg(long)]
         events: bool,
+        /// Write a zip of the room or workspace instead, with threads, reactions, pins, files and readable HTML
+        #[arg(long, value_name = "FILE", conflicts_with = "events")]
+        archive: Option<PathBuf>,
     },
     /// Run a shared store process, or copy data between stores
     Store {
@@ -155,6 +157,11 @@ pub enum Command {
 
 #[derive(Subcommand)]
 pub enum StoreCommand {
+    /// Count where a word is stored unencrypted, to verify an erasure; needs disk space for a temporary backup
+    Scan {
+        /// ASCII letters and digits; case is ignored
+        word: String,
+    },
     /// Run a store process for nodes with store.backend = "remote", until SIGTERM or Ctrl-C
     Serve {
         /// Data directory; a single node's existing data directory also works
@@ -178,7 +185,8 @@ pub enum StoreCommand {
     },
     /// Copy node.data_dir into the configured store and verify the copy
     ///
-    /// Stop all nodes on both stores first. Running the command again resumes an interrupted copy.
+    /// Stop all nodes on both stores first. Running the command again resumes an interrupted copy. If encryption.key is set, the
+    /// copy is encrypted.
     Copy {
         /// Source backend; only embedded is supported
         #[arg(long, value_enum, default_value = "embedded")]
@@ -186,6 +194,9 @@ pub enum StoreCommand {
         /// Destination backend; must match store.backend
         #[arg(long, value_enum)]
         to: Backend,
+        /// New data directory, with --to embedded
+        #[arg(long, value_name = "DIR")]
+        into: Option<PathBuf>,
     },
 }
 
@@ -246,8 +257,26 @@ pub enum UserCommand {
         /// Username
         name: String,
     },
+    /// Permanently erase an account with its messages and files, and print the receipt
+    Delete {
+        /// Username or user id
+        user: String,
+        /// Confirm the erasure
+        #[arg(long)]
+        yes: bool,
+    },
     /// Re-enable a disabled account
     Enable {
+        /// Username
+        name: String,
+    },
+    /// Make a user an administrator
+    Promote {
+        /// Username
+        name: String,
+    },
+    /// Remove a user's second factor and recovery codes
+    ResetTotp {
         /// Username
         name: String,
     },
@@ -354,8 +383,11 @@ pub fn user_order(command: UserCommand) -> anyhow::Result<Order> {
         }
         UserCommand::List { after, limit } => Order::ListUsers { after, limit },
         UserCommand::Invite { uses, days, note } => Order::Invite(MakeInvite { uses, days, note }),
+        UserCommand::Delete { .. } => anyhow::bail!("`user delete` is not a single admin command"),
         UserCommand::Disable { name } => Order::DisableUser { name, disabled: true },
         UserCommand::Enable { name } => Order::DisableUser { name, disabled: false },
+        UserCommand::Promote { name } => Order::PromoteUser { name },
+        UserCommand::ResetTotp { name } => Order::ResetTotp { name },
         UserCommand::Password { name, password } => Order::SetPassword { name, password: super::secret::read(&password)? },
     })
 }

@@ -8,25 +8,28 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, bail, ensure};
 use indicatif::{ProgressBar, ProgressStyle};
 use schema::record::{Key, Table};
-use store::Embedded;
 use store::copy::{Sums, compare, copy};
+use store::encryption::{Encrypted, Keys, keyring};
+use store::{Embedded, Records};
 
 use super::show;
 use crate::admin::client;
 use crate::app::{self, data};
 use crate::config::{Backend, Config};
 
-pub async fn carry_out(from: Backend, to: Backend, config: &Config, json: bool) -> anyhow::Result<()> {
+pub async fn carry_out(from: Backend, to: Backend, into: Option<PathBuf>, config: &Config, json: bool) -> anyhow::Result<()> {
     ensure!(from == Backend::Embedded, "only the embedded store can be the source; use --from embedded");
-    ensure!(to != Backend::Embedded, "the destination must be a database or store process; use --to cql or --to remote");
+    ensure!((to == Backend::Embedded) == into.is_some(), "name the destination with --to cql, --to remote, or --to embedded --into DIR");
     ensure!(to == config.store.backend, "configure the destination first: set store.backend and its connection settings");
     let data_dir = &config.node.data_dir;
     if client::find(data_dir).await?.is_some() {
         bail!("a node is running on {}; stop it before copying", client::shown(data_dir));
     }
-    let ours = settled(config).await?;
-    let other = data::open_records(config).await?;
-    let place = Place::new(data_dir, &data::place(config));
+    let mut target = config.clone();
+    target.node.data_dir = into.unwrap_or_else(|| data_dir.clone());
+    let (ours, source_keys) = settled(config).await?;
+    let (other, target_keys) = destination(&target, source_keys.clone()).await?;
+    let place = Place::new(data_dir, &data::place(&target));
     let (bar, begun) = (progress("copied"), Instant::now());
     copy(&ours, &*other, place.read(), |last, count| {
         place.write(last);
@@ -38,12 +41,27 @@ pub async fn carry_out(from: Backend, to: Backend, config: &Config, json: bool) 
     let (bar, copied) = (progress("compared"), begun.elapsed());
     let (ours, theirs) = compare(&ours, &*other, |count| bar.inc(count as u64)).await?;
     bar.finish_and_clear();
+    let [source_key, target_key] = [&source_keys, &target_keys].map(|keys| keys.as_ref().map(|keys| keys.derive("files")));
+    app::file_transfer::copy(data_dir, source_key, &target, target_key).await?;
     place.forget();
     report(&ours, &theirs, copied, json)
 }
 
+/// Encrypted rows are copied as they are, with their keyring. Plain rows are encrypted on the way if a key is configured.
+async fn destination(target: &Config, source_keys: Option<Arc<Keys>>) -> anyhow::Result<(Arc<dyn Records>, Option<Arc<Keys>>)> {
+    let mut records = data::open_records(target).await?;
+    if source_keys.is_some() {
+        return Ok((records, source_keys));
+    }
+    let keys = data::unlock(&*records, target).await.context("cannot use the destination")?;
+    if let Some(keys) = &keys {
+        records = Arc::new(Encrypted::new(records, keys.clone()));
+    }
+    Ok((records, keys))
+}
+
 /// The data, with what was said last in the records and not in the journal alone.
-async fn settled(config: &Config) -> anyhow::Result<Arc<Embedded>> {
+async fn settled(config: &Config) -> anyhow::Result<(Arc<Embedded>, Option<Arc<Keys>>)> {
     let data_dir = &config.node.data_dir;
     ensure!(
         data::store_dir(data_dir).exists(),
@@ -51,9 +69,15 @@ async fn settled(config: &Config) -> anyhow::Result<Arc<Embedded>> {
         client::shown(data_dir)
     );
     let store = data::open_embedded(config, data_dir).await?;
-    let desk = app::desk_over(config, data::over(store.clone(), config).await?).await?;
+    let mut source = config.clone();
+    if !keyring::is_encrypted(&*store).await? {
+        source.encryption.key.clear();
+    }
+    let opened = data::over(store.clone(), &source).await?;
+    let keys = opened.keys.clone();
+    let desk = app::desk_over(&source, opened).await?;
     desk.node.flush().await?;
-    Ok(store)
+    Ok((store, keys))
 }
 
 fn report(ours: &Sums, theirs: &Sums, copied: Duration, json: bool) -> anyhow::Result<()> {

@@ -2,14 +2,19 @@
 //! orders' answers become text. One sentence on stderr for what went wrong; 0 done, 1 refused or failed, 2 misused,
 //! 3 removed from the group.
 
+mod api_keys;
 mod args;
 mod cluster;
 mod copy;
+mod encryption;
+mod erasure;
+mod export;
 mod health;
 mod import;
 mod people;
 mod plan;
 mod reach;
+mod scan;
 mod schema;
 mod secret;
 mod show;
@@ -29,7 +34,6 @@ use crate::config::{self, Loaded};
 use crate::telemetry::logs;
 
 use args::{Cli, Command, ConfigCommand, StoreCommand, UserCommand};
-use import::Wanted;
 use reach::{Data, Way};
 
 /// Of a node that its group has removed: starting it again does not help.
@@ -65,6 +69,10 @@ async fn carry_out(cli: Cli) -> anyhow::Result<()> {
         return Ok(());
     }
     let mut loaded = config::load(cli.config.as_deref(), std::env::vars())?;
+    // The conformance checks of `schema verify --deep` expect the default limits.
+    if !matches!(cli.command, Command::Schema { .. }) {
+        store::SegmentLimits { blocks: loaded.config.store.segment_blocks, age_ms: loaded.config.store.segment_ms }.install();
+    }
     let order = match cli.command {
         Command::Serve { join, token_file } => {
             args::join(&mut loaded.config.cluster, join, token_file)?;
@@ -78,16 +86,23 @@ async fn carry_out(cli: Cli) -> anyhow::Result<()> {
             let options = Options { data_dir: data, listen, admin, secret_file, tls: tls_cert.zip(tls_key) };
             return store_process::serve(&loaded.config, options).await;
         }
-        Command::Store { command: StoreCommand::Copy { from, to } } => {
+        Command::Store { command: StoreCommand::Copy { from, to, into } } => {
             logs::start(&loaded.config.log.quiet())?;
-            return copy::carry_out(from, to, &loaded.config, cli.json).await;
+            return copy::carry_out(from, to, into, &loaded.config, cli.json).await;
         }
-        Command::Import { file, room, workspace, skip_bad } => {
-            return import(Wanted { file, workspace, room, skip_bad }, &loaded, cli.json).await;
+        Command::Import(args) => {
+            logs::start(&loaded.config.log.quiet())?;
+            return import::run(args, &loaded.config, cli.json).await;
         }
-        Command::Export { room, events } => {
+        Command::Export { room, archive: Some(path), .. } => {
+            logs::start(&loaded.config.log.quiet())?;
+            let way = Way::open_upgraded(&loaded.config, Data::MustBeThere).await?;
+            let exported = export::archive(&way, room, &path, cli.json).await;
+            return way.close().await.and(exported);
+        }
+        Command::Export { room, events, archive: None } => {
             let way = quiet_way(&loaded, Data::MustBeThere).await?;
-            let exported = import::export(&way, room, events).await;
+            let exported = export::export(&way, room, events).await;
             return way.close().await.and(exported);
         }
         Command::User { command: UserCommand::AddAll { file, tokens, label } } => {
@@ -95,6 +110,17 @@ async fn carry_out(cli: Cli) -> anyhow::Result<()> {
             let added = people::add_all(&way, &file, tokens.then_some(label)).await;
             return way.close().await.and(added);
         }
+        Command::User { command: UserCommand::Delete { user, yes } } => {
+            let way = quiet_way(&loaded, Data::MustBeThere).await?;
+            let deleted = erasure::delete_user(&way, user, yes, cli.json).await;
+            return way.close().await.and(deleted);
+        }
+        Command::Store { command: StoreCommand::Scan { word } } => {
+            let way = quiet_way(&loaded, Data::MustBeThere).await?;
+            let scanned = scan::scan(&way, &word, &loaded.config, cli.json).await;
+            return way.close().await.and(scanned);
+        }
+        Command::Apikey { command } => return api_keys::run(command, &loaded.config, cli.json).await,
         Command::Health => return health::ask(loaded.config.listen.admin, cli.json).await,
         Command::Top { once } => return top::run(&loaded.config, once, cli.json).await,
         Command::Trace(command) => return trace::carry_out(command, &loaded.config, cli.json).await,
@@ -102,12 +128,13 @@ async fn carry_out(cli: Cli) -> anyhow::Result<()> {
         Command::Cluster { command } => return cluster::carry_out(command, &loaded.config, cli.json).await,
         Command::Schema { command } => return schema::carry_out(command, &loaded.config, cli.json).await,
         Command::Config { command } => return config_command(&command, &loaded, cli.json),
-        Command::Restore { from } => return restore(from, &loaded, cli.json).await,
+        Command::Restore { from, ledger } => return restore(from, ledger, &loaded, cli.json).await,
         Command::Completions { .. } => return Ok(()),
         Command::User { command } => args::user_order(command)?,
         Command::Room { command } => args::room_order(command),
         Command::Token { name, label } => Order::Token { name, label },
         Command::Keys { command: args::KeysCommand::Rotate } => Order::RotateKeys {},
+        Command::Encryption { command } => encryption::order(command, &loaded.config.encryption)?,
         Command::Log { level } => Order::SetLogLevel { level },
         Command::Backup { to } => Order::Backup { to: std::path::absolute(to)? },
     };
@@ -147,31 +174,24 @@ async fn quiet_way(loaded: &Loaded, data: Data) -> anyhow::Result<Way> {
     Way::open(&loaded.config, data).await
 }
 
-async fn import(wanted: Wanted, loaded: &Loaded, json: bool) -> anyhow::Result<()> {
-    let way = quiet_way(loaded, Data::MayBegin).await?;
-    let imported = import::import(&way, wanted).await;
-    way.close().await?;
-    let imported = imported?;
-    show::print(&match json {
-        true => format!("{}\n", serde_json::to_string(&imported)?),
-        false if imported.is_nothing => "the file has no valid lines; nothing was imported\n".to_owned(),
-        false => format!("{} lines read, {} invalid; the rest are in room {}\n", imported.lines, imported.bad, imported.room),
-    });
-    Ok(())
-}
-
-async fn restore(from: PathBuf, loaded: &Loaded, json: bool) -> anyhow::Result<()> {
+async fn restore(from: PathBuf, ledger: Option<PathBuf>, loaded: &Loaded, json: bool) -> anyhow::Result<()> {
     let data_dir = &loaded.config.node.data_dir;
     if client::find(data_dir).await.is_ok_and(|running| running.is_some()) {
         anyhow::bail!("a node is running on {}; stop it, or restore into another node.data_dir", client::shown(data_dir));
     }
     let to = crate::app::data::store_dir(data_dir);
     std::fs::create_dir_all(data_dir).with_context(|| format!("cannot create the data directory {}", client::shown(data_dir)))?;
-    let into = to.clone();
-    let id = tokio::task::spawn_blocking(move || store::embedded::restore(from, into)).await??;
+    let erasures = erasure::install_ledger(ledger, &loaded.config).await?;
+    let (source, into) = (from.clone(), to.clone());
+    let id = tokio::task::spawn_blocking(move || store::embedded::restore(source, into)).await??;
+    crate::app::file_transfer::restore(&from, &loaded.config).await?;
     show::print(&match json {
-        true => format!("{}\n", serde_json::json!({ "installation": id, "into": to })),
-        false => format!("restored into {}; clients will reload their data (installation {id})\n", to.display()),
+        true => format!("{}\n", serde_json::json!({ "installation": id, "into": to, "erasures": erasures })),
+        false => format!(
+            "restored into {}; clients will reload their data (installation {id})\n{}",
+            to.display(),
+            erasure::restore_note(erasures)
+        ),
     });
     Ok(())
 }

@@ -4,7 +4,10 @@ use std::io::ErrorKind;
 use std::path::PathBuf;
 
 use anyhow::{Context, anyhow};
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
 
+use crate::admin::transfer::TransferOrder;
 use crate::admin::{Answer, Carry, Desk, Order, client};
 use crate::app::{self, cluster, data};
 use crate::config::{Backend, Config};
@@ -27,6 +30,15 @@ pub enum Way {
 impl Way {
     /// Errors: one sentence each.
     pub async fn open(config: &Config, needs: Data) -> anyhow::Result<Self> {
+        Self::open_with(config, needs, app::desk(config)).await
+    }
+
+    /// For commands that need the current feature level.
+    pub async fn open_upgraded(config: &Config, needs: Data) -> anyhow::Result<Self> {
+        Self::open_with(config, needs, app::upgraded_desk(config)).await
+    }
+
+    async fn open_with(config: &Config, needs: Data, offline: impl Future<Output = anyhow::Result<Desk>>) -> anyhow::Result<Self> {
         let data_dir = &config.node.data_dir;
         let running = client::find(data_dir).await;
         let running = running.map_err(|error| match error.kind() {
@@ -54,7 +66,7 @@ impl Way {
             None => {
                 let starting =
                     || format!("no node is responding on {} yet; if one is starting, retry when it is ready", client::shown(data_dir));
-                Ok(Self::AtRest(Box::new(app::desk(config).await.with_context(starting)?)))
+                Ok(Self::AtRest(Box::new(offline.await.with_context(starting)?)))
             }
         }
     }
@@ -66,6 +78,18 @@ impl Way {
                 Ok(running.ask(&order).await?)
             }
             Self::AtRest(desk) => Ok(desk.carry_out(order).await?),
+        }
+    }
+
+    /// Starts an import or export and passes on its output until it ends.
+    pub async fn transfer(&self, mut order: TransferOrder, mut output: impl FnMut(&[u8]) -> anyhow::Result<()>) -> anyhow::Result<()> {
+        loop {
+            let Answer::Transfer(chunk) = self.ask(Order::Transfer(order)).await? else {
+                anyhow::bail!("unexpected response; the node may run a different version")
+            };
+            let Some(data) = chunk.data else { return Ok(()) };
+            output(&STANDARD.decode(data)?)?;
+            order = TransferOrder::Read { id: chunk.id };
         }
     }
 

@@ -17,7 +17,11 @@ pub enum SchemaCommand {
     /// List applied and pending migrations
     Status,
     /// Check that a node can use the keyspace, and report database settings that risk data loss
-    Verify,
+    Verify {
+        /// Also run the store conformance checks in a scratch keyspace; needs permission to create and drop keyspaces
+        #[arg(long)]
+        deep: bool,
+    },
 }
 
 pub async fn carry_out(command: SchemaCommand, config: &Config, json: bool) -> anyhow::Result<()> {
@@ -40,7 +44,8 @@ pub async fn carry_out(command: SchemaCommand, config: &Config, json: bool) -> a
             let text = done.chain(missing).collect();
             (serde_json::json!({ "done": state.done, "missing": state.missing, "unknown": state.unknown }), text)
         }
-        SchemaCommand::Verify => {
+        SchemaCommand::Verify { deep: true } => return verify_deep(settings.clone(), json).await,
+        SchemaCommand::Verify { deep: false } => {
             let findings = cql::verify(&settings).await?;
             let lines: String = findings.iter().map(|finding| format!("{finding}\n")).collect();
             (serde_json::json!({ "findings": findings }), format!("keyspace \"{keyspace}\" is ready for use\n{lines}"))
@@ -48,4 +53,27 @@ pub async fn carry_out(command: SchemaCommand, config: &Config, json: bool) -> a
     };
     show::print(&if json { format!("{value}\n") } else { text });
     Ok(())
+}
+
+async fn verify_deep(settings: cql::CqlConfig, json: bool) -> anyhow::Result<()> {
+    let findings = cql::verify(&settings).await?;
+    eprintln!("creating a scratch keyspace; the checks take a few minutes");
+    let checks = tokio::task::spawn_blocking(move || cql::verify_deep(&settings, print_check)).await??;
+    let (total, failed) = (checks.len(), checks.iter().filter(|check| check.failure.is_some()).count());
+    if json {
+        show::print(&format!("{}\n", serde_json::json!({ "findings": findings, "checks": checks })));
+    } else {
+        let lines: String = findings.iter().map(|finding| format!("{finding}\n")).collect();
+        show::print(&format!("{} of {total} checks passed\n{lines}", total - failed));
+    }
+    anyhow::ensure!(failed == 0, "{failed} conformance checks failed; do not use this database until they pass");
+    Ok(())
+}
+
+fn print_check(check: &cql::CheckResult) {
+    let name = check.name.replace('_', " ");
+    match &check.failure {
+        None => eprintln!("ok      {name}"),
+        Some(failure) => eprintln!("FAILED  {name}: {failure}"),
+    }
 }

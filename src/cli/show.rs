@@ -37,12 +37,15 @@ fn as_text(answer: &Answer, made: Option<&str>) -> String {
         Answer::Measured(measured) => format!("{} intervals measured\n", measured.stretches.len()),
         Answer::Done {} => "done\n".to_owned(),
         Answer::User(user) => format!("created user {}{}: {}\n", user.name, if user.admin { " (administrator)" } else { "" }, user.id),
+        Answer::Erasure(erasure) => super::erasure::as_text(erasure),
         Answer::Users { users } => lines(users.iter().map(user_line).collect()),
         Answer::People { people } => lines(people.iter().map(|person| format!("{}  {}", person.id, person.name)).collect()),
         Answer::Token { access, expires_in_s, refresh, .. } => {
             format!("access   {access}\nrefresh  {refresh}\nthe access token expires in {expires_in_s} s\n")
         }
         Answer::Key { kid } => format!("access tokens are now signed with key {kid}\n"),
+        Answer::CreatedApiKey(created) => format!("{}\n", created.secret),
+        Answer::ApiKeys { keys } => lines(keys.iter().map(super::api_keys::line).collect()),
         Answer::Invited(made) => {
             let (uses, until) = (made.invite.uses_max, date(made.invite.expires_at));
             format!("code     {}\nlink     /?invite={}\nvalid for {uses} sign-ups until {until} UTC\n", made.code, made.code)
@@ -51,6 +54,7 @@ fn as_text(answer: &Answer, made: Option<&str>) -> String {
         Answer::Room { room } => format!("{room}\n"),
         Answer::Imported(progress) => format!("imported {} lines into room {}\n", progress.lines, progress.room),
         Answer::Exported(page) => format!("{} events of {}\n", page.events.len(), page.head),
+        Answer::Transfer(chunk) => format!("transfer {}\n", chunk.id),
         Answer::Said { lines, head, .. } => format!("{} messages up to event {head}\n", lines.len()),
         Answer::Backup { to, rows, bytes } => format!("backed up {rows} rows ({bytes} bytes) to {}\n", to.display()),
     };

@@ -23,6 +23,9 @@ impl Config {
             "listen.http and listen.admin must be different addresses",
         )?;
         refuse(self.node.data_dir.as_os_str().is_empty(), "node.data_dir", "a data directory is required")?;
+        let is_http = url::Url::parse(&self.node.public_url).is_ok_and(|url| matches!(url.scheme(), "http" | "https"));
+        refuse(!self.node.public_url.is_empty() && !is_http, "node.public_url", "expected a URL such as https://chat.example.org")?;
+        self.encryption.master_key().map_err(|error| ("encryption.key".to_owned(), error.to_string()))?;
         self.cluster.check()?;
         for (key, origins) in [("edge.origins", &self.edge.origins), ("edge.nodes", &self.edge.nodes)] {
             origins
@@ -31,12 +34,17 @@ impl Config {
         }
         refuse(self.edge.nodes.len() > NODES_MAX, "edge.nodes", "at most 64 entries are allowed")?;
         self.check_auth()?;
+        self.jwt.check()?;
+        self.oidc.check()?;
         self.check_store()?;
+        self.files.check()?;
+        self.search.check().map_err(|(key, problem)| (key.to_owned(), problem.to_owned()))?;
         self.redis.check().map_err(|(key, problem)| (key.to_owned(), problem.to_owned()))?;
         refuse(!(0.0..=1.0).contains(&self.trace.ratio), "trace.ratio", "must be between 0 (none) and 1 (all)")?;
         refuse((1..1_000).contains(&self.canary.every_ms), "canary.every_ms", "must be at least 1000, or 0 to disable the canary")?;
         crate::telemetry::logs::check(&self.log.level).map_err(|error| ("log.level".to_owned(), error.to_string()))?;
         crate::telemetry::logs::check_dsn(&self.log.sentry_dsn).map_err(|problem| ("log.sentry_dsn".to_owned(), problem))?;
+        self.check_notifications()?;
         self.check_data()?;
         self.check_limits()
     }
@@ -84,6 +92,8 @@ impl Config {
             ("store.readers", store.readers as u64, 1),
             ("store.calls_max", store.calls_max as u64, 1),
             ("store.call_ms", u64::from(store.call_ms), 100),
+            ("store.segment_blocks", store.segment_blocks, 2),
+            ("store.segment_ms", store.segment_ms, 500),
             ("rooms.requests_waiting_max", rooms.requests_waiting_max as u64, 1),
             ("rooms.bytes_waiting_max", rooms.bytes_waiting_max as u64, MIB),
             ("rooms.slot_bytes_waiting_max", rooms.slot_bytes_waiting_max as u64, MIB),

@@ -37,6 +37,10 @@ pub struct Store {
     ///
     /// After 32 consecutive timeouts, a circuit breaker pauses calls for one second.
     pub call_ms: u32,
+    /// Blocks per journal segment. The journal is trimmed in whole segments.
+    pub segment_blocks: u64,
+    /// Age at which a journal segment is closed. Deleted text stays in the journal for this long, plus up to three minutes.
+    pub segment_ms: u64,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, clap::ValueEnum)]
@@ -91,6 +95,8 @@ impl Default for Store {
             readers: store.readers,
             calls_max: 256,
             call_ms: 5_000,
+            segment_blocks: schema::limits::SEGMENT_BLOCKS_MAX,
+            segment_ms: schema::limits::SEGMENT_MS_MAX,
         }
     }
 }

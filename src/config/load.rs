@@ -38,6 +38,10 @@ pub fn load(file: Option<&Path>, environment: impl Iterator<Item = (String, Stri
     draft.read_environment(environment)?;
     let config = draft.build()?;
     config.check().map_err(|(path, problem)| draft.wrong(&path, problem))?;
+    // An empty secret file must not turn encryption off unnoticed.
+    if config.encryption.key.is_empty() && draft.sources.get("encryption.key").is_some_and(|source| source.ends_with("_FILE")) {
+        return Err(draft.wrong("encryption.key", "the key file is empty".to_owned()));
+    }
     Ok(Loaded { config, sources: draft.sources, warnings: draft.warnings })
 }
 

@@ -1,15 +1,23 @@
 //! What an operator may set: one TOML file, an environment variable per key, defaults that are good for one node.
 //! Read once, at start; passed down as values. Does not know what the parts do with it.
 
+mod api_keys;
 mod check;
 mod cluster;
 mod cql;
 mod data;
+mod encryption;
+mod files;
 pub mod limits;
 mod load;
 mod nearest;
 mod networks;
+mod notify;
+mod outbound;
+mod previews;
+mod privacy;
 mod redis;
+mod search;
 mod trace;
 
 use std::collections::BTreeMap;
@@ -26,11 +34,19 @@ use crate::auth::{self, SignUpPolicy};
 use crate::config::limits::Limits;
 
 pub use crate::telemetry::logs::{Log, LogFormat};
+pub use api_keys::ApiKeys;
 pub use cluster::Cluster;
 pub use cql::Cql;
 pub use data::{Backend, Rooms, Store};
+pub use encryption::Encryption;
+pub use files::Files;
 pub use load::{Error, FILE_VARIABLE, load};
+pub use notify::{Mail, Push};
+pub use outbound::Outbound;
+pub use previews::Previews;
+pub use privacy::Privacy;
 pub use redis::Redis;
+pub use search::Search;
 pub use trace::Trace;
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -40,18 +56,29 @@ pub struct Config {
     pub listen: Listen,
     pub cluster: Cluster,
     pub auth: Auth,
+    pub jwt: auth::issuer::JwtSettings,
+    pub oidc: auth::issuer::OidcSettings,
+    pub api_keys: ApiKeys,
     pub edge: Edge,
     pub store: Store,
     pub cql: Cql,
+    pub encryption: Encryption,
     pub redis: Redis,
+    pub files: Files,
     pub rooms: Rooms,
+    pub search: Search,
+    pub outbound: Outbound,
+    pub previews: Previews,
     pub limits: Limits,
+    pub privacy: Privacy,
+    pub push: Push,
+    pub mail: Mail,
     pub trace: Trace,
     pub canary: Canary,
     pub log: Log,
 }
 
-/// Local directories and shutdown.
+/// Local directories, the public URL and shutdown.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Node {
@@ -61,6 +88,8 @@ pub struct Node {
     pub web_dir: PathBuf,
     /// Maximum time a stopping node gives clients to reconnect elsewhere.
     pub drain_ms: u32,
+    /// The URL at which users reach the server (`https://chat.example.org`), for links in e-mail.
+    pub public_url: String,
 }
 
 /// Listening addresses and TLS.
@@ -161,7 +190,7 @@ impl Default for Canary {
 
 impl Default for Node {
     fn default() -> Self {
-        Self { data_dir: "data".into(), web_dir: PathBuf::new(), drain_ms: 10_000 }
+        Self { data_dir: "data".into(), web_dir: PathBuf::new(), drain_ms: 10_000, public_url: String::new() }
     }
 }
 
@@ -233,7 +262,7 @@ impl Loaded {
             text.push_str(&format!("[{section}]\n"));
             for (key, value) in value.as_table().into_iter().flatten() {
                 let path = format!("{section}.{key}");
-                let shown = if is_secret(key) && value.as_str() != Some("") { "\"(not shown)\"".to_owned() } else { value.to_string() };
+                let shown = redacted(key, value.clone());
                 let source = self.sources.get(&path).map(|source| format!("  # {source}")).unwrap_or_default();
                 text.push_str(&format!("{key} = {shown}{source}\n"));
             }
@@ -244,21 +273,26 @@ impl Loaded {
 
     /// The same for programs.
     pub fn to_json(&self) -> serde_json::Value {
-        let mut json = serde_json::to_value(&self.config).unwrap_or_default();
-        for section in json.as_object_mut().into_iter().flat_map(|sections| sections.values_mut()) {
-            for (key, value) in section.as_object_mut().into_iter().flatten() {
-                if is_secret(key) && value != "" {
-                    *value = "(not shown)".into();
-                }
-            }
-        }
-        json
+        serde_json::to_value(redacted("", table(&self.config).into())).unwrap_or_default()
+    }
+}
+
+fn redacted(key: &str, value: toml::Value) -> toml::Value {
+    use toml::Value::{Array, Table};
+    match value {
+        Table(table) => Table(table.into_iter().map(|(key, value)| (key.clone(), redacted(&key, value))).collect()),
+        Array(items) => Array(items.into_iter().map(|item| redacted(key, item)).collect()),
+        value if is_secret(key) && value.as_str() != Some("") => "(not shown)".into(),
+        value => value,
     }
 }
 
 /// By name, so that a key that is added cannot be forgotten.
 fn is_secret(key: &str) -> bool {
-    ["password", "secret", "token", "passphrase", "dsn"].iter().any(|word| key.ends_with(word))
+    key == "key"
+        || ["password", "secret", "token", "passphrase", "dsn", "secret_key", "private_key", "access_key"]
+            .iter()
+            .any(|word| key.ends_with(word))
 }
 
 fn table(config: &Config) -> toml::Table {

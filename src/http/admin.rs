@@ -33,6 +33,11 @@ pub async fn update_user(
     At(user): At<UserId>,
     Body(update): Body<UpdateUser>,
 ) -> Result<Json<AdminUser>, Problem> {
+    for (name, value) in [("admin", update.admin), ("disabled", update.disabled)] {
+        if let Some(value) = value {
+            super::moderation::audit::target(name, value);
+        }
+    }
     Ok(Json(http.0.auth.update_account(admin, user, update).await?))
 }
 

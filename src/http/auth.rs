@@ -1,14 +1,14 @@
 //! `/v1/auth`: sign-up, log-in, refresh, log-out, password, ticket.
 //!
-//! The refresh token of a browser lives in a cookie; a client that says `Hubbub-Client: native` gets it in the body. It
-//! comes back the way it came: what was sent as a cookie is never shown to a script.
+//! The refresh token of a browser lives in a cookie; a page on another origin, or a client that says `Hubbub-Client: native`,
+//! gets it in the body. It comes back the way it came: what was sent as a cookie is never shown to a script.
 
 use axum::Json;
 use axum::extract::{FromRequestParts, State};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use schema::rest::{ChangePassword, LogIn, PasswordResetDone, Refresh, ResetPassword, SignUp, Ticket, Tokens};
+use schema::rest::{ChangePassword, PasswordLogIn, PasswordResetDone, Refresh, ResetPassword, SignUp, Ticket, Tokens};
 use schema::{DeviceId, ErrorCode};
 
 use super::request::{Body, Caller, bearer};
@@ -20,7 +20,8 @@ const CLIENT: HeaderName = HeaderName::from_static("hubbub-client");
 /// How the request came, as far as signing in cares.
 pub struct Way {
     peer: Peer,
-    is_native: bool,
+    /// Whether the client cannot use the refresh cookie.
+    pub(super) is_native: bool,
     is_page_of_ours: bool,
     headers: HeaderMap,
 }
@@ -30,14 +31,15 @@ impl FromRequestParts<Http> for Way {
 
     async fn from_request_parts(parts: &mut Parts, http: &Http) -> Result<Self, Problem> {
         let (peer, headers) = (Peer::of(parts, http), parts.headers.clone());
-        let is_native = headers.get(CLIENT).is_some_and(|client| client == "native");
+        let is_cross_origin = headers.get("sec-fetch-site").is_some_and(|site| site == "cross-site" || site == "same-site");
+        let is_native = is_cross_origin || headers.get(CLIENT).is_some_and(|client| client == "native");
         let is_page_of_ours = headers.contains_key(header::ORIGIN) && http.allows(&headers);
         Ok(Self { peer, is_native, is_page_of_ours, headers })
     }
 }
 
 impl Way {
-    fn origin(&self, device: DeviceId, label: String) -> Origin {
+    pub(super) fn origin(&self, device: DeviceId, label: String) -> Origin {
         Origin { address: self.peer.address, device, label }
     }
 
@@ -62,9 +64,9 @@ pub async fn sign_up(State(http): State<Http>, way: Way, Body(body): Body<SignUp
     Ok(tokens(&http, &way, signed_in, !way.is_native))
 }
 
-pub async fn log_in(State(http): State<Http>, way: Way, Body(body): Body<LogIn>) -> Result<Response, Problem> {
-    let LogIn { name, password, device, label } = body;
-    let signed_in = http.0.auth.log_in(&name, &password, way.origin(device, label)).await?;
+pub async fn log_in(State(http): State<Http>, way: Way, Body(body): Body<PasswordLogIn>) -> Result<Response, Problem> {
+    let PasswordLogIn { name, password, device, label, code } = body;
+    let signed_in = http.0.auth.log_in_with_code(&name, &password, code.as_deref(), way.origin(device, label)).await?;
     Ok(tokens(&http, &way, signed_in, !way.is_native))
 }
 
@@ -124,7 +126,7 @@ pub async fn ticket(State(http): State<Http>, Caller(who): Caller) -> Result<Jso
     Ok(Json(Ticket { ticket: http.0.auth.ticket(who).await?, expires_in_s: TICKET_S }))
 }
 
-fn tokens(http: &Http, way: &Way, signed_in: SignedIn, as_cookie: bool) -> Response {
+pub(super) fn tokens(http: &Http, way: &Way, signed_in: SignedIn, as_cookie: bool) -> Response {
     let SignedIn { identity, access, refresh } = signed_in;
     let cookie: Option<HeaderValue> = if as_cookie { cookie::keep(&refresh, http.0.config.refresh_days, way.peer) } else { None };
     let tokens = Tokens {

@@ -16,7 +16,7 @@ use parking_lot::RwLock;
 use schema::ErrorCode;
 
 use super::body::Shared;
-use super::{Http, Peer, Problem};
+use super::{Http, Peer, Problem, cors};
 use crate::telemetry::logs::{RequestId, Served};
 
 /// Longer than anything but a node in trouble takes; its clients resend.
@@ -24,7 +24,8 @@ const DEADLINE: Duration = Duration::from_secs(30);
 
 /// Scripts, styles and connections of our own only; nothing may frame us. A string becomes a script's address by the client's
 /// one policy (`web/app/src/model/trusted.ts`), and markup by none.
-const POLICY: &str = "default-src 'self'; connect-src 'self'{nodes}; img-src 'self' data: blob:; media-src 'self' blob:; \
+const POLICY: &str = "default-src 'self'; connect-src 'self'{nodes}; img-src 'self' data: blob:{nodes}; \
+    media-src 'self' blob:{nodes}; \
     style-src 'self' 'unsafe-inline'; worker-src 'self' blob:; object-src 'none'; base-uri 'self'; form-action 'self'; \
     frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types hubbub";
 
@@ -57,7 +58,7 @@ async fn answer(http: Http, request: Request, next: Next, id: RequestId, route: 
     let page = page_of(&http, &parts.headers);
     let response = match &page {
         Err(()) => Problem::new(ErrorCode::Forbidden, "origin not allowed; add it to `edge.origins`").into_response(),
-        Ok(Some(_)) if method == Method::OPTIONS => StatusCode::NO_CONTENT.into_response(),
+        Ok(Some(_)) if cors::is_preflight(&parts) => cors::preflight(&parts.headers),
         Ok(_) => {
             // Who waits to be told to go on sends nothing that is not asked for.
             let waits = parts.headers.contains_key(header::EXPECT);
@@ -72,10 +73,15 @@ async fn answer(http: Http, request: Request, next: Next, id: RequestId, route: 
     let mut response = write_out(response, is_api, &id);
     let status = response.status();
     add_headers(response.headers_mut(), peer, is_api, &id);
-    response.headers_mut().insert(header::CONTENT_SECURITY_POLICY, http.0.policy.clone());
+    response.headers_mut().entry(header::CONTENT_SECURITY_POLICY).or_insert_with(|| http.0.policy.clone());
     if let Ok(Some(origin)) = &page {
-        add_cors(response.headers_mut(), origin);
+        cors::allow(response.headers_mut(), origin);
     }
+    // Also without an `Origin`: a browser would otherwise answer a script's request from the copy that it cached for an <img>.
+    if is_api || matches!(page, Ok(Some(_))) {
+        response.headers_mut().append(header::VARY, HeaderValue::from_static("Origin"));
+    }
+    super::files::add_headers(&route, response.headers_mut());
     if is_api {
         let policy = HeaderValue::from_str(&format!("\"user\";q={};w=60", http.0.config.events_per_minute));
         response.headers_mut().extend(policy.map(|policy| (HeaderName::from_static("ratelimit-policy"), policy)));
@@ -94,8 +100,9 @@ async fn run(http: &Http, request: Request, next: Next) -> Response {
         return Problem::new(ErrorCode::Busy, "too many requests in flight; retry later").into_response();
     };
     http.0.used.set(1.0 - http.0.places.available_permits() as f64 / http.0.config.requests_max.max(1) as f64);
+    let deadline = super::files::deadline(&request).unwrap_or(DEADLINE);
     let work = AssertUnwindSafe(next.run(request)).catch_unwind();
-    match tokio::time::timeout(DEADLINE, work).await {
+    match tokio::time::timeout(deadline, work).await {
         Ok(Ok(response)) => response,
         Ok(Err(_)) => {
             tracing::error!("request handler panicked");
@@ -115,10 +122,12 @@ fn page_of(http: &Http, headers: &HeaderMap) -> Result<Option<HeaderValue>, ()> 
 fn write_out(mut response: Response, is_api: bool, id: &RequestId) -> Response {
     let status = response.status();
     if let Some(problem) = response.extensions_mut().remove::<Problem>() {
-        let cookie = response.headers_mut().remove(header::SET_COOKIE);
-        let mut response = problem.write(status, id);
-        response.headers_mut().extend(cookie.map(|cookie| (header::SET_COOKIE, cookie)));
-        return response;
+        let mut written = problem.write(status, id);
+        for name in [header::CONTENT_TYPE, header::CONTENT_LENGTH] {
+            response.headers_mut().remove(name);
+        }
+        written.headers_mut().extend(std::mem::take(response.headers_mut()));
+        return written;
     }
     let is_bare = is_api && status.is_client_error() && !response.headers().contains_key(header::CONTENT_TYPE);
     match status {
@@ -135,7 +144,9 @@ fn write_out(mut response: Response, is_api: bool, id: &RequestId) -> Response {
 }
 
 fn add_headers(headers: &mut HeaderMap, peer: Peer, is_api: bool, id: &RequestId) {
-    let mut set = |name: HeaderName, value: &'static str| drop(headers.insert(name, HeaderValue::from_static(value)));
+    let mut set = |name: HeaderName, value: &'static str| {
+        headers.entry(name).or_insert(HeaderValue::from_static(value));
+    };
     set(header::X_CONTENT_TYPE_OPTIONS, "nosniff");
     set(header::X_FRAME_OPTIONS, "DENY");
     set(header::REFERRER_POLICY, "no-referrer");
@@ -149,24 +160,6 @@ fn add_headers(headers: &mut HeaderMap, peer: Peer, is_api: bool, id: &RequestId
         set(header::CACHE_CONTROL, "no-store");
     }
     id.answer(headers);
-}
-
-/// Without credentials: a page elsewhere signs in with tokens in bodies, never with the cookie.
-fn add_cors(headers: &mut HeaderMap, origin: &HeaderValue) {
-    headers.insert(header::ACCESS_CONTROL_ALLOW_ORIGIN, origin.clone());
-    headers.append(header::VARY, HeaderValue::from_static("Origin"));
-    headers.insert(HeaderName::from_static("cross-origin-resource-policy"), HeaderValue::from_static("cross-origin"));
-    for (name, value) in [
-        (header::ACCESS_CONTROL_ALLOW_METHODS, "GET, POST, PUT, PATCH, DELETE"),
-        (
-            header::ACCESS_CONTROL_ALLOW_HEADERS,
-            "authorization, content-type, idempotency-key, hubbub-client, x-request-id, traceparent, tracestate",
-        ),
-        (header::ACCESS_CONTROL_EXPOSE_HEADERS, "retry-after, ratelimit, ratelimit-policy, x-request-id, traceresponse"),
-        (header::ACCESS_CONTROL_MAX_AGE, "600"),
-    ] {
-        headers.insert(name, HeaderValue::from_static(value));
-    }
 }
 
 /// By route, method and class of answer: handles are kept, so that a look-up by name is rare. There are as many as there are routes.

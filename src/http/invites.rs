@@ -17,7 +17,9 @@ pub async fn make(
     Admin(by): Admin,
     Body(body): Body<rest::MakeInvite>,
 ) -> Result<Json<rest::MadeInvite>, Problem> {
-    Ok(Json(http.0.auth.make_invite(Some(by), body).await?))
+    let made = http.0.auth.make_invite(Some(by), body).await?;
+    super::moderation::audit::target("invite", made.invite.id);
+    Ok(Json(made))
 }
 
 pub async fn take_back(State(http): State<Http>, _: Admin, At(invite): At<InviteId>) -> Result<StatusCode, Problem> {

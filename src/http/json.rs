@@ -72,7 +72,7 @@ async fn receive(request: Request, is_json: bool) -> Result<Bytes, Problem> {
     if is_json { Ok(body) } else { Err(Problem::new(ErrorCode::BadRequest, "Content-Type must be application/json")) }
 }
 
-fn parse<T: DeserializeOwned>(text: &[u8]) -> Result<T, Problem> {
+pub fn parse<T: DeserializeOwned>(text: &[u8]) -> Result<T, Problem> {
     let invalid = |why: &str| Problem::new(ErrorCode::BadRequest, format!("invalid request body: {why}"));
     if text.trim_ascii_start().first() != Some(&b'{') {
         return Err(invalid("expected a JSON object, such as {\"name\": \"value\"}"));
@@ -85,12 +85,15 @@ fn parse<T: DeserializeOwned>(text: &[u8]) -> Result<T, Problem> {
     parsed.map_err(|error| invalid(&error.0))
 }
 
-/// Returns how many fields were removed.
+/// Returns how many fields were removed. A `null` inside `custom` is the application's data, and stays.
 fn remove_nulls(value: &mut Value) -> usize {
+    if let Value::Array(items) = value {
+        return items.iter_mut().map(remove_nulls).sum();
+    }
     let Value::Object(fields) = value else { return 0 };
     let before = fields.len();
     fields.retain(|_, field| !field.is_null());
-    before - fields.len() + fields.values_mut().map(remove_nulls).sum::<usize>()
+    before - fields.len() + fields.iter_mut().filter(|(name, _)| *name != "custom").map(|(_, field)| remove_nulls(field)).sum::<usize>()
 }
 
 #[cfg(test)]

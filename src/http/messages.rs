@@ -3,6 +3,7 @@
 use axum::extract::State;
 use schema::RoomId;
 use schema::client::Act;
+use schema::event::Message;
 use schema::rest::{EditMessage, PostMessage};
 use serde::Deserialize;
 
@@ -16,8 +17,15 @@ pub async fn say(
     key: Key,
     Body(body): Body<PostMessage>,
 ) -> Result<Done, Problem> {
-    let PostMessage { text, reply, after } = body;
-    http.land(who, room, key, after, Act::Post { text, reply, origin: None }).await
+    let PostMessage { text, reply, after, attachments, thread, custom } = body;
+    http.land(
+        who,
+        room,
+        key,
+        after,
+        Act::post(Message { text, reply, origin: None, attachments, thread, custom, rewritten: false, converted: false }),
+    )
+    .await
 }
 
 pub async fn edit(

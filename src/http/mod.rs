@@ -7,36 +7,47 @@ mod body;
 mod channel_preview;
 mod channels;
 mod cookie;
+mod cors;
 mod devices;
 mod directory;
 mod docs;
 mod done;
+mod files;
 mod guard;
 mod history;
+mod identity;
+mod integration;
 mod invite_accept;
 mod invite_links;
 mod invites;
 mod json;
 mod members;
 mod messages;
+mod moderation;
+mod notify;
 mod ownership;
 mod pages;
 mod peer;
 mod people;
+mod previews;
+mod privacy;
 mod problem;
 mod reactions;
 mod reading;
 mod request;
 mod rooms;
+mod search;
 mod server;
+mod service;
+mod transfer;
 
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use actors::error::code_of;
 use actors::{Command, Node, Reply, View};
 use axum::Router;
-use axum::http::{HeaderMap, HeaderValue, header};
+use axum::http::{Extensions, HeaderMap, HeaderValue, header};
 use ipnet::IpNet;
 use metrics::{Gauge, gauge};
 use schema::client::{Act, Order};
@@ -45,10 +56,12 @@ use schema::{ErrorCode, RoomId, UserId};
 use tokio::sync::{Semaphore, oneshot};
 
 use crate::auth::{Auth, Identity};
+use crate::before_send::Gate;
 use crate::edge::Origins;
 use crate::telemetry::traces::root;
 use crate::telemetry::traces::traceparent::response;
 
+pub(crate) use integration::ServerApi;
 pub use peer::Peer;
 pub use problem::Problem;
 
@@ -90,6 +103,8 @@ struct Inner {
     /// How many of them are taken, 0 to 1.
     used: Gauge,
     pages: pages::Pages,
+    /// The services of the features, by type.
+    services: OnceLock<Extensions>,
 }
 
 impl Http {
@@ -105,19 +120,30 @@ impl Http {
         // One that is no origin lets nobody in; the configuration was checked and has none.
         let origins = Origins::new(config.origins.iter().chain(&config.nodes).cloned()).unwrap_or_default();
         let policy = guard::policy(&config.nodes);
-        Self(Arc::new(Inner { auth, node, admit, config, directory, origins, policy, places, used, pages }))
+        Self(Arc::new(Inner { auth, node, admit, config, directory, origins, policy, places, used, pages, services: OnceLock::new() }))
     }
 
     /// Everything but the WebSocket. Requests carry a `Peer` extension.
     pub fn router(&self) -> Router {
         macro_rules! mount {
             ($($method:ident $path:literal => $handler:path, $description:expr;)*) => {
-                docs::routes()$(.route($path, axum::routing::$method($handler)))*
+                Router::<Http>::new()$(.route($path, axum::routing::$method($handler)))*
             };
         }
-        let api = schema::with_routes!(mount);
+        let api = docs::routes()
+            .merge(schema::with_routes!(mount))
+            .merge(schema::with_moderation_routes!(mount))
+            .merge(schema::with_identity_routes!(mount))
+            .merge(schema::with_integration_routes!(mount))
+            .merge(schema::with_files_routes!(mount))
+            .merge(schema::with_previews_routes!(mount))
+            .merge(schema::with_search_routes!(mount))
+            .merge(schema::with_notify_routes!(mount))
+            .merge(schema::with_privacy_routes!(mount))
+            .merge(schema::with_transfer_routes!(mount));
         let guarded = axum::middleware::from_fn_with_state(self.clone(), guard::guard);
-        api.fallback(pages::serve).layer(guarded).with_state(self.clone())
+        let audited = axum::middleware::from_fn_with_state(self.clone(), moderation::audit::record);
+        api.layer(audited).fallback(pages::serve).layer(guarded).with_state(self.clone())
     }
 
     /// The same rule as for sockets: no page at all, our own, or a configured one, exactly.
@@ -156,7 +182,11 @@ impl Http {
             self.0.node.belongs(user, &order, parent);
         }
         let (answer, answered) = oneshot::channel();
-        self.0.node.command(Command { user, order, act, reply: Reply::Once(answer) });
+        let command = Command { user, order, act, reply: Reply::Once(answer) };
+        match self.0.services.get().and_then(Extensions::get::<Arc<Gate>>) {
+            Some(gate) => gate.commands([command]),
+            None => self.0.node.command(command),
+        }
         match answered.await {
             Ok(Ok(landed)) => Ok(Done { trace: key.parent.map(|parent| response(parent, root(landed.cmid))), landed }),
             Ok(Err(refusal)) => Err(refusal.into()),

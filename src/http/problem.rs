@@ -43,7 +43,7 @@ impl Problem {
         *response.status_mut() = status;
         let headers = response.headers_mut();
         headers.insert(header::CONTENT_TYPE, HeaderValue::from_static("application/problem+json"));
-        if code.is_temporary() {
+        if code.is_temporary() || retry_after_ms.is_some() {
             let seconds = retry_after_ms.unwrap_or(1000).div_ceil(1000).max(1);
             headers.insert(header::RETRY_AFTER, HeaderValue::from(seconds));
             if code == ErrorCode::RateLimited {
@@ -98,5 +98,17 @@ impl From<auth::Error> for Problem {
         }
         let detail = if let auth::Error::Store(_) = error { code.sentence().to_owned() } else { error.to_string() };
         Self { code, detail, retry_after_ms }
+    }
+}
+
+impl From<features::Error> for Problem {
+    fn from(error: features::Error) -> Self {
+        Self::new(error.code, error.detail)
+    }
+}
+
+impl From<store::Error> for Problem {
+    fn from(error: store::Error) -> Self {
+        actors::error::code_of(error).into()
     }
 }

@@ -26,6 +26,9 @@ impl FromRequestParts<Http> for Caller {
 
     async fn from_request_parts(parts: &mut Parts, http: &Http) -> Result<Self, Problem> {
         let token = bearer(&parts.headers).ok_or(ErrorCode::Unauthenticated)?;
+        if token.starts_with(features::server_api::KEY_PREFIX) {
+            return Err(Problem::new(ErrorCode::Unauthenticated, "this route requires a user's access token, not an API key"));
+        }
         Ok(Self(http.0.auth.check(token)?))
     }
 }
@@ -98,6 +101,10 @@ impl FromRequestParts<Http> for Key {
 }
 
 impl Key {
+    pub fn is_given(&self) -> bool {
+        self.given.is_some()
+    }
+
     /// The key of one further event of the same request. A header cannot contain a line break, so no caller's key equals it.
     pub fn step(&self, name: &str) -> Self {
         Self { given: self.given.as_ref().map(|key| format!("{key}\n{name}")), parent: self.parent }

@@ -13,5 +13,10 @@ pub async fn info(State(http): State<Http>) -> Result<Json<ServerInfo>, Problem>
         SignUpPolicy::Invite => SignUpMode::Invite,
         SignUpPolicy::Closed => SignUpMode::Closed,
     };
-    Ok(Json(ServerInfo { setup_required: http.0.auth.is_setup_required().await?, signup, directory: http.0.directory }))
+    Ok(Json(ServerInfo {
+        setup_required: http.0.auth.is_setup_required().await?,
+        signup,
+        directory: http.0.directory,
+        sso: http.0.auth.sso().cloned(),
+    }))
 }

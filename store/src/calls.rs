@@ -17,7 +17,7 @@ use tokio::sync::Semaphore;
 use tokio::time::Instant;
 
 use crate::breaker::Breaker;
-use crate::{Answer, Error, Expect, Put, Range, Records, Row, Write};
+use crate::{Answer, Barrier, Error, Expect, Put, Range, Records, Row, Write};
 
 pub struct Calls {
     records: Arc<dyn Records>,
@@ -117,6 +117,9 @@ impl Records for Calls {
     }
     fn sync(&self) -> Answer<'_, Result<(), Error>> {
         self.records.sync()
+    }
+    fn write_barrier(&self) -> Answer<'_, Result<Option<Barrier<'_>>, Error>> {
+        self.records.write_barrier()
     }
     fn refuse_base_level(&self) -> Answer<'_, Result<(), Error>> {
         self.records.refuse_base_level()

@@ -46,6 +46,10 @@ pub async fn copy(from: &Embedded, to: &dyn Records, done: Option<Key>, mut told
     while let Some((last, count)) = put.try_next().await? {
         told(&last, count);
     }
+    // `compare` finds whatever a power cut took before this point.
+    if let Some(barrier) = to.write_barrier().await? {
+        barrier.await?;
+    }
     to.sync().await
 }
 
@@ -56,7 +60,8 @@ pub async fn compare(from: &Embedded, to: &dyn Records, mut told: impl FnMut(usi
         let rows = from.rows(after, PAGE_ROWS).await?;
         let Some(last) = rows.last().map(|row| row.key.clone()) else { return Ok((ours, theirs)) };
         let rows: Vec<Row> = rows.into_iter().filter(moves).collect();
-        let ranges = rows.chunk_by(|one, next| is_beside(&one.key, &next.key)).map(range_of);
+        // A database reads request keys only one at a time.
+        let ranges = rows.chunk_by(|one, next| one.key.table != Table::RequestKeys && is_beside(&one.key, &next.key)).map(range_of);
         let scan = |range: Range| insist(move || to.scan(range.clone()));
         let found: Vec<Vec<Row>> = stream::iter(ranges).map(scan).buffered(AT_ONCE).try_collect().await?;
         told(rows.len());

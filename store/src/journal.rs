@@ -24,6 +24,7 @@ pub trait Journal: Send + Sync + 'static {
 
     /// Drops whole segments all of whose blocks are ≤ `upto`. Reading a trimmed block answers from the first kept one.
     /// Records written before this call are durable before a block is dropped: a watermark never falls below what was trimmed.
+    /// On a store with a write barrier, the caller must have written the watermark behind one.
     fn trim(&self, slot: SlotId, upto: u64) -> Answer<'_, Result<(), Error>>;
 
     /// The grant from which epochs are made (`grant << 16 | activation`) while no Raft log gives one: it rises with every

@@ -4,10 +4,9 @@
 use std::collections::VecDeque;
 use std::ops::RangeInclusive;
 
-use schema::limits::{SEGMENT_BLOCKS_MAX, SEGMENT_MS_MAX};
 use uuid::Uuid;
 
-use crate::{Append, Appended, Fenced};
+use crate::{Append, Appended, Fenced, SegmentLimits};
 
 /// Invariant: `segments` are in order and without a gap; the last one ends at `head`. Epoch 0: nobody fenced the slot yet.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -107,6 +106,7 @@ impl Ledger {
 
     /// Asked of the last segment: full, or too old (a clock that went back keeps it open).
     fn is_sealed(&self, last: &Segment, now_ms: u64) -> bool {
-        self.head + 1 - last.first >= SEGMENT_BLOCKS_MAX || now_ms.saturating_sub(last.opened_at) >= SEGMENT_MS_MAX
+        let limits = SegmentLimits::current();
+        self.head + 1 - last.first >= limits.blocks || now_ms.saturating_sub(last.opened_at) >= limits.age_ms
     }
 }

@@ -10,6 +10,7 @@ pub mod conformance;
 pub mod copy;
 pub mod cql;
 pub mod embedded;
+pub mod encryption;
 pub mod ephemeral;
 pub mod error;
 mod grant;
@@ -21,6 +22,7 @@ mod metrics;
 pub mod op;
 pub mod records;
 pub mod remote;
+mod segment_limits;
 pub mod sim;
 
 use std::future::Future;
@@ -33,8 +35,9 @@ pub use ephemeral::Ephemeral;
 pub use error::Error;
 pub use insist::insist;
 pub use journal::{Append, Appended, Fenced, Journal, StoredBlock};
-pub use records::{Expect, Put, Range, Records, RecordsExt, Row, Write};
+pub use records::{Barrier, Expect, Put, Range, Records, RecordsExt, Row, Write};
 pub use remote::{Remote, RemoteConfig};
+pub use segment_limits::SegmentLimits;
 pub use sim::SimStore;
 
 /// What the traits' calls return: they are used behind `Arc<dyn …>`.

@@ -73,7 +73,9 @@ impl Reads {
         )
     }
     pub fn count(&self, table: Table) {
-        // Tables have the numbers from 1 on.
-        self.0[table as usize - 1].increment(1);
+        // Table numbers have gaps.
+        if let Some(index) = Table::ALL.iter().position(|known| *known == table) {
+            self.0[index].increment(1);
+        }
     }
 }

@@ -6,6 +6,10 @@ use schema::record::{Key, Record};
 
 use crate::{Answer, Error};
 
+/// Resolves when the plain writes made between its creation and its first poll are durable, which can take many seconds.
+/// After an error any of them may be lost, and the caller must repeat them.
+pub type Barrier<'a> = Answer<'a, Result<(), Error>>;
+
 /// The raw calls, over bytes; `RecordsExt` gives them types. A row above `op::{KEY_BYTES_MAX, VALUE_BYTES_MAX}` is refused as
 /// `Unusable`, and the whole call with it; to read under such a key finds nothing.
 pub trait Records: Send + Sync + 'static {
@@ -33,8 +37,14 @@ pub trait Records: Send + Sync + 'static {
     /// Conditional tables only: removes the row whatever it holds.
     fn delete(&self, key: Key) -> Answer<'_, Result<(), Error>>;
 
-    /// Everything written before this call survives a power cut once it answers.
+    /// Everything written before this call survives a power cut once it answers, unless the store has a [`Self::write_barrier`].
     fn sync(&self) -> Answer<'_, Result<(), Error>>;
+
+    /// Returns a barrier if the store syncs plain writes on its own schedule, and `None` if [`Self::sync`] is enough.
+    /// The caller must take the barrier before its writes and await it after them. A decorator must forward this call.
+    fn write_barrier(&self) -> Answer<'_, Result<Option<Barrier<'_>>, Error>> {
+        Box::pin(async { Ok(None) })
+    }
 
     /// Makes the store refuse nodes of the base feature level, which do not read the stored level. Use [`crate::level::raise`].
     ///

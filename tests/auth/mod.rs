@@ -1,6 +1,7 @@
 //! What signing in promises, seen from outside over a store: accounts, logins, tokens, and the attacks on them.
 
 mod accounts;
+mod external;
 mod invites;
 mod logins;
 mod names;

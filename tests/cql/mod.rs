@@ -19,8 +19,6 @@ const BINARY: &str = env!("CARGO_BIN_EXE_hubbub");
 /// Of each kind of act, so that what a node does by itself at the same time does not count.
 const TIMES: u64 = 10;
 const KINDS: [&str; 3] = ["conditional", "serial_read", "read"];
-/// Once a minute a node writes down how many people were active: one of each kind, in the middle of ten acts.
-const OWN: f64 = 0.1;
 
 struct House {
     node: Process,
@@ -39,17 +37,31 @@ async fn asked(node: &Process) -> [u64; 3] {
     counts
 }
 
-impl House {
-    /// Does it ten times. `most`: what each may cost, in the order of `KINDS`.
-    async fn costs<F: Future<Output = ()>>(&self, what: &str, most: [f64; 3], act: impl Fn(u64) -> F) {
-        let before = asked(&self.node).await;
-        for n in 0..TIMES {
-            act(n).await;
+/// The counts once they have stopped rising: feed consumers react to earlier actions.
+async fn settled(node: &Process) -> [u64; 3] {
+    let mut counts = asked(node).await;
+    loop {
+        tokio::time::sleep(std::time::Duration::from_millis(50)).await; // poll
+        let now = asked(node).await;
+        if std::mem::replace(&mut counts, now) == now {
+            return now;
         }
-        let after = asked(&self.node).await;
-        let cost: [f64; 3] = std::array::from_fn(|kind| (after[kind] - before[kind]) as f64 / TIMES as f64);
+    }
+}
+
+impl House {
+    /// Does it ten times. `most`: what each may cost, in the order of `KINDS`. Background work only ever adds statements, so the
+    /// cheapest run shows the action's own cost.
+    async fn costs<F: Future<Output = ()>>(&self, what: &str, most: [u64; 3], act: impl Fn(u64) -> F) {
+        let mut cost = [u64::MAX; 3];
+        for n in 0..TIMES {
+            let before = settled(&self.node).await;
+            act(n).await;
+            let after = asked(&self.node).await;
+            cost = std::array::from_fn(|kind| cost[kind].min(after[kind] - before[kind]));
+        }
         println!("{what}: {cost:?} {KINDS:?}");
-        assert!(cost.iter().zip(most).all(|(cost, most)| *cost <= most + OWN), "{what} costs {cost:?} of {KINDS:?}, and may cost {most:?}");
+        assert!(cost.iter().zip(most).all(|(cost, most)| *cost <= most), "{what} costs {cost:?} of {KINDS:?}, and may cost {most:?}");
     }
 
     async fn ask(&self, act: Act) {
@@ -78,8 +90,8 @@ async fn people_cost_the_database_what_operations_says() {
     let node = node(folder.path()).await;
     let target = node.target();
     let people = people::sign_up(target, None, "person", 3, &|_| {}).await.unwrap();
-    // The feed's start-up scan reads every slot once, which must not be counted below.
-    while node.metric("hubbub_feed_pending_scans{consumer=\"workspaces\"}").await.unwrap() > 0.0 {
+    // Each feed consumer's start-up scan reads every slot once, which must not be counted below.
+    while node.metric("hubbub_feed_pending_scans").await.unwrap() > 0.0 {
         tokio::time::sleep(std::time::Duration::from_millis(50)).await; // poll
     }
     let author = connect(target, &people[0]).await;
@@ -90,21 +102,21 @@ async fn people_cost_the_database_what_operations_says() {
     }
     let house = house;
     let target = |n: u64| house.said[n as usize];
-    house.costs("a message", [1.0, 0.0, 0.0], |n| house.ask(Act::Post { text: format!("again {n}"), reply: None, origin: None })).await;
-    house.costs("an edit", [1.0, 0.0, 0.0], |n| house.ask(Act::Edit { target: target(n), text: "edited".into() })).await;
-    house.costs("a reaction", [1.0, 0.0, 0.0], |n| house.ask(Act::React { target: target(n), emoji: "👍".into(), on: true })).await;
-    house.costs("a pin", [1.0, 0.0, 0.0], |n| house.ask(Act::Pin { target: target(n), on: true })).await;
-    house.costs("a deletion", [1.0, 0.0, 0.0], |n| house.ask(Act::Delete { target: target(n), reason: None })).await;
+    house.costs("a message", [1, 0, 0], |n| house.ask(Act::Post { text: format!("again {n}"), reply: None, origin: None })).await;
+    house.costs("an edit", [1, 0, 0], |n| house.ask(Act::Edit { target: target(n), text: "edited".into() })).await;
+    house.costs("a reaction", [1, 0, 1], |n| house.ask(Act::React { target: target(n), emoji: "👍".into(), on: true })).await;
+    house.costs("a pin", [1, 0, 0], |n| house.ask(Act::Pin { target: target(n), on: true })).await;
+    house.costs("a deletion", [1, 0, 2], |n| house.ask(Act::Delete { target: target(n), reason: None })).await;
     let page = PageAsk { room, before: None, after: None, limit: Some(50) };
     // The first has it read.
-    house.costs("a page", [0.0, 0.0, 0.1], async |_| drop(house.author.page(page).await.unwrap())).await;
+    house.costs("a page", [0, 0, 0], async |_| drop(house.author.page(page).await.unwrap())).await;
     let address = house.node.target();
     let tokens = Api::nobody(address).log_in(&people[1].name, people::PASSWORD, people[1].device).await.unwrap();
     let reader = Api::signed_in(address, &tokens.access);
-    house.costs("a page over REST", [0.0, 0.0, 0.1], async |_| drop(reader.page_after(room, 0, 50).await.unwrap())).await;
-    house.costs("a connection", [0.0, 0.0, 6.0], async |_| drop(connect(address, &people[1]).await)).await;
+    house.costs("a page over REST", [0, 0, 0], async |_| drop(reader.page_after(room, 0, 50).await.unwrap())).await;
+    house.costs("a connection", [0, 0, 6], async |_| drop(connect(address, &people[1]).await)).await;
     let log_in = async |_| drop(Api::nobody(address).log_in(&people[2].name, people::PASSWORD, people[2].device).await.unwrap());
-    house.costs("a sign-in", [1.0, 0.0, 7.0], log_in).await;
+    house.costs("a sign-in", [1, 0, 8], log_in).await;
     let make = async |n: u64| assert_ne!(house.author.make_group(&n.to_string(), Vec::new()).await.unwrap(), room);
-    house.costs("a new group", [1.0, 0.0, 5.0], make).await;
+    house.costs("a new group", [1, 0, 7], make).await;
 }

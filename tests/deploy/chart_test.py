@@ -23,6 +23,7 @@ EVERYTHING = {
     "redis": {"url": "rediss://redis:6379", "secret": "redis"},
     "service": {"type": "LoadBalancer", "port": 443, "tlsSecret": "certificate", "annotations": {"a": "b"}},
     "config": {"auth": {"signup": "invite"}, "limits": {"user_events_per_minute": 1000000}, "edge": {"origins": ["https://a.example"]}},
+    "envSecret": "credentials",
     "autoscaling": {"enabled": True},
     "serviceMonitor": {"enabled": True, "labels": {"a": "b"}},
     "prometheusRule": {"enabled": True, "labels": {"a": "b"}},
@@ -32,6 +33,7 @@ EVERYTHING = {
     "tolerations": [{"operator": "Exists"}],
     "podAnnotations": {"a": "b"},
 }
+SCYLLADB = yaml.safe_load(pathlib.Path(CHART, "values-scylladb.yaml").read_text(encoding="utf-8"))
 
 
 def rendered(values):
@@ -57,7 +59,7 @@ class Chart(unittest.TestCase):
         self.assertEqual((found["errors"], [each for each in found["messages"] if each["severity"] > 1]), ([], []))
 
     def test_every_object_is_as_kubernetes_wants_it(self):
-        for values in ({}, EVERYTHING):
+        for values in ({}, EVERYTHING, SCYLLADB):
             for each in rendered(values):
                 if each["kind"] not in FOREIGN:
                     kubernetes_validate.validate(each, KUBERNETES, strict=True)

@@ -39,6 +39,18 @@ class Fly(unittest.TestCase):
         file = tomllib.loads((ROOT / "deploy/fly.toml").read_text(encoding="utf-8"))
         self.assertEqual(complaints(file["env"]), "")
 
+    def test_it_trusts_the_proxy_and_sizes_the_volume(self):
+        file = tomllib.loads((ROOT / "deploy/fly.toml").read_text(encoding="utf-8"))
+        self.assertIn("HUBBUB_EDGE_TRUSTED_PROXIES", file["env"])
+        self.assertGreater(int(file["mounts"][0]["initial_size"].removesuffix("gb")), 1)
+
+
+class Image(unittest.TestCase):
+    def test_the_build_context_has_every_workspace_crate(self):
+        crates = tomllib.loads((ROOT / "Cargo.toml").read_text(encoding="utf-8"))["workspace"]["members"]
+        allowed = (ROOT / "deploy/Dockerfile.dockerignore").read_text(encoding="utf-8").splitlines()
+        self.assertEqual([crate for crate in crates if f"!{crate}" not in allowed], [])
+
 
 class Compose(unittest.TestCase):
     def setUp(self):
@@ -54,6 +66,15 @@ class Compose(unittest.TestCase):
         self.assertGreater(len(nodes), 1)
         for node in nodes:
             self.assertEqual(complaints(node["environment"]), "")
+
+    def test_other_images_without_capabilities_do_not_start_as_root(self):
+        for service in self.file["services"].values():
+            if "cap_drop" in service and "build" not in service:
+                self.assertIn("user", service)
+
+    def test_prometheus_retains_the_error_budget_window(self):
+        flags = dict(flag.split("=") for flag in self.file["services"]["prometheus"]["command"])
+        self.assertGreaterEqual(int(flags["--storage.tsdb.retention.time"].removesuffix("d")), 30)
 
     def test_every_file_of_its_folder_that_it_mounts_is_there(self):
         sources = [volume.split(":")[0] for service in self.file["services"].values() for volume in service.get("volumes", [])]

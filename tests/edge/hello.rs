@@ -30,6 +30,9 @@ fn a_post_goes_up_and_its_answer_and_event_come_down_in_both_formats() {
             prev: None,
             text: "hi".to_owned(),
             reply: None,
+            attachments: Vec::new(),
+            thread: None,
+            custom: None,
         });
         client.write(&frame(if format == Format::Json { 0x81 } else { 0x82 }, &format.encode(&post)));
         assert_eq!(world.event(), (connection, post));

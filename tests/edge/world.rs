@@ -40,7 +40,7 @@ pub fn room(n: u8) -> RoomId {
 
 /// A message of a room.
 pub fn message(room: RoomId, seq: u64, text: &str) -> Encoded {
-    let body = EventBody::Message(Message { text: text.to_owned(), reply: None, origin: None });
+    let body = EventBody::Message(Message { text: text.to_owned(), reply: None, origin: None, ..Default::default() });
     Encoded::new(ServerEvent::Event(Event { room, seq, ordinal: seq, at: seq, user: user(9), cmid: Cmid::default(), body }))
 }
 

@@ -1,8 +1,9 @@
-"""Holds a real node's REST API to docs/api/openapi.json: every operation is called, and answers with a status and a body that
+"""Holds a real node's REST API to docs/api/openapi.json: every core operation is called, and answers with a status and a body that
 the document describes. What rooms decide is tested elsewhere."""
 
 import json
 import pathlib
+import re
 import time
 import unittest
 import urllib.error
@@ -18,6 +19,8 @@ ROOT = pathlib.Path(__file__).parents[2]
 API = json.loads((ROOT / "docs/api/openapi.json").read_text(encoding="utf-8"))
 METHODS = ("get", "post", "put", "patch", "delete")
 OPERATIONS = {item[method]["operationId"]: (method, path, item[method]) for path, item in API["paths"].items() for method in METHODS if method in item}
+# The tests in web/e2e call the operations of the features.
+CORE = re.findall(r'operation\(\s*"(\w+)"', (ROOT / "schema/src/routes/table.rs").read_text(encoding="utf-8"))
 
 
 def fits(schema, value):
@@ -29,11 +32,11 @@ class Person:
     def __init__(self, address):
         self.address, self.token, self.called = address, None, set()
 
-    def call(self, name, body=None, key=None, headers=None, query=None, **places):
+    def call(self, name, body=None, key=None, headers=None, query=None, path_values=None, **places):
         """Calls an operation by its id; the answer has to be one that the document describes. Gives status and body."""
         method, path, spec = OPERATIONS[name]
         self.called.add(name)
-        path = path.format(**{place: urllib.parse.quote(str(value), safe="") for place, value in places.items()})
+        path = path.format(**{place: urllib.parse.quote(str(value), safe="") for place, value in (path_values or places).items()})
         path += "?" + urllib.parse.urlencode(query) if query else ""
         headers = dict(headers or {}) | ({"authorization": f"Bearer {self.token}"} if self.token else {})
         headers |= {"idempotency-key": key} if key else {}
@@ -90,7 +93,7 @@ class Routes(unittest.TestCase):
         self.inviting(ann, bob)
         self.onboarding(ann, self.person("cat"))
         self.signing(ann, bob)
-        self.assertEqual(set(OPERATIONS) - ann.called - bob.called, set(), "operations that nobody called")
+        self.assertEqual(set(CORE) - ann.called - bob.called, set(), "operations that nobody called")
 
     def until(self, look):
         """What is there once something is."""
@@ -212,9 +215,8 @@ class Routes(unittest.TestCase):
         nobody = Person(self.node.address)
         for name, (_, path, spec) in OPERATIONS.items():
             if spec.get("security") != []:
-                places = {"room": uuid7(), "user": uuid7(), "login": uuid7(), "invite": uuid7(), "seq": 1, "emoji": "x"}
-                places = {place: value for place, value in places.items() if f"{{{place}}}" in path}
-                status, problem = nobody.call(name, **places)
+                places = {place: 1 if place in ("seq", "root") else uuid7() for place in re.findall(r"{(\w+)}", path)}
+                status, problem = nobody.call(name, path_values=places)
                 self.assertEqual((status, problem["code"]), (401, "unauthenticated"), name)
 
     def test_the_node_serves_its_own_documents(self):

@@ -72,9 +72,9 @@ macro_rules! tests {
 
 tests! {
     client_json client_msgpack server_json server_msgpack
-    block event record peer rest mention
+    block event record peer rest mention search_query image
     frames handshake http_request token
-    import_line config order
+    import_line import_export import_markup config order
     store_row store_log backup history
     link remote wish question
 }

@@ -125,7 +125,7 @@ async fn markup_in_names_and_texts_comes_back_as_the_text_it_is() {
 async fn unknown_addresses_and_methods_are_refused_in_the_one_form() {
     let house = House::new().await;
     assert_eq!(house.ask("GET", "/v1/nothing", &[], None).await.code(), "not_found");
-    let answer = house.ask("DELETE", "/v1/me", &[], None).await;
+    let answer = house.ask("PUT", "/v1/me", &[], None).await;
     assert_eq!((answer.status, answer.code().as_str()), (405, "bad_request"));
     assert!(answer.header("allow").unwrap().contains("patch"));
 }

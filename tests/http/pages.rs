@@ -54,11 +54,10 @@ async fn every_route_of_the_document_is_there() {
     let document = house.ask("GET", "/openapi.json", &[], None).await.json();
     let id = uuid::Uuid::now_v7().to_string();
     for (path, methods) in document["paths"].as_object().unwrap() {
-        let asked =
-            path.replace("{room}", &id).replace("{user}", &id).replace("{login}", &id).replace("{seq}", "1").replace("{emoji}", "x");
+        let asked = path.split('/').map(|part| if part.starts_with('{') { id.as_str() } else { part }).collect::<Vec<_>>().join("/");
         for (method, _) in methods.as_object().unwrap().iter().filter(|(_, route)| route.get("responses").is_some()) {
             let answer = house.ask(&method.to_uppercase(), &asked, &[], None).await;
-            assert!(!matches!(answer.status, 404 | 405), "{method} {path}: {answer:?}");
+            assert!(answer.status != 405 && !answer.body.contains("no such route"), "{method} {path}: {answer:?}");
         }
     }
 }

@@ -78,7 +78,8 @@ fn a_long_conversation_is_imported_exactly_once() {
     assert_eq!(plain.len(), messages);
     assert!(plain == written(&file), "history differs from the file");
     assert!(said_first.is_sorted_by_key(|(at, ..)| *at), "times are kept as data, in the file's order");
-    assert_eq!(import(folder.path(), &file, "general"), first);
+    let second = import(folder.path(), &file, "general");
+    assert_eq!((&second["room"], &second["lines"], &second["existing"]), (&first["room"], &first["lines"], &first["messages"]));
     assert_eq!(said(folder.path(), &room).len(), messages, "a second run adds nothing");
 }
 

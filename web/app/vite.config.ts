@@ -4,14 +4,16 @@ import tailwindcss from '@tailwindcss/vite';
 import react from '@vitejs/plugin-react';
 import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vite';
+import { apiViewer } from './build/api-viewer.ts';
 import { emoji } from './build/emoji.ts';
+import { hosting } from './build/hosting.ts';
 import { serviceWorker } from './build/worker.ts';
 
 const node = process.env.HUBBUB_NODE ?? 'http://127.0.0.1:8080';
 
 export default defineConfig({
   base: './',
-  plugins: [react(), tailwindcss(), emoji(), serviceWorker()],
+  plugins: [react(), tailwindcss(), emoji(), serviceWorker(), apiViewer(), hosting()],
   resolve: {
     alias: {
       // The browser build of this one writes innerHTML, which Trusted Types refuse.

@@ -2,10 +2,12 @@
 
 mod acquaintance;
 mod last_seen;
+mod notices;
 pub mod outlet;
 pub mod presence;
 pub mod relay;
 mod service;
 pub mod subscribers;
+mod topics;
 
 pub use service::{Delivery, room_state, unavailable};

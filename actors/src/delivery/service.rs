@@ -24,6 +24,7 @@ pub struct Delivery {
     pub presence: Arc<Presence>,
     pub relay: Arc<Relay>,
     pub router: Arc<Router>,
+    pub topics: super::topics::Topics,
 }
 
 impl Delivery {

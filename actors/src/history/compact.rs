@@ -4,6 +4,7 @@
 
 use std::ops::RangeInclusive;
 
+use schema::record::ExpiredRange;
 use schema::{Event, EventBody, RoomId, UserId, limits, rest};
 use store::Error;
 
@@ -38,22 +39,29 @@ impl Reader {
 
     /// `older` events up to and including `pivot`, and `newer` events after it.
     async fn read_compact(&self, room: RoomId, view: &View, pivot: u64, older: usize, newer: usize) -> Result<rest::Page, Error> {
-        let tail = self.tail(room).await?;
-        let (mut events, below) = self.scan(room, 1..=pivot, Direction::Older, older, is_in_timeline).await?;
-        let (later, above) = self.scan(room, pivot + 1..=view.head, Direction::Newer, newer, is_in_timeline).await?;
+        let (tail, expired) = (self.tail(room).await?, self.expired_ranges(room).await?);
+        let (mut events, below) = self.scan(room, &expired, 1..=pivot, Direction::Older, older, is_in_timeline).await?;
+        let (later, above) = self.scan(room, &expired, pivot + 1..=view.head, Direction::Newer, newer, is_in_timeline).await?;
         events.reverse();
         events.extend(later);
         let (from, to) = (below.end() + 1, above.start() - 1);
-        let marks = self.all_marks(room, from, to, &tail).await?;
+        let (mut marks, mut next) = (Vec::new(), from);
+        for range in &expired {
+            marks.extend(self.all_marks(room, next, to.min(range.after), &tail).await?);
+            next = next.max(range.seq + 1);
+        }
+        marks.extend(self.all_marks(room, next, to, &tail).await?);
+        marks.sort_by_key(|mark| mark.seq);
         Ok(rest::Page { room, from, to, head: view.head, ordinal: view.ordinal, events, marks })
     }
 
     /// The seq of the first message at or after `at`, or `head`. Only messages are compared: other events carry the time of the import.
     pub(super) async fn first_at(&self, room: RoomId, head: u64, at: u64) -> Result<u64, Error> {
+        let expired = self.expired_ranges(room).await?;
         let (mut low, mut high, mut first) = (1, head, head);
         while low <= high {
             let middle = low.midpoint(high);
-            match self.scan(room, middle..=high, Direction::Newer, 1, EventBody::is_message).await?.0.first() {
+            match self.scan(room, &expired, middle..=high, Direction::Newer, 1, EventBody::is_message).await?.0.first() {
                 Some(message) if said_at(message) < at => low = message.seq + 1,
                 Some(message) => (first, high) = (message.seq, middle - 1),
                 None => high = middle - 1,
@@ -66,6 +74,7 @@ impl Reader {
     async fn scan(
         &self,
         room: RoomId,
+        expired: &[ExpiredRange],
         range: RangeInclusive<u64>,
         direction: Direction,
         limit: usize,
@@ -76,6 +85,14 @@ impl Reader {
         for _ in 0..CHUNKS_MAX {
             if low > high || limit == 0 {
                 break;
+            }
+            let position = if direction == Direction::Older { high } else { low };
+            if let Some(skipped) = expired.iter().find(|range| range.after < position && position <= range.seq) {
+                match direction {
+                    Direction::Older => high = skipped.after.max(low - 1),
+                    Direction::Newer => low = skipped.seq.min(high) + 1,
+                }
+                continue;
             }
             let chunk = match direction {
                 Direction::Older => self.events(room, low.max(high.saturating_sub(size - 1)), high).await?.into_iter().rev().collect(),

@@ -8,23 +8,26 @@ use futures_util::future::try_join_all;
 use quick_cache::sync::Cache;
 use schema::mention::Mentions;
 use schema::peer::OwnRoom;
-use schema::record::{Annotation, HistoryRow, Key, MentionRow};
+use schema::record::{Annotation, ExpiredRange, ExpiredRanges, HistoryRow, Key, MentionRow};
 use schema::{Event, EventBody, RoomId, UserId};
 use store::records::decode;
-use store::{Error, Range, RecordsExt};
+use store::{Error, Range};
 
+use super::expired::skip_expired;
 use super::{Reader, View};
 
 /// Mentions reported per room, oldest first.
 const REPORTED_MAX: usize = 100;
 /// Index rows read per room, for the user and for the channel each.
 const CANDIDATES_MAX: usize = 1_000;
+/// Index partitions read per room, newest first. They cover two million events.
+const BUCKETS_MAX: usize = 16;
 const CONCURRENT_CHECKS: usize = 16;
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Shares reads between the members of a room. Keys contain the room's head, so entries never go stale.
 pub(super) struct MentionCache {
-    latest: Cache<(RoomId, u64), u64>,
+    latest: Cache<(RoomId, u64), (u64, Vec<ExpiredRange>)>,
     /// By room, head and message.
     current: Cache<(RoomId, u64, u64), Option<Mentions>>,
 }
@@ -42,9 +45,9 @@ impl Reader {
             return own;
         }
         // Boxed so that rooms without unread messages do not pay for the size of this future.
-        let found = Box::pin(tokio::time::timeout(LOOKUP_TIMEOUT, self.unread_mentions(user, &own, view.head))).await;
+        let found = Box::pin(tokio::time::timeout(LOOKUP_TIMEOUT, self.unread(user, &own, view.head))).await;
         match found.unwrap_or_else(|_| Err(Error::Unknown("timed out".into()))) {
-            Ok(mentions) => OwnRoom { mentions, ..own },
+            Ok(current) => current,
             Err(error) => {
                 tracing::debug!(%error, room = %own.room, "failed to look up mentions; using the session's list");
                 own
@@ -52,19 +55,24 @@ impl Reader {
         }
     }
 
-    async fn unread_mentions(&self, user: UserId, own: &OwnRoom, head: u64) -> Result<Vec<u64>, Error> {
+    async fn unread(&self, user: UserId, own: &OwnRoom, head: u64) -> Result<OwnRoom, Error> {
+        let (latest, expired) = self.latest_mention(own.room, head).await?;
+        let own = OwnRoom { mark: skip_expired(own.mark, &expired, head), ..own.clone() };
+        Ok(OwnRoom { mentions: self.unread_mentions(user, &own, head, latest).await?, ..own })
+    }
+
+    async fn unread_mentions(&self, user: UserId, own: &OwnRoom, head: u64, latest: u64) -> Result<Vec<u64>, Error> {
         let (room, read) = (own.room, own.mark.seq);
-        if read >= head || (own.mentions.is_empty() && self.latest_mention(room, head).await? <= read) {
+        if read >= head || (own.mentions.is_empty() && latest <= read) {
             return Ok(Vec::new());
         }
         let tail = self.tail(room).await?;
         let applies = |mentions: &Mentions| mentions.includes(user, own.since);
         let recent = tail.iter().filter_map(|event| Mentions::of(event)).filter(applies).map(|mentions| mentions.seq);
         let mut candidates: BTreeSet<u64> = recent.chain(own.mentions.iter().copied()).collect();
-        let ranges = vec![
-            between(MentionRow::key_of(user, room, read + 1), MentionRow::key_of(user, room, u64::MAX)),
-            between(MentionRow::channel_key(room, read.max(own.since) + 1), MentionRow::channel_key(room, u64::MAX)),
-        ];
+        let mut ranges = vec![between(MentionRow::key_of(user, room, read + 1), MentionRow::key_of(user, room, u64::MAX))];
+        ranges.extend(buckets(read + 1, head, |seq| MentionRow::index_key(user, room, seq)));
+        ranges.extend(buckets(read.max(own.since) + 1, head, |seq| MentionRow::channel_key(room, seq)));
         for row in self.records.scan_all(ranges).await?.iter().flatten() {
             candidates.insert(decode::<MentionRow>(row)?.seq);
         }
@@ -81,12 +89,18 @@ impl Reader {
         Ok(found)
     }
 
-    /// The seq of the newest message that ever had a mention, or 0.
-    async fn latest_mention(&self, room: RoomId, head: u64) -> Result<u64, Error> {
+    /// The seq of the newest message that ever had a mention, or 0, and the expired ranges, which share its partition.
+    async fn latest_mention(&self, room: RoomId, head: u64) -> Result<(u64, Vec<ExpiredRange>), Error> {
         let read = async {
             let tail = self.tail(room).await?;
-            let stored = self.records.fetch::<MentionRow>(MentionRow::latest_key(room)).await?.map_or(0, |(row, _)| row.seq);
-            Ok(tail.iter().filter_map(|event| Mentions::of(event)).map(|mentions| mentions.seq).fold(stored, u64::max))
+            let (mut stored, mut expired) = (0, Vec::new());
+            for row in self.records.scan(Range::all(MentionRow::latest_key(room), 2)).await? {
+                match row.key.sort.is_empty() {
+                    true => stored = decode::<MentionRow>(&row)?.seq,
+                    false => expired = decode::<ExpiredRanges>(&row)?.ranges,
+                }
+            }
+            Ok((tail.iter().filter_map(|event| Mentions::of(event)).map(|mentions| mentions.seq).fold(stored, u64::max), expired))
         };
         self.mentions.latest.get_or_insert_async(&(room, head), read).await
     }
@@ -109,6 +123,12 @@ impl Reader {
 
 fn is_version_of(event: &Event, seq: u64) -> bool {
     event.seq == seq || matches!(event.body, EventBody::Edit { target, .. } | EventBody::Delete { target, .. } if target == seq)
+}
+
+/// The index ranges that cover `from..=head`.
+fn buckets(from: u64, head: u64, key: impl Fn(u64) -> Key) -> Vec<Range> {
+    let newest = (from / MentionRow::BUCKET..=head / MentionRow::BUCKET).rev().take(BUCKETS_MAX);
+    newest.map(|bucket| between(key(from.max(bucket * MentionRow::BUCKET)), key(u64::MAX))).collect()
 }
 
 fn between(from: Key, to: Key) -> Range {

@@ -5,6 +5,7 @@
 mod access;
 mod channels;
 mod compact;
+mod expired;
 mod heads;
 mod kept;
 mod marks;
@@ -14,6 +15,7 @@ mod page;
 mod pins;
 pub mod project;
 mod rooms;
+mod selected;
 mod view;
 
 use std::collections::{BTreeMap, HashSet};
@@ -95,6 +97,9 @@ impl Reader {
     }
     pub fn commits(&self) -> &Commits {
         &self.commits
+    }
+    pub(crate) fn is_upgraded(&self) -> bool {
+        self.ring.feature_level() >= schema::level::FeatureLevel::WORKSPACES
     }
     pub fn slots(&self) -> u16 {
         self.ring.slots()

@@ -90,6 +90,12 @@ impl Reader {
         };
         let mut events = tail.iter();
         let Some(mut view) = stored.or_else(|| events.next().and_then(|e| View::created(e))) else { return Ok(None) };
+        // A power cut can keep the stored head and lose rows below it, so the whole tail is applied again.
+        if let (Some(first), Some(last)) = (events.as_slice().first(), tail.last())
+            && (first.seq..=last.seq).contains(&view.head)
+        {
+            view.head = first.seq - 1;
+        }
         events.for_each(|event| view.apply(event));
         Ok(Some(view))
     }

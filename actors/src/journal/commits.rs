@@ -3,7 +3,7 @@
 use std::sync::{Arc, Weak};
 
 use parking_lot::RwLock;
-use schema::{Event, SlotId};
+use schema::{Event, RoomId, SlotId, UserId};
 
 /// Called by a slot's actor, in journal order. The methods must not block.
 pub trait CommitListener: Send + Sync {
@@ -11,6 +11,8 @@ pub trait CommitListener: Send + Sync {
     fn committed(&self, slot: SlotId, events: &[Arc<Event>]);
     /// This node has taken the slot over. The slot may hold events that `committed` never reported.
     fn opened(&self, slot: SlotId);
+    /// The user has read the room up to `seq`. The user's session calls this, possibly again with the same `seq`.
+    fn marker_moved(&self, _user: UserId, _room: RoomId, _seq: u64) {}
 }
 
 #[derive(Default)]

@@ -4,6 +4,7 @@ pub mod above;
 mod block;
 mod commits;
 pub mod core;
+mod failures;
 mod heads;
 mod mailbox;
 mod memberships;

@@ -14,6 +14,7 @@ use tokio::time::Instant;
 
 use super::above::Above;
 use super::block::weight;
+use super::failures::LastFailure;
 use super::heads::Heads;
 use super::memberships::Memberships;
 
@@ -30,6 +31,8 @@ pub struct Tail {
     above: Arc<Above>,
     /// One asks the store, whoever else wants to know waits for its answer.
     confirming: tokio::sync::Mutex<()>,
+    pub(crate) projection_failure: LastFailure,
+    pub(crate) trim_failure: LastFailure,
 }
 
 #[derive(Debug, Default)]
@@ -61,7 +64,16 @@ struct Inner {
 impl Tail {
     pub fn new(slot: SlotId, memberships: Arc<Memberships>, above: Arc<Above>) -> Self {
         let (inner, open, confirming) = (RwLock::default(), watch::Sender::new(None), tokio::sync::Mutex::default());
-        Self { inner, open, slot, memberships, above, confirming }
+        Self {
+            inner,
+            open,
+            slot,
+            memberships,
+            above,
+            confirming,
+            projection_failure: LastFailure::default(),
+            trim_failure: LastFailure::default(),
+        }
     }
 
     /// Waits until the slot is served by this grant.
@@ -152,6 +164,9 @@ impl Tail {
         self.inner.write().handed = Some((block, heads));
     }
 
+    pub fn watermark(&self) -> u64 {
+        self.inner.read().watermark
+    }
     pub fn bytes(&self) -> usize {
         self.inner.read().bytes
     }

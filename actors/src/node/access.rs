@@ -1,5 +1,7 @@
 //! Authorisation of requests that append no event, and what features need from a node.
 
+use std::sync::Weak;
+
 use schema::authz::{Action, Context, Principal, authorize};
 use schema::level::FeatureLevel;
 use schema::{ErrorCode, RoomId, UserId};
@@ -7,6 +9,7 @@ use schema::{ErrorCode, RoomId, UserId};
 use super::Node;
 use crate::error::code_of;
 use crate::history::Reader;
+use crate::room::policy::Policy;
 
 impl Node {
     /// Reads the room's context and applies the policy. Commands need no such call, because their room authorises them.
@@ -28,6 +31,11 @@ impl Node {
             context.workspace = Some(reader.workspace(workspace, user).await?.0);
         }
         Ok(Some(context))
+    }
+
+    /// Makes this node's rooms consult the policy for as long as it exists. Only the first call has an effect.
+    pub fn set_policy(&self, policy: Weak<dyn Policy>) {
+        let _ = self.services.rooms.policy.set(policy);
     }
 
     /// The level whose formats this node may write.

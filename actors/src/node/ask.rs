@@ -218,7 +218,11 @@ impl Node {
     pub async fn presence_of(&self, user: UserId, users: &[UserId]) -> Result<Vec<UserStatus>, ErrorCode> {
         self.services.shed.check(Class::Presence).map_err(|refused| refused.code)?;
         let rooms = self.services.reader.rooms_of(user).await.map_err(code_of)?;
-        let rooms: Vec<RoomId> = rooms.into_keys().collect();
+        Ok(self.presence_among(user, rooms.into_keys().collect(), users).await)
+    }
+
+    /// The presence of `users`, in the same order, as `user` would see it as a member of `rooms`.
+    pub async fn presence_among(&self, user: UserId, rooms: Vec<RoomId>, users: &[UserId]) -> Vec<UserStatus> {
         let mut seen = self.services.presence.seen_from(user, rooms.iter().copied(), users);
         let mut homes: BTreeMap<NodeId, Vec<UserId>> = BTreeMap::new();
         for user in users {
@@ -237,7 +241,7 @@ impl Node {
                 seen.iter_mut().filter(|known| known.user == status.user).for_each(|known| *known = status.clone());
             }
         }
-        Ok(seen)
+        seen
     }
 
     pub(super) async fn check_member(&self, room: RoomId, user: UserId) -> Result<(), ErrorCode> {

@@ -2,6 +2,7 @@
 
 mod access;
 mod ask;
+mod health;
 mod load;
 mod observe;
 mod say;
@@ -218,6 +219,16 @@ impl Node {
         for node in self.services.peers.up() {
             self.services.peers.say(node, &Word::Revoked { user, login });
         }
+    }
+
+    /// Sends a best-effort notice, across nodes. Connections receive it as a signal from the system user.
+    pub fn send_notice(&self, to: schema::peer::Audience, kind: String, data: String) {
+        self.services.delivery.send_notice(to, kind, data);
+    }
+
+    /// Receives the data of this kind's notices to all nodes.
+    pub fn subscribe(&self, kind: &'static str) -> tokio::sync::broadcast::Receiver<String> {
+        self.services.delivery.topics.subscribe(kind)
     }
 
     /// Tells all connections to go.

@@ -79,6 +79,7 @@ impl Services {
             presence: presence.clone(),
             relay: relay.clone(),
             router: router.clone(),
+            topics: Default::default(),
         });
         let sessions = Arc::new(Sessions {
             config: config.clone(),
@@ -104,6 +105,7 @@ impl Services {
             sessions: sessions.clone(),
             directory: Directory::new(),
             forwards: Default::default(),
+            policy: Default::default(),
             admission: Admission::new(bounds, slots),
         });
         let slot_context = Arc::new(SlotContext {

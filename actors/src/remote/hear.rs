@@ -89,6 +89,7 @@ pub fn hear(ctx: &Arc<Inbound>, from: NodeId, table: u64, word: Word) {
         Word::Send { .. } => {}
         Word::Enter { user, room, connections } => enter(ctx.clone(), user, room, connections),
         Word::Exit { user, room, connections } => exit(ctx, user, room, connections),
+        Word::Notice { to, kind, data } => ctx.delivery.receive_notice(to, kind, data),
         Word::Revoked { user, login } => ctx.revoked(user, login),
     }
 }

@@ -1,7 +1,7 @@
 //! The shell of a room: wakes its core, brings it requests and what it needs to know, and carries out what it decides.
 
 use std::collections::HashMap;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use ractor::{Actor, ActorProcessingErr, ActorRef};
@@ -11,6 +11,7 @@ use schema::{ErrorCode, Event, RoomId, UserId};
 use tokio::time::Instant;
 
 use super::core::{Ask, Core, Effect, Fact, Input, Need};
+use super::policy::{Candidate, Review, Ruling};
 use super::{learn, wake};
 use crate::clock::now_ms;
 use crate::error::code_of;
@@ -207,7 +208,12 @@ impl State {
         let (mut effects, mut admitted, mut answers, mut elsewhere) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
         let core = self.core.as_mut().expect("a room handles nothing before it has woken");
         let now_ms = now_ms();
-        inputs.into_iter().for_each(|input| core.handle(input, now_ms, &mut effects));
+        let (policy, waiting) = (self.ctx.policy.get().and_then(Weak::upgrade), &mut self.answers);
+        let mut gate = |candidate: &Candidate<'_>, token: u64, retries: &[u64]| match &policy {
+            Some(policy) => apply_review(policy.review(candidate), token, retries, waiting, myself),
+            None => Ruling::Allow,
+        };
+        inputs.into_iter().for_each(|input| core.handle_gated(input, now_ms, &mut gate, &mut effects));
         for effect in effects {
             match effect {
                 Effect::Learn { token, need } => self.learn(myself, token, need),
@@ -248,5 +254,29 @@ impl State {
             let fact = learn::learn(&ctx.reader, room, need).await.map_err(code_of);
             let _ = myself.cast(RoomMessage::Learned { token, fact });
         });
+    }
+}
+
+/// Performs the parts of a review that the core cannot: attaching a denial's text to the answers, and running the policy's future.
+fn apply_review(review: Review, token: u64, retries: &[u64], waiting: &mut HashMap<u64, Waiting>, room: &ActorRef<RoomMessage>) -> Ruling {
+    match review {
+        Review::Allow => Ruling::Allow,
+        Review::NeedRole => Ruling::NeedRole,
+        Review::Deny(denial) => {
+            for token in retries.iter().copied().chain([token]) {
+                if let Some(request) = waiting.get_mut(&token) {
+                    request.answering.explain(denial.clone());
+                }
+            }
+            Ruling::Deny
+        }
+        Review::Wait(work) => {
+            let room = room.clone();
+            tokio::spawn(async move {
+                let fact = work.await.map(|()| Fact::PolicyReady);
+                let _ = room.cast(RoomMessage::Learned { token, fact });
+            });
+            Ruling::Wait
+        }
     }
 }

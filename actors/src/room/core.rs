@@ -11,9 +11,13 @@ use schema::peer::AwakeRoom;
 use schema::{Cmid, ErrorCode, Event, EventBody, RoomId, RoomKind, UserId};
 
 use super::exactly_once::{self, LookUp};
+use super::policy::{Candidate, DENIED, Gate, Ruling};
 use super::rules::{self, Verdict};
 use super::state::State;
 use crate::error::Refused;
+
+/// A policy whose data is invalidated as fast as it loads must not hold a request forever.
+const POLICY_WAITS_MAX: usize = 16;
 
 /// A request, with the shell's number for it.
 #[derive(Clone, Debug)]
@@ -39,6 +43,8 @@ pub enum Fact {
     Ours,
     /// The sender's access to the channel's workspace, and whether that room is a workspace.
     Workspace { access: schema::authz::Workspace, is_workspace: bool },
+    /// What the policy waited for has completed.
+    PolicyReady,
 }
 
 pub type Facts = Vec<Fact>;
@@ -167,9 +173,14 @@ impl Core {
     }
 
     pub fn handle(&mut self, input: Input, now_ms: u64, effects: &mut Vec<Effect>) {
+        self.handle_gated(input, now_ms, &mut |_, _, _| Ruling::Allow, effects);
+    }
+
+    /// Like `handle`, but admits only the events that `gate` allows.
+    pub(super) fn handle_gated(&mut self, input: Input, now_ms: u64, gate: &mut Gate<'_>, effects: &mut Vec<Effect>) {
         match input {
             Input::Ask(ask) => {
-                let Some(queue) = self.parked.get_mut(&ask.user) else { return self.try_admit(Parked::new(ask), now_ms, effects) };
+                let Some(queue) = self.parked.get_mut(&ask.user) else { return self.try_admit(Parked::new(ask), now_ms, gate, effects) };
                 // Behind itself it would wait for its turn again, be resent for that, and so for ever.
                 match queue.iter_mut().find(|parked| parked.is(&ask)) {
                     Some(parked) => parked.again.push(ask.token),
@@ -180,14 +191,14 @@ impl Core {
                 if let Some(mut parked) = self.unpark(token) {
                     parked.facts.push(fact);
                     let user = parked.ask.user;
-                    self.try_admit(parked, now_ms, effects);
-                    self.go_on(user, now_ms, effects);
+                    self.try_admit(parked, now_ms, gate, effects);
+                    self.go_on(user, now_ms, gate, effects);
                 }
             }
             Input::NotLearned { token, code } => {
                 if let Some(parked) = self.unpark(token) {
                     self.answer(&parked, Outcome::Refused(code.into()), effects);
-                    self.go_on(parked.ask.user, now_ms, effects);
+                    self.go_on(parked.ask.user, now_ms, gate, effects);
                 }
             }
             Input::Applied(events) => self.apply(events, effects),
@@ -201,7 +212,7 @@ impl Core {
     }
 
     /// After the first of a person's parked requests was decided: the next ones, until one has to wait.
-    fn go_on(&mut self, user: UserId, now_ms: u64, effects: &mut Vec<Effect>) {
+    fn go_on(&mut self, user: UserId, now_ms: u64, gate: &mut Gate<'_>, effects: &mut Vec<Effect>) {
         loop {
             let Some(queue) = self.parked.get_mut(&user) else { return };
             match queue.front() {
@@ -212,16 +223,20 @@ impl Core {
                 Some(parked) if self.parked_by_token.contains_key(&parked.ask.token) => return,
                 Some(_) => {
                     let next = queue.pop_front().expect("looked at");
-                    self.try_admit(next, now_ms, effects);
+                    self.try_admit(next, now_ms, gate, effects);
                 }
             }
         }
     }
 
-    fn try_admit(&mut self, parked: Parked, now_ms: u64, effects: &mut Vec<Effect>) {
+    fn try_admit(&mut self, parked: Parked, now_ms: u64, gate: &mut Gate<'_>, effects: &mut Vec<Effect>) {
         let Parked { ask, facts, .. } = &parked;
         let is_ours = !self.is_among_others || facts.contains(&Fact::Ours);
-        let decision = match self.decide(ask, facts) {
+        let decision = match self.decide(ask, facts, now_ms) {
+            Decision::Admit(event) => self.review(&parked, event, !is_ours, gate),
+            decision => decision,
+        };
+        let decision = match decision {
             Decision::Done(Outcome::Refused(refused)) if !is_ours && !refused.code.is_temporary() => Decision::Need(Need::Ours),
             decision => decision,
         };
@@ -230,15 +245,39 @@ impl Core {
             Decision::DoneAt(seq, outcome) => self.answer_at(seq, &parked, outcome, effects),
             Decision::Need(need) => {
                 effects.push(Effect::Learn { token: ask.token, need });
-                self.parked_by_token.insert(ask.token, ask.user);
-                self.parked.entry(ask.user).or_default().push_front(parked);
+                self.park(parked);
             }
-            Decision::Admit(body) => {
-                let event = self.event(ask, body, now_ms);
+            Decision::AwaitPolicy => self.park(parked),
+            Decision::Admit(event) => {
                 let (seq, outcome) = (event.seq, landed(&event));
                 self.state.take(event.clone(), self.applied);
                 effects.push(Effect::Submit(event));
                 self.answer_at(seq, &parked, outcome, effects);
+            }
+        }
+    }
+
+    fn park(&mut self, parked: Parked) {
+        self.parked_by_token.insert(parked.ask.token, parked.ask.user);
+        self.parked.entry(parked.ask.user).or_default().push_front(parked);
+    }
+
+    fn review(&self, parked: &Parked, event: Arc<Event>, is_provisional: bool, gate: &mut Gate<'_>) -> Decision {
+        let Parked { ask, facts, again } = parked;
+        if facts.iter().filter(|fact| matches!(fact, Fact::PolicyReady)).count() > POLICY_WAITS_MAX {
+            return Decision::Done(Outcome::Refused(ErrorCode::Busy.into()));
+        }
+        let mut is_moderator = None;
+        loop {
+            let ruling = gate(&Candidate { event: &event, room: &self.state, is_moderator, is_provisional }, ask.token, again);
+            match ruling {
+                Ruling::Allow => return Decision::Admit(event),
+                Ruling::Wait => return Decision::AwaitPolicy,
+                Ruling::NeedRole if is_moderator.is_none() => match rules::is_moderator(&self.state, ask.user, facts) {
+                    Ok(known) => is_moderator = Some(known),
+                    Err(need) => return Decision::Need(need),
+                },
+                Ruling::Deny | Ruling::NeedRole => return Decision::Done(Outcome::Refused(DENIED)),
             }
         }
     }
@@ -255,7 +294,7 @@ impl Core {
         })
     }
 
-    fn decide(&self, ask: &Ask, facts: &Facts) -> Decision {
+    fn decide(&self, ask: &Ask, facts: &Facts, now_ms: u64) -> Decision {
         // More than one when the room forgot more while history was searched; each went on where the one before ended.
         let searches = || {
             facts.iter().filter_map(|fact| match fact {
@@ -280,13 +319,13 @@ impl Core {
             return Decision::Done(Outcome::Refused(ErrorCode::OutOfOrder.into()));
         }
         match rules::judge(&self.state, ask, facts) {
-            Verdict::Refuse(Refused { code: ErrorCode::IdConflict, .. }) if self.opens_the_same(ask) => self.opened(),
-            Verdict::Refuse(refused) => Decision::Done(Outcome::Refused(refused)),
+            Err(Verdict::Refuse(Refused { code: ErrorCode::IdConflict, .. })) if self.opens_the_same(ask) => self.opened(),
+            Err(Verdict::Refuse(refused)) => Decision::Done(Outcome::Refused(refused)),
             // The client knows of more than we hold: another room's head, or a lie. Judged first: a stranger who guesses
             // heads must not learn from it that there is such a room.
             _ if ask.order.after > self.state.head => Decision::Done(Outcome::Refused(Refused::bad(rules::AFTER_ABOVE))),
-            Verdict::Admit(body) => Decision::Admit(body),
-            Verdict::Need(need) => Decision::Need(need),
+            Ok(body) => Decision::Admit(self.event(ask, body, now_ms)),
+            Err(Verdict::Need(need)) => Decision::Need(need),
         }
     }
 
@@ -338,7 +377,9 @@ impl Core {
 }
 
 enum Decision {
-    Admit(EventBody),
+    Admit(Arc<Event>),
+    /// The gate will supply [`Fact::PolicyReady`].
+    AwaitPolicy,
     /// Known as things are admitted now.
     Done(Outcome),
     /// Known once the event at this seq is applied.

@@ -67,7 +67,7 @@ mod tests {
         let mut state = State::default();
         state.kind = Some(RoomKind::Group);
         state.members.set(user(1), Some(Role::Member), 1);
-        let body = EventBody::Message(Message { text: "last".into(), reply: None, origin: None });
+        let body = EventBody::Message(Message { text: "last".into(), reply: None, origin: None, ..Default::default() });
         let event = Event { room: RoomId::default(), seq: 60_000, ordinal: 1, at: 1, user: user(1), cmid: Cmid::default(), body };
         state.take(Arc::new(event), 60_000);
         state

@@ -11,6 +11,7 @@ mod exactly_once;
 pub(crate) mod forward;
 pub mod learn;
 mod members;
+pub mod policy;
 mod publish;
 pub(crate) mod reactions;
 mod recent;

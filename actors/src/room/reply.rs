@@ -15,6 +15,7 @@ use crate::error::Refused;
 use crate::limits::RETRY_MS;
 use crate::limits::admission::Permit;
 use crate::room::Outcome;
+use crate::room::policy::{DENIED, Denial};
 use crate::telemetry::metrics::metrics;
 
 /// Where the answer goes.
@@ -40,11 +41,12 @@ pub struct Answering {
     subscribers: Arc<Subscribers>,
     permit: Option<Permit>,
     asked: Instant,
+    denial: Option<Box<Denial>>,
 }
 
 impl Answering {
     pub fn new(reply: Reply, room: RoomId, cmid: Cmid, subscribers: Arc<Subscribers>) -> Self {
-        Self { reply: Some(reply), room, cmid, subscribers, permit: None, asked: Instant::now() }
+        Self { reply: Some(reply), room, cmid, subscribers, permit: None, asked: Instant::now(), denial: None }
     }
     pub fn hold(&mut self, permit: Permit) {
         self.permit = Some(permit);
@@ -121,6 +123,18 @@ impl Answering {
         }
     }
 
+    /// Supplies the text to send if the outcome is a policy denial.
+    pub(super) fn explain(&mut self, denial: Denial) {
+        self.denial = Some(Box::new(denial));
+    }
+
+    fn refusal(&mut self, refused: Refused, id: u32, retry_after_ms: Option<u32>) -> Refusal {
+        match self.denial.take().filter(|_| refused == DENIED) {
+            Some(denial) => Refusal { id, code: refused.code, retry_after_ms: denial.retry_after_ms, message: denial.message },
+            None => Refusal { retry_after_ms, ..refused.refusal(id) },
+        }
+    }
+
     fn send(&mut self, outcome: Outcome, retry_after_ms: Option<u32>) {
         let answered = self.say(outcome, retry_after_ms);
         self.subscribers.answer(answered.into_iter().collect());
@@ -141,7 +155,7 @@ impl Answering {
                 return Some(Answered::Connection(connection, ServerEvent::Ok(done)));
             }
             (Reply::Connection { connection, id }, Outcome::Refused(refused)) => {
-                return Some(Answered::Connection(connection, ServerEvent::Error(Refusal { retry_after_ms, ..refused.refusal(id) })));
+                return Some(Answered::Connection(connection, ServerEvent::Error(self.refusal(refused, id, retry_after_ms))));
             }
             (Reply::Node { node, token }, Outcome::Landed { seq, ordinal, at }) => {
                 return Some(Answered::Node(node, token, peer::Outcome::Landed(rest::Landed { room, cmid, seq, ordinal, at })));
@@ -151,7 +165,7 @@ impl Answering {
                 return Some(Answered::Node(node, token, peer::Outcome::Moved));
             }
             (Reply::Node { node, token }, Outcome::Refused(refused)) => {
-                let refusal = Refusal { retry_after_ms, ..refused.refusal(0) };
+                let refusal = self.refusal(refused, 0, retry_after_ms);
                 return Some(Answered::Node(node, token, peer::Outcome::Refused(refusal)));
             }
             // Nobody may wait any more; then nobody is told.
@@ -159,7 +173,7 @@ impl Answering {
                 let _ = once.send(Ok(rest::Landed { room, cmid, seq, ordinal, at }));
             }
             (Reply::Once(once), Outcome::Refused(refused)) => {
-                let _ = once.send(Err(Refusal { retry_after_ms, ..refused.refusal(0) }));
+                let _ = once.send(Err(self.refusal(refused, 0, retry_after_ms)));
             }
         }
         None

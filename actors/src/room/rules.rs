@@ -10,9 +10,8 @@ use super::state::State;
 use super::validate::{self, limit, require};
 use crate::error::Refused;
 
-/// What becomes of a request as things stand.
+/// Why a request is not admitted as things stand.
 pub enum Verdict {
-    Admit(EventBody),
     Refuse(Refused),
     /// Something has to be known first.
     Need(Need),
@@ -33,8 +32,16 @@ fn refuse<T>(why: impl Into<Refused>) -> Check<T> {
     Err(Verdict::Refuse(why.into()))
 }
 
-pub fn judge(state: &State, ask: &Ask, facts: &Facts) -> Verdict {
-    Request { state, facts, user: ask.user }.event(ask).map_or_else(|verdict| verdict, Verdict::Admit)
+pub fn judge(state: &State, ask: &Ask, facts: &Facts) -> Check<EventBody> {
+    Request { state, facts, user: ask.user }.event(ask)
+}
+
+/// Errors: the fact that must be fetched first.
+pub fn is_moderator(state: &State, user: UserId, facts: &Facts) -> Result<bool, Need> {
+    match (Request { state, facts, user }).allow(Action::Moderate) {
+        Err(Verdict::Need(need)) => Err(need),
+        decision => Ok(decision.is_ok()),
+    }
 }
 
 /// Each rule authorises first, so that a non-member learns nothing from a refusal, not even whether the room exists.
@@ -49,7 +56,10 @@ impl Request<'_> {
         let Self { state, facts, user: sender } = *self;
         match &ask.act {
             Act::Create { kind, settings, members } => create(state, ask, facts, *kind, settings, members),
-            Act::Post { text, reply, origin } => self.post(Message { text: text.clone(), reply: *reply, origin: origin.clone() }),
+            Act::Post { text, reply, origin } => {
+                self.post(Message { text: text.clone(), reply: *reply, origin: origin.clone(), ..Default::default() })
+            }
+            Act::PostMessage(message) => self.post((**message).clone()),
             Act::Edit { target, text } => {
                 self.allow(Action::EditMessage { own: true })?;
                 self.typed_text(text)?;
@@ -121,7 +131,10 @@ impl Request<'_> {
     }
 
     fn post(&self, message: Message) -> Check<EventBody> {
-        self.allow(Action::Post)?;
+        // Only the importer sets `origin`. Its authors may have left the room, and the room may be archived.
+        if message.origin.is_none() || self.state.room_deleted || self.kind()? == RoomKind::Workspace {
+            self.allow(Action::Post)?;
+        }
         match message.origin {
             None => self.typed_text(&message.text)?,
             // An imported message may have consisted of a file.
@@ -131,6 +144,10 @@ impl Request<'_> {
         if message.reply.is_some_and(|target| target > self.state.head) {
             return refuse(ErrorCode::NotFound);
         }
+        if message.thread.is_some_and(|thread| thread.root == 0 || thread.root > self.state.head) {
+            return refuse(ErrorCode::NotFound);
+        }
+        validate::attachments(&message.attachments)?;
         Ok(EventBody::Message(message))
     }
 
@@ -193,7 +210,9 @@ fn create(state: &State, ask: &Ask, facts: &Facts, kind: RoomKind, settings: &Ro
     }
     limit(others.len(), limits::CREATE_MEMBERS_MAX, "field `members`: exceeds `create_members_max`")?;
     validate::settings(kind, settings)?;
-    let mut members = vec![Member { user: ask.user, role: Role::Owner }];
+    // A room that the server API creates without an owner has only the listed members.
+    let has_owner = ask.user != UserId::SYSTEM || kind == RoomKind::Direct;
+    let mut members = Vec::from_iter(has_owner.then_some(Member { user: ask.user, role: Role::Owner }));
     for user in others {
         if !members.iter().any(|m| m.user == *user) {
             let role = if kind == RoomKind::Direct { Role::Owner } else { Role::Member };

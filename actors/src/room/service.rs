@@ -1,6 +1,6 @@
 //! Routes requests to rooms, waking them or forwarding to their owner as needed.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock, Weak};
 
 use cluster::Ring;
 use schema::RoomId;
@@ -11,6 +11,7 @@ use crate::history::Reader;
 use crate::journal::SlotMessage;
 use crate::limits::admission::Admission;
 use crate::room::forward::Forwards;
+use crate::room::policy::Policy;
 use crate::room::{Request, RoomMessage};
 use crate::routing::directory::{Directory, Told};
 use crate::routing::{Peers, Router};
@@ -28,6 +29,8 @@ pub struct Rooms {
     pub directory: Directory<RoomId, RoomMessage>,
     pub forwards: Forwards,
     pub admission: Admission,
+    /// Weak, because the policy holds the node.
+    pub policy: OnceLock<Weak<dyn Policy>>,
 }
 
 impl Rooms {

@@ -1,5 +1,6 @@
 //! Pure. Validates the fields of a command. Each error names the field and the rule it breaks.
 
+use schema::content::Attachment;
 use schema::{ErrorCode, RoomKind, RoomSettings, limits};
 
 use crate::error::Refused;
@@ -8,6 +9,12 @@ pub fn text(text: &str) -> Result<(), Refused> {
     require(!text.trim().is_empty(), "field `text`: must not be empty")?;
     require(!text.contains('\0'), "field `text`: must not contain a NUL character")?;
     limit(text.len(), limits::TEXT_BYTES_MAX, "field `text`: exceeds `text_bytes_max`")
+}
+
+pub fn attachments(attachments: &[Attachment]) -> Result<(), Refused> {
+    limit(attachments.len(), limits::ATTACHMENTS_MAX, "field `attachments`: at most 10 files per message")?;
+    let bytes = attachments.iter().map(|attachment| schema::wire::to_msgpack(attachment).len()).sum();
+    limit(bytes, limits::ATTACHMENT_BYTES_MAX, "field `attachments`: the descriptors exceed 12 KiB")
 }
 
 pub fn emoji(emoji: &str) -> Result<(), Refused> {

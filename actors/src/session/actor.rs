@@ -278,7 +278,10 @@ impl State {
         let (ctx, user) = (&self.ctx, self.user);
         match effect {
             Effect::Send { connection, event } => ctx.subscribers.send(connection, event),
-            Effect::Receipt { room, mark } => ctx.delivery.receipt(room, user, mark.seq, mark.delivered),
+            Effect::Receipt { room, mark } => {
+                ctx.delivery.receipt(room, user, mark.seq, mark.delivered);
+                ctx.reader.commits().notify(|listener| listener.marker_moved(user, room, mark.seq));
+            }
             Effect::SaveChosen(status) => {
                 self.unsaved.choose(status, now_ms());
                 self.write().await;
@@ -289,6 +292,8 @@ impl State {
                 self.unsaved.leave(room, left, now_ms());
                 self.write().await;
             }
+            // Legacy rows are no longer written. `load` deletes those that remain.
+            Effect::ForgetMentions { .. } if ctx.reader.is_upgraded() => {}
             Effect::ForgetMentions { room, seqs } => {
                 let gone = seqs.into_iter().map(|seq| Write::delete(MentionRow::key_of(user, room, seq), seq)).collect();
                 ctx.reader.records.put_many(gone).await?;

@@ -7,7 +7,7 @@ use schema::peer::{Known, Told};
 use schema::record::{Chosen, DraftRow, Marker, MentionRow, Receipt};
 use schema::{RoomId, UserId};
 use store::records::decode;
-use store::{Error, Range, Row};
+use store::{Error, Range, Row, Write};
 
 use super::core::{Left, Loaded, Personal};
 use super::markers::Mark;
@@ -46,7 +46,22 @@ pub async fn load(ctx: &Arc<Sessions>, user: UserId, known: Option<Known>) -> Re
         }
         _ => return Err(Error::Unknown("store returned an unexpected number of results".into())),
     };
+    let read = take_read_mentions(user, &mut loaded);
+    if !read.is_empty() {
+        // After a failure, the next load tries again.
+        let _ = ctx.reader.records.put_many(read).await;
+    }
     Ok(loaded)
+}
+
+/// Removes the legacy mention rows at or below the read markers, and returns their deletions.
+fn take_read_mentions(user: UserId, loaded: &mut Loaded) -> Vec<Write> {
+    let mut deletions = Vec::new();
+    for (room, mark) in &loaded.personal.marks {
+        let Some(seqs) = loaded.mentions.get_mut(room) else { continue };
+        deletions.extend(seqs.extract_if(..=mark.seq, |_| true).map(|seq| Write::delete(MentionRow::key_of(user, *room, seq), seq)));
+    }
+    deletions
 }
 
 /// Which rooms are theirs and how they want to be seen; what they have read and left there only if it is known.

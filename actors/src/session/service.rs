@@ -59,6 +59,8 @@ impl Sessions {
         if let Some(home) = self.router.home(user) {
             return self.peers.say(home, &Word::Marked { user, room, seq, ordinal, again, delivered });
         }
+        // A session that wakes for this finds the marker already stored, and would not report it.
+        self.reader.commits().notify(|listener| listener.marker_moved(user, room, seq));
         let input = if again { Input::HadRead { room, mark } } else { Input::Read { connection: None, id: 0, room, seq, ordinal } };
         self.tell_session(user, SessionMessage::Event(input));
         true

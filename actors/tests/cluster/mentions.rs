@@ -82,7 +82,7 @@ async fn channel_mentions_skip_the_author_and_later_members_and_write_nothing_pe
     chat.expect(chat.reader, &[seq]).await;
     chat.expect(chat.author, &[]).await;
     chat.expect(newcomer, &[]).await;
-    assert_eq!(chat.world.store.scan(Range::all(MentionRow::key_of(chat.reader, chat.room, 0), 1)).await.unwrap(), []);
+    assert_eq!(chat.world.store.scan(Range::all(MentionRow::index_key(chat.reader, chat.room, 0), 1)).await.unwrap(), []);
 }
 
 #[tokio::test]

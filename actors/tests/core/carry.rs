@@ -52,7 +52,7 @@ fn carried_while(blocks: &[u64], more: u64) -> Vec<(u16, u64)> {
 }
 
 fn event(slot: SlotId, seq: u64) -> Arc<Event> {
-    let body = EventBody::Message(Message { text: "x".into(), reply: None, origin: None });
+    let body = EventBody::Message(Message { text: "x".into(), reply: None, origin: None, ..Default::default() });
     let room = RoomId(Uuid::from_u128(u128::from(slot.0) + 1));
     let cmid = Cmid(Uuid::from_u128(u128::from(seq) | 7 << 76));
     Arc::new(Event { room, seq, ordinal: seq, at: seq, user: UserId::default(), cmid, body })

@@ -35,7 +35,7 @@ fn events(happenings: &[(u8, u8, u8)]) -> Vec<Event> {
         let text = format!("{seq}");
         let body = match (kind, target) {
             _ if seq == 1 => created.clone(),
-            (0..4, _) | (_, None) => EventBody::Message(Message { text, reply: None, origin: None }),
+            (0..4, _) | (_, None) => EventBody::Message(Message { text, reply: None, origin: None, ..Default::default() }),
             (4..6, Some(target)) => EventBody::Edit { target, text },
             (6, Some(target)) => EventBody::Delete { target, reason: None },
             (7, Some(target)) => EventBody::Pin { target, on: share % 2 == 0 },

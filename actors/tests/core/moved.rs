@@ -12,7 +12,7 @@ use crate::core::room::user;
 /// Everything that changes what the rules look at, twice, among messages.
 fn events() -> Vec<Arc<Event>> {
     let named = |name: &str| RoomSettings { name: name.into(), ..RoomSettings::default() };
-    let message = |text: &str| EventBody::Message(Message { text: text.into(), reply: None, origin: None });
+    let message = |text: &str| EventBody::Message(Message { text: text.into(), reply: None, origin: None, ..Default::default() });
     let member = |n, role| EventBody::Member { user: user(n), role, members: 0 };
     let bodies = [
         EventBody::Created { kind: RoomKind::Group, settings: named("first"), members: Vec::new() },

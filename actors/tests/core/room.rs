@@ -25,7 +25,7 @@ fn name(cmid: Cmid) -> char {
     char::from(cmid.as_bytes()[0])
 }
 fn message(seq: u64, cmid: Cmid, text: &str) -> Arc<Event> {
-    let body = EventBody::Message(Message { text: text.into(), reply: None, origin: None });
+    let body = EventBody::Message(Message { text: text.into(), reply: None, origin: None, ..Default::default() });
     Arc::new(Event { room: ROOM, seq, ordinal: seq - 1, at: seq, user: user(1), cmid, body })
 }
 

@@ -33,7 +33,7 @@ fn state(kind: RoomKind, role: Option<Role>, archived: bool) -> State {
     others.into_iter().for_each(|(n, role)| state.members.set(user(n), Some(role), 1));
     state.members.set(user(ASKS), role, 1);
     for (seq, author) in [(1, OWNER), (2, ASKS), (3, MEMBER)] {
-        let body = EventBody::Message(Message { text: "old".into(), reply: None, origin: None });
+        let body = EventBody::Message(Message { text: "old".into(), reply: None, origin: None, ..Default::default() });
         let event = Event { room: ROOM, seq, ordinal: seq, at: seq, user: user(author), cmid: Cmid::default(), body };
         state.take(event.into(), 3);
     }
@@ -279,7 +279,7 @@ fn however_many_were_deleted_nobody_edits_a_message_that_is_gone() {
     let mut take = |seq, body| {
         state.take(Event { room: ROOM, seq, ordinal: seq, at: 3, user: user(ASKS), cmid: Cmid::default(), body }.into(), seq);
     };
-    (4..404).for_each(|seq| take(seq, EventBody::Message(Message { text: "x".into(), reply: None, origin: None })));
+    (4..404).for_each(|seq| take(seq, EventBody::Message(Message { text: "x".into(), reply: None, origin: None, ..Default::default() })));
     (404..804).for_each(|seq| take(seq, EventBody::Delete { target: seq - 400, reason: None }));
     let head = state.head;
     let mut core = Core::new(ROOM, state);

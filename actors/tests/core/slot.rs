@@ -12,7 +12,7 @@ use uuid::Uuid;
 const EPOCH: u64 = 7;
 
 fn event(room: u8, seq: u64, bytes: usize) -> Event {
-    let body = EventBody::Message(Message { text: "x".repeat(bytes), reply: None, origin: None });
+    let body = EventBody::Message(Message { text: "x".repeat(bytes), reply: None, origin: None, ..Default::default() });
     Event { room: RoomId::from_bytes([room; 16]), seq, ordinal: seq, at: seq, user: UserId::default(), cmid: Cmid::default(), body }
 }
 

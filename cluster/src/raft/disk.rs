@@ -6,7 +6,7 @@ use std::fs;
 use std::io::{self, Cursor};
 use std::path::Path;
 
-use redb::{Database, DatabaseError, Durability, ReadableDatabase, TableDefinition};
+use redb::{Database, DatabaseError, Durability, ReadableDatabase, ReadableTable, TableDefinition};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
@@ -151,6 +151,11 @@ impl Disk {
                         entries.retain_in(..=upto.index, |_, _| false)?;
                     }
                     Write::Snapshot(meta, bytes) => {
+                        // openraft builds and installs snapshots concurrently, and the log may be purged up to the newer one.
+                        let stored = facts.get("snapshot_meta")?.and_then(|stored| decode::<SnapshotMeta>(stored.value()).ok());
+                        if stored.is_some_and(|stored| stored.last_log_id > meta.last_log_id) {
+                            continue;
+                        }
                         facts.insert("snapshot_meta", encode(meta).as_slice())?;
                         facts.insert("snapshot", bytes.as_slice())?;
                     }
@@ -179,4 +184,19 @@ pub fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Error> {
         return Err(Error::Damaged("trailing bytes".into()));
     }
     Ok(value)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_older_snapshot_does_not_replace_a_newer_one() {
+        let (disk, _) = Disk::open_on(redb::backends::InMemoryBackend::new()).unwrap();
+        for (written, kept) in [(9_u8, 9_u8), (5, 9), (10, 10)] {
+            let last_log_id = Some(LogId { index: written.into(), ..LogId::default() });
+            disk.commit(&[Write::Snapshot(SnapshotMeta { last_log_id, ..SnapshotMeta::default() }, vec![written])]).unwrap();
+            assert_eq!(disk.read().unwrap().unwrap().snapshot.unwrap().1, [kept]);
+        }
+    }
 }

@@ -11,7 +11,7 @@ image:
 imagePullSecrets: []
 
 store:
-  # embedded: one node, with data on the pod's volume. cql: any number of nodes on Cassandra (for ScyllaDB see docs/scylladb.md).
+  # embedded: one node, with data on the pod's volume. cql: any number of nodes on ScyllaDB or Cassandra; see values-scylladb.yaml.
   backend: embedded
   cql:
     contactPoints: []
@@ -32,6 +32,8 @@ redis:
 
 # Any other key of hubbub.toml, by section: {auth: {signup: invite}, limits: {connections_per_user_max: 10}}.
 config: {}
+# A Secret whose keys become environment variables of the nodes, such as HUBBUB_FILES_S3_SECRET or HUBBUB_ENCRYPTION_KEY.
+envSecret: ""
 
 service:
   # With LoadBalancer, nodes see client addresses and need no proxy.

@@ -56,11 +56,19 @@ pub struct Backlog {
     queue: BTreeSet<(u64, RoomId)>,
     scans: Vec<Scan>,
     last_scanned: usize,
+    scan_requests: u64,
 }
 
 impl Backlog {
     pub fn new(slots: u16, rooms_max: usize) -> Self {
-        Self { rooms: HashMap::new(), rooms_max, queue: BTreeSet::new(), scans: vec![Scan::Needed; slots.into()], last_scanned: 0 }
+        Self {
+            rooms: HashMap::new(),
+            rooms_max,
+            queue: BTreeSet::new(),
+            scans: vec![Scan::Needed; slots.into()],
+            last_scanned: 0,
+            scan_requests: 0,
+        }
     }
 
     /// Records a new event. Returns whether a room was queued. An unwanted event in an up-to-date room only moves its cursor.
@@ -142,6 +150,18 @@ impl Backlog {
 
     pub fn request_scan(&mut self, slot: SlotId) {
         self.scans[usize::from(slot.0)] = Scan::Needed;
+        self.scan_requests += 1;
+    }
+
+    /// The slots whose work is all tracked, and a counter that rises whenever that may have stopped being true.
+    pub fn scanned_slots(&self) -> (Vec<SlotId>, u64) {
+        let complete = (0..=u16::MAX).zip(&self.scans).filter(|(_, scan)| **scan == Scan::Complete);
+        (complete.map(|(slot, _)| SlotId(slot)).collect(), self.scan_requests)
+    }
+
+    /// Whether work that was known at `time` is unfinished.
+    pub fn has_work_from(&self, time: u64) -> bool {
+        self.rooms.values().any(|room| room.waiting_since.is_some_and(|since| since <= time))
     }
 
     /// Picks the next slot to scan, round robin. Only one scan may run at a time.
@@ -162,6 +182,11 @@ impl Backlog {
 
     pub fn pending_scans(&self) -> usize {
         self.scans.iter().filter(|scan| matches!(scan, Scan::Needed | Scan::Running)).count()
+    }
+
+    /// The slots to scan, and the events that tracked rooms are behind.
+    pub fn remaining(&self) -> (usize, u64) {
+        (self.pending_scans(), self.rooms.values().map(|room| room.head.saturating_sub(room.cursor.unwrap_or(0))).sum())
     }
 
     pub fn scan_may_continue(&self, now: u64) -> bool {

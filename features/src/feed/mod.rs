@@ -4,6 +4,7 @@
 //! updates a bounded map, so a stuck consumer delays neither posting nor other consumers.
 
 mod backlog;
+mod barrier;
 mod scan;
 mod worker;
 
@@ -11,6 +12,7 @@ use std::sync::Arc;
 
 use schema::{Event, RoomId};
 
+pub use barrier::barrier;
 pub use worker::run;
 
 pub trait Consumer: Send + Sync + 'static {
@@ -33,6 +35,24 @@ pub trait Consumer: Send + Sync + 'static {
     ///
     /// After an error the feed retries this room with back-off, while other rooms continue. The error is logged.
     fn handle(&self, room: RoomId, events: &[Arc<Event>]) -> impl Future<Output = anyhow::Result<()>> + Send;
+
+    /// Identifies the stored cursors, for a consumer that starts over when its output is lost.
+    fn cursor_name(&self) -> &str {
+        self.name()
+    }
+
+    /// Lets `handle` buffer its effects. Returns whether everything handled before this call is durable; cursors are stored only then.
+    fn flush(&self) -> impl Future<Output = anyhow::Result<bool>> + Send {
+        async { Ok(true) }
+    }
+
+    /// Makes buffered effects readable on other nodes, durable or not. It runs before the node answers a [`barrier()`].
+    fn publish(&self) -> impl Future<Output = anyhow::Result<()>> + Send {
+        async { Ok(()) }
+    }
+
+    /// Receives this node's remaining work once a second. `events` covers only the slots scanned so far.
+    fn report(&self, _unscanned_slots: usize, _events: u64) {}
 }
 
 /// The resources of one consumer on one node.

@@ -52,7 +52,8 @@ impl<C: Consumer> Feed<C> {
             let Some((last, _)) = heads.last() else { return Ok(true) };
             let to = [&last.room.as_bytes()[..], &[0]].concat();
             // A cursor that is missing from this page is looked up by the worker.
-            let range = Range::all(FeedCursor::key_of(self.consumer.name(), slot, RoomId::default()), PAGE).from(from).to(to.clone());
+            let range =
+                Range::all(FeedCursor::key_of(self.consumer.cursor_name(), slot, RoomId::default()), PAGE).from(from).to(to.clone());
             let cursors: HashMap<RoomId, u64> =
                 records.list::<FeedCursor>(range).await?.iter().map(|(row, _)| (row.room, row.seq)).collect();
             for (row, _) in &heads {

@@ -42,7 +42,7 @@ pub async fn run<C: Consumer>(host: Host, consumer: C, limits: Limits) {
     // Listening starts before the first scan, so that no commit falls between the two.
     feed.host.listen(Arc::<Feed<C>>::downgrade(&feed));
     (0..feed.host.slots()).for_each(|slot| feed.opened(SlotId(slot)));
-    tokio::join!(feed.dispatch(limits.concurrency), feed.scan_slots(), feed.checkpoint());
+    tokio::join!(feed.dispatch(limits.concurrency), feed.scan_slots(), feed.checkpoint(), feed.answer_barriers());
 }
 
 impl<C: Consumer> CommitListener for Feed<C> {
@@ -116,7 +116,7 @@ impl<C: Consumer> Feed<C> {
     async fn deliver(&self, Work { slot, room, cursor, head }: Work) -> anyhow::Result<u64> {
         let cursor = match cursor {
             Some(cursor) => cursor,
-            None => match self.host.records().fetch::<FeedCursor>(FeedCursor::key_of(self.consumer.name(), slot, room)).await? {
+            None => match self.host.records().fetch::<FeedCursor>(FeedCursor::key_of(self.consumer.cursor_name(), slot, room)).await? {
                 Some((stored, _)) => stored.seq,
                 None => self.consumer.bootstrap(room, head).await?.min(head),
             },
@@ -149,21 +149,26 @@ impl<C: Consumer> Feed<C> {
             pending_scans.set(self.backlog.lock().pending_scans() as f64);
             sleep(TICK).await;
             lag.set(Duration::from_millis(self.backlog.lock().lag(self.now())));
+            let (unscanned_slots, events) = self.backlog.lock().remaining();
+            self.consumer.report(unscanned_slots, events);
             if let Err(error) = self.save_cursors(tick % SKIPPED_EVERY == 0).await {
-                tracing::warn!(consumer, %error, "cannot store feed cursors; retrying");
+                tracing::warn!(consumer, error = format!("{error:#}"), "cannot store feed cursors; retrying");
             }
             // Overflows, abandoned rooms and failed scans are picked up at this pace.
             self.scan_requested.notify_one();
         }
     }
 
-    async fn save_cursors(&self, with_skipped: bool) -> Result<(), store::Error> {
+    async fn save_cursors(&self, with_skipped: bool) -> anyhow::Result<()> {
         let mut cursors = self.backlog.lock().unsaved(with_skipped);
+        if !self.consumer.flush().await? {
+            return Ok(());
+        }
         cursors.sort_unstable();
         for chunk in cursors.chunks(CURSORS_PER_WRITE) {
             let writes = chunk
                 .iter()
-                .map(|&(slot, room, seq)| Write::put(&FeedCursor { consumer: self.consumer.name().into(), slot, room, seq }, seq));
+                .map(|&(slot, room, seq)| Write::put(&FeedCursor { consumer: self.consumer.cursor_name().into(), slot, room, seq }, seq));
             let writes: Vec<Write> = writes.collect();
             self.host.records().put_many(writes).await?;
             self.backlog.lock().saved(chunk);

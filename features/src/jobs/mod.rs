@@ -1,7 +1,8 @@
 //! Durable jobs: work that runs at or after a given time, at least once, across restarts and slot moves.
 //!
 //! A queue is spread over a few slots, whose owners poll it. Each slot keeps its jobs in time buckets. A past bucket is closed,
-//! drained and never read again, so reads do not cross the tombstones of finished jobs.
+//! drained and never read again, so reads do not cross the tombstones of finished jobs. Scheduling wakes the owner with a
+//! best-effort hint, so an idle slot is read rarely.
 
 mod queue;
 mod worker;
@@ -16,6 +17,8 @@ pub use worker::run;
 
 /// The width of a time bucket. It is part of the stored format.
 const BUCKET_MS: u64 = 10_000;
+/// The broadcast topic of wake-up hints.
+const HINTS: &str = "jobs.scheduled";
 
 #[derive(Clone, PartialEq, Eq)]
 pub struct Job {

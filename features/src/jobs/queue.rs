@@ -8,11 +8,11 @@ use schema::{JobId, SlotId};
 use store::{Error, Expect, RecordsExt};
 use uuid::Uuid;
 
-use super::BUCKET_MS;
+use super::{BUCKET_MS, HINTS};
 use crate::host::{Host, now_ms};
 
 pub const PAYLOAD_BYTES_MAX: usize = 32 * 1024;
-/// Each slot of a queue is polled every second, so a queue uses only the first few. Lowering this would strand stored jobs.
+/// Each slot of a queue is polled separately, so a queue uses only the first few. Lowering this would strand stored jobs.
 const SLOTS_MAX: u16 = 8;
 
 /// A named queue. Any node can schedule jobs on it.
@@ -53,6 +53,7 @@ impl Queue {
             records.store(&row, Expect::Absent).await?;
             let (cursor, _) = self.cursor(row.slot).await?;
             if row.bucket >= cursor.open {
+                self.host.broadcast(HINTS, self.hint(row.slot));
                 return Ok(());
             }
             records.delete(row.key()).await?;
@@ -61,7 +62,7 @@ impl Queue {
     }
 
     /// The slot's cursor and its version. It is created on first use.
-    pub(super) async fn cursor(&self, slot: SlotId) -> Result<(JobCursor, u64), Error> {
+    async fn cursor(&self, slot: SlotId) -> Result<(JobCursor, u64), Error> {
         loop {
             if let Some(stored) = self.host.records().fetch(JobCursor::key_of(self.name, slot)).await? {
                 return Ok(stored);
@@ -70,6 +71,10 @@ impl Queue {
             let first = JobCursor { queue: self.name.into(), slot, open: bucket, bucket, from: Bytes::new() };
             self.host.records().store(&first, Expect::Absent).await?;
         }
+    }
+
+    pub(super) fn hint(&self, slot: SlotId) -> String {
+        format!("{}/{}", self.name, slot.0)
     }
 
     pub(super) fn slots(&self) -> u16 {

@@ -1,7 +1,7 @@
 //! Polls the slots of a queue that this node serves, and runs the jobs that are due.
 
 use std::collections::HashSet;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use anyhow::{Context, bail};
@@ -12,12 +12,16 @@ use schema::level::FeatureLevel;
 use schema::record::{JobCursor, JobRow, Record};
 use schema::{JobId, SlotId};
 use store::{Expect, Put, Range, RecordsExt};
-use tokio::time::{sleep, timeout};
+use tokio::sync::broadcast::Receiver;
+use tokio::sync::broadcast::error::RecvError;
+use tokio::time::{Instant, sleep, timeout};
 
-use super::{BUCKET_MS, Handler, Job, Queue};
+use super::{BUCKET_MS, HINTS, Handler, Job, Queue};
 use crate::retry::{back_off, catch_panic};
 
 const POLL: Duration = Duration::from_secs(1);
+/// An idle slot is polled in full this often, which bounds the delay after a lost hint.
+const IDLE_POLL: Duration = Duration::from_secs(30);
 /// Jobs of one slot that are read together and run concurrently.
 const PAGE: usize = 32;
 /// While catching up after downtime, the cursor is stored once in this many empty buckets.
@@ -29,11 +33,37 @@ const RETRY_MAX: Duration = Duration::from_secs(3_600);
 pub async fn run<H: Handler>(queue: Queue, handler: H) {
     queue.host.until_level(FeatureLevel::WORKSPACES).await;
     let progress: Vec<AtomicU64> = (0..queue.slots()).map(|_| AtomicU64::new(queue.now())).collect();
+    let hints = queue.host.subscribe(HINTS);
+    let woken: Vec<AtomicBool> = (0..queue.slots()).map(|_| AtomicBool::new(false)).collect();
     let mut workers = Vec::new();
-    for (slot, done_until) in (0..).zip(&progress) {
-        workers.push(Worker { queue: &queue, handler: &handler, slot: SlotId(slot), done_until, finished: HashSet::new() }.run());
+    for ((slot, done_until), woken) in (0..).zip(&progress).zip(&woken) {
+        workers.push(
+            Worker { queue: &queue, handler: &handler, slot: SlotId(slot), done_until, woken, idle: None, finished: HashSet::new() }.run(),
+        );
     }
-    tokio::join!(join_all(workers), report_lag(&queue, &progress));
+    tokio::join!(join_all(workers), report_lag(&queue, &progress), receive_hints(&queue, hints, &woken));
+}
+
+async fn receive_hints(queue: &Queue, mut hints: Receiver<String>, woken: &[AtomicBool]) {
+    let names: Vec<String> = (0..queue.slots()).map(|slot| queue.hint(SlotId(slot))).collect();
+    loop {
+        let hint = match hints.recv().await {
+            Ok(hint) => Some(hint),
+            Err(RecvError::Lagged(_)) => None,
+            Err(RecvError::Closed) => return,
+        };
+        for (name, woken) in names.iter().zip(woken) {
+            woken.fetch_or(hint.as_ref().is_none_or(|hint| hint == name), Ordering::SeqCst);
+        }
+    }
+}
+
+/// The state of a slot whose last full poll left no job in the current bucket.
+#[derive(Clone, Copy)]
+struct Idle {
+    since: Instant,
+    /// The newest bucket that was seen empty. `None` if the slot has never had a job.
+    bucket: Option<u64>,
 }
 
 async fn report_lag(queue: &Queue, progress: &[AtomicU64]) {
@@ -55,6 +85,8 @@ struct Worker<'a, H> {
     slot: SlotId,
     /// Every job that was due before this time has been attempted.
     done_until: &'a AtomicU64,
+    woken: &'a AtomicBool,
+    idle: Option<Idle>,
     /// Attempts that have run and whose rows are still stored. The slot's next owner repeats them.
     finished: HashSet<(JobId, u32)>,
 }
@@ -72,11 +104,31 @@ impl<H: Handler> Worker<'_, H> {
     }
 
     async fn poll(&mut self, now: u64) -> anyhow::Result<()> {
+        let (idle, is_woken) = (self.idle.take(), self.woken.swap(false, Ordering::SeqCst));
         if !self.queue.host.serves(self.slot) {
             self.finished.clear();
             return Ok(());
         }
-        let (mut cursor, mut version) = self.queue.cursor(self.slot).await?;
+        if let Some(idle) = idle.filter(|idle| !is_woken && idle.since.elapsed() < IDLE_POLL) {
+            let bucket = now / BUCKET_MS;
+            if idle.bucket.is_none_or(|seen| seen == bucket) || (idle.bucket == bucket.checked_sub(1) && self.is_empty(bucket).await?) {
+                self.idle = Some(Idle { bucket: idle.bucket.and(Some(bucket)), ..idle });
+                return Ok(());
+            }
+        }
+        self.poll_in_full(now).await
+    }
+
+    async fn is_empty(&self, bucket: u64) -> anyhow::Result<bool> {
+        Ok(self.queue.host.records().scan(Range { limit: 1, ..self.range(bucket) }).await?.is_empty())
+    }
+
+    async fn poll_in_full(&mut self, now: u64) -> anyhow::Result<()> {
+        let stored = self.queue.host.records().fetch::<JobCursor>(JobCursor::key_of(self.queue.name, self.slot)).await?;
+        let Some((mut cursor, mut version)) = stored else {
+            self.idle = Some(Idle { since: Instant::now(), bucket: None });
+            return Ok(());
+        };
         if cursor.open < now / BUCKET_MS {
             cursor.open = now / BUCKET_MS;
             version = self.save(&cursor, version).await?;
@@ -86,6 +138,10 @@ impl<H: Handler> Worker<'_, H> {
             if had_jobs || cursor.bucket == cursor.open || cursor.bucket % EMPTY_BUCKETS_PER_SAVE == 0 {
                 version = self.save(&cursor, version).await?;
             }
+        }
+        if self.is_empty(cursor.open).await? {
+            self.idle = Some(Idle { since: Instant::now(), bucket: Some(cursor.open) });
+            return Ok(());
         }
         // Rows of the open bucket stay, because it is read again on the next poll.
         let (bucket, mut from) = (self.range(cursor.open).to((now + 1).to_be_bytes().to_vec()), Some(Bytes::new()));

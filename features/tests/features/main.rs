@@ -4,6 +4,7 @@ mod failover;
 mod feed;
 mod fixture;
 mod jobs;
+mod notify;
 
 use std::sync::Arc;
 

@@ -28,7 +28,7 @@ pub fn post(text: &str) -> Act {
     Act::Post { text: text.to_owned(), reply: None, origin: None }
 }
 pub fn said(text: &str) -> EventBody {
-    EventBody::Message(Message { text: text.to_owned(), reply: None, origin: None })
+    EventBody::Message(Message { text: text.to_owned(), reply: None, origin: None, ..Default::default() })
 }
 
 impl Script {

@@ -17,7 +17,7 @@ fn cmid(n: u8) -> Cmid {
     Cmid::from_bytes([n; 16])
 }
 fn event(seq: u64, author: u8, id: u8) -> Event {
-    let body = EventBody::Message(Message { text: "hi".into(), reply: None, origin: None });
+    let body = EventBody::Message(Message { text: "hi".into(), reply: None, origin: None, ..Default::default() });
     Event { room: room(), seq, ordinal: seq, at: seq, user: user(author), cmid: cmid(id), body }
 }
 fn state(head: u64) -> RoomState {

@@ -7,13 +7,28 @@ use schema::{ClientEvent, EventBody, UserId};
 pub fn frame(order: Order, act: Act) -> ClientEvent {
     let Order { id, room, cmid, after, prev } = order;
     match act {
-        Act::Post { text, reply, origin: _ } => ClientEvent::Post(client::Post { id, room, cmid, after, prev, text, reply }),
+        Act::Post { text, reply, origin: _ } => ClientEvent::Post(client::Post {
+            id,
+            room,
+            cmid,
+            after,
+            prev,
+            text,
+            reply,
+            attachments: Vec::new(),
+            thread: None,
+            custom: None,
+        }),
         Act::Edit { target, text } => ClientEvent::Edit(client::Edit { id, room, cmid, after, prev, target, text }),
         Act::Delete { target, reason } => ClientEvent::Delete(client::Delete { id, room, cmid, after, prev, target, reason }),
         Act::React { target, emoji, on } => ClientEvent::React(client::React { id, room, cmid, after, prev, target, emoji, on }),
         Act::Pin { target, on } => ClientEvent::Pin(client::Pin { id, room, cmid, after, prev, target, on }),
         Act::Join => ClientEvent::Join(client::Join { id, room, cmid, after, prev }),
         Act::Leave => ClientEvent::Leave(client::Leave { id, room, cmid, after, prev }),
+        Act::PostMessage(message) => {
+            let schema::event::Message { text, reply, origin: _, attachments, thread, custom, rewritten: _, converted: _ } = *message;
+            ClientEvent::Post(client::Post { id, room, cmid, after, prev, text, reply, attachments, thread, custom })
+        }
         Act::DeleteRoom => ClientEvent::DeleteRoom(client::DeleteRoom { id, room, cmid, after, prev }),
         Act::Invite { user } => ClientEvent::Invite(client::Invite { id, room, cmid, after, prev, user }),
         Act::Kick { user } => ClientEvent::Kick(client::Kick { id, room, cmid, after, prev, user }),
@@ -64,6 +79,7 @@ pub fn became(act: &Act, sender: UserId, body: &EventBody) -> bool {
             kind == made && members.iter().all(|user| all.iter().any(|member| member.user == *user))
         }
         (Act::Settings { settings }, EventBody::Settings(now)) => settings == now,
+        (Act::PostMessage(sent), EventBody::Message(stored)) => **sent == *stored,
         (Act::DeleteRoom, EventBody::RoomDeleted { .. }) => true,
         _ => false,
     }

@@ -235,7 +235,18 @@ fn number(digits: &[u8]) -> u64 {
 /// Appends a `post` to the bytes to be sent.
 pub fn write_post(out: &mut BytesMut, id: u32, room: RoomId, after: u64, text: &str) {
     let cmid = schema::Cmid(uuid::Uuid::now_v7());
-    let post = schema::client::Post { id, room, cmid, after, prev: None, text: text.to_owned(), reply: None };
+    let post = schema::client::Post {
+        id,
+        room,
+        cmid,
+        after,
+        prev: None,
+        text: text.to_owned(),
+        reply: None,
+        attachments: Vec::new(),
+        thread: None,
+        custom: None,
+    };
     frame::write(out, frame::TEXT, &schema::wire::to_json(&ClientEvent::Post(post)), rand::random());
 }
 
@@ -300,7 +311,7 @@ mod tests {
     #[test]
     fn a_glimpse_sees_what_the_decoder_sees() {
         let room = RoomId::from_bytes([3; 16]);
-        let body = EventBody::Message(Message { text: "\"seq\":9".into(), reply: None, origin: None });
+        let body = EventBody::Message(Message { text: "\"seq\":9".into(), reply: None, origin: None, ..Default::default() });
         let event = Event { room, seq: 1234, ordinal: 1, at: 1, user: UserId::default(), cmid: Cmid::default(), body };
         assert_eq!(glimpse(&to_json(&ServerEvent::Event(event))), Glimpse::Delivered { room, seq: 1234 });
         let done = Done { id: 77, room: None, seq: None, ordinal: None, at: None };

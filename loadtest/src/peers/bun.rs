@@ -66,7 +66,7 @@ impl Adapter for Bun {
             Body::Text => websocket::write(out, text.as_bytes()),
             Body::Event(id) => {
                 let at = id.get_timestamp().map_or(0, |made| made.to_unix().0 * 1000);
-                let body = EventBody::Message(Message { text: text.to_owned(), reply: None, origin: None });
+                let body = EventBody::Message(Message { text: text.to_owned(), reply: None, origin: None, ..Default::default() });
                 let (seq, ordinal) = (seen + 2, seen + 1);
                 let event = Event { room: RoomId(id), seq, ordinal, at, user: UserId(id), cmid: Cmid(id), body };
                 websocket::write(out, &schema::wire::to_json(&ServerEvent::Event(event)));

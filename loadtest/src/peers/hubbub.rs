@@ -73,7 +73,18 @@ impl Adapter for Hubbub {
         let (id, cmid) = (self.posted, Cmid(Uuid::now_v7()));
         // Where a node has to look for the same post begins behind what its author has seen.
         let after = self.heads[room] + seen;
-        let post = Post { id, room: self.rooms[room], cmid, after, prev: None, text: text.to_owned(), reply: None };
+        let post = Post {
+            id,
+            room: self.rooms[room],
+            cmid,
+            after,
+            prev: None,
+            text: text.to_owned(),
+            reply: None,
+            attachments: Vec::new(),
+            thread: None,
+            custom: None,
+        };
         websocket::write(out, &schema::wire::to_json(&ClientEvent::Post(post)));
     }
 }

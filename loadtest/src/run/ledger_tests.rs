@@ -12,7 +12,7 @@ fn ledger() -> Ledger {
 fn event(seq: u64, sender: u32, number: u32) -> Event {
     let text = Mark { room: 0, sender, number, intended_us: 5, lag_us: 1 }.text(64);
     let cmid = Cmid::from_bytes([seq as u8; 16]);
-    let body = EventBody::Message(Message { text, reply: None, origin: None });
+    let body = EventBody::Message(Message { text, reply: None, origin: None, ..Default::default() });
     Event { room: RoomId::from_bytes([7; 16]), seq, ordinal: seq, at: seq, user: UserId::default(), cmid, body }
 }
 

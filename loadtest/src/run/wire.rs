@@ -73,7 +73,7 @@ mod tests {
     use schema::{Cmid, UserId};
 
     fn event() -> ServerEvent {
-        let body = EventBody::Message(Message { text: "\"seq\":9".into(), reply: None, origin: None });
+        let body = EventBody::Message(Message { text: "\"seq\":9".into(), reply: None, origin: None, ..Default::default() });
         let (user, cmid) = (UserId::default(), Cmid::default());
         ServerEvent::Event(Event { room: RoomId::from_bytes([3; 16]), seq: 1234, ordinal: 1, at: 1, user, cmid, body })
     }

@@ -8,7 +8,7 @@ pub mod trace;
 mod word;
 
 pub use question::{Answer, Question};
-pub use word::{Act, Change, Forwarded, Outcome, Word};
+pub use word::{Act, Audience, Change, Forwarded, Outcome, Word};
 
 use serde::{Deserialize, Serialize};
 

@@ -176,6 +176,24 @@ pub enum Word {
         user: UserId,
         login: LoginId,
     },
+    /// A best-effort notice from a feature, sent to the node that is responsible for its audience.
+    Notice {
+        to: Audience,
+        kind: String,
+        data: String,
+    },
+}
+
+/// Who receives a notice.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Audience {
+    /// All connections of the user.
+    User(UserId),
+    /// All connections of the room's members.
+    Room(RoomId),
+    /// The features of every node.
+    Nodes,
 }
 
 /// An ordered request on its way to the room's owner.

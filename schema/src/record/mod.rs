@@ -5,11 +5,20 @@
 
 mod account;
 mod feature;
+mod files;
 mod history;
+mod identity;
+mod import;
+mod integration;
 mod invite_link;
+mod keyring;
 mod member;
+mod moderation;
 mod node;
+mod notify;
+mod privacy;
 mod profile;
+mod search;
 mod session;
 
 use bytes::Bytes;
@@ -17,11 +26,20 @@ use serde::{Serialize, de::DeserializeOwned};
 
 pub use account::{Credential, Disabled, Invite, Login, Previous, Revocation, SigningKey, User, Username};
 pub use feature::{FeedCursor, JobCursor, JobRow, StoredLevel};
+pub use files::*;
 pub use history::{Annotation, HistoryRow, RequestKey};
+pub use identity::*;
+pub use import::MappedAuthor;
+pub use integration::*;
 pub use invite_link::InviteLink;
+pub use keyring::Keyring;
 pub use member::{Channel, ChannelName, LastRemoval, MemberRow, RoomHead, RoomListEntry, RoomRow, RoomSize, RoomTombstone, SettingsRow};
+pub use moderation::*;
 pub use node::{ActiveDay, BackupHold, GroupInvite, ImportCursor, Installation, LastGrant, SLOTS, Watermark};
+pub use notify::*;
+pub use privacy::*;
 pub use profile::{DirectoryBackfill, DirectoryEntry, DirectoryVersion, PasswordReset, UserSettings};
+pub use search::*;
 pub use session::{Chosen, DraftRow, Marker, MentionRow, Receipt};
 
 /// How a table's rows are written. One table, one mode: plain and conditional writes never mix.
@@ -88,6 +106,55 @@ tables! {
     WorkspaceInvites = 35, Conditional, "workspace invitation links";
     UserSettings = 36, Conditional, "profile and privacy settings";
     PasswordResets = 37, Conditional, "password reset codes";
+    MappedAuthors = 38, Conditional, "imported authors who use existing accounts";
+    Moderation = 110, Conditional, "moderation rules, sanctions and posting limits";
+    BlockLists = 111, Conditional, "the users that a user has blocked";
+    ReportQueues = 112, Conditional, "the order of open and resolved reports";
+    Reports = 113, Conditional, "reported messages";
+    AuditLog = 114, Stamped, "administrative and moderator actions";
+    AuditDays = 115, Stamped, "the days that have audit entries";
+    Engagement = 116, Stamped, "daily message and media counts";
+
+    // Identity: 50 to 59.
+    ExternalIdentities = 50, Conditional, "the owner of each (issuer, subject) pair";
+    ManagedAccounts = 51, Conditional, "each user's external identities";
+    TotpFactors = 52, Conditional, "TOTP secrets and recovery codes";
+
+    // Integration: 60 to 74.
+    Integrations = 60, Conditional, "API keys, webhooks, bots and slash commands";
+    WebhookLogs = 61, Conditional, "the latest delivery attempts of each webhook";
+    AppData = 62, Conditional, "custom data of users and rooms";
+
+    // Files: 75 to 84.
+    Files = 75, Conditional, "uploads and stored files";
+    OwnedFiles = 76, Conditional, "the files of each user, for quotas and erasure";
+    RoomFiles = 77, Stamped, "the files of each message";
+    Assets = 78, Conditional, "profile and room pictures, custom emoji and stickers";
+
+    // Search and threads: 85 to 94.
+    Threads = 85, Stamped, "the reply count of each thread";
+    ThreadReplies = 86, Stamped, "which messages belong to each thread";
+    ThreadFollowers = 87, Conditional, "who follows each thread";
+    FollowedThreads = 88, Conditional, "each user's followed threads and their read markers";
+    SavedMessages = 89, Conditional, "each user's saved messages";
+
+    // Notifications: 95 to 109.
+    NotifyAccounts = 95, Conditional, "notification preferences, push subscriptions and e-mail addresses";
+    NotifyState = 96, Conditional, "the VAPID key, the e-mail address index and expiry progress";
+    NotifyWatchers = 97, Stamped, "who asked for the ordinary messages of a room";
+    NotifyAttention = 98, Stamped, "which device a user is using";
+    NotifyOutcomes = 99, Stamped, "why a message did or did not notify a user";
+    NotifyInbox = 100, Stamped, "mentions, replies and reactions";
+    NotifyExpiry = 101, Stamped, "the users with notification rows in a week";
+
+    // Moderation: 110 to 124.
+
+    // Privacy: 125 to 139.
+    AuthorSpans = 125, Stamped, "the parts of each room's history that involve a user";
+    Erasures = 126, Conditional, "account erasures and their receipts";
+    FormerNames = 127, Conditional, "a user's previous usernames";
+    Exports = 128, Conditional, "each user's latest data export";
+    Retention = 129, Conditional, "retention policies and their progress";
 }
 
 /// Where a record lies. Parts are order-preserving bytes: ids as they are, numbers big-endian.

@@ -104,9 +104,20 @@ pub struct MentionRow {
 }
 
 impl MentionRow {
+    /// Seqs per partition of the index. Part of the stored format.
+    pub const BUCKET: u64 = 1 << 17;
+
+    /// Where a mention of `user` is indexed. Rows are never deleted: readers start at the user's read marker.
+    pub fn index_key(user: UserId, room: RoomId, seq: u64) -> Key {
+        Key::new(Table::Mentions, &[room.as_bytes(), user.as_bytes(), &(seq / Self::BUCKET).to_be_bytes()], &[&seq.to_be_bytes()])
+    }
+    /// Whether `key` comes from [`Self::key_of`], the layout that is written only while nodes of the base feature level need it.
+    pub fn is_legacy_key(key: &Key) -> bool {
+        key.table == Table::Mentions && key.partition.len() == size_of::<UserId>()
+    }
     /// Where a message that mentions the whole channel is indexed, once for all members. The row's `user` is nil.
     pub fn channel_key(room: RoomId, seq: u64) -> Key {
-        Key::new(Table::Mentions, &[room.as_bytes(), b"channel"], &[&seq.to_be_bytes()])
+        Key::new(Table::Mentions, &[room.as_bytes(), b"channel", &(seq / Self::BUCKET).to_be_bytes()], &[&seq.to_be_bytes()])
     }
     /// Where the room's newest message with any mention is indexed. The row's `user` is nil.
     pub fn latest_key(room: RoomId) -> Key {

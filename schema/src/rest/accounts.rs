@@ -85,9 +85,11 @@ told! {
         setup_required: bool,
         signup: SignUpMode,
         directory: DirectoryScope,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        sso: Option<super::SingleSignOn>,
     }
     /// An account as administrators see it.
-    AdminUser { id: UserId, name: String, display: String, admin: bool, disabled: bool, has_password: bool, created_at: u64 }
+    AdminUser { id: UserId, name: String, display: String, admin: bool, disabled: bool, has_password: bool, has_totp: bool, created_at: u64 }
     /// A page of accounts, ordered by username.
     AdminUsers {
         users: Vec<AdminUser>,

@@ -1,14 +1,69 @@
-//! The REST routes. `table.rs` declares each one once; the router, the OpenAPI document, the TypeScript types and the
+//! The REST routes. The table of its area declares each one once; the router, the OpenAPI document, the TypeScript types and the
 //! authorisation tests all derive from it.
 
+macro_rules! describe {
+    ($($method:ident $path:literal => $handler:path, $route:expr;)*) => {
+        pub const ROUTES: &[Route] = &[$(Route { method: stringify!($method), path: $path, ..$route },)*];
+    };
+}
+
 mod body;
+mod files;
+mod identity;
+mod integration;
+mod moderation;
+mod notify;
+mod previews;
+mod privacy;
+mod search;
 mod table;
+mod transfer;
+
+use std::sync::LazyLock;
 
 pub use body::{Body, BodyType};
-pub use table::{ROUTES, TAGS};
+pub use table::ROUTES as CORE_ROUTES;
 
 use crate::ErrorCode::{self, *};
 use crate::rest::Landed;
+
+/// Every route of the REST API.
+pub static ROUTES: LazyLock<Vec<Route>> = LazyLock::new(|| {
+    [
+        table::ROUTES,
+        moderation::ROUTES,
+        identity::ROUTES,
+        integration::ROUTES,
+        files::ROUTES,
+        previews::ROUTES,
+        search::ROUTES,
+        notify::ROUTES,
+        privacy::ROUTES,
+        transfer::ROUTES,
+    ]
+    .concat()
+});
+
+/// Sections of the API documents, in order.
+pub static TAGS: LazyLock<Vec<(&str, &str)>> = LazyLock::new(|| {
+    [
+        table::TAGS,
+        moderation::TAGS,
+        identity::TAGS,
+        integration::TAGS,
+        files::TAGS,
+        previews::TAGS,
+        search::TAGS,
+        notify::TAGS,
+        privacy::TAGS,
+        transfer::TAGS,
+    ]
+    .concat()
+});
+
+const CURSOR: Parameter = optional("cursor", "string", "The `cursor` of the previous page. Omit it for the first page.");
+const SEARCH: Parameter = optional("q", "string", "Any part of a username or display name. Case and accents are ignored.");
+const LIMIT: Parameter = optional("limit", "integer", "Page size: 50 by default, at most 200.");
 
 /// One operation of the REST API.
 #[derive(Clone, Copy, Debug)]
@@ -33,6 +88,10 @@ pub struct Route {
     pub merge_patch: bool,
     /// `None` for `204 No Content`.
     pub response: Option<Body>,
+    /// Whether a body that `request` or `response` does not describe may be bytes, as the description explains.
+    pub raw: bool,
+    /// Whether calls are recorded in the audit log.
+    pub audited: bool,
     errors: &'static [ErrorCode],
 }
 
@@ -70,6 +129,8 @@ const fn operation(name: &'static str, tag: &'static str, summary: &'static str)
         request: None,
         merge_patch: false,
         response: None,
+        raw: false,
+        audited: false,
         errors: &[],
     }
 }
@@ -96,6 +157,12 @@ impl Route {
     }
     const fn request<T: BodyType>(self) -> Self {
         Self { request: Some(Body::of::<T>()), ..self }
+    }
+    const fn raw(self) -> Self {
+        Self { raw: true, ..self }
+    }
+    const fn audited(self) -> Self {
+        Self { audited: true, ..self }
     }
     const fn merge_patch(self) -> Self {
         Self { merge_patch: true, ..self }
@@ -129,7 +196,7 @@ mod tests {
     #[test]
     fn every_route_has_a_unique_name_and_a_declared_tag() {
         let mut names = HashSet::new();
-        for route in ROUTES {
+        for route in ROUTES.iter() {
             assert!(names.insert(route.name), "{} is declared twice", route.name);
             assert!(TAGS.iter().any(|(tag, _)| *tag == route.tag), "{} has an unknown tag", route.name);
         }

@@ -1,7 +1,7 @@
-//! The route table. To add a route, add an entry here, its handler in `src/http` and any new body type in `rest`, then
+//! The core routes. To add a route, add an entry here, its handler in `src/http` and any new body type in `rest`, then
 //! run `cargo xtask gen`.
 
-use super::{Parameter, Route, operation, optional, required};
+use super::{CURSOR, LIMIT, Route, SEARCH, operation, optional, required};
 use crate::ErrorCode::*;
 use crate::RoomSettings;
 use crate::rest::*;
@@ -19,11 +19,7 @@ pub const TAGS: &[(&str, &str)] = &[
     ("admin", "Account administration, for server administrators."),
 ];
 
-const CURSOR: Parameter = optional("cursor", "string", "The `cursor` of the previous page. Omit it for the first page.");
-const SEARCH: Parameter = optional("q", "string", "Any part of a username or display name. Case and accents are ignored.");
-const LIMIT: Parameter = optional("limit", "integer", "Page size: 50 by default, at most 200.");
-
-/// Passes every route to the macro `$callback` as `method "path" => handler, description;`.
+/// Passes these routes to the macro `$callback` as `method "path" => handler, description;`.
 ///
 /// The server resolves the handler paths in its `http` module and ignores the descriptions. This crate does the reverse, so
 /// generating the API documents does not compile the server.
@@ -34,11 +30,13 @@ macro_rules! with_routes {
             .public().response::<ServerInfo>();
         post "/v1/auth/signup" => auth::sign_up, operation("signUp", "sign-in", "Create an account and sign in")
             .public().headers(&["HubbubClient"]).request::<SignUp>().response::<Tokens>().errors(&[NameTaken, Forbidden, ReadOnly])
-            .description("The first account becomes the administrator. If sign-up is by invitation, `invite` must be a valid code. \
+            .description("The first account becomes the administrator, unless an issuer or API key exists. \
+                If sign-up is by invitation, `invite` must be a valid code. \
                 The code of a workspace link also joins that workspace; accept the link afterwards to confirm the join. \
                 The refresh token is set as a cookie, or returned in the body with `Hubbub-Client: native`.");
         post "/v1/auth/login" => auth::log_in, operation("logIn", "sign-in", "Sign in on a device")
-            .public().headers(&["HubbubClient"]).request::<LogIn>().response::<Tokens>().errors(&[WrongPassword, Forbidden, ReadOnly])
+            .public().headers(&["HubbubClient"]).request::<PasswordLogIn>().response::<Tokens>()
+            .errors(&[WrongPassword, TotpRequired, WrongCode, Forbidden, ReadOnly])
             .description("An unknown username and a wrong password get the same response. Failed attempts are rate limited.");
         post "/v1/auth/refresh" => auth::refresh, operation("refresh", "sign-in", "Exchange a refresh token for new tokens")
             .public().request::<Refresh>().response::<Tokens>().errors(&[Unauthenticated, LoginRevoked, Forbidden, ReadOnly])
@@ -56,7 +54,7 @@ macro_rules! with_routes {
             .request::<ChangePassword>().errors(&[WrongPassword, ReadOnly])
             .description("Signs out all other devices.");
         post "/v1/auth/password/reset" => auth::reset_password, operation("resetPassword", "sign-in", "Set a password with a reset code")
-            .public().request::<ResetPassword>().response::<PasswordResetDone>().errors(&[NotFound, ReadOnly])
+            .public().request::<ResetPassword>().response::<PasswordResetDone>().errors(&[NotFound, Forbidden, ReadOnly])
             .description("Signs out all devices. An invalid, expired or used code returns `not_found`.");
 
         get "/v1/devices" => devices::list, operation("devices", "devices", "List your signed-in devices")
@@ -68,20 +66,20 @@ macro_rules! with_routes {
         get "/v1/invites" => invites::list, operation("invites", "invites", "List usable sign-up invitations")
             .response::<Invites>().errors(&[Forbidden]);
         post "/v1/invites" => invites::make, operation("makeInvite", "invites", "Create a sign-up invitation")
-            .request::<MakeInvite>().response::<MadeInvite>().errors(&[Forbidden, ReadOnly])
+            .audited().request::<MakeInvite>().response::<MadeInvite>().errors(&[Forbidden, ReadOnly])
             .description("Administrators only. The code is returned once and cannot be retrieved later.");
         delete "/v1/invites/{invite}" => invites::take_back, operation("takeBackInvite", "invites", "Revoke a sign-up invitation")
-            .errors(&[Forbidden, NotFound]);
+            .audited().errors(&[Forbidden, NotFound]);
         get "/v1/workspaces/{room}/invites" => invite_links::list, operation("workspaceInvites", "invites", "List invitation links")
             .response::<WorkspaceInvites>().errors(&[Forbidden, NotFound]);
         post "/v1/workspaces/{room}/invites" => invite_links::create,
             operation("createWorkspaceInvite", "invites", "Create an invitation link")
-            .request::<CreateWorkspaceInvite>().response::<CreatedWorkspaceInvite>().errors(&[Forbidden, NotFound, Archived, ReadOnly])
+            .audited().request::<CreateWorkspaceInvite>().response::<CreatedWorkspaceInvite>().errors(&[Forbidden, NotFound, Archived, ReadOnly])
             .description("Workspace owners and moderators only. A link stops working when its creator can no longer grant its role. \
                 If sign-up is by invitation, only the links of server administrators can create accounts.");
         delete "/v1/workspaces/{room}/invites/{invite}" => invite_links::revoke,
             operation("revokeWorkspaceInvite", "invites", "Revoke an invitation link")
-            .errors(&[Forbidden, NotFound]);
+            .audited().errors(&[Forbidden, NotFound]);
         post "/v1/invites/preview" => invite_accept::preview, operation("previewInvite", "invites", "Preview an invitation link")
             .public().request::<InviteCode>().response::<InvitePreview>().errors(&[NotFound, Archived]);
         post "/v1/invites/accept" => invite_accept::accept, operation("acceptInvite", "invites", "Join a workspace by invitation link")
@@ -92,11 +90,11 @@ macro_rules! with_routes {
         get "/v1/admin/users" => admin::users, operation("adminUsers", "admin", "List or search accounts")
             .query(&[SEARCH, CURSOR, LIMIT]).response::<AdminUsers>().errors(&[Forbidden]);
         patch "/v1/admin/users/{user}" => admin::update_user, operation("updateUser", "admin", "Disable, enable, promote or demote a user")
-            .request::<UpdateUser>().response::<AdminUser>().errors(&[Forbidden, NotFound, ReadOnly])
+            .audited().request::<UpdateUser>().response::<AdminUser>().errors(&[Forbidden, NotFound, ReadOnly])
             .description("Administrators cannot disable or demote themselves.");
         post "/v1/admin/users/{user}/password-reset" => admin::create_password_reset,
             operation("createPasswordReset", "admin", "Create a password reset code")
-            .response::<PasswordResetCode>().errors(&[Forbidden, NotFound, ReadOnly])
+            .audited().response::<PasswordResetCode>().errors(&[Forbidden, NotFound, ReadOnly])
             .description("The code is valid for 24 hours and replaces any earlier one. The old password works until the code is used.");
 
         get "/v1/me" => people::me, operation("me", "people", "Get your profile")
@@ -130,10 +128,10 @@ macro_rules! with_routes {
             .description("For the channel's owners and the workspace's owners and moderators. All members are removed, and nobody \
                 can join again. The messages stay in the store, where an operator can export them.");
         post "/v1/rooms/{room}/transfer" => ownership::transfer, operation("transferRoom", "rooms", "Transfer ownership of a room")
-            .ordered().request::<TransferRoom>()
+            .audited().ordered().request::<TransferRoom>()
             .description("Makes another member an owner, then makes you a moderator.");
         post "/v1/rooms/{room}/recover" => ownership::recover, operation("recoverRoom", "rooms", "Become the owner of a channel")
-            .ordered()
+            .audited().ordered()
             .description("Workspace owners and moderators can recover any of its channels. The channel's members see the event.");
         get "/v1/rooms/{room}/preview" => channel_preview::show, operation("previewChannel", "rooms", "Preview a channel before joining")
             .response::<ChannelPreview>().errors(&[NotFound]);
@@ -197,13 +195,6 @@ macro_rules! with_routes {
         get "/v1/rooms/{room}/receipts" => reading::receipts, operation("receipts", "reading", "List members' read receipts")
             .query(&[CURSOR, LIMIT]).response::<Receipts>().errors(&[NotFound]);
     } };
-}
-
-macro_rules! describe {
-    ($($method:ident $path:literal => $handler:path, $route:expr;)*) => {
-        /// Every route of the REST API.
-        pub const ROUTES: &[Route] = &[$(Route { method: stringify!($method), path: $path, ..$route },)*];
-    };
 }
 
 with_routes!(describe);

@@ -37,7 +37,7 @@ mod tests {
     #[test]
     fn a_page_with_a_number_before_it_is_the_answer_to_the_byte() {
         let room = RoomId::from_bytes([7; 16]);
-        let body = EventBody::Message(Message { text: "\"{}\" ü".into(), reply: Some(1), origin: None });
+        let body = EventBody::Message(Message { text: "\"{}\" ü".into(), reply: Some(1), origin: None, ..Default::default() });
         let event = Event { room, seq: 2, ordinal: 1, at: 3, user: UserId::default(), cmid: Cmid::default(), body };
         for events in [vec![], vec![event.clone()], vec![event; 40]] {
             for id in [0, 1, 127, 128, 70_000, u32::MAX] {

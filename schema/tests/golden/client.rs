@@ -14,8 +14,8 @@ pub fn events() -> Vec<(&'static str, ClientEvent)> {
     samples!(ClientEvent {
         Hello "hello" => ClientEvent::Hello(first),
         Hello "hello_resume" => ClientEvent::Hello(again),
-        Post "post" => ClientEvent::Post(Post { id, room, cmid, after, prev, text: TEXT.into(), reply: Some(3) }),
-        Post "post_first" => ClientEvent::Post(Post { id, room, cmid, after: 0, prev: None, text: "hi".into(), reply: None }),
+        Post "post" => ClientEvent::Post(Post { id, room, cmid, after, prev, text: TEXT.into(), reply: Some(3), attachments: Vec::new(), thread: None, custom: None }),
+        Post "post_first" => ClientEvent::Post(Post { id, room, cmid, after: 0, prev: None, text: "hi".into(), reply: None, attachments: Vec::new(), thread: None, custom: None }),
         Edit "edit" => ClientEvent::Edit(Edit { id, room, cmid, after, prev, target: 3, text: TEXT.into() }),
         Delete "delete" => ClientEvent::Delete(Delete { id, room, cmid, after, prev, target: 3, reason: Some("spam".into()) }),
         Delete "delete_own" => ClientEvent::Delete(Delete { id, room, cmid, after, prev: None, target: 3, reason: None }),

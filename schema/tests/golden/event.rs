@@ -17,12 +17,13 @@ pub fn bodies() -> Vec<(&'static str, EventBody)> {
         Created "created_direct" => EventBody::Created { kind: RoomKind::Direct, settings: RoomSettings::default(), members: members.clone() },
         Created "created_group" => EventBody::Created { kind: RoomKind::Group, settings: RoomSettings::default(), members: vec![] },
         Created "created_workspace" => EventBody::Created { kind: RoomKind::Workspace, settings: RoomSettings::default(), members },
-        Message "message" => EventBody::Message(Message { text: TEXT.into(), reply: None, origin: None }),
-        Message "message_reply" => EventBody::Message(Message { text: TEXT.into(), reply: Some(3), origin: None }),
+        Message "message" => EventBody::Message(Message { text: TEXT.into(), reply: None, origin: None, ..Default::default() }),
+        Message "message_reply" => EventBody::Message(Message { text: TEXT.into(), reply: Some(3), origin: None, ..Default::default() }),
         Message "message_imported" => EventBody::Message(Message {
             text: TEXT.into(),
             reply: None,
             origin: Some(Origin { at: AT, thread: Some("T1".into()) }),
+            ..Default::default()
         }),
         Edit "edit" => EventBody::Edit { target: 3, text: TEXT.into() },
         Delete "delete" => EventBody::Delete { target: 3, reason: None },

@@ -5,6 +5,7 @@
 
 mod client;
 mod event;
+mod features;
 mod files;
 mod fold;
 mod peer;

@@ -109,6 +109,7 @@ fn words() -> Vec<(&'static str, Word)> {
         Enter "enter" => Word::Enter { user, room: own_room(), connections: vec![CONNECTION] },
         Enter "enter_since" => Word::Enter { user, room: OwnRoom { since: 4, ..own_room() }, connections: vec![CONNECTION] },
         Exit "exit" => Word::Exit { user, room, connections: vec![CONNECTION] },
+        Notice "notice" => Word::Notice { to: schema::peer::Audience::User(user), kind: "inbox".into(), data: "{}".into() },
         Revoked "revoked" => Word::Revoked { user, login: login() },
     })
 }

@@ -15,7 +15,7 @@ thread_local! {
 }
 
 /// The value, and where it lies: a key that changes would lose the row.
-fn check<R: Record + PartialEq>(name: &str, sample: &R) {
+pub fn check<R: Record + PartialEq>(name: &str, sample: &R) {
     SEEN.with_borrow_mut(|seen| seen.insert(R::TABLE));
     files::check_msgpack("record", name, sample);
     let key = sample.key();
@@ -30,6 +30,7 @@ fn every_record_is_written_read_and_found_as_ever() {
     accounts();
     features();
     markers();
+    super::features::records();
     SEEN.with_borrow(|seen| {
         for table in Table::ALL {
             assert!(seen.contains(table), "a record of {} has no sample", table.name());
@@ -38,13 +39,15 @@ fn every_record_is_written_read_and_found_as_ever() {
 }
 
 fn said() {
-    let message = EventBody::Message(schema::event::Message { text: TEXT.into(), reply: Some(1), origin: None });
+    let message = EventBody::Message(schema::event::Message { text: TEXT.into(), reply: Some(1), origin: None, ..Default::default() });
     check("history_row", &HistoryRow(event(4097, 4000, message)));
     check("history_row_erased", &HistoryRow(event(4096, 4000, EventBody::Erased)));
     check("annotation_edit", &Annotation(event(9, 4, EventBody::Edit { target: 3, text: TEXT.into() })));
     check("annotation_delete", &Annotation(event(9, 4, EventBody::Delete { target: 3, reason: Some("spam".into()) })));
     check("annotation_react", &Annotation(event(9, 4, EventBody::React { target: 3, emoji: "👍".into(), on: true })));
     check("annotation_pin", &Annotation(event(9, 4, EventBody::Pin { target: 3, on: true })));
+    check("keyring", &Keyring { wrapped: vec![vec![0xc1, 1, 2].into()] });
+    check("mapped_author", &MappedAuthor { author: ann(), user: bob() });
     check("request_key", &RequestKey { room: room(), user: ann(), cmid: cmid(), seq: 42, at: AT });
 }
 

@@ -35,8 +35,14 @@ fn every_body_that_is_asked_is_written_and_read_as_ever() {
     let (kind, members) = (RoomKind::Channel, vec![bob()]);
     check("create_room", &CreateRoom { room: Some(room()), kind, settings: settings(), members: members.clone() });
     check("create_room_direct", &CreateRoom { room: None, kind: RoomKind::Direct, settings: RoomSettings::default(), members });
-    check("post_message", &PostMessage { text: TEXT.into(), reply: Some(3), after: Some(41) });
-    check("post_message_bare", &PostMessage { text: "hi".into(), reply: None, after: None });
+    check(
+        "post_message",
+        &PostMessage { text: TEXT.into(), reply: Some(3), after: Some(41), attachments: Vec::new(), thread: None, custom: None },
+    );
+    check(
+        "post_message_bare",
+        &PostMessage { text: "hi".into(), reply: None, after: None, attachments: Vec::new(), thread: None, custom: None },
+    );
     check("edit_message", &EditMessage { text: TEXT.into() });
     check("put_member", &PutMember { role: Some(Role::Moderator) });
     check("put_member_invite", &PutMember { role: None });

@@ -48,7 +48,9 @@ fn ready() -> Ready {
 
 pub fn events() -> Vec<(&'static str, ServerEvent)> {
     let (id, room) = (7, room());
-    let message = |seq| event(seq, seq, EventBody::Message(schema::event::Message { text: TEXT.into(), reply: None, origin: None }));
+    let message = |seq| {
+        event(seq, seq, EventBody::Message(schema::event::Message { text: TEXT.into(), reply: None, origin: None, ..Default::default() }))
+    };
     let reaction = |seq, emoji: &str| event(seq, 7, EventBody::React { target: 7, emoji: emoji.into(), on: true });
     let edit = event(9, 8, EventBody::Edit { target: 7, text: "mended".into() });
     let mark = ReadMark { user: ann(), seq: 41, delivered: 41, ordinal: 30, unread_from: Some(3) };
@@ -103,7 +105,10 @@ fn every_server_event_is_written_and_read_as_ever() {
 #[test]
 fn every_error_code_reads_as_ever() {
     let texts: Vec<&str> = ErrorCode::ALL.iter().map(|code| code.text()).collect();
-    files::check_json("code", "errors", &ErrorCode::ALL.iter().map(|code| (code.number(), code.text().to_owned())).collect::<Vec<_>>());
+    let codes = ErrorCode::ALL.iter().map(|code| (code.number(), code.text().to_owned()));
+    let (added, released): (Vec<_>, Vec<_>) = codes.partition(|(number, _)| matches!(number, 1010 | 1110..=1112));
+    files::check_json("code", "errors", &released);
+    files::check_json("code", "errors_level_3", &added);
     let close: Vec<(u16, bool)> = schema::CloseCode::ALL.iter().map(|code| (code.number(), code.may_reconnect())).collect();
     files::check_json("code", "closes", &close);
     assert!(texts.iter().all(|text| text.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'_')));

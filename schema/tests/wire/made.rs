@@ -71,7 +71,12 @@ pub fn settings() -> BoxedStrategy<RoomSettings> {
 fn body() -> BoxedStrategy<EventBody> {
     let member = (user(), role()).prop_map(|(user, role)| Member { user, role });
     let origin = (number(), option::of(text())).prop_map(|(at, thread)| Origin { at, thread });
-    let message = (text(), option::of(number()), option::of(origin)).prop_map(|(text, reply, origin)| Message { text, reply, origin });
+    let message = (text(), option::of(number()), option::of(origin)).prop_map(|(text, reply, origin)| Message {
+        text,
+        reply,
+        origin,
+        ..Default::default()
+    });
     prop_oneof![
         (kind(), settings(), vec(member, 0..20)).prop_map(|(kind, settings, members)| EventBody::Created { kind, settings, members }),
         message.prop_map(EventBody::Message),
@@ -103,7 +108,8 @@ macro_rules! ordered {
 
 fn ordered_event() -> BoxedStrategy<ClientEvent> {
     prop_oneof![
-        ordered!(Post { text: text(), reply: option::of(number()) }).prop_map(ClientEvent::Post),
+        ordered!(Post { text: text(), reply: option::of(number()), attachments: Just(Vec::new()), thread: Just(None), custom: Just(None) })
+            .prop_map(ClientEvent::Post),
         ordered!(Edit { target: number(), text: text() }).prop_map(ClientEvent::Edit),
         ordered!(Delete { target: number(), reason: option::of(text()) }).prop_map(ClientEvent::Delete),
         ordered!(React { target: number(), emoji: text(), on: any::<bool>() }).prop_map(ClientEvent::React),

@@ -115,7 +115,7 @@ impl Canary {
                 _ = posts.tick(), if head > 0 => {
                     id += 1;
                     let text = core.post(&self.others(), now_us());
-                    let post = Post { id, room, cmid: Cmid(Uuid::now_v7()), after: head, prev: None, text, reply: None };
+                    let post = Post { id, room, cmid: Cmid(Uuid::now_v7()), after: head, prev: None, text, reply: None, attachments: Vec::new(), thread: None, custom: None };
                     line.say(&ClientEvent::Post(post)).await?;
                 }
                 _ = looks.tick() => {

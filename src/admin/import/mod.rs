@@ -3,6 +3,8 @@
 //!
 //! Every line's cmid follows from the import and the line's number, and a cursor says how far the room has them: so a
 //! second run, or one after a crash, adds nothing twice, however long the file is.
+//!
+//! This is the released batch API. `hubbub import` uses `features::transfer`, which also copes with a file that has changed.
 
 pub mod line;
 mod people;

@@ -73,7 +73,7 @@ mod tests {
         let (ada, bob) = (UserId::from_bytes([1; 16]), UserId::from_bytes([2; 16]));
         let event =
             |seq, user, body| Event { room: RoomId::default(), seq, ordinal: seq, at: 1_000 + seq, user, cmid: Cmid::default(), body };
-        let message = |text: &str, origin| EventBody::Message(Message { text: text.into(), reply: None, origin });
+        let message = |text: &str, origin| EventBody::Message(Message { text: text.into(), reply: None, origin, ..Default::default() });
         let edit = |target, text: &str| EventBody::Edit { target, text: text.into() };
         let origin = Some(Origin { at: 5, thread: Some("7".into()) });
         let page = rest::Page {

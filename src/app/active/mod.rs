@@ -5,6 +5,7 @@
 //! Invariant: nobody can be found in what is stored, nor be looked for, without the key that only nodes have.
 
 mod days;
+mod engagement;
 mod sketch;
 
 use std::sync::Arc;

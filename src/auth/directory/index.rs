@@ -42,7 +42,7 @@ impl Auth {
     }
 
     /// Two writers may choose the same version. Both wrote their rows before either stored it, so no reader misses one.
-    async fn raise_shard_version(&self, user: UserId) -> Result<(), Error> {
+    pub(in crate::auth) async fn raise_shard_version(&self, user: UserId) -> Result<(), Error> {
         let row = DirectoryVersion { shard: DirectoryEntry::shard_of(user) };
         let version = self.records().get(row.key()).await?.map_or(0, |row| row.stamp);
         Ok(self.records().put_many(vec![Write::put(&row, version + 1)]).await?)

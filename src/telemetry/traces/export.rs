@@ -37,7 +37,9 @@ impl Collector {
         anyhow::ensure!(matches!(traces.scheme_str(), Some("http" | "https")) && traces.host().is_some(), wrong());
         let header = |pair: &str| {
             let (name, value) = pair.split_once('=')?;
-            let mut value = HeaderValue::from_str(value.trim()).ok()?;
+            // As in OTEL_EXPORTER_OTLP_HEADERS, values are percent-encoded.
+            let decoded: Vec<u8> = percent_encoding::percent_decode_str(value.trim()).collect();
+            let mut value = HeaderValue::from_bytes(&decoded).ok()?;
             value.set_sensitive(true);
             Some((HeaderName::try_from(name.trim()).ok()?, value))
         };
@@ -90,5 +92,18 @@ pub async fn export(node: Node, collector: Collector) {
             (if is_good { &sent } else { &lost }).increment(traces.len() as u64);
             was_good = is_good;
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn header_values_are_percent_decoded() {
+        let collector = Collector::new("http://127.0.0.1:4318", "authorization=Basic%20YQ%3D%3D, x-scope=a+b%2C 100%").unwrap();
+        assert_eq!(collector.headers[0].1, "Basic YQ==");
+        assert_eq!(collector.headers[1].1, "a+b, 100%");
+        assert!(Collector::new("http://127.0.0.1:4318", "x-scope=a%0D%0Ab").is_err());
     }
 }

@@ -322,3 +322,15 @@ pub async fn reopening_keeps_conditional_rows_without_a_sync(mut subject: impl S
     assert_eq!(found(&*subject.store(), &kept).await, Some(("ada".into(), 1)));
     assert_eq!(found(&*subject.store(), &gone).await, None);
 }
+
+pub async fn a_scan_crosses_a_thousand_deleted_rows(subject: impl Subject) {
+    let store = subject.store();
+    let key = |n: u16| stamped(b"p", &n.to_be_bytes());
+    let live = [0, 1_001, 1_002, 1_200];
+    let writes = (0..1_400).map(|n| Write { key: key(n), stamp: 1, value: live.contains(&n).then(|| b"live".to_vec().into()) });
+    store.put_many(writes.collect()).await.unwrap();
+    for (limit, newest_first, expected) in [(9, false, &live[..]), (2, false, &live[..2]), (4, true, &[1_200, 1_002, 1_001, 0][..])] {
+        let rows = store.scan(Range { newest_first, ..Range::all(key(0), limit) }).await.unwrap();
+        assert_eq!(rows.into_iter().map(|row| row.key).collect::<Vec<_>>(), expected.iter().copied().map(key).collect::<Vec<_>>());
+    }
+}

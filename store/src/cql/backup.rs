@@ -140,7 +140,7 @@ impl Cql {
         let stamp = if table.mode() == Mode::Conditional { "version" } else { "WRITETIME(value)" };
         let text = format!("SELECT partition_key, sort_key, value, {stamp} FROM {}", self.config.table(&table_name(table)));
         let mut statement = self.session.prepare(text).await.map_err(|error| Error::Unknown(sentence(&error)))?;
-        statement.set_page_size(PAGE_ROWS);
+        statement.set_page_size(PAGE_ROWS.min(self.statements.paging.rows as i32));
         statement.set_is_idempotent(true);
         Ok(statement)
     }
@@ -149,7 +149,7 @@ impl Cql {
         self.metrics.reads.increment(1);
         let (result, next) = self.session.execute_single_page(statement, (), at).await.map_err(|error| self.failed(error))?;
         let found: Vec<(Bytes, Bytes, Option<Bytes>, Option<i64>)> = super::send::rows(result)?;
-        let of = |partition, sort| Key { table, partition, sort };
+        let of = |partition, sort| super::request_keys::logical(Key { table, partition, sort });
         let rows = found.into_iter().filter_map(|(partition, sort, value, stamp)| row(of(partition, sort), (value, stamp)));
         Ok((rows.collect(), next))
     }

@@ -1,16 +1,12 @@
 //! The way to the database, and how each kind of statement is sent: with what consistency, within what time, and whether the driver
 //! may repeat it.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use rustls::crypto::aws_lc_rs::default_provider;
-use rustls::{ClientConfig, RootCertStore};
-use rustls_pki_types::CertificateDer;
-use rustls_pki_types::pem::PemObject;
 use scylla::client::execution_profile::{ExecutionProfile, ExecutionProfileHandle};
-use scylla::client::session::{Session, TlsContext};
+use scylla::client::session::Session;
 use scylla::client::session_builder::SessionBuilder;
 use scylla::policies::load_balancing::DefaultPolicy;
 use scylla::policies::retry::{DefaultRetryPolicy, FallthroughRetryPolicy, RetryPolicy};
@@ -69,13 +65,15 @@ pub async fn connect(config: &CqlConfig) -> Result<Session, Error> {
         .keepalive_interval(ASKED_EVERY)
         .keepalive_timeout(SILENT_FOR)
         .keyspaces_to_fetch([&config.keyspace])
+        // Only migrations change the schema, and they do not use its metadata.
+        .refresh_metadata_on_auto_schema_agreement(false)
         .fetch_full_schema_metadata(false)
         .default_execution_profile_handle(plain(config));
     if !config.user.is_empty() {
         builder = builder.user(&config.user, &config.password);
     }
     if let Some(authority) = &config.authority {
-        builder = builder.tls_context(Some(tls(authority)?));
+        builder = builder.tls_context(Some(super::tls::context(authority, &config.contact_points)?));
     }
     builder.build().await.map_err(|error| Error::Unusable(unreached(&config.contact_points.join(", "), &sentence(&error))))
 }
@@ -83,6 +81,9 @@ pub async fn connect(config: &CqlConfig) -> Result<Session, Error> {
 /// `why`: as the driver says it, with a reason in every reason.
 fn unreached(points: &str, why: &str) -> String {
     let (said, why) = why.rsplit_once("reason: ").or(why.rsplit_once("failed with: ")).unwrap_or(("", why));
+    if why.contains("certificate") {
+        return format!("cannot verify the database at {points} ({why}); check cql.tls_ca and the host names in cql.contact_points");
+    }
     // The first thing that is said on a connection, which any database understands.
     if said.contains("Request: OPTIONS") {
         return format!("{points} is not a CQL endpoint ({why}); set cql.contact_points to the client port (9042 by default)");
@@ -114,20 +115,6 @@ fn profile(config: &CqlConfig, within: Duration, retry: Arc<dyn RetryPolicy>) ->
         .speculative_execution_policy(None)
         .build()
         .into_handle()
-}
-
-fn tls(authority: &Path) -> Result<TlsContext, Error> {
-    let unusable = |error: &dyn std::fmt::Display| Error::Unusable(format!("cql.tls_ca: cannot use {}: {error}", authority.display()));
-    let mut roots = RootCertStore::empty();
-    for certificate in CertificateDer::pem_file_iter(authority).map_err(|error| unusable(&error))? {
-        roots.add(certificate.map_err(|error| unusable(&error))?).map_err(|error| unusable(&error))?;
-    }
-    let config = ClientConfig::builder_with_provider(Arc::new(default_provider()))
-        .with_safe_default_protocol_versions()
-        .map_err(|error| unusable(&error))?
-        .with_root_certificates(roots)
-        .with_no_client_auth();
-    Ok(TlsContext::Rustls023(Arc::new(config)))
 }
 
 #[cfg(test)]

@@ -1,5 +1,5 @@
 //! Looks at how the database is set up, once, at the start of a node: what could lose an acknowledged message or refuse one is said
-//! in a sentence. What a database does not tell (ScyllaDB has no such settings) is passed over.
+//! in a sentence. A node that does not respond is skipped.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -8,18 +8,15 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use scylla::client::session::Session;
 use scylla::cluster::Node;
-use scylla::deserialize::row::DeserializeRow;
-use scylla::policies::load_balancing::{NodeIdentifier, SingleTargetLoadBalancingPolicy};
-use scylla::serialize::row::SerializeRow;
-use scylla::statement::{Consistency, Statement};
-use scylla::value::CqlTimestamp;
 
+use super::system::{is_scylla, setting, value};
+use crate::Error;
 use crate::clock::now_ms;
 
 /// Fewer copies cannot lose one and still make up a quorum.
 const COPIES: u16 = 3;
 const CLOCK_OFF_MS_MAX: u64 = 500;
-const ANSWER_WITHIN: Duration = Duration::from_secs(2);
+const ANSWER_WITHIN: Duration = Duration::from_secs(5);
 
 pub async fn look(session: &Session, keyspace: &str) -> Vec<String> {
     let state = session.get_cluster_state();
@@ -29,28 +26,35 @@ pub async fn look(session: &Session, keyspace: &str) -> Vec<String> {
 }
 
 async fn look_at(session: &Session, node: &Arc<Node>) -> Vec<String> {
+    tokio::time::timeout(ANSWER_WITHIN, check_node(session, node)).await.ok().and_then(Result::ok).unwrap_or_default()
+}
+
+async fn check_node(session: &Session, node: &Arc<Node>) -> Result<Vec<String>, Error> {
     let (at, mut findings) = (node.address.ip(), Vec::new());
-    let sync: Option<(Option<String>,)> =
-        ask(session, node, "SELECT value FROM system_views.settings WHERE name = ?", ("commitlog_sync",)).await;
-    if let Some((Some(sync),)) = sync
-        && sync == "periodic"
-    {
-        findings.push(format!(
+    // ScyllaDB always syncs conditional writes, and so the journal. The write barrier covers the rest.
+    let syncs_journal = is_scylla(session, node).await?;
+    match setting(session, Some(node), "commitlog_sync").await?.as_deref() {
+        Some("periodic") if !syncs_journal => findings.push(format!(
             "database node {at} syncs its commit log periodically, so a power cut can lose acknowledged messages; set \
              commitlog_sync to batch"
-        ));
+        )),
+        Some(_) => {}
+        None => findings.push(format!(
+            "cannot read the commit log settings of database node {at}, so a sync every 10 s is assumed; grant SELECT on {}",
+            if syncs_journal { "system.config" } else { "system_views.settings" }
+        )),
     }
     let before = now_ms();
-    let clock: Option<(CqlTimestamp,)> = ask(session, node, "SELECT toUnixTimestamp(now()) FROM system.local", ()).await;
-    let off = clock.map_or(0, |(CqlTimestamp(theirs),)| off_ms(theirs as u64, before, now_ms()));
+    let clock = value(session, Some(node), "SELECT toUnixTimestamp(now()) FROM system.local").await?;
+    let off = clock.and_then(|clock| clock.as_bigint()).map_or(0, |theirs| off_ms(theirs as u64, before, now_ms()));
     if off > CLOCK_OFF_MS_MAX {
         findings.push(format!("the clock of database node {at} differs from this node's by {off} ms; synchronise both with NTP"));
     }
-    findings
+    Ok(findings)
 }
 
 /// Data centre and number of copies there.
-async fn replication(session: &Session, keyspace: &str) -> Vec<(String, u16)> {
+pub async fn replication(session: &Session, keyspace: &str) -> Vec<(String, u16)> {
     let text = "SELECT replication FROM system_schema.keyspaces WHERE keyspace_name = ?";
     let Ok(result) = session.query_unpaged(text, (keyspace,)).await else { return Vec::new() };
     let Ok(rows) = result.into_rows_result() else { return Vec::new() };
@@ -71,19 +75,6 @@ fn too_few((place, copies): &(String, u16)) -> Option<String> {
 /// How far theirs lies outside the time in which it was read.
 fn off_ms(theirs: u64, before: u64, after: u64) -> u64 {
     before.saturating_sub(theirs).max(theirs.saturating_sub(after))
-}
-
-/// This very node. `None`: it does not know, or does not say.
-async fn ask<R>(session: &Session, node: &Arc<Node>, text: &str, values: impl SerializeRow) -> Option<R>
-where
-    R: for<'frame, 'metadata> DeserializeRow<'frame, 'metadata>,
-{
-    let mut statement = Statement::new(text);
-    statement.set_load_balancing_policy(Some(SingleTargetLoadBalancingPolicy::new(NodeIdentifier::Node(node.clone()), None)));
-    statement.set_consistency(Consistency::One);
-    statement.set_request_timeout(Some(ANSWER_WITHIN));
-    let result = session.query_unpaged(statement, values).await.ok()?.into_rows_result().ok()?;
-    result.first_row::<R>().ok()
 }
 
 #[cfg(test)]

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use schema::cql::{MIGRATIONS, additive_tables, create_table, table_name};
 use scylla::client::session::Session;
+use scylla::errors::{DbError, ExecutionError, RequestAttemptError};
 use scylla::statement::Statement;
 use tokio::time::Instant;
 
@@ -89,22 +90,28 @@ pub async fn schema_state(config: &CqlConfig) -> Result<SchemaState, Error> {
     read(&connect(config).await?, config).await
 }
 
-pub async fn ensure_current(session: &Session, config: &CqlConfig) -> Result<(), Error> {
-    read(session, config).await?.ensure_current(&config.keyspace)
+/// Returns whether the keyspace refuses nodes of the base feature level.
+pub async fn ensure_current(session: &Session, config: &CqlConfig) -> Result<bool, Error> {
+    let state = read(session, config).await?;
+    state.ensure_current(&config.keyspace)?;
+    Ok(state.done.iter().any(|(number, _)| *number == ADDITIVE_FROM))
 }
 
 /// Makes the keyspace if there is none, with so many copies of everything, and brings its schema up to date. Several may do it at once.
 /// Answers the names of the migrations that were carried out now.
 pub async fn migrate(config: &CqlConfig, replication: u16) -> Result<Vec<&'static str>, Error> {
     let session = connect(config).await?;
-    make_keyspace(&session, config, replication).await?;
+    // Even with IF NOT EXISTS, creating a keyspace needs a permission on all keyspaces.
+    if super::look::replication(&session, &config.keyspace).await.is_empty() {
+        make_keyspace(&session, config, replication).await?;
+    }
     let seen = "(number int PRIMARY KEY, name text, done boolean) WITH comment = 'which files of schema/cql this keyspace has seen'";
     for log in [TABLE, ADDITIONS] {
         run(&session, &format!("CREATE TABLE IF NOT EXISTS {} {seen}", config.table(log))).await?;
     }
-    let mut done = Vec::new();
+    let (missing, mut done) = (read(&session, config).await?.missing, Vec::new());
     for migration in &steps(|table| config.table(table)) {
-        if claim(&session, config, migration).await? {
+        if missing.contains(&migration.name) && claim(&session, config, migration).await.map_err(explain_tablets)? {
             for statement in &migration.statements {
                 run(&session, statement).await?;
             }
@@ -127,11 +134,14 @@ async fn read(session: &Session, config: &CqlConfig) -> Result<SchemaState, Erro
 
 async fn read_log(session: &Session, config: &CqlConfig, log: &str) -> Result<Vec<(u32, String)>, Error> {
     let result = session.query_unpaged(format!("SELECT number, name, done FROM {}", config.table(log)), ()).await;
-    let rows = match result.map_err(meaning) {
+    let rows = match result {
         Ok(result) => result.into_rows_result().map_err(|error| unreadable(&error))?,
         // There is no such table, or no such keyspace: nobody has made any.
-        Err(Error::Unusable(_)) => return Ok(Vec::new()),
-        Err(error) => return Err(error),
+        Err(ExecutionError::LastAttemptError(RequestAttemptError::DbError(DbError::Invalid, _))) => return Ok(Vec::new()),
+        Err(ExecutionError::LastAttemptError(RequestAttemptError::DbError(DbError::Unauthorized, reason))) => {
+            return Err(Error::Unusable(format!("{reason}; grant SELECT and MODIFY on keyspace \"{}\" to cql.user", config.keyspace)));
+        }
+        Err(error) => return Err(meaning(error)),
     };
     let rows = rows.rows::<(i32, Option<String>, Option<bool>)>().map_err(|error| unreadable(&error))?;
     let done = rows.filter_map(Result::ok).filter(|(_, _, done)| *done == Some(true));
@@ -147,7 +157,21 @@ async fn make_keyspace(session: &Session, config: &CqlConfig, replication: u16) 
     };
     let (keyspace, data_center) = (config.keyspace.replace('"', "\"\""), data_center.replace('\'', "''"));
     let replicas = format!("{{'class': 'NetworkTopologyStrategy', '{data_center}': {replication}}}");
-    run(session, &format!("CREATE KEYSPACE IF NOT EXISTS \"{keyspace}\" WITH replication = {replicas}")).await
+    let create = format!("CREATE KEYSPACE IF NOT EXISTS \"{keyspace}\" WITH replication = {replicas}");
+    // ScyllaDB 6.0 to 2025.3 default to tablets and refuse conditional writes on them. Cassandra does not know the option.
+    match run(session, &format!("{create} AND tablets = {{'enabled': false}}")).await {
+        Err(Error::Unusable(reason)) if reason.contains("tablets") => run(session, &create).await,
+        result => result,
+    }
+}
+
+fn explain_tablets(error: Error) -> Error {
+    match error {
+        Error::Unusable(reason) if reason.contains("tablets") => Error::Unusable(format!(
+            "{reason}; set cql.keyspace to a new name, make sure that tablets_mode_for_new_keyspaces is not \"enforced\", and migrate again"
+        )),
+        other => other,
+    }
 }
 
 /// Whether it is ours to carry out. Waits while somebody else does it.
@@ -185,9 +209,10 @@ fn conditionally(config: &CqlConfig, text: &str) -> Statement {
 }
 
 /// The driver waits until all nodes agree on what a change of the schema made.
-async fn run(session: &Session, statement: &str) -> Result<(), Error> {
+pub async fn run(session: &Session, statement: &str) -> Result<(), Error> {
     let mut statement = Statement::new(statement);
-    statement.set_request_timeout(Some(Duration::from_secs(30)));
+    // Dropping a keyspace removes every table in one statement.
+    statement.set_request_timeout(Some(Duration::from_secs(180)));
     session.query_unpaged(statement, ()).await.map_err(meaning).map(drop)
 }
 

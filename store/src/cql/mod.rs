@@ -7,14 +7,17 @@
 //! journal/       segments: fence, append, read, trim      gate.rs  pure: how many conditional statements at once
 //! send.rs        the four ways a statement goes, counted
 //! records.rs     the typed rows                     migrate.rs, look.rs   the schema; settings that lose data
-//! backup.rs      all of it, while nodes write
+//! backup.rs      all of it, while nodes write       barrier.rs  when plain writes are durable
+//! scan.rs, tombstones.rs   range reads over deleted rows     deep.rs  the conformance suite in a scratch keyspace
 //! ```
 //!
 //! Invariant: a conditional statement is never sent again from here. Whoever asked repeats it identically, and the answer says
 //! whether an earlier try landed.
 
 mod backup;
+mod barrier;
 mod connect;
+mod deep;
 mod gate;
 mod journal;
 mod look;
@@ -22,16 +25,24 @@ mod metrics;
 mod migrate;
 mod records;
 mod reply;
+mod request_keys;
+mod scan;
 mod send;
 mod statements;
+mod system;
+mod tls;
+mod tombstones;
 
 use std::collections::HashMap;
+use std::sync::atomic::AtomicBool;
 
 use parking_lot::Mutex;
 use schema::SlotId;
+use schema::record::Table;
 use scylla::client::session::Session;
 
 pub use self::connect::CqlConfig;
+pub use self::deep::{CheckResult, verify_deep};
 pub use self::migrate::{SchemaState, migrate, schema_state};
 use crate::Error;
 use crate::grant::take_grant;
@@ -47,7 +58,7 @@ pub const CHATTY: (&str, &str) = ("scylla", "warn");
 pub async fn verify(config: &CqlConfig) -> Result<Vec<String>, Error> {
     let session = connect::connect(config).await?;
     migrate::ensure_current(&session, config).await?;
-    Statements::prepare(&session, config).await?;
+    Statements::prepare(&session, config, Table::ALL).await?;
     Ok(look::look(&session, &config.keyspace).await)
 }
 
@@ -64,6 +75,9 @@ pub struct Cql {
     config: CqlConfig,
     /// One at a time.
     backups: tokio::sync::Mutex<()>,
+    last_survey: tokio::sync::Mutex<Option<barrier::Survey>>,
+    /// Whether the keyspace refuses nodes of the base feature level.
+    upgraded: AtomicBool,
     grant: u64,
     findings: Vec<String>,
 }
@@ -72,14 +86,16 @@ impl Cql {
     /// Errors: nobody answers there, or the keyspace's schema is not this program's; each in one sentence that says what to do.
     pub async fn open(config: &CqlConfig) -> Result<Self, Error> {
         let session = connect::connect(config).await?;
-        migrate::ensure_current(&session, config).await?;
-        let statements = Statements::prepare(&session, config).await?;
+        let upgraded = AtomicBool::new(migrate::ensure_current(&session, config).await?);
+        let core: Vec<Table> = Table::ALL.iter().copied().filter(|table| *table <= Table::Removals).collect();
+        let statements = Statements::prepare(&session, config, &core).await?;
         let findings = look::look(&session, &config.keyspace).await;
         let metrics = Metrics::new();
         let gate = Gate::new(metrics.clone());
-        let (places, oldest, backups) = Default::default();
+        let (places, oldest, backups, last_survey) = Default::default();
         let config = config.clone();
-        let mut cql = Self { session, statements, places, oldest, gate, metrics, config, backups, grant: 0, findings };
+        let mut cql =
+            Self { session, statements, places, oldest, gate, metrics, config, backups, last_survey, upgraded, grant: 0, findings };
         cql.grant = take_grant(&cql, 0).await?;
         Ok(cql)
     }

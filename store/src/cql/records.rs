@@ -2,19 +2,25 @@
 //! wins there too, whatever comes late; rows with a version change by conditional statements alone.
 
 use std::collections::HashMap;
+use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
-use schema::record::{Key, Mode};
+use schema::record::{Key, Mode, Table};
 use scylla::statement::batch::{Batch, BatchType};
 
 use super::Cql;
 use super::reply::Refusal;
+use super::request_keys::{own_partition, relocate};
+use super::tombstones::{is_marker, marker_key};
+use crate::clock::now_ms;
 use crate::op::{Op, fits};
-use crate::{Answer, Error, Expect, Put, Range, Records, Row, Write};
+use crate::{Answer, Barrier, Error, Expect, Put, Range, Records, Row, Write};
 
 /// Rows of one partition go together up to here.
 const BATCH_BYTES_MAX: usize = 512 * 1024;
+/// Request keys have a partition each and still share batches. Cassandra warns about batches over more partitions than this.
+const REQUEST_KEYS_PER_BATCH: usize = 10;
 /// Batches of one call that are under way at once.
 const BATCHES_AT_ONCE: usize = 16;
 /// Ranges of one call that are read at once.
@@ -26,28 +32,32 @@ const TRIES: usize = 16;
 type Found = (Option<Bytes>, Option<i64>);
 
 impl Cql {
-    async fn get_row(&self, key: Key) -> Result<Option<Row>, Error> {
+    pub(super) async fn get_row(&self, key: Key) -> Result<Option<Row>, Error> {
         if !fits(&key) {
             return Ok(None);
         }
-        let found: Vec<Found> = self.select(&self.statements.of(key.table).get, (&key.partition, &key.sort)).await?;
-        Ok(found.into_iter().next().and_then(|found| row(key, found)))
+        let (get, partition, sort) = (&self.table(key.table).await?.get, key.partition.clone(), key.sort.clone());
+        let found: Vec<Found> = match key.table {
+            Table::RequestKeys => self.select(get, (partition, own_partition(&key), sort)).await?,
+            _ => self.select(get, (partition, sort)).await?,
+        };
+        Ok(found.into_iter().max_by_key(|(_, stamp)| *stamp).and_then(|found| row(key, found)))
     }
 
-    async fn scan_rows(&self, range: Range) -> Result<Vec<Row>, Error> {
-        let Range { partition, from, to, limit, newest_first } = range;
-        if !fits(&Key { sort: from.clone(), ..partition.clone() }) {
-            return Ok(Vec::new());
+    /// Nodes of the base feature level would misread page markers and miss relocated request keys.
+    fn is_upgraded(&self) -> bool {
+        self.upgraded.load(Ordering::Relaxed)
+    }
+
+    async fn delete_row(&self, key: Key) -> Result<(), Error> {
+        let statements = self.table(key.table).await?;
+        let refusal = self.conditional(&statements.delete, (&key.partition, &key.sort)).await?;
+        // A marker repeats its row's key, which would keep an erased username readable.
+        if refusal.is_none() && self.is_upgraded() && key.table != Table::Usernames {
+            // The row is gone either way, and scans tolerate missing markers.
+            let _ = self.write(&statements.mark, marker(&key)).await;
         }
-        let statement = self.statements.of(partition.table).scan(newest_first, !to.is_empty());
-        let limit = i32::try_from(limit).unwrap_or(i32::MAX);
-        let found: Vec<(Bytes, Option<Bytes>, Option<i64>)> = match (limit, to.is_empty()) {
-            (0, _) => Vec::new(),
-            (_, true) => self.select(statement, (&partition.partition, &from, limit)).await?,
-            (_, false) => self.select(statement, (&partition.partition, &from, &to, limit)).await?,
-        };
-        let of = |sort| Key { sort, ..partition.clone() };
-        Ok(found.into_iter().filter_map(|(sort, value, stamp)| row(of(sort), (value, stamp))).collect())
+        Ok(())
     }
 
     async fn put_row(&self, key: Key, value: Bytes, expect: Expect) -> Result<Put, Error> {
@@ -70,12 +80,12 @@ impl Cql {
     }
 
     async fn put_new(&self, key: &Key, value: &Bytes) -> Result<Put, Error> {
-        let refusal = self.conditional(&self.statements.of(key.table).put, (&key.partition, &key.sort, value)).await?;
+        let refusal = self.conditional(&self.table(key.table).await?.put, (&key.partition, &key.sort, value)).await?;
         Ok(refusal.map_or(Put::Done { version: 1 }, conflict))
     }
 
     async fn replace(&self, key: &Key, value: &Bytes, version: u64) -> Result<Put, Error> {
-        let statement = self.statements.of(key.table).replace.as_ref().expect("the table is written conditionally");
+        let statement = self.table(key.table).await?.replace.as_ref().expect("the table is written conditionally");
         let (old, new) = (version as i64, version as i64 + 1);
         let refusal = self.conditional(statement, (value, new, &key.partition, &key.sort, old)).await?;
         Ok(refusal.map_or(Put::Done { version: version + 1 }, conflict))
@@ -85,18 +95,25 @@ impl Cql {
         Ok(self.get_row(key.clone()).await?.map_or(0, |row| row.stamp))
     }
 
-    /// Plain rows of one partition, at most `BATCH_BYTES_MAX` but for a single larger one.
+    /// One of `batches`, at most `BATCH_BYTES_MAX` but for a single larger one.
     async fn write_together(&self, writes: Vec<Write>) -> Result<(), Error> {
         self.metrics.writes.increment(1);
         self.metrics.rows.increment(writes.len() as u64);
         let Some(first) = writes.first() else { return Ok(()) };
-        let (statements, deletes) = (self.statements.of(first.key.table), first.value.is_none());
+        let (statements, deletes) = (self.table(first.key.table).await?, first.value.is_none());
         let statement = if deletes { &statements.delete } else { &statements.put };
         let mut batch = Batch::new(BatchType::Unlogged);
         batch.set_is_idempotent(true);
         writes.iter().for_each(|_| batch.append_statement(statement.clone()));
         let result = if deletes {
-            let values: Vec<_> = writes.iter().map(|write| (stamp(write.stamp), &write.key.partition, &write.key.sort)).collect();
+            let mut values: Vec<_> =
+                writes.iter().map(|write| (stamp(write.stamp), write.key.partition.clone(), write.key.sort.clone())).collect();
+            if self.is_upgraded() {
+                for write in &writes {
+                    batch.append_statement(statements.mark.clone());
+                    values.push(marker(&write.key));
+                }
+            }
             self.session.batch(&batch, values).await
         } else {
             let values: Vec<_> =
@@ -106,7 +123,10 @@ impl Cql {
         result.map_err(|error| self.failed(error)).map(drop)
     }
 
-    async fn write_plain(&self, writes: Vec<Write>) -> Result<(), Error> {
+    async fn write_plain(&self, mut writes: Vec<Write>) -> Result<(), Error> {
+        if self.is_upgraded() {
+            relocate(&mut writes);
+        }
         stream::iter(batches(writes)).map(|batch| self.write_together(batch)).buffer_unordered(BATCHES_AT_ONCE).try_collect().await
     }
 }
@@ -115,7 +135,10 @@ impl Cql {
 fn batches(writes: Vec<Write>) -> Vec<Vec<Write>> {
     let mut partitions: HashMap<(Key, bool), Vec<Write>> = HashMap::new();
     for write in writes {
-        let partition = Key { sort: Bytes::new(), ..write.key.clone() };
+        let mut partition = Key { sort: Bytes::new(), ..write.key.clone() };
+        if partition.table == Table::RequestKeys {
+            partition.partition.clear();
+        }
         partitions.entry((partition, write.value.is_none())).or_default().push(write);
     }
     let mut batches = Vec::new();
@@ -123,7 +146,8 @@ fn batches(writes: Vec<Write>) -> Vec<Vec<Write>> {
         let (mut batch, mut bytes) = (Vec::new(), 0);
         for write in writes {
             let more = write.key.partition.len() + write.key.sort.len() + write.value.as_ref().map_or(0, Bytes::len);
-            if bytes + more > BATCH_BYTES_MAX && !batch.is_empty() {
+            let is_full = write.key.table == Table::RequestKeys && batch.len() == REQUEST_KEYS_PER_BATCH;
+            if is_full || (bytes + more > BATCH_BYTES_MAX && !batch.is_empty()) {
                 batches.push(std::mem::take(&mut batch));
                 bytes = 0;
             }
@@ -140,9 +164,15 @@ fn stamp(stamp: u64) -> i64 {
     i64::try_from(stamp).unwrap_or(i64::MAX)
 }
 
+/// The values of the statement that writes a deleted row's page marker.
+fn marker(key: &Key) -> (i64, Bytes, Bytes) {
+    (stamp(now_ms() * 1_000), key.partition.clone(), marker_key(&key.sort))
+}
+
 /// A row without a value is one that a conditional delete is taking away.
 pub(super) fn row(key: Key, (value, stamp): Found) -> Option<Row> {
-    Some(Row { key, value: value?, stamp: stamp?.try_into().ok()? })
+    let value = value.filter(|value| !is_marker(&key.sort, value))?;
+    Some(Row { key, value, stamp: stamp?.try_into().ok()? })
 }
 
 fn conflict(refusal: Refusal) -> Put {
@@ -183,15 +213,22 @@ impl Records for Cql {
     fn delete(&self, key: Key) -> Answer<'_, Result<(), Error>> {
         Box::pin(async move {
             Op::Delete(key.clone()).check()?;
-            self.conditional(&self.statements.of(key.table).delete, (&key.partition, &key.sort)).await.map(drop)
+            self.delete_row(key).await
         })
     }
-    /// A quorum has synced what it acknowledged: see `commitlog_sync` in docs/scylladb.md.
+    fn write_barrier(&self) -> Answer<'_, Result<Option<Barrier<'_>>, Error>> {
+        Box::pin(self.barrier())
+    }
+    /// CQL has no statement that syncs: either every write is synced already, or there is a write barrier.
     fn sync(&self) -> Answer<'_, Result<(), Error>> {
         Box::pin(async { Ok(()) })
     }
 
     fn refuse_base_level(&self) -> Answer<'_, Result<(), Error>> {
-        Box::pin(super::migrate::refuse_base_level(&self.session, &self.config))
+        Box::pin(async {
+            super::migrate::refuse_base_level(&self.session, &self.config).await?;
+            self.upgraded.store(true, Ordering::Relaxed);
+            Ok(())
+        })
     }
 }

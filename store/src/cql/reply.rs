@@ -65,6 +65,11 @@ pub fn meaning(error: ExecutionError) -> Error {
     if never { Error::Unusable(format!("the database rejected a statement: {sentence}")) } else { Error::Unknown(sentence) }
 }
 
+/// Whether Cassandra aborted a read at `tombstone_failure_threshold`. Protocol version 4 gives the reason only as text.
+pub fn is_tombstone_overflow(error: &Error) -> bool {
+    matches!(error, Error::Unknown(reason) if reason.contains("READ_TOO_MANY_TOMBSTONES"))
+}
+
 /// The innermost reason, in the database's words where it gave one: what wraps it repeats it.
 pub fn sentence(error: &dyn std::error::Error) -> String {
     let mut error = error;

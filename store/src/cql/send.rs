@@ -1,16 +1,26 @@
 //! The ways a statement goes to the database, each counted, so that a test can say what an action costs.
 
+use std::ops::ControlFlow;
+
+use schema::record::Table;
 use scylla::deserialize::row::DeserializeRow;
 use scylla::errors::ExecutionError;
+use scylla::response::PagingState;
 use scylla::response::query_result::QueryResult;
 use scylla::serialize::row::SerializeRow;
 use scylla::statement::prepared::PreparedStatement;
 
 use super::Cql;
 use super::reply::{Refusal, meaning, refusal, unreadable};
+use super::statements::TableStatements;
 use crate::Error;
 
 impl Cql {
+    pub(super) async fn table(&self, table: Table) -> Result<&TableStatements, Error> {
+        // The schema was checked at start-up, so a failure is worth a retry.
+        self.statements.of(&self.session, &self.config, table).await.map_err(|error| Error::Unknown(error.to_string()))
+    }
+
     /// In its turn; `Ok(None)` is applied.
     pub(super) async fn conditional(&self, statement: &PreparedStatement, values: impl SerializeRow) -> Result<Option<Refusal>, Error> {
         let sent = async {
@@ -55,8 +65,16 @@ impl Cql {
     where
         R: for<'frame, 'metadata> DeserializeRow<'frame, 'metadata>,
     {
-        let result = self.session.execute_unpaged(statement, values).await.map_err(|error| self.failed(error))?;
-        rows(result)
+        // ScyllaDB limits the memory of unpaged reads, and may return short or empty pages.
+        let (mut found, mut state) = (Vec::new(), PagingState::start());
+        loop {
+            let (result, next) = self.session.execute_single_page(statement, &values, state).await.map_err(|error| self.failed(error))?;
+            found.extend(rows::<R>(result)?);
+            match next.into_paging_control_flow() {
+                ControlFlow::Continue(next) => state = next,
+                ControlFlow::Break(()) => return Ok(found),
+            }
+        }
     }
 }
 

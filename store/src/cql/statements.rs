@@ -1,5 +1,7 @@
-//! Every statement there is, prepared once: the driver then knows which node has the rows, and a schema that lacks something shows
-//! at the start.
+//! Every statement there is, prepared once, so that the driver knows which node has the rows. Those of additive tables are prepared
+//! on first use, because most belong to optional features.
+
+use std::collections::HashMap;
 
 use futures_util::future::try_join_all;
 use schema::cql::table_name;
@@ -8,27 +10,29 @@ use scylla::client::execution_profile::ExecutionProfileHandle;
 use scylla::client::session::Session;
 use scylla::statement::prepared::PreparedStatement;
 use scylla::statement::{Consistency, Statement};
+use tokio::sync::OnceCell;
 
 use super::connect::{CqlConfig, conditional, plain};
 use super::reply::sentence;
+use super::tombstones::Paging;
 use crate::Error;
 
 pub struct Statements {
     pub journal: JournalStatements,
-    /// In the order of `Table::ALL`.
-    tables: Vec<TableStatements>,
+    pub paging: Paging,
+    tables: HashMap<Table, OnceCell<TableStatements>>,
 }
 
 pub struct JournalStatements {
     pub segments: PreparedStatement,
+    pub segment_below: PreparedStatement,
     pub open_segment: PreparedStatement,
     pub mark_dropped: PreparedStatement,
-    pub forget_segment: PreparedStatement,
+    pub forget_segments: PreparedStatement,
     pub begin: PreparedStatement,
     pub fence: PreparedStatement,
     pub append: PreparedStatement,
     pub seal: PreparedStatement,
-    pub epoch: PreparedStatement,
     pub end: PreparedStatement,
     pub settled_end: PreparedStatement,
     pub blocks: PreparedStatement,
@@ -44,6 +48,8 @@ pub struct TableStatements {
     /// Of conditional tables: over a row of a known version.
     pub replace: Option<PreparedStatement>,
     pub delete: PreparedStatement,
+    /// Writes a page marker. It takes the same values as a plain delete, so that the two can share a batch.
+    pub mark: PreparedStatement,
 }
 
 /// How statements of a kind are sent.
@@ -55,16 +61,20 @@ struct Preparer<'a> {
 }
 
 impl Statements {
-    pub async fn prepare(session: &Session, config: &CqlConfig) -> Result<Self, Error> {
-        let preparer = Preparer { session, config, plain: plain(config), conditional: conditional(config) };
-        let tables = try_join_all(Table::ALL.iter().map(|table| TableStatements::prepare(&preparer, *table)));
-        let (journal, tables) = tokio::try_join!(JournalStatements::prepare(&preparer), tables)?;
-        Ok(Self { journal, tables })
+    pub async fn prepare(session: &Session, config: &CqlConfig, eager: &[Table]) -> Result<Self, Error> {
+        let journal = JournalStatements::prepare(&Preparer::new(session, config)).await?;
+        let tables = Table::ALL.iter().map(|table| (*table, OnceCell::new())).collect();
+        let statements = Self { journal, tables, paging: Paging::read(session, &config.keyspace).await? };
+        let prepared: Vec<_> = eager.iter().map(|table| statements.of(session, config, *table)).collect();
+        try_join_all(prepared).await?;
+        Ok(statements)
     }
 
-    pub fn of(&self, table: Table) -> &TableStatements {
-        let at = Table::ALL.iter().position(|known| *known == table).expect("every table is in ALL");
-        &self.tables[at]
+    pub async fn of(&self, session: &Session, config: &CqlConfig, table: Table) -> Result<&TableStatements, Error> {
+        let marker_ttl_s = self.paging.marker_ttl_s;
+        // Boxed, so that every store call does not carry this future's size.
+        let prepare = || Box::pin(async move { TableStatements::prepare(&Preparer::new(session, config), table, marker_ttl_s).await });
+        self.tables[&table].get_or_try_init(prepare).await
     }
 }
 
@@ -72,11 +82,15 @@ impl JournalStatements {
     async fn prepare(preparer: &Preparer<'_>) -> Result<Self, Error> {
         const SEGMENT: &str = "WHERE slot = ? AND segment = ?";
         let (journal, segments) = (preparer.config.table("journal"), preparer.config.table("journal_segments"));
+        let list = format!("SELECT segment, opened_at, dropped FROM {segments} WHERE slot = ?");
         Ok(Self {
-            segments: preparer.plain(&format!("SELECT segment, opened_at, dropped FROM {segments} WHERE slot = ?")).await?,
-            open_segment: preparer.plain(&format!("INSERT INTO {segments} (slot, segment, opened_at) VALUES (?, ?, ?)")).await?,
+            segments: preparer.plain(&list).await?,
+            segment_below: preparer.plain(&format!("{list} AND segment < ? ORDER BY segment DESC LIMIT 1")).await?,
+            open_segment: preparer
+                .conditional(&format!("INSERT INTO {segments} (slot, segment, opened_at) VALUES (?, ?, ?) IF NOT EXISTS"))
+                .await?,
             mark_dropped: preparer.plain(&format!("INSERT INTO {segments} (slot, segment, dropped) VALUES (?, ?, true)")).await?,
-            forget_segment: preparer.plain(&format!("DELETE FROM {segments} {SEGMENT}")).await?,
+            forget_segments: preparer.plain(&format!("DELETE FROM {segments} USING TIMESTAMP ? WHERE slot = ? AND segment <= ?")).await?,
             begin: preparer
                 .conditional(&format!(
                     "INSERT INTO {journal} (slot, segment, epoch, head, last_batch) VALUES (?, ?, ?, ?, ?) IF NOT EXISTS"
@@ -91,7 +105,6 @@ impl JournalStatements {
                 ))
                 .await?,
             seal: preparer.conditional(&format!("UPDATE {journal} SET sealed = true {SEGMENT} IF epoch = ? AND head = ?")).await?,
-            epoch: preparer.plain(&format!("SELECT epoch FROM {journal} {SEGMENT} LIMIT 1")).await?,
             end: preparer.serial(&format!("SELECT epoch, head, last_batch, sealed FROM {journal} {SEGMENT} LIMIT 1")).await?,
             settled_end: preparer.plain(&format!("SELECT epoch, head, last_batch, sealed FROM {journal} {SEGMENT} LIMIT 1")).await?,
             blocks: preparer.serial(&format!("SELECT number, block FROM {journal} {SEGMENT} AND number >= ? LIMIT ?")).await?,
@@ -101,7 +114,7 @@ impl JournalStatements {
 }
 
 impl TableStatements {
-    async fn prepare(preparer: &Preparer<'_>, table: Table) -> Result<Self, Error> {
+    async fn prepare(preparer: &Preparer<'_>, table: Table, marker_ttl_s: i32) -> Result<Self, Error> {
         const ROW: &str = "WHERE partition_key = ? AND sort_key = ?";
         let (name, is_conditional) = (preparer.config.table(&table_name(table)), table.mode() == Mode::Conditional);
         let stamp = if is_conditional { "version" } else { "WRITETIME(value)" };
@@ -114,13 +127,17 @@ impl TableStatements {
             [(false, false), (false, true), (true, false), (true, true)].map(|(newest, end)| scan(newest, end));
         let scans =
             [preparer.plain(&up).await?, preparer.plain(&up_to).await?, preparer.plain(&down).await?, preparer.plain(&down_to).await?];
-        let get = preparer.plain(&format!("SELECT value, {stamp} FROM {name} {ROW}")).await?;
+        let row = if table == Table::RequestKeys { "WHERE partition_key IN (?, ?) AND sort_key = ?" } else { ROW };
+        let get = preparer.plain(&format!("SELECT value, {stamp} FROM {name} {row}")).await?;
+        // An INSERT would add a row marker, which Cassandra counts as a tombstone after it expires.
+        let mark = preparer.plain(&format!("UPDATE {name} USING TIMESTAMP ? AND TTL {marker_ttl_s} SET value = 0x {ROW}")).await?;
         if is_conditional {
             let put = format!("INSERT INTO {name} (partition_key, sort_key, value, version) VALUES (?, ?, ?, 1) IF NOT EXISTS");
             let replace = format!("UPDATE {name} SET value = ?, version = ? {ROW} IF version = ?");
             return Ok(Self {
                 get,
                 scans,
+                mark,
                 put: preparer.conditional(&put).await?,
                 replace: Some(preparer.conditional(&replace).await?),
                 delete: preparer.conditional(&format!("DELETE FROM {name} {ROW} IF EXISTS")).await?,
@@ -128,7 +145,7 @@ impl TableStatements {
         }
         let put = format!("INSERT INTO {name} (partition_key, sort_key, value) VALUES (?, ?, ?) USING TIMESTAMP ?");
         let delete = format!("DELETE FROM {name} USING TIMESTAMP ? {ROW}");
-        Ok(Self { get, scans, put: preparer.plain(&put).await?, replace: None, delete: preparer.plain(&delete).await? })
+        Ok(Self { get, scans, mark, put: preparer.plain(&put).await?, replace: None, delete: preparer.plain(&delete).await? })
     }
 
     pub fn scan(&self, newest_first: bool, has_end: bool) -> &PreparedStatement {
@@ -136,7 +153,11 @@ impl TableStatements {
     }
 }
 
-impl Preparer<'_> {
+impl<'a> Preparer<'a> {
+    fn new(session: &'a Session, config: &'a CqlConfig) -> Self {
+        Self { session, config, plain: plain(config), conditional: conditional(config) }
+    }
+
     /// May be repeated: it changes nothing more.
     async fn plain(&self, text: &str) -> Result<PreparedStatement, Error> {
         self.prepare(text, &self.plain, None, true).await

@@ -54,7 +54,7 @@ impl Draft {
         let mut looked_at = 0;
         while let Some(piece) = pieces.blocking_recv() {
             let bytes = self.journal.bytes + self.records.bytes;
-            if looked_at == 0 || bytes - looked_at > LOOK_BYTES {
+            if looked_at == 0 || bytes.saturating_sub(looked_at) > LOOK_BYTES {
                 looked_at = bytes.max(1);
                 check_space(&self.folder.join(PARTS[0]), &self.space)?;
             }

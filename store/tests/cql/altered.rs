@@ -18,10 +18,14 @@ use super::keyspace::KEYSPACE;
 const SLOT: SlotId = SlotId(7);
 const BLOCKS: u64 = 300;
 
-/// A column more in the journal and in every table of records, one after the other.
+/// A column more in the journal and in every core table of records, one after the other.
 async fn alter(config: CqlConfig) {
     let session = SessionBuilder::new().known_nodes(&config.contact_points).build().await.expect("the database is there");
-    let tables = Table::ALL.iter().map(|table| table_name(*table)).chain(["journal".into(), "journal_segments".into()]);
+    let tables = Table::ALL
+        .iter()
+        .filter(|table| **table <= Table::Removals)
+        .map(|table| table_name(*table))
+        .chain(["journal".into(), "journal_segments".into()]);
     for table in tables {
         let statement = format!("ALTER TABLE {}.{table} ADD later text", config.keyspace);
         session.query_unpaged(statement, ()).await.expect("a column is added");

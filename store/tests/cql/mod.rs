@@ -8,6 +8,7 @@ mod duel;
 mod given_up;
 mod held;
 mod keyspace;
+mod recreated;
 
 use keyspace::Part;
 

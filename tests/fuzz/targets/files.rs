@@ -144,13 +144,24 @@ fn history_seeds() -> Vec<Vec<u8>> {
     };
     let member = Member { user: UserId::from_bytes([1; 16]), role: Role::Owner };
     let made = EventBody::Created { kind: RoomKind::Group, settings: RoomSettings::default(), members: vec![member] };
-    let said = |text: &str| EventBody::Message(Message { text: text.into(), reply: None, origin: None });
+    let said = |text: &str| EventBody::Message(Message { text: text.into(), reply: None, origin: None, ..Default::default() });
     let events = vec![event(1, made), event(2, said("hi")), event(3, said("there"))];
     let mut entries = vec![Entry::Client { user: UserId::from_bytes([1; 16]), device: DeviceId::from_bytes([1; 16]) }];
     entries.extend([Entry::Hello { resume: vec![] }, Entry::Ready { heads: vec![at(1)] }]);
     for event in &events[1..] {
         let (cmid, text) = (event.cmid, "hi".into());
-        let request = ClientEvent::Post(Post { id: 1, room, cmid, after: 1, prev: None, text, reply: None });
+        let request = ClientEvent::Post(Post {
+            id: 1,
+            room,
+            cmid,
+            after: 1,
+            prev: None,
+            text,
+            reply: None,
+            attachments: Vec::new(),
+            thread: None,
+            custom: None,
+        });
         entries.push(Entry::Sent { request });
         entries.push(Entry::Delivered { room, seen: Seen::of(event) });
         entries.push(Entry::Acked { room, cmid, seq: Some(event.seq) });

@@ -4,11 +4,14 @@ mod auth;
 mod edge;
 mod files;
 mod http;
+mod image;
 mod link;
 mod member;
 mod mention;
 mod remote;
 mod rows;
+mod search;
+mod transfer;
 mod wire;
 
 use std::path::{Path, PathBuf};
@@ -35,11 +38,15 @@ pub const ALL: &[Target] = &[
     wire::PEER,
     wire::REST,
     mention::MENTION,
+    search::QUERY,
+    image::IMAGE,
     edge::FRAMES,
     edge::HANDSHAKE,
     http::HTTP_REQUEST,
     auth::TOKEN,
     files::IMPORT_LINE,
+    transfer::EXPORT,
+    transfer::MARKUP,
     files::CONFIG,
     files::ORDER,
     rows::STORE_ROW,

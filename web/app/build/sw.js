@@ -26,7 +26,7 @@ self.addEventListener('fetch', (event) => {
   const url = new URL(request.url);
   if (request.method !== 'GET' || url.origin !== self.location.origin || !url.pathname.startsWith(`${BASE}/`)) return;
   const path = url.pathname.slice(BASE.length);
-  if (/^\/(v1|docs|openapi\.json|asyncapi\.json|metrics)/.test(path)) return;
+  if (/^\/(v1|docs|\.well-known|openapi\.json|asyncapi\.json|metrics)/.test(path)) return;
   if (request.mode === 'navigate') return event.respondWith(fromCache('/', request));
   if (path.startsWith('/assets/') || SHELL.includes(path)) event.respondWith(fromCache(path, request));
 });

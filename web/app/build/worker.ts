@@ -12,8 +12,8 @@ export function serviceWorker(): Plugin {
       const lazy = /emoji|shortcodes|highlight|fold|cyrillic|greek|vietnamese|latin-ext/;
       const files = Object.keys(bundle).filter((name) => !lazy.test(name) && !name.endsWith('.map') && name !== 'index.html').map((name) => `/${name}`);
       const shell = ['/', ...files, '/icon.svg', '/manifest.webmanifest'].sort();
-      const source = readFileSync(new URL('./sw.js', import.meta.url), 'utf8');
-      const version = createHash('sha256').update(shell.join()).update(source).digest('hex').slice(0, 12);
+      const source = ['./sw.js', './sw-push.js'].map((file) => readFileSync(new URL(file, import.meta.url), 'utf8')).join('\n');
+      const version = createHash('sha256').update(shell.join()).update(source).update(`${process.env.HUBBUB_WEB_SERVER_URL}`).digest('hex').slice(0, 12);
       this.emitFile({
         type: 'asset',
         fileName: 'sw.js',

@@ -14,7 +14,10 @@ import { SignIn } from './screens/SignIn';
 import { say, useLanguage } from './words';
 
 const AcceptInvite = lazy(() => import('./screens/AcceptInvite'));
+const EmailPage = lazy(() => import('./notify/EmailPage'));
+const OidcCallback = lazy(() => import('./identity/OidcCallback'));
 const ResetPassword = lazy(() => import('./screens/ResetPassword'));
+const Receipt = lazy(() => import('./privacy/Receipt'));
 const Setup = lazy(() => import('./screens/Setup'));
 
 export function App({ engine }: { engine: Engine }) {
@@ -32,6 +35,9 @@ export function App({ engine }: { engine: Engine }) {
             <Suspense>
               <Switch>
                 <Route path="/join"><AcceptInvite key={fragment} code={fragment} /></Route>
+                <Route path="/oidc"><OidcCallback /></Route>
+                <Route path="/receipt"><Receipt code={fragment} /></Route>
+                <Route path="/email/:page">{({ page }) => <EmailPage key={fragment} page={page} code={fragment} />}</Route>
                 <Route path="/reset"><ResetPassword key={fragment} code={fragment} /></Route>
                 {phase === 'in' && <Route path="/setup"><Setup /></Route>}
                 <Route>{phase === 'out' ? <SignIn fragment={fragment} /> : <Chat open={open} onOpen={setOpen} />}</Route>

@@ -99,7 +99,7 @@ test('an error is said by its code; what only the node knows is in its own words
 
 test('no sentence stands outside of the catalogues', () => {
   const source = new URL('../src/', import.meta.url);
-  const files = readdirSync(source, { recursive: true, encoding: 'utf8' }).filter((path) => /\.tsx?$/.test(path) && !/^words\/(en|de|ar)[./]/.test(path));
+  const files = readdirSync(source, { recursive: true, encoding: 'utf8' }).filter((path) => /\.tsx?$/.test(path) && !/^words\/(en|de|ar|features)[./]/.test(path));
   const found = files.flatMap((path) => literals(path, readFileSync(new URL(path, source), 'utf8')).map((text) => `${path}: ${text}`));
   expect(found.filter((each) => !EXEMPT.has(each))).toEqual([]);
 });
@@ -114,6 +114,7 @@ test('what the search for sentences finds, and what it leaves', () => {
 
 /** Said when no catalogue could be loaded; and the product's own name. */
 const EXEMPT = new Set([
+  'integrations/DeliveryLog.tsx: HTTP ', 'integrations/parts.tsx: https://',
   'main.tsx: Hubbub could not be loaded. Check your connection, then reload this page.',
   'screens/AuthLayout.tsx: Hubbub', 'rooms/Sidebar.tsx: Hubbub',
 ]);

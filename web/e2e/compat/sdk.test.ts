@@ -76,3 +76,16 @@ test('messages queued during a crash arrive once and in order', async () => {
   await eventually(() => bodyAt(room, 3), 45_000).toMatchObject({ message: { text: 'second' } });
   expect(await api.texts(ben, room)).toEqual(['first', 'second']);
 });
+
+test('expired messages arrive as deletions on resume, and are not unread', async () => {
+  const room = await createRoom('group', {});
+  const unread = () => sdk.unreadOf(receiver.rooms.all.get(room)!.state, logOf(room));
+  for (const text of ['one', 'two']) await api.post(ann, room, text);
+  await eventually(unread).toBe(2);
+  receiver.connection.stop();
+  await api.ask('PATCH', `/v1/rooms/${room}/retention`, ann, { max_age_s: 1 });
+  await eventually(() => api.texts(ann, room), 45_000).toEqual([]);
+  receiver.connection.start();
+  await eventually(() => [2, 3].map((seq) => sdk.marksOf(logOf(room), seq).deleted?.reason)).toEqual(['expired', 'expired']);
+  expect([sdk.contiguousSeq(logOf(room)), unread()]).toEqual([5, 0]);
+});

@@ -41,6 +41,8 @@ test('a user chats and reloads a room without any request outside the prefix', a
 test('the API reference loads', async () => {
   const tab = await Tab.open(browser, `${proxy.url}/chat`, { ignoreHTTPSErrors: true });
   await tab.page.goto(`${tab.url}/docs`);
+  await tab.page.locator('.servers').getByText(tab.url).waitFor({ state: 'attached' });
+  await tab.page.getByRole('link', { name: 'WebSocket protocol' }).click();
   await tab.page.locator('article').first().waitFor();
   expect(tab.strangers).toEqual([]);
 });

@@ -30,7 +30,10 @@ const KINDS = {
     ]);
     const temporary = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((kind) => `${kind}_temp_path ${folder}/${kind};`).join(' ');
     const owner = process.getuid?.() === 0 ? 'user root;' : '';
-    const config = `${owner} daemon off; pid ${folder}/pid; error_log stderr; events {} http { access_log off; ${temporary}\n${part}}`;
+    const config = moved('nginx-main.conf', [
+      ['user www-data;', `${owner} daemon off;`], ['/run/nginx.pid', `${folder}/pid`], ['/var/log/nginx/error.log', 'stderr'],
+      ['include /etc/nginx/conf.d/*.conf;', `${temporary}\n${part}`],
+    ]);
     const words = ['-e', 'stderr', '-p', folder, '-c', join(folder, 'config')];
     return { program: 'nginx', config, check: ['-t', ...words], run: words };
   },

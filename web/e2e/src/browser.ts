@@ -6,11 +6,13 @@ import type { Person } from './api';
 
 const PROGRAMS = ['/usr/bin/chromium', '/usr/bin/chromium-browser', '/usr/bin/google-chrome'];
 
-export async function openBrowser(args: string[] = []): Promise<Browser> {
+/** Prefers the headless shell, which draws no browser window and is much faster. Notifications need the `full` browser. */
+export async function openBrowser(args: string[] = [], { full = false }: { full?: boolean } = {}): Promise<Browser> {
   const { existsSync } = await import('node:fs');
   const program = process.env.CHROMIUM ?? PROGRAMS.find((path) => existsSync(path));
   if (!program) throw new Error('Chromium is missing: install it, or say where it is in CHROMIUM');
-  return chromium.launch({ executablePath: program, args: ['--no-sandbox', '--disable-dev-shm-usage', ...args] });
+  const shell = `${program}-headless-shell`;
+  return chromium.launch({ executablePath: !full && existsSync(shell) ? shell : program, args: ['--no-sandbox', '--disable-dev-shm-usage', '--disable-gpu', '--disable-software-rasterizer', ...args] });
 }
 
 export class Tab {

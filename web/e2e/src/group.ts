@@ -12,9 +12,9 @@ export class Group {
   readonly urls: string[] = [];
   private readonly nodes: Member[] = [];
 
-  private constructor(private readonly directory: string, private readonly store: Program) {}
+  private constructor(readonly directory: string, private readonly store: Program) {}
 
-  static async start(count: number): Promise<Group> {
+  static async start(count: number, env: Record<string, string> = {}): Promise<Group> {
     const directory = mkdtempSync(join(tmpdir(), 'hubbub-e2e-group-'));
     const [port, ports] = [await freePort(), await Promise.all(Array.from({ length: count }, freePort))];
     const data = join(directory, 'data');
@@ -29,7 +29,7 @@ export class Group {
       const node = new Member(folder, own, {
         HUBBUB_STORE_BACKEND: 'remote', HUBBUB_STORE_ADDRESS: `127.0.0.1:${port}`, HUBBUB_STORE_SECRET_FILE: join(data, 'secret'),
         HUBBUB_CLUSTER_LISTEN: `127.0.0.1:${await freePort()}`, HUBBUB_LISTEN_ADMIN: `127.0.0.1:${await freePort()}`,
-        HUBBUB_EDGE_NODES: ports.map((each) => `http://127.0.0.1:${each}`).join(','), ...(token ? { HUBBUB_CLUSTER_TOKEN: token } : {}),
+        HUBBUB_EDGE_NODES: ports.map((each) => `http://127.0.0.1:${each}`).join(','), ...(token ? { HUBBUB_CLUSTER_TOKEN: token } : {}), ...env,
       });
       group.nodes.push(node);
       await node.start();
@@ -42,6 +42,7 @@ export class Group {
   /** As an operator does. */
   async end(node: number): Promise<void> { await this.nodes[node]!.program.kill('SIGTERM'); }
   async run(node: number): Promise<void> { await this.nodes[node]!.start(); }
+  command(node: number, words: string[]): string { return this.nodes[node]!.command(words); }
   /** What an operator is told. */
   status(node: number): string { return this.nodes[node]!.command(['cluster', 'status']); }
 
@@ -59,8 +60,8 @@ class Member {
   constructor(folder: string, private readonly port: number, env: Record<string, string>) {
     const many = '1000000';
     this.env = {
-      ...env, HUBBUB_NODE_DATA_DIR: join(folder, 'data'), HUBBUB_NODE_WEB_DIR: resolve(import.meta.dirname, '../../app/dist'), HUBBUB_LISTEN_HTTP: `127.0.0.1:${port}`,
-      HUBBUB_AUTH_SIGNUPS_PER_ADDRESS_BURST: many, HUBBUB_LIMITS_USER_EVENTS_PER_MINUTE: many, HUBBUB_LIMITS_USER_EVENTS_BURST: many,
+      HUBBUB_NODE_DATA_DIR: join(folder, 'data'), HUBBUB_NODE_WEB_DIR: resolve(import.meta.dirname, '../../app/dist'), HUBBUB_LISTEN_HTTP: `127.0.0.1:${port}`,
+      HUBBUB_AUTH_SIGNUPS_PER_ADDRESS_BURST: many, HUBBUB_LIMITS_USER_EVENTS_PER_MINUTE: many, HUBBUB_LIMITS_USER_EVENTS_BURST: many, ...env,
     };
     this.program = new Program(join(folder, 'log'), ['serve'], this.env);
   }

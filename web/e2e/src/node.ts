@@ -12,16 +12,18 @@ export class HubbubNode {
   readonly url: string;
   /** For probes. */
   readonly admin: string;
-  private readonly directory: string;
+  readonly dataDir: string;
+  readonly directory: string;
   private readonly program: Program;
   private readonly config: string;
 
-  private constructor(directory: string, port: number, admin: number, auth: string[]) {
+  private constructor(directory: string, port: number, admin: number, auth: string[], readonly env: Record<string, string>) {
+    this.dataDir = join(directory, 'data');
     this.directory = directory;
     this.url = `http://127.0.0.1:${port}`;
     this.admin = `http://127.0.0.1:${admin}`;
     this.config = join(directory, 'hubbub.toml');
-    this.program = new Program(join(directory, 'node.log'), ['serve', '--config', this.config], {});
+    this.program = new Program(join(directory, 'node.log'), ['serve', '--config', this.config], env);
     const many = 1_000_000;
     writeFileSync(this.config, [
       '[node]', `data_dir = ${JSON.stringify(join(directory, 'data'))}`, `web_dir = ${JSON.stringify(resolve(import.meta.dirname, '../../app/dist'))}`,
@@ -31,18 +33,20 @@ export class HubbubNode {
     ].join('\n'));
   }
 
-  /** `auth`: extra lines for the `[auth]` section. */
-  static async start(auth: string[] = []): Promise<HubbubNode> {
-    const node = new HubbubNode(mkdtempSync(join(tmpdir(), 'hubbub-e2e-')), await freePort(), await freePort(), auth);
+  /** `auth`: extra lines for the `[auth]` section. `env`: overrides; changes to `node.env` apply at the next `run`. */
+  static async start(auth: string[] = [], env: Record<string, string> = {}): Promise<HubbubNode> {
+    const node = new HubbubNode(mkdtempSync(join(tmpdir(), 'hubbub-e2e-')), await freePort(), await freePort(), auth, env);
     await node.run();
     return node;
   }
+
+  get pid(): number | undefined { return this.program.pid; }
 
   run(): Promise<void> { return this.program.run(() => fetch(`${this.url}/`).then((answer) => answer.ok, () => false)); }
 
   /** A command of the operator, to the running node. */
   command(words: string[], input = ''): string {
-    return execFileSync(program(), [...words, '--config', this.config], { input, encoding: 'utf8', timeout: 30_000 });
+    return execFileSync(program(), [...words, '--config', this.config], { input, encoding: 'utf8', timeout: 30_000, env: { ...process.env, ...this.env } });
   }
 
   /** A file of the operator's, beside the node's data. */
@@ -54,6 +58,11 @@ export class HubbubNode {
 
   /** As a power cut would: no word, no flush. */
   kill(): Promise<void> { return this.program.kill(); }
+
+  /** A graceful shutdown that keeps the data. */
+  end(): Promise<void> { return this.program.kill('SIGTERM'); }
+
+  get exitCode(): number | null { return this.program.exitCode; }
 
   async stop(): Promise<void> {
     await this.kill();

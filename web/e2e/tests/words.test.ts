@@ -136,12 +136,18 @@ for (const locale of ['de-DE', 'ar-EG']) {
         await page.locator('[data-row="system"]').first().waitFor();
         await see('room-start');
         const panels = page.locator('main header > div button');
-        await panels.nth(0).click();
+        // A phone has all but the last button in a menu.
+        const openTool = async (at: number) => {
+          if (!touch || at < 0) return panels.nth(at).click();
+          await page.locator('main header [aria-haspopup]').click();
+          await page.locator('main header .menu-item').nth(at).click();
+        };
+        await openTool(0);
         await page.locator('input[type="date"]').waitFor();
         await see('date');
         await keyboard.press('Escape');
-        for (const [at, name] of [[1, 'pins'], [2, 'members']] as const) {
-          await panels.nth(at).click();
+        for (const [at, name] of [[1, 'pins'], [-1, 'members']] as const) {
+          await openTool(at);
           await page.locator('aside').waitFor();
           await eventually(() => page.locator('aside [role="status"]').count()).toBe(0);
           await see(name);

@@ -4,7 +4,8 @@
 import type { Addresses } from './addresses';
 import { RequestError } from './codes';
 import { ask, type Asking } from './rest';
-import type { DeviceId, Tokens } from './types';
+import { defaultTokenStore, readAccessToken, type RefreshTokenStore } from './tokens';
+import type { DeviceId, OidcFlow, OidcGrant, Tokens } from './types';
 
 export interface AuthOptions {
   addresses: Addresses;
@@ -12,8 +13,13 @@ export interface AuthOptions {
   label: string;
   /** Runs one at a time everywhere this login is used: a rotated token that is used twice signs the device out. */
   lock?: <T>(act: () => Promise<T>) => Promise<T>;
-  /** Where there is no cookie jar: the refresh token, kept by the caller. */
-  keep?: { load(): string | null; save(token: string | null): void };
+  /** Stores the refresh token outside a browser or on another origin, where the cookie cannot be used. Defaults to memory there. */
+  keep?: RefreshTokenStore;
+  /**
+   * Returns a JWT from your own issuer, or an access token from the server API. It is called whenever a token is needed.
+   * If it throws, the connection retries with back-off; throw a `RequestError` with the code `unauthenticated` to stop it.
+   */
+  getToken?: () => string | Promise<string>;
 }
 
 export class Auth {
@@ -23,12 +29,13 @@ export class Auth {
   private readonly options: AuthOptions;
 
   constructor(options: AuthOptions) {
-    this.options = options;
+    this.options = { ...options, keep: options.keep ?? defaultTokenStore(options.addresses.own.base) };
   }
 
-  private get base(): string { return this.options.addresses.now.base; }
+  /** The base URL of the node in use. */
+  get base(): string { return this.options.addresses.now.base; }
   /** Where the refresh token is taken: a cookie goes to its own node only. */
-  private get home(): string { return this.options.keep ? this.base : this.options.addresses.own.base; }
+  private get home(): string { return this.options.keep || this.options.getToken ? this.base : this.options.addresses.own.base; }
 
   /** `invite`: the code of an invitation, where sign-up needs one. */
   signUp(name: string, display: string, password: string, invite?: string): Promise<Tokens> {
@@ -36,9 +43,20 @@ export class Auth {
     return this.take('/v1/auth/signup', { name, display, password, device, label, ...(invite ? { invite } : {}) });
   }
 
-  logIn(name: string, password: string): Promise<Tokens> {
+  /** `code`: a TOTP or recovery code, after a first attempt failed with `totp_required`. */
+  logIn(name: string, password: string, code?: string): Promise<Tokens> {
     const { device, label } = this.options;
-    return this.take('/v1/auth/login', { name, password, device, label });
+    return this.take('/v1/auth/login', { name, password, device, label, ...(code ? { code } : {}) });
+  }
+
+  /** Store the flow, open its `url`, and call `finishOidc` if the redirect carries its `state`. */
+  startOidc(redirectUri: string, prompt: boolean = false): Promise<OidcFlow> {
+    return ask(this.home, '/v1/auth/oidc/start', null, { method: 'POST', body: { redirect_uri: redirectUri, prompt } });
+  }
+
+  finishOidc(grant: OidcGrant): Promise<Tokens> {
+    const { device, label } = this.options;
+    return this.exclusively(() => this.take('/v1/auth/oidc/finish', { grant, device, label }));
   }
 
   async logOut(): Promise<void> {
@@ -61,12 +79,30 @@ export class Auth {
   }
 
   refresh(): Promise<Tokens> {
-    const lock = this.options.lock ?? ((act) => act());
-    const { device } = this.options;
-    const refresh = this.options.keep?.load() ?? undefined;
-    // The device is what lets a refresh whose answer was lost be asked again.
-    this.refreshing ??= lock(() => this.take('/v1/auth/refresh', refresh ? { refresh, device } : { device })).finally(() => { this.refreshing = null; });
+    const { getToken } = this.options;
+    this.refreshing ??= (getToken ? this.exchange(getToken) : this.exclusively(() => this.rotate())).finally(() => { this.refreshing = null; });
     return this.refreshing;
+  }
+
+  private exclusively(act: () => Promise<Tokens>): Promise<Tokens> {
+    return this.options.lock ? this.options.lock(act) : act();
+  }
+
+  /** Must hold the lock before it loads the token, because another tab may be rotating it. */
+  private rotate(): Promise<Tokens> {
+    const { device, keep } = this.options;
+    const refresh = keep?.load();
+    // The device is what lets a refresh whose answer was lost be asked again.
+    return this.take('/v1/auth/refresh', refresh ? { refresh, device } : { device });
+  }
+
+  private async exchange(getToken: () => string | Promise<string>): Promise<Tokens> {
+    const { device, label } = this.options;
+    const token = await getToken();
+    const tokens = readAccessToken(token) ?? await ask<Tokens>(this.base, '/v1/auth/exchange', null, { method: 'POST', body: { token, device, label } });
+    // The outbox must not send one user's messages as another.
+    if (this.tokens && this.tokens.user !== tokens.user) throw new RequestError('login_revoked', 'getToken returned a token for another user; create a new client');
+    return this.adopt(tokens);
   }
 
   /** A token that lasts for a while yet. */
@@ -86,7 +122,10 @@ export class Auth {
   };
 
   private async take(path: string, body: object): Promise<Tokens> {
-    const tokens = await ask<Tokens>(this.home, path, null, { method: 'POST', body, native: this.options.keep !== undefined });
+    return this.adopt(await ask<Tokens>(this.home, path, null, { method: 'POST', body, native: this.options.keep !== undefined }));
+  }
+
+  private adopt(tokens: Tokens): Tokens {
     this.tokens = tokens;
     this.expiresAt = Date.now() + tokens.expires_in_s * 1000;
     if (tokens.refresh) this.options.keep?.save(tokens.refresh);

@@ -15,7 +15,7 @@ import { fitHello, gapsOf } from './resume';
 import { Rooms } from './rooms';
 import { SharedLink, type Channel } from './shared';
 import type { Ticker } from './ticker';
-import type { Act, Done, Hello, Ready, Resume, RoomId, RoomKind, RoomSettings, ServerEvent, Status, UserId } from './types';
+import type { Act, Done, Hello, OutgoingMessage, Ready, Resume, RoomId, RoomKind, RoomSettings, ServerEvent, Status, UserId } from './types';
 
 export interface ClientOptions extends Omit<AuthOptions, 'addresses'> {
   /** `http://…`; of several nodes a list: any of them will do. */
@@ -31,6 +31,9 @@ export interface ClientOptions extends Omit<AuthOptions, 'addresses'> {
   /** Lets `rooms.loadMessages` skip long runs of edits and reactions. Spans may then leave those events out: see `Span`. */
   compactHistory?: boolean;
 }
+
+/** Only `base` is required. Without a `device`, all of a user's `getToken` clients count as one device. */
+export type ClientInit = Pick<ClientOptions, 'base'> & Partial<ClientOptions>;
 
 export interface ClientEvents {
   ready: Ready;
@@ -60,17 +63,19 @@ export class Client extends Emitter<ClientEvents> {
   private typedAt = new Map<RoomId, number>();
   private chosen: Status | null = null;
 
-  constructor(options: ClientOptions) {
+  constructor(options: ClientInit) {
     super();
-    const bases = [options.base].flat();
-    const addresses = new Addresses([options.socket].flat().map((socket, n) => ({ socket, base: bases[n] ?? bases[0] ?? '' })));
-    this.auth = new Auth({ ...options, addresses });
+    const bases = [options.base].flat().map((base) => base.replace(/\/+$/, ''));
+    const sockets = options.socket ?? bases.map((base) => `${base.replace(/^http/, 'ws')}/v1/ws`);
+    const { device = options.getToken ? NIL : uuidv7(), label = '' } = options;
+    const addresses = new Addresses([sockets].flat().map((socket, n) => ({ socket, base: bases[n] ?? bases[0] ?? '' })));
+    this.auth = new Auth({ ...options, addresses, device, label });
     this.rest = reads(this.auth.ask);
     const direct = new Connection({
       addresses,
       ticker: options.ticker,
       open: options.open,
-      hello: async (stale) => this.hello(await this.auth.access(stale), options.device),
+      hello: async (stale) => this.hello(await this.auth.access(stale), device),
     });
     const { share, ticker } = options;
     this.shared = share ? new SharedLink({ direct, page: uuidv7(), snapshot: () => this.snapshot(), ...share, ...(ticker ? { ticker } : {}) }) : null;
@@ -98,6 +103,11 @@ export class Client extends Emitter<ClientEvents> {
 
   post(room: RoomId, text: string, reply?: number): Promise<Entry> {
     return this.outbox.add(room, { post: reply === undefined ? { text } : { text, reply } });
+  }
+
+  /** Like `post`, for a message with attachments, a thread or custom data. */
+  send(room: RoomId, message: OutgoingMessage): Promise<Entry> {
+    return this.outbox.add(room, { post: message });
   }
 
   edit(room: RoomId, target: number, text: string): Promise<Entry> {

@@ -6,7 +6,7 @@ import type {
   ChannelEntry, Device, MemberEntry, Problem, Profile, ReceiptEntry, RoomId, RoomState, RoomKind, RoomSettings, Tokens, UserId, Event, HistoryQuery, Page,
 } from './types';
 
-export interface Asking { method?: string; body?: unknown; key?: string; query?: Record<string, string | number | undefined>; native?: boolean }
+export interface Asking { method?: string; body?: unknown; key?: string; query?: Record<string, string | number | undefined>; native?: boolean; keepalive?: boolean }
 export type Ask = <T>(path: string, asking?: Asking) => Promise<T>;
 
 const TIMEOUT_MS = 15_000;
@@ -18,6 +18,7 @@ export async function ask<T>(base: string, path: string, access: string | null, 
     method: asking.method ?? 'GET',
     credentials: 'same-origin',
     cache: 'no-store',
+    keepalive: asking.keepalive,
     signal: AbortSignal.timeout(TIMEOUT_MS),
     headers: {
       ...(access ? { authorization: `Bearer ${access}` } : {}),

@@ -3,7 +3,8 @@
 
 import { RequestError } from './codes';
 import { Emitter } from './emitter';
-import { isKnownKind, messageOf } from './events';
+import { isKnownKind, messageOf, SYSTEM_USER } from './events';
+import { eraseRemoved, skipExpired } from './expiry';
 import { apply, contiguousSeq, EMPTY_LOG, liveSpan, mergeCompactPage, mergePage, missing, noteHead, spanAt, trim, type RoomLog } from './log';
 import { indexAt, lastOf, withoutMarks } from './span';
 import { advance, raiseRead } from './unread';
@@ -90,6 +91,7 @@ export class Rooms extends Emitter<RoomsEvents> {
     else if ('gap' in said) this.note(said.gap.room, said.gap.to);
     else if ('behind' in said) void this.catchUp(said.behind.room, said.behind.head).catch(() => undefined);
     else if ('read' in said) this.onRead(said.read.room, said.read.marks);
+    else if ('signal' in said && said.signal.user === SYSTEM_USER && said.signal.kind === 'expired') this.change(said.signal.room, (room) => ({ ...room, state: skipExpired(room.state, said.signal.data) }));
     else if ('draft' in said) this.change(said.draft.room, (room) => ({ ...room, state: { ...room.state, draft: said.draft.text } }));
   }
 
@@ -143,7 +145,7 @@ export class Rooms extends Emitter<RoomsEvents> {
   }
 
   private merge(room: RoomId, page: Page, merge: typeof mergePage, keep: number): void {
-    this.change(room, (was) => ({ ...was, log: this.bounded(merge(was.log, page), keep || page.from) }));
+    this.change(room, (was) => ({ ...was, log: this.bounded(eraseRemoved(merge(was.log, page), [...page.events, ...page.marks]), keep || page.from) }));
     this.emit('page', page);
   }
 
@@ -181,7 +183,7 @@ export class Rooms extends Emitter<RoomsEvents> {
     if (typeof body !== 'string' && 'member' in body && body.member.user === this.me && body.member.role === null) return this.remove(event.room);
     const state = advance(was.state, event, this.me);
     this.noteGap(event.room, event.seq - 1);
-    const log = this.bounded(apply(was.log, event), event.seq);
+    const log = this.bounded(eraseRemoved(apply(was.log, event), [event]), event.seq);
     this.put(event.room, { ...was, state, log });
     this.emit('event', event);
     if (was.log.spans.length > 0 && !spanAt(log, event.seq - 1) && event.seq > 1) this.mend(event.room);

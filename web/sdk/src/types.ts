@@ -7,6 +7,8 @@ export type * from './generated/types';
 /** What makes an ordered request happen once. */
 export interface Order { id: number; room: RoomId; cmid: Cmid; after: number; prev?: Cmid }
 type Wish<T> = Omit<T, keyof Order>;
+/** A message to post: text, and optionally a quoted message, attachments, a thread and custom data. */
+export type OutgoingMessage = Wish<Post>;
 /** What an ordered request wants done, without its order. */
 export type Act =
   | { post: Wish<Post> } | { edit: Wish<Edit> } | { delete: Wish<Delete> } | { react: Wish<React> } | { pin: Wish<Pin> } | { join: Wish<Join> }

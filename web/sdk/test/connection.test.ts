@@ -259,6 +259,7 @@ test('all nodes are gone and one comes back: the client is there again, and noth
 });
 
 test('a page that knows its own node alone moves to one that was named, and asks its own for tokens, whose cookie no other gets', async () => {
+  vi.stubGlobal('location', new URL('http://a/'));
   cluster.named = ['http://a', 'http://b'];
   const page = new Client({ base: 'http://a', socket: 'ws://a/v1/ws', device: DEVICE, label: 'a page', open: cluster.open });
   page.connection.start();

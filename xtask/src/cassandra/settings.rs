@@ -56,7 +56,8 @@ const OPTIONS: &[&str] = &[
     // The quick compiler alone: with the other one, three nodes on two cores compile for minutes.
     "-XX:TieredStopAtLevel=1",
     "-Xms128m",
-    "-Xmx512m",
+    // A table takes about 1 MB of heap, and a test stage creates several keyspaces of 80 tables.
+    "-Xmx2g",
     "-XX:+ExitOnOutOfMemoryError",
     // Java refuses it by itself since 18, and always since 24.
     "-Djava.security.manager=allow",
@@ -96,6 +97,8 @@ impl Cluster {
         // All of them: one that is none ends where no seed answers it at once, and they start at the same time.
         let seeds: Vec<_> = (1..=*nodes).map(|seed| format!("{}:{storage_port}", self::address(seed))).collect();
         let (address, seeds, token) = (address(number), seeds.join(","), self.token(number));
+        // Tests run with a low limit, so that a read over many tombstones fails there first.
+        let tombstones = if self.quick_tables { 100 } else { 100_000 };
         format!(
             "cluster_name: hubbub
 listen_address: {address}
@@ -118,6 +121,7 @@ initial_token: \"{token}\"
 commitlog_sync: batch
 commitlog_segment_size: 8MiB
 auto_snapshot: false
+tombstone_failure_threshold: {tombstones}
 # Java compiles as it goes: the first writes of a new node take seconds where others want the processors too.
 read_request_timeout: 10s
 write_request_timeout: 10s

@@ -5,8 +5,11 @@
 //! older clients and stored data hold us to.
 
 mod asyncapi;
+mod binary;
 mod chart;
+mod constraints;
 mod openapi;
+mod parameters;
 mod protocol;
 #[cfg(test)]
 mod shape;

@@ -3,10 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use schema::ErrorCode;
-use schema::routes::{Parameter, ROUTES, Route, TAGS};
+use schema::routes::{ROUTES, Route, TAGS};
 use serde_json::{Map, Value, json};
 
-use super::types::{PLACE, Types, body_name, body_names};
+use super::types::{Direction, Types, body_name, reference, with_parts};
+use super::{binary, constraints, parameters};
 
 const ABOUT: &str = "The REST API uses the same types as the WebSocket protocol. Live events (new messages, typing, presence) \
 arrive only over the WebSocket: see the AsyncAPI document.\n\n\
@@ -15,11 +16,11 @@ Errors are `application/problem+json` with a stable `code`. If `temporary` is tr
 
 pub fn render(types: &Types) -> Value {
     let mut paths: BTreeMap<&str, Map<String, Value>> = BTreeMap::new();
-    for route in ROUTES {
+    for route in ROUTES.iter() {
         paths.entry(route.path).or_default().insert(route.method.to_owned(), operation(types, route));
     }
     for (path, item) in &mut paths {
-        let parameters: Vec<Value> = path.split('/').filter_map(path_parameter).collect();
+        let parameters: Vec<Value> = path.split('/').filter_map(parameters::path).collect();
         if !parameters.is_empty() {
             item.insert("parameters".into(), parameters.into());
         }
@@ -45,21 +46,22 @@ pub fn render(types: &Types) -> Value {
                 "HubbubClient": {
                     "name": "Hubbub-Client",
                     "in": "header",
-                    "description": "`native`: return the refresh token in the body instead of a cookie.",
-                    "schema": { "type": "string", "enum": ["native"] },
+                    "description": "`native`: return the refresh token in the body instead of a cookie. Other values are ignored.",
+                    "schema": { "type": "string", "anyOf": [{ "enum": ["native"] }, { "type": "string" }] },
                 },
                 "IdempotencyKey": {
                     "name": "Idempotency-Key",
                     "in": "header",
                     "description": "A unique key, such as a UUIDv7, reused for every retry of this request. \
                         Reusing a key with a different body returns `id_conflict`. Without a key, a repeated request is applied twice.",
-                    "schema": { "type": "string", "minLength": 1, "maxLength": 128 },
+                    "schema": { "type": "string", "minLength": 1, "maxLength": 128, "pattern": "^[!-~]([ -~]*[!-~])?$" },
                 },
             },
             "headers": {
                 "RetryAfter": { "description": "Seconds to wait before retrying.", "schema": { "type": "integer", "minimum": 0 } },
             },
             "securitySchemes": {
+                "apiKey": { "type": "http", "scheme": "bearer", "description": "A key from `hubbub apikey create`, for servers only." },
                 "access": {
                     "type": "http",
                     "scheme": "bearer",
@@ -76,8 +78,29 @@ fn schemas(types: &Types) -> BTreeMap<String, Value> {
     let mut all = types.all.clone();
     all.insert("StateHash".into(), state_hash(types));
     let mut wanted: BTreeSet<String> = ["Problem", "ErrorCode"].map(str::to_owned).into();
-    wanted.extend(body_names());
-    super::types::with_parts(&all, wanted)
+    wanted.extend(ROUTES.iter().filter_map(|route| response_name(types, route)));
+    let requests = ROUTES.iter().filter_map(|route| route.request).map(|body| types.name(Direction::Up, &body_name(body)));
+    let mut requests = with_parts(&all, requests.collect());
+    constraints::apply(&mut requests);
+    with_parts(&all, wanted).into_iter().chain(requests).collect()
+}
+
+fn response_name(types: &Types, route: &Route) -> Option<String> {
+    route.response.map(body_name).map(|name| if name == "StateHash" { name } else { types.name(Direction::Down, &name) })
+}
+
+/// `None` for the document's default, the access token.
+fn security(route: &Route) -> Option<Value> {
+    let is_for_members = matches!((route.method, route.path), ("get", "/v1/bots") | (_, "/v1/commands" | "/v1/rooms/{room}/commands"));
+    let is_for_members =
+        is_for_members || route.path.starts_with("/v1/me/") || matches!(route.name, "createReport" | "dryRunModerationRules");
+    let accepts_key =
+        route.tag == "webhooks" || (matches!(route.tag, "bots" | "moderation") && !is_for_members) || route.description.contains("` scope");
+    match () {
+        () if !route.authenticated => Some(json!([])),
+        () if route.path.starts_with("/v1/server/") => Some(json!([{ "apiKey": [] }])),
+        () => accepts_key.then(|| json!([{ "access": [] }, { "apiKey": [] }])),
+    }
 }
 
 /// As on the socket, without the request's number.
@@ -93,33 +116,35 @@ fn state_hash(types: &Types) -> Value {
 }
 
 fn operation(types: &Types, route: &Route) -> Value {
-    let mut operation = json!({ "operationId": route.name, "tags": [route.tag], "summary": route.summary, "responses": responses(route) });
+    let mut operation =
+        json!({ "operationId": route.name, "tags": [route.tag], "summary": route.summary, "responses": responses(types, route) });
     if !route.description.is_empty() {
         operation["description"] = route.description.into();
     }
-    if !route.authenticated {
-        operation["security"] = json!([]);
+    if let Some(security) = security(route) {
+        operation["security"] = security;
     }
-    if let Some(body) = &route.request.map(body_name) {
+    if let Some(body) = &route.request.map(|body| types.name(Direction::Up, &body_name(body))) {
         let needed = types.all[body].get("required").is_some();
         operation["requestBody"] = json!({ "required": needed, "content": { "application/json": { "schema": reference(body) } } });
         if route.merge_patch {
             operation["requestBody"]["content"]["application/merge-patch+json"] = json!({ "schema": reference(body) });
         }
     }
-    let mut parameters: Vec<Value> = route.query.iter().map(query_parameter).collect();
+    let mut parameters: Vec<Value> = route.query.iter().map(parameters::query).collect();
     let key = route.ordered.then_some("IdempotencyKey");
     let headers = route.headers.iter().copied().chain(key);
-    parameters.extend(headers.map(|name| json!({ "$ref": format!("#/components/parameters/{name}") })));
+    parameters.extend(headers.map(parameters::header));
     if !parameters.is_empty() {
         operation["parameters"] = parameters.into();
     }
+    binary::describe(route, &mut operation);
     operation
 }
 
-fn responses(route: &Route) -> Value {
+fn responses(types: &Types, route: &Route) -> Value {
     let mut responses = Map::new();
-    match &route.response.map(body_name) {
+    match &response_name(types, route) {
         Some(body) => {
             let description = if route.ordered { "The event is durably stored." } else { "Success." };
             let content = json!({ "application/json": { "schema": reference(body) } });
@@ -129,7 +154,8 @@ fn responses(route: &Route) -> Value {
             responses.insert("204".into(), json!({ "description": "Success." }));
         }
     }
-    for code in route.error_codes() {
+    // A path parameter that cannot be parsed names nothing.
+    for code in route.error_codes().into_iter().chain(route.path.contains('{').then_some(ErrorCode::NotFound)) {
         let status = code.http_status().to_string();
         let refusal = json!({ "$ref": format!("#/components/responses/Refused{status}") });
         responses.insert(status, refusal);
@@ -155,30 +181,4 @@ fn refusals() -> BTreeMap<String, Value> {
         response
     };
     by_status.into_iter().map(|(status, codes)| (format!("Refused{status}"), response(codes))).collect()
-}
-
-fn path_parameter(part: &str) -> Option<Value> {
-    let name = part.strip_prefix('{')?.strip_suffix('}')?;
-    let (schema, description) = match name {
-        "room" => (reference("RoomId"), "The room id."),
-        "user" => (reference("UserId"), "The user id."),
-        "login" => (reference("LoginId"), "The `login` of a signed-in device."),
-        "invite" => (reference("InviteId"), "The invitation id."),
-        "seq" => (json!({ "type": "integer", "minimum": 1 }), "The seq of the message."),
-        "emoji" => (json!({ "type": "string", "minLength": 1 }), "The emoji, percent-encoded UTF-8."),
-        other => panic!("path parameter {{{other}}} has no description"),
-    };
-    Some(json!({ "name": name, "in": "path", "required": true, "description": description, "schema": schema }))
-}
-
-fn query_parameter(query: &Parameter) -> Value {
-    let schema = match query.kind {
-        "integer" => json!({ "type": "integer", "minimum": 0 }),
-        kind => json!({ "type": kind }),
-    };
-    json!({ "name": query.name, "in": "query", "required": query.required, "description": query.description, "schema": schema })
-}
-
-fn reference(name: &str) -> Value {
-    json!({ "$ref": format!("{PLACE}{name}") })
 }

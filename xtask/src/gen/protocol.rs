@@ -131,7 +131,7 @@ fn row(out: &mut String, cells: &[&str]) {
 
 fn routes() -> String {
     let mut out = "| | path | request | response | |\n|---|---|---|---|---|\n".to_owned();
-    for route in ROUTES {
+    for route in ROUTES.iter() {
         let query: String = route.query.iter().map(|query| format!(" `?{}`", query.name)).collect();
         let mark = if route.ordered { " ¹" } else { "" };
         let (asks, answers) = (route.request.map_or("–".into(), body_name), route.response.map_or("204".into(), body_name));
@@ -194,8 +194,8 @@ fn example() -> Vec<Event> {
     let settings = RoomSettings { name: "tea".into(), ..RoomSettings::default() };
     let said = [
         (ann, 0, EventBody::Created { kind: RoomKind::Group, settings, members }),
-        (ann, 1, EventBody::Message(Message { text: "hello".into(), reply: None, origin: None })),
-        (bob, 2, EventBody::Message(Message { text: "oops".into(), reply: None, origin: None })),
+        (ann, 1, EventBody::Message(Message { text: "hello".into(), reply: None, origin: None, ..Default::default() })),
+        (bob, 2, EventBody::Message(Message { text: "oops".into(), reply: None, origin: None, ..Default::default() })),
         (ann, 2, EventBody::Edit { target: 2, text: "hello, Bob".into() }),
         (bob, 2, EventBody::React { target: 2, emoji: "👋".into(), on: true }),
         (bob, 2, EventBody::Delete { target: 3, reason: None }),

@@ -24,6 +24,8 @@ pub fn check(all: &All, schema: &Value, value: &Value, place: &str) -> Result<()
             "maximum" => at_most(rule, value),
             "enum" => rule.as_array().filter(|words| words.contains(value)).map(drop).ok_or_else(|| format!("is none of {rule}")),
             "const" => (rule == value).then_some(()).ok_or_else(|| format!("is not {rule}")),
+            "minLength" | "minItems" => at_least(rule, &length(value)),
+            "maxLength" | "maxItems" => at_most(rule, &length(value)),
             "items" => items(all, rule, value, place),
             "properties" => properties(all, schema, value, place),
             "oneOf" => one_of(all, rule, value, place),
@@ -58,6 +60,10 @@ fn format(rule: &Value, value: &Value) -> Result<(), String> {
         _ => return Err(format!("has a format that is not known here: {rule}")),
     };
     if fits || value.is_null() { Ok(()) } else { Err(format!("is no {rule}")) }
+}
+
+fn length(value: &Value) -> Value {
+    value.as_str().map(|text| text.chars().count()).or(value.as_array().map(Vec::len)).into()
 }
 
 fn at_least(rule: &Value, value: &Value) -> Result<(), String> {

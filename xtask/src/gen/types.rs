@@ -135,6 +135,10 @@ pub fn body_names() -> Vec<String> {
     ROUTES.iter().flat_map(|route| [route.request, route.response]).flatten().map(body_name).collect()
 }
 
+pub fn reference(name: &str) -> Value {
+    serde_json::json!({ "$ref": format!("{PLACE}{name}") })
+}
+
 /// The name at the end of a reference.
 pub fn referred(reference: &str) -> &str {
     reference.rsplit('/').next().unwrap_or(reference)

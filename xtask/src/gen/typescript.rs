@@ -22,7 +22,7 @@ pub fn render(types: &Types) -> String {
     for (name, schema) in &types.all {
         out.push('\n');
         comment(&mut out, "", schema);
-        match object_fields(schema) {
+        match object_fields(schema).filter(|fields| !fields.is_empty()) {
             Some(_) => writeln!(out, "export interface {name} {}", type_of(schema, "")),
             None => writeln!(out, "export type {name} ={};", spaced(&type_of(schema, ""))),
         }
@@ -123,6 +123,17 @@ fn type_of(schema: &Value, indent: &str) -> String {
     if let Some(reference) = schema["$ref"].as_str() {
         return referred(reference).to_owned();
     }
+    if let Some(kinds) = schema["type"].as_array() {
+        let one = |kind: &Value| {
+            let mut single = schema.clone();
+            single["type"] = kind.clone();
+            if kind == "null" { "null".to_owned() } else { type_of(&single, indent) }
+        };
+        return kinds.iter().map(one).collect::<Vec<_>>().join(" | ");
+    }
+    if let Some(items) = schema["prefixItems"].as_array() {
+        return format!("[{}]", items.iter().map(|item| type_of(item, indent)).collect::<Vec<_>>().join(", "));
+    }
     if object_fields(schema).is_some() {
         return object(schema, indent);
     }
@@ -136,13 +147,15 @@ fn type_of(schema: &Value, indent: &str) -> String {
         return word.to_string();
     }
     if let Some(items) = schema.get("items") {
-        return format!("{}[]", type_of(items, indent));
+        let item = type_of(items, indent);
+        return if item.contains(" | ") { format!("({item})[]") } else { format!("{item}[]") };
     }
     match schema["type"].as_str() {
         Some("string") => "string".to_owned(),
         Some("integer" | "number") => "number".to_owned(),
         Some("boolean") => "boolean".to_owned(),
         Some("null") => "null".to_owned(),
+        None => "unknown".to_owned(),
         _ => panic!("no TypeScript is known for {schema}"),
     }
 }
@@ -150,7 +163,9 @@ fn type_of(schema: &Value, indent: &str) -> String {
 fn object(schema: &Value, indent: &str) -> String {
     let fields = fields_in_order(schema);
     if fields.is_empty() {
-        return "Record<string, never>".to_owned();
+        let patterned = schema["patternProperties"].as_object().and_then(|patterns| patterns.values().next());
+        let values = patterned.or(schema.get("additionalProperties")).filter(|values| values.as_bool() != Some(false));
+        return format!("Record<string, {}>", values.map_or_else(|| "never".to_owned(), |values| type_of(values, indent)));
     }
     let inner = format!("{indent}  ");
     let mut out = "{\n".to_owned();

@@ -7,7 +7,7 @@ use std::process::Command;
 use anyhow::{Context, Result};
 
 use super::chore::{Chore, RUNS};
-use super::parts::{counted, service_tests};
+use super::parts::{browser_suite, counted, node, service_tests};
 use super::tally::Tally;
 use crate::{cassandra, run};
 
@@ -21,6 +21,14 @@ pub fn prove() -> Result<Tally> {
         test
     })?);
     Ok(tally)
+}
+
+/// Runs a directory of `web/e2e` whose tests share one Cassandra node.
+pub fn e2e(directory: &str) -> Result<Tally> {
+    let mut tests = browser_suite(directory)?;
+    crate::client::build()?;
+    tests.env("HUBBUB_BIN", node()?);
+    on(1, &["--quick-tables"], |_| tests)
 }
 
 /// Runs a test against a new Cassandra cluster, named in `HUBBUB_CQL`. `test` receives the cluster's start-up output.

@@ -40,6 +40,12 @@ pub fn docs() -> Result<Tally> {
     counted(Command::new("node").args(["--test", "tests/docs/links.test.mjs", "tests/docs/guides.test.mjs"]).env("HUBBUB_BIN", node()?))
 }
 
+pub fn api() -> Result<Tally> {
+    client::install()?;
+    client::build()?;
+    counted(e2e_suite("api")?.env("HUBBUB_BIN", node()?))
+}
+
 pub fn browser() -> Result<Tally> {
     client::install()?;
     client::build()?;

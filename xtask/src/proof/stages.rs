@@ -40,6 +40,7 @@ pub struct Stage {
 }
 
 const CASSANDRA: &[&str] = &["Java", "Maven"];
+const SERVICES: &[&str] = &["Java", "Maven", "Redis", "Python", "Chromium"];
 
 pub const STAGES: &[Stage] = &[
     Tier::Default.stage("format", "rustfmt", &["rustfmt"], || one(check::format())),
@@ -53,9 +54,11 @@ pub const STAGES: &[Stage] = &[
     Tier::Default.stage("docs", "links and examples in the manual", &[], parts::docs),
     Tier::Default.stage("foreign", "independent Python and Node clients", &["Python"], parts::foreign),
     Tier::Default.stage("up", "`cargo xtask up` with one and three nodes", &[], || up::prove(parts::node()?, up::STEPS)),
+    Tier::Default.stage("api", "the features through their public API", &[], parts::api),
     Tier::Default.stage("browser", "the web client in Chromium", &["Chromium"], parts::browser),
     Tier::Services.stage("redis", "the shared cache on Redis, with outages", &["Redis"], redis::prove),
     Tier::Services.stage("cassandra", "the store on one and three Cassandra nodes", CASSANDRA, cassandra::prove),
+    Tier::Services.stage("integrations", "the features with S3, OpenSearch, SMTP and Cassandra", SERVICES, || cassandra::e2e("services")),
     Tier::Services.stage("up-cassandra", "`cargo xtask up` on Cassandra", CASSANDRA, || up::prove(parts::node()?, up::CASSANDRA_STEPS)),
     Tier::Services.stage(
         "deploy",
@@ -71,6 +74,7 @@ pub const STAGES: &[Stage] = &[
     Tier::All.stage("compat-clients", "the released SDK and load harness against this build", &[], compat::clients),
     Tier::All.stage("compat-store", "a rolling upgrade on the store process", &[], compat::upgrade_on_store_process),
     Tier::All.stage("compat-cql", "a rolling upgrade on Cassandra", CASSANDRA, compat::upgrade_on_cassandra),
+    Tier::All.stage("slow", "long runs against real services", SERVICES, || cassandra::e2e("slow")),
     Tier::All.stage("net", "every network fault on a cluster (needs root)", &["ip", "nft", "faketime"], parts::net),
     Tier::All.stage("install", "`cargo install` of HEAD, with its embedded client", &["Chromium"], install::run),
 ];

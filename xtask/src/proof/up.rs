@@ -123,7 +123,7 @@ impl Up {
                 made.room
             }
         };
-        let said = PostMessage { text: text.into(), reply: None, after: None };
+        let said = PostMessage { text: text.into(), reply: None, after: None, attachments: Vec::new(), thread: None, custom: None };
         let _: Landed = self.api.ask(&ask(format!("/v1/rooms/{room}/messages")), &said)?;
         Ok(room)
     }

@@ -14,7 +14,7 @@ struct Row {
     only: &'static [&'static str],
 }
 
-const OURS: &[&str] = &["schema", "store", "cluster", "actors", "features", "loadtest", "hubbub"];
+const OURS: &[&str] = &["schema", "store", "cluster", "actors", "features", "media", "search", "loadtest", "hubbub"];
 const DRIVERS: &[&str] = &["fjall", "scylla", "redis"];
 
 const TABLE: &[Row] = &[
@@ -32,10 +32,12 @@ const TABLE: &[Row] = &[
         must_not: &["hyper", "hyper_util", "axum", "mio", "socket2", "fastwebsockets", "fjall", "scylla", "redis", "openraft", "TcpStream"],
         only: &[],
     },
-    // The first matching row applies: only `host.rs` may reach into the core.
-    Row { folder: "features/src/host.rs", may: &[], must_not: &["ractor"], only: &[] },
+    // The first matching row applies: only `host/` may reach into the core.
+    Row { folder: "features/src/host/", may: &[], must_not: &["ractor"], only: &[] },
     Row { folder: "features/src/", may: &[], must_not: &["actors", "ractor"], only: &[] },
-    Row { folder: "features/", may: &["schema", "store", "actors"], must_not: DRIVERS, only: &[] },
+    Row { folder: "features/", may: &["schema", "store", "actors", "media", "search"], must_not: DRIVERS, only: &[] },
+    Row { folder: "media/", may: &[], must_not: DRIVERS, only: &[] },
+    Row { folder: "search/", may: &[], must_not: DRIVERS, only: &[] },
     Row { folder: "loadtest/", may: &["schema"], must_not: &["ractor", "fjall"], only: &[] },
     Row { folder: "src/", may: &["schema", "store", "cluster", "actors", "features"], must_not: &["scylla", "openraft"], only: &[] },
 ];

@@ -6,6 +6,7 @@ use std::sync::mpsc;
 
 use anyhow::{Context, Result, bail};
 use indicatif::{ProgressBar, ProgressStyle};
+use schema::content::{Attachment, Thread};
 use schema::event::{RoomKind, RoomSettings};
 use schema::id::{DeviceId, RoomId, UserId};
 use schema::rest;
@@ -122,10 +123,18 @@ impl Stage<'_> {
         Ok(())
     }
 
+    fn upload_poster(&self, by: &str, room: RoomId) -> Result<Attachment> {
+        let token = self.people.tokens.get(by).with_context(|| format!("{by} is not signed in"))?;
+        let ask = Ask { method: "POST", path: format!("/v1/rooms/{room}/files?name=poster.png"), token, key: None };
+        Ok(self.api.send::<rest::FileInfo>(&ask, "image/png", talk::POSTER)?.attachment)
+    }
+
     fn say(&self, room: RoomId, line: &Line, labels: &HashMap<&str, u64>) -> Result<rest::Landed> {
         let reply = line.to.as_deref().and_then(|label| labels.get(label).copied());
         let text = talk::with_mentions(&line.text, &self.people.ids);
-        let post = rest::PostMessage { text, reply, after: None };
+        let attachments = if line.poster { vec![self.upload_poster(&line.by, room)?] } else { Vec::new() };
+        let thread = reply.filter(|_| line.thread).map(|root| Thread { root, broadcast: false });
+        let post = rest::PostMessage { text, reply, after: None, attachments, thread, custom: None };
         let landed: rest::Landed = self.ask(&line.by, "POST", format!("/v1/rooms/{room}/messages"), &post)?;
         let message = format!("/v1/rooms/{room}/messages/{}", landed.seq);
         if let Some(text) = &line.edit {

@@ -44,8 +44,13 @@ impl Api {
     /// Asks until the answer is not "later", and reads it; a refusal is an error with the node's own sentence.
     pub fn ask<T: DeserializeOwned>(&self, ask: &Ask, body: &impl Serialize) -> Result<T> {
         let body = Some(serde_json::to_string(body)?).filter(|body| body != "null").unwrap_or_default();
+        self.send(ask, "application/json", body.as_bytes())
+    }
+
+    /// Like `ask`, for a body of any type.
+    pub fn send<T: DeserializeOwned>(&self, ask: &Ask, content_type: &str, body: &[u8]) -> Result<T> {
         for _ in 0..PATIENCE {
-            let answer = self.once(ask, &body).with_context(|| format!("{} {}", ask.method, ask.path))?;
+            let answer = self.once(ask, content_type, body).with_context(|| format!("{} {}", ask.method, ask.path))?;
             match answer.status {
                 200..=299 => {
                     let text = if answer.body.is_empty() { "null" } else { &answer.body };
@@ -65,18 +70,18 @@ impl Api {
         self.ask(&ask, &LogIn { name: name.into(), password: talk::PASSWORD.into(), device, label })
     }
 
-    fn once(&self, ask: &Ask, body: &str) -> Result<Answer> {
+    fn once(&self, ask: &Ask, content_type: &str, body: &[u8]) -> Result<Answer> {
         let mut stream = TcpStream::connect(&self.host)?;
         stream.set_read_timeout(Some(Duration::from_secs(30)))?;
         let mut head = format!("{} {} HTTP/1.1\r\nhost: {}\r\nconnection: close\r\n", ask.method, ask.path, self.host);
-        head += &format!("content-type: application/json\r\ncontent-length: {}\r\n", body.len());
+        head += &format!("content-type: {content_type}\r\ncontent-length: {}\r\n", body.len());
         if !ask.token.is_empty() {
             head += &format!("authorization: Bearer {}\r\n", ask.token);
         }
         if let Some(key) = ask.key {
             head += &format!("idempotency-key: {key}\r\n");
         }
-        stream.write_all(format!("{head}\r\n{body}").as_bytes())?;
+        stream.write_all(&[head.as_bytes(), b"\r\n", body].concat())?;
         read_answer(BufReader::new(stream.take(ANSWER_BYTES_MAX)))
     }
 }

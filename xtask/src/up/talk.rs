@@ -50,6 +50,12 @@ pub struct Line {
     /// The line that this one answers.
     #[serde(default)]
     pub to: Option<String>,
+    /// Whether the reply goes into the thread of `to`.
+    #[serde(default)]
+    pub thread: bool,
+    /// Whether [`POSTER`] is attached.
+    #[serde(default)]
+    pub poster: bool,
     #[serde(default)]
     pub edit: Option<String>,
     #[serde(default)]
@@ -60,6 +66,8 @@ pub struct Line {
     #[serde(default)]
     pub react: Vec<Vec<String>>,
 }
+
+pub const POSTER: &[u8] = include_bytes!("talk/poster.png");
 
 const ROOMS: &[&str] = &[
     include_str!("talk/1-general.toml"),

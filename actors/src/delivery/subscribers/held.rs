@@ -108,7 +108,7 @@ mod tests {
         event(seq, EventBody::React { target: 1, emoji: "👋".into(), on: true })
     }
     fn message(seq: u64) -> Arc<Event> {
-        event(seq, EventBody::Message(Message { text: "hi".into(), reply: None, origin: None }))
+        event(seq, EventBody::Message(Message { text: "hi".into(), reply: None, origin: None, ..Default::default() }))
     }
     fn seqs(events: &[Arc<Event>]) -> Vec<u64> {
         events.iter().map(|event| event.seq).collect()

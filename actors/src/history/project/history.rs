@@ -27,7 +27,6 @@ pub fn rows(event: &Event, writes: &mut Vec<Write>) {
             writes.push(Write::put(&Annotation(event.clone()), event.seq));
             let edit = Annotation::key_of(event.room, *target, b"e");
             writes.push(Write::delete(edit, ERASURE_STAMP + event.seq));
-            writes.push(Write::delete(Annotation::pin_key_of(event.room, *target), ERASURE_STAMP + event.seq));
         }
         EventBody::Created { .. }
         | EventBody::Message(_)
@@ -43,7 +42,7 @@ fn mention_rows(event: &Event, writes: &mut Vec<Write>) {
     let Some(Mentions { seq, users, channel, .. }) = Mentions::of(event) else { return };
     let room = event.room;
     let row = |user| Write::put(&MentionRow { user, room, seq }, seq);
-    writes.extend(users.into_iter().map(row));
+    writes.extend(users.into_iter().flat_map(|user| [row(user), Write { key: MentionRow::index_key(user, room, seq), ..row(user) }]));
     writes.push(Write { key: MentionRow::latest_key(room), ..row(UserId::default()) });
     if channel {
         writes.push(Write { key: MentionRow::channel_key(room, seq), ..row(UserId::default()) });

@@ -1,9 +1,12 @@
 //! From a slot's events to the rows of its projections. No row depends on what was there before, and every row's
 //! stamp comes from its event, so writing a row again, late or twice changes nothing.
 
+mod erasure;
 mod history;
 mod member;
 mod projector;
+mod round;
+mod trim;
 
 use std::collections::HashMap;
 

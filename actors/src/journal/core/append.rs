@@ -14,7 +14,7 @@ impl Core {
         if self.mode != Mode::Serving || self.in_flight.is_some() || self.open.is_empty() || full {
             return;
         }
-        let (events, bytes) = self.open.take(limits::BLOCK_EVENTS_MAX, limits::BLOCK_BYTES_MAX);
+        let (events, bytes) = self.open.take(limits::BLOCK_EVENTS_MAX, limits::BLOCK_BYTES_MAX - store::encryption::OVERHEAD);
         let block = Block { events: events.iter().map(|e| (**e).clone()).collect() };
         let append =
             Append { slot: self.slot, epoch: self.epoch, head: self.head, batch: batch_id(self.epoch, self.head), block: block.encode() };

@@ -76,6 +76,9 @@ spec:
             - {name: HUBBUB_LISTEN_TLS_CERT, value: /run/hubbub/tls/tls.crt}
             - {name: HUBBUB_LISTEN_TLS_KEY, value: /run/hubbub/tls/tls.key}
             {{- end }}
+          {{- with .Values.envSecret }}
+          envFrom: [{secretRef: {name: {{ . | quote }}}}]
+          {{- end }}
           ports:
             - {name: http, containerPort: 8080}
             - {name: admin, containerPort: 9090}

@@ -60,7 +60,7 @@ async fn in_use(node: &Process, people: &[Person], rooms: &[RoomId]) -> Result<(
         .map(|person| nobody.refresh(person.tokens.refresh.as_deref().unwrap_or_default()))
         .buffered(AT_ONCE);
     let tokens: Vec<Tokens> = back.try_collect().await?;
-    let body = to_json(&PostMessage { text: TEXT.into(), reply: None, after: None });
+    let body = to_json(&PostMessage { text: TEXT.into(), reply: None, after: None, attachments: Vec::new(), thread: None, custom: None });
     let post = |(tokens, room): (&Tokens, &RoomId)| {
         let (api, path, body) = (Api::signed_in(node.target(), &tokens.access), format!("/v1/rooms/{room}/messages"), body.clone());
         async move { api.call::<Landed>(Method::POST, &path, Some(body)).await }

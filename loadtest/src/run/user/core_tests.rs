@@ -65,7 +65,7 @@ impl Script {
     fn takes(&mut self, request: &ClientEvent) -> Event {
         let (order, act) = request::parts(request).expect("an ordered request");
         let text = match act {
-            Act::Post { text, .. } => EventBody::Message(Message { text, reply: None, origin: None }),
+            Act::Post { text, .. } => EventBody::Message(Message { text, reply: None, origin: None, ..Default::default() }),
             Act::Edit { target, text } => EventBody::Edit { target, text },
             Act::React { target, emoji, on } => EventBody::React { target, emoji, on },
             _ => panic!("nobody does that"),
@@ -81,7 +81,11 @@ impl Script {
     fn others_message(&mut self, number: u32) -> Event {
         let mark = Mark { room: 0, sender: 9, number, intended_us: self.now_us - 1_000, lag_us: 200 };
         let cmid = Cmid::from_bytes([number as u8; 16]);
-        self.logs(UserId::from_bytes([9; 16]), cmid, EventBody::Message(Message { text: mark.text(64), reply: None, origin: None }))
+        self.logs(
+            UserId::from_bytes([9; 16]),
+            cmid,
+            EventBody::Message(Message { text: mark.text(64), reply: None, origin: None, ..Default::default() }),
+        )
     }
 
     fn offences(&self) -> Vec<(Offending, &str)> {

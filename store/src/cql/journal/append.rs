@@ -1,4 +1,4 @@
-//! One block, by one conditional statement. Nothing is read before it, but for the first of a process and at the end of a segment.
+//! One block, by one conditional statement. Only the first append of a process or of a segment also reads.
 
 use schema::SlotId;
 
@@ -24,7 +24,14 @@ impl Cql {
             }
             let seals = place.segment.ends_with(number, now_ms());
             let sealed = Some(Place { is_sealed: true, ..place });
-            let Some(refusal) = self.append_to(&append, place.segment.first, seals).await? else {
+            let refusal = self.append_to(&append, place.segment.first, seals).await?;
+            let has_landed = refusal.as_ref().is_none_or(|refusal| refusal.uuid("last_batch") == Some(append.batch));
+            if has_landed && number == place.segment.first && !self.is_last(slot, number).await? {
+                // The caller's retry goes to the real last segment, which knows the outcome.
+                self.know(slot, None);
+                return Err(restless(slot));
+            }
+            let Some(refusal) = refusal else {
                 if seals {
                     self.know(slot, sealed);
                 }

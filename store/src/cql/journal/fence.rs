@@ -2,7 +2,7 @@
 
 use schema::SlotId;
 
-use super::{Place, TRIES, column, restless, signed, unsigned};
+use super::{Place, TRIES, column, restless, signed};
 use crate::cql::Cql;
 use crate::{Error, Fenced};
 
@@ -33,6 +33,9 @@ impl Cql {
                 match self.fence_segment(slot, segment.first, epoch).await? {
                     Step::Done(fenced) => {
                         if let Fenced::Ok { .. } = fenced {
+                            if !self.is_last(slot, segment.first).await? {
+                                continue 'anew;
+                            }
                             self.know(slot, Some(Place::new(segment)));
                         }
                         return Ok(fenced);
@@ -60,11 +63,13 @@ impl Cql {
         let Some(place) = known else { return Ok(None) };
         let segment = if place.is_sealed { self.segments(slot).await?.last() } else { Some(place.segment) };
         let Some(segment) = segment else { return Ok(None) };
-        let rows: Vec<(Option<i64>,)> = self.select(&self.statements.journal.epoch, (column(slot), signed(segment.first))).await?;
-        if rows.is_empty() {
+        let end = self.settled_end(slot, segment.first).await?;
+        // Another process sealed or dropped it, so a newer owner may have fenced only a later segment.
+        if end.is_none_or(|end| end.is_sealed && !place.is_sealed) {
             self.know(slot, None);
+            return Ok(None);
         }
-        Ok(rows.first().and_then(|(epoch,)| *epoch).map(unsigned).filter(|now| *now > epoch))
+        Ok(end.map(|end| end.epoch).filter(|now| *now > epoch))
     }
 
     async fn fence_segment(&self, slot: SlotId, segment: u64, epoch: u64) -> Result<Step, Error> {

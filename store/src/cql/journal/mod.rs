@@ -5,6 +5,9 @@
 //! - Whoever takes over fences the last segment there is a row of. A segment that was the last when its owner lost it is fenced.
 //! - The next segment is made only after the one before was read sealed, and is used only if that one is there still afterwards:
 //!   segments go in their order, so while one is there, none after it was ever dropped.
+//! - A dropped segment's tombstone is dated two days ahead, so a late `begin` writes nothing visible.
+//! - A `begin` that is later still recreates the segment empty. The last segment is never dropped, so such a copy is never the last in
+//!   the list. A fence, and the append of a segment's first block, therefore succeed only if the segment is the last one afterwards.
 
 mod append;
 mod fence;

@@ -1,6 +1,6 @@
 //! Pure. Which segments a slot has, where its next block goes, and which block is a segment's last.
 
-use schema::limits::{SEGMENT_BLOCKS_MAX, SEGMENT_MS_MAX};
+use crate::SegmentLimits;
 
 /// A segment by its first block. `opened_at`: milliseconds since 1970, of whoever made it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -25,10 +25,10 @@ impl Place {
 impl Segment {
     /// Whether nothing may come after this block here: it is full, or too old (a clock that went back keeps it open).
     pub fn ends_with(&self, number: u64, now_ms: u64) -> bool {
-        number.saturating_add(1).saturating_sub(self.first) >= SEGMENT_BLOCKS_MAX || self.is_old(now_ms)
+        number.saturating_add(1).saturating_sub(self.first) >= SegmentLimits::current().blocks || self.is_old(now_ms)
     }
     pub fn is_old(&self, now_ms: u64) -> bool {
-        now_ms.saturating_sub(self.opened_at) >= SEGMENT_MS_MAX
+        now_ms.saturating_sub(self.opened_at) >= SegmentLimits::current().age_ms
     }
 }
 
@@ -58,6 +58,8 @@ impl Segments {
 
 #[cfg(test)]
 mod tests {
+    use schema::limits::{SEGMENT_BLOCKS_MAX, SEGMENT_MS_MAX};
+
     use super::*;
 
     fn segments(firsts: &[u64]) -> Segments {

@@ -3,65 +3,80 @@
 use schema::SlotId;
 use schema::record::BackupHold;
 
-use super::{Place, TRIES, column, restless, signed};
+use super::{Place, Segment, column, signed};
 use crate::clock::now_ms;
 use crate::cql::Cql;
-use crate::{Error, RecordsExt};
+use crate::{Error, Records, RecordsExt};
 
-/// Above every clock: a sealed segment is never written again, and nothing that comes late shall bring a part of it back.
-const NEVER_AGAIN: i64 = i64::MAX / 2;
+/// Deletions are dated this far ahead, so that they also cover late writes. ScyllaDB rejects more than three days.
+const DELETE_AHEAD_MS: u64 = 2 * 24 * 3_600_000;
+
+fn deletion_timestamp() -> i64 {
+    signed((now_ms() + DELETE_AHEAD_MS) * 1_000)
+}
 
 impl Cql {
     pub(super) async fn trim_segments(&self, slot: SlotId, upto: u64) -> Result<(), Error> {
         // Asked after every few messages, and nearly always there is nothing to drop yet.
         let oldest = self.oldest.lock().get(&slot).copied();
-        if oldest.is_some_and(|oldest| !oldest.ends_with(upto, now_ms())) {
+        if oldest.is_some_and(|oldest| oldest.first > upto || !oldest.ends_with(upto, now_ms())) {
             return Ok(());
         }
-        for _ in 0..TRIES {
-            let segments = self.segments(slot).await?;
-            for first in &segments.dropped {
-                self.drop_segment(slot, *first).await?;
-            }
-            let carried = segments.up_to(upto);
-            // Looked at after the watermark rose: a backup that begins later reads from there.
-            if !carried.is_empty() && self.is_held().await? {
-                return Ok(());
-            }
-            for first in carried {
-                self.drop_segment(slot, first).await?;
-            }
-            let Some(last) = segments.last() else { return Ok(()) };
-            let kept = segments.kept.iter().find(|segment| !segments.up_to(upto).contains(&segment.first));
-            self.oldest.lock().insert(slot, *kept.unwrap_or(&last));
-            let Some(end) = self.end(slot, last.first).await? else { continue };
-            let is_empty = end.head < last.first;
-            if is_empty || end.head > upto || !(end.is_sealed || last.is_old(now_ms())) {
-                return Ok(());
-            }
-            // The last one knows the head: it goes when the next one does.
-            if !end.is_sealed {
-                let values = (column(slot), signed(last.first), signed(end.epoch), signed(end.head));
-                if self.conditional(&self.statements.journal.seal, values).await?.is_some() {
-                    return Ok(());
-                }
-            }
-            // Before the next one can be anybody's.
-            self.know(slot, Some(Place { segment: last, is_sealed: true }));
-            self.next_segment(slot, last.first, end.epoch).await?;
-            self.know(slot, None);
+        let mut segments = self.segments(slot).await?;
+        let Some(last) = segments.last() else { return Ok(()) };
+        if last.first <= upto && last.ends_with(upto, now_ms()) {
+            segments.kept.extend(self.roll_over(slot, last, upto).await?);
         }
-        Err(restless(slot))
+        let mut obsolete = segments.up_to(upto);
+        // Looked at after the watermark rose: a backup that begins later reads from there.
+        if !obsolete.is_empty() && self.is_held().await? {
+            return Ok(());
+        }
+        let oldest = segments.kept[obsolete.len()];
+        obsolete.extend(segments.dropped.iter().filter(|first| **first < oldest.first));
+        obsolete.sort_unstable();
+        self.drop_segments(slot, &obsolete).await?;
+        self.oldest.lock().insert(slot, oldest);
+        Ok(())
+    }
+
+    /// The last segment holds the slot's head, so it needs a successor before it can be dropped. `None`: it has blocks above `upto`.
+    async fn roll_over(&self, slot: SlotId, last: Segment, upto: u64) -> Result<Option<Segment>, Error> {
+        let Some(end) = self.end(slot, last.first).await?.filter(|end| (last.first..=upto).contains(&end.head)) else { return Ok(None) };
+        if !end.is_sealed {
+            let values = (column(slot), signed(last.first), signed(end.epoch), signed(end.head));
+            if !last.ends_with(end.head, now_ms()) || self.conditional(&self.statements.journal.seal, values).await?.is_some() {
+                return Ok(None);
+            }
+        }
+        // Before the next one can be anybody's.
+        self.know(slot, Some(Place { segment: last, is_sealed: true }));
+        let next = self.next_segment(slot, last.first, end.epoch).await?;
+        self.know(slot, next.map(Place::new));
+        Ok(next)
     }
 
     async fn is_held(&self) -> Result<bool, Error> {
         Ok(self.fetch::<BackupHold>(BackupHold::key_of()).await?.is_some_and(|(hold, _)| hold.until > now_ms()))
     }
 
-    async fn drop_segment(&self, slot: SlotId, first: u64) -> Result<(), Error> {
-        let (at, statements) = ((column(slot), signed(first)), &self.statements.journal);
-        self.write(&statements.mark_dropped, at).await?;
-        self.write(&statements.drop, (NEVER_AGAIN, column(slot), signed(first))).await?;
-        self.write(&statements.forget_segment, at).await
+    /// `segments` must be the slot's oldest, in order.
+    async fn drop_segments(&self, slot: SlotId, segments: &[u64]) -> Result<(), Error> {
+        let Some(newest) = segments.last() else { return Ok(()) };
+        let barrier = self.write_barrier().await?;
+        for first in segments {
+            self.write(&self.statements.journal.mark_dropped, (column(slot), signed(*first))).await?;
+            self.write(&self.statements.journal.drop, (deletion_timestamp(), column(slot), signed(*first))).await?;
+        }
+        // A partition that a power cut brings back must still be listed, or it would never be dropped.
+        if let Some(barrier) = barrier {
+            barrier.await?;
+        }
+        self.unlist_up_to(slot, *newest).await
+    }
+
+    /// Each range tombstone covers all earlier ones, so a read of the list crosses only the newest.
+    pub(super) async fn unlist_up_to(&self, slot: SlotId, segment: u64) -> Result<(), Error> {
+        self.write(&self.statements.journal.forget_segments, (deletion_timestamp(), column(slot), signed(segment))).await
     }
 }

@@ -52,7 +52,8 @@ impl Line {
         };
         answer.map_err(|error| {
             // A password that was refused once is never shown again by the driver, and Redis may know it by now.
-            if error.kind() == ErrorKind::AuthenticationFailed
+            // The driver also stays connected to a demoted primary, although the address may lead to the new one.
+            if (error.kind() == ErrorKind::AuthenticationFailed || error.code() == Some("READONLY"))
                 && let Ok(connection) = self.route.connection()
             {
                 *self.connection.lock() = connection;
@@ -120,10 +121,13 @@ fn refused(config: &RedisConfig, error: &RedisError) -> Error {
     Error::Unusable(format!("{key}: invalid Redis connection settings ({error}); expected a URL such as \"redis://10.0.0.1:6379\""))
 }
 
-/// What it says when it takes no writes: no memory, a disk that it should save to and cannot, a replica.
-const TAKES_NO_WRITES: &[&str] = &["OOM", "MISCONF", "READONLY"];
+/// What it says when it takes no writes: no memory, a disk that it should save to and cannot.
+const TAKES_NO_WRITES: &[&str] = &["OOM", "MISCONF"];
 
 fn meaning(error: &RedisError) -> Error {
+    if error.code() == Some("READONLY") {
+        return Error::ReadOnly("Redis is a read-only replica; reconnecting. If this persists, point redis.url at the primary".into());
+    }
     if error.code().is_some_and(|code| TAKES_NO_WRITES.contains(&code)) {
         return Error::ReadOnly(format!("Redis is rejecting writes; give it more memory or check its log ({error})"));
     }

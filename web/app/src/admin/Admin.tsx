@@ -3,14 +3,37 @@
 import type { ReactNode } from 'react';
 import { BackLink, EmptyState } from '../components/EmptyState';
 import { TabbedPage, type PageTab } from '../components/TabbedPage';
+import { ApiKeysPage } from '../integrations/ApiKeysPage';
+import { BotsPage } from '../integrations/BotsPage';
+import { WebhooksPage } from '../integrations/WebhooksPage';
 import { useApp } from '../model/state';
+import AdminNotifications from '../notify/AdminNotifications';
+import { Erasures } from '../privacy/Erasures';
+import { moderationPages } from '../moderation/pages';
+import { ImportPage } from '../transfer/ImportPage';
+import { t as transferWords } from '../words/features/transfer';
 import { say } from '../words';
+import { t as integrationWords } from '../words/features/integrations';
+import { t as privacyWords } from '../words/features/privacy';
+import { t as moderationText } from '../words/features/moderation-admin';
+import { Engagement } from './Engagement';
 import { Invitations } from './Invitations';
 import { Users } from './Users';
+import { t as searchWords } from '../words/features/search';
+import { SearchIndex } from './SearchIndex';
 
 const pages = (): PageTab[] => [
   { path: 'users', title: say('users.title'), content: <Users /> },
   { path: 'invitations', title: say('invites.title'), content: <Invitations /> },
+  { path: 'import', title: transferWords('import'), content: <ImportPage /> },
+  { path: 'engagement', title: moderationText('engagement'), content: <Engagement /> },
+  ...moderationPages('server'),
+  { path: 'deletions', title: privacyWords('erasures'), content: <Erasures /> },
+  { path: 'search', title: searchWords('search'), content: <SearchIndex /> },
+  { path: 'notifications', title: say('notify.title'), content: <AdminNotifications /> },
+  { path: 'api-keys', title: integrationWords('keys'), content: <ApiKeysPage /> },
+  { path: 'webhooks', title: integrationWords('hooks'), content: <WebhooksPage /> },
+  { path: 'bots', title: integrationWords('bots'), content: <BotsPage /> },
 ];
 
 export default function Admin({ page }: { page: string | undefined }): ReactNode {

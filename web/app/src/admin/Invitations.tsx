@@ -8,6 +8,7 @@ import { InviteForm } from '../invites/InviteForm';
 import { InviteList } from '../invites/InviteList';
 import { publicApi, useManagement } from '../model/api';
 import { useLoad } from '../model/useLoad';
+import { EmailInvitation } from '../notify/EmailInvitation';
 import { say } from '../words';
 
 export function Invitations(): ReactNode {
@@ -46,6 +47,7 @@ function NewInvitation({ onClose }: { onClose: () => void }): ReactNode {
       ) : (
         <InviteForm defaultUses={1} onCreate={async (limits) => setCode((await api.createAccountInvite(limits)).code)} />
       )}
+      {code && <EmailInvitation code={code} />}
     </Dialog>
   );
 }

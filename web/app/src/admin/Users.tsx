@@ -1,6 +1,6 @@
 // All accounts on the server: search, administrator rights, disabling and password reset.
 
-import type { AdminUser, AdminUsers, UpdateUser } from '@hubbub/sdk';
+import { SecurityApi, type AdminUser, type AdminUsers, type UpdateUser } from '@hubbub/sdk';
 import { useState, type ReactNode } from 'react';
 import { Tile } from '../components/Avatar';
 import { useConfirm } from '../components/Confirm';
@@ -9,12 +9,14 @@ import { ErrorText } from '../components/Form';
 import { Badge, List, Pending, Row, SearchField } from '../components/List';
 import { RowMenu } from '../components/Menu';
 import { SecretLink } from '../components/SecretLink';
-import { useManagement } from '../model/api';
+import { useApi, useManagement } from '../model/api';
 import { useDebounced } from '../model/search';
 import { useApp } from '../model/state';
 import { useLoad } from '../model/useLoad';
 import { toastError, useBusy } from '../rooms/useBusy';
+import { useDeleteUser } from '../privacy/useDeleteUser';
 import { say } from '../words';
+import { t as identityText } from '../words/features/identity';
 
 export function Users(): ReactNode {
   const [query, setQuery] = useState('');
@@ -52,11 +54,13 @@ function Results({ query }: { query: string }): ReactNode {
 
 function UserRow({ initial }: { initial: AdminUser }): ReactNode {
   const api = useManagement();
+  const security = useApi(SecurityApi);
   const [user, setUser] = useState(initial);
   const [resetting, setResetting] = useState(false);
   const [dialog, confirm] = useConfirm();
   const self = useApp((state) => state.me === user.id);
   const name = user.display || user.name;
+  const deletion = useDeleteUser(user.id, name);
   const update = (changes: UpdateUser): Promise<void> => api.updateUser(user.id, changes).then(setUser);
   const promote = (): void =>
     confirm({
@@ -73,16 +77,25 @@ function UserRow({ initial }: { initial: AdminUser }): ReactNode {
       danger: true,
       onConfirm: () => update({ disabled: true }),
     });
+  const resetTotp = (): void =>
+    confirm({
+      title: identityText('reset.action'),
+      text: identityText('reset.text', { name }),
+      action: identityText('reset.action'),
+      danger: true,
+      onConfirm: () => security.resetTotp(user.id).then(() => setUser({ ...user, has_totp: false })),
+    });
   const badges = (
     <>
       {user.admin && <Badge>{say('users.admin')}</Badge>}
       {user.disabled && <Badge warning>{say('users.disabled')}</Badge>}
+      {user.has_totp && <Badge>{identityText('totp.badge')}</Badge>}
       {!user.has_password && <Badge>{say('users.noPassword')}</Badge>}
     </>
   );
   return (
     <Row
-      icon={<Tile id={user.id} name={name} />}
+      icon={<Tile id={user.id} name={name} user />}
       title={self ? say('names.self', { name }) : name}
       badges={badges}
       detail={<bdi>@{user.name}</bdi>}
@@ -94,12 +107,14 @@ function UserRow({ initial }: { initial: AdminUser }): ReactNode {
             ? []
             : [
                 !user.disabled && { label: say('users.reset'), icon: 'lock', onSelect: () => setResetting(true) },
+                user.has_totp && { label: identityText('reset.action'), icon: 'lock', onSelect: resetTotp },
                 user.admin
                   ? { label: say('users.demote'), icon: 'person', onSelect: () => void update({ admin: false }).catch(toastError) }
                   : { label: say('users.promote'), icon: 'shield', onSelect: promote },
                 user.disabled
                   ? { label: say('users.enable'), icon: 'check', onSelect: () => void update({ disabled: false }).catch(toastError) }
                   : { label: say('users.disable'), icon: 'close', danger: true, onSelect: disable },
+                { label: deletion.action, icon: 'trash', danger: true, onSelect: () => confirm(deletion) },
               ]
         }
       />

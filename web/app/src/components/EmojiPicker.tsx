@@ -3,6 +3,7 @@
 import { emojiKey } from '@hubbub/sdk';
 import { useEffect, useMemo, useState } from 'react';
 import { Icon } from './Icon';
+import { CustomEmojiGrid } from '../files/slots';
 import { say, spoken } from '../words';
 
 type Emoji = readonly [text: string, label: string, words: string, group: number];
@@ -32,6 +33,7 @@ export function EmojiPicker({ onPick }: { onPick: (emoji: string) => void }) {
     return words && all ? all.filter(([text, label, tags]) => text === words || label.toLowerCase().includes(words) || tags.includes(words)).slice(0, 120) : null;
   }, [all, query]);
   const pick = (emoji: string) => { noteEmoji(emoji); onPick(emoji); };
+  const custom = <CustomEmojiGrid query={query} onPick={onPick} />;
   return (
     <div className="w-[min(21rem,calc(100vw-2rem))]">
       <label className="relative m-1 block">
@@ -40,9 +42,11 @@ export function EmojiPicker({ onPick }: { onPick: (emoji: string) => void }) {
         <input data-first className="field min-h-10 ps-9 text-sm" placeholder={say('emoji.find')} value={query} onChange={(event) => setQuery(event.target.value)} onKeyDown={(event) => { if (event.key === 'Enter' && found?.[0]) pick(found[0][0]); }} />
       </label>
       <div className="h-72 overflow-y-auto p-1" tabIndex={-1}>
+        {found && custom}
         {found ? <Grid title={say(found.length ? 'emoji.found' : 'emoji.none')} rows={found} onPick={pick} /> : (
           <>
             <Grid title={say('emoji.recent')} rows={recentEmoji().map((text) => [text, all?.find((each) => each[0] === text)?.[1] ?? text, '', -1])} onPick={pick} />
+            {custom}
             {all ? Object.entries(GROUPS).map(([group, name]) => <Grid key={group} title={say(`emoji.${name}`)} rows={all.filter((each) => each[3] === Number(group))} onPick={pick} />) : <div className="pulse m-1 h-40 rounded-lg bg-pressed" />}
           </>
         )}

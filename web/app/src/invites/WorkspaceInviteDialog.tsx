@@ -14,6 +14,7 @@ import { queryKey, searchKey } from '../model/search';
 import { getApp, useApp } from '../model/state';
 import { useEngine } from '../model/use';
 import { useLoad } from '../model/useLoad';
+import { EmailInvitation } from '../notify/EmailInvitation';
 import { say } from '../words';
 import { InviteForm } from './InviteForm';
 
@@ -36,6 +37,7 @@ export function WorkspaceInviteDialog({ workspace, onClose }: { workspace: RoomI
         <div className="space-y-3">
           <SecretLink label={say('invites.link')} path="/join" code={created.code} />
           {!created.invite.allows_signup && <Notice>{say('invites.existingOnly')}</Notice>}
+          <EmailInvitation code={created.code} />
         </div>
       ) : (
         <InviteForm

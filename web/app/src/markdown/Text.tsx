@@ -4,6 +4,7 @@ import type { Nodes, Table as TableNode, TableRow } from 'mdast';
 import { Fragment, memo, useState, type KeyboardEvent, type ReactNode } from 'react';
 import { Link } from 'wouter';
 import { PersonName } from '../components/PersonName';
+import { EmojiText } from '../files/slots';
 import { appUrl } from '../model/base';
 import { useApp } from '../model/state';
 import { say } from '../words';
@@ -44,7 +45,7 @@ function one(node: Nodes, context: Context): ReactNode {
     case 'mention': return <span className={node.user === context.me ? 'mention mention-me' : 'mention'}>@<PersonName id={node.user} /></span>;
     case 'label': return <bdi className="mention">{node.value}</bdi>;
     case 'channel': return <ChannelLink room={node.room} written={node.value} />;
-    case 'shortcodes': return expand(node.value, context.shortcodes);
+    case 'shortcodes': return context.shortcodes ? <EmojiText>{expand(node.value, context.shortcodes)}</EmojiText> : node.value;
     default: return 'value' in node ? node.value : null;
   }
 }

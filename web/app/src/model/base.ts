@@ -5,3 +5,9 @@ export const basePath = (): string => (document.querySelector('base')?.getAttrib
 
 /** The absolute URL of a path in the app, such as `/r/{room}`. */
 export const appUrl = (path: string): string => `${location.origin}${basePath()}${path}`;
+
+/** The absolute URL of a path on the server, such as `/v1/me`. A statically hosted client names its server in `index.html`. */
+export function serverUrl(path: string): string {
+  const configured = document.querySelector('meta[name="hubbub-server"]')?.getAttribute('content')?.trim();
+  return configured ? `${new URL(configured, location.origin).href.replace(/\/+$/, '')}${path}` : appUrl(path);
+}

@@ -1,13 +1,14 @@
 // Where the SDK meets the store: one client a page, its events become state, the screens' wishes become requests.
 // The only file that knows both sides.
 
-import { Client, RequestError, uuidv7, type HistoryQuery, type MemberEntry, type Profile, type Ready, type Room, type RoomId, type ServerEvent, type UserId } from '@hubbub/sdk';
-import { appUrl } from './base';
+import { Client, RequestError, uuidv7, type HistoryQuery, type MemberEntry, type OidcGrant, type Profile, type Ready, type Room, type RoomId, type ServerEvent, type UserId } from '@hubbub/sdk';
+import { serverUrl } from './base';
 import { roomsToCache } from './cache';
 import { cache, kept } from './early';
 import { whenIdle } from './idle';
 import { withMember } from './members';
 import { People } from './people';
+import { refreshTokenStore } from './refreshToken';
 import { SignOut } from './signOut';
 import { getApp, setApp, START, toast, type Why } from './state';
 import { Tabs } from './tabs';
@@ -43,12 +44,13 @@ export class Engine {
   constructor() {
     const channel = this.tabs.link();
     this.client = new Client({
-      base: appUrl(''),
-      socket: appUrl('/v1/ws').replace(/^http/, 'ws'),
+      base: serverUrl(''),
+      socket: serverUrl('/v1/ws').replace(/^http/, 'ws'),
       compactHistory: true,
       device: deviceId(),
       label: deviceLabel(),
       lock: this.tabs.alone,
+      keep: refreshTokenStore(),
       outbox: this.cache,
       ticker: workerTicker(),
       ...(channel ? { share: { channel, onSilent: () => this.tabs.seize(this.lead) } } : {}),
@@ -78,10 +80,18 @@ export class Engine {
     await this.signedIn();
   }
 
-  async logIn(name: string, password: string): Promise<void> {
+  async logIn(name: string, password: string, code?: string): Promise<void> {
     await this.signOut.finish();
-    await this.client.auth.logIn(name, password);
+    await this.client.auth.logIn(name, password, code);
     await this.signedIn();
+  }
+
+  /** A signed-in user does this to confirm their identity. Coming back as another user signs the browser out. */
+  async finishOidc(grant: OidcGrant): Promise<void> {
+    await this.signOut.finish();
+    const { user } = await this.client.auth.finishOidc(grant);
+    if (getApp().phase !== 'in') await this.signedIn();
+    else if (user !== getApp().me) await this.logOut();
   }
 
   async logOut(): Promise<void> {

@@ -4,6 +4,7 @@ import { useEffect } from 'react';
 import { useLocation } from 'wouter';
 import type { Open } from '../rooms/dialogs';
 import { listed, markOf } from './names';
+import { useRoomPreferences } from './roomPreferences';
 import { getApp } from './state';
 
 export function useKeys(open: (what: Open) => void): void {
@@ -29,12 +30,13 @@ export function useKeys(open: (what: Open) => void): void {
 
 function step(from: string | undefined, by: 1 | -1, unread: boolean): string | undefined {
   const { rooms, workspace, people, me } = getApp();
+  const preferences = useRoomPreferences.getState();
   const { channels, talks } = listed(rooms, workspace, people, me);
-  const all = [...channels, ...talks];
+  const all = [...channels, ...talks].sort((a, b) => Number(!preferences[a.state.room]?.favourite) - Number(!preferences[b.state.room]?.favourite));
   const at = all.findIndex((room) => room.state.room === from);
   for (let n = 1; n <= all.length; n++) {
     const room = all[(at + by * n + all.length * 2) % all.length]!;
-    if (!unread || markOf(room).unread > 0) return room.state.room;
+    if (!unread || (markOf(room).unread > 0 && !preferences[room.state.room]?.muted)) return room.state.room;
   }
   return undefined;
 }

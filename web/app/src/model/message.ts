@@ -11,5 +11,5 @@ export interface Content {
 export function contentOf(event: Event | null, marks: Marks): Content {
   const message = event && !marks.deleted ? messageOf(event) : null;
   const edit = message && marks.edits.at(-1);
-  return { text: edit?.text ?? message?.text ?? '', imported: message?.origin != null && !edit };
+  return { text: edit?.text ?? message?.text ?? '', imported: message?.origin != null && !message.converted && !edit };
 }

@@ -1,8 +1,10 @@
 // How rooms and people are called, and in which order rooms stand. Pure but for the language of the page.
 
-import { unreadOf, type Profile, type Room, type RoomId, type UserId } from '@hubbub/sdk';
+import { type Profile, type Room, type RoomId, type UserId } from '@hubbub/sdk';
+import type { RoomPreferences } from './roomPreferences';
 import type { State } from './state';
 import { listOf, say } from '../words';
+import { timelineUnread } from './threads';
 
 export const personName = (people: State['people'], id: UserId): string => people[id]?.display || people[id]?.name || say('names.somebody');
 
@@ -34,7 +36,7 @@ export function hueOf(id: string): number {
 export interface Mark { unread: number; mentions: number }
 
 export const markOf = (room: Room): Mark => ({
-  unread: room.state.kind === 'workspace' ? 0 : unreadOf(room.state, room.log),
+  unread: room.state.kind === 'workspace' ? 0 : timelineUnread(room),
   mentions: room.state.mentions?.length ?? 0,
 });
 
@@ -61,11 +63,11 @@ function sortedByName(rooms: Room[], names: string[]): Room[] {
 }
 
 /** The unread and mention totals of each workspace's active channels. */
-export function workspaceMarks(rooms: State['rooms']): Map<RoomId, Mark> {
+export function workspaceMarks(rooms: State['rooms'], preferences: RoomPreferences = {}): Map<RoomId, Mark> {
   const totals = new Map<RoomId, Mark>();
   for (const room of Object.values(rooms)) {
     const { workspace, archived } = room.state.settings;
-    if (!workspace || archived) continue;
+    if (!workspace || archived || preferences[room.state.room]?.muted) continue;
     const [total, mark] = [totals.get(workspace), markOf(room)];
     totals.set(workspace, { unread: (total?.unread ?? 0) + mark.unread, mentions: (total?.mentions ?? 0) + mark.mentions });
   }

@@ -1,6 +1,6 @@
 // What waits in the outbox, shown as if it had happened: own text at its end, own edits, deletions, reactions and pins in their place. Pure.
 
-import { mark, NO_MARKS, type Entry, type Event, type EventBody, type Marks, type Room, type RoomId } from '@hubbub/sdk';
+import { mark, NO_MARKS, type Entry, type Event, type EventBody, type Marks, type OutgoingMessage, type Room, type RoomId } from '@hubbub/sdk';
 
 /** Above every seq that a room reaches: what is pending counts as the newest. */
 const LATER = 2 ** 52;
@@ -11,7 +11,7 @@ export interface Pending { entry: Entry; event: Event }
 export function pendingPosts(entries: readonly Entry[], room: RoomId, me: string, known: (seq: number) => boolean): Pending[] {
   return entries.filter((entry) => entry.room === room && 'post' in entry.act && !(entry.state === 'acked' && entry.seq !== undefined && known(entry.seq))).map((entry, i) => ({
     entry,
-    event: { room, seq: LATER + i, ordinal: 0, at: entry.at, user: me, cmid: entry.cmid, body: { message: (entry.act as { post: { text: string; reply?: number } }).post } },
+    event: { room, seq: LATER + i, ordinal: 0, at: entry.at, user: me, cmid: entry.cmid, body: { message: (entry.act as { post: OutgoingMessage }).post } },
   }));
 }
 

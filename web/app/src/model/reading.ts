@@ -1,6 +1,7 @@
 // Decides how far the read marker may move. Pure. The marker covers everything before it, so it never passes a message that was not on screen.
 
 import { indexAt, lastOf, marksOf, messageOf, type Event, type Room, type Span } from '@hubbub/sdk';
+import { isHiddenReply } from './threads';
 
 export interface Progress {
   /** The event that the marker may move to, if any. */
@@ -9,7 +10,7 @@ export interface Progress {
   next: Event | null;
 }
 
-/** Null if the unread messages start outside `span`. Own and deleted messages need not be seen. */
+/** Null if the unread messages start outside `span`. Own and deleted messages and thread replies need not be seen. */
 export function progressOf(
   { state, log }: Pick<Room, 'state' | 'log'>,
   span: Span,
@@ -23,7 +24,14 @@ export function progressOf(
   if (from < span.from && (state.unread_from != null || messagesBefore > state.read_ordinal)) return null;
   let read: Event | null = null;
   for (const event of span.events.slice(indexAt(span, from))) {
-    if (messageOf(event) && event.user !== me && !seen.has(event.seq) && !marksOf(log, event.seq).deleted) return { read, next: event };
+    if (
+      messageOf(event) &&
+      event.user !== me &&
+      !seen.has(event.seq) &&
+      !isHiddenReply(event, span.events) &&
+      !marksOf(log, event.seq).deleted
+    )
+      return { read, next: event };
     read = event;
   }
   // A compact span omits deleted messages at its end, which still count as unread.

@@ -2,6 +2,7 @@
 
 import { messageOf, type Event } from '@hubbub/sdk';
 import { changeOf, knownAfter, type Change, type Known } from './changes';
+import { isHiddenReply } from './threads';
 
 export type Row =
   | { kind: 'start'; key: string }
@@ -38,14 +39,14 @@ const dayOf = (at: number): string => {
 /** The rows of `events`; takes over those of `before` when it only grew at its end. */
 export function rowsOf(events: readonly Event[], newFrom: number | null, me: string, before?: Rows): Rows {
   const grown = before && before.newFrom === newFrom && before.me === me && before.events.length > 0 && before.events.length <= events.length
-    && before.events[0] === events[0] && before.events.at(-1) === events[before.events.length - 1];
+    && before.events.every((event, index) => event === events[index]);
   if (grown && before.events.length === events.length) return before;
   const rows: Row[] = grown ? [...before.rows] : [];
   let { last, day, newDone, known } = grown ? before : { last: null as Rows['last'], day: '', newDone: newFrom === null, known: {} as Known };
   if (!grown && events[0]?.seq === 1) rows.push({ kind: 'start', key: 'start' });
   for (const event of grown ? events.slice(before.events.length) : events) {
     const [message, change] = [messageOf(event), changeOf(known, event)];
-    if (!message && !change) continue;
+    if ((!message && !change) || isHiddenReply(event, events)) continue;
     known = knownAfter(known, event);
     const at = timeOf(event);
     const today = dayOf(at);

@@ -29,13 +29,14 @@ export interface State {
   drafts: Readonly<Record<RoomId, string>>;
   members: Readonly<Record<RoomId, readonly MemberEntry[]>>;
   workspace: RoomId | null;
+  blocked: ReadonlySet<UserId>;
   updateReady: boolean;
   toast: { text: string; id: number } | null;
 }
 
 export const START: State = {
   phase: 'boot', why: null, me: '', admin: false, connection: 'idle', awaySince: 0, greeted: false, rooms: {}, outbox: [], people: {}, here: {},
-  typing: {}, online: {}, drafts: {}, members: {}, workspace: null, updateReady: false, toast: null,
+  typing: {}, online: {}, drafts: {}, members: {}, workspace: null, blocked: new Set(), updateReady: false, toast: null,
 };
 
 export const useApp = create<State>(() => START);

@@ -4,7 +4,9 @@ import { createContext, useContext, useEffect, useMemo } from 'react';
 import type { Profile, UserId } from '@hubbub/sdk';
 import type { Engine } from './engine';
 import { personName } from './names';
+import { useRoomPreferences } from './roomPreferences';
 import { useApp, type Here } from './state';
+import { timelineUnread } from './threads';
 
 export const EngineContext = createContext<Engine | null>(null);
 
@@ -38,14 +40,16 @@ export function useHere(id: UserId | null | undefined): Here | undefined {
 
 export function useMarks(): { unread: number; mentions: number } {
   const rooms = useApp((state) => state.rooms);
+  const preferences = useRoomPreferences();
   return useMemo(() => {
     let [unread, mentions] = [0, 0];
-    for (const { state, log } of Object.values(rooms)) {
-      if (state.kind === 'workspace' || (state.kind === 'channel' && state.settings.archived)) continue;
-      const count = Math.max(0, Math.max(state.ordinal, log.ordinal) - state.read_ordinal) || (state.unread_from != null ? 1 : 0);
+    for (const room of Object.values(rooms)) {
+      const { state } = room;
+      if (preferences[state.room]?.muted || state.kind === 'workspace' || (state.kind === 'channel' && state.settings.archived)) continue;
+      const count = timelineUnread(room);
       unread += count;
       mentions += state.kind === 'direct' ? count : (state.mentions?.length ?? 0);
     }
     return { unread, mentions };
-  }, [rooms]);
+  }, [rooms, preferences]);
 }

@@ -1,18 +1,20 @@
-// Completing `@name`, `#channel` and `:emoji` while writing, by keyboard or by hand.
+// Completing `@name`, `#channel`, `/command` and `:emoji` while writing, by keyboard or by hand.
 
-import type { RoomState } from '@hubbub/sdk';
+import type { RoomState, SlashCommand } from '@hubbub/sdk';
 import { useCallback, useEffect, useId, useLayoutEffect, useMemo, useRef, useState, type RefObject } from 'react';
 import { Avatar } from '../components/Avatar';
 import { loadEmoji } from '../components/EmojiPicker';
+import { EmojiText } from '../files/slots';
+import { useFiles } from '../files/store';
 import { useShortcodes } from '../markdown/emoji';
 import { addPick, channelPick, completing, type Pick } from '../model/compose';
 import { channelsFor } from '../model/directory';
 import { getApp, useApp } from '../model/state';
 import { useEngine } from '../model/use';
-import { channelChoices, emojiChoices, userChoices, type Choice, type EmojiRow } from './choices';
+import { channelChoices, commandChoices, emojiChoices, userChoices, type Choice, type EmojiRow } from './choices';
 import { say } from '../words';
 
-export function useCompletion(field: RefObject<HTMLTextAreaElement | null>, text: string, setText: (text: string) => void, picks: RefObject<Pick[]>, room: RoomState) {
+export function useCompletion(field: RefObject<HTMLTextAreaElement | null>, text: string, setText: (text: string) => void, picks: RefObject<Pick[]>, room: RoomState, commands: readonly SlashCommand[]) {
   const engine = useEngine();
   const id = useId();
   const [caret, setCaret] = useState(0);
@@ -22,7 +24,7 @@ export function useCompletion(field: RefObject<HTMLTextAreaElement | null>, text
   const [unjoined, setUnjoined] = useState<Pick[]>([]);
   const people = useApp((state) => state.people);
   const members = useApp((state) => state.members[room.room]);
-  const word = useMemo(() => completing(text, Math.min(caret, text.length)), [text, caret]);
+  const word = useMemo(() => (/^\/\S*$/.test(text) && caret >= text.length ? { kind: '/' as const, from: 0, query: text.slice(1) } : completing(text, Math.min(caret, text.length))), [text, caret]);
   const key = word ? `${word.kind}${word.from}` : null;
 
   /** Where the caret goes with the next text: at once, so that what is typed meanwhile follows it. */
@@ -53,18 +55,20 @@ export function useCompletion(field: RefObject<HTMLTextAreaElement | null>, text
   }, [engine, workspace]);
 
   const shortcodes = useShortcodes(word?.kind === ':');
+  const custom = useFiles((state) => state.emoji);
   const choices = useMemo<Choice[]>(() => {
     if (!word) return [];
-    if (word.kind === ':') return emojiChoices(word.query, emoji ?? [], shortcodes);
+    if (word.kind === '/') return commandChoices(word.query, commands);
+    if (word.kind === ':') return emojiChoices(word.query, [...custom.filter(({ pack }) => !pack).map(({ name }): EmojiRow => [`:${name}:`, name, '', -1]), ...(emoji ?? [])], shortcodes);
     return word.kind === '@' ? userChoices(word.query, getApp(), room) : channelChoices(word.query, [...channelsFor(getApp().rooms, room), ...unjoined]);
     // `room` changes with every message; only its role matters here.
-  }, [word, emoji, shortcodes, unjoined, people, members, room.role]);
+  }, [word, commands, emoji, custom, shortcodes, unjoined, people, members, room.role]);
   const open = choices.length > 0 && key !== closed;
 
   const take = useCallback((choice: Choice | undefined) => {
     if (!choice || !word) return;
     const rest = text.slice(Math.min(caret, text.length));
-    const before = text.slice(0, word.from) + (choice.pick ? addPick(picks.current, choice.pick) : choice.symbol) + ' ';
+    const before = text.slice(0, word.from) + (choice.pick ? addPick(picks.current, choice.pick) : word.kind === '/' ? choice.key : choice.symbol) + ' ';
     const next = before + rest.replace(/^ /, '');
     if (next === text) field.current?.setSelectionRange(before.length, before.length);
     else due.current = before.length;
@@ -95,7 +99,7 @@ export function Completion({ completion }: { completion: ReturnType<typeof useCo
     <ul id={id} role="listbox" aria-label={say('composer.suggestions')} className="card absolute inset-x-0 bottom-full z-20 mb-2 max-w-sm p-1.5">
       {choices.map((choice, i) => (
         <li key={choice.key} id={`${id}-${i}`} role="option" aria-selected={i === at} onPointerMove={() => setAt(i)} onPointerDown={(event) => { event.preventDefault(); take(choice); }} className={`menu-item cursor-pointer ${i === at ? 'bg-accent-soft text-accent-text' : ''}`}>
-          {choice.user ? <Avatar id={choice.user} size={24} dot ring="ring-raised" /> : <span className="w-6 shrink-0 text-center text-xl">{choice.symbol}</span>}
+          {choice.user ? <Avatar id={choice.user} size={24} dot ring="ring-raised" /> : <span className="w-6 shrink-0 text-center text-xl"><EmojiText>{choice.symbol ?? ''}</EmojiText></span>}
           <span className="truncate font-medium">{choice.label}</span><span className="truncate text-ink-2">{choice.hint}</span>
         </li>
       ))}

@@ -1,11 +1,14 @@
 // Where one writes. Text is safe at every key: kept here at once, on other devices a moment later.
 
-import { eventAt } from '@hubbub/sdk';
+import { eventAt, type Thread } from '@hubbub/sdk';
 import { useCallback, useEffect, useRef, useState } from 'react';
 import { EmojiPicker } from '../components/EmojiPicker';
 import { Icon } from '../components/Icon';
 import { PersonName } from '../components/PersonName';
 import { Popover } from '../components/Popover';
+import { AttachMenu, UploadTray } from '../files/slots';
+import { isStaged, sendWithFiles, useFiles } from '../files/store';
+import { useCommands } from '../integrations/useCommands';
 import { fromWire, toWire, unresolved, type Pick } from '../model/compose';
 import { canMentionEveryone, EVERYONE, typedNames } from '../model/directory';
 import { contentOf } from '../model/message';
@@ -29,7 +32,7 @@ const TEXT_BYTES_MAX = 16 * 1024;
 const LOOKUPS_MAX = 10;
 const LOOKUP_MS = 3_000;
 
-export function Composer({ view, mode, onFinish, onSent, onEditLast }: { view: View; mode: Mode; onFinish: () => void; onSent: () => void; onEditLast: () => void }) {
+export function Composer({ view, thread, mode, onFinish, onSent, onEditLast }: { view: View; thread?: Thread; mode: Mode; onFinish: () => void; onSent: () => void; onEditLast: () => void }) {
   const engine = useEngine();
   const { room } = view;
   const id = room.state.room;
@@ -45,7 +48,10 @@ export function Composer({ view, mode, onFinish, onSent, onEditLast }: { view: V
     setText(shown.text);
   }, []);
   const wire = () => toWire(text, /[@#]/.test(text) ? [...picks.current, ...typedNames(getApp(), room.state)] : []).replace(/^\s*\n/, '').trimEnd();
-  const draft = useDraft(id, editing, show);
+  const key = thread ? `${id}/${thread.root}` : id;
+  const draft = useDraft(key, editing, show);
+  const hasFiles = useFiles((state) => !editing && state.uploads.some((upload) => isStaged(upload, key)));
+  const context = { ...(mode?.kind === 'reply' && { reply: mode.seq }), ...(thread && { thread }) };
   const resolving = useRef(false);
 
   useEffect(() => {
@@ -65,11 +71,14 @@ export function Composer({ view, mode, onFinish, onSent, onEditLast }: { view: V
     engine.client.typing(id, value.trim() !== '');
   };
 
-  const completion = useCompletion(field, text, change, picks, room.state);
+  const commands = useCommands(id, thread, !editing && text.startsWith('/'));
+  const completion = useCompletion(field, text, change, picks, room.state, commands.available);
 
   /** A typed name may belong to a member who is not loaded yet. The text stays in the field and in the draft during the lookup. */
   const send = () => {
     if (resolving.current) return;
+    const typedSince = () => (field.current?.value.startsWith(text) ? field.current.value.slice(text.length) : field.current?.value ?? '');
+    if (commands.intercept(wire(), () => { const rest = typedSince(); draft.clear(); change(rest); onSent(); }, () => submit(typedSince()))) return;
     const { people, members, connection } = getApp();
     const loaded = (members[id] ?? []).filter(({ user }) => people[user]).length;
     const names = connection === 'open' && loaded < room.state.members ? unresolved(wire()).slice(0, LOOKUPS_MAX) : [];
@@ -85,7 +94,7 @@ export function Composer({ view, mode, onFinish, onSent, onEditLast }: { view: V
   /** `rest` was typed after Enter and stays in the field. */
   const submit = (rest = '') => {
     const said = wire();
-    if (!said) return;
+    if (!said && !hasFiles) return;
     if (new TextEncoder().encode(said).length > TEXT_BYTES_MAX) return toast(say('composer.tooLong'));
     if (!canMentionEveryone(room.state) && toWire(said, EVERYONE) !== said) toast(say('composer.notifyDenied'));
     const fail = (error: unknown) => toast(sentence(error));
@@ -93,7 +102,8 @@ export function Composer({ view, mode, onFinish, onSent, onEditLast }: { view: V
       void engine.client.edit(id, mode.seq, said).catch(fail);
       return onFinish();
     }
-    void engine.client.post(id, said, mode?.kind === 'reply' ? mode.seq : undefined).catch(fail);
+    if (hasFiles) sendWithFiles(key, { text: said, ...context });
+    else void engine.client.send(id, { text: said, ...context }).catch(fail);
     engine.client.typing(id, false);
     draft.clear();
     picks.current = [];
@@ -115,6 +125,12 @@ export function Composer({ view, mode, onFinish, onSent, onEditLast }: { view: V
     }
   };
 
+  const restore = (caption: string): void => {
+    const joined = `${caption}\n${wire()}`.trim();
+    show(joined);
+    draft.change(joined);
+  };
+
   const insert = (piece: string) => {
     const at = field.current?.selectionStart ?? text.length;
     completion.due.current = at + piece.length;
@@ -126,19 +142,22 @@ export function Composer({ view, mode, onFinish, onSent, onEditLast }: { view: V
     <div className="shrink-0 px-3 pb-[max(0.75rem,env(safe-area-inset-bottom))] md:px-5 md:pb-5">
       <div className="relative rounded-xl border border-line bg-raised transition-colors focus-within:border-accent">
         <Completion completion={completion} />
+        {commands.notice}
         {mode && <ModeLine room={id} mode={mode} onClose={onFinish} />}
+        {!editing && <UploadTray composer={key} onRestore={restore} />}
         <div className="flex items-end gap-1 p-1">
+          {!editing && <AttachMenu key={key} composer={key} room={id} field={field} context={context} needsEmoji={text.includes(':')} onSent={() => { onFinish(); onSent(); }}><span className="icon-btn" /></AttachMenu>}
           <button type="button" className="icon-btn" aria-label={say('emoji')} onClick={(event) => setEmoji(event.currentTarget.getBoundingClientRect())}><Icon name="smile" /></button>
           <div className="relative flex min-w-0 flex-1">
             <DraftMarks text={text} field={field} />
             <textarea
               ref={field} rows={1} dir="auto" value={text} onChange={(event) => change(event.target.value)} onKeyDown={onKey} onSelect={completion.look} onBlur={() => draft.leave()}
-              aria-label={editing ? say('composer.edit') : say('composer.message', { name })} placeholder={editing ? say('composer.edit') : say('composer.message', { name: `${room.state.kind === 'channel' ? '#' : ''}${name}` })}
+              aria-label={editing ? say('composer.edit') : thread ? say('thread.reply') : say('composer.message', { name })} placeholder={editing ? say('composer.edit') : thread ? say('thread.reply') : say('composer.message', { name: `${room.state.kind === 'channel' ? '#' : ''}${name}` })}
               aria-autocomplete="list" aria-controls={completion.open ? completion.id : undefined} aria-activedescendant={completion.open ? `${completion.id}-${completion.at}` : undefined}
               enterKeyHint={enterSends() ? 'send' : 'enter'} spellCheck className="composer-text relative max-h-[40dvh] min-h-9 min-w-0 flex-1 bg-transparent px-1 py-1.5 leading-6 outline-none placeholder:text-ink-3 pointer-coarse:min-h-11 pointer-coarse:py-2.5"
             />
           </div>
-          <button type="button" aria-label={say(editing ? 'save' : 'composer.send')} disabled={!text.trim()} onPointerDown={(event) => event.preventDefault()} onClick={send} className="flex size-9 shrink-0 items-center justify-center rounded-lg bg-accent text-accent-ink transition-colors hover:bg-accent-hover disabled:bg-transparent disabled:text-ink-3 pointer-coarse:size-11"><Icon name={editing ? 'check' : 'send'} /></button>
+          <button type="button" aria-label={say(editing ? 'save' : 'composer.send')} disabled={!text.trim() && !hasFiles} onPointerDown={(event) => event.preventDefault()} onClick={send} className="flex size-9 shrink-0 items-center justify-center rounded-lg bg-accent text-accent-ink transition-colors hover:bg-accent-hover disabled:bg-transparent disabled:text-ink-3 pointer-coarse:size-11"><Icon name={editing ? 'check' : 'send'} /></button>
         </div>
       </div>
       {emoji && <Popover anchor={emoji} onClose={() => setEmoji(null)} label={say('emoji')}><EmojiPicker onPick={(picked) => { setEmoji(null); insert(picked); }} /></Popover>}

@@ -1,6 +1,6 @@
 // The messages, virtual: only what is near the window is in the page. It stays still when history comes above, follows the end when one is there.
 
-import { lastOf, messageOf, unreadOf } from '@hubbub/sdk';
+import { lastOf, messageOf } from '@hubbub/sdk';
 import { useVirtualizer } from '@tanstack/react-virtual';
 import { useCallback, useEffect, useImperativeHandle, useLayoutEffect, useMemo, useRef, useState, type Ref } from 'react';
 import { Icon } from '../components/Icon';
@@ -8,6 +8,7 @@ import { END_PX, isAtEnd } from '../model/follow';
 import { marksWith } from '../model/overlay';
 import type { Row } from '../model/rows';
 import { useApp } from '../model/state';
+import { timelineUnread } from '../model/threads';
 import { useEngine } from '../model/use';
 import { MessageRow } from './MessageRow';
 import { DayLine, NewLine, StartOfRoom, SystemLine } from './lines';
@@ -124,7 +125,7 @@ export function MessageList({ ref, view, place, navigation }: { ref: Ref<ListHan
   useEffect(() => { onScroll(); }, [onScroll, rows.length, opened, settled, view.room.log.head]);
 
   const { active, tools, handlers } = useRoving(rows, virtualizer, scroller);
-  const waiting = unreadOf(view.room.state, view.room.log);
+  const waiting = timelineUnread(view.room);
   const style = useMemo(() => ({ height: size }), [size]);
   return (
     <div className="relative min-h-0 flex-1">

@@ -1,25 +1,29 @@
 // One message: who, when, what, and what others said about it. Looks the same before and after it is acknowledged.
 
 import { isPinned, mentionsUser, messageOf, standing, type Entry, type Event, type Marks, type RoomKind } from '@hubbub/sdk';
-import { memo } from 'react';
+import { memo, Suspense, useState } from 'react';
 import { Avatar } from '../components/Avatar';
 import { Icon } from '../components/Icon';
 import { PersonName } from '../components/PersonName';
 import { contentOf } from '../model/message';
 import { rowKey, timeOf } from '../model/rows';
+import { threadKey, useThreads } from '../model/threads';
 import { bareClockOf, clockOf, exactOf } from '../model/times';
 import { usePerson } from '../model/use';
 import { Text } from '../markdown/Text';
 import { usePlain } from '../markdown/usePlain';
 import { useActions } from './actions';
+import { AUTHOR_BADGES, MESSAGE_PARTS } from './extensions';
 import { Quote } from './Quote';
 import { Reactions } from './Reactions';
 import { Ticks } from './Ticks';
 import { Tools } from './Tools';
 import { useGestures } from './useGestures';
+import { useIsBlocked } from '../moderation/live';
 import { say } from '../words';
-import { sentence } from '../words/errors';
+import { refusal } from '../words/errors';
 import { sayNodes } from '../words/nodes';
+import { ThreadLink } from '../threads/lazy';
 
 interface RowProps {
   event: Event; marks: Marks; pending: Entry | null; room: string; kind: RoomKind; reply: number | null;
@@ -30,6 +34,7 @@ export const MessageRow = memo(function MessageRow({ event, marks, pending, room
   const actions = useActions();
   const name = usePerson(event.user);
   const gestures = useGestures((box) => actions.show('menu', event, box), () => { if (!marks.deleted) actions.reply(event); });
+  const hasReplies = useThreads((state) => threadKey(room, event.seq) in state.summaries);
   const at = timeOf(event);
   const edit = marks.edits.at(-1);
   const { text, imported } = contentOf(event, marks);
@@ -39,6 +44,16 @@ export const MessageRow = memo(function MessageRow({ event, marks, pending, room
   const pinned = isPinned(marks);
   const loud = !deleted && !mine && mentionsUser(text, me, messageOf(event)?.origin != null);
   const failed = pending?.state === 'failed';
+  const message = deleted ? null : messageOf(event);
+  const textHidden = message && MESSAGE_PARTS.some((part) => part.when(message, text) && part.hidesText?.(message, text));
+  const [revealed, setRevealed] = useState(false);
+  if (useIsBlocked(event.user) && !revealed) {
+    return (
+      <article data-key={rowKey(event, me)} data-seq={event.seq} tabIndex={active ? 0 : -1} aria-label={say('message.blocked')} className="px-5 py-1 text-sm text-ink-3 focus-visible:-outline-offset-2 md:px-7">
+        {say('message.blocked')} · <button type="button" className="text-accent-text hover:underline pointer-coarse:min-h-11" onClick={() => setRevealed(true)}>{say('message.reveal')}</button>
+      </article>
+    );
+  }
   return (
     <article
       data-key={rowKey(event, me)} data-seq={pending ? undefined : event.seq} data-state={pending?.state ?? 'done'} data-mine={mine || undefined} tabIndex={active ? 0 : -1} data-first={first || undefined} {...(pending ? {} : gestures)}
@@ -53,6 +68,7 @@ export const MessageRow = memo(function MessageRow({ event, marks, pending, room
         {first && (
           <header className="flex items-baseline gap-2 leading-5">
             <b dir="auto" className="truncate font-semibold">{name}</b>
+            {AUTHOR_BADGES.map((Badge, index) => <Suspense key={index}><Badge user={event.user} /></Suspense>)}
             <time dateTime={new Date(at).toISOString()} title={exactOf(at)} className="shrink-0 text-xs text-ink-3">{clockOf(at)}</time>
             {pinned && <span className="flex items-center gap-1 text-xs text-accent-text"><Icon name="pin" size={12} />{say('message.pinned')}</span>}
           </header>
@@ -60,11 +76,13 @@ export const MessageRow = memo(function MessageRow({ event, marks, pending, room
         {reply !== null && <Quote room={room} seq={reply} from={event.seq} />}
         {deleted ? <Tombstone event={event} marks={marks} /> : (
           <div className={`${edit ? 'edited' : ''} ${failed ? 'text-ink-2' : ''}`}>
-            <Text text={text} imported={imported} me={me} />
+            {!textHidden && <Text text={text} imported={imported} me={me} />}
             {edit && <button type="button" className="ms-1.5 text-xs text-ink-3 hover:underline" title={say('message.showEdits')} onClick={(click) => actions.show('edits', event, click.currentTarget.getBoundingClientRect())}>{say('message.edited')}</button>}
           </div>
         )}
+        {message && MESSAGE_PARTS.map(({ when, Component }, index) => when(message, text) && <Suspense key={index}><Component event={event} message={message} text={text} pending={pending !== null} /></Suspense>)}
         {reactions.length > 0 && <Reactions event={event} reactions={reactions} me={me} />}
+        {(hasReplies || message?.thread) && <Suspense><ThreadLink event={event} /></Suspense>}
         {failed && <Failed entry={pending} />}
       </div>
       {mine && !deleted && <Ticks event={event} pending={pending} room={room} direct={kind === 'direct'} />}
@@ -86,7 +104,7 @@ function Failed({ entry }: { entry: Entry }) {
   const actions = useActions();
   return (
     <div role="alert" className="mt-1 flex flex-wrap items-center gap-2 text-sm text-danger">
-      <Icon name="alert" size={16} />{say('message.failed')} {entry.error ? sentence(entry.error) : ''}
+      <Icon name="alert" size={16} />{say('message.failed')} {entry.error ? refusal(entry.error) : ''}
       <button type="button" className="btn btn-quiet min-h-8 px-2.5 text-xs" onClick={() => actions.retry(entry.cmid)}><Icon name="retry" size={14} />{say('again')}</button>
       <button type="button" className="btn btn-quiet min-h-8 px-2.5 text-xs" onClick={() => actions.discard(entry.cmid)}><Icon name="trash" size={14} />{say('delete')}</button>
     </div>

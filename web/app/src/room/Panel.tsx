@@ -10,6 +10,7 @@ import { briefOf } from '../model/times';
 import { useToday } from '../model/today';
 import type { Open } from '../rooms/dialogs';
 import { useActions } from './actions';
+import { ROOM_PANELS } from './extensions';
 import type { PanelName } from './Header';
 import { Members } from './Members';
 import { usePins } from './usePins';
@@ -17,14 +18,16 @@ import type { View } from './useRoom';
 import { say } from '../words';
 
 export default function Panel({ view, panel, onClose, onOpen }: { view: View; panel: PanelName; onClose: () => void; onOpen: (open: Open) => void }) {
+  const added = ROOM_PANELS.find(({ name }) => name === panel);
+  const title = added?.label() ?? say(panel === 'members' ? 'members' : 'pins.title');
   return (
-    <aside aria-label={say(panel === 'members' ? 'members' : 'pins.title')} className="absolute inset-0 z-20 flex flex-col border-s border-line bg-panel lg:static lg:w-72 lg:shrink-0">
+    <aside aria-label={title} className="absolute inset-0 z-20 flex flex-col border-s border-line bg-panel lg:static lg:w-72 lg:shrink-0">
       <header className="flex h-14 shrink-0 items-center border-b border-line pe-2 ps-4">
-        <h2 className="flex-1 font-semibold">{say(panel === 'members' ? 'members' : 'pins.title')}</h2>
+        <h2 className="flex-1 font-semibold">{title}</h2>
         {panel === 'members' && view.room.state.kind !== 'direct' && view.room.state.role !== 'guest' && !view.room.state.settings.archived && <button type="button" className="icon-btn" aria-label={say('invite.people')} onClick={() => onOpen({ what: 'invite', room: view.room.state.room })}><Icon name="plus" /></button>}
         <button type="button" className="icon-btn" aria-label={say('panel.close')} onClick={onClose}><Icon name="close" /></button>
       </header>
-      <div className="min-h-0 flex-1 overflow-y-auto p-2">{panel === 'members' ? <Members view={view} /> : <Pins view={view} />}</div>
+      <div className="min-h-0 flex-1 overflow-y-auto p-2">{added ? <added.Component view={view} /> : panel === 'members' ? <Members view={view} /> : <Pins view={view} />}</div>
     </aside>
   );
 }

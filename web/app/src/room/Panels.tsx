@@ -1,7 +1,7 @@
 // What opens beside one message: emoji, the menu, who has read it, how it was before.
 
 import { EMPTY_LOG, marksOf, messageOf, type Edit, type Event } from '@hubbub/sdk';
-import { useEffect, useState } from 'react';
+import { Suspense, useEffect, useState } from 'react';
 import { Avatar } from '../components/Avatar';
 import { EmojiPicker, recentEmoji } from '../components/EmojiPicker';
 import { Icon, type IconName } from '../components/Icon';
@@ -14,16 +14,18 @@ import { exactOf } from '../model/times';
 import { useEngine } from '../model/use';
 import { isPinned } from '@hubbub/sdk';
 import { useActions } from './actions';
+import { MENU_ITEMS, type RenderDialog } from './extensions';
 import type { View } from './useRoom';
 import { say } from '../words';
 
-export interface Shown { what: 'emoji' | 'menu' | 'receipts' | 'edits'; event: Event; anchor: DOMRect }
+export interface Shown { what: 'emoji' | 'menu' | 'receipts' | 'edits' | 'dialog'; event: Event; anchor: DOMRect; render?: RenderDialog }
 
 export function Panels({ view, shown, onShow, onClose }: { view: View; shown: Shown; onShow: (shown: Shown | null) => void; onClose: () => void }) {
   const actions = useActions();
   const { event, anchor } = shown;
   switch (shown.what) {
     case 'emoji': return <Popover anchor={anchor} onClose={onClose} label={say('react')}><EmojiPicker onPick={(emoji) => { actions.react(event, emoji, true); onShow(null); }} /></Popover>;
+    case 'dialog': return <Suspense>{shown.render?.(onClose)}</Suspense>;
     case 'menu': return <Menu view={view} event={event} anchor={anchor} onShow={onShow} onClose={onClose} />;
     case 'receipts': return <Popover anchor={anchor} onClose={onClose} label={say('receipts.title')} className="w-64"><Receipts view={view} event={event} /></Popover>;
     case 'edits': return <Popover anchor={anchor} onClose={onClose} label={say('edits.title')} className="w-80"><Edits view={view} event={event} /></Popover>;
@@ -53,6 +55,7 @@ function Menu({ view, event, anchor, onShow, onClose }: { view: View; event: Eve
           {mine && item('pen', say('edit'), () => actions.edit(event))}
           {item('copy', say('message.copy'), () => actions.copy(event))}
           {item('pin', say(pinned ? 'message.unpin' : 'message.pin'), () => actions.pin(event, !pinned))}
+          {MENU_ITEMS.map((Item, index) => <Suspense key={index}><Item view={view} event={event} close={() => onShow(null)} showDialog={(render) => onShow({ what: 'dialog', event, anchor, render })} /></Suspense>)}
         </>
       )}
       {item('link', say('message.link'), () => actions.link(event))}
@@ -111,7 +114,7 @@ function Edits({ view, event }: { view: View; event: Event }) {
       {all.toReversed().map((version, i) => (
         <li key={version.seq} className="text-sm">
           <time className="text-xs text-ink-3" dateTime={new Date(version.at).toISOString()}>{i === 0 ? say('edits.now', { when: exactOf(version.at) }) : exactOf(version.at)}</time>
-          <div className={i === 0 ? '' : 'text-ink-2'}><Text text={version.text} imported={version.seq === event.seq && first?.origin != null} me={me} /></div>
+          <div className={i === 0 ? '' : 'text-ink-2'}><Text text={version.text} imported={version.seq === event.seq && first?.origin != null && !first.converted} me={me} /></div>
         </li>
       ))}
     </ol>

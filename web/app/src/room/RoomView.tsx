@@ -4,6 +4,7 @@ import { messageOf, type Event, type Room } from '@hubbub/sdk';
 import { lazy, Suspense, useCallback, useEffect, useMemo, useRef, useState } from 'react';
 import { useLocation } from 'wouter';
 import { Icon } from '../components/Icon';
+import { Viewer } from '../files/slots';
 import { decodeBasic } from '../markdown/entities';
 import { appUrl } from '../model/base';
 import { copyText } from '../model/clipboard';
@@ -11,7 +12,9 @@ import { fromWire } from '../model/compose';
 import { contentOf } from '../model/message';
 import { marksWith, pendingMarks } from '../model/overlay';
 import { getApp, toast, useApp } from '../model/state';
+import { threadOnlyRoot } from '../model/threads';
 import { useEngine } from '../model/use';
+import { PostingGate } from '../moderation/PostingGate';
 import type { Open } from '../rooms/dialogs';
 import { ActionsContext, type Actions } from './actions';
 import { Composer } from './Composer';
@@ -23,8 +26,11 @@ import { useMode, type Mode } from './useMode';
 import { useRoom } from './useRoom';
 import { say } from '../words';
 import { sentence } from '../words/errors';
+import { RoomThreads } from '../threads/lazy';
 
 const Panel = lazy(() => import('./Panel'));
+// The room stays usable if the notice cannot be loaded.
+const RetentionNotice = lazy(() => import('../privacy/RetentionNotice').catch(() => ({ default: (_: { room: string }) => null })));
 
 export function RoomView({ room: id, seq, onOpen }: { room: string; seq: number | null; onOpen: (open: Open) => void }) {
   const room = useApp((state) => state.rooms[id]);
@@ -40,6 +46,7 @@ function Conversation({ room, seq, onOpen }: { room: Room; seq: number | null; o
   const connected = useApp((state) => state.connection === 'open');
   const { mode, start, finish } = useMode(id);
   const [panel, setPanel] = useState<PanelName | null>(null);
+  const [root, setRoot] = useState<number | null>(null);
   const [shown, setShown] = useState<Shown | null>(null);
   const [back, setBack] = useState<number | null>(null);
   const list = useRef<ListHandle>(null);
@@ -54,6 +61,7 @@ function Conversation({ room, seq, onOpen }: { room: Room; seq: number | null; o
     const copy = (text: string, done: string) => void copyText(text).then(() => toast(done), () => toast(say('message.copyFailed')));
     return {
       reply: (event) => start({ kind: 'reply', seq: event.seq }),
+      openThread: (chosen) => { setRoot(chosen); setPanel('thread'); },
       edit: (event) => start({ kind: 'edit', seq: event.seq }),
       remove: (event) => void client.delete(id, event.seq).catch(fail),
       react: (event, emoji, on) => void client.react(id, event.seq, emoji, on).catch(fail),
@@ -74,7 +82,7 @@ function Conversation({ room, seq, onOpen }: { room: Room; seq: number | null; o
   }, [engine, id, jump, setLine, start]);
 
   const editLast = useCallback(() => {
-    const mine = (event: Event) => event.user === getApp().me && messageOf(event);
+    const mine = (event: Event) => event.user === getApp().me && messageOf(event) && !threadOnlyRoot(event);
     const event = view.span?.events.findLast((each) => mine(each) && !marksWith(view.room, view.marks, each.seq).deleted);
     if (event) start({ kind: 'edit', seq: event.seq });
   }, [view, start]);
@@ -84,6 +92,7 @@ function Conversation({ room, seq, onOpen }: { room: Room; seq: number | null; o
       <div className="flex min-h-0 flex-1">
         <section className="relative flex min-w-0 flex-1 flex-col" aria-label={say('room.title')}>
           <Header view={view} panel={panel} onPanel={setPanel} onBack={() => go('/')} onDate={(at) => void toDate(at).catch(() => toast(say('date.failed')))} onOpen={onOpen} />
+          <Suspense><RetentionNotice room={id} /></Suspense>
           <MessageList ref={list} view={view} place={place} navigation={navigation} />
           {back !== null && (
             <button type="button" className="btn btn-quiet absolute bottom-32 left-1/2 z-10 -translate-x-1/2 rounded-full shadow-float" onClick={() => { jump(back); setBack(null); }}>
@@ -91,11 +100,15 @@ function Conversation({ room, seq, onOpen }: { room: Room; seq: number | null; o
             </button>
           )}
           <TypingLine room={id} />
-          <Composer view={view} mode={mode} onFinish={finish} onSent={() => { setLine(null); latest(); list.current?.toEnd(); }} onEditLast={editLast} />
+          <PostingGate room={room.state} editing={mode?.kind === 'edit'}>
+            <Composer view={view} mode={mode} onFinish={finish} onSent={() => { setLine(null); latest(); list.current?.toEnd(); }} onEditLast={editLast} />
+          </PostingGate>
         </section>
-        {panel && <Suspense fallback={null}><Panel view={view} panel={panel} onClose={() => setPanel(null)} onOpen={onOpen} /></Suspense>}
+        <Suspense><RoomThreads view={view} place={place} root={panel === 'thread' ? root : null} onClose={() => setPanel(null)} /></Suspense>
+        {panel && panel !== 'thread' && <Suspense fallback={null}><Panel view={view} panel={panel} onClose={() => setPanel(null)} onOpen={onOpen} /></Suspense>}
       </div>
       {shown && <Panels key={`${shown.what}${shown.event.seq}`} view={view} shown={shown} onShow={setShown} onClose={() => setShown((now) => (now === shown ? null : now))} />}
+      <Viewer />
     </ActionsContext>
   );
 }

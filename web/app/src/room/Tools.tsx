@@ -1,6 +1,6 @@
 // The quick tools over the message under the mouse or in focus.
 
-import type { Event } from '@hubbub/sdk';
+import { messageOf, type Event } from '@hubbub/sdk';
 import { recentEmoji } from '../components/EmojiPicker';
 import { Icon, type IconName } from '../components/Icon';
 import { useApp } from '../model/state';
@@ -19,6 +19,7 @@ export function Tools({ event, mine }: { event: Event; mine: boolean }) {
       {quick.map((emoji) => <button key={emoji} type="button" aria-label={say('reactWith', { emoji })} className="hidden size-8 items-center justify-center rounded-md text-lg hover:bg-hover sm:flex" onClick={() => actions.react(event, emoji, true)}>{emoji}</button>)}
       {button('smile', say('react'), (box) => actions.show('emoji', event, box))}
       {button('reply', say('reply'), () => actions.reply(event))}
+      {button('chat', say('thread.reply'), () => actions.openThread(messageOf(event)?.thread?.root ?? event.seq))}
       {mine && button('pen', say('edit'), () => actions.edit(event))}
       {button('more', say('message.more'), (box) => actions.show('menu', event, box))}
     </div>

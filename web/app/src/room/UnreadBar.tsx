@@ -1,18 +1,20 @@
 // Shown over the list while the first unread message is out of sight.
 
-import { unreadOf, type Room } from '@hubbub/sdk';
+import type { Room } from '@hubbub/sdk';
 import type { ReactNode } from 'react';
 import { Icon } from '../components/Icon';
+import { timelineUnread } from '../model/threads';
 import { useEngine } from '../model/use';
 import { countOf, say } from '../words';
 
-export function UnreadBar({ room: { state, log }, onJump }: { room: Room; onJump: () => void }): ReactNode {
+export function UnreadBar({ room, onJump }: { room: Room; onJump: () => void }): ReactNode {
+  const { state, log } = room;
   const { client } = useEngine();
   return (
     <div className="absolute inset-x-2 top-2 z-10 mx-auto flex w-fit rounded-full border border-line bg-raised shadow-float">
       <button type="button" className="btn rounded-s-full px-3 hover:bg-hover" onClick={onJump}>
         <b data-unread-count className="rounded-full bg-loud px-1.5 text-xs leading-5 text-loud-ink tabular-nums">
-          {countOf(unreadOf(state, log), 999)}
+          {countOf(timelineUnread(room), 999)}
         </b>
         {say('list.firstUnread')}
       </button>

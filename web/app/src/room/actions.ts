@@ -5,6 +5,7 @@ import { createContext, useContext } from 'react';
 
 export interface Actions {
   reply(event: Event): void;
+  openThread(root: number): void;
   edit(event: Event): void;
   remove(event: Event): void;
   react(event: Event, emoji: string, on: boolean): void;

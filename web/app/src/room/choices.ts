@@ -1,6 +1,6 @@
-// The suggestions for `@`, `#` and `:`, best first.
+// The suggestions for `@`, `#`, `:` and `/`, best first.
 
-import type { RoomState } from '@hubbub/sdk';
+import type { RoomState, SlashCommand } from '@hubbub/sdk';
 import type { ShortcodeTable } from '../markdown/emoji';
 import { score, type Pick } from '../model/compose';
 import { canMentionEveryone, EVERYONE } from '../model/directory';
@@ -82,4 +82,11 @@ export function emojiChoices(query: string, rows: readonly EmojiRow[], shortcode
       return rank >= WORD_START ? { key: symbol, label, hint: codes[0] ? `:${codes[0]}:` : '', rank, symbol } : [];
     }),
   );
+}
+
+export function commandChoices(query: string, commands: readonly SlashCommand[]): Choice[] {
+  return commands
+    .filter(({ name }) => name.startsWith(query.toLowerCase()))
+    .slice(0, CHOICES_MAX)
+    .map(({ name, usage, description }) => ({ key: `/${name}`, label: `${name} ${usage}`, hint: description, rank: 0, symbol: '/' }));
 }

@@ -6,6 +6,9 @@ import { useEngine } from '../model/use';
 
 const REST_MS = 1_000;
 
+/** A thread's draft has the key `<room>/<root>` and stays in this browser. */
+const isLocal = (key: string): boolean => key.includes('/');
+
 export function useDraft(room: string, editing: boolean, show: (wire: string) => void) {
   const engine = useEngine();
   const said = useRef<string>('');
@@ -18,7 +21,7 @@ export function useDraft(room: string, editing: boolean, show: (wire: string) =>
       if (timer.current) clearTimeout(timer.current);
       timer.current = null;
       const text = current();
-      if (text === said.current) return;
+      if (text === said.current || isLocal(room)) return;
       const before = said.current;
       said.current = text;
       void engine.client.draft(room, text).then((kept) => {
@@ -59,7 +62,7 @@ export function useDraft(room: string, editing: boolean, show: (wire: string) =>
     if (!editing) show(theirs);
   }, [theirs, room, editing, show, engine, draft]);
   useEffect(() => {
-    engine.writing = room;
+    if (!isLocal(room)) engine.writing = room;
     addEventListener('pagehide', draft.leave);
     return () => {
       removeEventListener('pagehide', draft.leave);

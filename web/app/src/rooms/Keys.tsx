@@ -5,7 +5,7 @@ import { say, type Key } from '../words';
 import { sayNodes } from '../words/nodes';
 
 const keys = (ctrl: string, shift: string, enter: string): [string, Exclude<Extract<Key, `keys.${string}`>, 'keys.inList'>][] => [
-  [`${ctrl} K / ⌘ K`, 'keys.switch'], ['Alt ↑ ↓', 'keys.rooms'], [`Alt ${shift} ↑ ↓`, 'keys.unread'],
+  [`${ctrl} K / ⌘ K`, 'keys.switch'], [`${ctrl} ${shift} F`, 'keys.search'], ['Alt ↑ ↓', 'keys.rooms'], [`Alt ${shift} ↑ ↓`, 'keys.unread'],
   [enter, 'keys.send'], [`${shift} ${enter}`, 'keys.line'], ['↑', 'keys.edit'], ['@', 'keys.mention'], ['#', 'keys.channel'], [':', 'keys.emoji'],
   ['↑ ↓', 'keys.list'], ['R · E · P', 'keys.act'], ['Esc', 'keys.close'], ['?', 'keys.this'],
 ];

@@ -5,6 +5,7 @@ import { useLocation } from 'wouter';
 import { Avatar, Tile } from '../components/Avatar';
 import { Icon } from '../components/Icon';
 import { roomName, workspaceMarks, workspaces } from '../model/names';
+import { useRoomPreferences } from '../model/roomPreferences';
 import { useApp } from '../model/state';
 import { selectWorkspace } from '../model/workspace';
 import type { Open } from './dialogs';
@@ -18,7 +19,8 @@ export function Rail({ onOpen }: { onOpen: (open: Open) => void }) {
   const me = useApp((state) => state.me);
   const [menu, setMenu] = useState<DOMRect | null>(null);
   const [, go] = useLocation();
-  const marks = useMemo(() => workspaceMarks(rooms), [rooms]);
+  const preferences = useRoomPreferences();
+  const marks = useMemo(() => workspaceMarks(rooms, preferences), [rooms, preferences]);
   const choose = (room: string) => {
     selectWorkspace(room);
     if (room !== chosen) go('/');

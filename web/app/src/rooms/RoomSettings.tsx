@@ -1,16 +1,21 @@
 // Renaming, archiving, leaving and deleting a channel, group or workspace.
 
 import type { RoomSettings as Settings, RoomState } from '@hubbub/sdk';
-import type { FormEvent, ReactNode } from 'react';
+import { useState, type FormEvent, type ReactNode } from 'react';
 import { useLocation } from 'wouter';
 import { useConfirm, type Confirmation } from '../components/Confirm';
 import { ErrorText, Field, submitted } from '../components/Form';
 import { Icon, type IconName } from '../components/Icon';
+import { PictureField } from '../files/PictureField';
 import { useManagement } from '../model/api';
 import { channelName, checkNameIsFree, checkSettings } from '../model/channels';
 import { canAddMembers, canBrowse, canDelete, canManage, withEffectiveRole } from '../model/permissions';
 import { getApp, toast, useApp } from '../model/state';
 import { useEngine } from '../model/use';
+import { RetentionSettings } from '../privacy/RetentionSettings';
+import { ChannelModeration } from '../moderation/ChannelModeration';
+import { t as moderationText } from '../words/features/moderation';
+import { ExportButton } from '../transfer/ExportButton';
 import { say } from '../words';
 import { useBusy } from './useBusy';
 
@@ -37,8 +42,16 @@ export function RoomSettings({
   const { room, kind, settings } = state;
   const workspace = useApp((app) => app.rooms[settings.workspace ?? '']?.state);
   const [dialog, confirm] = useConfirm();
+  const [moderating, setModerating] = useState(false);
   const { busy, error, run } = useBusy();
-  if (kind === 'direct') return <p className="text-sm text-ink-2">{say('about.direct')}</p>;
+  if (kind === 'direct')
+    return (
+      <>
+        <p className="text-sm text-ink-2">{say('about.direct')}</p>
+        <RetentionSettings room={state} />
+        <ExportButton room={state} />
+      </>
+    );
 
   const effective = withEffectiveRole(state, workspace);
   const manages = canManage(effective) && !workspace?.settings.archived;
@@ -86,6 +99,7 @@ export function RoomSettings({
   return (
     <>
       <form onSubmit={save} className="space-y-4">
+        {manages && <PictureField room={room} name={settings.name || name} />}
         <Field
           name="name"
           label={say(kind === 'workspace' ? 'workspace.name' : 'name')}
@@ -108,8 +122,11 @@ export function RoomSettings({
           </button>
         )}
       </form>
+      <RetentionSettings room={effective} />
+      <ExportButton room={state} />
       <div className="mt-6 divide-y divide-line overflow-hidden rounded-xl border border-line bg-raised">
         {onAddPeople && canAddMembers(effective) && <Action icon="plus" label={say('invite.people')} onClick={onAddPeople} />}
+        {manages && kind === 'channel' && <Action icon="shield" label={moderationText('moderation')} onClick={() => setModerating(true)} />}
         {manages && (
           <Action
             icon="archive"
@@ -128,6 +145,7 @@ export function RoomSettings({
         )}
       </div>
       {dialog}
+      {moderating && <ChannelModeration room={room} onClose={() => setModerating(false)} />}
     </>
   );
 }

@@ -1,17 +1,21 @@
 // The room list: channels of the workspace, then conversations; what is unread stands out, drafts are marked.
 
 import type { Room } from '@hubbub/sdk';
-import { memo, useMemo, useState, type ReactNode } from 'react';
+import { memo, Suspense, useMemo, useState, type MouseEvent, type ReactNode } from 'react';
 import { Link, useLocation } from 'wouter';
 import { Avatar, Tile } from '../components/Avatar';
+import { Dialog } from '../components/Dialog';
 import { Icon, Logo } from '../components/Icon';
 import { listed, markOf, roomName } from '../model/names';
 import { canAddMembers, canBrowse, canCreateChannel } from '../model/permissions';
+import { useRoomPreferences } from '../model/roomPreferences';
 import { useApp } from '../model/state';
 import { useEngine } from '../model/use';
+import { Notifications, RoomNotifications } from '../notify/lazy';
 import type { Open } from './dialogs';
 import { VirtualRooms } from './VirtualRooms';
 import { countOf, say } from '../words';
+import { Shortcuts } from '../threads/lazy';
 
 /** Longer sections are virtualised. */
 const PLAIN_ROWS_MAX = 100;
@@ -26,6 +30,16 @@ export function Sidebar({ onOpen }: { onOpen: (open: Open) => void }) {
   const [location] = useLocation();
   const { channels, talks } = useMemo(() => listed(rooms, workspace, people, me), [rooms, workspace, people, me]);
   const unread = [...channels, ...talks].filter((room) => markOf(room).unread > 0);
+  const preferences = useRoomPreferences();
+  const isOrdinary = (room: Room): boolean => !preferences[room.state.room]?.favourite;
+  const favourites = [...channels, ...talks].filter((room) => !isOrdinary(room));
+  const [editing, setEditing] = useState<Room>();
+  const edit = (event: MouseEvent): void => {
+    const room = rooms[(event.target as Element).closest('[data-room]')?.getAttribute('data-room') ?? ''];
+    if (!room || event.shiftKey) return;
+    event.preventDefault();
+    setEditing(room);
+  };
   const here = /^\/r\/([^/]+)/.exec(location)?.[1];
   const current = rooms[workspace ?? '']?.state;
   const [scroller, setScroller] = useState<HTMLElement | null>(null);
@@ -43,12 +57,14 @@ export function Sidebar({ onOpen }: { onOpen: (open: Open) => void }) {
       <button type="button" onClick={() => onOpen({ what: 'switch' })} className="mx-3 mb-2 flex min-h-9 items-center gap-2 rounded-lg border border-line bg-bg px-3 text-sm text-ink-3 hover:border-ink-3 pointer-coarse:min-h-11">
         <Icon name="search" size={16} />{say('rooms.jump')}<kbd dir="ltr" className="ms-auto hidden font-sans text-xs md:block">{/Mac/.test(navigator.platform) ? '⌘' : say('key.ctrl')} K</kbd>
       </button>
+      <div className="mx-3 flex h-14 shrink-0 gap-1"><Suspense><Shortcuts /></Suspense></div>
       {current?.settings.archived && <p className="mx-3 rounded-lg bg-loud-soft px-3 py-2 text-sm text-loud">{say('join.archived')}</p>}
-      <div ref={setScroller} className="relative min-h-0 flex-1 overflow-y-auto px-2 pb-4">
+      <div ref={setScroller} onContextMenu={edit} className="relative min-h-0 flex-1 overflow-y-auto px-2 pb-4">
         {empty && !greeted ? <Skeleton /> : (
           <div>
+            {favourites.length > 0 && <Section title={say('notify.favourites')} rooms={favourites} here={here} scroller={scroller} />}
             {(workspace || channels.length > 0) && (
-              <Section title={say('channels')} rooms={channels} here={here} scroller={scroller} actions={workspace && canBrowse(current) && (
+              <Section title={say('channels')} rooms={channels.filter(isOrdinary)} here={here} scroller={scroller} actions={workspace && canBrowse(current) && (
                 <>
                   <button type="button" className="icon-btn size-8 pointer-coarse:size-11" aria-label={say('rooms.browse')} title={say('rooms.browse')} onClick={() => onOpen({ what: 'browse', workspace })}><Icon name="compass" size={18} /></button>
                   {canCreateChannel(current) && <button type="button" className="icon-btn size-8 pointer-coarse:size-11" aria-label={say('channel.new')} title={say('channel.new')} onClick={() => onOpen({ what: 'channel', workspace })}><Icon name="plus" size={18} /></button>}
@@ -57,23 +73,26 @@ export function Sidebar({ onOpen }: { onOpen: (open: Open) => void }) {
                 {channels.length === 0 && workspace && canBrowse(current) && <Hint onClick={() => onOpen({ what: 'browse', workspace })}>{say('rooms.findChannel')}</Hint>}
               </Section>
             )}
-            <Section title={say('rooms.messages')} rooms={talks} here={here} scroller={scroller} actions={<button type="button" className="icon-btn size-8 pointer-coarse:size-11" aria-label={say('rooms.newDirect')} title={say('rooms.newDirect')} onClick={() => onOpen({ what: 'people' })}><Icon name="plus" size={18} /></button>}>
+            <Section title={say('rooms.messages')} rooms={talks.filter(isOrdinary)} here={here} scroller={scroller} actions={<button type="button" className="icon-btn size-8 pointer-coarse:size-11" aria-label={say('rooms.newDirect')} title={say('rooms.newDirect')} onClick={() => onOpen({ what: 'people' })}><Icon name="plus" size={18} /></button>}>
               {talks.length === 0 && <Hint onClick={() => onOpen({ what: 'people' })}>{say('rooms.write')}</Hint>}
             </Section>
           </div>
         )}
       </div>
+      <Suspense>{greeted && <Notifications />}</Suspense>
+      {editing && <Dialog title={roomName(editing, people)} onClose={() => setEditing(undefined)}><Suspense><RoomNotifications view={{ room: editing }} /></Suspense></Dialog>}
       {workspace && canAddMembers(current) && <button type="button" className="btn btn-quiet m-3" onClick={() => onOpen({ what: 'inviteLink', workspace })}><Icon name="people" size={18} />{say('invites.people')}</button>}
     </nav>
   );
 }
 
-interface SectionProps { title: string; rooms: readonly Room[]; here: string | undefined; scroller: HTMLElement | null; actions: ReactNode; children: ReactNode }
+interface SectionProps { title: string; rooms: readonly Room[]; here: string | undefined; scroller: HTMLElement | null; actions?: ReactNode; children?: ReactNode }
 
 function Section({ title, rooms, here, scroller, actions, children }: SectionProps) {
   const [expanded, setExpanded] = useState(true);
+  const preferences = useRoomPreferences();
   // A collapsed section still shows the open room and unread rooms.
-  const shown = expanded ? rooms : rooms.filter((room) => room.state.room === here || markOf(room).unread > 0);
+  const shown = expanded ? rooms : rooms.filter((room) => room.state.room === here || (markOf(room).unread > 0 && !preferences[room.state.room]?.muted));
   const line = (room: Room) => <Line room={room} here={room.state.room === here} />;
   return (
     <section aria-label={title} className="mt-2">
@@ -98,13 +117,15 @@ const Line = memo(function Line({ room, here }: { room: Room; here: boolean }) {
   const name = useApp((app) => roomName(room, app.people, app.members[id], app.me));
   const draft = useApp((app) => !here && (app.drafts[id] ?? state.draft ?? '').trim() !== '');
   const { unread, mentions } = markOf(room);
-  const loud = state.kind === 'direct' ? unread : mentions;
-  const fresh = unread > 0;
+  const muted = useRoomPreferences((preferences) => preferences[id]?.muted);
+  const loud = state.kind === 'direct' && !muted ? unread : mentions;
+  const fresh = unread > 0 && !muted;
   return (
     <Link href={`/r/${id}`} data-room={id} aria-current={here ? 'page' : undefined} data-draft={draft || undefined} className={`flex min-h-9 items-center gap-2.5 rounded-lg px-2 transition-colors pointer-coarse:min-h-11 ${here ? 'bg-accent-soft text-accent-text' : 'hover:bg-hover'} ${fresh ? 'font-semibold text-ink' : here ? 'font-medium' : 'text-ink-2'}`}>
       <span className="flex w-6 shrink-0 items-center justify-center"><Face room={room} name={name} /></span>
       <span dir="auto" className="min-w-0 flex-1 truncate">{name}</span>
       {draft && <><Icon name="pen" size={14} className="text-ink-3" /><span className="sr-only">{say('rooms.draft')}</span></>}
+      {muted && <><Icon name="bellOff" size={14} className="text-ink-3" /><span className="sr-only">{say('notify.muted')}</span></>}
       {loud > 0 ? <b data-mark="mention" className="min-w-5 rounded-full bg-loud px-1.5 text-center text-xs leading-5 font-semibold text-loud-ink tabular-nums">{countOf(loud, 99)}</b>
         : fresh && <b data-mark="unread" className="min-w-5 rounded-full bg-pressed px-1.5 text-center text-xs leading-5 font-semibold text-ink-2 tabular-nums">{countOf(unread, 99)}</b>}
       {fresh && <span className="sr-only">{say(loud > 0 && state.kind !== 'direct' ? 'rooms.mentions' : 'rooms.unread')}</span>}

@@ -1,7 +1,7 @@
 // What member lists show about a member, and the actions that the user's role allows on them.
 
 import type { MemberEntry, RoomState, UserId } from '@hubbub/sdk';
-import type { ReactNode } from 'react';
+import { useState, type ReactNode } from 'react';
 import { useLocation } from 'wouter';
 import { useConfirm } from '../components/Confirm';
 import type { MenuItem } from '../components/Menu';
@@ -9,6 +9,7 @@ import { useManagement } from '../model/api';
 import { assignableRoles, canRemove, canTransfer, withEffectiveRole } from '../model/permissions';
 import { useApp } from '../model/state';
 import { useEngine, useFreshProfile } from '../model/use';
+import { useUserActions } from '../moderation/userActions';
 import { say } from '../words';
 import { toastError } from './useBusy';
 
@@ -40,6 +41,8 @@ export function useMemberActions(
   const { room, kind } = state;
   const workspace = useApp((app) => app.rooms[state.settings.workspace ?? '']?.state);
   const effective = withEffectiveRole(state, workspace);
+  const [moderating, setModerating] = useState<ReactNode>(null);
+  const moderationFor = useUserActions(state, (render) => setModerating(render(() => setModerating(null))));
   const actionsFor = ({ user, role }: MemberEntry, name: string): (MenuItem | false)[] => {
     if (user === me || kind === 'direct') return [];
     const transfer = (): void =>
@@ -70,8 +73,9 @@ export function useMemberActions(
         onSelect: () => void client.now(room, { role: { user, role: to } }).catch(toastError),
       })),
       canTransfer(state) && canTransfer(effective) && { label: say('transfer.action'), icon: 'transfer', onSelect: transfer },
+      ...moderationFor(user, role),
       canRemove(effective, role) && { label: say(`remove.${kind}`), icon: 'out', danger: true, onSelect: remove },
     ];
   };
-  return [dialog, actionsFor];
+  return [dialog ?? moderating, actionsFor];
 }

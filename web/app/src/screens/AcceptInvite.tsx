@@ -11,7 +11,7 @@ import { selectWorkspace } from '../model/workspace';
 import { useBusy } from '../rooms/useBusy';
 import { say } from '../words';
 import { codeOf } from '../words/errors';
-import { AuthForm, ModeSwitch } from './AuthForm';
+import { AuthForm, ModeSwitch, SignInMethods } from './AuthForm';
 import { AuthLayout } from './AuthLayout';
 
 export default function AcceptInvite({ code }: { code: string }): ReactNode {
@@ -20,6 +20,7 @@ export default function AcceptInvite({ code }: { code: string }): ReactNode {
   const signedIn = useApp((state) => state.phase === 'in');
   const username = useApp((state) => state.people[state.me]?.name);
   const preview = useLoad(code, () => publicApi().previewInvite(code));
+  const server = useLoad('server', () => publicApi().serverInfo()).data;
   const [wantsSignup, setWantsSignup] = useState(true);
   const { busy, error, run } = useBusy();
   const causes: Record<string, string> = {
@@ -68,13 +69,13 @@ export default function AcceptInvite({ code }: { code: string }): ReactNode {
           {leave}
         </>
       ) : (
-        <>
+        <SignInMethods sso={server?.sso}>
           {!allowsSignup && <Notice>{say('invites.existingOnly')}</Notice>}
           <AuthForm key={String(signup)} signup={signup} onSignedIn={accept}>
             <input type="hidden" name="invite" value={code} />
           </AuthForm>
           {allowsSignup && <ModeSwitch signup={signup} onChange={setWantsSignup} />}
-        </>
+        </SignInMethods>
       )}
     </AuthLayout>
   );

@@ -1,15 +1,19 @@
 // The sign-in and sign-up form. Rules are shown up front, and each error beside its field.
 
-import { LIMITS } from '@hubbub/sdk';
-import { useState, type FormEvent, type ReactNode } from 'react';
+import { LIMITS, type SingleSignOn } from '@hubbub/sdk';
+import { lazy, Suspense, useState, type FormEvent, type ReactNode } from 'react';
+import { Link } from 'wouter';
 import { ErrorText, Field, submitted } from '../components/Form';
 import { checked, fieldOf, USERNAME_BYTES_MIN, type SignField } from '../model/signup';
 import { useEngine } from '../model/use';
 import { say } from '../words';
-import { sentence } from '../words/errors';
+import { codeOf, sentence } from '../words/errors';
+
+const CodeField = lazy(() => import('../identity/CodeField'));
+const SsoButton = lazy(() => import('../identity/SsoButton'));
 
 interface Failure {
-  field: SignField | null;
+  field: SignField | 'code' | null;
   text: string;
 }
 
@@ -18,6 +22,7 @@ export function AuthForm({ signup, onSignedIn, children }: { signup: boolean; on
   const engine = useEngine();
   const [busy, setBusy] = useState(false);
   const [failure, setFailure] = useState<Failure | null>(null);
+  const [needsCode, setNeedsCode] = useState(false);
   const submit = async (event: FormEvent<HTMLFormElement>): Promise<void> => {
     const form = event.currentTarget;
     const value = submitted(event);
@@ -41,13 +46,17 @@ export function AuthForm({ signup, onSignedIn, children }: { signup: boolean; on
             .replace(/^.*(#|\?invite=)/, '')
             .trim() || undefined,
         );
-      else await engine.logIn(name.toLowerCase(), password);
+      else await engine.logIn(name.toLowerCase(), password, value('code'));
       onSignedIn?.();
     } catch (error) {
+      if (['totp_required', 'wrong_code'].includes(codeOf(error))) {
+        setNeedsCode(true);
+        return fail({ field: 'code', text: needsCode ? sentence(error) : '' });
+      }
       fail({ field: signup ? fieldOf(error) : null, text: sentence(error, signup ? { forbidden: say('error.invitation') } : {}) });
     }
   };
-  const field = (name: SignField): { name: string; error?: string } => ({
+  const field = (name: SignField | 'code'): { name: string; error?: string } => ({
     name,
     error: failure?.field === name ? failure.text : undefined,
   });
@@ -68,15 +77,21 @@ export function AuthForm({ signup, onSignedIn, children }: { signup: boolean; on
       <Field
         {...field('password')}
         label={say('sign.password')}
-        hint={signup ? say('sign.passwordHint', { least: LIMITS.PASSWORD_BYTES_MIN }) : failure ? say('reset.forgot') : undefined}
+        hint={signup ? say('sign.passwordHint', { least: LIMITS.PASSWORD_BYTES_MIN }) : undefined}
         dir="ltr"
         type="password"
         autoComplete={signup ? 'new-password' : 'current-password'}
       />
+      <Suspense>{needsCode && <CodeField {...field('code')} autoFocus />}</Suspense>
       {children}
       <button type="submit" className="btn btn-accent w-full" disabled={busy}>
         {say(busy ? 'sign.busy' : signup ? 'sign.up' : 'sign.in')}
       </button>
+      {!signup && (
+        <Link href="/email/forgot" className="flex min-h-11 items-center justify-center text-sm text-accent-text hover:underline">
+          {say('notify.forgot')}
+        </Link>
+      )}
     </form>
   );
 }
@@ -93,5 +108,16 @@ export function ModeSwitch({ signup, onChange }: { signup: boolean; onChange: (s
         {say(signup ? 'sign.in' : 'sign.make')}
       </button>
     </p>
+  );
+}
+
+/** Offers single sign-on, and the password form in `children` unless the server has disabled passwords. */
+export function SignInMethods({ sso, children }: { sso: SingleSignOn | undefined; children: ReactNode }): ReactNode {
+  return (
+    <>
+      <Suspense>{sso && <SsoButton sso={sso} />}</Suspense>
+      {sso && !sso.only && <hr className="border-line" />}
+      {!sso?.only && children}
+    </>
   );
 }

@@ -11,6 +11,8 @@ import { useApp, type State } from '../model/state';
 import { useTitle } from '../model/title';
 import { useKeys } from '../model/keys';
 import { useWorkspaceSelection } from '../model/workspace';
+import { useBlockSync } from '../moderation/live';
+import { Activity } from '../notify/lazy';
 import { RoomView } from '../room/RoomView';
 import { JoinChannel } from '../rooms/JoinChannel';
 import { Switcher } from '../rooms/Switcher';
@@ -18,6 +20,7 @@ import { Rail } from '../rooms/Rail';
 import { Sidebar } from '../rooms/Sidebar';
 import type { Open } from '../rooms/dialogs';
 import { say } from '../words';
+import { ListPage } from '../threads/lazy';
 
 const Dialogs = lazy(() => import('../rooms/dialogs'));
 const Settings = lazy(() => import('../settings/Settings'));
@@ -27,10 +30,11 @@ const Admin = lazy(() => import('../admin/Admin'));
 export function Chat({ open, onOpen: setOpen }: { open: Open | null; onOpen: (open: Open | null) => void }) {
   const [location] = useLocation();
   const [, section = '', id] = location.split('/');
-  const pageOpen = ['r', 'workspace', 'admin'].includes(section);
+  const pageOpen = ['r', 'workspace', 'admin', 'activity', 'search', 'threads', 'saved'].includes(section);
   const outsider = useApp((state) => state.greeted && !state.rooms[id ?? '']);
   const close = (): void => setOpen(null);
   useTitle();
+  useBlockSync();
   useKeys(setOpen);
   useWorkspaceSelection(id);
   return (
@@ -45,7 +49,9 @@ export function Chat({ open, onOpen: setOpen }: { open: Open | null; onOpen: (op
           <Switch>
             <Route path="/r/:room/:seq?">{({ room, seq }) => outsider ? <JoinChannel key={room} room={room} /> : <RoomView key={room} room={room!} seq={seq ? Number(seq) : null} onOpen={setOpen} />}</Route>
             <Route path="/workspace/:room/:page?">{({ room, page }) => <Suspense><WorkspaceSettings id={room} page={page} onOpen={setOpen} /></Suspense>}</Route>
+            <Route path="/activity/:page?">{({ page }) => <Suspense><Activity page={page} /></Suspense>}</Route>
             <Route path="/admin/:page?">{({ page }) => <Suspense><Admin page={page} /></Suspense>}</Route>
+            <Route path={/^\/(?:search|threads|saved)$/}><Suspense><ListPage name={section} /></Suspense></Route>
             <Route><Landing onOpen={setOpen} /></Route>
           </Switch>
         </main>

@@ -8,7 +8,7 @@ import { useApp } from '../model/state';
 import { useLoad } from '../model/useLoad';
 import { say } from '../words';
 import { sayNodes } from '../words/nodes';
-import { AuthForm, ModeSwitch } from './AuthForm';
+import { AuthForm, ModeSwitch, SignInMethods } from './AuthForm';
 import { AuthLayout } from './AuthLayout';
 
 const ADD_ADMIN_COMMAND = 'hubbub user add NAME --admin';
@@ -20,7 +20,7 @@ export function SignIn({ fragment }: { fragment: string }): ReactNode {
   const [wantsSignup, setWantsSignup] = useState<boolean | null>(null);
   const invite = new URLSearchParams(location.search).get('invite') ?? (path === '/signup' ? fragment : '');
   const firstRun = server?.setup_required === true && server.signup === 'open';
-  const closed = server?.signup === 'closed';
+  const closed = server?.signup === 'closed' || server?.sso?.only === true;
   const signup = !closed && (wantsSignup ?? (firstRun || path === '/signup' || invite !== ''));
   const setup = firstRun && signup;
   const heading = setup
@@ -40,27 +40,29 @@ export function SignIn({ fragment }: { fragment: string }): ReactNode {
           })}
         </Notice>
       )}
-      <AuthForm
-        key={String(signup)}
-        signup={signup}
-        onSignedIn={() => {
-          if (setup || path === '/signup') go(setup ? '/setup' : '/', { replace: true });
-        }}
-      >
-        {signup && (invite || server?.signup === 'invite') && (
-          <Field
-            key={invite}
-            name="invite"
-            label={say('sign.invitation')}
-            dir="ltr"
-            defaultValue={invite}
-            autoComplete="off"
-            autoCapitalize="none"
-            spellCheck={false}
-          />
-        )}
-      </AuthForm>
-      {closed ? <p className="text-sm text-ink-2">{say('setup.closed')}</p> : <ModeSwitch signup={signup} onChange={setWantsSignup} />}
+      <SignInMethods sso={server?.sso}>
+        <AuthForm
+          key={String(signup)}
+          signup={signup}
+          onSignedIn={() => {
+            if (setup || path === '/signup') go(setup ? '/setup' : '/', { replace: true });
+          }}
+        >
+          {signup && (invite || server?.signup === 'invite') && (
+            <Field
+              key={invite}
+              name="invite"
+              label={say('sign.invitation')}
+              dir="ltr"
+              defaultValue={invite}
+              autoComplete="off"
+              autoCapitalize="none"
+              spellCheck={false}
+            />
+          )}
+        </AuthForm>
+        {closed ? <p className="text-sm text-ink-2">{say('setup.closed')}</p> : <ModeSwitch signup={signup} onChange={setWantsSignup} />}
+      </SignInMethods>
     </AuthLayout>
   );
 }

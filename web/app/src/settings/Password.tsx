@@ -3,17 +3,21 @@
 import { LIMITS } from '@hubbub/sdk';
 import { useState, type FormEvent, type ReactNode } from 'react';
 import { ErrorText, Field, Notice, submitted } from '../components/Form';
+import { useSecurity } from '../identity/useSecurity';
 import { useManagement } from '../model/api';
 import { passwordError } from '../model/signup';
 import { useApp } from '../model/state';
 import { useBusy } from '../rooms/useBusy';
 import { say } from '../words';
+import { t } from '../words/features/identity';
 
 export function Password(): ReactNode {
   const api = useManagement();
   const username = useApp((state) => state.people[state.me]?.name ?? '');
   const [changed, setChanged] = useState(false);
   const { busy, error, run } = useBusy();
+  const security = useSecurity().data;
+  if (security?.password === false) return <Notice>{t('password.external')}</Notice>;
   const submit = (event: FormEvent<HTMLFormElement>): void => {
     const form = event.currentTarget;
     const value = submitted(event);

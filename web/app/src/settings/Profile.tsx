@@ -5,6 +5,7 @@ import { useState, type FormEvent, type ReactNode } from 'react';
 import { ErrorText, Field, Notice, submitted } from '../components/Form';
 import { Pending } from '../components/List';
 import { Toggle } from '../components/Toggle';
+import { PictureField } from '../files/PictureField';
 import { useManagement } from '../model/api';
 import { displayNameError, usernameError } from '../model/signup';
 import { useEngine } from '../model/use';
@@ -48,6 +49,7 @@ function ProfileForm({ initial }: { initial: UserProfile }): ReactNode {
   };
   return (
     <form className="space-y-4" onSubmit={submit} onChange={() => setSaved(false)}>
+      <PictureField name={stored.display || stored.name} />
       <Field name="display" label={say('yourName')} defaultValue={initial.display} autoComplete="name" />
       <Field
         name="name"

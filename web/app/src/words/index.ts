@@ -39,9 +39,14 @@ export function speak(language: Language, phrases: Catalogue, locale: string = l
 }
 
 export function say<K extends Key>(key: K, ...[told]: Told<English[K], string | number>): string {
-  const { phrases, plural, direction, number } = spoken();
+  return format(spoken().phrases[key], told);
+}
+
+/** Fills in a phrase of the current language. */
+export function format(phrase: Phrase, told: unknown): string {
+  const { plural, direction, number } = spoken();
   const values = (told ?? {}) as Readonly<Record<string, string | number>>;
-  return pieces(formOf(phrases[key] as Phrase, plural, values.count)).map((piece, i) => {
+  return pieces(formOf(phrase, plural, values.count)).map((piece, i) => {
     if (i % 2 === 0) return piece;
     const value = values[piece] ?? '';
     return typeof value === 'number' ? number.format(value) : setOff(value, direction);

@@ -4,8 +4,10 @@ import type { RoomId } from '@hubbub/sdk';
 import type { ReactNode } from 'react';
 import { Redirect } from 'wouter';
 import { TabbedPage } from '../components/TabbedPage';
+import { EmojiSettings } from '../files/EmojiSettings';
 import { canBrowse, canManage } from '../model/permissions';
 import { useApp } from '../model/state';
+import { moderationPages } from '../moderation/pages';
 import type { Open } from '../rooms/dialogs';
 import { RoomSettings } from '../rooms/RoomSettings';
 import { say } from '../words';
@@ -29,7 +31,9 @@ export default function WorkspaceSettings({
     canBrowse(workspace) && { path: 'members', title: say('members'), content: <Members workspace={workspace} onOpen={onOpen} /> },
     canManage(workspace) && { path: 'invitations', title: say('invites.title'), content: <Invitations workspace={workspace} /> },
     canManage(workspace) && { path: 'channels', title: say('channels'), content: <Channels workspace={workspace} onOpen={onOpen} /> },
+    canManage(workspace) && { path: 'emoji', title: say('emoji'), content: <EmojiSettings workspace={id} /> },
     { path: 'general', title: say('workspace.general'), content: <RoomSettings room={workspace} /> },
+    ...(canManage(workspace) ? moderationPages(id) : []),
   ];
   return (
     <TabbedPage title={workspace.settings.name ?? ''} base={`/workspace/${id}`} tabs={tabs.filter((tab) => tab !== false)} current={page} />

@@ -8,6 +8,47 @@ export interface AcceptedInvite {
   channels: RoomId[];
 }
 
+/** `GET /v1/me/security` */
+export interface AccountSecurity {
+  /** Whether the account can sign in with a password. */
+  password: boolean;
+  totp: boolean;
+  /** The number of unused recovery codes. */
+  recovery_codes: number;
+  /** Whether this device signed in within the last 5 minutes. */
+  recent_sign_in: boolean;
+  identities: LinkedIdentity[];
+}
+
+/** A mention, reply or reaction. */
+export interface ActivityItem {
+  kind: ActivityKind;
+  room: RoomId;
+  /** The message that mentions or replies, or that received the reaction. */
+  seq: number;
+  actor: UserId;
+  at: number;
+  /** The start of the message's current text, without formatting. */
+  preview: string;
+  unread: boolean;
+  emoji?: string;
+}
+
+/** The type of an inbox entry. */
+export type ActivityKind = "mention" | "reply" | "reaction";
+
+/** Inbox entries, newest first. A page can be short and still have a `cursor`. */
+export interface ActivityPage {
+  items: ActivityItem[];
+  cursor?: string;
+}
+
+export interface AddMember {
+  user: UserId;
+  /** Without it, a new user becomes a member and a current one keeps their role. */
+  role?: Role;
+}
+
 /** An account as administrators see it. */
 export interface AdminUser {
   id: UserId;
@@ -16,6 +57,7 @@ export interface AdminUser {
   admin: boolean;
   disabled: boolean;
   has_password: boolean;
+  has_totp: boolean;
   created_at: number;
 }
 
@@ -25,10 +67,142 @@ export interface AdminUsers {
   cursor?: string;
 }
 
+/** An API key, without its secret. */
+export interface ApiKey {
+  id: IntegrationId;
+  name: string;
+  scopes: ApiScope[];
+  created_at: number;
+  revoked_at?: number;
+}
+
+export interface ApiKeys {
+  keys: ApiKey[];
+}
+
+/** A group of routes that an API key may call. */
+export type ApiScope = "users" | "tokens" | "rooms" | "messages" | "webhooks" | "bots" | "moderation" | "privacy";
+
+/** A file as the sender describes it. It grants no access: downloads are authorised from the file's own record. */
+export interface Attachment {
+  id: FileId;
+  name: string;
+  /** In bytes. */
+  size: number;
+  content_type: string;
+  duration_ms?: number;
+  height?: number;
+  /** A PNG of a few pixels in base64, to show while the preview loads. */
+  placeholder?: string;
+  /** Whether the image is shown as a sticker. */
+  sticker?: boolean;
+  /** Marks a voice note: its loudness over time, each value from 0 to 100. */
+  waveform?: number[];
+  /** In pixels, as displayed. */
+  width?: number;
+}
+
+/** Who performed an audited action. */
+export type AuditActor =
+  | { user: UserId }
+  /** The id of an API key. */
+  | { api_key: string }
+  /** An operator on the command line. */
+  | "cli"
+  /** The server itself, for example a moderation rule. */
+  | "system";
+
+/** Newest first. A filtered page can be short or empty and still have a `cursor`. */
+export interface AuditEntries {
+  entries: AuditEntry[];
+  cursor?: string;
+}
+
+/** One administrative or moderator action. */
+export interface AuditEntry {
+  /** Unique, and ordered by time. */
+  id: string;
+  at: number;
+  actor: AuditActor;
+  /** A REST operation id, `room.*` for a room event, or `cli.*` for a command. */
+  action: string;
+  /** The ids and settings that the action concerned. */
+  targets: Record<string, string>;
+  /** The HTTP status of a REST call. With 500 or above, the action may or may not have taken effect. */
+  status?: number;
+}
+
+export interface BatchError {
+  code: ErrorCode;
+  detail: string;
+  temporary: boolean;
+}
+
+/** The outcome of one item. It has neither field if nothing had to change. */
+export interface BatchResult {
+  error?: BatchError;
+  seq?: number;
+}
+
+export interface BatchResults {
+  /** One for each item, in the order of the request. */
+  results: BatchResult[];
+  /** The number of results with an error. */
+  failed: number;
+}
+
+export interface BeforeSendHook {
+  url: string;
+  timeout_ms: number;
+  on_failure: HookFailurePolicy;
+}
+
 /** Delivery for the room is paused because the client reads too slowly. Fetch up to `head` with `history` to resume it. */
 export interface Behind {
   room: RoomId;
   head: number;
+}
+
+/** The users that the caller has blocked. */
+export interface BlockedUsers {
+  users: UserId[];
+}
+
+export interface Bot {
+  id: UserId;
+  name: string;
+  display: string;
+}
+
+/** Bot accounts. Fetch their profiles like those of other users. */
+export interface Bots {
+  bots: UserId[];
+}
+
+/** `POST /v1/rooms/{room}/bulk-delete`: give either `seqs` or `user`. */
+export interface BulkDelete {
+  /** With `user`: the `before` of the previous response. */
+  before?: number;
+  reason?: string;
+  /** Up to 200 messages. */
+  seqs?: number[];
+  /** With `user`: only messages from this Unix time in milliseconds on. */
+  since?: number;
+  /** Delete this user's messages, newest first. */
+  user?: UserId;
+}
+
+/** The result of one step of a bulk deletion. */
+export interface BulkDeleted {
+  deleted: number;
+  /** Repeat the request with this value to continue into older history. */
+  before?: number;
+}
+
+/** `POST /v1/server/rooms/{room}/members`: at most 1,000 users in all, each named once. */
+export interface ChangeMembers {
+  add?: AddMember[];
+  remove?: UserId[];
 }
 
 /** `PUT /v1/auth/password`: signs out all other devices. */
@@ -124,6 +298,42 @@ export interface ClientLimits {
   page_max: number;
 }
 
+/** An automatic moderation rule. It applies to posts and edits. */
+export interface ClientModerationRule {
+  name: string;
+  kind: RuleKind;
+  action: RuleAction;
+  enabled?: boolean;
+  exempt_rooms?: RoomId[];
+  exempt_users?: UserId[];
+  /** Generated if absent. Saving a rule with an existing id replaces that rule. */
+  id?: RuleId;
+  /** Required for floods: the identical messages or mentions allowed within the window, 1 to 100. */
+  limit?: number;
+  /** Shown to the sender of a refused message. The name is shown if this is empty. */
+  reason?: string;
+  /** For `profanity`: `medium` by default. */
+  sensitivity?: RuleSensitivity;
+  /** Required for the `timeout` action: from 10 seconds to 28 days. */
+  timeout_seconds?: number;
+  /** Words, regular expressions or domains, depending on `kind`. For `profanity`, words to permit. */
+  values?: string[];
+  /** Required for floods: 1 to 3600. */
+  window_seconds?: number;
+}
+
+/** A list of moderation rules. */
+export interface ClientModerationRules {
+  rules: ClientModerationRule[];
+}
+
+/** A channel's posting limits. Moderators are exempt. */
+export interface ClientPostingLimits {
+  announcement_only?: boolean;
+  /** Minimum time between one user's messages, up to 6 hours. 0 turns slow mode off. */
+  slow_mode_seconds?: number;
+}
+
 /** Set your presence status. */
 export interface ClientPresence {
   id: number;
@@ -162,6 +372,23 @@ export interface ClientTyping {
 /** Client-generated id of an ordered request. Retries must reuse it. */
 export type Cmid = string;
 
+/** `POST /v1/me/totp/confirm` */
+export interface ConfirmTotp {
+  code: string;
+}
+
+/** A message near a reported one. */
+export interface ContextMessage {
+  seq: number;
+  user: UserId;
+  at: number;
+  text: string;
+  /** Names of attached files. */
+  files: string[];
+  /** The text as first posted, if it was edited. */
+  original?: string;
+}
+
 /**
  * Create a room with a client-generated id (UUIDv7). For a direct room, `room` may be the nil UUID: the node derives the id from the
  * two users.
@@ -177,6 +404,46 @@ export interface Create {
   settings?: RoomSettings;
 }
 
+/** `POST /v1/admin/api-keys` */
+export interface CreateApiKey {
+  name: string;
+  scopes: ApiScope[];
+}
+
+/** `POST /v1/bots` */
+export interface CreateBot {
+  /** The bot's username. */
+  name: string;
+  display?: string;
+}
+
+/** `POST /v1/incoming-webhooks` */
+export interface CreateIncomingWebhook {
+  bot: UserId;
+  room: RoomId;
+}
+
+/** A browser's `PushSubscription.toJSON()`, or a mobile app's `provider` and `token`. */
+export interface CreatePushSubscription {
+  endpoint?: string;
+  /** Unix time in milliseconds. */
+  expirationTime?: number;
+  keys?: WebPushKeys;
+  /** `web` by default. */
+  provider?: PushProvider;
+  /** The FCM registration token, or the APNs device token in hex. */
+  token?: string;
+}
+
+/** `POST /v1/reports` */
+export interface CreateReport {
+  room: RoomId;
+  seq: number;
+  category: ReportCategory;
+  /** Send a report about a channel to the server administrators instead of the workspace's moderators. */
+  escalate?: boolean;
+}
+
 /** `POST /v1/rooms`: only a direct room may omit `room`. */
 export interface CreateRoom {
   kind: RoomKind;
@@ -184,6 +451,15 @@ export interface CreateRoom {
   /** A client-generated UUIDv7; required except for direct rooms. */
   room?: RoomId;
   settings?: RoomSettings;
+}
+
+/** `POST /v1/webhooks` */
+export interface CreateWebhook {
+  url: string;
+  /** Empty for all types. */
+  events?: WebhookEventType[];
+  /** Empty for all rooms. */
+  rooms?: RoomId[];
 }
 
 /** `POST /v1/workspaces/{room}/invites` */
@@ -200,10 +476,80 @@ export interface CreateWorkspaceInvite {
   uses?: number;
 }
 
+/** `secret` cannot be retrieved later. */
+export interface CreatedApiKey {
+  key: ApiKey;
+  secret: string;
+}
+
+/** `path` is relative to the server's URL. It contains the secret and cannot be retrieved later. */
+export interface CreatedIncomingWebhook {
+  webhook: IncomingWebhook;
+  path: string;
+}
+
+/** The id of the report that a message is filed under. */
+export interface CreatedReport {
+  id: ReportId;
+}
+
+/** `secret` cannot be retrieved later. */
+export interface CreatedWebhook {
+  webhook: Webhook;
+  secret: string;
+}
+
 /** A new invitation link; `code` cannot be retrieved later. */
 export interface CreatedWorkspaceInvite {
   code: string;
   invite: WorkspaceInvite;
+}
+
+/** A message as it reads now, with edits applied. */
+export interface CurrentMessage {
+  room: RoomId;
+  seq: number;
+  user: UserId;
+  /** When it was sent, as Unix time in milliseconds. An imported message has its original time. */
+  at: number;
+  text: string;
+  attachments?: Attachment[];
+  thread?: Thread;
+}
+
+/** Application data: a JSON object of at most 4 KiB and 8 levels. */
+export type Custom = Record<string, unknown>;
+
+/** The application data of a user or room. */
+export interface CustomData {
+  custom: Custom;
+}
+
+/** A custom emoji, written `:name:` in text and reactions, or a sticker. */
+export interface CustomEmoji {
+  file: FileId;
+  name: string;
+  url: string;
+  /** The pack of a sticker. */
+  pack?: string;
+}
+
+/** `GET /v1/workspaces/{room}/emoji` */
+export interface CustomEmojiList {
+  emoji: CustomEmoji[];
+}
+
+/** A user's latest data export. */
+export interface DataExport {
+  state: ExportState;
+  /** Progress from 0 to 100. */
+  percent: number;
+  /** When the archive is deleted, as Unix time in milliseconds. */
+  expires_at?: number;
+  /** The archive's size in bytes. */
+  size?: number;
+  /** The path of the zip archive. It needs no token and is valid for at least 10 minutes. */
+  url?: string;
 }
 
 /** Delete your own message. Moderators can delete any message and give a reason. */
@@ -263,6 +609,38 @@ export interface Done {
   seq?: number;
 }
 
+/** A post or edit that a rule would have acted on. */
+export interface DryRunMatch {
+  seq: number;
+  user: UserId;
+  text: string;
+  rule_name: string;
+  action: RuleAction;
+}
+
+/** The result for one stretch of a room's history. */
+export interface DryRunResult {
+  /** Posts and edits examined. */
+  scanned: number;
+  blocked: number;
+  flagged: number;
+  /** Up to 20 examples. */
+  matches: DryRunMatch[];
+  /** Time spent evaluating the rules, in microseconds. */
+  evaluation_us: number;
+  /** Repeat the request with this value to continue into older history. */
+  before?: number;
+}
+
+/** `POST /v1/moderation/{scope}/dry-run` */
+export interface DryRunRules {
+  room: RoomId;
+  /** The `before` of the previous response. */
+  before?: number;
+  /** The rules to test, whether enabled or not. The scope's enabled rules by default. */
+  rules?: ClientModerationRule[];
+}
+
 /** Edit your own message. */
 export interface Edit {
   id: number;
@@ -279,8 +657,88 @@ export interface EditMessage {
   text: string;
 }
 
+/** The code in an e-mailed link. */
+export interface EmailCode {
+  code: string;
+}
+
+/** Sends an existing invitation to one address. */
+export interface EmailInvitation {
+  /** The code of a workspace link or sign-up invitation that you created. */
+  code: string;
+  address: string;
+}
+
+/** A user's e-mail addresses. */
+export interface EmailStatus {
+  /** An address whose verification link has not been opened. */
+  pending?: string;
+  verified?: string;
+}
+
+/** Activity on one UTC day. */
+export interface EngagementDay {
+  /** The start of the day, as Unix time in milliseconds. */
+  at: number;
+  active_users: number;
+  messages: number;
+  /** Files attached to messages. */
+  media: number;
+}
+
+/** Activity in the whole cluster. User counts are estimates. */
+export interface EngagementSummary {
+  /** The last 30 days, ending today. */
+  days: EngagementDay[];
+  active_week: number;
+  active_month: number;
+}
+
+/** `POST /v1/server/rooms`: all fields except `external_id` apply only when the room is created. */
+export interface EnsureRoom {
+  /** The room's id in your system, such as `ticket-42`. */
+  external_id: string;
+  custom?: Custom;
+  /** `group` (the default), `channel` or `workspace`. */
+  kind?: RoomKind;
+  members?: UserId[];
+  /** Without it, the room has no owner. */
+  owner?: UserId;
+  settings?: RoomSettings;
+}
+
+/** The progress of an erasure. It is final when `stage` is `done`. */
+export interface ErasureReceipt {
+  /** The code for `GET /v1/erasures/{receipt}`. */
+  receipt: string;
+  user: UserId;
+  requested_by: ErasureRequester;
+  /** Unix time in milliseconds. */
+  requested_at: number;
+  stage: ErasureStage;
+  /** The user's messages that are confirmed erased, including those deleted earlier. */
+  messages: number;
+  rooms_left: number;
+  rooms_handed_over: number;
+  /** The other kinds of data that are erased, such as `files`. */
+  erased: string[];
+  finished_at?: number;
+}
+
+/** Erasures, newest first. */
+export interface ErasureReceipts {
+  erasures: ErasureReceipt[];
+  cursor?: string;
+}
+
+/** Who requested an erasure. `ledger`: it was reapplied after a restore. */
+export type ErasureRequester = "user" | "admin" | "api_key" | "cli" | "ledger";
+
+/** The stages of an erasure, in order. */
+export type ErasureStage = "account" | "messages" | "rooms" | "workspaces" | "data" | "done";
+
 /** What went wrong, as clients see it. The number never changes its meaning. */
-export type ErrorCode = "bad_request" | "unknown_event" | "too_long" | "unauthenticated" | "token_expired" | "wrong_password" | "login_revoked" | "forbidden" | "not_found" | "not_member" | "archived" | "name_taken" | "id_conflict" | "expired_id" | "last_owner" | "out_of_order" | "busy" | "rate_limited" | "unavailable" | "read_only" | "draining" | "too_many_connections" | "internal";
+export type ErrorCode = "bad_request" | "unknown_event" | "too_long" | "quota_exceeded" | "unauthenticated" | "token_expired" | "wrong_password" | "login_revoked" | "totp_required" | "wrong_code" | "reauthentication_required" | "forbidden" | "not_found" | "not_member" | "archived" | "name_taken" | "id_conflict" | "expired_id" | "last_owner" | "out_of_order" | "busy" | "rate_limited" | "unavailable" | "read_only" | "draining" | "too_many_connections" | "internal";
 
 /** An entry in a room's ordered history. */
 export interface Event {
@@ -299,7 +757,7 @@ export interface Event {
 }
 
 export type EventBody =
-  /** The room was created with these settings and members. Always seq 1; the author is the owner. */
+  /** The room was created with these settings and members. Always seq 1; the author is the owner, unless it is the system user. */
   | { created: {
       kind: RoomKind;
       settings: RoomSettings;
@@ -353,6 +811,61 @@ export interface Events {
   events: Event[];
 }
 
+/** `POST /v1/auth/exchange` */
+export interface ExchangeToken {
+  /** A JWT from a configured issuer, with `iss`, `sub` and `exp`. */
+  token: string;
+  /** Exchanges for the same device share one entry in the user's device list. */
+  device?: DeviceId;
+  label?: string;
+}
+
+/** The state of a data export. `none`: no export was requested, or its archive has expired. */
+export type ExportState = "none" | "running" | "ready" | "failed";
+
+/** An uploaded file. */
+export type FileId = string;
+
+/** A file with signed download links. The links are paths below the server's base URL and need no token. */
+export interface FileInfo {
+  /** Post this in a message's `attachments`. */
+  attachment: Attachment;
+  owner: UserId;
+  created_at: number;
+  /** Whether the image has several frames. Its preview shows the first. */
+  animated: boolean;
+  url: string;
+  /** When the links stop working, as Unix time in milliseconds. */
+  links_expire_at: number;
+  /** A compressed image, or the poster of a video. */
+  preview_url?: string;
+  /** A compressed MP4 version of a video, once it is converted. */
+  web_url?: string;
+}
+
+/** `POST /v1/auth/oidc/finish` */
+export interface FinishOidc {
+  grant: OidcGrant;
+  device: DeviceId;
+  label?: string;
+}
+
+/** A thread that the caller follows. */
+export interface FollowedThread {
+  room: RoomId;
+  summary: ThreadSummary;
+  /** Unread replies, counted up to 100. */
+  unread: number;
+  /** The root. Absent if it was deleted. */
+  message?: CurrentMessage;
+}
+
+/** `GET /v1/me/threads`: most recently active first. */
+export interface FollowedThreads {
+  threads: FollowedThread[];
+  cursor?: string;
+}
+
 /** Too many events to replay: fetch `from` to `to`, inclusive, with `history`. */
 export interface Gap {
   room: RoomId;
@@ -368,8 +881,29 @@ export interface Hello {
   token?: string;
 }
 
+/**
+ * What happens to a message when the before-send hook fails: `allow` posts it unchanged, and `block` returns the temporary error
+ * `unavailable`.
+ */
+export type HookFailurePolicy = "allow" | "block";
+
+/** A secret URL that posts to one room as a bot. */
+export interface IncomingWebhook {
+  id: IntegrationId;
+  bot: UserId;
+  room: RoomId;
+  created_at: number;
+}
+
+export interface IncomingWebhooks {
+  webhooks: IncomingWebhook[];
+}
+
 /** The data set a node serves; when it changes, clients must discard cached state. */
 export type InstallationId = string;
+
+/** An API key or a webhook. */
+export type IntegrationId = string;
 
 /** Add a user to the room. */
 export interface Invite {
@@ -416,6 +950,13 @@ export interface Invites {
   invites: InviteEntry[];
 }
 
+/** A request for a user's or bot's tokens. */
+export interface IssueToken {
+  device?: DeviceId;
+  /** Also return a refresh token. Each such call adds a signed-in device. */
+  refresh?: boolean;
+}
+
 /** Join a public channel. */
 export interface Join {
   id: number;
@@ -423,6 +964,21 @@ export interface Join {
   cmid: Cmid;
   after?: number;
   prev?: Cmid;
+}
+
+/** An Ed25519 public key (RFC 8037). */
+export interface JsonWebKey {
+  kty: string;
+  crv: string;
+  alg: string;
+  use: string;
+  kid: string;
+  x: string;
+}
+
+/** `GET /.well-known/jwks.json` */
+export interface JsonWebKeySet {
+  keys: JsonWebKey[];
 }
 
 /** Remove a member, who receives no later events. */
@@ -453,11 +1009,38 @@ export interface Leave {
   prev?: Cmid;
 }
 
+/** What a page says about itself, as plain text. Both texts are empty for a link to an image. */
+export interface LinkPreview {
+  title: string;
+  description: string;
+  /** A re-encoded thumbnail as a `data:` URL, so that clients never contact the site. */
+  image?: string;
+}
+
+/** `POST /v1/link-previews` */
+export interface LinkPreviewRequest {
+  url: string;
+}
+
+/** Either a preview or the reason why there is none. */
+export interface LinkPreviewResult {
+  preview?: LinkPreview;
+  reason?: string;
+}
+
+/** An identity at another system that signs in to an account. */
+export interface LinkedIdentity {
+  issuer: string;
+  subject: string;
+}
+
 /** `POST /v1/auth/login` */
 export interface LogIn {
   name: string;
   password: string;
   device: DeviceId;
+  /** A TOTP or recovery code. Repeat the request with it after `totp_required`. */
+  code?: string;
   label?: string;
 }
 
@@ -480,6 +1063,12 @@ export interface MakeInvite {
   uses?: number;
 }
 
+/** Marks inbox entries as read. */
+export interface MarkActivityRead {
+  /** The `at` of the newest entry that the user saw. */
+  until: number;
+}
+
 export interface Member {
   user: UserId;
   role: Role;
@@ -499,10 +1088,52 @@ export interface Members {
 export interface Message {
   /** Markdown; a mention is `<@user-id>`. */
   text: string;
+  /** Files uploaded to this room, at most 10. If the sender gave no text, `text` lists their names, one per line. */
+  attachments?: Attachment[];
+  /** The import converted `text` to our Markdown. Other imported text may contain Slack's markup. */
+  converted?: boolean;
+  /** Application data. */
+  custom?: Custom;
   /** Source metadata, for imported messages. */
   origin?: Origin;
   /** Seq of the message that this one replies to. */
   reply?: number;
+  /** Whether the before-send hook changed what the author sent. */
+  rewritten?: boolean;
+  /** Set on a thread reply. */
+  thread?: Thread;
+}
+
+/** `POST /v1/server/messages/batch`: at most 4 MiB. */
+export interface MessageBatch {
+  messages: ServerMessage[];
+}
+
+/** All reports of one message to one queue. */
+export interface MessageReport {
+  id: ReportId;
+  room: RoomId;
+  seq: number;
+  author: UserId;
+  /** The last seq that moderators may read as context. */
+  context_to: number;
+  created_at: number;
+  /** The first 100. */
+  reporters: Reporter[];
+  /** The rules that flagged the message. */
+  rules: RuleId[];
+  /** Absent while the report is open. */
+  resolution?: ReportResolution;
+  /** Absent in the server's queue. */
+  workspace?: RoomId;
+}
+
+/** A page of a report queue. */
+export interface MessageReports {
+  reports: MessageReport[];
+  /** Open reports in the whole queue. */
+  open: number;
+  cursor?: string;
 }
 
 /** You were mentioned. */
@@ -510,6 +1141,62 @@ export interface Notify {
   room: RoomId;
   seq: number;
   user: UserId;
+}
+
+/** What this server can send. */
+export interface NotifyCapabilities {
+  /** The `applicationServerKey` for `pushManager.subscribe`, in base64url. */
+  vapid_key: string;
+  providers: PushProvider[];
+  email: boolean;
+}
+
+/** Whether a message notified a user, and why. */
+export interface NotifyExplanation {
+  outcome: NotifyOutcome;
+  reason: NotifyReason;
+  /** False if no decision is stored, so that the reason follows from the current settings. */
+  recorded: boolean;
+  deliveries: PushDelivery[];
+}
+
+/** Which messages notify. `default` inherits the level. */
+export type NotifyLevel = "default" | "all" | "mentions" | "nothing";
+
+/** The state of a notification. `sent` means that a push service accepted it. */
+export type NotifyOutcome = "sent" | "pending" | "skipped" | "failed";
+
+/** A user's notification preferences. */
+export interface NotifyPreferences {
+  /** For rooms without a level. `default` is `mentions` in channels and `all` elsewhere. */
+  level: NotifyLevel;
+  /** Up to 100 words or phrases that notify like a mention. */
+  keywords: string[];
+  /** Do not disturb until this Unix time in milliseconds. */
+  paused_until: number;
+  /** Leaves names and text out of pushes and digests. */
+  hide_previews: boolean;
+  email_digest: boolean;
+  rooms: RoomPreference[];
+  threads: ThreadPreference[];
+  quiet_hours?: QuietHours;
+}
+
+/** Why a message notified (`mention` to `all_messages`) or did not (the rest). */
+export type NotifyReason = "mention" | "channel_mention" | "reply" | "keyword" | "all_messages" | "own_message" | "imported" | "deleted" | "no_access" | "blocked" | "muted" | "level_nothing" | "not_mentioned" | "not_following" | "no_device" | "already_read" | "do_not_disturb" | "quiet_hours" | "active" | "expired" | "not_subscribed";
+
+/** Store `state` and `verifier`, then open `url`. Accept the redirect only if it carries the same `state`. */
+export interface OidcFlow {
+  url: string;
+  state: string;
+  verifier: string;
+}
+
+/** The provider's authorization code, with the `verifier` and `redirect_uri` of its flow. */
+export interface OidcGrant {
+  code: string;
+  verifier: string;
+  redirect_uri: string;
 }
 
 /** Number of the room's members who are online. */
@@ -548,6 +1235,18 @@ export interface PasswordResetDone {
   name: string;
 }
 
+/** A signed link to the picture of a user or room. */
+export interface PictureLink {
+  id: string;
+  url: string;
+}
+
+/** `GET /v1/pictures`. Users and rooms without a picture are omitted. */
+export interface Pictures {
+  users: PictureLink[];
+  rooms: PictureLink[];
+}
+
 /** Pin or unpin a message. */
 export interface Pin {
   id: number;
@@ -583,8 +1282,14 @@ export interface Post {
   cmid: Cmid;
   text: string;
   after?: number;
+  /** Files uploaded to this room, at most 10. With attachments, `text` may be empty. */
+  attachments?: Attachment[];
+  /** Application data. */
+  custom?: Custom;
   prev?: Cmid;
   reply?: number;
+  /** Set on a thread reply. */
+  thread?: Thread;
 }
 
 /** `POST /v1/rooms/{room}/messages`; with `after`, an `Idempotency-Key` that is a UUID is the cmid. */
@@ -592,7 +1297,21 @@ export interface PostMessage {
   text: string;
   /** The latest seq known to the caller. Without it, the idempotency key is stored permanently. */
   after?: number;
+  /** Files uploaded to this room, at most 10. With attachments, `text` may be empty. */
+  attachments?: Attachment[];
+  /** Application data. */
+  custom?: Custom;
   reply?: number;
+  /** Set on a thread reply. */
+  thread?: Thread;
+}
+
+/** What restricts the caller's posts in a room. */
+export interface PostingStatus {
+  limits: ServerPostingLimits;
+  /** Whether the caller is exempt from `limits`. False if there are none. */
+  exempt: boolean;
+  sanction?: Sanction;
 }
 
 /** An error response (RFC 9457) with a stable `code`. */
@@ -625,6 +1344,46 @@ export interface Profiles {
   users: Profile[];
 }
 
+/** The latest attempt to push to one device. */
+export interface PushDelivery {
+  subscription: string;
+  provider: PushProvider;
+  label: string;
+  status: PushStatus;
+  /** The push service's status or the network error. */
+  detail: string;
+  attempts: number;
+  at: number;
+  /** The earliest time of the next attempt, if there can be one. */
+  retry_at?: number;
+}
+
+/** A push service: Web Push, Firebase Cloud Messaging or the Apple Push Notification service. */
+export type PushProvider = "web" | "fcm" | "apns";
+
+/** The state of a push to one device. `removed`: the push service no longer knows the device. */
+export type PushStatus = "sending" | "retrying" | "sent" | "failed" | "removed";
+
+/** A device that receives pushes. Its address and keys are never returned. */
+export interface PushSubscriptionInfo {
+  id: string;
+  provider: PushProvider;
+  login: LoginId;
+  /** The name of the signed-in device. */
+  label: string;
+  created_at: number;
+}
+
+/** A user's push subscriptions. */
+export interface PushSubscriptions {
+  subscriptions: PushSubscriptionInfo[];
+}
+
+/** The result of a test push on each device. */
+export interface PushTestResult {
+  deliveries: PushDelivery[];
+}
+
 /** `PUT /v1/rooms/{room}/members/{user}`: adds a member or sets their role. */
 export interface PutMember {
   role?: Role;
@@ -634,6 +1393,25 @@ export interface PutMember {
 export interface PutRead {
   seq: number;
   ordinal: number;
+}
+
+/** `PUT /v1/moderation/{scope}/sanctions/{user}` */
+export interface PutSanction {
+  kind: SanctionKind;
+  /** Shown to the user. */
+  reason?: string;
+  /** Required for a timeout: up to 28 days. A ban lasts until it is lifted. */
+  seconds?: number;
+}
+
+/** A daily period without pushes. It can cross midnight. */
+export interface QuietHours {
+  enabled: boolean;
+  /** Local time, `HH:MM`. */
+  start: string;
+  end: string;
+  /** An IANA name such as `Europe/Berlin`. */
+  time_zone: string;
 }
 
 /** Add or remove your reaction to a message. */
@@ -657,6 +1435,12 @@ export interface ReadMark {
   unread_from?: number;
 }
 
+/** `PUT /v1/rooms/{room}/threads/{seq}/read`. */
+export interface ReadThread {
+  /** The last reply that was read. */
+  seq: number;
+}
+
 /** The response to `hello`. Missed events of resumed rooms follow as `event`s or a `gap`, before any new event. */
 export interface Ready {
   level: number;
@@ -672,6 +1456,13 @@ export interface Ready {
   rooms: RoomState[];
   /** Origins (`https://chat.example.org`) that the client can fail over to. */
   nodes?: string[];
+}
+
+/** Confirms a sensitive action. An account without a password sends no fields, within 5 minutes of signing in. */
+export interface Reauthentication {
+  /** A TOTP or recovery code, if two-factor authentication is enabled. */
+  code?: string;
+  password?: string;
 }
 
 export interface ReceiptEntry {
@@ -691,6 +1482,11 @@ export interface Reconnect {
   delay_ms: number;
 }
 
+/** Single-use codes that replace a TOTP code. They cannot be retrieved later. */
+export interface RecoveryCodes {
+  codes: string[];
+}
+
 /** `POST /v1/auth/refresh`: browsers omit `refresh` and send the cookie instead. */
 export interface Refresh {
   /** The device that signed in. Passing it allows a retry within 30 s if the response is lost. */
@@ -708,16 +1504,92 @@ export interface Refusal {
   retry_after_ms?: number;
 }
 
+/** A slash command that an HTTP endpoint answers. */
+export interface RemoteCommand {
+  name: string;
+  description: string;
+  usage: string;
+  url: string;
+  bot?: UserId;
+}
+
+export interface RemoteCommands {
+  commands: RemoteCommand[];
+}
+
+/** `POST /v1/webhooks/{webhook}/replay` */
+export interface ReplayWebhook {
+  room: RoomId;
+  /** The first seq to send. */
+  from: number;
+  /** The last seq to send. Defaults to the room's latest. */
+  to?: number;
+}
+
+/** Whether the user is using this device. */
+export interface ReportAttention {
+  active: boolean;
+}
+
+/** Why a user reports a message. */
+export type ReportCategory = "spam" | "harassment" | "inappropriate" | "other";
+
+/** A report with the conversation around it, read from current history. Deleted messages are left out. */
+export interface ReportContext {
+  report: MessageReport;
+  room_name: string;
+  messages: ContextMessage[];
+}
+
+/** A reported message in a moderation queue. */
+export type ReportId = string;
+
+/** How a moderator closes a report. `deleted` also deletes the message. */
+export type ReportOutcome = "dismissed" | "handled" | "deleted";
+
+/** How a report was closed. */
+export interface ReportResolution {
+  outcome: ReportOutcome;
+  by: UserId;
+  at: number;
+}
+
+/** A user who reported a message. */
+export interface Reporter {
+  user: UserId;
+  category: ReportCategory;
+}
+
+/** Asks for a password reset link. */
+export interface RequestPasswordReset {
+  /** A username or a verified e-mail address. */
+  account: string;
+}
+
 /** `POST /v1/auth/password/reset` */
 export interface ResetPassword {
   code: string;
   password: string;
 }
 
+/** `POST /v1/reports/{report}/resolve` */
+export interface ResolveReport {
+  outcome: ReportOutcome;
+}
+
 /** A resume position: the client has every event of the room up to `seq`. */
 export interface Resume {
   room: RoomId;
   seq: number;
+}
+
+/** When a room's messages are deleted, in seconds. 0 means never; the shortest other value applies. */
+export interface RetentionPolicy {
+  max_age_s: number;
+  /** The maximum age set by a channel's workspace. */
+  workspace_max_age_s: number;
+  /** The timer for new messages. */
+  disappear_after_s: number;
 }
 
 /** Roles in ascending order; each includes the permissions of the previous one. */
@@ -727,6 +1599,14 @@ export type Role = "guest" | "member" | "moderator" | "owner";
 export type RoomId = string;
 
 export type RoomKind = "group" | "direct" | "channel" | "workspace";
+
+/** A user's preferences for one room. */
+export interface RoomPreference {
+  room: RoomId;
+  level: NotifyLevel;
+  muted: boolean;
+  favourite: boolean;
+}
 
 export interface RoomSettings {
   /** Whether the room is read-only until it is unarchived. */
@@ -764,6 +1644,101 @@ export interface RoomState {
 
 export interface Rooms {
   rooms: RoomState[];
+}
+
+/** In ascending severity: report the message, refuse it, or refuse it and time out its sender. */
+export type RuleAction = "flag" | "block" | "timeout";
+
+/** A moderation rule. */
+export type RuleId = string;
+
+/** What a moderation rule looks for. */
+export type RuleKind = "profanity" | "words" | "patterns" | "blocked_links" | "allowed_links" | "duplicate_flood" | "mention_flood";
+
+/** `low` matches only the most offensive language, `high` also mild swearing. */
+export type RuleSensitivity = "low" | "medium" | "high";
+
+/** `POST /v1/rooms/{room}/commands` */
+export interface RunSlashCommand {
+  /** The name, without the slash. */
+  command: string;
+  /** Everything after the name. */
+  text?: string;
+  thread?: Thread;
+}
+
+/** A timeout or ban. */
+export interface Sanction {
+  user: UserId;
+  kind: SanctionKind;
+  reason: string;
+  /** The moderator, or the system user for a rule. */
+  by: UserId;
+  at: number;
+  /** Set if the sanction applies to one channel only. */
+  channel?: RoomId;
+  /** Unix time in milliseconds. Absent for a ban. */
+  until?: number;
+}
+
+/** A timed-out user can read but not write. A banned user loses access. */
+export type SanctionKind = "timeout" | "ban";
+
+/** Sanctions in force, newest first. */
+export interface Sanctions {
+  sanctions: Sanction[];
+}
+
+/** `GET /v1/me/saved/{room}`. */
+export interface SavedInRoom {
+  seqs: number[];
+}
+
+/** `GET /v1/me/saved`: most recently saved first. */
+export interface SavedMessages {
+  messages: CurrentMessage[];
+  cursor?: string;
+}
+
+/** What a message search reads. */
+export type SearchBackend = "embedded" | "opensearch" | "scan";
+
+/** A message that matches a search. */
+export interface SearchHit {
+  message: CurrentMessage;
+  snippet: SnippetPart[];
+}
+
+/** `GET /v1/search`. */
+export interface SearchResults {
+  /** Newest first. */
+  messages: SearchHit[];
+  users: Profile[];
+  rooms: SearchRoom[];
+  backend: SearchBackend;
+  /** Present if there may be more messages, even after a short page. */
+  cursor?: string;
+  /** Present while history is being indexed and results may be incomplete. An estimate from 0 to 99. */
+  indexed_percent?: number;
+}
+
+/** A channel or group that matches a search. */
+export interface SearchRoom {
+  room: RoomId;
+  kind: RoomKind;
+  settings: RoomSettings;
+  joined: boolean;
+}
+
+/** `GET /v1/admin/search`. */
+export interface SearchStatus {
+  backend: SearchBackend;
+  /** Changes that this node has yet to write to the index. */
+  pending: number;
+  /** Messages in the index. Absent if there is no index, or it is unavailable. */
+  documents?: number;
+  /** Present while history is being indexed. An estimate from 0 to 99. */
+  indexed_percent?: number;
 }
 
 /** A draft saved by another of your devices. */
@@ -818,6 +1793,55 @@ export interface ServerInfo {
   setup_required: boolean;
   signup: SignUpMode;
   directory: DirectoryScope;
+  sso?: SingleSignOn;
+}
+
+/** A message to post as a user or bot, who must be a member of the room. */
+export interface ServerMessage {
+  room: RoomId;
+  user: UserId;
+  text: string;
+  custom?: Custom;
+  /** An idempotency key for this message. It takes precedence over the `Idempotency-Key` header. */
+  key?: string;
+  reply?: number;
+  thread?: Thread;
+}
+
+/** An automatic moderation rule. It applies to posts and edits. */
+export interface ServerModerationRule {
+  name: string;
+  kind: RuleKind;
+  action: RuleAction;
+  enabled: boolean;
+  exempt_rooms?: RoomId[];
+  exempt_users?: UserId[];
+  /** Generated if absent. Saving a rule with an existing id replaces that rule. */
+  id?: RuleId;
+  /** Required for floods: the identical messages or mentions allowed within the window, 1 to 100. */
+  limit?: number;
+  /** Shown to the sender of a refused message. The name is shown if this is empty. */
+  reason?: string;
+  /** For `profanity`: `medium` by default. */
+  sensitivity?: RuleSensitivity;
+  /** Required for the `timeout` action: from 10 seconds to 28 days. */
+  timeout_seconds?: number;
+  /** Words, regular expressions or domains, depending on `kind`. For `profanity`, words to permit. */
+  values?: string[];
+  /** Required for floods: 1 to 3600. */
+  window_seconds?: number;
+}
+
+/** A list of moderation rules. */
+export interface ServerModerationRules {
+  rules: ServerModerationRule[];
+}
+
+/** A channel's posting limits. Moderators are exempt. */
+export interface ServerPostingLimits {
+  /** Minimum time between one user's messages, up to 6 hours. 0 turns slow mode off. */
+  slow_mode_seconds: number;
+  announcement_only: boolean;
 }
 
 /** Presence of the users that this connection watches. */
@@ -829,6 +1853,19 @@ export interface ServerPresence {
 export interface ServerRead {
   room: RoomId;
   marks: ReadMark[];
+}
+
+export interface ServerRoom {
+  id: RoomId;
+  kind: RoomKind;
+  settings: RoomSettings;
+  members: number;
+  /** The seq of the latest event. */
+  head: number;
+  custom: Custom;
+  /** Whether this request created the room. */
+  created: boolean;
+  external_id?: string;
 }
 
 /** Ephemeral data from another member. */
@@ -855,6 +1892,31 @@ export interface ServerTyping {
   count: number;
 }
 
+export interface ServerUser {
+  id: UserId;
+  name: string;
+  display: string;
+  disabled: boolean;
+  custom: Custom;
+  /** Whether this request created the user. */
+  created: boolean;
+  external_id?: string;
+}
+
+/** `PUT /v1/webhooks/before-send` */
+export interface SetBeforeSendHook {
+  url: string;
+  on_failure?: HookFailurePolicy;
+  /** Defaults to 1000. */
+  timeout_ms?: number;
+}
+
+/** An address to verify. */
+export interface SetEmail {
+  address: string;
+  proof: Reauthentication;
+}
+
 /** Change a member's role, or add a user with that role. */
 export interface SetRole {
   id: number;
@@ -866,6 +1928,21 @@ export interface SetRole {
   prev?: Cmid;
 }
 
+/** `PUT /v1/admin/commands/{command}` */
+export interface SetSlashCommand {
+  url: string;
+  description: string;
+  /** The author of public responses. Defaults to the user who ran the command. */
+  bot?: UserId;
+  /** A hint for the arguments, such as `[city]`. */
+  usage?: string;
+}
+
+/** The notification level of a thread. */
+export interface SetThreadLevel {
+  level: NotifyLevel;
+}
+
 /** Replace all of the room's settings. */
 export interface Settings {
   id: number;
@@ -874,6 +1951,19 @@ export interface Settings {
   settings: RoomSettings;
   after?: number;
   prev?: Cmid;
+}
+
+/** A file and the seq of its message. */
+export interface SharedFile {
+  seq: number;
+  file: FileInfo;
+}
+
+/** `GET /v1/rooms/{room}/files` */
+export interface SharedFiles {
+  files: SharedFile[];
+  /** The `before` of the next page, if there may be one. */
+  before?: number;
 }
 
 /** `POST /v1/auth/signup` */
@@ -890,7 +1980,110 @@ export interface SignUp {
 /** Who may create an account. */
 export type SignUpMode = "open" | "invite" | "closed";
 
+/** The secret that signs requests to an endpoint, as Standard Webhooks defines it. */
+export interface SigningSecret {
+  secret: string;
+}
+
+/** The server's OpenID Connect provider. */
+export interface SingleSignOn {
+  name: string;
+  issuer: string;
+  /** Whether password sign-in is disabled. */
+  only: boolean;
+}
+
+export interface SlashCommand {
+  name: string;
+  description: string;
+  usage: string;
+}
+
+export interface SlashCommandResult {
+  /** The seq of the response, if it was posted to the room. */
+  seq?: number;
+  /** Markdown for the caller only. */
+  text?: string;
+}
+
+export interface SlashCommands {
+  commands: SlashCommand[];
+}
+
+/** Part of a snippet. It is message text, not HTML. */
+export interface SnippetPart {
+  text: string;
+  highlight: boolean;
+}
+
+/** `POST /v1/auth/oidc/start` */
+export interface StartOidc {
+  /** A redirect URI that is registered with the provider. */
+  redirect_uri: string;
+  /** Ask for credentials even if the user has a session at the provider. */
+  prompt?: boolean;
+}
+
+/** `POST /v1/me/oidc/start` */
+export interface StartOidcLink {
+  redirect_uri: string;
+  proof: Reauthentication;
+}
+
 export type Status = "online" | "idle" | "busy" | "away" | "invisible" | "offline";
+
+/** `GET /v1/me/storage` */
+export interface StorageUsage {
+  used_bytes: number;
+  /** 0 means unlimited. */
+  quota_bytes: number;
+  file_bytes_max: number;
+}
+
+/** The thread that a reply belongs to. */
+export interface Thread {
+  /** Seq of the thread's first message. */
+  root: number;
+  /** Whether the reply also appears in the room's main timeline. */
+  broadcast?: boolean;
+}
+
+/** `GET /v1/rooms/{room}/threads/{seq}`. Apply `events`, then `marks`. */
+export interface ThreadPage {
+  summary: ThreadSummary;
+  following: boolean;
+  read_seq: number;
+  /** The root, then this page's replies, oldest first. Deleted messages are omitted. */
+  events: Event[];
+  marks: Event[];
+  /** Leads to older replies. */
+  cursor?: string;
+}
+
+/** A user's notification level for one thread. */
+export interface ThreadPreference {
+  room: RoomId;
+  root: number;
+  level: NotifyLevel;
+}
+
+/** `GET /v1/rooms/{room}/threads`. */
+export interface ThreadSummaries {
+  threads: ThreadSummary[];
+}
+
+/** A thread's reply count and latest activity. */
+export interface ThreadSummary {
+  root: number;
+  /** Without deleted replies. */
+  replies: number;
+  last_seq: number;
+  last_at: number;
+  /** Up to three authors of the latest replies. */
+  authors: UserId[];
+  /** Of two summaries of a thread, the one with the higher version is newer. */
+  version: number;
+}
 
 /** `POST /v1/auth/ticket`: valid for one `hello` within 30 s. */
 export interface Ticket {
@@ -907,6 +2100,12 @@ export interface Tokens {
   refresh?: string;
 }
 
+/** A Base32 secret for an authenticator app, and its `otpauth:` URI for a QR code. */
+export interface TotpEnrollment {
+  secret: string;
+  uri: string;
+}
+
 /** `POST /v1/rooms/{room}/transfer` */
 export interface TransferRoom {
   user: UserId;
@@ -919,11 +2118,61 @@ export interface Unread {
   from?: number;
 }
 
+/** Omitted fields keep their value. See `NotifyPreferences`. */
+export interface UpdateNotifyPreferences {
+  email_digest?: boolean;
+  hide_previews?: boolean;
+  keywords?: string[];
+  level?: NotifyLevel;
+  paused_until?: number;
+  quiet_hours?: QuietHours;
+}
+
+/** Omitted fields stay unchanged, and 0 turns a setting off. */
+export interface UpdateRetention {
+  /** Delete messages posted from now on after this many seconds. Not allowed for workspaces. */
+  disappear_after_s?: number;
+  /** Delete all messages, including existing ones, at this age in seconds. */
+  max_age_s?: number;
+}
+
+/** Omitted fields keep their value. */
+export interface UpdateRoomPreference {
+  favourite?: boolean;
+  level?: NotifyLevel;
+  muted?: boolean;
+}
+
 /** `PATCH /v1/admin/users/{user}`: omitted fields stay unchanged. */
 export interface UpdateUser {
   admin?: boolean;
   /** Disabling an account signs out all its devices. */
   disabled?: boolean;
+}
+
+/** `PATCH /v1/webhooks/{webhook}`: omitted fields keep their values. */
+export interface UpdateWebhook {
+  events?: WebhookEventType[];
+  /** A paused webhook catches up when it is resumed. */
+  paused?: boolean;
+  rooms?: RoomId[];
+  url?: string;
+}
+
+/** `POST /v1/server/users`: omitted fields keep their values. */
+export interface UpsertUser {
+  /** The user's id in your system. It equals the `sub` claim of your JWTs. */
+  external_id: string;
+  custom?: Custom;
+  /** A disabled user is signed out and gets no tokens. */
+  disabled?: boolean;
+  display?: string;
+  /** Defaults to `jwt.issuer`. */
+  issuer?: string;
+  /** The preferred username of a new account. It is adjusted if it is invalid or taken. */
+  name?: string;
+  /** A bcrypt hash to import. It needs the `tokens` scope too, and never replaces a password that was set on this server. */
+  password_hash?: string;
 }
 
 /** A user. */
@@ -940,6 +2189,49 @@ export interface UserStatus {
 export interface Watch {
   id: number;
   users: UserId[];
+}
+
+/** The keys of a Web Push subscription, in base64url. */
+export interface WebPushKeys {
+  p256dh: string;
+  auth: string;
+}
+
+/** An endpoint that receives room events. */
+export interface Webhook {
+  id: IntegrationId;
+  url: string;
+  events: WebhookEventType[];
+  rooms: RoomId[];
+  paused: boolean;
+  created_at: number;
+}
+
+/** The latest 100 successful and 100 failed attempts, newest first. */
+export interface WebhookDeliveries {
+  deliveries: WebhookDelivery[];
+}
+
+/** One delivery attempt. */
+export interface WebhookDelivery {
+  room: RoomId;
+  seq: number;
+  event: WebhookEventType;
+  at: number;
+  duration_ms: number;
+  replay: boolean;
+  /** Absent if the attempt succeeded. */
+  error?: string;
+  /** The HTTP status, if the endpoint responded. */
+  status?: number;
+}
+
+/** The `type` of a webhook payload. */
+export type WebhookEventType = "message.created" | "message.edited" | "message.deleted" | "message.erased" | "reaction.changed" | "pin.changed" | "member.changed" | "room.created" | "room.updated" | "room.deleted";
+
+export interface Webhooks {
+  webhooks: Webhook[];
+  before_send?: BeforeSendHook;
 }
 
 /** A workspace invitation link, without its code. */
@@ -985,10 +2277,14 @@ export const ERRORS: Readonly<Record<ErrorCode, ErrorInfo>> = {
   bad_request: { number: 1000, status: 400, temporary: false, sentence: "invalid request" },
   unknown_event: { number: 1001, status: 400, temporary: false, sentence: "unknown request type" },
   too_long: { number: 1002, status: 413, temporary: false, sentence: "the content exceeds the size limit" },
+  quota_exceeded: { number: 1010, status: 413, temporary: false, sentence: "your storage quota is used up; delete files to free space" },
   unauthenticated: { number: 1100, status: 401, temporary: false, sentence: "authentication required" },
   token_expired: { number: 1101, status: 401, temporary: false, sentence: "the access token has expired; refresh it" },
   wrong_password: { number: 1102, status: 401, temporary: false, sentence: "incorrect username or password" },
   login_revoked: { number: 1103, status: 401, temporary: false, sentence: "this device was signed out" },
+  totp_required: { number: 1110, status: 401, temporary: false, sentence: "a two-factor code is required; repeat the request with `code`" },
+  wrong_code: { number: 1111, status: 401, temporary: false, sentence: "the two-factor code is incorrect or was already used" },
+  reauthentication_required: { number: 1112, status: 403, temporary: false, sentence: "confirm your identity to continue" },
   forbidden: { number: 1200, status: 403, temporary: false, sentence: "your role does not allow this action" },
   not_found: { number: 1201, status: 404, temporary: false, sentence: "not found, or you do not have access" },
   not_member: { number: 1202, status: 403, temporary: false, sentence: "you are not a member of this room" },

@@ -94,12 +94,16 @@ export default {
   'error.rate_limited': 'كان ذلك أسرع من اللازم. انتظر قليلًا ثم حاول مرة أخرى.',
   'error.read_only': 'الخادم لا يقبل رسائل الآن: قرصه شبه ممتلئ. أبلغ من يديره.',
   'error.token_expired': 'انتهت صلاحية جلستك. حاول مرة أخرى.',
+  'error.quota_exceeded': 'مساحة التخزين ممتلئة. احذف بعض الملفات أولًا.',
   'error.too_long': 'هذا أطول مما تسمح به رسالة واحدة.',
   'error.too_many_connections': 'الاتصالات من هنا كثيرة. أغلق صفحة وحاول مرة أخرى.',
   'error.unauthenticated': 'سجّل الدخول أولًا.',
   'error.unavailable': 'الخادم غير متاح مؤقتًا ولم يتمكن من تأكيد الطلب. حاول مرة أخرى بعد لحظات.',
   'error.unknown_event': 'لا يعرف الخادم هذا الطلب. ربما كان أقدم من هذه الصفحة.',
   'error.upgrade': 'هذه الميزة غير متاحة حتى تكتمل ترقية الخادم.',
+  'error.reauthentication_required': 'أكّد هويتك للمتابعة.',
+  'error.totp_required': 'أدخل رمز التحقق.',
+  'error.wrong_code': 'الرمز غير صحيح أو سبق استخدامه.',
   'error.wrong_password': 'الاسم أو كلمة المرور غير صحيحة.',
 
   'header.back': 'العودة إلى المحادثات',
@@ -205,6 +209,11 @@ export default {
 
   'side.foot': 'استضافة ذاتية، بلا تتبع ولا طلبات إلى أطراف أخرى.',
   'side.text': 'قنوات ورسائل مباشرة لفريقك كله، على خادمك الخاص.',
+  'notify.title': 'الإشعارات',
+  'notify.activity': 'النشاط',
+  'notify.favourites': 'المفضلة',
+  'notify.muted': 'مكتومة',
+  'notify.forgot': 'إعادة تعيين كلمة المرور',
   'side.title': 'مكان هادئ\nلفريق كثير العمل.',
 
   'sign.busy': 'لحظة…',

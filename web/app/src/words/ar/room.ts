@@ -1,11 +1,22 @@
 // Arabic text for the conversation view.
 
 export default {
+  'denied.announcement': 'الكتابة في هذه القناة للمشرفين فقط.',
+  'denied.ban': 'هذا الحساب محظور هنا.',
+  'denied.block': 'هذا المستخدم لا يقبل رسائلك.',
+  'denied.ownBlock': 'لقد حجبت هذا المستخدم.',
+  'denied.rule': 'منعتها قاعدة إشراف.',
+  'denied.slow': 'الوضع البطيء مفعّل. انتظر {seconds} ث.',
+  'denied.timeout': 'أنت موقوف مؤقتًا.',
+
   'banner.signOutPending': 'تسجيل الخروج معلّق. أُزيلت رسائلك من هذا الجهاز، وستُلغى الجلسة عند عودة اتصال هذه الصفحة.',
   'code.copied': 'تم النسخ',
   'code.copy': 'نسخ الشيفرة',
   'code.label': 'شيفرة',
   'code.labelIn': 'شيفرة، {language}',
+
+  'keys.search': 'البحث في الرسائل',
+  'thread.reply': 'رد في سلسلة',
 
   'composer.archived': 'هذه المحادثة مؤرشفة: يمكن قراءتها دون الكتابة فيها.',
   'composer.edit': 'تعديل الرسالة',
@@ -62,6 +73,8 @@ export default {
   'list.new': 'جديد',
   'list.newMessages': 'رسائل جديدة',
 
+  'message.blocked': 'رسالة من مستخدم محجوب',
+  'message.reveal': 'عرض',
   'message.copy': 'نسخ النص',
   'message.copyFailed': 'منع المتصفح الوصول إلى الحافظة.',
   'message.deleted': 'محذوفة',
@@ -89,6 +102,7 @@ export default {
   'pins.empty': 'لا شيء مثبت',
   'pins.emptyHint': 'ثبّت رسالة من قائمتها ليجدها الجميع هنا.',
   'pins.offline': 'لا يوجد اتصال: هذا ما تم تحميله من قبل.',
+  files: 'الملفات',
   'pins.title': 'المثبتة',
 
   'quote.deleted': 'رسالة محذوفة',
@@ -117,6 +131,7 @@ export default {
   'asRole.owner': 'مالك',
   'system.archived': 'تمت أرشفة هذه المحادثة',
   'system.changed': 'تم تغيير إعدادات المحادثة',
+  'system.created': 'أُنشئت هذه المحادثة',
   'they.added': 'أضاف {who} إلى المحادثة: {whom}',
   'they.archived': 'أرشف {who} هذه المحادثة',
   'they.became': 'أصبح دور {who}: {role}',

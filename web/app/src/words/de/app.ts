@@ -90,6 +90,7 @@ export default {
   'error.rate_limited': 'Das ging zu schnell. Warte kurz und versuch es dann noch einmal.',
   'error.read_only': 'Der Server nimmt keine Nachrichten an: Seine Platte ist fast voll. Sag es denen, die ihn betreiben.',
   'error.token_expired': 'Deine Sitzung ist abgelaufen. Versuch es noch einmal.',
+  'error.quota_exceeded': 'Der Speicher ist voll. Bitte zuerst Dateien löschen.',
   'error.too_long': 'Das ist länger, als eine Nachricht sein darf.',
   'error.too_many_connections': 'Von hier kommen zu viele Verbindungen. Schließ eine Seite und versuch es noch einmal.',
   'error.unauthenticated': 'Melde dich erst an.',
@@ -97,6 +98,9 @@ export default {
     'Der Server ist vorübergehend nicht verfügbar und konnte die Anfrage nicht bestätigen. Versuch es gleich noch einmal.',
   'error.unknown_event': 'Das kennt der Server nicht. Vielleicht ist er älter als diese Seite.',
   'error.upgrade': 'Diese Funktion gibt es erst, wenn das Server-Upgrade abgeschlossen ist.',
+  'error.reauthentication_required': 'Bestätige deine Identität, um fortzufahren.',
+  'error.totp_required': 'Gib deinen Bestätigungscode ein.',
+  'error.wrong_code': 'Der Code ist falsch oder wurde schon verwendet.',
   'error.wrong_password': 'Der Name oder das Passwort stimmt nicht.',
 
   'header.back': 'Zurück zu den Unterhaltungen',
@@ -202,6 +206,11 @@ export default {
 
   'side.foot': 'Selbst gehostet. Keine Tracker, keine Anfragen an Dritte.',
   'side.text': 'Kanäle und Direktnachrichten für dein ganzes Team, auf deinem eigenen Server.',
+  'notify.title': 'Benachrichtigungen',
+  'notify.activity': 'Aktivität',
+  'notify.favourites': 'Favoriten',
+  'notify.muted': 'stummgeschaltet',
+  'notify.forgot': 'Passwort zurücksetzen',
   'side.title': 'Ein ruhiger Ort\nfür ein Team in Bewegung.',
 
   'sign.busy': 'Einen Moment …',

@@ -1,12 +1,23 @@
 // German text for the conversation view.
 
 export default {
+  'denied.announcement': 'In diesem Kanal kann nur die Moderation schreiben.',
+  'denied.ban': 'Dieses Konto ist hier gesperrt.',
+  'denied.block': 'Diese Person nimmt deine Nachrichten nicht an.',
+  'denied.ownBlock': 'Du hast diese Person blockiert.',
+  'denied.rule': 'Von einer Moderationsregel abgelehnt.',
+  'denied.slow': 'Der langsame Modus ist an. Warte {seconds} s.',
+  'denied.timeout': 'Du hast eine Auszeit.',
+
   'banner.signOutPending':
     'Die Abmeldung steht noch aus. Deine Nachrichten wurden von diesem Gerät entfernt. Die Sitzung wird beendet, sobald diese Seite wieder online ist.',
   'code.copied': 'Kopiert',
   'code.copy': 'Code kopieren',
   'code.label': 'Code',
   'code.labelIn': 'Code, {language}',
+
+  'keys.search': 'Nachrichten suchen',
+  'thread.reply': 'Im Thread antworten',
 
   'composer.archived': 'Diese Unterhaltung ist archiviert und schreibgeschützt.',
   'composer.edit': 'Nachricht bearbeiten',
@@ -56,6 +67,8 @@ export default {
   'list.new': 'Neu',
   'list.newMessages': 'Neue Nachrichten',
 
+  'message.blocked': 'Nachricht einer blockierten Person',
+  'message.reveal': 'Anzeigen',
   'message.copy': 'Text kopieren',
   'message.copyFailed': 'Dein Browser hat den Zugriff auf die Zwischenablage blockiert.',
   'message.deleted': 'gelöscht',
@@ -83,6 +96,7 @@ export default {
   'pins.empty': 'Nichts ist angeheftet',
   'pins.emptyHint': 'Hefte eine Nachricht über ihr Menü an, dann finden sie alle hier wieder.',
   'pins.offline': 'Du bist offline: Das sind die, die schon geladen waren.',
+  files: 'Dateien',
   'pins.title': 'Angeheftet',
 
   'quote.deleted': 'eine gelöschte Nachricht',
@@ -111,6 +125,7 @@ export default {
   'asRole.owner': 'Leitung',
   'system.archived': 'Diese Unterhaltung wurde archiviert',
   'system.changed': 'Die Einstellungen der Unterhaltung wurden geändert',
+  'system.created': 'Diese Unterhaltung wurde erstellt',
   'they.added': '{who} hat {whom} hinzugefügt',
   'they.archived': '{who} hat diese Unterhaltung archiviert',
   'they.became': '{who} hat jetzt die Rolle {role}',

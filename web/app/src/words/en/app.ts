@@ -87,12 +87,16 @@ export default {
   'error.rate_limited': 'Too many requests. Wait a moment and try again.',
   'error.read_only': 'The server is read-only because its disk is nearly full. Contact your administrator.',
   'error.token_expired': 'Your session expired. Try again.',
+  'error.quota_exceeded': 'Your storage is full. Delete some files first.',
   'error.too_long': 'This message is too long.',
   'error.too_many_connections': 'Too many open connections. Close Hubbub on another device and try again.',
   'error.unauthenticated': 'Sign in to continue.',
   'error.unavailable': 'The server is temporarily unavailable and could not confirm the request. Try again in a moment.',
   'error.unknown_event': 'The server does not support this action. It may need an update.',
   'error.upgrade': 'This feature is unavailable until the server upgrade is complete.',
+  'error.reauthentication_required': 'Confirm that it is you to continue.',
+  'error.totp_required': 'Enter your verification code.',
+  'error.wrong_code': 'That code is incorrect or was already used.',
   'error.wrong_password': 'Incorrect username or password.',
 
   'header.back': 'Back to conversations',
@@ -198,6 +202,11 @@ export default {
 
   'side.foot': 'Self-hosted. No trackers or third-party requests.',
   'side.text': 'Channels and direct messages for your whole team, on your own server.',
+  'notify.title': 'Notifications',
+  'notify.activity': 'Activity',
+  'notify.favourites': 'Favourites',
+  'notify.muted': 'muted',
+  'notify.forgot': 'Reset password',
   'side.title': 'A calm place\nfor a busy team.',
 
   'sign.busy': 'One moment…',

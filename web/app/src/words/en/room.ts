@@ -1,12 +1,23 @@
 // English text for the conversation view.
 
 export default {
+  'denied.announcement': 'Only moderators can post in this channel.',
+  'denied.ban': 'This account is banned here.',
+  'denied.block': 'This user does not accept your messages.',
+  'denied.ownBlock': 'You have blocked this user.',
+  'denied.rule': 'Blocked by a moderation rule.',
+  'denied.slow': 'Slow mode is on. Wait {seconds} s.',
+  'denied.timeout': 'You are timed out.',
+
   'banner.signOutPending':
     'Sign-out is pending. Your messages were removed from this device, and the session will be revoked when this page is back online.',
   'code.copied': 'Copied',
   'code.copy': 'Copy code',
   'code.label': 'Code',
   'code.labelIn': 'Code, {language}',
+
+  'keys.search': 'Search messages',
+  'thread.reply': 'Reply in thread',
 
   'composer.archived': 'This conversation is archived and read-only.',
   'composer.edit': 'Edit message',
@@ -56,6 +67,8 @@ export default {
   'list.new': 'New',
   'list.newMessages': 'New messages',
 
+  'message.blocked': 'Message from a blocked user',
+  'message.reveal': 'Show',
   'message.copy': 'Copy text',
   'message.copyFailed': 'Your browser blocked access to the clipboard.',
   'message.deleted': 'deleted',
@@ -83,6 +96,7 @@ export default {
   'pins.empty': 'No pinned messages',
   'pins.emptyHint': 'Pin important messages from the message menu so everyone can find them here.',
   'pins.offline': 'You are offline. Some pinned messages may be missing.',
+  files: 'Files',
   'pins.title': 'Pinned',
 
   'quote.deleted': 'a deleted message',
@@ -112,6 +126,7 @@ export default {
   'asRole.owner': 'an owner',
   'system.archived': 'This conversation was archived',
   'system.changed': 'The conversation settings were updated',
+  'system.created': 'This conversation was created',
   'they.added': '{who} added {whom}',
   'they.archived': '{who} archived this conversation',
   'they.became': '{who} is now {role}',

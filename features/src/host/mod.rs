@@ -1,11 +1,21 @@
-//! The interface between features and the core. No other file of this crate may name `actors`.
+//! The interface between features and the core. Only this folder may name `actors`.
+
+mod batch;
+mod deletion;
+pub(crate) mod moderation;
+mod notices;
+mod notify;
+mod selected;
+mod transfer;
 
 use std::fmt;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+pub(crate) use actors::error::code_of;
+pub use actors::now_ms;
 use actors::{Command, Node, Reply};
-pub(crate) use actors::{CommitListener, View, now_ms};
+pub(crate) use actors::{CommitListener, View};
 use schema::client::{Act, Order};
 use schema::level::FeatureLevel;
 use schema::rest::Landed;
@@ -83,6 +93,16 @@ impl Host {
     /// A page of members, ordered by id.
     pub async fn members(&self, room: RoomId, after: Option<UserId>, limit: usize) -> Result<Vec<(UserId, Role)>, Error> {
         self.node.reader().members(room, after, limit).await
+    }
+
+    /// Checks that the user may perform the action in the room.
+    pub async fn authorize(&self, user: UserId, room: RoomId, action: schema::authz::Action) -> Result<(), ErrorCode> {
+        self.node.authorize(user, room, action).await
+    }
+
+    /// Whether every node of the cluster supports this build's features.
+    pub fn is_upgraded(&self) -> bool {
+        self.node.feature_level() >= FeatureLevel::CURRENT
     }
 
     /// Waits until every node of the cluster supports the level.

@@ -1,0 +1,43 @@
+//! Reads scattered messages of a room, for search results and threads.
+
+use std::collections::HashSet;
+
+use futures_util::future::try_join_all;
+use schema::record::HistoryRow;
+use schema::{Event, EventBody, RoomId};
+use store::Range;
+use store::records::decode;
+
+use super::Reader;
+
+/// Messages read at the same time.
+const CHUNK: usize = 32;
+
+impl Reader {
+    /// The undeleted messages among `seqs`, in that order, and their latest edits, reactions and pins.
+    pub async fn messages_at(&self, room: RoomId, seqs: &[u64]) -> Result<(Vec<Event>, Vec<Event>), store::Error> {
+        let tail = self.tail(room).await?;
+        let (mut messages, mut marks) = (Vec::new(), Vec::new());
+        for chunk in seqs.chunks(CHUNK) {
+            let ranges: Vec<Range> = chunk.iter().map(|seq| Range::one(HistoryRow::key_of(room, *seq))).collect();
+            let stored = self.records.scan_all(ranges).await?;
+            let mut reads = Vec::new();
+            for (seq, rows) in chunk.iter().zip(stored) {
+                let event = match rows.first() {
+                    Some(row) => Some(decode::<HistoryRow>(row)?.0),
+                    None => tail.iter().find(|event| event.seq == *seq).map(|event| Event::clone(event)),
+                };
+                if let Some(event) = event.filter(|event| event.body.is_message()) {
+                    messages.push(event);
+                    reads.push(self.all_marks(room, *seq, *seq, &tail));
+                }
+            }
+            marks.extend(try_join_all(reads).await?.into_iter().flatten());
+        }
+        let (deletions, marks): (Vec<Event>, Vec<Event>) =
+            marks.into_iter().partition(|mark: &Event| matches!(mark.body, EventBody::Delete { .. }));
+        let deleted: HashSet<u64> = deletions.iter().filter_map(|deletion| deletion.body.target()).collect();
+        messages.retain(|message| !deleted.contains(&message.seq));
+        Ok((messages, marks))
+    }
+}

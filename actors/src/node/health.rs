@@ -1,0 +1,29 @@
+//! Health checks of the background work on this node's journals.
+
+use schema::SlotId;
+
+use super::Node;
+use crate::journal::Tail;
+
+impl Node {
+    /// Fails while the events of a served slot cannot be written to history.
+    pub fn check_projection(&self) -> Result<(), String> {
+        self.check_slots(|tail| tail.projection_failure.get())
+    }
+
+    /// Fails while the journal of a served slot cannot be trimmed.
+    pub fn check_trim(&self) -> Result<(), String> {
+        self.check_slots(|tail| tail.trim_failure.get())
+    }
+
+    fn check_slots(&self, failure: fn(&Tail) -> Option<store::Error>) -> Result<(), String> {
+        let reader = self.reader();
+        let served = (0..reader.slots()).map(SlotId).filter(|slot| reader.is_serving(*slot));
+        let mut failed = served.filter_map(|slot| Some((slot.0, failure(reader.slot_tail(slot))?)));
+        match (failed.next(), failed.count()) {
+            (None, _) => Ok(()),
+            (Some((slot, error)), 0) => Err(format!("failing for slot {slot}: {error}")),
+            (Some((slot, error)), more) => Err(format!("failing for slot {slot} and {more} more: {error}")),
+        }
+    }
+}

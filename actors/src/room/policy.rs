@@ -1,0 +1,55 @@
+//! Lets a feature refuse events that a room would otherwise admit.
+//!
+//! The room consults the policy last, after duplicate detection and authorisation. A retry of an admitted request never reaches it.
+
+use futures_util::future::BoxFuture;
+use schema::{ErrorCode, Event};
+
+use super::state::State;
+use crate::error::Refused;
+
+/// Stands for a [`Denial`] in the core's outcome.
+pub(super) const DENIED: Refused = Refused { code: ErrorCode::Forbidden, why: "refused by moderation" };
+
+pub trait Policy: Send + Sync {
+    /// Runs in the room's actor, so it must not block. After [`Review::Allow`] the event is submitted, but may still fail to commit.
+    fn review(&self, candidate: &Candidate<'_>) -> Review;
+}
+
+/// An event that is about to be admitted.
+pub struct Candidate<'a> {
+    pub event: &'a Event,
+    /// The room before the event.
+    pub room: &'a State,
+    /// Whether the sender moderates the room. `None` until the policy returns [`Review::NeedRole`].
+    pub is_moderator: Option<bool>,
+    /// If set, a denial is reviewed again once the node has confirmed that it owns the room, and must have no side effects yet.
+    pub is_provisional: bool,
+}
+
+pub enum Review {
+    Allow,
+    Deny(Denial),
+    /// Review again with [`Candidate::is_moderator`] set. In a channel this reads the workspace.
+    NeedRole,
+    /// Review again when the future completes. The sender's later requests wait, and other users continue.
+    Wait(BoxFuture<'static, Result<(), ErrorCode>>),
+}
+
+/// Sent as `forbidden`, which every released client decodes and does not retry.
+#[derive(Clone, Debug)]
+pub struct Denial {
+    pub message: String,
+    pub retry_after_ms: Option<u32>,
+}
+
+/// A [`Review`] without the parts that only the actor needs.
+pub(super) enum Ruling {
+    Allow,
+    Deny,
+    NeedRole,
+    Wait,
+}
+
+/// Receives the candidate, the token of its request, and the tokens of retries that wait for the same answer.
+pub(super) type Gate<'a> = dyn FnMut(&Candidate<'_>, u64, &[u64]) -> Ruling + 'a;

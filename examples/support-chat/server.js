@@ -1,0 +1,44 @@
+// The shop's HTTP server.
+
+import { readFile } from 'node:fs/promises';
+import { createServer } from 'node:http';
+import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { WebhookVerificationError } from '@hubbub/sdk';
+import { customerOf, logIn } from './accounts.js';
+import { chatSession, subscribe } from './support.js';
+
+const port = Number(process.env.PORT ?? 3000);
+const origin = `http://127.0.0.1:${port}`;
+const onWebhook = await subscribe(`${origin}/webhook`);
+
+/** @type {(request: import('node:http').IncomingMessage) => Promise<[status: number, headers?: Record<string, string>, body?: string]>} */
+async function route(request) {
+  const { pathname } = new URL(request.url ?? '/', origin);
+  if (pathname === '/login') {
+    const form = new URLSearchParams(await text(request));
+    const cookie = logIn(form.get('name') ?? '', form.get('password') ?? '');
+    return cookie ? [303, { 'set-cookie': cookie, location: '/' }] : [303, { location: '/#wrong' }];
+  }
+  if (pathname === '/chat-session') {
+    const customer = customerOf(request.headers.cookie);
+    return customer ? [200, { 'cache-control': 'no-store' }, JSON.stringify(await chatSession(customer))] : [401];
+  }
+  if (pathname === '/webhook') {
+    await onWebhook(await text(request), request.headers);
+    return [204];
+  }
+  const isScript = /^\/(public|node_modules)\/.*\.m?js$/.test(pathname);
+  const file = await readFile(join(import.meta.dirname, isScript ? pathname : 'public/index.html'), 'utf8').catch(() => null);
+  return file === null ? [404] : [200, { 'content-type': isScript ? 'text/javascript' : 'text/html' }, file];
+}
+
+createServer(async (request, response) => {
+  try {
+    const [status, headers, body] = await route(request);
+    response.writeHead(status, headers).end(body);
+  } catch (error) {
+    console.error(error);
+    response.writeHead(error instanceof WebhookVerificationError ? 401 : 500).end();
+  }
+}).listen(port, '127.0.0.1', () => console.log(`Support chat: ${origin}`));

@@ -1,0 +1,55 @@
+//! Records moderator actions from the change feed, which sees them whether they came over a socket or over REST.
+
+use std::sync::Arc;
+
+use schema::rest::AuditActor;
+use schema::{Event, EventBody, Role, RoomId, UserId};
+
+use super::{Audit, entry};
+use crate::derive_cmid;
+use crate::feed::Consumer;
+
+impl Consumer for Audit {
+    fn name(&self) -> &'static str {
+        "audit"
+    }
+
+    fn wants(&self, event: &Event) -> bool {
+        let is_relevant = match &event.body {
+            // Users who make themselves owner are recovering a channel.
+            EventBody::Member { user, role, .. } => *user != event.user || *role == Some(Role::Owner),
+            body => matches!(body, EventBody::Delete { .. } | EventBody::Settings(_) | EventBody::RoomDeleted { .. }),
+        };
+        is_relevant && event.user != UserId::SYSTEM && !event.room.is_direct()
+    }
+
+    async fn handle(&self, room: RoomId, events: &[Arc<Event>]) -> anyhow::Result<()> {
+        let mut entries = Vec::new();
+        for event in events {
+            let (action, mut targets) = match &event.body {
+                EventBody::Delete { target, .. } => {
+                    let message = self.host.events(room, *target, *target).await?.pop();
+                    let Some(message) = message.filter(|message| message.user != event.user) else { continue };
+                    ("room.deleteMessage", vec![("user", message.user.to_string()), ("seq", target.to_string())])
+                }
+                EventBody::Member { user, role: None, .. } => ("room.removeMember", vec![("user", user.to_string())]),
+                EventBody::Member { user, role: Some(role), .. } => {
+                    ("room.setMember", vec![("user", user.to_string()), ("role", format!("{role:?}").to_lowercase())])
+                }
+                EventBody::Settings(settings) => {
+                    ("room.changeSettings", vec![("public", settings.public.to_string()), ("archived", settings.archived.to_string())])
+                }
+                EventBody::RoomDeleted { .. } => ("room.delete", Vec::new()),
+                _ => continue,
+            };
+            targets.push(("room", room.to_string()));
+            // The id depends on the event alone, so a replay writes the same row.
+            let unique = derive_cmid(&[room.as_bytes(), &event.seq.to_be_bytes()]).0;
+            entries.push(entry(event.at, unique, AuditActor::User(event.user), action, &targets));
+        }
+        if !entries.is_empty() {
+            self.write(Some(room), &entries).await?;
+        }
+        Ok(())
+    }
+}

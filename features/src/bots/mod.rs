@@ -1,0 +1,84 @@
+//! Bot accounts and their incoming webhooks.
+
+mod incoming;
+pub mod slack;
+
+use schema::record::{BotRecord, CommandRecord, IncomingWebhookRecord, Record};
+use schema::{ErrorCode, UserId};
+use serde_json::Value;
+use store::{Expect, Records, RecordsExt};
+
+use crate::Error;
+use crate::integrations::{Registry, rows, validate};
+use crate::personal::{BoxFuture, PersonalData};
+
+const BOTS_MAX: usize = 1_000;
+
+pub async fn is_bot(records: &dyn Records, user: UserId) -> Result<bool, store::Error> {
+    Ok(records.get(BotRecord::key_of(&user)).await?.is_some())
+}
+
+#[derive(Clone)]
+pub struct Bots {
+    registry: Registry,
+}
+
+impl Bots {
+    pub fn new(registry: Registry) -> Self {
+        Self { registry }
+    }
+
+    pub fn list(&self) -> Vec<UserId> {
+        self.registry.current().bots.clone()
+    }
+
+    pub fn check_capacity(&self) -> Result<(), Error> {
+        validate::capacity("bots", self.registry.current().bots.len(), BOTS_MAX)
+    }
+
+    /// Errors: `NotFound` unless the account is a bot.
+    pub async fn require(&self, user: UserId) -> Result<(), Error> {
+        if is_bot(self.registry.host.records(), user).await? { Ok(()) } else { Err(Error::new(ErrorCode::NotFound, "no bot has this id")) }
+    }
+
+    pub async fn register(&self, user: UserId) -> Result<(), Error> {
+        self.registry.host.records().store(&BotRecord { user }, Expect::Absent).await?;
+        self.registry.publish().await
+    }
+
+    /// Also deletes the bot's incoming webhooks and commands.
+    pub async fn unregister(&self, user: UserId) -> Result<(), Error> {
+        let host = &self.registry.host;
+        for webhook in self.incoming_webhooks().await? {
+            if webhook.bot == user {
+                host.records().delete(IncomingWebhookRecord::key_of(&webhook.id)).await?;
+            }
+        }
+        for record in rows::list::<CommandRecord>(host, CommandRecord::partition()).await? {
+            if record.command.bot == Some(user) {
+                host.records().delete(record.key()).await?;
+            }
+        }
+        host.records().delete(BotRecord::key_of(&user)).await?;
+        self.registry.publish().await
+    }
+}
+
+impl PersonalData for Bots {
+    fn name(&self) -> &'static str {
+        "bot"
+    }
+
+    fn export(&self, _: UserId) -> BoxFuture<'_, anyhow::Result<Value>> {
+        Box::pin(async { Ok(Value::Null) })
+    }
+
+    fn erase(&self, user: UserId) -> BoxFuture<'_, anyhow::Result<()>> {
+        Box::pin(async move {
+            if is_bot(self.registry.host.records(), user).await? {
+                self.unregister(user).await?;
+            }
+            Ok(())
+        })
+    }
+}

@@ -1,0 +1,135 @@
+//! Daily counts of messages and shared files.
+//!
+//! Each node counts its own commits in memory and stores its totals periodically, so a post costs no store call.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use metrics::{Counter, counter};
+use parking_lot::Mutex;
+use schema::record::{EngagementRow, Record};
+use schema::rest::{EngagementDay, EngagementSummary};
+use schema::{Event, EventBody, SlotId, UserId};
+use store::{Range, RecordsExt, Write};
+use uuid::Uuid;
+
+use crate::host::CommitListener;
+use crate::personal::BoxFuture;
+use crate::{Error, Host, now_ms};
+
+const DAY_MS: u64 = 86_400_000;
+const DAYS: u32 = 30;
+const SAVE_EVERY: Duration = Duration::from_secs(10);
+const PROCESSES_PER_DAY_MAX: usize = 5_000;
+
+/// Estimated numbers of distinct users.
+pub struct ActiveCounts {
+    /// By UTC day, counted from 1970.
+    pub days: BTreeMap<u32, u64>,
+    pub week: u64,
+    pub month: u64,
+}
+
+pub trait ActiveUsers: Send + Sync + 'static {
+    fn counts(&self) -> BoxFuture<'_, Result<ActiveCounts, store::Error>>;
+    /// Whether the user is a monitoring probe, whose messages do not count.
+    fn is_synthetic(&self, user: UserId) -> bool;
+}
+
+pub struct Engagement {
+    host: Host,
+    users: Box<dyn ActiveUsers>,
+    process: u64,
+    /// Each day's totals, and how many of its messages are stored.
+    days: Mutex<BTreeMap<u32, (EngagementRow, u64)>>,
+    messages: Counter,
+    media: Counter,
+}
+
+impl Engagement {
+    /// Counts the commits from now on.
+    pub fn new(host: Host, users: impl ActiveUsers) -> Arc<Self> {
+        let engagement = Arc::new(Self {
+            host,
+            users: Box::new(users),
+            process: Uuid::new_v4().as_u64_pair().0,
+            days: Mutex::default(),
+            messages: counter!(description: "Messages posted, without imported and canary messages.", "hubbub_engagement_messages_total"),
+            media: counter!(description: "Files attached to posted messages.", "hubbub_engagement_media_total"),
+        });
+        engagement.host.listen(Arc::<Self>::downgrade(&engagement));
+        engagement
+    }
+
+    pub async fn run(self: Arc<Self>) {
+        loop {
+            tokio::time::sleep(SAVE_EVERY).await;
+            self.save().await;
+        }
+    }
+
+    /// Stores the totals that have changed.
+    pub async fn save(&self) {
+        let changed: Vec<EngagementRow> =
+            self.days.lock().values().filter(|(row, saved)| row.messages > *saved).map(|(row, _)| *row).collect();
+        if changed.is_empty() || !self.host.is_upgraded() {
+            return;
+        }
+        let writes: Vec<Write> = changed.iter().map(|row| Write::put(row, row.messages)).collect();
+        if let Err(error) = self.host.records().put_many(writes).await {
+            tracing::warn!(%error, "failed to save engagement counts; will retry");
+            return;
+        }
+        let mut days = self.days.lock();
+        for row in changed {
+            days.entry(row.day).and_modify(|(_, saved)| *saved = row.messages);
+        }
+        days.retain(|day, _| day + DAYS > today());
+    }
+
+    pub async fn summary(&self) -> Result<EngagementSummary, Error> {
+        self.save().await;
+        let (active, today, mut days) = (self.users.counts().await?, today(), Vec::new());
+        for day in today.saturating_sub(DAYS - 1)..=today {
+            let partition = EngagementRow { day, ..EngagementRow::default() }.key();
+            let rows = self.host.records().list::<EngagementRow>(Range::all(partition, PROCESSES_PER_DAY_MAX)).await?;
+            days.push(EngagementDay {
+                at: u64::from(day) * DAY_MS,
+                active_users: active.days.get(&day).copied().unwrap_or(0),
+                messages: rows.iter().map(|(row, _)| row.messages).sum(),
+                media: rows.iter().map(|(row, _)| row.media).sum(),
+            });
+        }
+        Ok(EngagementSummary { days, active_week: active.week, active_month: active.month })
+    }
+}
+
+impl CommitListener for Engagement {
+    fn committed(&self, _: SlotId, events: &[Arc<Event>]) {
+        let (mut messages, mut media) = (0, 0);
+        for event in events {
+            if let EventBody::Message(message) = &event.body
+                && message.origin.is_none()
+                && !self.users.is_synthetic(event.user)
+            {
+                messages += 1;
+                media += message.attachments.len() as u64;
+            }
+        }
+        if messages > 0 {
+            self.messages.increment(messages);
+            self.media.increment(media);
+            let (day, mut days) = (today(), self.days.lock());
+            let (row, _) = days.entry(day).or_insert((EngagementRow { day, process: self.process, messages: 0, media: 0 }, 0));
+            row.messages += messages;
+            row.media += media;
+        }
+    }
+
+    fn opened(&self, _: SlotId) {}
+}
+
+fn today() -> u32 {
+    (now_ms() / DAY_MS) as u32
+}

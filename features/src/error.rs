@@ -1,0 +1,37 @@
+//! The error that a feature returns to an API caller.
+
+use schema::ErrorCode;
+
+use crate::host::{Rejected, code_of};
+
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{detail}")]
+pub struct Error {
+    pub code: ErrorCode,
+    /// One sentence that the caller may see.
+    pub detail: String,
+}
+
+impl Error {
+    pub fn new(code: ErrorCode, detail: impl Into<String>) -> Self {
+        Self { code, detail: detail.into() }
+    }
+}
+
+impl From<ErrorCode> for Error {
+    fn from(code: ErrorCode) -> Self {
+        Self::new(code, code.sentence())
+    }
+}
+
+impl From<store::Error> for Error {
+    fn from(error: store::Error) -> Self {
+        code_of(error).into()
+    }
+}
+
+impl From<Rejected> for Error {
+    fn from(Rejected(refusal): Rejected) -> Self {
+        Self::new(refusal.code, refusal.message)
+    }
+}

@@ -1,0 +1,124 @@
+//! Images outside messages: profile and room pictures, and a workspace's custom emoji and stickers.
+
+use schema::limits::NAME_BYTES_MAX;
+use schema::record::{AssetEntry, AssetList, AssetScope, Record};
+use schema::rest::CustomEmoji;
+use schema::{ErrorCode, FileId, RoomId, UserId};
+use store::RecordsExt;
+
+use super::{ByteStream, Destination, Files, NewUpload};
+use crate::Error;
+
+const EMOJI_MAX: usize = 5000;
+const EMOJI_NAME_MAX: usize = 48;
+
+impl Files {
+    pub async fn picture_url(&self, scope: AssetScope) -> Result<Option<String>, Error> {
+        Ok(self.entries(scope).await?.first().map(|entry| self.asset_link(entry.file)))
+    }
+
+    pub async fn set_picture(&self, owner: UserId, scope: AssetScope, length: u64, body: ByteStream) -> Result<(), Error> {
+        let new = NewUpload { owner, destination: Destination::Asset(scope), name: "picture", declared_type: "", length };
+        let entry = AssetEntry { file: self.upload(new, body).await?.id, name: String::new(), pack: None };
+        let (before, _) = self.modify(AssetList::empty(scope), |list| list.entries = vec![entry.clone()]).await?;
+        self.keep(scope, entry.file).await?;
+        for replaced in before.entries {
+            if replaced != entry {
+                self.remove_asset(scope, replaced.file).await?;
+            }
+        }
+        Ok(())
+    }
+
+    pub async fn remove_picture(&self, scope: AssetScope) -> Result<(), Error> {
+        for entry in self.entries(scope).await? {
+            self.remove_asset(scope, entry.file).await?;
+        }
+        Ok(())
+    }
+
+    pub async fn emoji(&self, workspace: RoomId) -> Result<Vec<CustomEmoji>, Error> {
+        Ok(self.entries(AssetScope::Emoji(workspace)).await?.into_iter().map(|entry| self.describe_emoji(entry)).collect())
+    }
+
+    /// With a `pack`, adds a sticker.
+    pub async fn add_emoji(
+        &self,
+        owner: UserId,
+        workspace: RoomId,
+        name: &str,
+        pack: Option<&str>,
+        length: u64,
+        body: ByteStream,
+    ) -> Result<CustomEmoji, Error> {
+        let (scope, (name, pack)) = (AssetScope::Emoji(workspace), validate_names(name, pack)?);
+        let new = NewUpload { owner, destination: Destination::Asset(scope), name: &name, declared_type: "", length };
+        let file = self.upload(new, body).await?.id;
+        let entry = AssetEntry { file, name, pack };
+        let is_taken = |list: &AssetList| list.entries.iter().any(|other| other.name == entry.name && other.pack == entry.pack);
+        let add = |list: &mut AssetList| {
+            if !is_taken(list) && list.entries.len() < EMOJI_MAX {
+                list.entries.push(entry.clone());
+            }
+        };
+        let (_, list) = self.modify(AssetList::empty(scope), add).await?;
+        if !list.entries.contains(&entry) {
+            self.discard(file, owner).await?;
+            let full = Error::new(ErrorCode::TooLong, format!("a workspace can have {EMOJI_MAX} emoji and stickers; remove some first"));
+            return Err(if is_taken(&list) { ErrorCode::NameTaken.into() } else { full });
+        }
+        self.keep(scope, file).await?;
+        Ok(self.describe_emoji(entry))
+    }
+
+    /// Does nothing to a file of another scope.
+    pub async fn remove_asset(&self, scope: AssetScope, id: FileId) -> Result<(), Error> {
+        match self.record(id).await? {
+            Some(file) if file.asset == Some(scope) => self.discard(id, file.owner).await,
+            _ => self.unlink(scope, id).await,
+        }
+    }
+
+    pub(super) async fn unlink(&self, scope: AssetScope, file: FileId) -> Result<(), Error> {
+        let (before, after) = self.modify(AssetList::empty(scope), |list| list.entries.retain(|entry| entry.file != file)).await?;
+        if before != after {
+            self.announce(scope);
+        }
+        Ok(())
+    }
+
+    async fn keep(&self, scope: AssetScope, id: FileId) -> Result<(), Error> {
+        self.update(id, |file| file.expires_at = None).await?;
+        self.announce(scope);
+        Ok(())
+    }
+
+    fn announce(&self, scope: AssetScope) {
+        match scope {
+            AssetScope::UserPicture(user) => self.0.host.signal_user(user, "picture", format!("users/{user}")),
+            AssetScope::RoomPicture(room) => self.0.host.signal_room(room, "picture", format!("rooms/{room}")),
+            AssetScope::Emoji(workspace) => self.0.host.signal_room(workspace, "emoji", ""),
+        }
+    }
+
+    async fn entries(&self, scope: AssetScope) -> Result<Vec<AssetEntry>, Error> {
+        let list = self.0.host.records().fetch::<AssetList>(AssetList::empty(scope).key()).await?;
+        Ok(list.map(|(list, _)| list.entries).unwrap_or_default())
+    }
+
+    fn describe_emoji(&self, AssetEntry { file, name, pack }: AssetEntry) -> CustomEmoji {
+        CustomEmoji { file, name, pack, url: self.asset_link(file) }
+    }
+}
+
+fn validate_names(name: &str, pack: Option<&str>) -> Result<(String, Option<String>), Error> {
+    let name = name.trim().trim_matches(':').to_ascii_lowercase();
+    if !(1..=EMOJI_NAME_MAX).contains(&name.len()) || !name.chars().all(|c| c.is_ascii_alphanumeric() || "_+-".contains(c)) {
+        return Err(Error::new(ErrorCode::BadRequest, format!("`name` must have 1 to {EMOJI_NAME_MAX} of a-z, 0-9, _, + and -")));
+    }
+    let pack = pack.map(str::trim).filter(|pack| !pack.is_empty());
+    if pack.is_some_and(|pack| pack.len() > NAME_BYTES_MAX || pack.contains(char::is_control)) {
+        return Err(Error::new(ErrorCode::BadRequest, format!("`pack` must be one line of at most {NAME_BYTES_MAX} bytes")));
+    }
+    Ok((name, pack.map(str::to_owned)))
+}

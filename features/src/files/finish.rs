@@ -1,0 +1,102 @@
+//! Makes a complete upload ready: detects its type, and gives an image its preview. Nothing is served before this step.
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use bytes::Bytes;
+use media::picture::{self, Fit, Picture, Preview};
+use media::sniff;
+use schema::ErrorCode;
+use schema::record::{AssetScope, FileRecord, FileRendition, FileState};
+
+use super::Files;
+use crate::Error;
+
+pub(super) const PLAIN_TYPE: &str = "application/octet-stream";
+pub(super) const PREVIEW_FIT: Fit = Fit::Within(960);
+/// A larger animated emoji or sticker is reduced to its first frame.
+const ANIMATED_EMOJI_BYTES_MAX: usize = 2 << 20;
+
+impl Files {
+    /// Does nothing unless all bytes have arrived. Reads call it too, because a node can die between the last byte and this step.
+    pub async fn finish(&self, file: FileRecord) -> Result<FileRecord, Error> {
+        if file.state != FileState::Uploading || file.size() < file.upload_length {
+            return Ok(file);
+        }
+        match Box::pin(self.inspect(&file)).await {
+            Ok(ready) => Ok(ready),
+            // A concurrent call may have finished the file and deleted the parts that this one was reading.
+            Err(error) if error.code.is_temporary() => self.ready(file.id).await?.ok_or(error),
+            Err(error) => self.discard(file.id, file.owner).await.and(Err(error)),
+        }
+    }
+
+    async fn inspect(&self, file: &FileRecord) -> Result<FileRecord, Error> {
+        let head = self.read_to_vec(file, 0..sniff::HEAD_BYTES).await?;
+        let mut content_type = sniff::content_type(&head, &file.content_type).unwrap_or(PLAIN_TYPE);
+        if content_type.starts_with("image/") {
+            if let Some(ready) = self.finish_image(file, content_type).await? {
+                return Ok(ready);
+            }
+            content_type = PLAIN_TYPE;
+        }
+        if file.asset.is_some() {
+            return Err(Error::new(ErrorCode::BadRequest, "the image cannot be read; use a JPEG, PNG, WebP or GIF file"));
+        }
+        if content_type.starts_with("video/") && self.0.settings.ffmpeg.is_some() {
+            self.0.video_jobs.schedule(0, Bytes::copy_from_slice(file.id.as_bytes())).await?;
+        }
+        self.commit(file.id, &[], |current| (current.state, current.content_type) = (FileState::Ready, content_type.into())).await
+    }
+
+    /// `None` if the file is not usable as an image.
+    async fn finish_image(&self, file: &FileRecord, content_type: &str) -> Result<Option<FileRecord>, Error> {
+        if file.size() > picture::FILE_BYTES_MAX {
+            return Ok(None);
+        }
+        let fit = match file.asset {
+            None => PREVIEW_FIT,
+            Some(AssetScope::Emoji(_)) => Fit::Within(320),
+            Some(AssetScope::UserPicture(_) | AssetScope::RoomPicture(_)) => Fit::Square(256),
+        };
+        let permit = self.0.images.clone().acquire_owned().await.map_err(|_| ErrorCode::Internal)?;
+        let input = self.read_to_vec(file, 0..file.size()).await?;
+        // The thread owns the permit, because it keeps running if the request is cancelled.
+        let decoded = tokio::task::spawn_blocking(move || (picture::process(input, fit), permit)).await;
+        let (processed, _permit) = decoded.map_err(|_| Error::new(ErrorCode::BadRequest, "the image is damaged"))?;
+        let processed = processed.map_err(|excess| Error::new(ErrorCode::TooLong, excess.to_string()))?;
+        let Some(Picture { stripped, preview }) = processed else { return Ok(None) };
+        let animated = stripped.frames > 1;
+        let mut ready = FileRecord { state: FileState::Ready, content_type: content_type.into(), animated, ..file.clone() };
+        let content = match (file.asset, preview) {
+            (None, None) => stripped.bytes,
+            (None, Some(preview)) => {
+                self.write_preview(&mut ready, preview).await?;
+                stripped.bytes
+            }
+            (Some(_), None) => return Ok(None),
+            (Some(AssetScope::Emoji(_)), Some(_)) if animated && stripped.bytes.len() <= ANIMATED_EMOJI_BYTES_MAX => stripped.bytes,
+            (Some(_), Some(preview)) => {
+                (ready.content_type, ready.animated) = (preview.content_type.into(), false);
+                preview.bytes
+            }
+        };
+        ready.parts = self.write_parts(file.id, content).await?;
+        let preview_parts = ready.preview.as_ref().map(|preview| preview.parts.clone()).unwrap_or_default();
+        let touched = [file.parts.clone(), ready.parts.clone(), preview_parts].concat();
+        let replace = |current: &mut FileRecord| {
+            if current.state == FileState::Uploading {
+                current.clone_from(&ready);
+            }
+        };
+        self.commit(file.id, &touched, replace).await.map(Some)
+    }
+
+    /// Stores the preview's content and describes it in `file`, which the caller commits.
+    pub(super) async fn write_preview(&self, file: &mut FileRecord, preview: Preview) -> Result<(), Error> {
+        let parts = self.write_parts(file.id, preview.bytes).await?;
+        file.preview = Some(FileRendition { content_type: preview.content_type.into(), parts });
+        file.dimensions = Some((preview.width, preview.height));
+        file.placeholder = Some(STANDARD.encode(preview.placeholder));
+        Ok(())
+    }
+}

@@ -1,0 +1,153 @@
+//! Tracks which messages carry which files: posting keeps a file, and deleting its last message removes it.
+
+use std::sync::Arc;
+
+use quick_cache::sync::Cache;
+use schema::record::{ERASURE_STAMP, FileBucket, FileRecord, FileState, MessageFiles, Record};
+use schema::rest::{SharedFile, SharedFiles};
+use schema::{ErrorCode, Event, EventBody, FileId, RoomId, UserId};
+use store::{Range, RecordsExt, Write};
+
+use super::Files;
+use crate::Error;
+use crate::feed::Consumer;
+
+/// Later messages still show the file, but do not keep it.
+const MESSAGES_MAX: usize = 10_000;
+const BUCKETS_MAX: usize = 10_000;
+const UNHANDLED_MAX: usize = 4096;
+
+pub struct Tracker {
+    files: Files,
+    /// The author and files of each message, noted at its commit: history no longer has them if the message is deleted before the
+    /// feed reads it. After a crash, such files expire like any upload that was never posted.
+    unhandled: Cache<(RoomId, u64), (UserId, Vec<FileId>)>,
+}
+
+impl Tracker {
+    pub fn new(files: Files) -> Self {
+        Self { files, unhandled: Cache::new(UNHANDLED_MAX) }
+    }
+}
+
+impl Consumer for Tracker {
+    fn name(&self) -> &'static str {
+        "files"
+    }
+
+    fn wants(&self, event: &Event) -> bool {
+        let ids = attached(event);
+        if ids.is_empty() {
+            return matches!(event.body, EventBody::Delete { .. });
+        }
+        self.unhandled.insert((event.room, event.seq), (event.user, ids));
+        true
+    }
+
+    /// No file precedes a room's first bucket, which is written when an upload starts.
+    async fn bootstrap(&self, room: RoomId, head: u64) -> anyhow::Result<u64> {
+        let first = self.files.0.host.records().list::<FileBucket>(Range::all(FileBucket::of(room, 0).key(), 1)).await?;
+        Ok(first.first().map_or(head, |(bucket, _)| bucket.first_seq.min(head)))
+    }
+
+    async fn handle(&self, room: RoomId, events: &[Arc<Event>]) -> anyhow::Result<()> {
+        for event in events {
+            let seq = if let EventBody::Delete { target, .. } = event.body {
+                if let Some((author, ids)) = self.unhandled.get(&(room, target)) {
+                    self.files.attach(room, target, author, &ids).await?;
+                }
+                self.files.detach(room, target).await?;
+                target
+            } else {
+                self.files.attach(room, event.seq, event.user, &attached(event)).await?;
+                event.seq
+            };
+            self.unhandled.remove(&(room, seq));
+        }
+        Ok(())
+    }
+}
+
+pub fn attached(event: &Event) -> Vec<FileId> {
+    match &event.body {
+        EventBody::Message(message) => message.attachments.iter().map(|attachment| attachment.id).collect(),
+        _ => Vec::new(),
+    }
+}
+
+impl Files {
+    /// Marks the room as having files and returns its head.
+    pub(super) async fn track(&self, room: RoomId) -> Result<u64, Error> {
+        let head = self.0.host.room(room).await?.ok_or(ErrorCode::NotFound)?.head;
+        self.0.host.records().put_many(vec![Write::put(&FileBucket::of(room, head), 1)]).await?;
+        Ok(head)
+    }
+
+    /// Only files that the author uploaded to this room count. Nobody can therefore keep or remove another user's file.
+    pub(super) async fn attach(&self, room: RoomId, seq: u64, author: UserId, ids: &[FileId]) -> Result<(), Error> {
+        let records = self.0.host.records();
+        let mut files = Vec::new();
+        for file in self.all_ready(ids).await? {
+            if file.room == Some(room) && file.owner == author && !files.contains(&file.id) {
+                files.push(file.id);
+            }
+        }
+        if files.is_empty() {
+            return Ok(());
+        }
+        // The row comes first: without it, a deletion would not find the files.
+        let row = MessageFiles { room, seq, files };
+        records.put_many(vec![Write::put(&FileBucket::of(room, seq), 1), Write::put(&row, row.files.len() as u64)]).await?;
+        records.sync().await?;
+        for id in row.files {
+            let keep = |file: &mut FileRecord| {
+                if !file.messages.contains(&seq) && file.messages.len() < MESSAGES_MAX {
+                    file.messages.push(seq);
+                    file.expires_at = None;
+                }
+            };
+            self.update(id, keep).await?;
+        }
+        Ok(())
+    }
+
+    async fn detach(&self, room: RoomId, seq: u64) -> Result<(), Error> {
+        let records = self.0.host.records();
+        let Some((row, _)) = records.fetch::<MessageFiles>(MessageFiles::key_of(room, seq)).await? else { return Ok(()) };
+        for &id in &row.files {
+            let release = |file: &mut FileRecord| {
+                file.messages.retain(|message| *message != seq);
+                if file.messages.is_empty() {
+                    file.state = FileState::Removing;
+                }
+            };
+            if self.update(id, release).await?.is_none()
+                && let Some(file) = self.record(id).await?
+            {
+                self.discard(id, file.owner).await?;
+            }
+        }
+        Ok(records.put_many(vec![Write::delete(row.key(), ERASURE_STAMP)]).await?)
+    }
+
+    /// The files of up to `limit` messages before the given seq, newest first.
+    pub async fn list(&self, room: RoomId, before: u64, limit: usize) -> Result<SharedFiles, Error> {
+        let (records, end) = (self.0.host.records(), before.to_be_bytes().to_vec());
+        let buckets = Range::all(FileBucket::of(room, 0).key(), BUCKETS_MAX).to(end.clone()).newest_first();
+        let mut rows: Vec<(MessageFiles, u64)> = Vec::new();
+        for (bucket, _) in records.list::<FileBucket>(buckets).await? {
+            let range = Range::all(MessageFiles::key_of(room, bucket.first_seq), limit - rows.len()).to(end.clone()).newest_first();
+            rows.extend(records.list::<MessageFiles>(range).await?);
+            if rows.len() == limit {
+                break;
+            }
+        }
+        let ids: Vec<FileId> = rows.iter().flat_map(|(row, _)| row.files.clone()).collect();
+        let (ready, mut files) = (self.all_ready(&ids).await?, Vec::new());
+        for (row, _) in &rows {
+            let found = row.files.iter().filter_map(|id| ready.iter().find(|file| file.id == *id));
+            files.extend(found.map(|file| SharedFile { seq: row.seq, file: self.describe(file) }));
+        }
+        Ok(SharedFiles { files, before: rows.last().filter(|_| rows.len() == limit).map(|(row, _)| row.seq) })
+    }
+}

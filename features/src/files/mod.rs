@@ -1,0 +1,104 @@
+//! Attachments, profile and room pictures, custom emoji and stickers.
+//!
+//! A file's record is the source of truth and changes only by conditional writes. Content is stored before a record names it and
+//! deleted before the record goes. Every upload starts with an expiry job, which cleans up after any crash.
+//!
+//! Methods check no permissions unless they say so.
+
+mod assets;
+mod finish;
+mod links;
+mod messages;
+mod name;
+mod permits;
+mod personal;
+mod quota;
+mod removal;
+mod rows;
+mod upload;
+mod video;
+
+use std::io;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use aws_lc_rs::hmac;
+pub use media::storage::{Bucket, ByteStream, Storage};
+pub use media::video::Ffmpeg;
+use schema::{ErrorCode, FileId};
+use tokio::sync::Semaphore;
+use tokio::task::JoinSet;
+
+pub use links::{Content, Variant};
+pub use upload::{Destination, NewUpload, is_archive};
+
+use crate::{Error, Host, feed, jobs};
+
+pub struct Settings {
+    /// `None` in a cluster without shared storage.
+    pub storage: Option<Storage>,
+    pub link_secret: [u8; 32],
+    pub link_s: u64,
+    pub file_bytes_max: u64,
+    /// 0 means unlimited.
+    pub user_bytes_max: u64,
+    pub upload_expiry_ms: u64,
+    pub images_parallel: usize,
+    pub ffmpeg: Option<Ffmpeg>,
+    /// An absolute path for ffmpeg's working files, and the space to leave free on its disk.
+    pub scratch_dir: PathBuf,
+    pub reserve_bytes: u64,
+}
+
+#[derive(Clone)]
+pub struct Files(Arc<Inner>);
+
+struct Inner {
+    host: Host,
+    settings: Settings,
+    link_key: hmac::Key,
+    uploads: permits::UploadPermits,
+    images: Arc<Semaphore>,
+    expiry_jobs: jobs::Queue,
+    video_jobs: jobs::Queue,
+}
+
+impl Files {
+    pub fn start(host: Host, settings: Settings, tasks: &mut JoinSet<()>) -> Self {
+        let files = Self(Arc::new(Inner {
+            link_key: hmac::Key::new(hmac::HMAC_SHA256, &settings.link_secret),
+            uploads: permits::UploadPermits::default(),
+            images: Arc::new(Semaphore::new(settings.images_parallel)),
+            expiry_jobs: jobs::Queue::new(host.clone(), "file_expiry"),
+            video_jobs: jobs::Queue::new(host.clone(), "videos"),
+            host: host.clone(),
+            settings,
+        }));
+        if files.0.settings.storage.is_some() {
+            tasks.spawn(feed::run(host, messages::Tracker::new(files.clone()), feed::Limits::default()));
+            tasks.spawn(jobs::run(files.0.expiry_jobs.clone(), removal::Expiry(files.clone())));
+            if let Some(ffmpeg) = files.0.settings.ffmpeg.clone() {
+                tasks.spawn(jobs::run(files.0.video_jobs.clone(), video::Converter::new(files.clone(), ffmpeg)));
+            }
+        }
+        files
+    }
+
+    pub fn file_bytes_max(&self) -> u64 {
+        self.0.settings.file_bytes_max
+    }
+
+    fn storage(&self) -> Result<&Storage, Error> {
+        let missing = "this cluster has no file storage; the operator must set `files.s3_bucket` or a shared `files.dir`";
+        self.0.settings.storage.as_ref().ok_or_else(|| Error::new(ErrorCode::Forbidden, missing))
+    }
+}
+
+/// Logs the cause, which may name paths and hosts, and returns what the caller may see.
+fn storage_error(file: FileId, error: io::Error) -> Error {
+    tracing::warn!(%file, %error, "file storage failed");
+    match error.kind() {
+        io::ErrorKind::StorageFull => Error::new(ErrorCode::ReadOnly, "the server has no disk space for this file"),
+        _ => Error::new(ErrorCode::Unavailable, "file storage is unavailable; retry later"),
+    }
+}

@@ -1,0 +1,83 @@
+//! Sends a request in the format of Standard Webhooks.
+
+use std::time::{Duration, SystemTime};
+
+use bytes::Bytes;
+use reqwest::{Method, Response, header};
+use serde::Serialize;
+
+use super::secret;
+use crate::now_ms;
+use crate::outbound::{self, Outbound};
+
+/// Fits the longest message with every character escaped.
+const RESPONSE_BYTES_MAX: usize = 128 * 1024;
+
+pub struct Endpoint<'a> {
+    pub url: &'a str,
+    pub secret: &'a str,
+    /// Adds a second signature during a rotation.
+    pub previous_secret: Option<&'a str>,
+    /// Covers the whole exchange, including the response body.
+    pub timeout: Duration,
+}
+
+/// Contains nothing from the response body, which could repeat a message.
+#[derive(Debug, thiserror::Error)]
+#[error("{reason}")]
+pub struct Failure {
+    pub reason: String,
+    pub status: Option<u16>,
+    pub retry_after: Option<Duration>,
+}
+
+impl Failure {
+    pub fn new(reason: impl Into<String>) -> Self {
+        Self { reason: reason.into(), status: None, retry_after: None }
+    }
+}
+
+pub fn payload(kind: impl Serialize, at_ms: u64, data: impl Serialize) -> Bytes {
+    #[derive(Serialize)]
+    struct Payload<K, D> {
+        r#type: K,
+        timestamp: String,
+        data: D,
+    }
+    let time = jiff::Timestamp::from_millisecond(at_ms as i64).unwrap_or_default();
+    schema::wire::to_json(&Payload { r#type: kind, timestamp: format!("{time:.3}"), data })
+}
+
+impl Endpoint<'_> {
+    /// Succeeds on a 2xx status. `id` must be the same for every attempt.
+    pub async fn post(&self, outbound: &Outbound, id: &str, body: Bytes) -> Result<Response, Failure> {
+        let timestamp = now_ms() / 1000;
+        let signatures =
+            Vec::from_iter([Some(self.secret), self.previous_secret].iter().filter_map(|key| secret::sign((*key)?, id, timestamp, &body)));
+        let request = outbound
+            .request(Method::POST, self.url)
+            .map_err(|error| Failure::new(error.detail))?
+            .timeout(self.timeout)
+            .header(header::CONTENT_TYPE, "application/json")
+            .header("webhook-id", id)
+            .header("webhook-timestamp", timestamp)
+            .header("webhook-signature", signatures.join(" "));
+        let response = request.body(body).send().await.map_err(|error| Failure::new(outbound::describe(&error)))?;
+        if response.status().is_success() {
+            return Ok(response);
+        }
+        let status = response.status().as_u16();
+        Err(Failure { reason: format!("HTTP {status}"), status: Some(status), retry_after: retry_after(&response) })
+    }
+}
+
+pub async fn read_body(response: Response) -> Result<Bytes, Failure> {
+    outbound::read_limited(response, RESPONSE_BYTES_MAX).await.map_err(|error| Failure::new(error.detail))
+}
+
+/// RFC 9110, 10.2.3.
+fn retry_after(response: &Response) -> Option<Duration> {
+    let value = response.headers().get(header::RETRY_AFTER)?.to_str().ok()?;
+    let until_date = || httpdate::parse_http_date(value).ok()?.duration_since(SystemTime::now()).ok();
+    value.parse().ok().map(Duration::from_secs).or_else(until_date)
+}

@@ -1,0 +1,9 @@
+//! What the server API, webhooks, bots and slash commands share: their stored configuration, secrets and signed requests.
+
+pub(crate) mod endpoint;
+mod registry;
+pub(crate) mod rows;
+pub(crate) mod secret;
+pub(crate) mod validate;
+
+pub use registry::Registry;

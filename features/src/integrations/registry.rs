@@ -1,0 +1,92 @@
+//! Keeps the integrations that requests depend on in each node's memory.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use schema::level::FeatureLevel;
+use schema::record::{ApiKeyRecord, BeforeSendRecord, BotRecord, CommandRecord, WebhookRecord};
+use schema::{IntegrationId, UserId};
+use tokio::sync::{Mutex, watch};
+
+use super::rows;
+use crate::{Error, Host};
+
+const TOPIC: &str = "integrations";
+/// Bounds how long a node that missed a broadcast uses an old configuration.
+const RELOAD_EVERY: Duration = Duration::from_secs(30);
+const RETRY: Duration = Duration::from_secs(1);
+
+#[derive(Default, PartialEq)]
+pub(crate) struct Snapshot {
+    pub keys: HashMap<IntegrationId, Arc<ApiKeyRecord>>,
+    pub webhooks: HashMap<IntegrationId, Arc<WebhookRecord>>,
+    pub before_send: Option<BeforeSendRecord>,
+    pub bots: Vec<UserId>,
+    pub commands: Vec<CommandRecord>,
+}
+
+#[derive(Clone)]
+pub struct Registry {
+    pub(crate) host: Host,
+    snapshot: watch::Sender<Arc<Snapshot>>,
+    /// Keeps a slow reload from overwriting a later one.
+    reloading: Arc<Mutex<()>>,
+}
+
+impl Registry {
+    /// The registry is empty until the first `reload`.
+    pub fn new(host: Host) -> Self {
+        Self { host, snapshot: watch::Sender::new(Arc::default()), reloading: Arc::default() }
+    }
+
+    pub(crate) fn current(&self) -> Arc<Snapshot> {
+        self.snapshot.borrow().clone()
+    }
+
+    pub(crate) fn watch(&self) -> watch::Receiver<Arc<Snapshot>> {
+        self.snapshot.subscribe()
+    }
+
+    /// Must follow every write. This node uses the change once the call returns, and the others shortly after.
+    pub(crate) async fn publish(&self) -> Result<(), Error> {
+        self.host.broadcast(TOPIC, "");
+        self.reload().await
+    }
+
+    pub async fn reload(&self) -> Result<(), Error> {
+        let _reloading = self.reloading.lock().await;
+        let (keys, webhooks, before_send, bots, commands) = tokio::try_join!(
+            rows::list::<ApiKeyRecord>(&self.host, ApiKeyRecord::partition()),
+            rows::list::<WebhookRecord>(&self.host, WebhookRecord::partition()),
+            rows::get::<BeforeSendRecord>(&self.host, BeforeSendRecord::key_of()),
+            rows::list::<BotRecord>(&self.host, BotRecord::partition()),
+            rows::list::<CommandRecord>(&self.host, CommandRecord::partition()),
+        )?;
+        let snapshot = Snapshot {
+            keys: keys.into_iter().map(|key| (key.id, Arc::new(key))).collect(),
+            webhooks: webhooks.into_iter().map(|record| (record.webhook.id, Arc::new(record))).collect(),
+            before_send,
+            bots: bots.into_iter().map(|bot| bot.user).collect(),
+            commands,
+        };
+        if snapshot != *self.current() {
+            self.snapshot.send_replace(Arc::new(snapshot));
+        }
+        Ok(())
+    }
+
+    /// Follows the changes that other nodes and the CLI make.
+    pub async fn run(self) {
+        let mut changes = self.host.subscribe(TOPIC);
+        self.host.until_level(FeatureLevel::WORKSPACES).await;
+        loop {
+            while let Err(error) = self.reload().await {
+                tracing::warn!(%error, "cannot load API keys and webhooks; retrying");
+                tokio::time::sleep(RETRY).await;
+            }
+            let _ = tokio::time::timeout(RELOAD_EVERY, changes.recv()).await;
+            while changes.try_recv().is_ok() {}
+        }
+    }
+}

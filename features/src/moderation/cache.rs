@@ -1,0 +1,95 @@
+//! A per-node cache that a room can read without waiting.
+//!
+//! A change evicts its key on every node. In case that notice is lost, an old entry is reloaded in the background when it is used.
+
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Weak};
+
+use arc_swap::ArcSwap;
+use tokio::sync::broadcast::Receiver;
+use tokio::sync::broadcast::error::RecvError;
+use uuid::Uuid;
+
+use crate::{Error, Host, now_ms};
+
+pub trait Source: Send + Sync + 'static {
+    type Value: Send + Sync + 'static;
+    const TOPIC: &'static str;
+    const CAPACITY: usize;
+    const RELOAD_AFTER_MS: u64;
+
+    fn load(&self, host: &Host, key: Uuid) -> impl Future<Output = Result<Self::Value, Error>> + Send;
+}
+
+struct Entry<V> {
+    value: ArcSwap<V>,
+    loaded_at: AtomicU64,
+}
+
+pub struct Cache<S: Source> {
+    host: Host,
+    source: S,
+    entries: quick_cache::sync::Cache<Uuid, Arc<Entry<S::Value>>>,
+}
+
+impl<S: Source> Cache<S> {
+    pub fn new(host: Host, source: S) -> Arc<Self> {
+        let changes = host.subscribe(S::TOPIC);
+        let cache = Arc::new(Self { host, source, entries: quick_cache::sync::Cache::new(S::CAPACITY) });
+        tokio::spawn(Self::evict_changed(Arc::downgrade(&cache), changes));
+        cache
+    }
+
+    /// `None` until [`Cache::get`] has loaded the key.
+    pub fn peek(self: &Arc<Self>, key: Uuid, now: u64) -> Option<Arc<S::Value>> {
+        let entry = self.entries.get(&key)?;
+        let (value, loaded_at) = (entry.value.load_full(), entry.loaded_at.load(Ordering::Relaxed));
+        if now.abs_diff(loaded_at) > S::RELOAD_AFTER_MS && entry.loaded_at.swap(now, Ordering::Relaxed) == loaded_at {
+            let cache = self.clone();
+            tokio::spawn(async move {
+                match cache.source.load(&cache.host, key).await {
+                    Ok(value) => entry.value.store(Arc::new(value)),
+                    Err(error) => tracing::warn!(%error, "cannot reload moderation settings; using the cached ones"),
+                }
+            });
+        }
+        Some(value)
+    }
+
+    pub async fn get(self: &Arc<Self>, key: Uuid) -> Result<Arc<S::Value>, Error> {
+        if let Some(value) = self.peek(key, now_ms()) {
+            return Ok(value);
+        }
+        // An eviction during the load removes the placeholder, so an outdated value is never inserted.
+        match self.entries.get_value_or_guard_async(&key).await {
+            Ok(entry) => Ok(entry.value.load_full()),
+            Err(placeholder) => {
+                let value = Arc::new(self.read(key).await?);
+                let _ = placeholder.insert(Arc::new(Entry { value: ArcSwap::new(value.clone()), loaded_at: AtomicU64::new(now_ms()) }));
+                Ok(value)
+            }
+        }
+    }
+
+    /// Bypasses the cache.
+    pub async fn read(&self, key: Uuid) -> Result<S::Value, Error> {
+        self.source.load(&self.host, key).await
+    }
+
+    pub fn invalidate(&self, key: Uuid) {
+        self.entries.remove(&key);
+        self.host.broadcast(S::TOPIC, key.to_string());
+    }
+
+    async fn evict_changed(cache: Weak<Self>, mut changes: Receiver<String>) {
+        loop {
+            let change = changes.recv().await;
+            let Some(cache) = cache.upgrade() else { return };
+            match change.map(|key| Uuid::try_parse(&key)) {
+                Ok(Ok(key)) => drop(cache.entries.remove(&key)),
+                Ok(Err(_)) | Err(RecvError::Lagged(_)) => cache.entries.clear(),
+                Err(RecvError::Closed) => return,
+            }
+        }
+    }
+}

@@ -1,0 +1,68 @@
+//! Files a report for each flagged message once it has committed. Posting does not wait, so a crash loses the flags in the queue.
+
+use std::time::Duration;
+
+use schema::id::RuleId;
+use schema::{Cmid, ErrorCode, RoomId};
+use tokio::sync::mpsc;
+
+use super::Reports;
+use crate::retry::back_off;
+use crate::{Error, Host};
+
+const QUEUED_MAX: usize = 10_000;
+const ATTEMPTS: u32 = 16;
+
+pub struct Flag {
+    pub scope: RoomId,
+    pub rules: Vec<RuleId>,
+    pub room: RoomId,
+    /// The seq and id of the post or edit that matched.
+    pub event: u64,
+    pub cmid: Cmid,
+    /// The seq of its message.
+    pub message: u64,
+}
+
+pub struct Flags(mpsc::Sender<Flag>);
+
+impl Flags {
+    pub fn push(&self, flag: Flag) {
+        if self.0.try_send(flag).is_err() {
+            tracing::warn!("too many flagged messages are waiting; one was not reported");
+        }
+    }
+}
+
+/// The worker ends when the result is dropped.
+pub fn start(host: Host, reports: Reports) -> Flags {
+    let (sender, mut queue) = mpsc::channel::<Flag>(QUEUED_MAX);
+    tokio::spawn(async move {
+        while let Some(flag) = queue.recv().await {
+            for attempt in 1..=ATTEMPTS {
+                match file(&host, &reports, &flag).await {
+                    Err(error) if error.code == ErrorCode::Unavailable && attempt < ATTEMPTS => {
+                        tokio::time::sleep(back_off(attempt, Duration::from_millis(5), Duration::from_secs(2))).await;
+                    }
+                    Err(error) if error.code != ErrorCode::NotFound => {
+                        tracing::warn!(room = %flag.room, seq = flag.message, %error, "cannot report a flagged message");
+                        break;
+                    }
+                    _ => break,
+                }
+            }
+        }
+    });
+    Flags(sender)
+}
+
+/// Errors: `Unavailable` until the seq has committed, `NotFound` if another event took it or the message is deleted.
+async fn file(host: &Host, reports: &Reports, flag: &Flag) -> Result<(), Error> {
+    if host.room(flag.room).await?.is_none_or(|view| view.head < flag.event) {
+        return Err(ErrorCode::Unavailable.into());
+    }
+    if host.events(flag.room, flag.event, flag.event).await?.first().is_none_or(|event| event.cmid != flag.cmid) {
+        return Err(ErrorCode::NotFound.into());
+    }
+    reports.file(flag.scope, flag.room, flag.message, None, &flag.rules).await.map(drop)
+}

@@ -1,0 +1,175 @@
+//! Report queues. A report holds ids only: its context is read from history, so deleted text disappears from it too.
+
+use futures_util::future::try_join_all;
+use schema::client::Act;
+use schema::id::{ReportId, RuleId};
+use schema::record::ReportQueue;
+use schema::rest::{ContextMessage, CreateReport, MessageReport, MessageReports, ReportContext, ReportOutcome, ReportResolution, Reporter};
+use schema::{ErrorCode, Event, EventBody, RoomId, UserId};
+use store::RecordsExt;
+
+use super::SERVER;
+use super::update::update;
+use crate::{Error, Host, derive_cmid, now_ms};
+
+/// Rules can fill only half of a queue, so that users can still report.
+const OPEN_MAX: usize = 10_000;
+const RESOLVED_MAX: usize = 1_000;
+const REPORTERS_MAX: usize = 100;
+/// On each side of the message.
+const CONTEXT_EVENTS: u64 = 20;
+const CONTEXT_MESSAGES: usize = 3;
+
+#[derive(Clone)]
+pub struct Reports {
+    host: Host,
+}
+
+impl Reports {
+    pub(super) fn new(host: Host) -> Self {
+        Self { host }
+    }
+
+    pub async fn create(&self, user: UserId, request: CreateReport) -> Result<ReportId, Error> {
+        let CreateReport { room, seq, category, escalate } = request;
+        let workspace = self.host.room(room).await?.ok_or(ErrorCode::NotFound)?.settings.workspace;
+        self.file(workspace.filter(|_| !escalate).unwrap_or(SERVER), room, seq, Some(&Reporter { user, category }), &[]).await
+    }
+
+    /// Adds to the message's report, and reopens it if it was resolved.
+    pub(super) async fn file(
+        &self,
+        scope: RoomId,
+        room: RoomId,
+        seq: u64,
+        reporter: Option<&Reporter>,
+        rules: &[RuleId],
+    ) -> Result<ReportId, Error> {
+        let head = self.host.room(room).await?.map_or(0, |view| view.head);
+        let event = if (1..=head).contains(&seq) { self.host.events(room, seq, seq).await?.pop() } else { None };
+        let author = event.filter(|event| event.body.is_message()).ok_or_else(|| Error::new(ErrorCode::NotFound, "no such message"))?.user;
+        let (source, capacity) = if reporter.is_some() { ("user", OPEN_MAX) } else { ("rule", OPEN_MAX / 2) };
+        if self.queue(scope).await?.open.len() >= capacity {
+            return Err(Error::new(ErrorCode::Busy, "the report queue is full; retry after moderators have resolved reports"));
+        }
+        let id = ReportId(derive_cmid(&[b"report", scope.as_bytes(), room.as_bytes(), &seq.to_be_bytes()]).0);
+        let change = |current: Option<MessageReport>| {
+            let mut report = current.unwrap_or_else(|| MessageReport {
+                id,
+                workspace: (scope != SERVER).then_some(scope),
+                room,
+                seq,
+                author,
+                context_to: head.min(seq + CONTEXT_EVENTS),
+                created_at: now_ms(),
+                reporters: Vec::new(),
+                rules: Vec::new(),
+                resolution: None,
+            });
+            report.resolution = None;
+            report.reporters.retain(|earlier| reporter.is_none_or(|new| new.user != earlier.user));
+            report.reporters.extend(reporter.cloned());
+            report.reporters.truncate(REPORTERS_MAX);
+            report.rules.retain(|rule| !rules.contains(rule));
+            report.rules.extend_from_slice(rules);
+            std::future::ready(Ok(report))
+        };
+        update(&self.host, MessageReport::key_of(id), change).await?;
+        self.requeue(scope, id).await?;
+        super::telemetry::reported(source).increment(1);
+        Ok(id)
+    }
+
+    pub async fn get(&self, id: ReportId) -> Result<MessageReport, Error> {
+        Ok(self.host.records().fetch::<MessageReport>(MessageReport::key_of(id)).await?.ok_or(ErrorCode::NotFound)?.0)
+    }
+
+    /// Open reports oldest first, or resolved ones newest first. `cursor` is a queue position.
+    pub async fn list(&self, scope: RoomId, resolved: bool, cursor: Option<u64>, limit: usize) -> Result<MessageReports, Error> {
+        let queue = self.queue(scope).await?;
+        let open = queue.open.len() as u32;
+        let remaining: Vec<(u64, ReportId)> = if resolved {
+            queue.resolved.into_iter().rev().filter(|(position, _)| *position < cursor.unwrap_or(u64::MAX)).collect()
+        } else {
+            queue.open.into_iter().filter(|(position, _)| *position > cursor.unwrap_or(0)).collect()
+        };
+        let cursor = (remaining.len() > limit).then(|| remaining[limit - 1].0.to_string());
+        let reads: Vec<_> = remaining.into_iter().take(limit).map(|(_, id)| self.get(id)).collect();
+        Ok(MessageReports { reports: try_join_all(reads).await?, open, cursor })
+    }
+
+    pub async fn context(&self, report: MessageReport) -> Result<ReportContext, Error> {
+        let view = self.host.room(report.room).await?.ok_or(ErrorCode::NotFound)?;
+        let (mut messages, mut from) = (Vec::<ContextMessage>::new(), report.seq.saturating_sub(CONTEXT_EVENTS).max(1));
+        while from <= report.context_to {
+            let page = self.host.page_between(report.room, from, report.context_to).await?;
+            let Some(page) = page.filter(|page| page.to >= from) else { break };
+            let changes: Vec<&Event> = page.events.iter().chain(&page.marks).collect();
+            messages.extend(page.events.iter().filter_map(|event| context_message(event, &changes)));
+            from = page.to + 1;
+        }
+        messages.truncate(messages.partition_point(|message| message.seq <= report.seq) + CONTEXT_MESSAGES);
+        let first = messages.partition_point(|message| message.seq < report.seq).saturating_sub(CONTEXT_MESSAGES);
+        Ok(ReportContext { report, room_name: view.settings.name.clone(), messages: messages.split_off(first) })
+    }
+
+    pub async fn resolve(&self, report: &MessageReport, by: UserId, outcome: ReportOutcome) -> Result<MessageReport, Error> {
+        if outcome == ReportOutcome::Deleted {
+            self.delete_message(report, by).await?;
+        }
+        let change = |current: Option<MessageReport>| async move {
+            Ok(MessageReport { resolution: Some(ReportResolution { outcome, by, at: now_ms() }), ..current.ok_or(ErrorCode::NotFound)? })
+        };
+        let resolved = update(&self.host, MessageReport::key_of(report.id), change).await?;
+        self.requeue(report.workspace.unwrap_or(SERVER), report.id).await?;
+        Ok(resolved)
+    }
+
+    /// The system deletes the message where the queue's moderator has no right to, for example in a direct room.
+    async fn delete_message(&self, report: &MessageReport, moderator: UserId) -> Result<(), Error> {
+        for user in [moderator, UserId::SYSTEM] {
+            let cmid = derive_cmid(&[b"delete reported", report.id.as_bytes(), user.as_bytes()]);
+            let Err(rejected) = self.host.submit(user, report.room, cmid, Act::Delete { target: report.seq, reason: None }).await else {
+                break;
+            };
+            if rejected.0.code.is_temporary() || user == UserId::SYSTEM && rejected.0.code != ErrorCode::NotFound {
+                return Err(rejected.into());
+            }
+        }
+        Ok(())
+    }
+
+    async fn queue(&self, scope: RoomId) -> Result<ReportQueue, Error> {
+        Ok(self.host.records().fetch::<ReportQueue>(ReportQueue::key_of(scope)).await?.map(|(queue, _)| queue).unwrap_or_default())
+    }
+
+    /// Moves the report to the list that matches its state. The state is read after the queue, so concurrent writers converge.
+    async fn requeue(&self, scope: RoomId, id: ReportId) -> Result<(), Error> {
+        let change = |current: Option<ReportQueue>| async move {
+            let is_open = self.get(id).await?.resolution.is_none();
+            let ReportQueue { position, mut open, mut resolved, .. } = current.unwrap_or_default();
+            let (into, out_of) = if is_open { (&mut open, &mut resolved) } else { (&mut resolved, &mut open) };
+            out_of.retain(|(_, other)| *other != id);
+            if into.iter().all(|(_, other)| *other != id) {
+                into.push((position + 1, id));
+            }
+            let excess = resolved.len().saturating_sub(RESOLVED_MAX);
+            Ok(ReportQueue { scope, position: position + 1, open, resolved: resolved.split_off(excess) })
+        };
+        update(&self.host, ReportQueue::key_of(scope), change).await.map(drop)
+    }
+}
+
+fn context_message(event: &Event, changes: &[&Event]) -> Option<ContextMessage> {
+    let EventBody::Message(message) = &event.body else { return None };
+    let edits = changes.iter().filter_map(|change| match &change.body {
+        EventBody::Edit { target, text } if *target == event.seq => Some((change.seq, text)),
+        _ => None,
+    });
+    let (text, original) = match edits.max() {
+        Some((_, edited)) => (edited.clone(), Some(message.text.clone())),
+        None => (message.text.clone(), None),
+    };
+    let files = message.attachments.iter().map(|attachment| attachment.name.clone()).collect();
+    Some(ContextMessage { seq: event.seq, user: event.user, at: event.at, text, original, files })
+}

@@ -1,0 +1,65 @@
+//! Checks the fields and limits of a rule list. Each matcher checks the syntax of its own values.
+
+use std::ops::RangeInclusive;
+
+use schema::limits::REASON_BYTES_MAX;
+use schema::rest::{ModerationRule, RuleAction, RuleKind};
+
+pub const TIMEOUT_SECONDS_MAX: u32 = 28 * 24 * 3600;
+const RULES_MAX: usize = 2_000;
+const PROFANITY_RULES_MAX: usize = 10;
+/// A scope's rules are one row.
+const STORED_BYTES_MAX: usize = 900 << 10;
+const NAME_CHARS_MAX: usize = 100;
+const VALUE_BYTES_MAX: usize = 1_000;
+
+pub fn check(rules: &[ModerationRule]) -> Result<(), String> {
+    if rules.len() > RULES_MAX || schema::wire::to_msgpack(&rules).len() > STORED_BYTES_MAX {
+        return Err(format!("a scope can have at most {RULES_MAX} rules, of {} KiB in total", STORED_BYTES_MAX >> 10));
+    }
+    if rules.iter().filter(|rule| rule.kind == RuleKind::Profanity).count() > PROFANITY_RULES_MAX {
+        return Err(format!("a scope can have at most {PROFANITY_RULES_MAX} profanity rules"));
+    }
+    rules.iter().try_for_each(|rule| check_fields(rule).map_err(|problem| invalid(rule, &problem)))
+}
+
+pub fn invalid(rule: &ModerationRule, problem: &str) -> String {
+    format!("rule \"{}\": {problem}", rule.name)
+}
+
+/// The rule's values without surrounding space and blank lines, which pasted lists often have.
+pub fn values(rule: &ModerationRule) -> impl Iterator<Item = &str> {
+    rule.values.iter().map(|value| value.trim()).filter(|value| !value.is_empty())
+}
+
+fn check_fields(rule: &ModerationRule) -> Result<(), String> {
+    if rule.name.trim().is_empty() || rule.name.chars().count() > NAME_CHARS_MAX {
+        return Err(format!("`name` must have 1 to {NAME_CHARS_MAX} characters"));
+    }
+    if rule.reason.len() > REASON_BYTES_MAX {
+        return Err(format!("`reason` must have at most {REASON_BYTES_MAX} bytes"));
+    }
+    if values(rule).any(|value| value.len() > VALUE_BYTES_MAX) {
+        return Err(format!("each of `values` must have at most {VALUE_BYTES_MAX} bytes"));
+    }
+    if rule.action == RuleAction::Timeout {
+        within("timeout_seconds", rule.timeout_seconds, 10..=TIMEOUT_SECONDS_MAX)?;
+    }
+    match rule.kind {
+        RuleKind::DuplicateFlood | RuleKind::MentionFlood => {
+            within("limit", rule.limit, 1..=100)?;
+            within("window_seconds", rule.window_seconds, 1..=3600)
+        }
+        RuleKind::Words | RuleKind::Patterns | RuleKind::BlockedLinks if values(rule).next().is_none() => {
+            Err("`values` must not be empty".to_owned())
+        }
+        _ => Ok(()),
+    }
+}
+
+fn within(field: &str, value: Option<u32>, range: RangeInclusive<u32>) -> Result<(), String> {
+    if value.is_some_and(|value| range.contains(&value)) {
+        return Ok(());
+    }
+    Err(format!("`{field}` must be between {} and {}", range.start(), range.end()))
+}

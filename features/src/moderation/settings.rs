@@ -1,0 +1,178 @@
+//! Reads and changes a scope's rules, sanctions and posting limits.
+
+use std::cmp::Reverse;
+use std::sync::Arc;
+
+use schema::authz::Action;
+use schema::id::RuleId;
+use schema::limits::REASON_BYTES_MAX;
+use schema::record::{ModerationItem, ModerationRow};
+use schema::rest::{ModerationRule, PostingLimits, PostingStatus, PutSanction, Sanction, SanctionKind};
+use schema::{ErrorCode, RoomId, RoomKind, UserId};
+use store::{Expect, RecordsExt};
+use uuid::Uuid;
+
+use super::SERVER;
+use super::cache::Cache;
+use super::rules::{RuleSet, TIMEOUT_SECONDS_MAX};
+use super::scope::{Scopes, ends_at};
+use super::update::update;
+use crate::{Error, Host, now_ms};
+
+const SLOW_MODE_SECONDS_MAX: u32 = 6 * 3600;
+/// Tells clients to read their posting status again.
+const SIGNAL: &str = "posting";
+
+#[derive(Clone)]
+pub struct Settings {
+    host: Host,
+    pub(super) cache: Arc<Cache<Scopes>>,
+}
+
+impl Settings {
+    pub(super) fn new(host: Host) -> Self {
+        Self { cache: Cache::new(host.clone(), Scopes::default()), host }
+    }
+
+    pub async fn rules(&self, scope: RoomId) -> Result<Vec<ModerationRule>, Error> {
+        Ok(rules_of(self.host.records().fetch::<ModerationRow>(ModerationRow::rules_key(scope)).await?.map(|(row, _)| row)))
+    }
+
+    /// Adds the rules, replacing those with the same id. Returns them with their ids.
+    pub async fn save_rules(&self, scope: RoomId, mut saved: Vec<ModerationRule>) -> Result<Vec<ModerationRule>, Error> {
+        for rule in &mut saved {
+            rule.id.get_or_insert_with(|| RuleId(Uuid::now_v7()));
+        }
+        let change = |row: Option<ModerationRow>| {
+            let mut rules = rules_of(row);
+            for rule in saved.iter().cloned() {
+                match rules.iter().position(|old| old.id == rule.id) {
+                    Some(index) => rules[index] = rule,
+                    None => rules.push(rule),
+                }
+            }
+            async move {
+                RuleSet::compile_in_background(rules.clone()).await?;
+                Ok(ModerationRow { scope, item: ModerationItem::Rules(rules) })
+            }
+        };
+        update(&self.host, ModerationRow::rules_key(scope), change).await?;
+        self.cache.invalidate(scope.0);
+        Ok(saved)
+    }
+
+    pub async fn delete_rule(&self, scope: RoomId, id: RuleId) -> Result<(), Error> {
+        let change = |row: Option<ModerationRow>| async move {
+            let mut rules = rules_of(row);
+            let index = rules.iter().position(|rule| rule.id == Some(id)).ok_or(ErrorCode::NotFound)?;
+            rules.remove(index);
+            Ok(ModerationRow { scope, item: ModerationItem::Rules(rules) })
+        };
+        update(&self.host, ModerationRow::rules_key(scope), change).await?;
+        self.cache.invalidate(scope.0);
+        Ok(())
+    }
+
+    /// The sanctions in force, newest first.
+    pub async fn sanctions(&self, scope: RoomId) -> Result<Vec<Sanction>, Error> {
+        let mut sanctions: Vec<Sanction> = self.cache.read(scope.0).await?.sanctions.into_values().collect();
+        sanctions.sort_unstable_by_key(|sanction| Reverse(sanction.at));
+        Ok(sanctions)
+    }
+
+    pub async fn sanction(&self, scope: RoomId, channel: Option<RoomId>, user: UserId) -> Result<Option<Sanction>, Error> {
+        let row = self.host.records().fetch::<ModerationRow>(ModerationRow::sanction_key(scope, user, channel)).await?;
+        Ok(active_sanction(row.map(|(row, _)| row)))
+    }
+
+    /// Replaces the user's current sanction, except that a timeout never replaces a ban.
+    pub async fn impose(
+        &self,
+        scope: RoomId,
+        channel: Option<RoomId>,
+        user: UserId,
+        by: UserId,
+        request: PutSanction,
+    ) -> Result<Sanction, Error> {
+        let (PutSanction { kind, seconds, reason }, at) = (request, now_ms());
+        let until = match (kind, seconds) {
+            (SanctionKind::Ban, None) => None,
+            (SanctionKind::Ban, Some(_)) => return Err(invalid("a ban lasts until it is lifted; omit `seconds`")),
+            (SanctionKind::Timeout, Some(seconds @ 1..=TIMEOUT_SECONDS_MAX)) => Some(at + u64::from(seconds) * 1000),
+            (SanctionKind::Timeout, _) => return Err(invalid(format!("a timeout needs `seconds` between 1 and {TIMEOUT_SECONDS_MAX}"))),
+        };
+        if reason.len() > REASON_BYTES_MAX {
+            return Err(invalid(format!("`reason` must have at most {REASON_BYTES_MAX} bytes")));
+        }
+        let sanction = Sanction { user, kind, channel, reason, by, at, until };
+        let change = |row: Option<ModerationRow>| {
+            std::future::ready(match active_sanction(row) {
+                Some(current) if current.kind > kind => Err(invalid("this user is banned; lift the ban first")),
+                _ => Ok(ModerationRow { scope, item: ModerationItem::Sanction(sanction.clone()) }),
+            })
+        };
+        update(&self.host, ModerationRow::sanction_key(scope, user, channel), change).await?;
+        self.cache.invalidate(scope.0);
+        self.host.signal_user(user, SIGNAL, "");
+        Ok(sanction)
+    }
+
+    pub async fn lift(&self, scope: RoomId, sanction: Sanction) -> Result<(), Error> {
+        let user = sanction.user;
+        self.store(scope, ModerationItem::Sanction(Sanction { until: Some(0), reason: String::new(), ..sanction })).await?;
+        self.host.signal_user(user, SIGNAL, "");
+        Ok(())
+    }
+
+    pub async fn set_limits(&self, channel: RoomId, limits: PostingLimits) -> Result<(), Error> {
+        let workspace = self.workspace_of(channel).await?.ok_or_else(|| invalid("only channels have posting limits"))?;
+        if limits.slow_mode_seconds > SLOW_MODE_SECONDS_MAX {
+            return Err(invalid(format!("`slow_mode_seconds` must be at most {SLOW_MODE_SECONDS_MAX}")));
+        }
+        self.store(workspace, ModerationItem::Posting { channel, limits }).await?;
+        self.host.signal_room(channel, SIGNAL, "");
+        Ok(())
+    }
+
+    pub async fn posting_status(&self, room: RoomId, user: UserId) -> Result<PostingStatus, Error> {
+        let (mut limits, mut sanctions) = (None, Vec::<Sanction>::new());
+        let view = self.host.room(room).await?.ok_or(ErrorCode::NotFound)?;
+        let workspace = if view.kind == RoomKind::Workspace { Some(room) } else { view.settings.workspace };
+        for id in workspace.into_iter().chain([SERVER]) {
+            let scope = self.cache.get(id.0).await?;
+            limits = limits.or(scope.limits.get(&room).cloned());
+            sanctions.extend(scope.sanction(user, room, now_ms()).cloned());
+        }
+        let exempt = limits.is_some() && self.host.authorize(user, room, Action::Moderate).await.is_ok();
+        let limits = limits.unwrap_or(PostingLimits { slow_mode_seconds: 0, announcement_only: false });
+        Ok(PostingStatus { limits, exempt, sanction: sanctions.into_iter().max_by_key(ends_at) })
+    }
+
+    async fn workspace_of(&self, room: RoomId) -> Result<Option<RoomId>, Error> {
+        Ok(self.host.room(room).await?.ok_or(ErrorCode::NotFound)?.settings.workspace)
+    }
+
+    async fn store(&self, scope: RoomId, item: ModerationItem) -> Result<(), Error> {
+        self.host.records().store(&ModerationRow { scope, item }, Expect::Any).await?;
+        self.cache.invalidate(scope.0);
+        Ok(())
+    }
+}
+
+fn rules_of(row: Option<ModerationRow>) -> Vec<ModerationRule> {
+    match row.map(|row| row.item) {
+        Some(ModerationItem::Rules(rules)) => rules,
+        _ => Vec::new(),
+    }
+}
+
+fn active_sanction(row: Option<ModerationRow>) -> Option<Sanction> {
+    match row?.item {
+        ModerationItem::Sanction(sanction) if ends_at(&sanction) > now_ms() => Some(sanction),
+        _ => None,
+    }
+}
+
+fn invalid(detail: impl Into<String>) -> Error {
+    Error::new(ErrorCode::BadRequest, detail)
+}

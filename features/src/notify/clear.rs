@@ -1,0 +1,77 @@
+//! Tells a user's devices to remove a room's notification once the room is read. Best effort: the state is in memory.
+//!
+//! Reads arrive at the owner of the user's session, so every node learns what was pushed. Other reads then cost one cache lookup.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use futures_util::future::join_all;
+use quick_cache::sync::Cache;
+use schema::record::Attention;
+use schema::{Event, RoomId, SlotId, UserId};
+use store::RecordsExt;
+use tokio::sync::broadcast::error::RecvError;
+
+use super::decide::Subject;
+use super::{CACHE_ENTRIES, Notifier};
+use crate::host::CommitListener;
+use crate::push::{Payload, PayloadKind, accepts_silent_push};
+use crate::{Error, Host, now_ms};
+
+const TOPIC: &str = "notify.pushed";
+
+struct Pushed {
+    notifier: Arc<Notifier>,
+    latest: Cache<(UserId, RoomId), u64>,
+}
+
+pub fn announce(host: &Host, subject: &Subject, users: BTreeSet<UserId>) {
+    host.broadcast(TOPIC, serde_json::json!([subject.room, subject.seq, users]).to_string());
+}
+
+pub async fn run(notifier: Arc<Notifier>) {
+    let mut announcements = notifier.host.subscribe(TOPIC);
+    let pushed = Arc::new(Pushed { notifier, latest: Cache::new(CACHE_ENTRIES) });
+    pushed.notifier.host.listen(Arc::<Pushed>::downgrade(&pushed));
+    loop {
+        let announcement = match announcements.recv().await {
+            Ok(announcement) => announcement,
+            Err(RecvError::Lagged(_)) => continue,
+            Err(RecvError::Closed) => return,
+        };
+        let Ok((room, seq, users)) = serde_json::from_str::<(RoomId, u64, Vec<UserId>)>(&announcement) else { continue };
+        for user in users {
+            pushed.latest.insert((user, room), seq.max(pushed.latest.peek(&(user, room)).unwrap_or(0)));
+        }
+    }
+}
+
+impl CommitListener for Pushed {
+    fn committed(&self, _: SlotId, _: &[Arc<Event>]) {}
+
+    fn opened(&self, _: SlotId) {}
+
+    fn marker_moved(&self, user: UserId, room: RoomId, seq: u64) {
+        if self.latest.peek(&(user, room)).is_none_or(|pushed| pushed > seq) {
+            return;
+        }
+        self.latest.remove(&(user, room));
+        let notifier = self.notifier.clone();
+        tokio::spawn(async move {
+            if let Err(error) = clear(&notifier, user, Payload::new(PayloadKind::Clear, room, seq)).await {
+                tracing::debug!(%error, "cannot clear a notification");
+            }
+        });
+    }
+}
+
+async fn clear(notifier: &Notifier, user: UserId, payload: Payload) -> Result<(), Error> {
+    // The device in use removes its own notifications, and silent pushes are rationed.
+    let attention = notifier.host.records().fetch::<Attention>(Attention::key_of(user)).await?;
+    let in_use = attention.filter(|(attention, _)| now_ms() < attention.until).map(|(attention, _)| attention.login);
+    let (gateway, mut devices) = (notifier.gateway().await?, notifier.live_devices(user).await?);
+    devices.retain(|device| Some(device.login) != in_use && accepts_silent_push(device));
+    let sends: Vec<_> = devices.iter().map(|device| gateway.send(device, &payload)).collect();
+    join_all(sends).await;
+    Ok(())
+}

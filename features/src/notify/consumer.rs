@@ -1,0 +1,156 @@
+//! The feed consumer: finds the users that each event may concern.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use futures_util::future::try_join_all;
+use schema::client::Status;
+use schema::event::Message;
+use schema::{Event, EventBody, RoomId, UserId};
+use tokio::time::{Instant, sleep};
+
+use super::decide::Subject;
+use super::watchers::Watcher;
+use super::{Notifier, preview};
+use crate::feed::Consumer;
+
+pub const NAME: &str = "notify";
+const USERS_PER_PAGE: usize = 100;
+const CONCURRENT_MESSAGES: usize = 8;
+/// Stored outcomes make a replay harmless, so cursors are stored only once in this many of the feed's one-second ticks.
+const CURSORS_EVERY: u64 = 15;
+
+pub struct Events {
+    notifier: Arc<Notifier>,
+    /// Earlier events are ignored.
+    since: u64,
+    tick: AtomicU64,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Trigger {
+    Post,
+    /// Concerns only the users that it mentions by name.
+    Edit,
+}
+
+impl Consumer for Events {
+    fn name(&self) -> &'static str {
+        NAME
+    }
+
+    fn wants(&self, event: &Event) -> bool {
+        let is_relevant = match &event.body {
+            EventBody::Message(message) => message.origin.is_none(),
+            EventBody::Edit { text, .. } => text.contains("<@"),
+            EventBody::React { on, .. } => *on && !event.cmid.is_imported(),
+            EventBody::Member { role, .. } => role.is_some(),
+            EventBody::Created { .. } => true,
+            _ => false,
+        };
+        is_relevant && event.at >= self.since
+    }
+
+    /// Bisects for the last event before `since`, trying the head first.
+    async fn bootstrap(&self, room: RoomId, head: u64) -> anyhow::Result<u64> {
+        let (mut low, mut high, mut probe) = (0, head, head);
+        while low < high {
+            let events = self.notifier.host.events(room, probe, probe).await?;
+            (low, high) = if events.iter().all(|event| event.at < self.since) { (probe, high) } else { (low, probe - 1) };
+            probe = (low + high).div_ceil(2);
+        }
+        Ok(low)
+    }
+
+    async fn handle(&self, room: RoomId, events: &[Arc<Event>]) -> anyhow::Result<()> {
+        self.notifier.index_members(room, &joined(events)).await?;
+        let has_posts = events.iter().any(|event| event.body.is_message());
+        let watchers = if has_posts { self.notifier.watchers(room).await? } else { Arc::default() };
+        for chunk in triggers(events, &watchers).chunks(CONCURRENT_MESSAGES) {
+            let work: Vec<_> = chunk.iter().map(|&(seq, trigger)| self.notify(room, seq, trigger, &watchers)).collect();
+            try_join_all(work).await?;
+        }
+        self.notifier.record_reactions(room, events).await
+    }
+
+    async fn flush(&self) -> anyhow::Result<bool> {
+        Ok(self.tick.fetch_add(1, Ordering::Relaxed).is_multiple_of(CURSORS_EVERY))
+    }
+}
+
+impl Events {
+    pub fn new(notifier: Arc<Notifier>, since: u64) -> Self {
+        Self { notifier, since, tick: AtomicU64::new(1) }
+    }
+
+    async fn notify(&self, room: RoomId, seq: u64, trigger: Trigger, watchers: &[Watcher]) -> anyhow::Result<()> {
+        let Some(subject) = self.notifier.subject(room, seq).await? else { return Ok(()) };
+        let mut users: BTreeSet<UserId> = subject.mentioned.iter().copied().collect();
+        if trigger == Trigger::Post {
+            users.extend(subject.followers.iter().copied().chain(subject.quoted_author));
+            users.extend(watchers.iter().filter(|watcher| watcher.wants(subject.thread, &subject.searchable)).map(|watcher| watcher.user));
+        }
+        users.remove(&subject.author);
+        let listed: Vec<UserId> = users.iter().copied().collect();
+        for page in listed.chunks(USERS_PER_PAGE) {
+            self.notifier.dispatch(&subject, page).await?;
+        }
+        if trigger == Trigger::Post && (subject.mentions_channel || subject.mentions_here) {
+            self.notify_members(&subject, &users).await?;
+        }
+        Ok(())
+    }
+
+    async fn notify_members(&self, subject: &Subject, done: &BTreeSet<UserId>) -> anyhow::Result<()> {
+        let (host, mut after) = (&self.notifier.host, None);
+        loop {
+            let started = Instant::now();
+            let members = host.members(subject.room, after, USERS_PER_PAGE).await?;
+            let mut users: Vec<UserId> = members.iter().map(|(user, _)| *user).filter(|user| !done.contains(user)).collect();
+            if subject.mentions_here {
+                let mut statuses = host.presence_in(subject.room, &users).await.into_iter();
+                users.retain(|_| statuses.next() != Some(Status::Offline));
+            }
+            self.notifier.dispatch(subject, &users).await?;
+            let Some((last, _)) = members.get(USERS_PER_PAGE - 1) else { return Ok(()) };
+            after = Some(*last);
+            // Leaves at least half of the time to other rooms, and slows down with the store.
+            sleep(started.elapsed()).await;
+        }
+    }
+}
+
+fn joined(events: &[Arc<Event>]) -> Vec<UserId> {
+    let mut users = Vec::new();
+    for event in events {
+        match &event.body {
+            EventBody::Created { members, .. } => users.extend(members.iter().map(|member| member.user)),
+            EventBody::Member { user, .. } => users.push(*user),
+            _ => {}
+        }
+    }
+    users
+}
+
+/// The messages that may notify somebody, each once.
+fn triggers(events: &[Arc<Event>], watchers: &[Watcher]) -> Vec<(u64, Trigger)> {
+    let mut triggers = BTreeMap::new();
+    for event in events {
+        let (seq, trigger) = match &event.body {
+            EventBody::Message(message) if may_notify(message, event.user, watchers) => (event.seq, Trigger::Post),
+            EventBody::Edit { target, .. } => (*target, Trigger::Edit),
+            _ => continue,
+        };
+        triggers.entry(seq).or_insert(trigger);
+    }
+    triggers.into_iter().collect()
+}
+
+fn may_notify(message: &Message, author: UserId, watchers: &[Watcher]) -> bool {
+    let is_watched = || {
+        let searchable = preview::searchable(&message.text);
+        watchers.iter().any(|watcher| watcher.user != author && watcher.wants(None, &searchable))
+    };
+    message.reply.is_some() || message.thread.is_some() || message.text.contains("<@") || (!watchers.is_empty() && is_watched())
+}

@@ -1,0 +1,159 @@
+//! Push subscriptions, test pushes and attention reports.
+
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use bytes::Bytes;
+use futures_util::future::try_join_all;
+use schema::record::{Attention, Login, PushDevice};
+use schema::rest::{CreatePushSubscription, NotifyCapabilities, PushDelivery, PushProvider, PushStatus, PushSubscriptionInfo};
+use schema::{ErrorCode, LoginId, RoomId, UserId};
+use sha2::{Digest, Sha256};
+use store::{RecordsExt, Write};
+use url::Url;
+
+use super::{Notifier, invalid, plan};
+use crate::push::{Payload, PayloadKind, encrypt};
+use crate::{Error, now_ms};
+
+/// Tells the user's other devices to start reporting attention.
+const SIGNAL: &str = "notify.subscriptions";
+/// Per user. The oldest subscription makes way.
+const DEVICES_MAX: usize = 50;
+const ADDRESS_BYTES_MAX: usize = 4_096;
+const ATTENTION_MS: u64 = 90_000;
+
+pub fn is_live(device: &PushDevice, logins: &[Login], now: u64) -> bool {
+    let is_signed_in = logins.iter().any(|login| login.id == device.login && !login.revoked && now <= login.expires_at);
+    is_signed_in && device.expires_at.is_none_or(|expiry| now < expiry)
+}
+
+impl Notifier {
+    pub async fn capabilities(&self) -> Result<NotifyCapabilities, Error> {
+        let gateway = self.gateway().await?;
+        Ok(NotifyCapabilities {
+            vapid_key: gateway.web.public_key.clone(),
+            providers: gateway.providers(),
+            email: self.config.mailer.is_some(),
+        })
+    }
+
+    pub async fn subscriptions(&self, user: UserId) -> Result<Vec<PushSubscriptionInfo>, Error> {
+        Ok(self.live_devices(user).await?.into_iter().map(describe).collect())
+    }
+
+    pub async fn subscribe(&self, user: UserId, login: LoginId, request: CreatePushSubscription) -> Result<PushSubscriptionInfo, Error> {
+        let stored = self.host.records().fetch::<Login>(Login::key_of(user, login)).await?;
+        let (login, _) = stored.ok_or_else(|| Error::new(ErrorCode::Forbidden, "only a signed-in device can receive pushes"))?;
+        let device = parse_device(request, login)?;
+        if !self.gateway().await?.providers().contains(&device.provider) {
+            return Err(invalid("`provider` is not configured on this server; see the `push` section of the configuration"));
+        }
+        if device.provider == PushProvider::Web {
+            self.config.outbound.check(&device.address).await?;
+        }
+        let (_, ended) = self.partition_devices(user).await?;
+        let account = self.update(user, |account| {
+            let is_replaced = |old: &PushDevice| old.id == device.id || (old.login, old.provider) == (device.login, device.provider);
+            account.devices.retain(|old| !is_replaced(old) && !ended.contains(old));
+            account.devices.insert(0, device.clone());
+            account.devices.truncate(DEVICES_MAX);
+            Ok(())
+        });
+        self.index_account(&account.await?, None).await?;
+        self.host.signal_user(user, SIGNAL, "");
+        Ok(describe(device))
+    }
+
+    pub async fn unsubscribe(&self, user: UserId, id: &str) -> Result<(), Error> {
+        let removal = self.update(user, |account| {
+            let index = account.devices.iter().position(|device| device.id == id).ok_or(ErrorCode::NotFound)?;
+            account.devices.remove(index);
+            Ok(())
+        });
+        removal.await.map(drop)
+    }
+
+    pub async fn test(&self, user: UserId) -> Result<Vec<PushDelivery>, Error> {
+        let sends: Vec<_> = self.live_devices(user).await?.into_iter().map(|device| self.test_device(user, device)).collect();
+        try_join_all(sends).await
+    }
+
+    pub async fn report_attention(&self, user: UserId, login: LoginId, active: bool) -> Result<(), Error> {
+        let (last, stamp) = self.host.records().fetch::<Attention>(Attention::key_of(user)).await?.unzip();
+        let now = now_ms();
+        if !active && last.is_some_and(|last| last.login != login && now < last.until) {
+            return Ok(());
+        }
+        let report = Attention { user, login, until: if active { now + ATTENTION_MS } else { now } };
+        Ok(self.host.records().put_many(vec![Write::put(&report, now.max(stamp.unwrap_or(0) + 1))]).await?)
+    }
+
+    /// Keeps a subscription that was registered again since the push.
+    pub(super) async fn remove_dead_device(&self, user: UserId, dead: &PushDevice) -> Result<(), Error> {
+        let removal = self.update(user, |account| {
+            account.devices.retain(|device| device != dead);
+            Ok(())
+        });
+        removal.await.map(drop)
+    }
+
+    pub(super) async fn live_devices(&self, user: UserId) -> Result<Vec<PushDevice>, Error> {
+        Ok(self.partition_devices(user).await?.0)
+    }
+
+    /// The user's live and ended subscriptions.
+    async fn partition_devices(&self, user: UserId) -> Result<(Vec<PushDevice>, Vec<PushDevice>), Error> {
+        let devices = self.account(user).await?.devices;
+        let keys = devices.iter().map(|device| Login::key_of(user, device.login)).collect();
+        let logins: Vec<Login> = self.fetch_all::<Login>(keys).await?.into_iter().flatten().collect();
+        Ok(devices.into_iter().partition(|device| is_live(device, &logins, now_ms())))
+    }
+
+    async fn test_device(&self, user: UserId, device: PushDevice) -> Result<PushDelivery, Error> {
+        let result = self.gateway().await?.send(&device, &Payload::new(PayloadKind::Test, RoomId::default(), 0)).await;
+        let delivery = plan::finish(plan::begin(&device, None, now_ms()), result, now_ms());
+        if delivery.status == PushStatus::Removed {
+            self.remove_dead_device(user, &device).await?;
+        }
+        let status = if delivery.status == PushStatus::Retrying { PushStatus::Failed } else { delivery.status };
+        Ok(PushDelivery { status, label: device.label, retry_at: None, ..delivery })
+    }
+}
+
+fn describe(PushDevice { id, provider, login, label, created_at, .. }: PushDevice) -> PushSubscriptionInfo {
+    PushSubscriptionInfo { id, provider, login, label, created_at }
+}
+
+fn parse_device(request: CreatePushSubscription, login: Login) -> Result<PushDevice, Error> {
+    let provider = request.provider.unwrap_or(PushProvider::Web);
+    let (address, p256dh, auth) = match (provider, request.endpoint, request.keys, request.token) {
+        (PushProvider::Web, Some(endpoint), Some(keys), None) => (endpoint, decode_key(&keys.p256dh), decode_key(&keys.auth)),
+        (PushProvider::Fcm | PushProvider::Apns, None, None, Some(token)) => (token.trim().to_owned(), Bytes::new(), Bytes::new()),
+        _ => return Err(invalid("give `endpoint` and `keys` for Web Push, or `provider` and `token` for FCM and APNs")),
+    };
+    let (is_valid, rule) = match provider {
+        PushProvider::Web => (is_secure(&address), "`endpoint` must be an https URL"),
+        PushProvider::Fcm => (address.bytes().all(|byte| byte.is_ascii_graphic()), "`token` must be an FCM registration token"),
+        PushProvider::Apns => (address.bytes().all(|byte| byte.is_ascii_hexdigit()), "`token` must be a hexadecimal APNs device token"),
+    };
+    if !is_valid || !(1..=ADDRESS_BYTES_MAX).contains(&address.len()) {
+        return Err(invalid(format!("{rule} of at most {ADDRESS_BYTES_MAX} bytes")));
+    }
+    if provider == PushProvider::Web && encrypt(&p256dh, &auth, b"").is_err() {
+        return Err(invalid("`keys.p256dh` must be an uncompressed P-256 point and `keys.auth` 16 bytes, both in base64url"));
+    }
+    let (id, expires_at) = (URL_SAFE_NO_PAD.encode(&Sha256::digest(&address)[..12]), request.expiration_time);
+    if expires_at.is_some_and(|expiry| expiry <= now_ms()) {
+        return Err(invalid("`expirationTime` is in the past; it is Unix time in milliseconds"));
+    }
+    Ok(PushDevice { id, provider, login: login.id, label: login.label, address, p256dh, auth, created_at: now_ms(), expires_at })
+}
+
+/// Accepts either base64 alphabet, with or without padding. Invalid input gives an empty key.
+fn decode_key(text: &str) -> Bytes {
+    URL_SAFE_NO_PAD.decode(text.trim_end_matches('=').replace('+', "-").replace('/', "_")).unwrap_or_default().into()
+}
+
+fn is_secure(endpoint: &str) -> bool {
+    Url::parse(endpoint).is_ok_and(|url| url.scheme() == "https" || matches!(url.host_str(), Some("127.0.0.1" | "[::1]" | "localhost")))
+}

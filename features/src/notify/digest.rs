@@ -1,0 +1,92 @@
+//! The e-mail digest of missed mentions. Each interval's mentions get one more interval to be read before they are mailed.
+
+use schema::record::{Disabled, NotifyAccount, VerifiedEmail};
+use schema::rest::ActivityKind;
+use schema::{ErrorCode, UserId};
+
+use super::Notifier;
+use super::decide::{Situation, Subject, interest};
+use super::tasks::Task;
+use crate::mail::{Block, Letter, SEND_TIMEOUT};
+use crate::{Error, now_ms};
+
+const LISTED_MAX: usize = 20;
+const LEASE_MS: u64 = 2 * SEND_TIMEOUT.as_millis() as u64;
+const GIVE_UP_MS: u64 = 3 * 24 * 3600 * 1000;
+
+impl Notifier {
+    pub(super) async fn schedule_digests(&self, users: &[UserId], mentioned_at: u64) -> anyhow::Result<()> {
+        let interval = self.config.digest_interval_ms;
+        let until = (mentioned_at.max(now_ms()) + 1).next_multiple_of(interval);
+        for &user in users {
+            if self.config.mailer.is_some() && self.digests.get(&(user, until)).is_none() {
+                self.schedule(until + interval, Task::Digest { user, until }).await?;
+                self.digests.insert((user, until), ());
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) async fn send_digest(&self, user: UserId, until: u64) -> anyhow::Result<()> {
+        let account = self.account(user).await?;
+        let is_wanted = account.preferences.email_digest && now_ms() < until + GIVE_UP_MS;
+        let Some(email) = account.email.as_ref().filter(|_| is_wanted) else { return Ok(()) };
+        if self.host.records().get(Disabled::key_of(user)).await?.is_some() {
+            return Ok(());
+        }
+        let missed = self.missed_mentions(&account, until).await?;
+        let Some(newest) = missed.first().map(|subject| subject.at) else { return Ok(()) };
+        let letter = self.digest_letter(&missed, email, account.preferences.hide_previews).await?;
+
+        // Each node that saw a mention has scheduled this job.
+        let lease = self.update(user, |current| {
+            if now_ms() < current.digest_lease || current.digested != account.digested || current.email != account.email {
+                return Err(Error::new(ErrorCode::Busy, "another job is sending this digest"));
+            }
+            current.digest_lease = now_ms() + LEASE_MS;
+            Ok(())
+        });
+        match lease.await {
+            Err(error) if error.code == ErrorCode::Busy => return self.schedule(now_ms() + 5_000, Task::Digest { user, until }).await,
+            lease => lease?,
+        };
+        let retry = self.mailer()?.send(&email.address, &letter).await.err().filter(|error| error.code.is_temporary());
+        let release = self.update(user, |current| {
+            current.digest_lease = 0;
+            if retry.is_none() {
+                current.digested = current.digested.max(newest);
+            }
+            Ok(())
+        });
+        release.await?;
+        retry.map_or(Ok(()), |error| Err(error.into()))
+    }
+
+    /// Newest first.
+    async fn missed_mentions(&self, account: &NotifyAccount, until: u64) -> Result<Vec<Subject>, Error> {
+        let (user, mut missed) = (account.user, Vec::new());
+        let situation = Situation { user, ..Situation::default() };
+        for row in self.inbox_rows(user, account.digested.max(account.activity_read), until.to_be_bytes().to_vec()).await? {
+            if row.kind == ActivityKind::Mention
+                && let Some(subject) = self.resolve(&row).await?
+                && interest(&subject, &account.preferences, &situation).is_ok()
+                && !self.has_read(&subject, user).await?
+            {
+                missed.push(subject);
+            }
+        }
+        Ok(missed)
+    }
+
+    async fn digest_letter(&self, missed: &[Subject], email: &VerifiedEmail, hide_previews: bool) -> Result<Letter, Error> {
+        let subject = format!("You have {} unread mention{} in Hubbub", missed.len(), if missed.len() == 1 { "" } else { "s" });
+        let mut blocks = vec![Block::Text(format!("{subject}."))];
+        for message in missed.iter().take(if hide_previews { 0 } else { LISTED_MAX }).rev() {
+            let preview = self.preview(message).await?;
+            blocks.extend([self.link(&preview.title, &format!("/r/{}/{}", message.room, message.seq)), Block::Text(preview.text)]);
+        }
+        let code = &email.unsubscribe_code;
+        blocks.extend([self.link("See all activity", "/activity"), self.link("Unsubscribe", &format!("/email/unsubscribe#{code}"))]);
+        Ok(Letter { subject, blocks, unsubscribe: Some(format!("{}/v1/email/unsubscribe?code={code}", self.config.public_url)) })
+    }
+}

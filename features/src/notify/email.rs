@@ -1,0 +1,140 @@
+//! Users' e-mail addresses, and the e-mails that carry one link: verification, password reset and invitation.
+
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use bytes::Bytes;
+use schema::record::{EmailOwner, PasswordReset, PendingEmail, User, VerifiedEmail};
+use schema::rest::EmailStatus;
+use schema::{ErrorCode, UserId};
+use sha2::{Digest, Sha256};
+use store::{Expect, RecordsExt};
+
+use super::{Notifier, preferences};
+use crate::mail::{Block, Letter, Mailer, parse_address};
+use crate::{Error, now_ms};
+
+const VERIFY_WITHIN_MS: u64 = 24 * 3600 * 1000;
+
+impl Notifier {
+    /// Errors: `forbidden` if e-mail is not configured.
+    pub fn mailer(&self) -> Result<&Mailer, Error> {
+        self.config
+            .mailer
+            .as_ref()
+            .ok_or_else(|| Error::new(ErrorCode::Forbidden, "this server sends no e-mail; an operator can set `mail.smtp_url`"))
+    }
+
+    pub async fn email_status(&self, user: UserId) -> Result<EmailStatus, Error> {
+        let account = self.account(user).await?;
+        let pending = account.pending_email.filter(|pending| now_ms() < pending.expires_at);
+        Ok(EmailStatus { verified: account.email.map(|email| email.address), pending: pending.map(|pending| pending.address) })
+    }
+
+    /// The current address stays in use until the new one is verified.
+    pub async fn send_verification(&self, user: &User, address: &str) -> Result<(), Error> {
+        let (address, code) = (parse_address(address)?.to_string(), new_code(user.id));
+        let pending = PendingEmail { address, code_hash: hash(&code), expires_at: now_ms() + VERIFY_WITHIN_MS };
+        let stored = self.update(user.id, |account| {
+            account.pending_email = Some(pending.clone());
+            Ok(())
+        });
+        stored.await?;
+        let text = format!("Confirm this address for the Hubbub account @{}. The link works for 24 hours.", user.name);
+        self.send_link(&pending.address, "Verify your e-mail address", text, "Verify address", &format!("/email/verify#{code}")).await
+    }
+
+    pub async fn verify_email(&self, code: &str) -> Result<(), Error> {
+        let user = user_of(code)?;
+        let pending = self.account(user).await?.pending_email;
+        let pending =
+            pending.filter(|pending| pending.code_hash == hash(code) && now_ms() < pending.expires_at).ok_or_else(unknown_code)?;
+        self.release_address(user).await?;
+        self.host.records().store(&EmailOwner { address: pending.address.clone(), user }, Expect::Any).await?;
+        let verified = self.update(user, |account| {
+            let PendingEmail { address, .. } = account.pending_email.take_if(|current| *current == pending).ok_or_else(unknown_code)?;
+            account.email = Some(VerifiedEmail { address, unsubscribe_code: new_code(user) });
+            Ok(())
+        });
+        verified.await.map(drop)
+    }
+
+    pub async fn remove_email(&self, user: UserId) -> Result<(), Error> {
+        self.release_address(user).await?;
+        let removal = self.update(user, |account| {
+            (account.email, account.pending_email) = (None, None);
+            Ok(())
+        });
+        removal.await.map(drop)
+    }
+
+    pub async fn stop_digest(&self, code: &str) -> Result<(), Error> {
+        let stopped = self.update(user_of(code)?, |account| {
+            account.email.as_ref().filter(|email| hash(&email.unsubscribe_code) == hash(code)).ok_or_else(unknown_code)?;
+            account.preferences.email_digest = false;
+            Ok(())
+        });
+        let user = stopped.await?.user;
+        self.host.signal_user(user, preferences::SIGNAL, "");
+        Ok(())
+    }
+
+    /// The account that most recently verified the address.
+    pub async fn address_owner(&self, address: &str) -> Result<Option<UserId>, Error> {
+        Ok(self.host.records().fetch::<EmailOwner>(EmailOwner::key_of(address)).await?.map(|(owner, _)| owner.user))
+    }
+
+    pub async fn send_password_reset(&self, user: &User, address: &str, code: &str) -> Result<(), Error> {
+        let text = format!("A password reset was requested for the Hubbub account @{}. The link works once, for one hour.", user.name);
+        self.send_link(address, "Reset your password", text, "Choose a new password", &format!("/reset#{code}")).await
+    }
+
+    /// `workspace` is the name of the link's workspace, or `None` for a sign-up invitation.
+    pub async fn send_invitation(&self, by: &User, address: &str, workspace: Option<&str>, code: &str) -> Result<(), Error> {
+        let (place, page) = workspace.map_or(("Hubbub", "signup"), |name| (name, "join"));
+        let subject = format!("{} invited you to {place}", by.display);
+        let text = format!("{} (@{}) invited you to join {place}.", by.display, by.name);
+        self.send_link(address, &subject, text, "Accept the invitation", &format!("/{page}#{code}")).await
+    }
+
+    /// Removes the verified address from the index, and cancels a reset link that was sent to it.
+    pub(super) async fn release_address(&self, user: UserId) -> Result<(), Error> {
+        let (records, Some(email)) = (self.host.records(), self.account(user).await?.email) else { return Ok(()) };
+        if self.address_owner(&email.address).await? == Some(user) {
+            records.delete(EmailOwner::key_of(&email.address)).await?;
+        }
+        let reset = records.fetch::<PasswordReset>(PasswordReset::key_of(user)).await?;
+        if reset.is_some_and(|(reset, _)| reset.created_by == UserId::SYSTEM) {
+            records.delete(PasswordReset::key_of(user)).await?;
+        }
+        Ok(())
+    }
+
+    pub(super) fn link(&self, label: &str, path: &str) -> Block {
+        Block::Link { label: label.to_owned(), url: format!("{}{path}", self.config.public_url) }
+    }
+
+    async fn send_link(&self, to: &str, subject: &str, text: String, label: &str, path: &str) -> Result<(), Error> {
+        let footer = Block::Text("If you did not expect this e-mail, you can ignore it.".into());
+        let letter =
+            Letter { subject: subject.to_owned(), blocks: vec![Block::Text(text), self.link(label, path), footer], unsubscribe: None };
+        self.mailer()?.send(to, &letter).await
+    }
+}
+
+/// The user's id and 160 random bits.
+fn new_code(user: UserId) -> String {
+    URL_SAFE_NO_PAD.encode([&user.as_bytes()[..], &rand::random::<[u8; 20]>()].concat())
+}
+
+fn user_of(code: &str) -> Result<UserId, Error> {
+    let bytes = URL_SAFE_NO_PAD.decode(code).unwrap_or_default();
+    bytes.first_chunk().copied().map(UserId::from_bytes).ok_or_else(unknown_code)
+}
+
+fn hash(code: &str) -> Bytes {
+    Bytes::copy_from_slice(&Sha256::digest(code))
+}
+
+fn unknown_code() -> Error {
+    Error::new(ErrorCode::NotFound, "this link is invalid, used or expired")
+}

@@ -1,0 +1,148 @@
+//! The activity inbox. Rows hold ids; access, deletions, edits and blocks are applied when they are read.
+
+use std::sync::Arc;
+
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use futures_util::future::try_join_all;
+use schema::record::{InboxRow, NOTIFY_WEEK_MS, NotifiedUser, NotifyAccount, Record};
+use schema::rest::{ActivityItem, ActivityKind, ActivityPage};
+use schema::{Event, EventBody, RoomId, UserId};
+use store::{Range, RecordsExt, Write};
+
+use super::decide::Subject;
+use super::{Notifier, expiry, invalid};
+use crate::{Error, now_ms};
+
+pub const SIGNAL: &str = "notify.activity";
+/// Rows that one request examines.
+const ROWS_MAX: usize = 500;
+const CONCURRENT_ROWS: usize = 10;
+/// How far another node's clock may be ahead.
+const CLOCK_MARGIN_MS: u64 = 5_000;
+
+pub struct InboxQuery {
+    pub kind: Option<ActivityKind>,
+    pub unread: bool,
+    pub cursor: String,
+    pub limit: usize,
+}
+
+/// Users who have never listed their inbox are not sent its signal.
+pub fn is_in_use(account: &NotifyAccount) -> bool {
+    account.activity_read > 0
+}
+
+impl Notifier {
+    pub async fn inbox(&self, user: UserId, query: InboxQuery) -> Result<ActivityPage, Error> {
+        let before = URL_SAFE_NO_PAD.decode(&query.cursor).ok().filter(|sort| matches!(sort.len(), 0 | 24));
+        let before = before.ok_or_else(|| invalid("invalid `cursor`; use the one from the previous page"))?;
+        let read = match self.raise_read(user, 1).await {
+            Ok(account) => account.activity_read,
+            // A read-only store can still list.
+            Err(_) => self.account(user).await?.activity_read,
+        };
+        let mut rows = self.inbox_rows(user, if query.unread { read } else { 0 }, before).await?;
+        let (mut items, mut found, cursor) = (Vec::new(), 0, rows.get(ROWS_MAX - 1).map(cursor_after));
+        rows.retain(|row| query.kind.is_none_or(|kind| kind == row.kind));
+        for chunk in rows.chunks(CONCURRENT_ROWS) {
+            let loads: Vec<_> = chunk.iter().map(|row| self.item(row, read)).collect();
+            let loaded = try_join_all(loads).await?;
+            for (row, item) in chunk.iter().zip(loaded) {
+                // Entries that were read in their room count towards the limit, which bounds the work.
+                found += usize::from(item.is_some());
+                items.extend(item.filter(|item| item.unread || !query.unread));
+                if found == query.limit && rows.last() != Some(row) {
+                    return Ok(ActivityPage { items, cursor: Some(cursor_after(row)) });
+                }
+            }
+        }
+        Ok(ActivityPage { items, cursor })
+    }
+
+    pub async fn mark_inbox_read(&self, user: UserId, until: u64) -> Result<(), Error> {
+        self.raise_read(user, until.min(now_ms() + CLOCK_MARGIN_MS)).await?;
+        self.host.signal_user(user, SIGNAL, "");
+        Ok(())
+    }
+
+    async fn raise_read(&self, user: UserId, until: u64) -> Result<NotifyAccount, Error> {
+        let raise = self.update(user, |account| {
+            account.activity_read = account.activity_read.max(until);
+            Ok(())
+        });
+        raise.await
+    }
+
+    /// The newest rows later than `since`, below the sort key `before` unless it is empty.
+    pub(super) async fn inbox_rows(&self, user: UserId, since: u64, before: Vec<u8>) -> Result<Vec<InboxRow>, store::Error> {
+        let (now, from, mut rows) = (now_ms(), (since + 1).to_be_bytes().to_vec(), Vec::new());
+        if !before.is_empty() && before <= from {
+            return Ok(rows);
+        }
+        for week in (expiry::oldest_week(now).max(since / NOTIFY_WEEK_MS)..=(now + CLOCK_MARGIN_MS) / NOTIFY_WEEK_MS).rev() {
+            let range = Range::all(InboxRow::partition(user, week), ROWS_MAX - rows.len()).from(from.clone()).to(before.clone());
+            let found = self.host.records().list::<InboxRow>(range.newest_first()).await?;
+            rows.extend(found.into_iter().map(|(row, _)| row));
+            if rows.len() == ROWS_MAX {
+                break;
+            }
+        }
+        Ok(rows)
+    }
+
+    /// The row's message, if the entry still applies and the user may see it.
+    pub(super) async fn resolve(&self, row: &InboxRow) -> Result<Option<Subject>, Error> {
+        let Some((subject, _)) = self.message(row.room, row.seq).await? else { return Ok(None) };
+        if subject.text.is_none()
+            || self.access(&subject, &[row.user]).await? != [true]
+            || self.blocks.has_blocked(row.user, row.actor).await?
+        {
+            return Ok(None);
+        }
+        let applies = match (&row.emoji, row.kind) {
+            (Some(emoji), _) => self.host.last_reaction(row.room, row.seq, row.actor, emoji).await?.is_some_and(|event| event.at == row.at),
+            (None, ActivityKind::Mention) => subject.mentioned.contains(&row.user) || subject.mentions_channel || subject.mentions_here,
+            (None, _) => true,
+        };
+        Ok(applies.then_some(subject))
+    }
+
+    async fn item(&self, row: &InboxRow, read: u64) -> Result<Option<ActivityItem>, Error> {
+        let Some(subject) = self.resolve(row).await? else { return Ok(None) };
+        let preview = self.preview(&subject).await?.text;
+        let unread = row.at > read && (row.kind == ActivityKind::Reaction || !self.has_read(&subject, row.user).await?);
+        let InboxRow { at, kind, room, seq, actor, emoji, user: _ } = row.clone();
+        Ok(Some(ActivityItem { kind, room, seq, actor, at, emoji, preview, unread }))
+    }
+
+    pub(super) async fn record_reactions(&self, room: RoomId, events: &[Arc<Event>]) -> anyhow::Result<()> {
+        let (mut writes, mut authors) = (Vec::new(), Vec::new());
+        for event in events {
+            let EventBody::React { target, emoji, on: true } = &event.body else { continue };
+            let Some(message) = self.host.events(room, *target, *target).await?.pop() else { continue };
+            let (user, at, week) = (message.user, event.at, event.at / NOTIFY_WEEK_MS);
+            if user == event.user || !message.body.is_message() {
+                continue;
+            }
+            self.schedule_expiry(week).await?;
+            let row =
+                InboxRow { user, at, kind: ActivityKind::Reaction, room, seq: *target, actor: event.user, emoji: Some(emoji.clone()) };
+            writes.extend([Write::put(&NotifiedUser { week, user }, 1), Write::put(&row, at)]);
+            authors.push(user);
+        }
+        if writes.is_empty() {
+            return Ok(());
+        }
+        self.host.records().put_many(writes).await?;
+        authors.dedup();
+        for account in self.accounts(&authors).await?.into_iter().flatten().filter(is_in_use) {
+            self.host.signal_user(account.user, SIGNAL, "");
+        }
+        Ok(())
+    }
+}
+
+fn cursor_after(row: &InboxRow) -> String {
+    URL_SAFE_NO_PAD.encode(row.key().sort)
+}

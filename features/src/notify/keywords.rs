@@ -1,0 +1,39 @@
+//! Pure. Matches a user's keywords as whole words, ignoring case.
+
+/// `text` must be in lower case.
+pub fn any_in(keywords: &[String], text: &str) -> bool {
+    keywords.iter().any(|keyword| {
+        text.match_indices(&keyword.to_lowercase())
+            .any(|(start, found)| !joins(&text[..start], found) && !joins(found, &text[start + found.len()..]))
+    })
+}
+
+fn joins(left: &str, right: &str) -> bool {
+    left.ends_with(continues_word) && right.starts_with(continues_word)
+}
+
+/// Thai, Lao, Burmese, Khmer, Chinese and Japanese have no spaces between words, and Korean attaches its particles.
+fn continues_word(c: char) -> bool {
+    c.is_alphanumeric() && !matches!(c, '\u{0e00}'..='\u{109f}' | '\u{1780}'..='\u{17ff}' | '\u{2e80}'..='\u{d7ff}')
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn keywords_match_whole_words_in_any_script() {
+        for (keyword, text, expected) in [
+            ("Deploy", "we _deploy_, now", true),
+            ("deploy", "redeployment", false),
+            ("ÜBER", "über alles", true),
+            ("ber", "über", false),
+            ("c++", "in c++20", true),
+            ("on call", "who is on call?", true),
+            ("障害", "本番で障害が発生", true),
+            ("api", "新しいapiです", true),
+        ] {
+            assert_eq!(any_in(&[keyword.into()], text), expected, "{keyword} in {text}");
+        }
+    }
+}

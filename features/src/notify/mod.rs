@@ -1,0 +1,145 @@
+//! Notifications: who is told about a message, and a record of why.
+//!
+//! The feed `consumer` finds a message's candidates. `dispatch` applies `decide` to each, stores the outcome and a follow-up job, and
+//! only then starts the pushes. Neither the feed nor a job waits for a push service.
+
+mod accounts;
+mod clear;
+mod consumer;
+mod decide;
+mod devices;
+mod digest;
+mod dispatch;
+mod email;
+mod expiry;
+mod explain;
+mod inbox;
+mod keywords;
+mod personal;
+mod plan;
+mod preferences;
+mod preview;
+mod quiet_hours;
+mod recipients;
+mod subject;
+mod tasks;
+mod watchers;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use quick_cache::sync::Cache;
+use schema::level::FeatureLevel;
+use schema::record::VapidKey;
+use schema::{ErrorCode, RoomId, UserId};
+use store::{Expect, RecordsExt};
+use tokio::sync::OnceCell;
+use tokio::task::JoinSet;
+
+use crate::mail::Mailer;
+use crate::moderation::Blocks;
+use crate::outbound::Outbound;
+use crate::push::{Gateway, Mobile, WebPush};
+use crate::{Error, Host, feed, jobs, now_ms};
+
+pub use inbox::InboxQuery;
+
+/// Covers events committed, on any node's clock, just before the first node stored the VAPID key.
+const START_MARGIN_MS: u64 = 60_000;
+const CACHE_ENTRIES: usize = 100_000;
+
+pub struct Config {
+    pub outbound: Outbound,
+    /// The operator's `mailto:` or `https:` URL, for push services.
+    pub contact: String,
+    pub mobile: Arc<Mobile>,
+    pub mailer: Option<Mailer>,
+    /// The server's external URL, without a trailing slash.
+    pub public_url: String,
+    pub digest_interval_ms: u64,
+}
+
+pub struct Notifier {
+    host: Host,
+    config: Config,
+    blocks: Blocks,
+    jobs: jobs::Queue,
+    mail_jobs: jobs::Queue,
+    /// The gateway, and the time from which events notify. They need the stored VAPID key.
+    ready: OnceCell<(Gateway, u64)>,
+    watchers: Cache<RoomId, Arc<watchers::Cached>>,
+    /// The digests that this node has scheduled, by user and interval.
+    digests: Cache<(UserId, u64), ()>,
+    /// The weeks whose expiry this node has scheduled.
+    expiries: Cache<u64, ()>,
+}
+
+impl Notifier {
+    pub fn start(host: Host, blocks: Blocks, config: Config, tasks: &mut JoinSet<()>) -> Arc<Self> {
+        let notifier = Arc::new(Self {
+            jobs: jobs::Queue::new(host.clone(), "notify"),
+            mail_jobs: jobs::Queue::new(host.clone(), "mail"),
+            host,
+            config,
+            blocks,
+            ready: OnceCell::new(),
+            watchers: Cache::new(CACHE_ENTRIES),
+            digests: Cache::new(CACHE_ENTRIES),
+            expiries: Cache::new(64),
+        });
+        for result in ["sent", "failed"] {
+            crate::mail::messages(result).increment(0);
+        }
+        dispatch::register_metrics();
+        tasks.spawn(notifier.clone().consume());
+        tasks.spawn(notifier.clone().follow_watcher_changes());
+        tasks.spawn(clear::run(notifier.clone()));
+        tasks.spawn(jobs::run(notifier.jobs.clone(), tasks::Runner(notifier.clone())));
+        if notifier.config.mailer.is_some() {
+            tasks.spawn(jobs::run(notifier.mail_jobs.clone(), tasks::Runner(notifier.clone())));
+        }
+        notifier
+    }
+
+    async fn consume(self: Arc<Self>) {
+        self.host.until_level(FeatureLevel::WORKSPACES).await;
+        let since = loop {
+            match self.ready().await {
+                Ok((_, since)) => break *since,
+                Err(_) => tokio::time::sleep(Duration::from_secs(1)).await,
+            }
+        };
+        feed::run(self.host.clone(), consumer::Events::new(self, since), feed::Limits::default()).await;
+    }
+
+    async fn gateway(&self) -> Result<&Gateway, Error> {
+        Ok(&self.ready().await?.0)
+    }
+
+    async fn ready(&self) -> Result<&(Gateway, u64), Error> {
+        self.ready.get_or_try_init(|| self.open_gateway()).await.map_err(|error| {
+            tracing::warn!(%error, "cannot load the VAPID key; retrying");
+            Error::from(ErrorCode::Unavailable)
+        })
+    }
+
+    async fn open_gateway(&self) -> anyhow::Result<(Gateway, u64)> {
+        loop {
+            if let Some((key, _)) = self.host.records().fetch::<VapidKey>(VapidKey::key_of()).await? {
+                let web = WebPush::new(self.config.outbound.clone(), &key.pkcs8, self.config.contact.clone())?;
+                return Ok((Gateway::new(web, self.config.mobile.clone()), key.created_at.saturating_sub(START_MARGIN_MS)));
+            }
+            let key = VapidKey { pkcs8: WebPush::generate_key()?, created_at: now_ms() };
+            self.host.records().store(&key, Expect::Absent).await?;
+        }
+    }
+}
+
+fn invalid(detail: impl Into<String>) -> Error {
+    Error::new(ErrorCode::BadRequest, detail)
+}
+
+/// The first sort key after `sort`.
+fn after(sort: &[u8]) -> bytes::Bytes {
+    [sort, &[0]].concat().into()
+}

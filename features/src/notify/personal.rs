@@ -1,0 +1,43 @@
+//! Export and erasure of a user's notification data.
+
+use schema::UserId;
+use schema::record::{Attention, NOTIFY_WEEK_MS, NotifyAccount, Record};
+use serde_json::{Value, json};
+use store::Write;
+
+use super::{Notifier, expiry};
+use crate::now_ms;
+use crate::personal::{BoxFuture, PersonalData};
+
+impl PersonalData for Notifier {
+    fn name(&self) -> &'static str {
+        "notifications"
+    }
+
+    fn export(&self, user: UserId) -> BoxFuture<'_, anyhow::Result<Value>> {
+        Box::pin(async move {
+            let (mut activity, mut before) = (Vec::new(), Vec::new());
+            loop {
+                let rows = self.inbox_rows(user, 0, before).await?;
+                let Some(last) = rows.last() else { break };
+                before = last.key().sort.to_vec();
+                activity.extend(rows);
+            }
+            let (preferences, email) = (self.preferences(user).await?, self.email_status(user).await?);
+            let subscriptions = self.subscriptions(user).await?;
+            Ok(json!({ "preferences": preferences, "email": email, "subscriptions": subscriptions, "activity": activity }))
+        })
+    }
+
+    fn erase(&self, user: UserId) -> BoxFuture<'_, anyhow::Result<()>> {
+        Box::pin(async move {
+            self.release_address(user).await?;
+            self.host.records().delete(NotifyAccount::key_of(user)).await?;
+            self.host.records().put_many(vec![Write::delete(Attention::key_of(user), now_ms())]).await?;
+            for week in expiry::oldest_week(now_ms())..=now_ms() / NOTIFY_WEEK_MS {
+                self.delete_week(user, week).await?;
+            }
+            Ok(())
+        })
+    }
+}

@@ -1,0 +1,108 @@
+//! Pure. Advances one user's notification from its stored state: what to store, what to push, and when to look again.
+
+use std::time::Duration;
+
+use schema::record::{OutcomeRow, PushDevice};
+use schema::rest::{NotifyReason as Reason, PushDelivery, PushStatus};
+
+use super::decide::notifies;
+use crate::push::{Failure, SEND_TIME_MAX};
+use crate::retry::back_off;
+
+/// An active user who leaves within this time without reading the message is notified after all.
+pub const HOLD_MS: u64 = 120_000;
+/// After this long, a push without a result is taken to have died with its node.
+const LEASE_MS: u64 = SEND_TIME_MAX.as_millis() as u64 + 2_000;
+const CHECK_MIN_MS: u64 = 2_000;
+const CHECK_MAX_MS: u64 = 30_000;
+const RETRY_FIRST: Duration = Duration::from_secs(2);
+const RETRY_MAX: Duration = Duration::from_secs(600);
+
+/// What is stored about one message and one user.
+#[derive(Default)]
+pub struct Stored {
+    pub reason: Option<Reason>,
+    /// The reason at the time of a push that was accepted.
+    pub sent_for: Option<Reason>,
+    pub deliveries: Vec<PushDelivery>,
+}
+
+#[derive(Default)]
+pub struct Plan {
+    /// Deliveries to store, each with the device to push to, if any.
+    pub deliveries: Vec<(PushDelivery, Option<PushDevice>)>,
+    pub check_at: Option<u64>,
+}
+
+impl Stored {
+    pub fn add(&mut self, row: OutcomeRow) {
+        match row.delivery {
+            None => self.reason = Some(row.reason),
+            Some(delivery) => {
+                self.sent_for = self.sent_for.or((delivery.status == PushStatus::Sent).then_some(row.reason));
+                self.deliveries.push(delivery);
+            }
+        }
+    }
+
+    /// Whether a push can still follow. An edit can add a mention.
+    pub fn is_open(&self) -> bool {
+        let may_change = |reason| notifies(reason) || matches!(reason, Reason::Active | Reason::NotMentioned | Reason::NotFollowing);
+        let is_unfinished = self.deliveries.is_empty() || self.deliveries.iter().any(|delivery| delivery.retry_at.is_some());
+        is_unfinished && self.reason.is_none_or(may_change)
+    }
+}
+
+pub fn plan(reason: Reason, stored: &Stored, devices: &[PushDevice], posted: u64, now: u64) -> Plan {
+    let check_after = |since: u64| now + now.saturating_sub(since).clamp(CHECK_MIN_MS, CHECK_MAX_MS);
+    if !notifies(reason) {
+        let is_held = reason == Reason::Active && now < posted + HOLD_MS;
+        return Plan { deliveries: Vec::new(), check_at: is_held.then(|| check_after(posted).min(posted + HOLD_MS)) };
+    }
+    let (mut deliveries, mut checks) = (Vec::new(), Vec::new());
+    for device in devices {
+        let earlier = stored.deliveries.iter().find(|delivery| delivery.subscription == device.id);
+        match earlier.map(|earlier| (earlier, earlier.retry_at)) {
+            Some((_, None)) => {}
+            Some((earlier, Some(due))) if now < due => {
+                checks.push(if earlier.status == PushStatus::Sending { check_after(earlier.at).min(due) } else { due });
+            }
+            _ => {
+                deliveries.push((begin(device, earlier, now), Some(device.clone())));
+                checks.push(check_after(now));
+            }
+        }
+    }
+    for earlier in &stored.deliveries {
+        if earlier.retry_at.is_some() && devices.iter().all(|device| device.id != earlier.subscription) {
+            deliveries.push((finish(earlier.clone(), Err(Failure::Gone("the subscription ended".into())), now), None));
+        }
+    }
+    Plan { deliveries, check_at: checks.into_iter().min() }
+}
+
+pub fn begin(device: &PushDevice, earlier: Option<&PushDelivery>, now: u64) -> PushDelivery {
+    PushDelivery {
+        subscription: device.id.clone(),
+        provider: device.provider,
+        label: String::new(),
+        status: PushStatus::Sending,
+        detail: earlier.map(|earlier| earlier.detail.clone()).unwrap_or_default(),
+        attempts: earlier.map_or(1, |earlier| earlier.attempts + 1),
+        at: now,
+        retry_at: Some(now + LEASE_MS),
+    }
+}
+
+/// `at` is the row's stamp, so it must rise.
+pub fn finish(delivery: PushDelivery, result: Result<(), Failure>, now: u64) -> PushDelivery {
+    let (status, detail, delay) = match result {
+        Ok(()) => (PushStatus::Sent, String::new(), None),
+        Err(Failure::Rejected(detail)) => (PushStatus::Failed, detail, None),
+        Err(Failure::Gone(detail)) => (PushStatus::Removed, detail, None),
+        Err(Failure::Temporary { detail, after }) => {
+            (PushStatus::Retrying, detail, Some(back_off(delivery.attempts - 1, RETRY_FIRST, RETRY_MAX)).max(after))
+        }
+    };
+    PushDelivery { status, detail, at: now.max(delivery.at + 1), retry_at: delay.map(|delay| now + delay.as_millis() as u64), ..delivery }
+}

@@ -1,0 +1,91 @@
+//! Loads what a decision needs to know about a page of users.
+
+use futures_util::future::try_join_all;
+use schema::UserId;
+use schema::client::Status;
+use schema::record::{Attention, Chosen, Login, Marker, NotifyAccount};
+use store::records::decode;
+use store::{Range, RecordsExt};
+
+use super::Notifier;
+use super::decide::{Situation, Subject};
+use super::devices::is_live;
+use crate::{Error, now_ms};
+
+/// After this long without an attention report, presence decides whether a user is active.
+const REPORTS_TRUSTED_MS: u64 = 24 * 3600 * 1000;
+const CONCURRENT_USERS: usize = 16;
+
+pub struct Recipient {
+    /// Holds only the devices that are still signed in.
+    pub account: NotifyAccount,
+    pub situation: Situation,
+    reports_attention: bool,
+}
+
+impl Notifier {
+    /// One recipient for each user, in the same order.
+    pub(super) async fn recipients(&self, subject: &Subject, users: &[UserId]) -> Result<Vec<Recipient>, Error> {
+        let (accounts, access) = tokio::try_join!(self.accounts(users), self.access(subject, users))?;
+        let mut recipients = Vec::new();
+        for ((&user, account), has_access) in users.iter().zip(accounts).zip(access) {
+            let situation = Situation { user, has_access, ..Situation::default() };
+            recipients.push(Recipient { account: account.unwrap_or_default(), situation, reports_attention: false });
+        }
+        for chunk in recipients.chunks_mut(CONCURRENT_USERS) {
+            let loads: Vec<_> = chunk.iter_mut().map(|recipient| self.complete(subject, recipient)).collect();
+            try_join_all(loads).await?;
+        }
+        if subject.mentions_here || recipients.iter().any(|recipient| recipient.situation.has_device && !recipient.reports_attention) {
+            let statuses = self.host.presence_in(subject.room, users).await;
+            for (recipient, status) in recipients.iter_mut().zip(statuses) {
+                recipient.situation.is_connected = status != Status::Offline;
+                recipient.situation.is_active |= !recipient.reports_attention && status == Status::Online;
+            }
+        }
+        Ok(recipients)
+    }
+
+    /// Also checks the workspace, because a removal from it reaches its channels with a delay.
+    pub(super) async fn access(&self, subject: &Subject, users: &[UserId]) -> Result<Vec<bool>, store::Error> {
+        let in_room = self.host.roles(subject.room, users).await?;
+        let in_workspace = match subject.workspace {
+            Some(workspace) => self.host.roles(workspace, users).await?,
+            None => in_room.clone(),
+        };
+        Ok(in_room.iter().zip(in_workspace).map(|(room, workspace)| room.is_some() && workspace.is_some()).collect())
+    }
+
+    pub(super) async fn has_read(&self, subject: &Subject, user: UserId) -> Result<bool, store::Error> {
+        if let Some(thread) = subject.thread {
+            let in_thread = crate::threads::read_seq(&self.host, user, subject.room, thread.root).await? >= subject.seq;
+            if in_thread || !thread.broadcast {
+                return Ok(in_thread);
+            }
+        }
+        let marker = self.host.records().fetch::<Marker>(Marker::key_of(user, subject.room)).await?;
+        Ok(marker.is_some_and(|(marker, _)| marker.seq >= subject.seq))
+    }
+
+    async fn complete(&self, subject: &Subject, recipient: &mut Recipient) -> Result<(), Error> {
+        let Recipient { account, situation, reports_attention } = recipient;
+        let (user, now) = (situation.user, now_ms());
+        situation.blocks_author = self.blocks.has_blocked(user, subject.author).await?;
+        if account.devices.is_empty() {
+            return Ok(());
+        }
+        let mut ranges = vec![Range::one(Attention::key_of(user)), Range::one(Chosen::key_of(user))];
+        ranges.extend(account.devices.iter().map(|device| Range::one(Login::key_of(user, device.login))));
+        let (rows, has_read) = tokio::try_join!(self.host.records().scan_all(ranges), self.has_read(subject, user))?;
+        let active_until = rows[0].first().map(decode::<Attention>).transpose()?.map_or(0, |attention| attention.until);
+        let chosen = rows[1].first().map(decode::<Chosen>).transpose()?;
+        let logins = rows[2..].iter().flatten().map(decode::<Login>).collect::<Result<Vec<_>, _>>()?;
+        account.devices.retain(|device| is_live(device, &logins, now));
+        situation.has_device = !account.devices.is_empty();
+        situation.has_read = has_read;
+        situation.is_busy = chosen.is_some_and(|chosen| chosen.status == Status::Busy);
+        situation.is_active = now < active_until;
+        *reports_attention = now < active_until + REPORTS_TRUSTED_MS;
+        Ok(())
+    }
+}

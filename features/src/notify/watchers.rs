@@ -1,0 +1,140 @@
+//! The members who asked for a room's ordinary messages, so that a post costs nothing for the others.
+//!
+//! A preference change indexes the user's rooms after storing the account, and a join reads the account after its commit. One of the
+//! two therefore sees the other.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::try_join_all;
+use schema::content::Thread;
+use schema::record::{NotifyAccount, Record, RoomWatcher};
+use schema::rest::NotifyLevel;
+use schema::{RoomId, RoomKind, UserId};
+use store::{Error, Range, RecordsExt, Write};
+use tokio::sync::OnceCell;
+use tokio::sync::broadcast::error::RecvError;
+use tokio::time::Instant;
+
+use super::decide::{reaches_room, room_level};
+use super::{Notifier, after, keywords};
+use crate::now_ms;
+
+const TOPIC: &str = "notify.watchers";
+/// Bounds the effect of a lost invalidation.
+const CACHE_LIFETIME: Duration = Duration::from_secs(60);
+const PAGE: usize = 200;
+const CONCURRENT_ROOMS: usize = 32;
+
+pub struct Cached {
+    created: Instant,
+    watchers: OnceCell<Arc<[Watcher]>>,
+}
+
+pub struct Watcher {
+    pub user: UserId,
+    kind: RoomKind,
+    all: bool,
+    keywords: Vec<String>,
+    threads: Vec<u64>,
+}
+
+impl Watcher {
+    fn of(account: &NotifyAccount, room: RoomId, kind: RoomKind) -> Option<Self> {
+        let preferences = &account.preferences;
+        let all = room_level(preferences, room, kind) == Ok(NotifyLevel::All);
+        let threads: Vec<u64> =
+            preferences.threads.iter().filter(|own| own.room == room && own.level == NotifyLevel::All).map(|own| own.root).collect();
+        let wants_any = all || !threads.is_empty() || !preferences.keywords.is_empty();
+        let is_watching = wants_any && kind != RoomKind::Workspace && !account.devices.is_empty();
+        is_watching.then(|| Self { user: account.user, kind, all, keywords: preferences.keywords.clone(), threads })
+    }
+
+    pub fn wants(&self, thread: Option<Thread>, searchable: &str) -> bool {
+        (self.all && reaches_room(thread, self.kind))
+            || thread.is_some_and(|thread| self.threads.contains(&thread.root))
+            || keywords::any_in(&self.keywords, searchable)
+    }
+}
+
+impl Notifier {
+    pub(super) async fn watchers(&self, room: RoomId) -> Result<Arc<[Watcher]>, Error> {
+        // The entry is inserted before it is loaded, so that an invalidation during the load discards the result.
+        let cached = self.watchers.get(&room).filter(|cached| cached.created.elapsed() < CACHE_LIFETIME).unwrap_or_else(|| {
+            let cached = Arc::new(Cached { created: Instant::now(), watchers: OnceCell::new() });
+            self.watchers.insert(room, cached.clone());
+            cached
+        });
+        cached.watchers.get_or_try_init(|| self.load_watchers(room)).await.cloned()
+    }
+
+    async fn load_watchers(&self, room: RoomId) -> Result<Arc<[Watcher]>, Error> {
+        let (mut watchers, mut range) = (Vec::new(), Range::all(RoomWatcher { room, user: UserId::default() }.key(), PAGE));
+        loop {
+            let rows = self.host.records().list::<RoomWatcher>(range.clone()).await?;
+            let users: Vec<UserId> = rows.iter().map(|(row, _)| row.user).collect();
+            let Some(last) = users.last() else { break };
+            let Some(view) = self.host.room(room).await? else { break };
+            let (accounts, roles) = tokio::try_join!(self.accounts(&users), self.host.roles(room, &users))?;
+            watchers
+                .extend(accounts.into_iter().zip(roles).filter_map(|(account, role)| Watcher::of(&role.and(account)?, room, view.kind)));
+            if users.len() < PAGE {
+                break;
+            }
+            range = range.from(after(last.as_bytes()));
+        }
+        Ok(watchers.into())
+    }
+
+    /// Brings the index up to date after a change of the account that concerns one room, or all.
+    pub(super) async fn index_account(&self, account: &NotifyAccount, only: Option<RoomId>) -> Result<(), Error> {
+        if account.devices.is_empty() {
+            return Ok(());
+        }
+        let rooms = match only {
+            Some(room) => vec![room],
+            None => self.host.joined_rooms(account.user).await?,
+        };
+        for chunk in rooms.chunks(CONCURRENT_ROOMS) {
+            let writes: Vec<_> = chunk.iter().map(|room| self.index_room(*room, std::slice::from_ref(account))).collect();
+            try_join_all(writes).await?;
+        }
+        self.host.records().sync().await
+    }
+
+    pub(super) async fn index_members(&self, room: RoomId, joined: &[UserId]) -> Result<(), Error> {
+        for users in joined.chunks(PAGE) {
+            let accounts: Vec<NotifyAccount> = self.accounts(users).await?.into_iter().flatten().collect();
+            if !accounts.is_empty() {
+                self.index_room(room, &accounts).await?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn index_room(&self, room: RoomId, accounts: &[NotifyAccount]) -> Result<(), Error> {
+        let Some(view) = self.host.room(room).await? else { return Ok(()) };
+        let writes: Vec<Write> = accounts
+            .iter()
+            .filter_map(|account| Watcher::of(account, room, view.kind))
+            .map(|watcher| Write::put(&RoomWatcher { room, user: watcher.user }, now_ms()))
+            .collect();
+        if !writes.is_empty() {
+            self.host.records().put_many(writes).await?;
+            self.watchers.remove(&room);
+            self.host.broadcast(TOPIC, room.to_string());
+        }
+        Ok(())
+    }
+
+    pub(super) async fn follow_watcher_changes(self: Arc<Self>) {
+        let mut changes = self.host.subscribe(TOPIC);
+        loop {
+            match changes.recv().await.map(|room| room.parse::<RoomId>()) {
+                Ok(Ok(room)) => _ = self.watchers.remove(&room),
+                Ok(Err(_)) | Err(RecvError::Lagged(_)) => self.watchers.clear(),
+                Err(RecvError::Closed) => return,
+            }
+        }
+    }
+}

@@ -1,0 +1,165 @@
+//! The erasure job. Every step is idempotent and is followed by a stored cursor, so any node can continue after a crash.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{Context, ensure};
+use schema::client::Act;
+use schema::record::{AuthorSpan, Chosen, DraftRow, ErasureRow, ExportRow};
+use schema::rest::ErasureStage;
+use schema::wire::from_msgpack;
+use schema::{EventBody, RoomId, UserId};
+use store::{Expect, Put, Range, RecordsExt, Write};
+use tokio::time::Instant;
+
+use super::erasures::Task;
+use super::{Erasures, Ledger, LedgerEntry, index, leave};
+use crate::jobs::{self, Handler, Job};
+use crate::personal::{BoxFuture, PersonalData};
+use crate::{Host, derive_cmid, now_ms};
+
+/// A large erasure yields to other jobs after this long.
+const TIME_SLICE: Duration = Duration::from_secs(10);
+/// The delay of the second pass: longer than an access token lives.
+const REPEAT_AFTER_MS: u64 = 15 * 60_000;
+/// Sessions stamp their rows with the time. Deleting with a later stamp also suppresses writes that are still in flight.
+const SESSION_STAMP_LEAD_MS: u64 = 86_400_000;
+const PAGE: usize = 500;
+
+/// The account store, which lives outside this crate.
+pub trait Accounts: Send + Sync + 'static {
+    /// Disables the account, signs out its devices and removes its names and credentials. It must be idempotent.
+    fn anonymize(&self, user: UserId) -> BoxFuture<'_, anyhow::Result<()>>;
+}
+
+pub struct Eraser {
+    pub erasures: Erasures,
+    pub accounts: Arc<dyn Accounts>,
+    pub personal_data: Vec<Arc<dyn PersonalData>>,
+    pub ledger: Ledger,
+}
+
+impl Handler for Eraser {
+    const TIMEOUT: Duration = Duration::from_secs(1_800);
+
+    async fn run(&self, job: &Job) -> anyhow::Result<()> {
+        let (user, mut repeats) = match from_msgpack(&job.payload)? {
+            Task::Start(row) => {
+                self.host().records().store(&*row, Expect::Absent).await?;
+                (row.user, false)
+            }
+            Task::Continue(user) => (user, false),
+            Task::Repeat(user) => (user, true),
+        };
+        let deadline = Instant::now() + TIME_SLICE;
+        while let Some((mut row, version)) = self.erasures.load(user).await? {
+            if std::mem::take(&mut repeats) && row.stage == ErasureStage::Done {
+                row.stage = ErasureStage::Account;
+            } else if row.stage == ErasureStage::Done {
+                break;
+            } else if Instant::now() > deadline {
+                return Ok(self.erasures.schedule(0, Task::Continue(user)).await?);
+            }
+            Box::pin(self.step(&mut row)).await.with_context(|| format!("cannot erase user {user}"))?;
+            let saved = self.host().records().store(&row, Expect::Version(version)).await?;
+            ensure!(matches!(saved, Put::Done { .. }), "another job is erasing user {user}");
+        }
+        Ok(())
+    }
+}
+
+impl Eraser {
+    /// Runs erasures until the future is dropped.
+    pub async fn work(self) {
+        jobs::run(self.erasures.queue.clone(), self).await;
+    }
+
+    fn host(&self) -> &Host {
+        &self.erasures.host
+    }
+
+    async fn step(&self, row: &mut ErasureRow) -> anyhow::Result<()> {
+        let (host, user) = (self.host(), row.user);
+        let next_span = index::spans(host, user, row.cursor.take(), 1).await?.pop();
+        match (row.stage, next_span) {
+            (ErasureStage::Account, _) => {
+                self.ledger.record(host, LedgerEntry { user, at: row.requested_at }).await?;
+                self.accounts.anonymize(user).await?;
+                index::catch_up(host).await?;
+                row.stage = ErasureStage::Messages;
+            }
+            (ErasureStage::Messages, Some(span)) => {
+                let posts = self.erase_span(span).await?;
+                row.messages += if row.finished_at.is_none() { posts } else { 0 };
+                row.cursor = Some((span.room, span.span));
+            }
+            // Workspaces come last: their cascade removes the user from channels without choosing a new owner.
+            (ErasureStage::Rooms | ErasureStage::Workspaces, Some(span)) => {
+                leave::leave(host, span.room, row).await?;
+                let draft = Write::delete(DraftRow::key_of(user, span.room), now_ms() + SESSION_STAMP_LEAD_MS);
+                host.records().put_many(vec![draft]).await?;
+                row.cursor = Some((span.room, u64::MAX));
+            }
+            (ErasureStage::Messages, None) => row.stage = ErasureStage::Rooms,
+            (ErasureStage::Rooms, None) => row.stage = ErasureStage::Workspaces,
+            (ErasureStage::Workspaces, None) => row.stage = ErasureStage::Data,
+            (ErasureStage::Data | ErasureStage::Done, _) => self.finish(row).await?,
+        }
+        Ok(())
+    }
+
+    /// Returns the number of posts in the span.
+    async fn erase_span(&self, span: AuthorSpan) -> anyhow::Result<u64> {
+        let (events, posts) = index::read(self.host(), span).await?;
+        let messages: Vec<u64> = events.iter().filter(|event| event.body.is_message()).map(|event| event.seq).collect();
+        self.host().delete_messages(span.room, &messages, None).await?;
+        for event in &events {
+            let EventBody::React { target, emoji, on: true } = &event.body else { continue };
+            let cmid = derive_cmid(&[b"erase reaction", span.user.as_bytes(), &target.to_be_bytes(), emoji.as_bytes()]);
+            // Only its author can remove a reaction, so it stays, anonymous, where the user may no longer react.
+            let act = Act::React { target: *target, emoji: emoji.clone(), on: false };
+            if let Err(rejected) = self.host().submit(span.user, span.room, cmid, act).await
+                && rejected.0.code.is_temporary()
+            {
+                return Err(rejected.into());
+            }
+        }
+        Ok(posts)
+    }
+
+    async fn finish(&self, row: &mut ErasureRow) -> anyhow::Result<()> {
+        let user = row.user;
+        self.erase_session_rows(user).await?;
+        // Before the files: a running export discards its archive when its row is gone.
+        self.host().records().delete(ExportRow::key_of(user)).await?;
+        let mut outcome = Ok(());
+        // One failing feature must not keep the others' data.
+        for data in &self.personal_data {
+            let erased = data.erase(user).await.with_context(|| format!("cannot erase `{}`", data.name()));
+            outcome = outcome.and(erased);
+        }
+        outcome?;
+        self.host().records().sync().await?;
+        row.stage = ErasureStage::Done;
+        if row.finished_at.is_none() {
+            self.erasures.schedule(now_ms() + REPEAT_AFTER_MS, Task::Repeat(user)).await?;
+            row.erased = self.personal_data.iter().map(|data| data.name().to_owned()).collect();
+            row.finished_at = Some(now_ms());
+            tracing::info!(%user, messages = row.messages, rooms_handed_over = row.rooms_handed_over, "account erased");
+        }
+        Ok(())
+    }
+
+    async fn erase_session_rows(&self, user: UserId) -> Result<(), store::Error> {
+        let records = self.host().records();
+        records.put_many(vec![Write::delete(Chosen::key_of(user), now_ms() + SESSION_STAMP_LEAD_MS)]).await?;
+        loop {
+            let drafts = records.scan(Range::all(DraftRow::key_of(user, RoomId::default()), PAGE)).await?;
+            let writes: Vec<Write> = drafts.into_iter().map(|row| Write::delete(row.key, row.stamp)).collect();
+            if writes.is_empty() {
+                return Ok(());
+            }
+            records.put_many(writes).await?;
+        }
+    }
+}

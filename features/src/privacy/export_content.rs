@@ -1,0 +1,171 @@
+//! Writes a user's rooms, messages, reactions and files into an archive. It never includes other users' messages.
+
+use std::collections::{BTreeMap, HashMap};
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use futures_util::TryStreamExt;
+use schema::record::{AuthorSpan, DraftRow, FileRecord};
+use schema::{Event, EventBody, RoomId, UserId, limits};
+use serde_json::{Value, json};
+use store::RecordsExt;
+
+use super::archive::Archive;
+use super::index;
+use crate::Host;
+use crate::files::Files;
+
+const PAGE: usize = 1_000;
+
+/// Counts spans and files.
+#[derive(Default)]
+pub struct Progress {
+    done: AtomicU64,
+    total: AtomicU64,
+}
+
+impl Progress {
+    /// Stops at 95, because the archive is stored afterwards.
+    pub fn percent(&self) -> u8 {
+        (self.done.load(Ordering::Relaxed) * 95 / self.total.load(Ordering::Relaxed).max(1)) as u8
+    }
+
+    fn advance(&self) {
+        self.done.fetch_add(1, Ordering::Relaxed);
+    }
+}
+
+pub struct Content<'a> {
+    pub host: &'a Host,
+    pub files: &'a Files,
+    pub user: UserId,
+    pub progress: &'a Progress,
+}
+
+/// A user's edits and current reactions, by room and message.
+#[derive(Default)]
+struct Annotations {
+    edits: HashMap<(RoomId, u64), Vec<String>>,
+    reactions: BTreeMap<(RoomId, u64, String), u64>,
+}
+
+impl Content<'_> {
+    pub async fn write(&self, archive: &mut Archive) -> anyhow::Result<()> {
+        let (spans, files) = (self.spans().await?, self.files.owned_by(self.user).await?);
+        self.progress.total.store((spans.len() * 2 + files.len()) as u64, Ordering::Relaxed);
+        let mut rooms: Vec<RoomId> = spans.iter().map(|span| span.room).collect();
+        rooms.dedup();
+        let mut described = Vec::new();
+        for room in rooms {
+            described.extend(self.describe_room(room).await?);
+        }
+        archive.add_json("rooms.json", &Value::Array(described)).await?;
+        let Annotations { edits, reactions } = self.annotations(&spans).await?;
+        let reactions: Value = reactions
+            .into_iter()
+            .map(|((room, seq, emoji), at)| json!({ "room": room, "seq": seq, "emoji": emoji, "at": time(at) }))
+            .collect();
+        archive.add_json("reactions.json", &reactions).await?;
+        self.write_messages(archive, &spans, edits).await?;
+        for file in &files {
+            self.write_file(archive, file).await?;
+        }
+        Ok(())
+    }
+
+    async fn spans(&self) -> Result<Vec<AuthorSpan>, store::Error> {
+        let mut spans: Vec<AuthorSpan> = Vec::new();
+        loop {
+            let page = index::spans(self.host, self.user, spans.last().map(|last| (last.room, last.span)), PAGE).await?;
+            if page.is_empty() {
+                return Ok(spans);
+            }
+            spans.extend(page);
+        }
+    }
+
+    async fn describe_room(&self, room: RoomId) -> Result<Option<Value>, store::Error> {
+        let Some(view) = self.host.room(room).await? else { return Ok(None) };
+        let role = self.host.roles(room, &[self.user]).await?.pop().flatten();
+        let draft = self.host.records().fetch::<DraftRow>(DraftRow::key_of(self.user, room)).await?.map(|(row, _)| row.text);
+        // A former member must not learn of later renames.
+        let name = match self.host.events(room, 1, 1).await?.first().map(|event| &event.body) {
+            Some(EventBody::Created { settings, .. }) if role.is_none() => settings.name.clone(),
+            _ => view.settings.name.clone(),
+        };
+        let (workspace, peer) = (view.settings.workspace, view.peer(self.user));
+        Ok(Some(
+            json!({ "room": room, "kind": view.kind, "name": name, "workspace": workspace, "peer": peer, "role": role, "draft": draft }),
+        ))
+    }
+
+    async fn annotations(&self, spans: &[AuthorSpan]) -> anyhow::Result<Annotations> {
+        let mut found = Annotations::default();
+        for span in spans {
+            for event in index::read(self.host, *span).await?.0 {
+                match &event.body {
+                    EventBody::Edit { target, text } => found.edits.entry((span.room, *target)).or_default().push(text.clone()),
+                    EventBody::React { target, emoji, on: true } => {
+                        _ = found.reactions.insert((span.room, *target, emoji.clone()), event.at)
+                    }
+                    EventBody::React { target, emoji, on: false } => _ = found.reactions.remove(&(span.room, *target, emoji.clone())),
+                    _ => {}
+                }
+            }
+            self.progress.advance();
+        }
+        Ok(found)
+    }
+
+    /// A JSON array with one message per line. Only one span's messages are in memory at a time.
+    async fn write_messages(
+        &self,
+        archive: &mut Archive,
+        spans: &[AuthorSpan],
+        mut edits: HashMap<(RoomId, u64), Vec<String>>,
+    ) -> anyhow::Result<()> {
+        archive.start("messages.json", spans.len() as u64 * AuthorSpan::EVENTS * limits::TEXT_BYTES_MAX as u64).await?;
+        archive.write("[".into()).await?;
+        let mut separator = "";
+        for span in spans {
+            let mut text = String::new();
+            for event in index::read(self.host, *span).await?.0 {
+                if let Some(message) = describe_message(&event, edits.remove(&(span.room, event.seq)).unwrap_or_default()) {
+                    text += &format!("{separator}\n{message}");
+                    separator = ",";
+                }
+            }
+            archive.write(text.into()).await?;
+            self.progress.advance();
+        }
+        archive.write("\n]\n".into()).await
+    }
+
+    async fn write_file(&self, archive: &mut Archive, file: &FileRecord) -> anyhow::Result<()> {
+        archive.start(&format!("files/{}/{}", file.id, file.name), file.size()).await?;
+        let mut content = self.files.read(file);
+        while let Some(chunk) = content.try_next().await? {
+            archive.write(chunk).await?;
+        }
+        self.progress.advance();
+        Ok(())
+    }
+}
+
+fn describe_message(event: &Event, mut edits: Vec<String>) -> Option<Value> {
+    let EventBody::Message(message) = &event.body else { return None };
+    let mut described = json!(message);
+    described["room"] = json!(event.room);
+    described["seq"] = json!(event.seq);
+    described["at"] = json!(time(message.origin.as_ref().map_or(event.at, |origin| origin.at)));
+    if let Some(current) = edits.pop() {
+        edits.insert(0, message.text.clone());
+        described["text"] = json!(current);
+        described["earlier_versions"] = json!(edits);
+    }
+    Some(described)
+}
+
+/// RFC 3339, in UTC.
+fn time(ms: u64) -> Option<String> {
+    Some(jiff::Timestamp::from_millisecond(i64::try_from(ms).ok()?).ok()?.to_string())
+}

@@ -1,0 +1,120 @@
+//! The author index: which spans of which rooms involve a user. It keeps export and erasure proportional to that user's data.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+use quick_cache::sync::Cache;
+use schema::record::{AuthorSpan, Record};
+use schema::{Event, EventBody, RoomId, UserId};
+use store::{Range, RecordsExt, Write};
+
+use crate::Host;
+use crate::feed::{self, Consumer};
+use crate::retention::{Retention, Waker};
+
+const NAME: &str = "privacy";
+const SPANS_CACHED: usize = 100_000;
+const BUFFERED_MAX: usize = 50_000;
+const ROWS_PER_WRITE: usize = 128;
+
+/// The feed consumer that writes the index. It also wakes retention, which saves a second set of cursors.
+pub struct Indexer {
+    host: Host,
+    waker: Waker,
+    /// Spans that are stored or buffered. Further events in them are skipped on the commit path.
+    known: Cache<AuthorSpan, ()>,
+    buffered: Mutex<BTreeSet<AuthorSpan>>,
+}
+
+impl Indexer {
+    pub fn new(host: Host, retention: Retention) -> Self {
+        Self { host, waker: Waker::new(retention), known: Cache::new(SPANS_CACHED), buffered: Mutex::default() }
+    }
+
+    /// Returns what it wrote. The spans stay buffered until they are durable.
+    async fn write_buffered(&self) -> Result<Vec<AuthorSpan>, store::Error> {
+        let spans: Vec<AuthorSpan> = self.buffered.lock().iter().copied().collect();
+        for chunk in spans.chunks(ROWS_PER_WRITE) {
+            let writes: Vec<Write> = chunk.iter().map(|span| Write::put(span, 1)).collect();
+            self.host.records().put_many(writes).await?;
+        }
+        Ok(spans)
+    }
+}
+
+impl Consumer for Indexer {
+    fn name(&self) -> &'static str {
+        NAME
+    }
+
+    fn wants(&self, event: &Event) -> bool {
+        spans_of(event).any(|span| self.known.get(&span).is_none()) || self.waker.wants(event)
+    }
+
+    async fn handle(&self, room: RoomId, events: &[Arc<Event>]) -> anyhow::Result<()> {
+        if self.buffered.lock().len() > BUFFERED_MAX {
+            self.flush().await?;
+        }
+        for span in events.iter().flat_map(|event| spans_of(event)).filter(|span| self.known.get(span).is_none()) {
+            self.buffered.lock().insert(span);
+            self.known.insert(span, ());
+        }
+        Ok(self.waker.handle(room, events).await?)
+    }
+
+    /// A lost row would silently exempt messages from erasure, so cursors wait for the store's write barrier.
+    async fn flush(&self) -> anyhow::Result<bool> {
+        if self.buffered.lock().is_empty() {
+            return Ok(true);
+        }
+        let barrier = self.host.records().write_barrier().await?;
+        let written = self.write_buffered().await?;
+        match barrier {
+            Some(barrier) => barrier.await?,
+            None => self.host.records().sync().await?,
+        }
+        self.buffered.lock().retain(|span| written.binary_search(span).is_err());
+        Ok(true)
+    }
+
+    async fn publish(&self) -> anyhow::Result<()> {
+        self.write_buffered().await?;
+        Ok(())
+    }
+}
+
+fn spans_of(event: &Event) -> impl Iterator<Item = AuthorSpan> {
+    let (user, members) = match &event.body {
+        EventBody::Created { members, .. } => (None, members.as_slice()),
+        EventBody::Member { user, role: Some(_), .. } => (Some(*user), &[][..]),
+        EventBody::Message(_) | EventBody::Edit { .. } | EventBody::React { .. } | EventBody::Erased => (Some(event.user), &[][..]),
+        _ => (None, &[][..]),
+    };
+    let (room, span) = (event.room, (event.seq - 1) / AuthorSpan::EVENTS);
+    let users = user.into_iter().chain(members.iter().map(|member| member.user));
+    users.filter(|user| *user != UserId::SYSTEM).map(move |user| AuthorSpan { user, room, span })
+}
+
+/// Waits until the index covers every event committed so far.
+pub async fn catch_up(host: &Host) -> anyhow::Result<()> {
+    feed::barrier(host, NAME).await
+}
+
+/// The user's spans that follow `after`, ordered by room and seq.
+pub async fn spans(host: &Host, user: UserId, after: Option<(RoomId, u64)>, limit: usize) -> Result<Vec<AuthorSpan>, store::Error> {
+    let (room, span) = after.unwrap_or_default();
+    let key = AuthorSpan { user, room, span }.key();
+    let from = after.map(|_| [&key.sort[..], &[0]].concat()).unwrap_or_default();
+    Ok(host.records().list::<AuthorSpan>(Range::all(key, limit).from(from)).await?.into_iter().map(|(span, _)| span).collect())
+}
+
+/// The user's events in a span, and how many of them were posts. An erased post is recognised by its ordinal.
+pub async fn read(host: &Host, AuthorSpan { user, room, span }: AuthorSpan) -> anyhow::Result<(Vec<Arc<Event>>, u64)> {
+    host.read_barrier(room).await?;
+    let (before, head) = (span * AuthorSpan::EVENTS, host.room(room).await?.map_or(0, |view| view.head));
+    let mut events = host.events(room, before.max(1), head.min(before + AuthorSpan::EVENTS)).await?;
+    let posts = events.windows(2).filter(|pair| pair[1].user == user && pair[1].ordinal > pair[0].ordinal).count();
+    events.retain(|event| event.seq > before && event.user == user);
+    Ok((events, posts as u64))
+}

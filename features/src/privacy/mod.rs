@@ -1,0 +1,16 @@
+//! A user's rights over their data: export and erasure. Both find the user's events through the author index.
+
+mod archive;
+mod eraser;
+mod erasures;
+mod export_content;
+mod exports;
+mod index;
+mod leave;
+mod ledger;
+
+pub use eraser::{Accounts, Eraser};
+pub use erasures::{Erasures, is_erased};
+pub use exports::Exports;
+pub use index::Indexer;
+pub use ledger::{Ledger, LedgerEntry};

@@ -1,0 +1,83 @@
+//! The Apple Push Notification service, over HTTP/2 with provider tokens.
+
+use anyhow::Context;
+use jsonwebtoken::{Algorithm, EncodingKey, Header};
+use parking_lot::Mutex;
+use serde_json::json;
+
+use super::response::Response;
+use super::{Failure, Payload, PayloadKind, TTL_S};
+use crate::now_ms;
+
+/// APNs refuses a token older than 60 minutes, and a new token more often than every 20.
+const TOKEN_LIFETIME_S: u64 = 40 * 60;
+
+pub struct ApnsConfig {
+    pub url: String,
+    pub key_id: String,
+    pub team_id: String,
+    /// The app's bundle id.
+    pub topic: String,
+}
+
+pub struct Apns {
+    client: reqwest::Client,
+    config: ApnsConfig,
+    key: EncodingKey,
+    /// The provider token and when it was issued.
+    token: Mutex<Option<(String, u64)>>,
+}
+
+impl Apns {
+    /// `key` is the content of a `.p8` file.
+    pub fn new(client: reqwest::Client, config: ApnsConfig, key: &[u8]) -> anyhow::Result<Self> {
+        let key = EncodingKey::from_ec_pem(key).context("expected a P-256 key in PKCS#8 PEM format (.p8)")?;
+        let apns = Self { client, config, key, token: Mutex::new(None) };
+        apns.provider_token(now_ms() / 1000).context("cannot sign with this key")?;
+        Ok(apns)
+    }
+
+    pub(super) async fn send(&self, device: &str, payload: &Payload) -> Result<(), Failure> {
+        let now = now_ms() / 1000;
+        let token = self.provider_token(now).map_err(|_| Failure::temporary("cannot sign the provider token"))?;
+        let (push_type, priority, aps) = if payload.kind == PayloadKind::Clear {
+            ("background", "5", json!({ "content-available": 1 }))
+        } else {
+            ("alert", "10", json!({ "alert": payload.alert(), "sound": "default", "thread-id": payload.room }))
+        };
+        let request = self
+            .client
+            .post(format!("{}/3/device/{device}", self.config.url.trim_end_matches('/')))
+            .bearer_auth(&token)
+            .header("apns-topic", &self.config.topic)
+            .header("apns-push-type", push_type)
+            .header("apns-priority", priority)
+            .header("apns-expiration", now + TTL_S)
+            // A push that is repeated after a failover replaces the first one.
+            .header("apns-collapse-id", format!("{}-{}", payload.room, payload.seq))
+            .json(&json!({ "aps": aps, "type": payload.kind, "room": payload.room, "seq": payload.seq }));
+        let response = Response::of(request).await?;
+        let reason = response.body["reason"].as_str().unwrap_or_default();
+        match (response.status, reason) {
+            (410, _) | (400, "BadDeviceToken") => Err(Failure::Gone(response.describe(reason))),
+            (403, "ExpiredProviderToken") => {
+                self.token.lock().take_if(|(cached, _)| *cached == token);
+                Err(Failure::temporary(response.describe(reason)))
+            }
+            (400, "IdleTimeout") => Err(Failure::temporary(response.describe(reason))),
+            _ => response.classify(reason),
+        }
+    }
+
+    fn provider_token(&self, now: u64) -> jsonwebtoken::errors::Result<String> {
+        let mut cached = self.token.lock();
+        if let Some((token, _)) = cached.as_ref().filter(|(_, issued)| now < issued + TOKEN_LIFETIME_S) {
+            return Ok(token.clone());
+        }
+        let mut header = Header::new(Algorithm::ES256);
+        header.kid = Some(self.config.key_id.clone());
+        let token = jsonwebtoken::encode(&header, &json!({ "iss": self.config.team_id, "iat": now }), &self.key)?;
+        *cached = Some((token.clone(), now));
+        Ok(token)
+    }
+}

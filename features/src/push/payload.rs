@@ -1,0 +1,55 @@
+//! What a push contains, independent of the service.
+
+use schema::RoomId;
+use serde::Serialize;
+
+// JSON escaping at most doubles these, which leaves room for the envelope within every service's 4,096 bytes.
+const TITLE_BYTES_MAX: usize = 256;
+const BODY_BYTES_MAX: usize = 1_200;
+
+#[derive(Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum PayloadKind {
+    Message,
+    /// The room was read up to `seq`: remove its notification.
+    Clear,
+    Test,
+}
+
+#[derive(Clone, Serialize)]
+pub struct Payload {
+    #[serde(rename = "type")]
+    pub(super) kind: PayloadKind,
+    pub(super) room: RoomId,
+    pub(super) seq: u64,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    title: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    body: Option<String>,
+}
+
+impl Payload {
+    /// A payload without names or text.
+    pub fn new(kind: PayloadKind, room: RoomId, seq: u64) -> Self {
+        Self { kind, room, seq, title: None, body: None }
+    }
+
+    pub fn with_preview(self, title: &str, body: &str) -> Self {
+        Self {
+            title: Some(shorten(title, TITLE_BYTES_MAX)),
+            body: Some(shorten(body, BODY_BYTES_MAX)).filter(|body| !body.is_empty()),
+            ..self
+        }
+    }
+
+    /// The title and body for services that display the push themselves.
+    pub(super) fn alert(&self) -> serde_json::Value {
+        let fallback = if self.kind == PayloadKind::Test { "Notifications are working" } else { "New message" };
+        serde_json::json!({ "title": self.title.as_deref().unwrap_or("Hubbub"), "body": self.body.as_deref().unwrap_or(fallback) })
+    }
+}
+
+fn shorten(text: &str, bytes_max: usize) -> String {
+    let end = text.floor_char_boundary(bytes_max);
+    text[..end].replace(char::is_control, " ") + if end < text.len() { "…" } else { "" }
+}

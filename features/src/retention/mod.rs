@@ -1,0 +1,123 @@
+//! Retention, disappearing messages, and the purge of deleted channels.
+//!
+//! An expired message is removed with an ordinary `Delete` event. History therefore stays gapless, request ids stay known, and every
+//! client and feed consumer handles expiry as it handles any deletion.
+
+mod plan;
+mod sweep;
+mod wake;
+
+use schema::authz::Action;
+use schema::record::RetentionRow;
+use schema::rest::{RetentionPolicy, UpdateRetention};
+use schema::wire::to_msgpack;
+use schema::{ErrorCode, RoomId, RoomKind, UserId};
+use serde::{Deserialize, Serialize};
+use store::{Expect, Put, RecordsExt};
+pub(crate) use wake::Waker;
+
+use crate::host::View;
+use crate::jobs::{self, Queue};
+use crate::{Error, Host, now_ms};
+
+const CONFLICT_RETRIES: usize = 8;
+/// The delay of the job that applies a policy if the node stops right after storing it.
+const FALLBACK_MS: u64 = 60_000;
+/// The signal that tells members to fetch the policy again.
+const POLICY_SIGNAL: &str = "retention";
+
+#[derive(Clone, Copy, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Task {
+    Sweep(RoomId),
+    /// Sweep, and poll for new messages for a while.
+    Wake(RoomId),
+    /// Wake the workspace's channels whose ids follow `after`.
+    WakeChannels {
+        workspace: RoomId,
+        after: RoomId,
+    },
+}
+
+#[derive(Clone)]
+pub struct Retention {
+    host: Host,
+    queue: Queue,
+}
+
+impl Retention {
+    pub fn new(host: Host) -> Self {
+        Self { queue: Queue::new(host.clone(), "retention"), host }
+    }
+
+    /// Deletes expired messages until the future is dropped.
+    pub async fn work(self) {
+        jobs::run(self.queue.clone(), self).await;
+    }
+
+    pub async fn policy(&self, user: UserId, room: RoomId) -> Result<RetentionPolicy, Error> {
+        self.host.authorize(user, room, Action::Read).await?;
+        let view = self.host.room(room).await?.ok_or(ErrorCode::NotFound)?;
+        self.describe(&self.load(room).await?.0, &view).await
+    }
+
+    pub async fn update(&self, user: UserId, room: RoomId, update: UpdateRetention) -> Result<RetentionPolicy, Error> {
+        self.host.read_barrier(room).await?;
+        let UpdateRetention { max_age_s, disappear_after_s } = update;
+        if max_age_s.is_none() && disappear_after_s.is_none() {
+            return self.policy(user, room).await;
+        }
+        let action = if max_age_s.is_some() { Action::SetRetention } else { Action::DeleteMessage { own: false } };
+        self.host.authorize(user, room, action).await?;
+        let view = self.host.room(room).await?.ok_or(ErrorCode::NotFound)?;
+        let task = match view.kind {
+            RoomKind::Workspace if disappear_after_s > Some(0) => {
+                return Err(Error::new(ErrorCode::BadRequest, "field `disappear_after_s`: not allowed for workspaces; use `max_age_s`"));
+            }
+            RoomKind::Workspace => Task::WakeChannels { workspace: room, after: RoomId::default() },
+            _ => Task::Wake(room),
+        };
+        self.schedule(now_ms() + FALLBACK_MS, task).await?;
+        for _ in 0..CONFLICT_RETRIES {
+            let (mut row, expect) = self.load(room).await?;
+            row.max_age_s = max_age_s.or(row.max_age_s).filter(|seconds| *seconds > 0);
+            if disappear_after_s.is_some_and(|seconds| !plan::set_timer(&mut row, seconds, view.head, view.ordinal)) {
+                return Err(Error::new(
+                    ErrorCode::Forbidden,
+                    "too many earlier timers are still running; wait until their messages expire",
+                ));
+            }
+            if let Put::Done { .. } = self.host.records().store(&row, expect).await? {
+                self.schedule(0, task).await?;
+                self.host.signal_room(room, POLICY_SIGNAL, "");
+                return self.describe(&row, &view).await;
+            }
+        }
+        Err(ErrorCode::Unavailable.into())
+    }
+
+    async fn describe(&self, row: &RetentionRow, view: &View) -> Result<RetentionPolicy, Error> {
+        Ok(RetentionPolicy {
+            max_age_s: row.max_age_s.unwrap_or(0),
+            workspace_max_age_s: self.workspace_max_age(view.settings.workspace).await?.unwrap_or(0),
+            disappear_after_s: plan::current_timer(row).unwrap_or(0),
+        })
+    }
+
+    async fn workspace_max_age(&self, workspace: Option<RoomId>) -> Result<Option<u32>, store::Error> {
+        let Some(workspace) = workspace else { return Ok(None) };
+        Ok(self.load(workspace).await?.0.max_age_s)
+    }
+
+    /// The room's row or an empty one, and the condition that it is unchanged.
+    async fn load(&self, room: RoomId) -> Result<(RetentionRow, Expect), store::Error> {
+        Ok(match self.host.records().fetch(RetentionRow::key_of(room)).await? {
+            Some((row, version)) => (row, Expect::Version(version)),
+            None => (RetentionRow { room, ..RetentionRow::default() }, Expect::Absent),
+        })
+    }
+
+    async fn schedule(&self, due: u64, task: Task) -> Result<(), store::Error> {
+        self.queue.schedule(due, to_msgpack(&task)).await.map(drop)
+    }
+}

@@ -1,0 +1,114 @@
+//! The job that deletes a room's expired messages and schedules its own next run.
+//!
+//! A range is stored as `pending` before it is deleted. The write is conditional, so it fails if the room's policy has changed meanwhile.
+
+use std::time::Duration;
+
+use anyhow::Context;
+use schema::RoomId;
+use schema::record::{Channel, EXPIRED_REASON, ExpiredRanges, MessageTimer, RetentionRow};
+use schema::wire::from_msgpack;
+use store::{Put, Range, RecordsExt, Write};
+use tokio::time::Instant;
+
+use super::wake::POLL_FOR_MS;
+use super::{Retention, Task, plan};
+use crate::jobs::{Handler, Job};
+use crate::{feed, now_ms};
+
+const PAGE_EVENTS: u64 = 256;
+const PAGE_CHANNELS: usize = 100;
+/// A room with a backlog yields to other rooms after this long.
+const TIME_SLICE: Duration = Duration::from_secs(2);
+const YIELD_MS: u64 = 500;
+/// The signal whose data is the room's expired ranges as JSON. Clients lower their unread counts with it.
+const EXPIRED_SIGNAL: &str = "expired";
+
+impl Handler for Retention {
+    async fn run(&self, job: &Job) -> anyhow::Result<()> {
+        match from_msgpack(&job.payload)? {
+            Task::Sweep(room) => self.sweep(room, 0).await,
+            Task::Wake(room) => self.sweep(room, now_ms() + POLL_FOR_MS).await,
+            Task::WakeChannels { workspace, after } => self.wake_channels(workspace, after).await,
+        }
+    }
+}
+
+impl Retention {
+    async fn wake_channels(&self, workspace: RoomId, after: RoomId) -> anyhow::Result<()> {
+        // The cascade lists new channels ahead of the projection.
+        feed::barrier(&self.host, "workspaces").await?;
+        let range = Range::all(Channel::key_of(workspace, after), PAGE_CHANNELS).from([&after.as_bytes()[..], &[0]].concat());
+        let channels = self.host.records().list::<Channel>(range).await?;
+        for (channel, _) in &channels {
+            self.schedule(0, Task::Wake(channel.room)).await?;
+        }
+        if let Some((last, _)) = channels.get(PAGE_CHANNELS - 1) {
+            self.schedule(0, Task::WakeChannels { workspace, after: last.room }).await?;
+        }
+        Ok(())
+    }
+
+    async fn sweep(&self, room: RoomId, poll_until: u64) -> anyhow::Result<()> {
+        let deadline = Instant::now() + TIME_SLICE;
+        self.host.read_barrier(room).await?;
+        loop {
+            let (stored, expect) = self.load(room).await?;
+            self.delete_pending(&stored).await?;
+            let mut row = RetentionRow { pending: None, poll_until: stored.poll_until.max(poll_until), ..stored.clone() };
+            let now = now_ms();
+            let next = self.plan(&mut row, now).await?;
+            let continues = next == Some(now) && Instant::now() < deadline;
+            // A stored job that is due soon enough replaces this one, so duplicate jobs die out.
+            let needs_job = |due: &u64| row.due <= now || row.due > *due;
+            if !continues && let Some(due) = next.map(|due| due.max(now_ms() + YIELD_MS)).filter(needs_job) {
+                self.schedule(due, Task::Sweep(room)).await?;
+                row.due = due;
+            }
+            let is_saved = row == stored || matches!(self.host.records().store(&row, expect).await?, Put::Done { .. });
+            if is_saved && !continues {
+                return Ok(());
+            }
+        }
+    }
+
+    /// Advances the row by at most one pending range. Returns when there is more to do; `None` if only a new message can cause work.
+    async fn plan(&self, row: &mut RetentionRow, now: u64) -> anyhow::Result<Option<u64>> {
+        let view = self.host.room(row.room).await?.context("the room does not exist")?;
+        let max_age = match self.host.is_deleted(row.room).await? {
+            true => Some(0),
+            false => self.workspace_max_age(view.settings.workspace).await?.into_iter().chain(row.max_age_s).min(),
+        };
+        // A maximum age is a timer that has applied since the room's first event.
+        let mut whole_room = max_age.map(|seconds| MessageTimer { seconds, cursor: row.cursor, ..MessageTimer::default() });
+        let mut due = Vec::new();
+        for timer in whole_room.iter_mut().chain(&mut row.timers) {
+            let (from, end) = (timer.cursor + 1, timer.through.unwrap_or(view.head));
+            let events = self.host.events(row.room, from, end.min(timer.cursor + PAGE_EVENTS)).await?;
+            let step = plan::advance(timer, &events, now);
+            if let Some(range) = step.expired {
+                plan::merge(&mut row.expired, range);
+                (row.pending, row.revision) = (Some((from, range.seq)), row.revision + 1);
+                due.push(now);
+                break;
+            }
+            let polls = timer.through.is_none() && timer.seconds > 0 && now < row.poll_until;
+            let first_possible_expiry = polls.then_some(now + u64::from(timer.seconds) * 1_000);
+            due.extend(step.due.or((timer.cursor < end).then_some(now)).or(first_possible_expiry));
+        }
+        row.cursor = whole_room.map_or(row.cursor, |timer| timer.cursor);
+        plan::drop_finished_timers(row);
+        Ok(due.into_iter().min())
+    }
+
+    async fn delete_pending(&self, row: &RetentionRow) -> anyhow::Result<()> {
+        let (room, Some((from, to))) = (row.room, row.pending) else { return Ok(()) };
+        // Before the deletions: readers cache the ranges until the room's head moves.
+        self.host.records().put_many(vec![Write::put(&ExpiredRanges { room, ranges: row.expired.clone() }, row.revision)]).await?;
+        let events = self.host.events(room, from, to).await?;
+        let targets: Vec<u64> = events.iter().filter(|event| event.body.is_message()).map(|event| event.seq).collect();
+        self.host.delete_messages(room, &targets, Some(EXPIRED_REASON)).await?;
+        self.host.signal_room(room, EXPIRED_SIGNAL, serde_json::to_string(&row.expired)?);
+        Ok(())
+    }
+}

@@ -1,0 +1,59 @@
+//! Starts a sweep when a room needs one, so that a room without messages to expire costs nothing.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use quick_cache::sync::Cache;
+use schema::{Event, EventBody, RoomId};
+use store::Expect;
+use tokio::time::Instant;
+
+use super::{Retention, Task};
+
+/// A room's policy is read at most this often. Messages in between wake nothing.
+const CHECK_EVERY: Duration = Duration::from_secs(120);
+/// How long a woken room is polled. It must exceed `CHECK_EVERY` plus clock skew, so that polling finds those messages.
+pub(super) const POLL_FOR_MS: u64 = 300_000;
+const ROOMS_CACHED: usize = 100_000;
+
+/// The part of a feed consumer that serves retention.
+pub struct Waker {
+    retention: Retention,
+    checked: Cache<RoomId, Instant>,
+}
+
+impl Waker {
+    pub fn new(retention: Retention) -> Self {
+        Self { retention, checked: Cache::new(ROOMS_CACHED) }
+    }
+
+    pub fn wants(&self, event: &Event) -> bool {
+        match &event.body {
+            EventBody::Created { .. } | EventBody::RoomDeleted { .. } => true,
+            EventBody::Message(_) => self.checked.get(&event.room).is_none_or(|checked| checked.elapsed() > CHECK_EVERY),
+            _ => false,
+        }
+    }
+
+    pub async fn handle(&self, room: RoomId, events: &[Arc<Event>]) -> Result<(), store::Error> {
+        for event in events {
+            let started = Instant::now();
+            if !self.wants(event) {
+                continue;
+            }
+            let wakes = match &event.body {
+                EventBody::Created { settings, .. } => self.retention.workspace_max_age(settings.workspace).await?.is_some(),
+                EventBody::RoomDeleted { .. } => true,
+                // Every wake stores the row, also in a channel that only inherits its policy.
+                _ => self.retention.load(room).await?.1 != Expect::Absent,
+            };
+            if wakes {
+                self.retention.schedule(0, Task::Wake(room)).await?;
+            }
+            if event.body.is_message() {
+                self.checked.insert(room, started);
+            }
+        }
+        Ok(())
+    }
+}

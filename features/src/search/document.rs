@@ -1,0 +1,34 @@
+//! Pure. What is searchable about a message.
+
+use schema::rest::CurrentMessage;
+use search::{Document, Has, Position, normalize};
+
+/// The text, followed by the file names that it does not already list.
+pub fn text_of(message: &CurrentMessage) -> String {
+    let mut text = message.text.clone();
+    for attachment in &message.attachments {
+        if !message.text.lines().any(|line| line == attachment.name) {
+            text.push('\n');
+            text.push_str(&attachment.name);
+        }
+    }
+    text
+}
+
+pub fn position_of(message: &CurrentMessage) -> Position {
+    Position { at: message.at.min(Position::NUMBER_MAX - 1), room: message.room.0, seq: message.seq }
+}
+
+pub fn document_of(message: &CurrentMessage, version: u64) -> Document {
+    let has_type = |prefix: &str| message.attachments.iter().any(|attachment| attachment.content_type.starts_with(prefix));
+    let kinds = [
+        (Has::File, !message.attachments.is_empty()),
+        (Has::Image, has_type("image/")),
+        (Has::Video, has_type("video/")),
+        (Has::Audio, has_type("audio/")),
+        (Has::Link, message.text.contains("https://") || message.text.contains("http://")),
+        (Has::Code, message.text.matches('`').nth(1).is_some()),
+    ];
+    let has = kinds.into_iter().filter_map(|(kind, is_present)| is_present.then_some(kind)).collect();
+    Document { position: position_of(message), version, author: message.user.0, has, tokens: normalize(&text_of(message)) }
+}

@@ -1,0 +1,116 @@
+//! Keeps the index up to date. Feed cursors belong to one generation of the index, so a lost index is backfilled.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use schema::{Event, EventBody, RoomId};
+use search::{Change, Index};
+use tokio::time::{sleep, timeout};
+
+use super::Search;
+use super::document::document_of;
+use crate::current::message_of;
+use crate::feed::{self, Consumer};
+
+const CHECK_EVERY: Duration = Duration::from_secs(5);
+/// Soon after start-up, so that frequent restarts cannot postpone it forever.
+const FIRST_PURGE: Duration = Duration::from_secs(600);
+const PURGE_EVERY: Duration = Duration::from_secs(6 * 3600);
+
+struct Indexer {
+    service: Search,
+    index: Arc<Index>,
+    cursor_name: String,
+}
+
+impl Consumer for Indexer {
+    fn name(&self) -> &'static str {
+        "search"
+    }
+
+    fn cursor_name(&self) -> &str {
+        &self.cursor_name
+    }
+
+    fn wants(&self, event: &Event) -> bool {
+        matches!(event.body, EventBody::Message(_) | EventBody::Edit { .. } | EventBody::Delete { .. })
+    }
+
+    async fn handle(&self, room: RoomId, events: &[Arc<Event>]) -> anyhow::Result<()> {
+        let mut changes = Vec::with_capacity(events.len());
+        for event in events {
+            let message = match &event.body {
+                EventBody::Delete { target, .. } => {
+                    changes.push(Change::Delete { room: room.0, seq: *target });
+                    continue;
+                }
+                EventBody::Edit { target, text } => {
+                    let original = self.service.0.host.events(room, *target, *target).await?;
+                    original.first().and_then(|original| message_of(original, Some(text.as_str())))
+                }
+                _ => message_of(event, None),
+            };
+            changes.extend(message.map(|message| Change::Put(document_of(&message, event.seq))));
+        }
+        self.index.add(changes).await?;
+        self.service.0.progress.advance(events.len() as u64);
+        Ok(())
+    }
+
+    async fn flush(&self) -> anyhow::Result<bool> {
+        match self.index.pending_for() {
+            None => Ok(true),
+            Some(waited) if waited < self.service.0.commit_after => Ok(false),
+            Some(_) => self.index.commit().await.map(|()| true),
+        }
+    }
+
+    fn report(&self, unscanned_slots: usize, events: u64) {
+        self.service.0.progress.report(unscanned_slots, events);
+    }
+}
+
+impl Search {
+    /// Maintains the index until the future is dropped.
+    pub async fn run(self) {
+        let Some(index) = &self.0.index else { return };
+        tokio::join!(self.follow_feed(index), purge_regularly(index), self.0.progress.listen());
+    }
+
+    async fn follow_feed(&self, index: &Arc<Index>) {
+        let mut generation = self.generation_after(index, "").await;
+        loop {
+            let indexer = Indexer { service: self.clone(), index: index.clone(), cursor_name: format!("search-{generation}") };
+            let next = tokio::select! {
+                () = feed::run(self.0.host.clone(), indexer, feed::Limits::default()) => return,
+                next = self.generation_after(index, &generation) => next,
+            };
+            generation = next;
+            tracing::info!("search index was removed; rebuilding it from history");
+            self.0.progress.restart();
+            index.discard_pending().await;
+        }
+    }
+
+    /// Waits until the index has a generation other than `known`.
+    async fn generation_after(&self, index: &Index, known: &str) -> String {
+        loop {
+            match index.generation().await {
+                Ok(generation) if generation != known => return generation,
+                Ok(_) => {}
+                Err(error) => tracing::warn!(error = format!("{error:#}"), "search index is unavailable; retrying"),
+            }
+            let _ = timeout(CHECK_EVERY, self.0.cleared.notified()).await;
+        }
+    }
+}
+
+async fn purge_regularly(index: &Index) {
+    sleep(FIRST_PURGE).await;
+    loop {
+        if let Err(error) = index.purge().await {
+            tracing::warn!(error = format!("{error:#}"), "cannot purge deleted messages from the search index");
+        }
+        sleep(PURGE_EVERY).await;
+    }
+}

@@ -1,0 +1,115 @@
+//! Message search. An index or a scan proposes candidates, and each is checked against current membership and current text.
+
+mod document;
+mod find;
+mod indexer;
+mod progress;
+mod scan;
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use schema::rest::{SearchBackend, SearchStatus};
+use schema::{ErrorCode, UserId};
+use search::{Backend, Embedded, Index, OpenSearch};
+pub use search::{Has, OpenSearchConfig, Position, Query, normalize};
+use tokio::sync::{Notify, Semaphore};
+
+pub use self::find::{Found, Request};
+use self::progress::Progress;
+use crate::personal::{BoxFuture, PersonalData};
+use crate::{Error, Host};
+
+/// Further searches wait, so that they cannot take all CPU time or store calls from chat.
+const SEARCHES_AT_ONCE: usize = 8;
+
+#[derive(Clone)]
+pub struct Search(Arc<Inner>);
+
+struct Inner {
+    host: Host,
+    backend: SearchBackend,
+    index: Option<Arc<Index>>,
+    commit_after: Duration,
+    progress: Progress,
+    cleared: Notify,
+    permits: Semaphore,
+}
+
+pub fn index_dir(data_dir: &Path) -> PathBuf {
+    data_dir.join("search")
+}
+
+/// Counts the terms in the embedded index's files that contain `marker`, including those of deleted messages. It blocks.
+pub fn scan_index(data_dir: &Path, key: Option<[u8; 32]>, marker: &str) -> anyhow::Result<u64> {
+    search::count_terms(&index_dir(data_dir), key, marker)
+}
+
+impl Search {
+    /// For a single node. New messages are searched in memory for up to `commit_after`.
+    pub fn embedded(host: Host, data_dir: &Path, key: Option<[u8; 32]>, commit_after: Duration) -> Self {
+        let backend = Backend::Embedded(Arc::new(Embedded::new(index_dir(data_dir), key)));
+        Self::new(host, SearchBackend::Embedded, Some(backend), commit_after)
+    }
+
+    pub fn opensearch(host: Host, client: reqwest::Client, config: OpenSearchConfig) -> Self {
+        let backend = Backend::OpenSearch(Box::new(OpenSearch::new(client, config)));
+        Self::new(host, SearchBackend::Opensearch, Some(backend), Duration::ZERO)
+    }
+
+    /// Searches recent history only.
+    pub fn without_index(host: Host) -> Self {
+        Self::new(host, SearchBackend::Scan, None, Duration::ZERO)
+    }
+
+    fn new(host: Host, backend: SearchBackend, index: Option<Backend>, commit_after: Duration) -> Self {
+        let (index, permits) = (index.map(|index| Arc::new(Index::new(index))), Semaphore::new(SEARCHES_AT_ONCE));
+        let progress = Progress::new(host.clone());
+        Self(Arc::new(Inner { host, backend, index, commit_after, progress, cleared: Notify::new(), permits }))
+    }
+
+    pub fn backend(&self) -> SearchBackend {
+        self.0.backend
+    }
+
+    /// `Some` while history is being indexed.
+    pub fn indexed_percent(&self) -> Option<u8> {
+        self.0.index.as_ref().and_then(|_| self.0.progress.percent())
+    }
+
+    pub async fn status(&self) -> SearchStatus {
+        let mut status = SearchStatus { backend: self.0.backend, documents: None, pending: 0, indexed_percent: self.indexed_percent() };
+        if let Some(index) = &self.0.index {
+            status.pending = index.pending() as u64;
+            status.documents = index.documents().await.ok();
+        }
+        status
+    }
+
+    /// Deletes the index. Every node then indexes its rooms again.
+    pub async fn rebuild(&self) -> Result<(), Error> {
+        let index = self.0.index.as_ref().ok_or_else(|| Error::new(ErrorCode::BadRequest, "this server has no search index"))?;
+        index.clear().await.map_err(|error| Error::new(ErrorCode::Unavailable, error.to_string()))?;
+        self.0.progress.restart();
+        self.0.cleared.notify_one();
+        Ok(())
+    }
+}
+
+impl PersonalData for Search {
+    fn name(&self) -> &'static str {
+        "search"
+    }
+
+    fn export(&self, _user: UserId) -> BoxFuture<'_, anyhow::Result<serde_json::Value>> {
+        Box::pin(async { Ok(serde_json::Value::Null) })
+    }
+
+    fn erase(&self, user: UserId) -> BoxFuture<'_, anyhow::Result<()>> {
+        Box::pin(async move {
+            let Some(index) = &self.0.index else { return Ok(()) };
+            index.erase_author(user.0).await
+        })
+    }
+}

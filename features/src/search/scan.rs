@@ -1,0 +1,55 @@
+//! Finds candidates without an index, in the recent history of the most active rooms.
+
+use std::cmp::Reverse;
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use futures_util::future::try_join_all;
+use schema::server::RoomState;
+use search::{Lookup, Position};
+
+use super::document::document_of;
+use crate::Host;
+use crate::current::{edits, message_of};
+
+const ROOMS_MAX: usize = 50;
+/// Shared between the rooms.
+const EVENTS_MAX: u64 = 5_000;
+const EVENTS_PER_READ: u64 = 256;
+const ROOMS_AT_ONCE: usize = 8;
+
+pub async fn candidates(host: &Host, rooms: &[RoomState], lookup: &Lookup) -> Result<Vec<Position>, store::Error> {
+    let mut rooms: Vec<&RoomState> = rooms.iter().collect();
+    rooms.sort_by_key(|room| Reverse(room.at));
+    rooms.truncate(ROOMS_MAX);
+    // Short rooms first, so that they leave their unused share to the others.
+    rooms.sort_by_key(|room| room.head);
+    let (mut budget, mut rooms_left, mut found) = (EVENTS_MAX, rooms.len() as u64, Vec::new());
+    for chunk in rooms.chunks(ROOMS_AT_ONCE) {
+        let mut scans = Vec::new();
+        for room in chunk {
+            let depth = room.head.min(budget / rooms_left);
+            (budget, rooms_left) = (budget - depth, rooms_left - 1);
+            scans.push(scan_room(host, room, depth, lookup));
+        }
+        found.extend(try_join_all(scans).await?.concat());
+    }
+    Ok(lookup.newest(found))
+}
+
+/// Reads backwards, so that an edit is known before its message.
+async fn scan_room(host: &Host, room: &RoomState, depth: u64, lookup: &Lookup) -> Result<Vec<Position>, store::Error> {
+    let (first, mut last) = (room.head + 1 - depth, room.head);
+    let (mut later_edits, mut found) = (HashMap::<u64, String>::new(), Vec::new());
+    while last >= first {
+        let from = first.max((last + 1).saturating_sub(EVENTS_PER_READ));
+        let events = host.events(room.room, from, last).await?;
+        for (target, text) in edits(events.iter().map(Arc::as_ref)) {
+            later_edits.entry(target).or_insert_with(|| text.to_owned());
+        }
+        let messages = events.iter().filter_map(|event| message_of(event, later_edits.remove(&event.seq).as_deref()));
+        found.extend(messages.map(|message| document_of(&message, 0)).filter(lookup.filter()).map(|document| document.position));
+        last = from - 1;
+    }
+    Ok(found)
+}

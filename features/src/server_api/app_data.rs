@@ -1,0 +1,90 @@
+//! An application's own data about users and rooms: custom JSON and external room ids.
+
+use std::sync::Arc;
+
+use quick_cache::sync::Cache;
+use schema::content::Custom;
+use schema::record::{RoomAppData, UserAppData};
+use schema::{RoomId, UserId};
+use serde_json::Value;
+use uuid::{Builder, Version};
+
+use crate::integrations::rows;
+use crate::personal::{BoxFuture, PersonalData};
+use crate::{Error, Host, derive_cmid};
+
+const CACHED_IDS: usize = 10_000;
+/// The name-based version. Clients may only create version 7 ids, and version 8 is reserved for direct rooms.
+const EXTERNAL_VERSION: Version = Version::Sha1;
+
+#[derive(Clone)]
+pub struct AppData {
+    host: Host,
+    external_ids: Arc<Cache<RoomId, String>>,
+}
+
+/// Concurrent requests for one external id reach the same room, which is created once.
+pub(super) fn room_id(external_id: &str) -> RoomId {
+    let hash = derive_cmid(&[b"external room", external_id.as_bytes()]);
+    RoomId(Builder::from_bytes(*hash.as_bytes()).with_version(EXTERNAL_VERSION).into_uuid())
+}
+
+impl AppData {
+    pub fn new(host: Host) -> Self {
+        Self { host, external_ids: Arc::new(Cache::new(CACHED_IDS)) }
+    }
+
+    pub async fn user(&self, user: UserId) -> Result<Custom, Error> {
+        Ok(rows::get::<UserAppData>(&self.host, UserAppData::key_of(user)).await?.map(|data| data.custom).unwrap_or_default())
+    }
+
+    pub async fn set_user(&self, user: UserId, custom: Custom) -> Result<(), Error> {
+        rows::update(&self.host, UserAppData::key_of(user), |_| Ok(UserAppData { user, custom: custom.clone() })).await.map(drop)
+    }
+
+    pub async fn room(&self, room: RoomId) -> Result<RoomAppData, Error> {
+        Ok(rows::get(&self.host, RoomAppData::key_of(room)).await?.unwrap_or(RoomAppData { room, external_id: None, custom: None }))
+    }
+
+    pub async fn set_room(&self, room: RoomId, custom: Custom) -> Result<(), Error> {
+        let change = |data: Option<RoomAppData>| Ok(RoomAppData { room, custom: Some(custom.clone()), ..data.unwrap_or_default() });
+        rows::update(&self.host, RoomAppData::key_of(room), change).await.map(drop)
+    }
+
+    /// Sets the external id, and the custom data unless the room already has some.
+    pub(super) async fn initialize_room(&self, external_id: &str, custom: Option<Custom>) -> Result<(), Error> {
+        let room = room_id(external_id);
+        let change = |data: Option<RoomAppData>| {
+            let custom = data.and_then(|data| data.custom).or_else(|| custom.clone());
+            Ok(RoomAppData { room, external_id: Some(external_id.to_owned()), custom })
+        };
+        rows::update(&self.host, RoomAppData::key_of(room), change).await.map(drop)
+    }
+
+    pub(crate) async fn external_id(&self, room: RoomId) -> Result<Option<String>, Error> {
+        if room.0.get_version() != Some(EXTERNAL_VERSION) {
+            return Ok(None);
+        }
+        if let Some(id) = self.external_ids.get(&room) {
+            return Ok(Some(id));
+        }
+        Ok(self.room(room).await?.external_id.inspect(|id| self.external_ids.insert(room, id.clone())))
+    }
+}
+
+impl PersonalData for AppData {
+    fn name(&self) -> &'static str {
+        "custom_data"
+    }
+
+    fn export(&self, user: UserId) -> BoxFuture<'_, anyhow::Result<Value>> {
+        Box::pin(async move {
+            let fields = self.user(user).await?.fields().clone();
+            Ok(if fields.is_empty() { Value::Null } else { Value::Object(fields) })
+        })
+    }
+
+    fn erase(&self, user: UserId) -> BoxFuture<'_, anyhow::Result<()>> {
+        Box::pin(async move { Ok(self.host.records().delete(UserAppData::key_of(user)).await?) })
+    }
+}

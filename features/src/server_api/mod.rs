@@ -1,0 +1,10 @@
+//! The server API: what an application's backend does with an API key.
+
+mod app_data;
+pub mod batch;
+mod keys;
+mod rooms;
+
+pub use app_data::AppData;
+pub use keys::{ApiKeys, KEY_PREFIX};
+pub use rooms::ServerRooms;

@@ -1,0 +1,91 @@
+//! Creates rooms and changes their members as the system principal.
+
+use std::collections::HashSet;
+
+use schema::client::Act;
+use schema::rest::{AddMember, BatchResults, ChangeMembers, EnsureRoom, ServerRoom};
+use schema::{ErrorCode, Role, RoomId, RoomKind, UserId};
+use uuid::Uuid;
+
+use super::app_data::{AppData, room_id};
+use super::batch::{self, Item};
+use crate::integrations::validate;
+use crate::{Error, Host, Rejected, derive_cmid};
+
+#[derive(Clone)]
+pub struct ServerRooms {
+    host: Host,
+    data: AppData,
+}
+
+impl ServerRooms {
+    pub fn new(host: Host, data: AppData) -> Self {
+        Self { host, data }
+    }
+
+    pub async fn get(&self, room: RoomId) -> Result<ServerRoom, Error> {
+        let view = self.host.room(room).await?.ok_or(ErrorCode::NotFound)?;
+        if view.kind == RoomKind::Channel && self.host.is_deleted(room).await? {
+            return Err(Error::new(ErrorCode::NotFound, "this room was deleted, and its id cannot be used again"));
+        }
+        let data = self.data.room(room).await?;
+        Ok(ServerRoom {
+            id: room,
+            external_id: data.external_id,
+            kind: view.kind,
+            settings: (*view.settings).clone(),
+            members: view.members,
+            head: view.head,
+            custom: data.custom.unwrap_or_default(),
+            created: false,
+        })
+    }
+
+    pub async fn ensure(&self, request: EnsureRoom) -> Result<ServerRoom, Error> {
+        let EnsureRoom { external_id, kind, settings, owner, members, custom } = request;
+        validate::line("external_id", &external_id, 1..=512)?;
+        validate::require(kind != Some(RoomKind::Direct), "field `kind`: a direct room cannot have an external id; use a group of two")?;
+        let (room, mut created) = (room_id(&external_id), false);
+        if self.host.room(room).await?.is_none() {
+            // Stored first, so that the webhook for the room's first event can name it.
+            self.data.initialize_room(&external_id, None).await?;
+            let act = Act::Create { kind: kind.unwrap_or(RoomKind::Group), settings, members };
+            let cmid = derive_cmid(&[Uuid::now_v7().as_bytes()]);
+            match self.host.submit(owner.unwrap_or(UserId::SYSTEM), room, cmid, act).await {
+                Ok(_) => created = true,
+                Err(Rejected(refusal)) if refusal.code == ErrorCode::IdConflict => {}
+                Err(rejected) => return Err(rejected.into()),
+            }
+            self.host.read_barrier(room).await?;
+        }
+        // Also for an existing room, so that a retry completes an interrupted request.
+        self.data.initialize_room(&external_id, Some(custom.unwrap_or_default())).await?;
+        Ok(ServerRoom { created, ..self.get(room).await? })
+    }
+
+    /// Skips changes that are already in effect, so a repeated request adds no events.
+    pub async fn change_members(&self, room: RoomId, request: ChangeMembers) -> Result<BatchResults, Error> {
+        let ChangeMembers { add, remove } = request;
+        let users: Vec<UserId> = add.iter().map(|member| member.user).chain(remove.iter().copied()).collect();
+        batch::check_size(users.len())?;
+        validate::require(users.iter().collect::<HashSet<_>>().len() == users.len(), "`add` and `remove` must name each user only once")?;
+        self.host.read_barrier(room).await?;
+        self.get(room).await?;
+        let mut roles = Vec::with_capacity(users.len());
+        for page in users.chunks(schema::limits::PAGE_MAX) {
+            roles.extend(self.host.roles(room, page).await?);
+        }
+        Ok(batch::run(&self.host, member_changes(room, &add, &remove, &roles)).await)
+    }
+}
+
+/// `roles` has the current role of each user in `add`, then in `remove`.
+fn member_changes(room: RoomId, add: &[AddMember], remove: &[UserId], roles: &[Option<Role>]) -> Vec<Item> {
+    let additions = add.iter().zip(roles).map(|(&AddMember { user, role }, current)| match role {
+        Some(role) => (*current != Some(role)).then_some(Act::Role { user, role }),
+        None => current.is_none().then_some(Act::Invite { user }),
+    });
+    let removals = remove.iter().zip(&roles[add.len()..]).map(|(&user, current)| current.map(|_| Act::Kick { user }));
+    let submit = |act| Item::Submit { user: UserId::SYSTEM, room, cmid: None, act };
+    additions.chain(removals).map(|act| act.map_or(Item::Unchanged, submit)).collect()
+}

@@ -1,0 +1,116 @@
+//! Numbers each thread's replies and maintains its counters.
+//!
+//! The thread's row is written last and names the last event that it includes, so a replayed batch is counted once.
+
+use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
+
+use schema::record::{ThreadReplyRow, ThreadRow};
+use schema::{Event, EventBody, RoomId};
+use store::records::decode;
+use store::{Error, Range, RecordsExt, Write};
+
+use super::read::summary_of;
+use super::{Threads, rows};
+use crate::feed::Consumer;
+
+const AUTHORS_MAX: usize = 3;
+const LOOKUPS_AT_ONCE: usize = 32;
+
+fn root_of(event: &Event) -> Option<u64> {
+    let EventBody::Message(message) = &event.body else { return None };
+    message.thread.map(|thread| thread.root)
+}
+
+impl Consumer for Threads {
+    fn name(&self) -> &'static str {
+        "threads"
+    }
+
+    fn wants(&self, event: &Event) -> bool {
+        root_of(event).is_some() || matches!(event.body, EventBody::Delete { .. })
+    }
+
+    async fn handle(&self, room: RoomId, events: &[Arc<Event>]) -> anyhow::Result<()> {
+        let deleted = self.deleted_replies(room, events).await?;
+        let targets: Vec<u64> = events.iter().filter_map(|event| event.body.target()).collect();
+        let mut by_root: BTreeMap<u64, Vec<Arc<Event>>> = BTreeMap::new();
+        // A reply that this batch also deletes is never counted.
+        for event in events.iter().filter(|event| !targets.contains(&event.seq)) {
+            if let Some(root) = root_of(event).or_else(|| Some(deleted.get(&event.body.target()?)?.root)) {
+                by_root.entry(root).or_default().push(event.clone());
+            }
+        }
+        for (root, mut events) in by_root {
+            let thread = rows::load(&self.host, rows::thread(room, root)).await?;
+            events.retain(|event| event.seq > thread.applied);
+            if !events.is_empty() {
+                self.apply(thread, &events, &deleted).await?;
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Threads {
+    /// The replies that `events` delete, by seq. A deleted message no longer names its thread.
+    async fn deleted_replies(&self, room: RoomId, events: &[Arc<Event>]) -> Result<HashMap<u64, ThreadReplyRow>, Error> {
+        let ranges: Vec<Range> =
+            events.iter().filter_map(|event| event.body.target()).map(|seq| Range::one(ThreadReplyRow::key_by_seq(room, seq))).collect();
+        let mut replies = HashMap::new();
+        for chunk in ranges.chunks(LOOKUPS_AT_ONCE) {
+            for row in self.host.records().scan_all(chunk.to_vec()).await?.concat() {
+                let reply: ThreadReplyRow = decode(&row)?;
+                replies.insert(reply.seq, reply);
+            }
+        }
+        Ok(replies)
+    }
+
+    async fn apply(&self, mut thread: ThreadRow, events: &[Arc<Event>], deleted: &HashMap<u64, ThreadReplyRow>) -> anyhow::Result<()> {
+        let before = thread.clone();
+        let (mut writes, mut replies, mut deleted) = (Vec::new(), Vec::new(), deleted.clone());
+        for event in events {
+            thread.applied = event.seq;
+            let Some(target) = event.body.target() else {
+                writes.extend(add_reply(&mut thread, event));
+                replies.push(event.clone());
+                continue;
+            };
+            if let Some(reply) = deleted.remove(&target)
+                && self.is_counted(&before, reply).await?
+            {
+                thread.deleted += 1;
+                writes.push(Write::put(&ThreadReplyRow { deleted: true, ..reply }, event.seq));
+            }
+        }
+        self.host.records().put_many(writes).await?;
+        let followers = self.update_followers(&before, &replies).await?;
+        self.host.records().put_many(vec![Write::put(&thread, thread.applied)]).await?;
+        self.host.signal_room(thread.room, "thread", serde_json::to_string(&summary_of(&thread))?);
+        for user in followers {
+            self.host.signal_user(user, "threads", "");
+        }
+        Ok(())
+    }
+
+    /// False if the reply's deletion is already counted, or if only an interrupted batch numbered the reply.
+    async fn is_counted(&self, thread: &ThreadRow, reply: ThreadReplyRow) -> Result<bool, Error> {
+        let stored = self.host.records().fetch::<ThreadReplyRow>(ThreadReplyRow::key_of(reply.room, reply.root, reply.number)).await?;
+        Ok(reply.number <= thread.posted
+            && stored.is_some_and(|(row, stamp)| row.seq == reply.seq && (!row.deleted || stamp > thread.applied)))
+    }
+}
+
+fn add_reply(thread: &mut ThreadRow, event: &Event) -> [Write; 2] {
+    thread.posted += 1;
+    (thread.last_seq, thread.last_at) = (event.seq, event.at);
+    thread.authors.retain(|author| *author != event.user);
+    thread.authors.insert(0, event.user);
+    thread.authors.truncate(AUTHORS_MAX);
+    let reply = ThreadReplyRow { room: thread.room, root: thread.root, number: thread.posted, seq: event.seq, deleted: false };
+    let by_number = Write::put(&reply, event.seq);
+    // A replay skips replies deleted meanwhile, so it can only lower a number. The lower one must win.
+    let stamp = event.seq - reply.number;
+    [Write { key: ThreadReplyRow::key_by_seq(reply.room, reply.seq), stamp, ..by_number.clone() }, by_number]
+}

@@ -1,0 +1,149 @@
+//! Who follows a thread, and how far each follower has read it.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::try_join_all;
+use schema::authz::Action;
+use schema::mention::Mentions;
+use schema::record::{FollowedThreadsRow, ThreadFollowersRow, ThreadMarker, ThreadRow};
+use schema::{ErrorCode, Event, RoomId, UserId};
+use tokio::time::{Instant, sleep};
+
+use super::{Threads, rows};
+use crate::{Error, Host};
+
+const FOLLOWERS_MAX: usize = 10_000;
+/// A thread that drops off a user's list stays followed, and returns with its next reply.
+const LISTED_MAX: usize = 500;
+const USERS_AT_ONCE: usize = 16;
+const CATCH_UP_WITHIN: Duration = Duration::from_secs(5);
+
+/// The room's current members who follow the thread. Waits briefly until the reply with the seq `reply` has been counted.
+pub async fn followers(host: &Host, room: RoomId, root: u64, reply: u64) -> Result<Vec<UserId>, store::Error> {
+    let (deadline, mut pause) = (Instant::now() + CATCH_UP_WITHIN, Duration::from_millis(5));
+    while rows::load(host, rows::thread(room, root)).await?.applied < reply && Instant::now() < deadline {
+        sleep(pause).await;
+        pause *= 2;
+    }
+    let row = rows::load(host, rows::followers(room, root)).await?;
+    members_among(host, room, &row.following).await
+}
+
+/// The user's read marker in a followed thread, or 0.
+pub async fn read_seq(host: &Host, user: UserId, room: RoomId, root: u64) -> Result<u64, store::Error> {
+    let list = rows::load(host, rows::followed(user)).await?;
+    Ok(position(&list, room, root).map_or(0, |index| list.threads[index].read))
+}
+
+async fn members_among(host: &Host, room: RoomId, users: &[UserId]) -> Result<Vec<UserId>, store::Error> {
+    let mut members = Vec::new();
+    for chunk in users.chunks(USERS_AT_ONCE) {
+        let roles = host.roles(room, chunk).await?;
+        members.extend(chunk.iter().zip(roles).filter_map(|(user, role)| role.map(|_| *user)));
+    }
+    Ok(members)
+}
+
+fn position(list: &FollowedThreadsRow, room: RoomId, root: u64) -> Option<usize> {
+    list.threads.iter().position(|thread| (thread.room, thread.root) == (room, root))
+}
+
+/// Has no effect if the user unfollowed at or after the seq `as_of`.
+fn add_follower(row: &mut ThreadFollowersRow, user: UserId, as_of: u64) {
+    row.unfollowed.retain(|(other, head)| *other != user || *head >= as_of);
+    if row.following.len() < FOLLOWERS_MAX && !row.following.contains(&user) && row.unfollowed.iter().all(|(other, _)| *other != user) {
+        row.following.push(user);
+    }
+}
+
+impl Threads {
+    /// Adds the users whom new replies involve, and moves the thread up in every follower's list. Returns the followers.
+    pub(super) async fn update_followers(&self, before: &ThreadRow, replies: &[Arc<Event>]) -> Result<Vec<UserId>, store::Error> {
+        let (room, root) = (before.room, before.root);
+        let mut involved: Vec<UserId> =
+            replies.iter().filter_map(|reply| Mentions::of(reply)).flat_map(|mentions| mentions.users).collect();
+        if before.posted == 0 {
+            let events = self.host.events(room, root, root).await?;
+            involved.extend(events.iter().filter(|event| event.body.is_message()).map(|event| event.user));
+        }
+        let involved = members_among(&self.host, room, &involved).await?;
+        let row = rows::update(&self.host, rows::followers(room, root), |row| {
+            involved.iter().for_each(|user| add_follower(row, *user, 0));
+            replies.iter().for_each(|reply| add_follower(row, reply.user, reply.seq));
+        })
+        .await?;
+        let followers = members_among(&self.host, room, &row.following).await?;
+        let Some(last) = replies.last().map(|reply| reply.seq) else { return Ok(followers) };
+        for chunk in followers.chunks(USERS_AT_ONCE) {
+            let mut updates = Vec::new();
+            for user in chunk {
+                let own = replies.iter().rfind(|reply| reply.user == *user).map_or(0, |reply| reply.seq);
+                updates.push(self.move_to_top(*user, ThreadMarker { room, root, last, read: before.last_seq }, own));
+            }
+            try_join_all(updates).await?;
+        }
+        Ok(followers)
+    }
+
+    /// `new.read` applies only to a thread that is not listed yet. The marker rises to at least `read`.
+    async fn move_to_top(&self, user: UserId, new: ThreadMarker, read: u64) -> Result<(), store::Error> {
+        let update = rows::update(&self.host, rows::followed(user), |list| {
+            let old = position(list, new.room, new.root).map_or(new, |index| list.threads.remove(index));
+            list.threads.insert(0, ThreadMarker { last: old.last.max(new.last), read: old.read.max(read), ..new });
+            list.threads.truncate(LISTED_MAX);
+        });
+        update.await.map(drop)
+    }
+
+    /// The room's head. Errors: `NotFound` if the user may not read the room, or it has no event `root`.
+    async fn head_for(&self, user: UserId, room: RoomId, root: u64) -> Result<u64, Error> {
+        self.host.authorize(user, room, Action::Read).await?;
+        let head = self.host.room(room).await?.map_or(0, |view| view.head);
+        if (1..=head).contains(&root) { Ok(head) } else { Err(ErrorCode::NotFound.into()) }
+    }
+
+    /// Replies from before this call count as read.
+    pub async fn follow(&self, user: UserId, room: RoomId, root: u64) -> Result<(), Error> {
+        let head = self.head_for(user, room, root).await?;
+        let thread = rows::load(&self.host, rows::thread(room, root)).await?;
+        if thread.posted == 0 && self.host.messages_at(room, &[root]).await?.0.is_empty() {
+            return Err(ErrorCode::NotFound.into());
+        }
+        let row = rows::update(&self.host, rows::followers(room, root), |row| add_follower(row, user, u64::MAX)).await?;
+        if !row.following.contains(&user) {
+            return Err(Error::new(ErrorCode::TooLong, format!("a thread can have at most {FOLLOWERS_MAX} followers")));
+        }
+        self.move_to_top(user, ThreadMarker { room, root, last: thread.last_seq, read: head }, 0).await?;
+        self.host.signal_user(user, "threads", "");
+        Ok(())
+    }
+
+    /// Only the user's own next reply, or `follow`, undoes this.
+    pub async fn unfollow(&self, user: UserId, room: RoomId, root: u64) -> Result<(), Error> {
+        let head = self.head_for(user, room, root).await?;
+        rows::update(&self.host, rows::followers(room, root), |row| {
+            row.following.retain(|other| *other != user);
+            row.unfollowed.retain(|(other, _)| *other != user);
+            row.unfollowed.insert(0, (user, head));
+            row.unfollowed.truncate(FOLLOWERS_MAX);
+        })
+        .await?;
+        rows::update(&self.host, rows::followed(user), |list| list.threads.retain(|each| (each.room, each.root) != (room, root))).await?;
+        self.host.signal_user(user, "threads", "");
+        Ok(())
+    }
+
+    /// The marker only rises. A thread that the user does not follow has none.
+    pub async fn mark_read(&self, user: UserId, room: RoomId, root: u64, seq: u64) -> Result<(), Error> {
+        let seq = seq.min(self.head_for(user, room, root).await?);
+        rows::update(&self.host, rows::followed(user), |list| {
+            if let Some(index) = position(list, room, root) {
+                list.threads[index].read = list.threads[index].read.max(seq);
+            }
+        })
+        .await?;
+        self.host.signal_user(user, "threads", "");
+        Ok(())
+    }
+}

@@ -1,0 +1,57 @@
+//! Threads and saved messages.
+//!
+//! A reply is an ordinary message of its room. A feed consumer numbers each thread's replies and updates its followers' lists, so
+//! posting costs nothing extra. Clients receive the signals `thread` (a room's summary changed), `threads` and `saved`.
+
+mod consumer;
+mod following;
+mod read;
+mod rows;
+mod saved;
+
+use schema::UserId;
+use schema::record::Record;
+
+pub use self::following::{followers, read_seq};
+use crate::Host;
+use crate::personal::{BoxFuture, PersonalData};
+
+/// Public methods check the user's permissions.
+#[derive(Clone)]
+pub struct Threads {
+    host: Host,
+}
+
+impl Threads {
+    pub fn new(host: Host) -> Self {
+        Self { host }
+    }
+}
+
+impl PersonalData for Threads {
+    fn name(&self) -> &'static str {
+        "threads"
+    }
+
+    fn export(&self, user: UserId) -> BoxFuture<'_, anyhow::Result<serde_json::Value>> {
+        Box::pin(async move {
+            let followed = rows::load(&self.host, rows::followed(user)).await?.threads;
+            let saved = rows::load(&self.host, rows::saved(user)).await?.messages;
+            let saved: Vec<_> =
+                saved.iter().map(|(room, seq, at)| serde_json::json!({ "room": room, "seq": seq, "saved_at": at })).collect();
+            Ok(serde_json::json!({ "followed": followed, "saved": saved }))
+        })
+    }
+
+    fn erase(&self, user: UserId) -> BoxFuture<'_, anyhow::Result<()>> {
+        Box::pin(async move {
+            for thread in rows::load(&self.host, rows::followed(user)).await?.threads {
+                rows::update(&self.host, rows::followers(thread.room, thread.root), |row| row.following.retain(|each| *each != user))
+                    .await?;
+            }
+            self.host.records().delete(rows::followed(user).key()).await?;
+            self.host.records().delete(rows::saved(user).key()).await?;
+            Ok(())
+        })
+    }
+}

@@ -1,0 +1,178 @@
+//! Writes rooms as an archive: their current messages as items and as HTML, and their files.
+
+mod html;
+mod stream;
+
+use std::collections::HashSet;
+
+use anyhow::Context as _;
+use schema::authz::Action;
+use schema::content::Attachment;
+use schema::fold::RoomFold;
+use schema::record::{FileRecord, FileState};
+use schema::{ErrorCode, EventBody, FileId, RoomId, RoomKind, UserId};
+use store::RecordsExt;
+
+use super::context::Context;
+use super::model::{ARCHIVE_VERSION, Author, File, Item, MANIFEST, Message, Room};
+use crate::error::Error;
+use crate::host::{Host, View};
+use html::PAGE_EVENTS;
+use stream::{Sender, ZipStream};
+
+const MEMBERS_PAGE: usize = 500;
+
+/// The room, followed by its channels if it is a workspace.
+pub async fn rooms(host: &Host, room: RoomId, reader: Option<UserId>) -> Result<Vec<RoomId>, Error> {
+    if let Some(reader) = reader {
+        host.authorize(reader, room, Action::Read).await?;
+    }
+    let mut rooms = vec![room];
+    if host.room(room).await?.ok_or(ErrorCode::NotFound)?.kind == RoomKind::Workspace {
+        rooms.extend(host.channels_of(room, reader).await?);
+    }
+    Ok(rooms)
+}
+
+pub async fn run(cx: &Context, rooms: Vec<RoomId>, reader: Option<UserId>, sender: Sender) -> anyhow::Result<()> {
+    let mut archive = Archive { cx, reader, zip: ZipStream::new(sender), authors: html::Authors::new(), files: HashSet::new() };
+    let (mut workspace, mut index) = (None, Vec::new());
+    for id in rooms {
+        let view = cx.host.room(id).await?.context("a room is missing")?;
+        let room = archive.describe(id, &view).await?;
+        if view.kind == RoomKind::Workspace {
+            workspace = Some(room);
+            continue;
+        }
+        if let Some(id) = view.settings.workspace.filter(|_| workspace.is_none()) {
+            workspace = cx.host.room(id).await?.map(|view| Room::new(RoomKind::Workspace, id.to_string(), &view.settings.name));
+        }
+        index.push(archive.add_room(id, view.head, room).await?);
+    }
+    let authors = archive.authors.into_values().map(Item::Author);
+    let manifest = lines([Item::Version(ARCHIVE_VERSION)].into_iter().chain(authors).chain(workspace.map(Item::Room)));
+    archive.zip.add_text(MANIFEST, &manifest).await?;
+    index.sort_by(|one, other| one.1.cmp(&other.1));
+    archive.zip.add_text("index.html", html::index(&index).as_bytes()).await?;
+    archive.zip.finish().await
+}
+
+struct Archive<'a> {
+    cx: &'a Context,
+    reader: Option<UserId>,
+    zip: ZipStream,
+    authors: html::Authors,
+    files: HashSet<FileId>,
+}
+
+impl Archive<'_> {
+    async fn describe(&mut self, id: RoomId, view: &View) -> anyhow::Result<Room> {
+        let (mut members, mut after) = (Vec::new(), None);
+        // A guest must not learn who else is in the workspace.
+        let is_listed = match self.reader.filter(|_| view.kind == RoomKind::Workspace) {
+            Some(reader) => self.cx.host.authorize(reader, id, Action::BrowseChannels).await.is_ok(),
+            None => true,
+        };
+        while is_listed
+            && let page = self.cx.host.members(id, after, MEMBERS_PAGE).await?
+            && !page.is_empty()
+        {
+            for (user, role) in page {
+                members.push((self.author(user).await?, role));
+                after = Some(user);
+            }
+        }
+        let schema::RoomSettings { name, topic, public, archived, .. } = (*view.settings).clone();
+        Ok(Room { key: id.to_string(), kind: view.kind, name, topic, public, archived, members: Some(members) })
+    }
+
+    /// Returns the room's folder and title.
+    async fn add_room(&mut self, id: RoomId, head: u64, room: Room) -> anyhow::Result<(String, String)> {
+        let members = || room.members.iter().flatten().map(|(key, _)| html::display(&self.authors, key)).collect::<Vec<_>>().join(", ");
+        let title = if room.name.is_empty() { members() } else { room.name.clone() };
+        let (folder, pages, mut opening) = (format!("rooms/{id}"), head.div_ceil(PAGE_EVENTS), Some(Item::Room(room)));
+        for page in 0..pages {
+            if let Some(reader) = self.reader {
+                self.cx.host.authorize(reader, id, Action::Read).await.map_err(Error::from)?;
+            }
+            let messages = self.messages(id, page * PAGE_EVENTS + 1, head.min((page + 1) * PAGE_EVENTS)).await?;
+            let (name, html) = (format!("{folder}/{}", html::page_name(page)), html::page(&title, page, pages, &messages, &self.authors));
+            let items = lines(opening.take().into_iter().chain(messages.into_iter().map(Box::new).map(Item::Message)));
+            self.zip.add_text(&format!("{name}.html"), html.as_bytes()).await?;
+            self.zip.add_text(&format!("{name}.jsonl"), &items).await?;
+        }
+        Ok((folder, title))
+    }
+
+    async fn messages(&mut self, room: RoomId, mut from: u64, to: u64) -> anyhow::Result<Vec<Message>> {
+        let mut messages = Vec::new();
+        while from <= to {
+            let mut page = self.cx.host.page_between(room, from, to).await?.filter(|page| page.to >= from).context("history is missing")?;
+            page.marks.sort_by_key(|mark| mark.seq);
+            let mut fold = RoomFold::of(room, page.events.iter().chain(&page.marks));
+            for event in page.events {
+                let (EventBody::Message(posted), Some(state)) = (event.body, fold.messages.remove(&event.seq)) else { continue };
+                let Some(text) = state.text else { continue };
+                let mut message = Message {
+                    key: event.seq.to_string(),
+                    at: posted.origin.as_ref().map_or(event.at, |origin| origin.at),
+                    author: self.author(event.user).await?,
+                    unconverted: posted.origin.is_some() && !posted.converted && state.edited == 0,
+                    thread: posted.thread.map(|thread| thread.root.to_string()),
+                    broadcast: posted.thread.is_some_and(|thread| thread.broadcast),
+                    reply: posted.reply.map(|seq| seq.to_string()),
+                    label: posted.origin.and_then(|origin| origin.thread),
+                    pinned: state.pinned,
+                    custom: posted.custom,
+                    text,
+                    ..Message::default()
+                };
+                for user in schema::mention::mentions(&message.text, usize::MAX) {
+                    self.author(user).await?;
+                }
+                for (emoji, users) in state.reactions {
+                    for user in users {
+                        message.reactions.push((emoji.clone(), self.author(user).await?));
+                    }
+                }
+                for attachment in posted.attachments {
+                    message.files.push(self.file(room, attachment).await?);
+                }
+                messages.push(message);
+            }
+            from = page.to + 1;
+        }
+        Ok(messages)
+    }
+
+    /// Adds the user to the manifest and returns their key.
+    async fn author(&mut self, id: UserId) -> anyhow::Result<String> {
+        let key = id.to_string();
+        if !self.authors.contains_key(&key)
+            && let Some(user) = self.cx.accounts.by_id(id).await?
+        {
+            self.authors.insert(key.clone(), Author { key: key.clone(), name: user.name, display: user.display });
+        }
+        Ok(key)
+    }
+
+    /// The sender wrote the descriptor, so only the file's own record says whether it belongs to this room.
+    async fn file(&mut self, room: RoomId, attachment: Attachment) -> anyhow::Result<File> {
+        let Attachment { id, name, duration_ms, waveform, sticker, .. } = attachment;
+        let mut path = None;
+        if let Some((record, _)) = self.cx.host.records().fetch::<FileRecord>(FileRecord::key_of(id)).await?
+            && record.room == Some(room)
+            && record.state == FileState::Ready
+        {
+            let path = path.insert(format!("files/{id}/{}", record.name));
+            if self.files.insert(id) {
+                self.zip.add_file(path, record.size(), self.cx.files.read(&record)).await?;
+            }
+        }
+        Ok(File { name, path, url: None, duration_ms, waveform, sticker })
+    }
+}
+
+fn lines(items: impl Iterator<Item = Item>) -> Vec<u8> {
+    items.flat_map(|item| [&schema::wire::to_json(&item)[..], b"\n"].concat()).collect()
+}

@@ -1,0 +1,113 @@
+//! Resolves the mentions and stores the files of a message.
+
+use std::io::Seek;
+use std::sync::LazyLock;
+
+use futures_util::StreamExt;
+use regex::Regex;
+use schema::content::Attachment;
+use schema::{ErrorCode, RoomId, UserId};
+use tokio::io::{AsyncSeekExt, AsyncWriteExt};
+use tokio_util::io::ReaderStream;
+
+use super::ids;
+use super::run::Run;
+use crate::error::Error;
+use crate::transfer::model::{File, Message};
+
+const DOWNLOAD_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(600);
+
+impl Run<'_> {
+    /// A file that is not stored leaves its name or link in the text.
+    pub async fn content(&mut self, room: RoomId, author: UserId, message: &Message) -> anyhow::Result<(String, Vec<Attachment>)> {
+        let (mut text, mut attachments) = (self.text(&message.text).await?, Vec::new());
+        for file in &message.files {
+            match self.store_file(room, author, file).await {
+                Ok(stored) => {
+                    self.report.files += 1;
+                    let waveform = file.waveform.iter().copied().take(100).collect();
+                    attachments.push(Attachment { duration_ms: file.duration_ms, waveform, sticker: file.sticker, ..stored });
+                }
+                Err(error) if error.code.is_temporary() => return Err(error.into()),
+                Err(error) => {
+                    self.report.skip(&format!("file: {error}"));
+                    // The query holds the export's access token.
+                    let link = file.url.as_ref().and_then(|url| Some(format!("[{}]({})", file.name, url.split('?').next()?)));
+                    text = format!("{text}\n{}", link.as_ref().unwrap_or(&file.name)).trim_start().to_owned();
+                }
+            }
+        }
+        Ok((text.replace('\0', ""), attachments))
+    }
+
+    async fn text(&mut self, source: &str) -> anyhow::Result<String> {
+        static KEYS: LazyLock<Regex> = LazyLock::new(|| Regex::new(r"<@[^<>]+>|<#[\w-]+\|").expect("a valid pattern"));
+        let keys: Vec<_> = KEYS.find_iter(source).map(|token| token.start() + 2..token.end() - 1).collect();
+        let (mut text, mut done) = (String::with_capacity(source.len()), 0);
+        for range in keys {
+            let (key, is_channel) = (&source[range.clone()], source[..range.start].ends_with('#'));
+            let id = match is_channel {
+                true if self.authors.namespace.is_some() => ids::channel(&self.authors.workspace, key).0,
+                false if self.authors.is_mention(key) => self.authors.account(key).await?.unwrap_or_default().0,
+                _ => continue,
+            };
+            text += &format!("{}{id}", &source[done..range.start]);
+            done = range.end;
+        }
+        Ok(text + &source[done..])
+    }
+
+    async fn store_file(&self, room: RoomId, owner: UserId, file: &File) -> Result<Attachment, Error> {
+        let size = file.path.as_ref().and_then(|path| self.source.size(path));
+        let content = match (file.path.clone().filter(|_| size.is_some()), &file.url) {
+            (None, None) => return Err(unusable("not in the export")),
+            (None, Some(_)) if !self.options.fetch_files => return Err(unusable("only linked, and fetching is off")),
+            _ if size > Some(self.cx.files.file_bytes_max()) => return Err(unusable("larger than files.file_bytes_max")),
+            _ if self.options.dry_run => return Ok(Attachment::default()),
+            (Some(path), _) => self.extract(path).await?,
+            (None, Some(url)) => self.download(url).await?,
+        };
+        let length = content.metadata().await.map_err(scratch_failed)?.len();
+        self.cx
+            .files
+            .import(owner, room, &file.name.replace(['/', '\\'], "_"), length, ReaderStream::with_capacity(content, 1 << 16).boxed())
+            .await
+    }
+
+    async fn extract(&self, path: String) -> Result<tokio::fs::File, Error> {
+        let (mut source, mut file) = (self.source.clone(), tempfile::tempfile_in(&self.cx.scratch_dir).map_err(scratch_failed)?);
+        let copy = move || {
+            let mut content = source.bytes(&path).map_err(|_| unusable("cannot be opened"))?;
+            match std::io::copy(&mut content, &mut file).and_then(|_| file.rewind()) {
+                Ok(()) => Ok(file.into()),
+                Err(error) if error.raw_os_error().is_some() => Err(scratch_failed(error)),
+                Err(_) => Err(unusable("damaged")),
+            }
+        };
+        tokio::task::spawn_blocking(copy).await.map_err(|_| ErrorCode::Internal)?
+    }
+
+    async fn download(&self, url: &str) -> Result<tokio::fs::File, Error> {
+        let response = self.cx.outbound.get_within(url, DOWNLOAD_TIMEOUT).await.map_err(|error| unusable(&error.detail))?;
+        let mut response = response.error_for_status().map_err(|error| unusable(&crate::outbound::describe(&error)))?;
+        let (mut file, mut length) = (tokio::fs::File::from(tempfile::tempfile_in(&self.cx.scratch_dir).map_err(scratch_failed)?), 0);
+        while let Some(chunk) = response.chunk().await.map_err(|_| unusable("the download was interrupted"))? {
+            length += chunk.len() as u64;
+            if length > self.cx.files.file_bytes_max() {
+                return Err(unusable("larger than files.file_bytes_max"));
+            }
+            file.write_all(&chunk).await.map_err(scratch_failed)?;
+        }
+        file.flush().await.map_err(scratch_failed)?;
+        file.rewind().await.map_err(scratch_failed)?;
+        Ok(file)
+    }
+}
+
+fn unusable(reason: &str) -> Error {
+    Error::new(ErrorCode::BadRequest, reason)
+}
+
+fn scratch_failed(error: std::io::Error) -> Error {
+    Error::new(ErrorCode::Unavailable, format!("cannot write a temporary file: {error}"))
+}

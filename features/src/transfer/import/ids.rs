@@ -1,0 +1,40 @@
+//! Pure. Ids derived from the source, so that every run finds what earlier runs created. They are stored data and must never change.
+
+use schema::{Cmid, RoomId, UserId};
+use uuid::Uuid;
+
+use crate::cmid::derive_cmid;
+
+fn hash(parts: &[&[u8]]) -> Uuid {
+    uuid::Builder::from_random_bytes(*derive_cmid(parts).as_bytes()).into_uuid()
+}
+
+pub fn workspace(key: &str) -> RoomId {
+    RoomId(hash(&[b"import workspace", key.as_bytes()]))
+}
+
+pub fn channel(workspace: &str, key: &str) -> RoomId {
+    RoomId(hash(&[b"import room", workspace.as_bytes(), key.as_bytes()]))
+}
+
+pub fn group(namespace: &str, key: &str) -> RoomId {
+    RoomId(hash(&[b"import group", namespace.as_bytes(), key.as_bytes()]))
+}
+
+pub fn author(namespace: &str, key: &str) -> UserId {
+    UserId(hash(&[b"import author", namespace.as_bytes(), key.as_bytes()]))
+}
+
+pub fn message(room: RoomId, key: &str) -> Cmid {
+    Cmid::imported(hash(&[b"import message", room.as_bytes(), key.as_bytes()]).into_bytes())
+}
+
+/// A further event of a message, such as a reaction.
+pub fn related(message: Cmid, what: &str) -> Cmid {
+    Cmid::imported(hash(&[message.as_bytes(), what.as_bytes()]).into_bytes())
+}
+
+/// The id that release 0.1.0 gave a line.
+pub fn released_line(import: &str, line: u64) -> Cmid {
+    Cmid(hash(&[b"import line", import.as_bytes(), &line.to_be_bytes()]))
+}

@@ -1,0 +1,148 @@
+//! Runs one import: a blocking reader sends items, and this task applies them in order.
+
+mod authors;
+mod content;
+mod ids;
+mod messages;
+mod released;
+mod rooms;
+mod run;
+mod target;
+
+use std::io;
+use std::path::PathBuf;
+use std::pin::pin;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use anyhow::{Context as _, anyhow, bail};
+use bytes::Bytes;
+use parking_lot::Mutex;
+use schema::RoomKind;
+use schema::record::ImportCursor;
+use tokio::sync::mpsc;
+use tokio::task::spawn_blocking;
+
+use super::context::Context;
+use super::model::Item;
+use super::read::{Export, Format, Source};
+use super::report::{Options, Report};
+use messages::Writer;
+use run::Run;
+
+const PROGRESS_EVERY: Duration = Duration::from_millis(300);
+const PROBLEMS_MAX: usize = 100;
+/// Items that the reader may be ahead.
+const READ_AHEAD: usize = 512;
+
+pub enum Input {
+    Path(PathBuf),
+    Upload(std::fs::File),
+}
+
+/// Sends progress while it runs, and returns the final report.
+pub async fn run(cx: &Context, input: Input, options: Options, progress: &mpsc::Sender<io::Result<Bytes>>) -> Report {
+    let (mut report, latest) = (Report::default(), Mutex::default());
+    let result = {
+        let mut work = pin!(import(cx, input, &options, &mut report, &latest));
+        loop {
+            match tokio::time::timeout(PROGRESS_EVERY, &mut work).await {
+                Ok(result) => break result,
+                Err(_) => _ = progress.try_send(Ok(latest.lock().line())),
+            }
+        }
+    };
+    tracing::info!(messages = report.messages, existing = report.existing, complete = result.is_ok(), options.dry_run, "import ended");
+    Report { done: true, percent: 100, error: result.err().map(|error| format!("{error:#}")), ..report }
+}
+
+async fn import(cx: &Context, input: Input, options: &Options, report: &mut Report, latest: &Mutex<Report>) -> anyhow::Result<()> {
+    let owner = match &options.owner {
+        Some(name) => Some(authors::existing(cx, name).await?),
+        None => None,
+    };
+    let authors = authors::Authors::new(cx, options).await?;
+    let export = detect(input, options.clone()).await?;
+    let (format, work) = (export.format, export.work().max(1));
+    report.format = format.name().into();
+    if let Some(room) = &options.room {
+        report.room = ids::channel(options.workspace.as_deref().unwrap_or("imported"), room);
+    }
+    let mut run = Run { cx, options, source: export.source.clone(), owner, authors, workspace: None, report };
+    let (sender, mut receiver) = mpsc::channel(READ_AHEAD);
+    let (reader_options, scratch_dir) = (options.clone(), cx.scratch_dir.clone());
+    let mut sink = move |item| sender.blocking_send(item).map_err(|_| anyhow!("the import has stopped"));
+    let reader = spawn_blocking(move || export.read(&reader_options, &scratch_dir, &mut sink));
+    let (mut writer, mut items) = (None, Vec::new());
+    while receiver.recv_many(&mut items, target::BATCH).await > 0 {
+        for item in items.drain(..) {
+            apply(&mut run, &mut writer, format, item).await?;
+        }
+        run.report.percent = (run.source.consumed.load(Ordering::Relaxed) * 100 / work).min(99);
+        latest.lock().clone_from(run.report);
+    }
+    if let Some(writer) = writer {
+        writer.finish(&mut run).await?;
+    }
+    run.report.lines = reader.await??;
+    run.authors.unused_mappings().for_each(|name| run.report.skip(&format!("mapping of {name:?}, who has nothing new in the export")));
+    run.report.authors = run.authors.reports;
+    Ok(())
+}
+
+async fn detect(input: Input, options: Options) -> anyhow::Result<Export> {
+    let detect = move || match input {
+        Input::Path(path) => Export::detect(Source::open(&path).with_context(|| format!("cannot read {}", path.display()))?, &options),
+        Input::Upload(file) => Export::detect(Source::of_file(file)?, &options),
+    };
+    spawn_blocking(detect).await?
+}
+
+async fn apply(run: &mut Run<'_>, writer: &mut Option<Writer>, format: Format, item: Item) -> anyhow::Result<()> {
+    match item {
+        Item::Version(_) => {}
+        Item::Namespace(namespace) => run.authors.namespace = Some(namespace),
+        Item::Author(author) => run.authors.declare(author),
+        Item::Skipped(reason) => run.report.skip(reason),
+        Item::Room(room) => {
+            if let Some(previous) = writer.take() {
+                previous.finish(run).await?;
+            }
+            if room.kind == RoomKind::Workspace {
+                run.open_workspace(room).await?;
+            } else if let Some((target, is_new)) = run.open_room(&room).await? {
+                (run.report.room, run.report.rooms) = (target.id, run.report.rooms + 1);
+                *writer = Some(Writer::new(room, target, is_new));
+            }
+        }
+        Item::Message(message) => match writer {
+            Some(writer) => writer.add(run, *message).await?,
+            None => run.report.skip("message in a deleted channel, or with an erased account"),
+        },
+        Item::EarlierNames(names) => {
+            let Some(writer) = writer.as_mut().filter(|writer| writer.target.released.has_erased()) else { return Ok(()) };
+            for name in names {
+                if run.cx.host.records().get(ImportCursor::key_of(&name)).await?.is_some() {
+                    writer.target.released.imports.push(name);
+                }
+            }
+        }
+        Item::Invalid(problem) if run.options.skip_bad => {
+            run.report.bad += 1;
+            run.report.problems.push(problem);
+            run.report.problems.truncate(PROBLEMS_MAX);
+        }
+        Item::Invalid(problem) => {
+            if let Some(writer) = writer {
+                writer.flush(run).await?;
+            }
+            let (what, state) = match format {
+                Format::Lines => ("line", format!("earlier lines were imported into room {}", run.report.room)),
+                _ => ("entry", "earlier entries were imported".to_owned()),
+            };
+            let state = if run.options.dry_run || run.report.rooms == 0 { "nothing was imported" } else { &state };
+            bail!("{problem}; {state}. Fix the {what} or add --skip-bad, then run the command again");
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,19 @@
+//! The state that all steps of one import share.
+
+use schema::UserId;
+
+use super::authors::Authors;
+use super::target::Target;
+use crate::transfer::context::Context;
+use crate::transfer::read::Source;
+use crate::transfer::report::{Options, Report};
+
+pub struct Run<'a> {
+    pub cx: &'a Context,
+    pub options: &'a Options,
+    pub source: Source,
+    pub owner: Option<UserId>,
+    pub authors: Authors<'a>,
+    pub workspace: Option<Target>,
+    pub report: &'a mut Report,
+}

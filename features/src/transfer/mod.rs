@@ -1,0 +1,75 @@
+//! Import and export of history. `read` turns each format into the items of `model`, `import` applies them, and `export` writes them.
+
+mod context;
+mod export;
+mod import;
+pub mod model;
+pub mod read;
+mod report;
+
+use std::io;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use schema::{ErrorCode, RoomId, UserId};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
+
+use crate::error::Error;
+pub use context::{Accounts, Context};
+pub use import::Input;
+pub use report::{Options, Report};
+
+/// Imports and exports that one node runs at a time, each.
+const RUNNING_MAX: usize = 2;
+
+/// What a running import or export produces. It ends with an error if the result is incomplete.
+pub type Output = mpsc::Receiver<io::Result<Bytes>>;
+
+#[derive(Clone)]
+pub struct Transfers {
+    context: Arc<Context>,
+    imports: Arc<Semaphore>,
+    exports: Arc<Semaphore>,
+}
+
+impl Transfers {
+    pub fn new(context: Context) -> Self {
+        Self { context: Arc::new(context), imports: Arc::new(Semaphore::new(RUNNING_MAX)), exports: Arc::new(Semaphore::new(RUNNING_MAX)) }
+    }
+
+    pub fn context(&self) -> &Context {
+        &self.context
+    }
+
+    /// Outputs one JSON [`Report`] per line. The import continues if the output is dropped.
+    pub fn import(&self, input: Input, options: Options) -> Result<Output, Error> {
+        let (permit, context, (sender, output)) = (self.admit(&self.imports)?, self.context.clone(), mpsc::channel(1));
+        tokio::spawn(async move {
+            let report = import::run(&context, input, options, &sender).await;
+            drop(permit);
+            let _ = sender.send(Ok(report.line())).await;
+        });
+        Ok(output)
+    }
+
+    /// Outputs a zip of the room, or of a workspace and its channels, limited to what `reader` may read.
+    pub async fn export(&self, room: RoomId, reader: Option<UserId>) -> Result<Output, Error> {
+        let rooms = export::rooms(&self.context.host, room, reader).await?;
+        let (permit, context, (sender, output)) = (self.admit(&self.exports)?, self.context.clone(), mpsc::channel(2));
+        tokio::spawn(async move {
+            let result = export::run(&context, rooms, reader, sender.clone()).await;
+            drop(permit);
+            if let Err(error) = result {
+                let _ = sender.send(Err(io::Error::other(error))).await;
+            }
+        });
+        Ok(output)
+    }
+
+    fn admit(&self, running: &Arc<Semaphore>) -> Result<OwnedSemaphorePermit, Error> {
+        if !self.context.host.is_upgraded() {
+            return Err(Error::new(ErrorCode::Unavailable, "imports and exports resume once every node of the cluster is upgraded"));
+        }
+        running.clone().try_acquire_owned().map_err(|_| Error::new(ErrorCode::Busy, "other imports or exports are running; retry later"))
+    }
+}

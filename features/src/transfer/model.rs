@@ -1,0 +1,102 @@
+//! History independent of its source. One item per line is also our archive format, so fields are only added, with a default.
+
+use schema::content::Custom;
+use schema::{Role, RoomKind};
+use serde::{Deserialize, Serialize};
+
+/// The first file to read in our archives.
+pub const MANIFEST: &str = "hubbub.jsonl";
+pub const ARCHIVE_VERSION: u32 = 1;
+
+/// An item must follow the items that it refers to by key.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Item {
+    Version(u32),
+    Author(Author),
+    /// Opens a room. A channel belongs to the last workspace, and messages to the last room.
+    Room(Room),
+    Message(Box<Message>),
+    /// Something was left out, for this reason.
+    #[serde(skip)]
+    Skipped(#[serde(skip)] &'static str),
+    /// An entry cannot be read: where and why.
+    #[serde(skip)]
+    Invalid(String),
+    /// Author keys are unique within this namespace. Without one they are plain names.
+    #[serde(skip)]
+    Namespace(String),
+    /// The names under which release 0.1.0 may have imported this file.
+    #[serde(skip)]
+    EarlierNames(Vec<String>),
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Author {
+    pub key: String,
+    pub name: String,
+    pub display: String,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Room {
+    pub key: String,
+    pub kind: RoomKind,
+    pub name: String,
+    pub topic: String,
+    pub public: bool,
+    pub archived: bool,
+    /// By author key. `None` if the source has no member list; then authors become members.
+    pub members: Option<Vec<(String, Role)>>,
+}
+
+impl Room {
+    pub fn new(kind: RoomKind, key: impl Into<String>, name: impl Into<String>) -> Self {
+        Self { key: key.into(), kind, name: name.into(), topic: String::new(), public: false, archived: false, members: None }
+    }
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Message {
+    /// Identifies the message within its room.
+    pub key: String,
+    /// The key describes content, so a second message with the same key is another message.
+    #[serde(skip)]
+    pub repeatable: bool,
+    /// The line of a JSON Lines file.
+    #[serde(skip)]
+    pub line: u64,
+    /// Unix milliseconds.
+    pub at: u64,
+    pub author: String,
+    /// Mentions are `<@author key>`, and channel links `<#room key|name>`.
+    pub text: String,
+    /// The text may contain Slack's markup.
+    pub unconverted: bool,
+    /// The key of the thread's first message.
+    pub thread: Option<String>,
+    pub broadcast: bool,
+    /// The key of the quoted message.
+    pub reply: Option<String>,
+    /// The `thread` field of JSON Lines.
+    pub label: Option<String>,
+    pub pinned: bool,
+    /// Emoji and author key.
+    pub reactions: Vec<(String, String)>,
+    pub files: Vec<File>,
+    pub custom: Option<Custom>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct File {
+    pub name: String,
+    /// Within the export.
+    pub path: Option<String>,
+    pub url: Option<String>,
+    pub duration_ms: Option<u32>,
+    pub waveform: Vec<u16>,
+    pub sticker: bool,
+}

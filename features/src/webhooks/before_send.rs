@@ -1,0 +1,139 @@
+//! Configures and calls the before-send hook. The server's `before_send` module keeps requests in order around the call.
+
+use std::time::Duration;
+
+use metrics::counter;
+use schema::client::{Act, Order};
+use schema::content::Custom;
+use schema::event::Message;
+use schema::record::BeforeSendRecord;
+use schema::rest::{BeforeSendHook, HookFailurePolicy, SetBeforeSendHook, SigningSecret};
+use schema::{ErrorCode, UserId, limits};
+use serde::Deserialize;
+use serde_json::json;
+
+use crate::integrations::endpoint::{self, Endpoint, Failure};
+use crate::integrations::{Registry, rows, secret, validate};
+use crate::outbound::Outbound;
+use crate::server_api::AppData;
+use crate::{Error, now_ms};
+
+const TIMEOUT_DEFAULT_MS: u32 = 1_000;
+
+#[derive(Clone)]
+pub struct BeforeSend {
+    registry: Registry,
+    outbound: Outbound,
+    data: AppData,
+}
+
+pub enum Verdict {
+    Allow,
+    Rewrite(Act),
+    Reject(Error),
+}
+
+#[derive(Deserialize)]
+#[serde(tag = "action", rename_all = "snake_case")]
+enum Response {
+    Allow,
+    Reject { reason: Option<String> },
+    Rewrite { text: Option<String>, custom: Option<Custom> },
+}
+
+impl BeforeSend {
+    pub fn new(registry: Registry, outbound: Outbound, data: AppData) -> Self {
+        Self { registry, outbound, data }
+    }
+
+    pub async fn set(&self, request: SetBeforeSendHook) -> Result<SigningSecret, Error> {
+        let timeout_ms = request.timeout_ms.unwrap_or(TIMEOUT_DEFAULT_MS);
+        validate::require((50..=5_000).contains(&timeout_ms), "field `timeout_ms`: must be between 50 and 5000")?;
+        self.outbound.check(&request.url).await?;
+        let hook = BeforeSendHook { url: request.url, timeout_ms, on_failure: request.on_failure };
+        let record = rows::update(&self.registry.host, BeforeSendRecord::key_of(), |old: Option<BeforeSendRecord>| {
+            Ok(BeforeSendRecord { hook: hook.clone(), secret: old.map_or_else(secret::signing, |old| Ok(old.secret))? })
+        })
+        .await?;
+        self.registry.publish().await?;
+        Ok(SigningSecret { secret: record.secret })
+    }
+
+    pub async fn delete(&self) -> Result<(), Error> {
+        self.registry.host.records().delete(BeforeSendRecord::key_of()).await?;
+        self.registry.publish().await
+    }
+
+    pub fn is_enabled(&self) -> bool {
+        self.registry.current().before_send.is_some()
+    }
+
+    /// Asks the hook about a post or an edit, and applies the failure policy. Other commands are allowed.
+    pub async fn review(&self, user: UserId, order: Order, act: &Act) -> Verdict {
+        let snapshot = self.registry.current();
+        let (Some(record), Some(message)) = (&snapshot.before_send, content(act)) else { return Verdict::Allow };
+        let target = if let Act::Edit { target, .. } = act { Some(*target) } else { None };
+        let response = self.call(record, user, order, &message, target).await;
+        response.and_then(|response| verdict(response, message, target)).unwrap_or_else(|error| {
+            tracing::warn!(%error, "before-send hook failed");
+            counter!(description: "Calls of the before-send hook that failed, so that its failure policy applied.", "hubbub_before_send_failures_total")
+                .increment(1);
+            match record.hook.on_failure {
+                HookFailurePolicy::Allow => Verdict::Allow,
+                HookFailurePolicy::Block => Verdict::Reject(Error::new(ErrorCode::Unavailable, "the before-send hook is unavailable; retry later")),
+            }
+        })
+    }
+
+    async fn call(
+        &self,
+        record: &BeforeSendRecord,
+        user: UserId,
+        order: Order,
+        message: &Message,
+        target: Option<u64>,
+    ) -> Result<Response, Failure> {
+        let external_id = self.data.external_id(order.room).await.map_err(|error| Failure::new(error.detail))?;
+        let data = json!({ "room": order.room, "room_external_id": external_id, "user": user, "message": message, "target": target });
+        let timeout = Duration::from_millis(record.hook.timeout_ms.into());
+        let hook = Endpoint { url: &record.hook.url, secret: &record.secret, previous_secret: None, timeout };
+        // Not the cmid: a client chooses that, and could reuse the id of an approved message with an endpoint that caches its answers.
+        let id = format!("msg_{}", uuid::Uuid::now_v7());
+        let response = hook.post(&self.outbound, &id, endpoint::payload("message.before_send", now_ms(), data)).await?;
+        match endpoint::read_body(response).await?.trim_ascii() {
+            b"" | b"{}" => Ok(Response::Allow),
+            // The parser's error could quote the message.
+            body => serde_json::from_slice(body).map_err(|_| Failure::new("the response is not a valid allow, reject or rewrite action")),
+        }
+    }
+}
+
+fn content(act: &Act) -> Option<Message> {
+    match act {
+        Act::Post { text, reply, origin: None } => Some(Message { text: text.clone(), reply: *reply, ..Message::default() }),
+        Act::PostMessage(message) => Some((**message).clone()),
+        Act::Edit { text, .. } => Some(Message { text: text.clone(), ..Message::default() }),
+        _ => None,
+    }
+}
+
+/// `target` is set for an edit.
+fn verdict(response: Response, message: Message, target: Option<u64>) -> Result<Verdict, Failure> {
+    match response {
+        Response::Allow => Ok(Verdict::Allow),
+        Response::Reject { reason } => {
+            let mut reason = reason.filter(|reason| !reason.trim().is_empty()).unwrap_or_else(|| "the message was rejected".to_owned());
+            reason.truncate(reason.floor_char_boundary(limits::REASON_BYTES_MAX));
+            Ok(Verdict::Reject(Error::new(ErrorCode::Forbidden, reason)))
+        }
+        Response::Rewrite { text: None, custom: None } => Err(Failure::new("a rewrite needs `text` or `custom`")),
+        Response::Rewrite { text, custom } => {
+            let (text, custom) = (text.unwrap_or_else(|| message.text.clone()), custom.or_else(|| message.custom.clone()));
+            Ok(match target {
+                _ if text == message.text && custom == message.custom => Verdict::Allow,
+                Some(target) => Verdict::Rewrite(Act::Edit { target, text }),
+                None => Verdict::Rewrite(Act::post(Message { text, custom, rewritten: true, ..message })),
+            })
+        }
+    }
+}

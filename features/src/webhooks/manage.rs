@@ -1,0 +1,89 @@
+//! Creates, changes and deletes webhooks.
+
+use schema::record::{BeforeSendRecord, WebhookLog, WebhookRecord};
+use schema::rest::{self, CreateWebhook, CreatedWebhook, SigningSecret, UpdateWebhook, Webhook, WebhookDelivery};
+use schema::{ErrorCode, IntegrationId};
+use store::{Expect, RecordsExt};
+use uuid::Uuid;
+
+use super::Webhooks;
+use crate::integrations::{rows, secret, validate};
+use crate::{Error, now_ms};
+
+const WEBHOOKS_MAX: usize = 64;
+const ROTATION_OVERLAP_MS: u64 = 24 * 3600 * 1000;
+
+impl Webhooks {
+    pub async fn list(&self) -> Result<rest::Webhooks, Error> {
+        let records = rows::list::<WebhookRecord>(&self.registry.host, WebhookRecord::partition()).await?;
+        let before_send = rows::get::<BeforeSendRecord>(&self.registry.host, BeforeSendRecord::key_of()).await?.map(|record| record.hook);
+        Ok(rest::Webhooks { webhooks: records.into_iter().map(|record| record.webhook).collect(), before_send })
+    }
+
+    pub async fn create(&self, request: CreateWebhook) -> Result<CreatedWebhook, Error> {
+        let CreateWebhook { url, events, rooms } = request;
+        self.outbound.check(&url).await?;
+        validate::capacity("webhooks", self.registry.current().webhooks.len(), WEBHOOKS_MAX)?;
+        let webhook = Webhook { id: IntegrationId(Uuid::now_v7()), url, events, rooms, paused: false, created_at: now_ms() };
+        check_filters(&webhook)?;
+        let record = WebhookRecord { webhook, secret: secret::signing()?, previous: None };
+        self.registry.host.records().store(&record, Expect::Absent).await?;
+        self.registry.publish().await?;
+        Ok(CreatedWebhook { webhook: record.webhook, secret: record.secret })
+    }
+
+    pub async fn update(&self, id: IntegrationId, request: UpdateWebhook) -> Result<Webhook, Error> {
+        if let Some(url) = &request.url {
+            self.outbound.check(url).await?;
+        }
+        let record = rows::update(&self.registry.host, WebhookRecord::key_of(&id), |record: Option<WebhookRecord>| {
+            let WebhookRecord { webhook: old, secret, previous } = record.ok_or(ErrorCode::NotFound)?;
+            let UpdateWebhook { url, events, rooms, paused } = request.clone();
+            let webhook = Webhook {
+                url: url.unwrap_or(old.url),
+                events: events.unwrap_or(old.events),
+                rooms: rooms.unwrap_or(old.rooms),
+                paused: paused.unwrap_or(old.paused),
+                ..old
+            };
+            check_filters(&webhook)?;
+            Ok(WebhookRecord { webhook, secret, previous })
+        })
+        .await?;
+        self.registry.publish().await?;
+        Ok(record.webhook)
+    }
+
+    pub async fn rotate_secret(&self, id: IntegrationId) -> Result<SigningSecret, Error> {
+        let record = rows::update(&self.registry.host, WebhookRecord::key_of(&id), |record: Option<WebhookRecord>| {
+            let old = record.ok_or(ErrorCode::NotFound)?;
+            Ok(WebhookRecord {
+                webhook: old.webhook,
+                secret: secret::signing()?,
+                previous: Some((old.secret, now_ms() + ROTATION_OVERLAP_MS)),
+            })
+        })
+        .await?;
+        self.registry.publish().await?;
+        Ok(SigningSecret { secret: record.secret })
+    }
+
+    pub async fn delete(&self, id: IntegrationId) -> Result<(), Error> {
+        rows::delete(&self.registry.host, WebhookRecord::key_of(&id)).await?;
+        self.registry.publish().await
+    }
+
+    pub async fn deliveries(&self, id: IntegrationId) -> Result<Vec<WebhookDelivery>, Error> {
+        self.stored(id).await?.ok_or(ErrorCode::NotFound)?;
+        Ok(rows::get::<WebhookLog>(&self.registry.host, WebhookLog::key_of(id)).await?.map(|log| log.deliveries).unwrap_or_default())
+    }
+
+    pub(super) async fn stored(&self, id: IntegrationId) -> Result<Option<WebhookRecord>, Error> {
+        rows::get(&self.registry.host, WebhookRecord::key_of(&id)).await
+    }
+}
+
+fn check_filters(webhook: &Webhook) -> Result<(), Error> {
+    validate::require(webhook.events.len() <= 10, "field `events`: must have at most 10 items")?;
+    validate::require(webhook.rooms.len() <= 200, "field `rooms`: must have at most 200 items")
+}

@@ -1,0 +1,78 @@
+//! Sends a range of a room's events again, as a chain of durable jobs.
+
+use std::time::{Duration, Instant};
+
+use anyhow::Context;
+use schema::record::WebhookRecord;
+use schema::rest::ReplayWebhook;
+use schema::wire::{from_msgpack, to_msgpack};
+use schema::{ErrorCode, IntegrationId, RoomId};
+use serde::{Deserialize, Serialize};
+
+use super::Webhooks;
+use super::delivery::matches_filters;
+use crate::integrations::validate;
+use crate::jobs::{Handler, Job};
+use crate::{Error, now_ms};
+
+/// After this, a job hands the rest to a new job.
+const STEP: Duration = Duration::from_secs(10);
+const EVENTS_PER_READ: u64 = 256;
+
+#[derive(Serialize, Deserialize)]
+struct Replay {
+    webhook: IntegrationId,
+    room: RoomId,
+    from: u64,
+    to: u64,
+}
+
+impl Webhooks {
+    pub async fn replay(&self, id: IntegrationId, request: ReplayWebhook) -> Result<(), Error> {
+        let ReplayWebhook { room, from, to } = request;
+        let webhook = self.stored(id).await?.ok_or(ErrorCode::NotFound)?.webhook;
+        validate::require(!webhook.paused, "the webhook is paused; resume it first")?;
+        validate::require(webhook.rooms.is_empty() || webhook.rooms.contains(&room), "field `room`: not among the webhook's rooms")?;
+        let head = self.registry.host.room(room).await?.ok_or_else(|| Error::new(ErrorCode::NotFound, "field `room`: no such room"))?.head;
+        let (from, to) = (from.max(1), to.unwrap_or(head).min(head));
+        validate::require(from <= to, format!("field `from`: must not exceed {to}, the last seq to send"))?;
+        self.replays.schedule(now_ms(), to_msgpack(&Replay { webhook: id, room, from, to })).await?;
+        Ok(())
+    }
+
+    /// Advances `replay.from` past each event that it has delivered.
+    async fn replay_step(&self, record: &WebhookRecord, replay: &mut Replay) -> anyhow::Result<()> {
+        let started = Instant::now();
+        while replay.from <= replay.to {
+            let events = self.registry.host.events(replay.room, replay.from, replay.to.min(replay.from + EVENTS_PER_READ - 1)).await?;
+            anyhow::ensure!(!events.is_empty(), "the room's history is not available");
+            for event in events {
+                if matches_filters(&record.webhook, &event) {
+                    self.deliver(record, &event, true).await?;
+                }
+                replay.from = event.seq + 1;
+                if started.elapsed() >= STEP {
+                    return Ok(());
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Handler for Webhooks {
+    async fn run(&self, job: &Job) -> anyhow::Result<()> {
+        let mut replay: Replay = from_msgpack(&job.payload).ok().context("cannot decode a webhook replay")?;
+        let Some(record) = self.stored(replay.webhook).await? else { return Ok(()) };
+        anyhow::ensure!(!record.webhook.paused, "the webhook is paused");
+        let first = replay.from;
+        let result = self.replay_step(&record, &mut replay).await;
+        if replay.from == first {
+            return result;
+        }
+        if replay.from <= replay.to {
+            self.replays.schedule(now_ms(), to_msgpack(&replay)).await?;
+        }
+        Ok(())
+    }
+}

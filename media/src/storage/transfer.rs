@@ -1,0 +1,57 @@
+//! Copies all parts from one storage to another, for backups, restores and store copies.
+
+use std::io;
+
+use futures_util::{StreamExt, TryStreamExt};
+use object_store::{ObjectMeta, ObjectStoreExt};
+use uuid::Uuid;
+
+use super::{PartName, Storage};
+
+const PARALLEL_PARTS: usize = 8;
+
+impl Storage {
+    /// Copies the parts that `target` lacks, so a repeated call resumes. Returns the size of all parts and reports the running total.
+    ///
+    /// Parts are decrypted with this storage's key and encrypted with the target's. Without keys they are copied as they are. If both
+    /// storages are the same location, each plain part is replaced by its encrypted copy.
+    pub async fn copy_to(&self, target: &Self, skip: fn(Uuid) -> bool, progress: &mut (dyn FnMut(u64) + Send)) -> io::Result<u64> {
+        let (source, target) = (self.clone(), target.clone());
+        let copies = self.objects.list(None).map(move |object| source.clone().copy_part(target.clone(), skip, object));
+        let mut copies = copies.buffer_unordered(PARALLEL_PARTS).boxed();
+        let mut total = 0;
+        while let Some(bytes) = copies.try_next().await? {
+            total += bytes;
+            progress(total);
+        }
+        Ok(total)
+    }
+
+    async fn copy_part(self, target: Self, skip: fn(Uuid) -> bool, object: object_store::Result<ObjectMeta>) -> io::Result<u64> {
+        let object = object?;
+        let Some((name, encrypted)) = PartName::parse(&object.location).filter(|(name, _)| !skip(name.file)) else { return Ok(0) };
+        let cipher = self.cipher(name).filter(|_| encrypted);
+        let is_opaque = encrypted && cipher.is_none();
+        let path = name.path(is_opaque || target.key.is_some());
+        let in_place = self.objects.to_string() == target.objects.to_string();
+        if in_place && cipher.is_some() && self.key != target.key {
+            return Err(io::Error::other("files cannot be re-encrypted in place; configure a new directory or bucket"));
+        }
+        if target.objects.head(&path).await.is_err() {
+            let stored = match self.objects.get(&object.location).await {
+                // The file was deleted after the listing.
+                Err(object_store::Error::NotFound { .. }) => return Ok(0),
+                result => result?.bytes().await?,
+            };
+            match cipher {
+                Some(cipher) => target.put(name, cipher.open(0, &stored)?).await?,
+                None if is_opaque => target.put_object(&path, stored).await?,
+                None => target.put(name, stored).await?,
+            }
+        }
+        if in_place && path != object.location {
+            self.objects.delete(&object.location).await?;
+        }
+        Ok(object.size)
+    }
+}

@@ -1,0 +1,101 @@
+"""The routes of the server API. `user` and `room` are the ids that `upsert_user` and `ensure_room` return."""
+
+from collections.abc import Sequence
+from typing import Literal, cast
+from uuid import uuid4
+
+from .models import BatchResults, Bot, CreatedWebhook, Json, Message, Page, Position, Role, Room, Tokens, User
+from .transport import Transport
+
+
+class Client(Transport):
+    """A client for the server API. Threads can share one."""
+
+    def upsert_user(
+        self,
+        external_id: str | int,
+        *,
+        name: str | None = None,
+        display: str | None = None,
+        custom: Json | None = None,
+        disabled: bool | None = None,
+        issuer: str | None = None,
+        password_hash: str | None = None,
+    ) -> User:
+        """Create or update the user with this id in your system. Omitted fields keep their values."""
+        identity = {"external_id": str(external_id), "issuer": issuer, "password_hash": password_hash}
+        body = {**identity, "name": name, "display": display, "custom": custom, "disabled": disabled}
+        return cast(User, self.request("POST", "/v1/server/users", body, retry=True))
+
+    def user(self, user: str) -> User:
+        return cast(User, self.request("GET", f"/v1/server/users/{user}", retry=True))
+
+    def issue_token(self, user: str, *, refresh: bool = False) -> Tokens:
+        return cast(Tokens, self.request("POST", f"/v1/server/users/{user}/tokens", {"refresh": refresh}, retry=True))
+
+    def disconnect(self, user: str) -> None:
+        """Close the user's connections and revoke their tokens."""
+        self.request("POST", f"/v1/server/users/{user}/disconnect", retry=True)
+
+    def ensure_room(
+        self,
+        external_id: str | int,
+        *,
+        name: str = "",
+        kind: Literal["group", "channel", "workspace"] = "group",
+        settings: Json | None = None,
+        owner: str | None = None,
+        members: Sequence[str] = (),
+        custom: Json | None = None,
+    ) -> Room:
+        """Return the room with this id in your system. The other arguments apply only if it has to be created."""
+        room = {"external_id": str(external_id), "kind": kind, "settings": {"name": name, **(settings or {})}}
+        body = {**room, "owner": owner, "members": list(members), "custom": custom}
+        return cast(Room, self.request("POST", "/v1/server/rooms", body, retry=True))
+
+    def room(self, room: str) -> Room:
+        return cast(Room, self.request("GET", f"/v1/server/rooms/{room}", retry=True))
+
+    def set_room_custom(self, room: str, custom: Json) -> None:
+        self.request("PUT", f"/v1/server/rooms/{room}/custom", {"custom": custom}, retry=True)
+
+    def change_members(self, room: str, *, add: Sequence[str] = (), remove: Sequence[str] = (), role: Role | None = None) -> BatchResults:
+        """`role` applies to the users in `add`. Each change succeeds or fails on its own: check `failed`."""
+        body = {"add": [{"user": user, "role": role} for user in add], "remove": list(remove)}
+        return cast(BatchResults, self.request("POST", f"/v1/server/rooms/{room}/members", body, retry=True))
+
+    def post(
+        self,
+        room: str,
+        user: str,
+        text: str,
+        *,
+        reply: int | None = None,
+        thread: int | None = None,
+        custom: Json | None = None,
+        key: str | None = None,
+    ) -> Position:
+        """Post as a user or bot. Calls with the same `key` post once. `thread` is the seq of a thread's first message."""
+        message = {"room": room, "user": user, "text": text, "reply": reply, "thread": {"root": thread} if thread else None}
+        return cast(
+            Position, self.request("POST", "/v1/server/messages", {**message, "custom": custom, "key": key or uuid4().hex}, retry=True)
+        )
+
+    def post_batch(self, messages: Sequence[Message], *, key: str | None = None) -> BatchResults:
+        """Post up to 1,000 messages; check `failed`. The request is retried only if it has a `key`, or every message has one."""
+        retry = bool(key) or all(message.get("key") for message in messages)
+        return cast(BatchResults, self.request("POST", "/v1/server/messages/batch", {"messages": list(messages)}, key=key, retry=retry))
+
+    def history(self, room: str, *, after: int = 0, limit: int = 200) -> Page:
+        """Return the events after a seq, oldest first."""
+        return cast(Page, self.request("GET", f"/v1/server/rooms/{room}/messages?after={after}&limit={limit}", retry=True))
+
+    def delete_message(self, room: str, seq: int) -> Position:
+        return cast(Position, self.request("DELETE", f"/v1/server/rooms/{room}/messages/{seq}", key=uuid4().hex, retry=True))
+
+    def create_bot(self, name: str, *, display: str = "") -> Bot:
+        return cast(Bot, self.request("POST", "/v1/bots", {"name": name, "display": display}))
+
+    def create_webhook(self, url: str, *, events: Sequence[str] = (), rooms: Sequence[str] = ()) -> CreatedWebhook:
+        """Store the returned secret: it cannot be retrieved later."""
+        return cast(CreatedWebhook, self.request("POST", "/v1/webhooks", {"url": url, "events": list(events), "rooms": list(rooms)}))

@@ -1,0 +1,98 @@
+"""The JSON objects of the server API."""
+
+from typing import Any, Literal, NotRequired, TypedDict
+
+Json = dict[str, Any]
+Role = Literal["guest", "member", "moderator", "owner"]
+
+
+class User(TypedDict):
+    id: str
+    external_id: NotRequired[str]
+    name: str
+    display: str
+    disabled: bool
+    custom: Json
+    created: bool
+
+
+class Tokens(TypedDict):
+    user: str
+    login: str
+    access: str
+    expires_in_s: int
+    refresh: NotRequired[str]
+
+
+class Room(TypedDict):
+    id: str
+    external_id: NotRequired[str]
+    kind: str
+    settings: Json
+    members: int
+    head: int
+    custom: Json
+    created: bool
+
+
+class Message(TypedDict):
+    room: str
+    user: str
+    text: str
+    reply: NotRequired[int]
+    thread: NotRequired[Json]
+    custom: NotRequired[Json]
+    key: NotRequired[str]
+
+
+class Position(TypedDict):
+    room: str
+    cmid: str
+    seq: int
+    ordinal: int
+    at: int
+
+
+class Event(Position):
+    user: str
+    body: Any
+
+
+class Page(TypedDict):
+    to: int
+    head: int
+    events: list[Event]
+    marks: list[Event]
+
+
+class BatchError(TypedDict):
+    code: str
+    detail: str
+    temporary: bool
+
+
+class BatchResult(TypedDict, total=False):
+    seq: int
+    error: BatchError
+
+
+class BatchResults(TypedDict):
+    results: list[BatchResult]
+    failed: int
+
+
+class Bot(TypedDict):
+    id: str
+    name: str
+    display: str
+
+
+class CreatedWebhook(TypedDict):
+    webhook: Json
+    secret: str
+
+
+class WebhookPayload(TypedDict):
+    type: str
+    timestamp: str
+    data: Json

@@ -1,0 +1,70 @@
+"""Sends JSON requests with an API key, and retries temporary errors."""
+
+import json
+import random
+import time
+from http.client import HTTPException
+from typing import Any
+from urllib.error import HTTPError
+from urllib.request import Request, urlopen
+
+from .models import Json
+
+DELAY_MAX_S = 10
+
+
+class ApiError(Exception):
+    """A failed request. If the server did not respond, `code` is "offline" and `status` is None."""
+
+    def __init__(self, detail: str, code: str = "offline", status: int | None = None, temporary: bool = True, retry_after: int = 0) -> None:
+        super().__init__(detail)
+        self.code = code
+        self.status = status
+        self.temporary = temporary
+        self.retry_after = retry_after
+
+
+class Transport:
+    def __init__(self, base_url: str, api_key: str, *, timeout: float = 30, retries: int = 5) -> None:
+        self._base_url = base_url.rstrip("/")
+        self._api_key = api_key.strip()
+        self._timeout = timeout
+        self._retries = retries
+
+    def request(self, method: str, path: str, body: Json | None = None, *, key: str | None = None, retry: bool = False) -> Any:
+        """Call any route. `key` is the Idempotency-Key. Set `retry` only if repeating the request is safe."""
+        data = None if body is None else json.dumps({name: value for name, value in body.items() if value is not None}).encode()
+        request = Request(self._base_url + path, data, {"Content-Type": "application/json"}, method=method)
+        request.add_unredirected_header("Authorization", f"Bearer {self._api_key}")
+        if key:
+            request.add_header("Idempotency-Key", key)
+        for attempt in range(self._retries if retry else 0):
+            try:
+                return self._send(request)
+            except ApiError as error:
+                if not error.temporary or error.retry_after > DELAY_MAX_S:
+                    raise
+                time.sleep(max(error.retry_after, min(0.25 * 2**attempt, DELAY_MAX_S)) * random.uniform(1, 1.25))
+        return self._send(request)
+
+    def _send(self, request: Request) -> Any:
+        try:
+            with urlopen(request, timeout=self._timeout) as response:
+                return json.loads(response.read() or "null")
+        except HTTPError as error:
+            with error:
+                raise _api_error(error) from None
+        except (OSError, HTTPException) as error:
+            raise ApiError(f"no response from {self._base_url}: {error}") from error
+
+
+def _api_error(response: HTTPError) -> ApiError:
+    header = response.headers.get("Retry-After", "")
+    retry_after = int(header) if header.isdecimal() else 0
+    try:
+        problem = json.load(response)
+        return ApiError(problem["detail"], problem["code"], response.code, problem["temporary"], retry_after)
+    except (ValueError, KeyError, TypeError, OSError, HTTPException):
+        # The response came from a proxy.
+        temporary = response.code >= 500 or response.code == 429
+        return ApiError(f"HTTP {response.code}", "unavailable" if temporary else "bad_request", response.code, temporary, retry_after)

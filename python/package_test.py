@@ -1,0 +1,93 @@
+"""Tests the installed package against a node. web/e2e/services/python-package.test.ts installs it and starts the node."""
+
+import os
+import socket
+import time
+import unittest
+from http.server import BaseHTTPRequestHandler, HTTPServer
+from importlib import metadata, resources
+from unittest import mock
+
+from hubbub import ApiError, Client, WebhookVerificationError, models, verify_webhook
+
+URL = os.environ["CHAT_URL"]
+client = Client(URL + "/", os.environ["CHAT_API_KEY"])
+
+
+class PackageTest(unittest.TestCase):
+    def assert_shape(self, value, model):
+        self.assertLessEqual(model.__required_keys__, value.keys())
+
+    def test_is_installed_with_types_and_a_readme_that_runs(self):
+        self.assertIn("site-packages", models.__file__)
+        self.assertTrue(resources.files("hubbub").joinpath("py.typed").is_file())
+        example = metadata.metadata("hubbub-chat")["Description"].split("```python")[1].split("```")[0]
+        names = {}
+        exec(example.replace("http://127.0.0.1:8080", URL), names)
+        self.assertEqual(client.history(names["room"]["id"], after=1)["events"][0]["body"]["message"]["text"], "Where is my parcel?")
+
+    def test_users_rooms_and_messages(self):
+        user = client.upsert_user(17, display="Zoë", custom={"plan": None})["id"]
+        self.assertEqual(client.user(user)["custom"], {"plan": None})
+        bot, room = client.create_bot("python-bot")["id"], client.ensure_room("orders/1")["id"]
+        self.assertEqual(client.change_members(room, add=[user, bot])["failed"], 0)
+        first = client.post(room, bot, "once", key="k")
+        self.assertEqual(client.post(room, bot, "once", key="k"), first)
+        batch = client.post_batch([{"room": room, "user": user, "text": text} for text in ["a", "", "b"]])
+        self.assertEqual([result.get("seq") for result in batch["results"]], [5, None, 6])
+        self.assertEqual(client.delete_message(room, 5)["seq"], 7)
+        client.set_room_custom(room, {"open": False})
+        self.assertEqual(client.room(room)["custom"], {"open": False})
+        tokens = client.issue_token(user)
+        for value, model in [
+            (client.user(user), models.User),
+            (client.room(room), models.Room),
+            (tokens, models.Tokens),
+            (first, models.Position),
+        ]:
+            self.assert_shape(value, model)
+        client.disconnect(user)
+        with self.assertRaises(ApiError) as raised:
+            Client(URL, tokens["access"]).request("GET", "/v1/me")
+        self.assertEqual((raised.exception.code, raised.exception.status), ("login_revoked", 401))
+
+    def test_retries_only_what_is_safe_to_repeat(self):
+        with socket.socket() as closed, mock.patch("time.sleep") as sleep:
+            closed.bind(("127.0.0.1", 0))
+            offline = Client(f"http://127.0.0.1:{closed.getsockname()[1]}", "key", retries=2)
+            self.assertRaises(ApiError, offline.post_batch, [{"room": "r", "user": "u", "text": "t"}])
+            self.assertEqual(sleep.call_count, 0)
+            self.assertRaises(ApiError, offline.post, "r", "u", "t")
+            self.assertEqual(sleep.call_count, 2)
+
+    def test_verifies_a_real_webhook(self):
+        received = []
+
+        class Handler(BaseHTTPRequestHandler):
+            def do_POST(self):
+                received.append((self.rfile.read(int(self.headers["Content-Length"])), self.headers))
+                self.send_response_only(204)
+                self.end_headers()
+
+        user = client.upsert_user("sender")["id"]
+        room = client.ensure_room("hooked", members=[user])["id"]
+        with HTTPServer(("127.0.0.1", 0), Handler) as server:
+            server.timeout = 30
+            secret = client.create_webhook(f"http://127.0.0.1:{server.server_port}", events=["message.created"], rooms=[room])["secret"]
+            client.post(room, user, "grüß 👋")
+            server.handle_request()
+        body, headers = received[0]
+        self.assertEqual(verify_webhook(secret, body, headers)["data"]["body"]["message"]["text"], "grüß 👋")
+        for wrong in [
+            (secret, body + b" ", headers),
+            ("whsec_b3RoZXI=", body, headers),
+            (secret, body, {}),
+            (secret, body, {**headers, "webhook-signature": "v1,é"}),
+        ]:
+            self.assertRaises(WebhookVerificationError, verify_webhook, *wrong)
+        with mock.patch("time.time", return_value=time.time() + 600):
+            self.assertRaises(WebhookVerificationError, verify_webhook, secret, body, headers)
+
+
+if __name__ == "__main__":
+    unittest.main()

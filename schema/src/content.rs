@@ -1,0 +1,112 @@
+//! What a message can carry besides text.
+
+use serde::{Deserialize, Deserializer, Serialize, de};
+use serde_json::{Map, Value};
+
+use crate::FileId;
+use crate::limits::{CUSTOM_BYTES_MAX, CUSTOM_DEPTH_MAX};
+
+/// A file as the sender describes it. It grants no access: downloads are authorised from the file's own record.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "generate", derive(schemars::JsonSchema))]
+pub struct Attachment {
+    pub id: FileId,
+    pub name: String,
+    /// In bytes.
+    pub size: u64,
+    pub content_type: String,
+    /// In pixels, as displayed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub width: Option<u32>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub height: Option<u32>,
+    /// A PNG of a few pixels in base64, to show while the preview loads.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub placeholder: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub duration_ms: Option<u32>,
+    /// Marks a voice note: its loudness over time, each value from 0 to 100.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub waveform: Vec<u16>,
+    /// Whether the image is shown as a sticker.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub sticker: bool,
+}
+
+impl Attachment {
+    /// The file names, one per line. Angle brackets are dropped, so that a name cannot form a mention.
+    pub fn fallback_text(attachments: &[Self]) -> String {
+        attachments.iter().map(|attachment| attachment.name.replace(['<', '>'], "")).collect::<Vec<_>>().join("\n")
+    }
+}
+
+/// The thread that a reply belongs to.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "generate", derive(schemars::JsonSchema))]
+pub struct Thread {
+    /// Seq of the thread's first message.
+    pub root: u64,
+    /// Whether the reply also appears in the room's main timeline.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub broadcast: bool,
+}
+
+/// Application data: a JSON object of at most 4 KiB and 8 levels.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[cfg_attr(feature = "generate", derive(schemars::JsonSchema))]
+pub struct Custom(Map<String, Value>);
+
+impl Custom {
+    /// Errors: a sentence that names the exceeded limit.
+    pub fn new(fields: Map<String, Value>) -> Result<Self, String> {
+        if fields.values().any(|value| depth(value) >= CUSTOM_DEPTH_MAX) {
+            return Err(format!("`custom` is nested deeper than {CUSTOM_DEPTH_MAX} levels"));
+        }
+        if crate::wire::to_json(&fields).len() > CUSTOM_BYTES_MAX {
+            return Err(format!("`custom` exceeds {CUSTOM_BYTES_MAX} bytes"));
+        }
+        Ok(Self(fields))
+    }
+
+    pub fn fields(&self) -> &Map<String, Value> {
+        &self.0
+    }
+}
+
+impl<'de> Deserialize<'de> for Custom {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        Self::new(Map::deserialize(deserializer)?).map_err(de::Error::custom)
+    }
+}
+
+fn depth(value: &Value) -> usize {
+    match value {
+        Value::Array(items) => 1 + items.iter().map(depth).max().unwrap_or(0),
+        Value::Object(fields) => 1 + fields.values().map(depth).max().unwrap_or(0),
+        _ => 0,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::wire::{from_json, from_msgpack, to_msgpack};
+
+    fn nested(levels: usize) -> String {
+        format!("{}[1.5,null,-2]{}", r#"{"a":"#.repeat(levels - 1), "}".repeat(levels - 1))
+    }
+
+    #[test]
+    fn custom_data_within_the_limits_survives_storage() {
+        let custom: Custom = from_json(nested(CUSTOM_DEPTH_MAX).as_bytes()).unwrap();
+        assert_eq!(from_msgpack::<Custom>(&to_msgpack(&custom)).unwrap(), custom);
+    }
+
+    #[test]
+    fn custom_data_past_a_limit_is_refused() {
+        let large = format!(r#"{{"a":"{}"}}"#, "x".repeat(CUSTOM_BYTES_MAX));
+        for (json, reason) in [(nested(CUSTOM_DEPTH_MAX + 1), "8 levels"), (large, "4096 bytes")] {
+            assert!(from_json::<Custom>(json.as_bytes()).unwrap_err().to_string().contains(reason));
+        }
+    }
+}

@@ -1,0 +1,157 @@
+//! Records for the server API, webhooks and bots. Those that hold a secret do not implement `Debug`.
+
+use serde::{Deserialize, Serialize};
+
+use super::account::hash_bytes;
+use super::{Key, Record, Table};
+use crate::content::Custom;
+use crate::rest::{ApiScope, BeforeSendHook, IncomingWebhook, RemoteCommand, Webhook, WebhookDelivery};
+use crate::{IntegrationId, RoomId, UserId};
+
+/// Stores all records of a type in one partition of `Integrations`, sorted by a field.
+macro_rules! listed {
+    ($name:ident, $partition:literal, $($field:ident).+: $id:ty) => {
+        impl $name {
+            pub fn partition() -> Key {
+                Key::new(Table::Integrations, &[$partition], &[])
+            }
+            pub fn key_of(id: &$id) -> Key {
+                Key::new(Table::Integrations, &[$partition], &[id.as_bytes()])
+            }
+        }
+
+        impl Record for $name {
+            const TABLE: Table = Table::Integrations;
+            fn key(&self) -> Key {
+                Self::key_of(&self.$($field).+)
+            }
+        }
+    };
+}
+
+listed!(ApiKeyRecord, b"api keys", id: IntegrationId);
+listed!(WebhookRecord, b"webhooks", webhook.id: IntegrationId);
+listed!(BotRecord, b"bots", user: UserId);
+listed!(IncomingWebhookRecord, b"incoming webhooks", webhook.id: IntegrationId);
+listed!(CommandRecord, b"commands", command.name: str);
+
+/// An API key. A revoked key keeps its row, so that audit entries can be traced to it.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ApiKeyRecord {
+    /// Derived from `hash`.
+    pub id: IntegrationId,
+    /// SHA-256 of the secret.
+    #[serde(with = "hash_bytes")]
+    pub hash: [u8; 32],
+    pub name: String,
+    pub scopes: Vec<ApiScope>,
+    pub created_at: u64,
+    pub revoked_at: Option<u64>,
+}
+
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct WebhookRecord {
+    pub webhook: Webhook,
+    pub secret: String,
+    /// The secret before the last rotation, and the time until which it also signs.
+    pub previous: Option<(String, u64)>,
+}
+
+/// Marks an account as a bot.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct BotRecord {
+    pub user: UserId,
+}
+
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct IncomingWebhookRecord {
+    pub webhook: IncomingWebhook,
+    /// SHA-256 of the secret in the URL.
+    #[serde(with = "hash_bytes")]
+    pub hash: [u8; 32],
+}
+
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CommandRecord {
+    pub command: RemoteCommand,
+    pub secret: String,
+}
+
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct BeforeSendRecord {
+    pub hook: BeforeSendHook,
+    pub secret: String,
+}
+
+impl BeforeSendRecord {
+    pub fn key_of() -> Key {
+        Key::new(Table::Integrations, &[b"before send"], &[])
+    }
+}
+
+impl Record for BeforeSendRecord {
+    const TABLE: Table = Table::Integrations;
+    fn key(&self) -> Key {
+        Self::key_of()
+    }
+}
+
+/// A webhook's latest delivery attempts, newest first.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct WebhookLog {
+    pub webhook: IntegrationId,
+    pub deliveries: Vec<WebhookDelivery>,
+}
+
+impl WebhookLog {
+    pub fn key_of(webhook: IntegrationId) -> Key {
+        Key::new(Table::WebhookLogs, &[webhook.as_bytes()], &[])
+    }
+}
+
+impl Record for WebhookLog {
+    const TABLE: Table = Table::WebhookLogs;
+    fn key(&self) -> Key {
+        Self::key_of(self.webhook)
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct UserAppData {
+    pub user: UserId,
+    pub custom: Custom,
+}
+
+impl UserAppData {
+    pub fn key_of(user: UserId) -> Key {
+        Key::new(Table::AppData, &[b"user", user.as_bytes()], &[])
+    }
+}
+
+impl Record for UserAppData {
+    const TABLE: Table = Table::AppData;
+    fn key(&self) -> Key {
+        Self::key_of(self.user)
+    }
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RoomAppData {
+    pub room: RoomId,
+    pub external_id: Option<String>,
+    /// `None` until it is first set.
+    pub custom: Option<Custom>,
+}
+
+impl RoomAppData {
+    pub fn key_of(room: RoomId) -> Key {
+        Key::new(Table::AppData, &[b"room", room.as_bytes()], &[])
+    }
+}
+
+impl Record for RoomAppData {
+    const TABLE: Table = Table::AppData;
+    fn key(&self) -> Key {
+        Self::key_of(self.room)
+    }
+}

@@ -1,0 +1,236 @@
+//! Records behind notifications. None of them holds message text.
+
+use bytes::Bytes;
+use serde::{Deserialize, Serialize};
+use sha2::{Digest, Sha256};
+
+use super::{Key, Record, Table};
+use crate::id::{LoginId, RoomId, UserId};
+use crate::rest::{ActivityKind, NotifyPreferences, NotifyReason, PushDelivery, PushProvider};
+
+/// The width of the time buckets of the inbox and of outcomes. It is part of the stored format.
+pub const NOTIFY_WEEK_MS: u64 = 7 * 24 * 3600 * 1000;
+
+/// A user's preferences, devices and address, in one row so that a recipient costs one read.
+#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct NotifyAccount {
+    pub user: UserId,
+    pub preferences: NotifyPreferences,
+    pub devices: Vec<PushDevice>,
+    pub email: Option<VerifiedEmail>,
+    pub pending_email: Option<PendingEmail>,
+    /// Inbox entries up to this time are read.
+    pub activity_read: u64,
+    /// Mentions up to this time need no further digest.
+    pub digested: u64,
+    /// Until this time, one job has the right to send a digest.
+    pub digest_lease: u64,
+}
+
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PushDevice {
+    pub id: String,
+    pub provider: PushProvider,
+    pub login: LoginId,
+    pub label: String,
+    /// The Web Push endpoint or the device token.
+    pub address: String,
+    pub p256dh: Bytes,
+    pub auth: Bytes,
+    pub created_at: u64,
+    pub expires_at: Option<u64>,
+}
+
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct VerifiedEmail {
+    pub address: String,
+    /// Grants nothing but turning the digest off.
+    pub unsubscribe_code: String,
+}
+
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PendingEmail {
+    pub address: String,
+    pub code_hash: Bytes,
+    pub expires_at: u64,
+}
+
+impl NotifyAccount {
+    pub fn key_of(user: UserId) -> Key {
+        Key::new(Table::NotifyAccounts, &[user.as_bytes()], &[])
+    }
+}
+
+impl Record for NotifyAccount {
+    const TABLE: Table = Table::NotifyAccounts;
+    fn key(&self) -> Key {
+        Self::key_of(self.user)
+    }
+}
+
+/// The account that most recently verified an address.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EmailOwner {
+    pub address: String,
+    pub user: UserId,
+}
+
+impl EmailOwner {
+    pub fn key_of(address: &str) -> Key {
+        Key::new(Table::NotifyState, &[b"email", &Sha256::digest(address.to_lowercase())[..]], &[])
+    }
+}
+
+impl Record for EmailOwner {
+    const TABLE: Table = Table::NotifyState;
+    fn key(&self) -> Key {
+        Self::key_of(&self.address)
+    }
+}
+
+/// The installation's Web Push identity. Events from before `created_at` notify nobody.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct VapidKey {
+    pub pkcs8: Bytes,
+    pub created_at: u64,
+}
+
+impl VapidKey {
+    pub fn key_of() -> Key {
+        Key::new(Table::NotifyState, &[b"vapid"], &[])
+    }
+}
+
+impl Record for VapidKey {
+    const TABLE: Table = Table::NotifyState;
+    fn key(&self) -> Key {
+        Self::key_of()
+    }
+}
+
+/// A user who at some time wanted a room's ordinary messages. Readers must confirm it in the account.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RoomWatcher {
+    pub room: RoomId,
+    pub user: UserId,
+}
+
+impl Record for RoomWatcher {
+    const TABLE: Table = Table::NotifyWatchers;
+    fn key(&self) -> Key {
+        Key::new(Self::TABLE, &[self.room.as_bytes()], &[self.user.as_bytes()])
+    }
+}
+
+/// The device that a user last reported using. The stamp is the time of the report.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Attention {
+    pub user: UserId,
+    pub login: LoginId,
+    pub until: u64,
+}
+
+impl Attention {
+    pub fn key_of(user: UserId) -> Key {
+        Key::new(Table::NotifyAttention, &[user.as_bytes()], &[])
+    }
+}
+
+impl Record for Attention {
+    const TABLE: Table = Table::NotifyAttention;
+    fn key(&self) -> Key {
+        Self::key_of(self.user)
+    }
+}
+
+/// The decision about a message for a user or, with `delivery`, its state on one device. The stamp is the time of the write.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OutcomeRow {
+    pub user: UserId,
+    /// The week of the message.
+    pub week: u64,
+    pub room: RoomId,
+    pub seq: u64,
+    pub reason: NotifyReason,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub delivery: Option<PushDelivery>,
+}
+
+impl OutcomeRow {
+    pub fn key_of(user: UserId, week: u64, room: RoomId, seq: u64, subscription: &str) -> Key {
+        Key::new(Self::TABLE, &[user.as_bytes(), &week.to_be_bytes()], &[room.as_bytes(), &seq.to_be_bytes(), subscription.as_bytes()])
+    }
+}
+
+impl Record for OutcomeRow {
+    const TABLE: Table = Table::NotifyOutcomes;
+    fn key(&self) -> Key {
+        let subscription = self.delivery.as_ref().map_or("", |delivery| delivery.subscription.as_str());
+        Self::key_of(self.user, self.week, self.room, self.seq, subscription)
+    }
+}
+
+/// An inbox entry. `at`, the time of its event, is also the stamp.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct InboxRow {
+    pub user: UserId,
+    pub at: u64,
+    pub kind: ActivityKind,
+    pub room: RoomId,
+    pub seq: u64,
+    pub actor: UserId,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub emoji: Option<String>,
+}
+
+impl InboxRow {
+    pub fn partition(user: UserId, week: u64) -> Key {
+        Key::new(Self::TABLE, &[user.as_bytes(), &week.to_be_bytes()], &[])
+    }
+}
+
+impl Record for InboxRow {
+    const TABLE: Table = Table::NotifyInbox;
+    fn key(&self) -> Key {
+        let sort = [&self.at.to_be_bytes()[..], self.room.as_bytes()].concat();
+        Key { sort: sort.into(), ..Self::partition(self.user, self.at / NOTIFY_WEEK_MS) }
+    }
+}
+
+/// A user who has inbox entries or outcomes in a week, so that they can be deleted when it expires.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NotifiedUser {
+    pub week: u64,
+    pub user: UserId,
+}
+
+impl NotifiedUser {
+    pub const SHARDS: u8 = 16;
+
+    pub fn partition(week: u64, shard: u8) -> Key {
+        Key::new(Self::TABLE, &[&week.to_be_bytes(), &[shard]], &[])
+    }
+}
+
+impl Record for NotifiedUser {
+    const TABLE: Table = Table::NotifyExpiry;
+    fn key(&self) -> Key {
+        Key { sort: self.user.as_bytes().to_vec().into(), ..Self::partition(self.week, self.user.as_bytes()[15] % Self::SHARDS) }
+    }
+}
+
+/// How far a week's rows have been deleted. Rows before this position are tombstones and must not be read.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NotifySweep {
+    pub week: u64,
+    pub shard: u8,
+    pub from: Bytes,
+}
+
+impl Record for NotifySweep {
+    const TABLE: Table = Table::NotifyState;
+    fn key(&self) -> Key {
+        Key::new(Self::TABLE, &[b"sweep", &self.week.to_be_bytes()], &[])
+    }
+}

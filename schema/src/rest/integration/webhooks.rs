@@ -1,0 +1,142 @@
+//! Bodies for outgoing webhooks and the before-send hook.
+
+use serde::{Deserialize, Serialize};
+
+use crate::{EventBody, IntegrationId, RoomId};
+
+/// The `type` of a webhook payload.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "generate", derive(schemars::JsonSchema))]
+pub enum WebhookEventType {
+    #[serde(rename = "message.created")]
+    MessageCreated,
+    #[serde(rename = "message.edited")]
+    MessageEdited,
+    #[serde(rename = "message.deleted")]
+    MessageDeleted,
+    #[serde(rename = "message.erased")]
+    MessageErased,
+    #[serde(rename = "reaction.changed")]
+    ReactionChanged,
+    #[serde(rename = "pin.changed")]
+    PinChanged,
+    #[serde(rename = "member.changed")]
+    MemberChanged,
+    #[serde(rename = "room.created")]
+    RoomCreated,
+    #[serde(rename = "room.updated")]
+    RoomUpdated,
+    #[serde(rename = "room.deleted")]
+    RoomDeleted,
+}
+
+impl WebhookEventType {
+    pub fn of(body: &EventBody) -> Self {
+        match body {
+            EventBody::Message(_) => Self::MessageCreated,
+            EventBody::Edit { .. } => Self::MessageEdited,
+            EventBody::Delete { .. } => Self::MessageDeleted,
+            EventBody::Erased => Self::MessageErased,
+            EventBody::React { .. } => Self::ReactionChanged,
+            EventBody::Pin { .. } => Self::PinChanged,
+            EventBody::Member { .. } => Self::MemberChanged,
+            EventBody::Created { .. } => Self::RoomCreated,
+            EventBody::Settings(_) => Self::RoomUpdated,
+            EventBody::RoomDeleted { .. } => Self::RoomDeleted,
+        }
+    }
+}
+
+/// What happens to a message when the before-send hook fails: `allow` posts it unchanged, and `block` returns the temporary error
+/// `unavailable`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "generate", derive(schemars::JsonSchema))]
+#[serde(rename_all = "snake_case")]
+pub enum HookFailurePolicy {
+    #[default]
+    Allow,
+    Block,
+}
+
+asked! {
+    /// `POST /v1/webhooks`
+    CreateWebhook {
+        #[cfg_attr(feature = "generate", schemars(length(min = 1, max = 2048)))]
+        url: String,
+        /// Empty for all types.
+        #[cfg_attr(feature = "generate", schemars(length(min = 0, max = 10)))]
+        #[serde(default)]
+        events: Vec<WebhookEventType>,
+        /// Empty for all rooms.
+        #[cfg_attr(feature = "generate", schemars(length(min = 0, max = 200)))]
+        #[serde(default)]
+        rooms: Vec<RoomId>,
+    }
+    /// `PATCH /v1/webhooks/{webhook}`: omitted fields keep their values.
+    UpdateWebhook {
+        #[cfg_attr(feature = "generate", schemars(length(min = 1, max = 2048)))]
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        url: Option<String>,
+        #[cfg_attr(feature = "generate", schemars(length(min = 0, max = 10)))]
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        events: Option<Vec<WebhookEventType>>,
+        #[cfg_attr(feature = "generate", schemars(length(min = 0, max = 200)))]
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        rooms: Option<Vec<RoomId>>,
+        /// A paused webhook catches up when it is resumed.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        paused: Option<bool>,
+    }
+    /// `POST /v1/webhooks/{webhook}/replay`
+    ReplayWebhook {
+        room: RoomId,
+        /// The first seq to send.
+        from: u64,
+        /// The last seq to send. Defaults to the room's latest.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        to: Option<u64>,
+    }
+    /// `PUT /v1/webhooks/before-send`
+    SetBeforeSendHook {
+        #[cfg_attr(feature = "generate", schemars(length(min = 1, max = 2048)))]
+        url: String,
+        /// Defaults to 1000.
+        #[cfg_attr(feature = "generate", schemars(range(min = 50, max = 5000)))]
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        timeout_ms: Option<u32>,
+        #[serde(default)]
+        on_failure: HookFailurePolicy,
+    }
+}
+
+told! {
+    /// An endpoint that receives room events.
+    Webhook { id: IntegrationId, url: String, events: Vec<WebhookEventType>, rooms: Vec<RoomId>, paused: bool, created_at: u64 }
+    BeforeSendHook { url: String, timeout_ms: u32, on_failure: HookFailurePolicy }
+    Webhooks {
+        webhooks: Vec<Webhook>,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        before_send: Option<BeforeSendHook>,
+    }
+    /// `secret` cannot be retrieved later.
+    CreatedWebhook { webhook: Webhook, secret: String }
+    /// The secret that signs requests to an endpoint, as Standard Webhooks defines it.
+    SigningSecret { secret: String }
+    /// One delivery attempt.
+    WebhookDelivery {
+        room: RoomId,
+        seq: u64,
+        event: WebhookEventType,
+        at: u64,
+        duration_ms: u32,
+        replay: bool,
+        /// The HTTP status, if the endpoint responded.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        status: Option<u16>,
+        /// Absent if the attempt succeeded.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        error: Option<String>,
+    }
+    /// The latest 100 successful and 100 failed attempts, newest first.
+    WebhookDeliveries { deliveries: Vec<WebhookDelivery> }
+}

@@ -1,0 +1,75 @@
+//! Routes for files, pictures and custom emoji.
+
+use super::{LIMIT, Route, operation, optional, required};
+use crate::ErrorCode::{self, *};
+use crate::rest::*;
+
+pub const TAGS: &[(&str, &str)] =
+    &[("files", "Uploads and downloads."), ("pictures", "Profile and room pictures, custom emoji and stickers.")];
+
+const UPLOAD_ERRORS: &[ErrorCode] = &[NotFound, Forbidden, Archived, TooLong, QuotaExceeded, ReadOnly];
+const IMAGE_BODY: &str = "The request body is a JPEG, PNG, WebP or GIF image.";
+
+/// Like [`with_routes`](crate::with_routes).
+#[macro_export]
+macro_rules! with_files_routes {
+    ($callback:ident) => { $callback! {
+        post "/v1/rooms/{room}/files" => files::upload, operation("uploadFile", "files", "Upload a file in one request")
+            .raw().query(&[required("name", "string", "The file name.")]).response::<FileInfo>().errors(UPLOAD_ERRORS)
+            .description("The request body is the file's content, with a `Content-Length`. Then post the returned `attachment`.");
+        get "/v1/rooms/{room}/files" => files::list, operation("listFiles", "files", "List a room's files, newest first")
+            .query(&[optional("before", "integer", "Only files of messages before this seq."), LIMIT])
+            .response::<SharedFiles>().errors(&[NotFound]);
+        get "/v1/files/{file}" => files::info, operation("getFile", "files", "Get a file's details and download links")
+            .response::<FileInfo>().errors(&[NotFound, TooLong]);
+        get "/v1/files/{file}/{variant}" => files::download::serve, operation("downloadFile", "files", "Download through a signed link")
+            .public().raw().errors(&[NotFound, Forbidden])
+            .query(&[
+                required("expires", "integer", "Part of the signed link."),
+                required("signature", "string", "Part of the signed link."),
+                optional("download", "boolean", "Makes browsers save the file instead of displaying it."),
+            ])
+            .description("Returns the content with status 200, or 206 for a `Range`. Supports `If-None-Match` and `If-Range`.");
+        get "/v1/me/storage" => files::usage, operation("storageUsage", "files", "Get your storage use and limits")
+            .response::<StorageUsage>();
+        options "/v1/uploads" => files::tus::describe, operation("describeUploads", "files", "Get the tus version and extensions")
+            .public();
+        post "/v1/uploads" => files::tus::create, operation("createUpload", "files", "Start a resumable upload")
+            .raw().errors(UPLOAD_ERRORS)
+            .description("Follows tus 1.0. `Upload-Metadata` must have `room` and `filename`, and may have `filetype`. \
+                Returns 201 with a `Location` whose last segment is the file id.");
+        head "/v1/uploads/{file}" => files::tus::offset, operation("uploadOffset", "files", "Get the offset of an upload")
+            .errors(&[NotFound, TooLong]).description("Follows tus 1.0.");
+        patch "/v1/uploads/{file}" => files::tus::append, operation("continueUpload", "files", "Continue an upload on any node")
+            .raw().errors(&[NotFound, OutOfOrder, TooLong, ReadOnly]).description("Follows tus 1.0.");
+        delete "/v1/uploads/{file}" => files::tus::cancel, operation("cancelUpload", "files", "Remove an upload that was not posted")
+            .errors(&[NotFound, Forbidden]);
+
+        get "/v1/pictures" => files::assets::pictures, operation("getPictures", "pictures", "Get the pictures of users and rooms")
+            .query(&[
+                optional("users", "string", "Up to 100 comma-separated user ids."),
+                optional("rooms", "string", "Up to 100 comma-separated ids of rooms that you are in."),
+            ])
+            .response::<Pictures>();
+        put "/v1/me/picture" => files::assets::set_own, operation("setMyPicture", "pictures", "Set your profile picture")
+            .raw().errors(UPLOAD_ERRORS).description(IMAGE_BODY);
+        delete "/v1/me/picture" => files::assets::remove_own, operation("removeMyPicture", "pictures", "Remove your profile picture");
+        put "/v1/rooms/{room}/picture" => files::assets::set_room, operation("setRoomPicture", "pictures", "Set a room's picture")
+            .raw().audited().errors(UPLOAD_ERRORS).description(IMAGE_BODY);
+        delete "/v1/rooms/{room}/picture" => files::assets::remove_room,
+            operation("removeRoomPicture", "pictures", "Remove a room's picture").audited().errors(&[NotFound, Forbidden, Archived]);
+        get "/v1/workspaces/{room}/emoji" => files::assets::emoji, operation("listEmoji", "pictures", "List custom emoji and stickers")
+            .response::<CustomEmojiList>().errors(&[NotFound]);
+        post "/v1/workspaces/{room}/emoji" => files::assets::add_emoji, operation("addEmoji", "pictures", "Add a custom emoji or sticker")
+            .query(&[
+                required("name", "string", "1 to 48 of `a-z`, `0-9`, `_`, `+` and `-`."),
+                optional("pack", "string", "Makes the image a sticker in this pack."),
+            ])
+            .raw().audited().response::<CustomEmoji>().errors(&[NotFound, Forbidden, NameTaken, TooLong, QuotaExceeded, ReadOnly])
+            .description(IMAGE_BODY);
+        delete "/v1/workspaces/{room}/emoji/{file}" => files::assets::remove_emoji,
+            operation("removeEmoji", "pictures", "Remove a custom emoji or sticker").audited().errors(&[NotFound, Forbidden]);
+    }};
+}
+
+with_files_routes!(describe);

@@ -1,0 +1,88 @@
+//! Routes for moderation, the audit log and engagement.
+
+use super::{CURSOR, LIMIT, Route, operation, optional};
+use crate::ErrorCode::*;
+use crate::rest::*;
+
+pub const TAGS: &[(&str, &str)] = &[(
+    "moderation",
+    "Rules, reports, sanctions and the audit log. A `scope` is `server`, for administrators, or a workspace id, for its moderators.",
+)];
+
+/// Like [`with_routes`](crate::with_routes).
+#[macro_export]
+macro_rules! with_moderation_routes {
+    ($callback:ident) => { $callback! {
+        get "/v1/moderation/default-rules" => moderation::rules::defaults,
+            operation("defaultModerationRules", "moderation", "Get the recommended rules")
+            .response::<ModerationRules>().description("They have no effect until they are saved to a scope.");
+        get "/v1/moderation/{scope}/rules" => moderation::rules::list, operation("moderationRules", "moderation", "List rules")
+            .response::<ModerationRules>().errors(&[Forbidden, NotFound]);
+        post "/v1/moderation/{scope}/rules" => moderation::rules::save,
+            operation("saveModerationRules", "moderation", "Add or replace rules")
+            .audited().request::<ModerationRules>().response::<ModerationRules>().errors(&[Forbidden, NotFound, ReadOnly])
+            .description("Returns the given rules with their ids. Other rules stay. If one rule is invalid, none is saved.");
+        delete "/v1/moderation/{scope}/rules/{rule}" => moderation::rules::delete,
+            operation("deleteModerationRule", "moderation", "Delete a rule")
+            .audited().errors(&[Forbidden, NotFound, ReadOnly]);
+        post "/v1/moderation/{scope}/dry-run" => moderation::rules::dry_run,
+            operation("dryRunModerationRules", "moderation", "Test rules against a room's history")
+            .request::<DryRunRules>().response::<DryRunResult>().errors(&[Forbidden, NotFound])
+            .description("Examines up to 2,000 events and changes nothing. The caller must be a member or a moderator of the room.");
+
+        post "/v1/reports" => moderation::reports::create, operation("createReport", "moderation", "Report a message")
+            .request::<CreateReport>().response::<CreatedReport>().errors(&[NotFound, ReadOnly])
+            .description("A channel's reports go to its workspace's moderators, all others to the server administrators.");
+        get "/v1/reports" => moderation::reports::list, operation("reports", "moderation", "List a report queue")
+            .query(&[
+                optional("scope", "string", "`server` (the default) or a workspace id."),
+                optional("resolved", "boolean", "List the last 1,000 resolved reports, newest first, instead of open ones, oldest first."),
+                CURSOR, LIMIT,
+            ])
+            .response::<MessageReports>().errors(&[Forbidden, NotFound]);
+        get "/v1/reports/{report}" => moderation::reports::context, operation("report", "moderation", "Get a report with its context")
+            .response::<ReportContext>().errors(&[NotFound]);
+        post "/v1/reports/{report}/resolve" => moderation::reports::resolve, operation("resolveReport", "moderation", "Close a report")
+            .audited().request::<ResolveReport>().response::<MessageReport>().errors(&[NotFound, ReadOnly]);
+
+        get "/v1/moderation/{scope}/sanctions" => moderation::sanctions::list,
+            operation("sanctions", "moderation", "List timeouts and bans")
+            .response::<Sanctions>().errors(&[Forbidden, NotFound])
+            .description("`scope` may also be a channel id. A workspace's list includes those of its channels.");
+        put "/v1/moderation/{scope}/sanctions/{user}" => moderation::sanctions::put,
+            operation("putSanction", "moderation", "Time out or ban a user")
+            .audited().request::<PutSanction>().response::<Sanction>().errors(&[Forbidden, NotFound, ReadOnly])
+            .description("`scope` may also be a channel id. A ban removes the user from the room; a server ban disables the account.");
+        delete "/v1/moderation/{scope}/sanctions/{user}" => moderation::sanctions::lift,
+            operation("liftSanction", "moderation", "Lift a timeout or ban")
+            .audited().errors(&[Forbidden, NotFound, ReadOnly]);
+
+        get "/v1/rooms/{room}/posting" => moderation::rooms::posting, operation("postingStatus", "moderation", "Get your posting limits")
+            .response::<PostingStatus>().errors(&[NotFound]);
+        put "/v1/rooms/{room}/posting" => moderation::rooms::set_posting,
+            operation("setPostingLimits", "moderation", "Set a channel's slow mode and announcement-only mode")
+            .audited().request::<PostingLimits>().errors(&[Forbidden, NotFound, ReadOnly]);
+        post "/v1/rooms/{room}/bulk-delete" => moderation::rooms::bulk_delete, operation("bulkDelete", "moderation", "Delete many messages")
+            .audited().request::<BulkDelete>().response::<BulkDeleted>().errors(&[Forbidden, NotFound, Archived, ReadOnly])
+            .description("Messages that are already deleted are skipped, so the request can be repeated.");
+
+        get "/v1/me/blocks" => moderation::blocks::list, operation("blockedUsers", "moderation", "List the users you have blocked")
+            .response::<BlockedUsers>();
+        put "/v1/me/blocks/{user}" => moderation::blocks::block, operation("blockUser", "moderation", "Block a user")
+            .errors(&[NotFound, ReadOnly]);
+        delete "/v1/me/blocks/{user}" => moderation::blocks::unblock, operation("unblockUser", "moderation", "Unblock a user")
+            .errors(&[NotFound, ReadOnly]);
+
+        get "/v1/moderation/{scope}/audit" => moderation::audit::list, operation("auditLog", "moderation", "Read the audit log")
+            .query(&[
+                optional("action", "string", "Any part of the action's name. Case is ignored."),
+                optional("involving", "string", "An id that must be the actor or one of the targets."),
+                CURSOR, LIMIT,
+            ])
+            .response::<AuditEntries>().errors(&[Forbidden, NotFound]);
+        get "/v1/admin/engagement" => moderation::engagement::summary, operation("engagement", "admin", "Get daily activity for 30 days")
+            .response::<EngagementSummary>().errors(&[Forbidden]);
+    } };
+}
+
+with_moderation_routes!(describe);

@@ -1,0 +1,35 @@
+//! Record samples for the server API, webhooks and bots.
+
+use schema::IntegrationId;
+use schema::content::Custom;
+use schema::record::*;
+use schema::rest;
+
+use crate::golden::record::check;
+use crate::golden::sample::*;
+
+pub fn records() {
+    let (id, hash, event) = (IntegrationId::from_bytes([6; 16]), [7; 32], rest::WebhookEventType::MessageCreated);
+    let (url, secret) = (|| "https://app.example.org/hook".to_owned(), || "whsec_c2FtcGxl".to_owned());
+    let scopes = rest::ApiScope::ALL.to_vec();
+    check("api_key", &ApiKeyRecord { id, hash, name: "backend".into(), scopes, created_at: AT, revoked_at: Some(AT + 1) });
+
+    let webhook = rest::Webhook { id, url: url(), events: vec![event], rooms: vec![room()], paused: true, created_at: AT };
+    check("webhook", &WebhookRecord { webhook, secret: secret(), previous: Some((secret(), AT)) });
+    let (status, error) = (Some(500), Some("HTTP 500".to_owned()));
+    let delivery = rest::WebhookDelivery { room: room(), seq: 4, event, at: AT, duration_ms: 12, replay: false, status, error };
+    check("webhook_log", &WebhookLog { webhook: id, deliveries: vec![delivery] });
+    let hook = rest::BeforeSendHook { url: url(), timeout_ms: 1000, on_failure: rest::HookFailurePolicy::Block };
+    check("before_send_hook", &BeforeSendRecord { hook, secret: secret() });
+
+    check("bot", &BotRecord { user: bob() });
+    let webhook = rest::IncomingWebhook { id, bot: bob(), room: room(), created_at: AT };
+    check("incoming_webhook", &IncomingWebhookRecord { webhook, hash });
+    let command =
+        rest::RemoteCommand { name: "deploy".into(), description: "Deploy".into(), usage: "[app]".into(), url: url(), bot: Some(bob()) };
+    check("slash_command", &CommandRecord { command, secret: secret() });
+
+    let custom: Custom = schema::wire::from_json(br#"{"plan":"pro"}"#).unwrap();
+    check("user_app_data", &UserAppData { user: ann(), custom: custom.clone() });
+    check("room_app_data", &RoomAppData { room: room(), external_id: Some("ticket-42".into()), custom: Some(custom) });
+}

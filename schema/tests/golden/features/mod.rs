@@ -1,0 +1,19 @@
+//! Samples of the records that features store.
+
+mod files;
+mod identity;
+mod integration;
+mod moderation;
+mod notify;
+mod privacy;
+mod search;
+
+pub fn records() {
+    moderation::records();
+    identity::records();
+    integration::records();
+    files::records();
+    search::records();
+    notify::records();
+    privacy::records();
+}

@@ -1,0 +1,109 @@
+//! The embedded index on real files: paging, erasure, encryption and damage.
+
+use std::fs;
+
+use super::encrypted::CHUNK_BYTES;
+use super::*;
+use crate::{Document, Query};
+
+const ROOM: Uuid = Uuid::from_u128(1);
+const KEY: [u8; 32] = [7; 32];
+
+/// Ten messages share each timestamp.
+fn put(seq: u64, author: u128, text: &str) -> Change {
+    let position = Position { at: seq / 10, room: ROOM, seq };
+    Change::Put(Document { position, version: seq, author: Uuid::from_u128(author), has: Vec::new(), tokens: normalize(text) })
+}
+
+fn find_all(index: &Embedded, text: &str) -> Vec<u64> {
+    let (phrases, before) = (Query::parse(text, "", 0).phrases, Position { at: u64::MAX, ..Position::default() });
+    let mut lookup = Lookup { phrases, rooms: [ROOM].into(), authors: Vec::new(), has: Vec::new(), since: 0, before, limit: 7 };
+    let mut seqs = Vec::new();
+    loop {
+        let page = index.find(&lookup).unwrap();
+        seqs.extend(page.iter().map(|position| position.seq));
+        let Some(last) = page.last() else { return seqs };
+        lookup.before = *last;
+    }
+}
+
+#[test]
+fn paging_is_exact_across_segments_merges_duplicates_and_equal_times() {
+    let folder = tempfile::tempdir().unwrap();
+    let index = Embedded::new(folder.path().join("index"), None);
+    for commit in 0..10 {
+        let changes: Vec<Change> = (0..10).map(|row| put(row * 9 + commit % 9, 1, "red apple")).collect();
+        index.apply(&changes.iter().collect::<Vec<_>>()).unwrap();
+    }
+    index.apply(&[&Change::Delete { room: ROOM, seq: 0 }]).unwrap();
+    for text in ["apple", "\"red apple\"", "app*"] {
+        assert_eq!(find_all(&index, text), (1..90).rev().collect::<Vec<u64>>(), "{text}");
+    }
+}
+
+#[test]
+fn erased_and_purged_terms_leave_the_files() {
+    for key in [None, Some(KEY)] {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("index");
+        let index = Embedded::new(path.clone(), key);
+        let counts = || ["marker", "expired", "stays"].map(|word| count_terms(&path, key, word).unwrap());
+        index.apply(&[&put(1, 1, "marker"), &put(2, 2, "stays"), &put(3, 2, "expired")]).unwrap();
+        index.apply(&[&put(4, 1, "marker"), &Change::Delete { room: ROOM, seq: 1 }]).unwrap();
+        assert_eq!(counts(), [2, 1, 1]);
+        index.erase_author(Uuid::from_u128(1)).unwrap();
+        index.apply(&[&Change::Delete { room: ROOM, seq: 3 }]).unwrap();
+        assert_eq!(counts(), [0, 1, 1]);
+        index.purge().unwrap();
+        assert_eq!(counts(), [0, 0, 1]);
+        assert_eq!(find_all(&index, "stays"), [2]);
+    }
+}
+
+#[test]
+fn an_index_keeps_its_generation_until_the_key_changes() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("index");
+    let index = Embedded::new(path.clone(), Some(KEY));
+    let generation = index.generation().unwrap();
+    assert!(!path.exists());
+    index.apply(&[&put(1, 1, "marker")]).unwrap();
+    assert!(count_terms(&path, None, "marker").is_err());
+    assert_eq!(Embedded::new(path.clone(), Some(KEY)).generation().unwrap(), generation);
+    assert_ne!(Embedded::new(path, Some([8; 32])).generation().unwrap(), generation);
+}
+
+#[test]
+fn a_truncated_file_starts_a_new_generation() {
+    for length in [0, 5, 40] {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("index");
+        let index = Embedded::new(path.clone(), None);
+        index.apply(&[&put(1, 1, "word")]).unwrap();
+        let generation = index.generation().unwrap();
+        let segment = index.searcher().unwrap().segment_reader(0).segment_id().uuid_string();
+        drop(index);
+        fs::File::options().write(true).open(path.join(format!("{segment}.term"))).unwrap().set_len(length).unwrap();
+        assert_ne!(Embedded::new(path, None).generation().unwrap(), generation);
+    }
+}
+
+#[test]
+fn encrypted_files_read_at_any_offset_and_reject_changes() {
+    for length in [0, 1, CHUNK_BYTES - 1, CHUNK_BYTES, 3 * CHUNK_BYTES + 5] {
+        let (folder, name) = (tempfile::tempdir().unwrap(), Path::new("file"));
+        let files = directory(folder.path(), Some(KEY)).unwrap();
+        let content: Vec<u8> = (0..length).map(|offset| (offset % 251) as u8).collect();
+        files.atomic_write(name, &content).unwrap();
+        for range in [0..length, length / 3..length / 2, length..length] {
+            assert_eq!(files.open_read(name).unwrap().read_bytes_slice(range.clone()).unwrap().as_slice(), &content[range]);
+        }
+        let sealed = fs::read(folder.path().join(name)).unwrap();
+        let mut flipped = sealed.clone();
+        flipped[sealed.len() / 2] ^= 1;
+        for damaged in [&flipped[..], &sealed[..sealed.len() - 16]] {
+            fs::write(folder.path().join(name), damaged).unwrap();
+            assert!(files.atomic_read(name).is_err(), "{length}");
+        }
+    }
+}

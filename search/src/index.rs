@@ -1,0 +1,187 @@
+//! A write buffer in front of a backend. Buffered documents are searched in memory, so commits can be infrequent.
+
+use std::collections::HashSet;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use anyhow::Result;
+use parking_lot::Mutex;
+use uuid::Uuid;
+
+use crate::document::{Change, Lookup, Position};
+use crate::embedded::Embedded;
+use crate::opensearch::OpenSearch;
+
+/// Writers wait for a commit at this size.
+const BUFFER_BYTES_MAX: usize = 8 << 20;
+const CHANGE_OVERHEAD_BYTES: usize = 128;
+
+pub enum Backend {
+    Embedded(Arc<Embedded>),
+    OpenSearch(Box<OpenSearch>),
+}
+
+#[derive(Default)]
+struct Buffer {
+    /// Each batch with its arrival time. A batch leaves only after a successful commit.
+    batches: Vec<(Instant, Arc<Vec<Change>>)>,
+    bytes: usize,
+    /// Keeps a message that was read just before its author's erasure out of the index.
+    erased_authors: HashSet<Uuid>,
+}
+
+pub struct Index {
+    backend: Backend,
+    buffer: Mutex<Buffer>,
+    committing: tokio::sync::Mutex<()>,
+}
+
+async fn blocking<T: Send + 'static>(index: &Arc<Embedded>, work: impl FnOnce(&Embedded) -> Result<T> + Send + 'static) -> Result<T> {
+    let index = index.clone();
+    tokio::task::spawn_blocking(move || work(&index)).await?
+}
+
+fn weight(change: &Change) -> usize {
+    match change {
+        Change::Put(document) => CHANGE_OVERHEAD_BYTES + document.tokens.len(),
+        Change::Delete { .. } => CHANGE_OVERHEAD_BYTES,
+    }
+}
+
+impl Index {
+    pub fn new(backend: Backend) -> Self {
+        Self { backend, buffer: Mutex::default(), committing: tokio::sync::Mutex::default() }
+    }
+
+    /// Opens or creates the index. The result changes whenever the index was lost; the caller must then add everything again.
+    pub async fn generation(&self) -> Result<String> {
+        match &self.backend {
+            Backend::Embedded(index) => match index.known_generation() {
+                Some(generation) => Ok(generation),
+                None => blocking(index, Embedded::generation).await,
+            },
+            Backend::OpenSearch(index) => index.generation().await,
+        }
+    }
+
+    /// Deletes the index, which starts a new generation.
+    pub async fn clear(&self) -> Result<()> {
+        let _committing = self.committing.lock().await;
+        match &self.backend {
+            Backend::Embedded(index) => blocking(index, Embedded::clear).await?,
+            Backend::OpenSearch(index) => index.clear().await?,
+        }
+        Ok(())
+    }
+
+    /// Drops the changes that were meant for an earlier generation.
+    pub async fn discard_pending(&self) {
+        let _committing = self.committing.lock().await;
+        let mut buffer = self.buffer.lock();
+        buffer.batches.clear();
+        buffer.bytes = 0;
+    }
+
+    pub async fn add(&self, mut changes: Vec<Change>) -> Result<()> {
+        if self.is_full() {
+            let _committing = self.committing.lock().await;
+            if self.is_full() {
+                self.write_buffer().await?;
+            }
+        }
+        let mut buffer = self.buffer.lock();
+        changes.retain(|change| !matches!(change, Change::Put(document) if buffer.erased_authors.contains(&document.author)));
+        buffer.bytes += changes.iter().map(weight).sum::<usize>();
+        buffer.batches.push((Instant::now(), Arc::new(changes)));
+        Ok(())
+    }
+
+    fn is_full(&self) -> bool {
+        self.buffer.lock().bytes >= BUFFER_BYTES_MAX
+    }
+
+    fn batches(&self) -> Vec<Arc<Vec<Change>>> {
+        self.buffer.lock().batches.iter().map(|(_, batch)| batch.clone()).collect()
+    }
+
+    /// The number of buffered changes.
+    pub fn pending(&self) -> usize {
+        self.buffer.lock().batches.iter().map(|(_, batch)| batch.len()).sum()
+    }
+
+    /// How long the oldest buffered change has waited.
+    pub fn pending_for(&self) -> Option<Duration> {
+        self.buffer.lock().batches.first().map(|(since, _)| since.elapsed())
+    }
+
+    /// Makes everything added so far durable.
+    pub async fn commit(&self) -> Result<()> {
+        let _committing = self.committing.lock().await;
+        self.write_buffer().await
+    }
+
+    /// The caller must hold `committing`.
+    async fn write_buffer(&self) -> Result<()> {
+        let batches = self.batches();
+        let (count, bytes) = (batches.len(), changes_in(&batches).into_iter().map(weight).sum::<usize>());
+        match &self.backend {
+            _ if bytes == 0 => {}
+            Backend::Embedded(index) => blocking(index, move |index| index.apply(&changes_in(&batches))).await?,
+            Backend::OpenSearch(index) => index.apply(&changes_in(&batches)).await?,
+        }
+        let mut buffer = self.buffer.lock();
+        buffer.batches = buffer.batches.split_off(count);
+        buffer.bytes -= bytes;
+        Ok(())
+    }
+
+    /// Candidates, newest first. They can include messages that have since changed.
+    pub async fn find(&self, lookup: &Lookup) -> Result<Vec<Position>> {
+        match &self.backend {
+            Backend::OpenSearch(index) => index.find(lookup).await,
+            Backend::Embedded(index) => {
+                // The buffer first: a change that leaves it meanwhile is in the index by then.
+                let (batches, lookup) = (self.batches(), lookup.clone());
+                blocking(index, move |index| {
+                    let (mut found, accepts) = (index.find(&lookup)?, lookup.filter());
+                    found.extend(changes_in(&batches).into_iter().filter_map(|change| match change {
+                        Change::Put(document) if accepts(document) => Some(document.position),
+                        _ => None,
+                    }));
+                    Ok(lookup.newest(found))
+                })
+                .await
+            }
+        }
+    }
+
+    /// The number of committed documents.
+    pub async fn documents(&self) -> Result<u64> {
+        match &self.backend {
+            Backend::Embedded(index) => Ok(index.documents()),
+            Backend::OpenSearch(index) => index.documents().await,
+        }
+    }
+
+    /// Deletes an author's documents, and rewrites the segments that hold them.
+    pub async fn erase_author(&self, author: Uuid) -> Result<()> {
+        self.buffer.lock().erased_authors.insert(author);
+        self.commit().await?;
+        match &self.backend {
+            Backend::Embedded(index) => blocking(index, move |index| index.erase_author(author)).await,
+            Backend::OpenSearch(index) => index.erase_author(author).await,
+        }
+    }
+
+    /// Removes the terms of deleted documents from the embedded index's files. OpenSearch merges on its own schedule.
+    pub async fn purge(&self) -> Result<()> {
+        match &self.backend {
+            Backend::Embedded(index) => blocking(index, Embedded::purge).await,
+            Backend::OpenSearch(_) => Ok(()),
+        }
+    }
+}
+
+fn changes_in(batches: &[Arc<Vec<Change>>]) -> Vec<&Change> {
+    batches.iter().flat_map(|batch| batch.iter()).collect()
+}

@@ -1,0 +1,79 @@
+//! Imports and exports over the admin socket: one command starts a transfer, and further ones read its output.
+
+use std::collections::HashMap;
+use std::os::unix::fs::MetadataExt;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use features::Error;
+use features::transfer::{self, Input, Options, Output};
+use parking_lot::Mutex;
+use schema::{ErrorCode, RoomId};
+use serde::{Deserialize, Serialize};
+use uuid::Uuid;
+
+/// Beyond this, the oldest output is dropped: its command was interrupted.
+const OUTPUTS_MAX: usize = 8;
+
+#[derive(Clone, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case", deny_unknown_fields)]
+pub enum TransferOrder {
+    /// Errors: `NotFound` if the node cannot read the path, or sees another file there.
+    Import {
+        path: PathBuf,
+        inode: u64,
+        options: Options,
+    },
+    Export {
+        room: RoomId,
+    },
+    Read {
+        id: Uuid,
+    },
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Chunk {
+    pub id: Uuid,
+    /// In base64. `None` at the end.
+    pub data: Option<String>,
+}
+
+#[derive(Clone)]
+pub struct Transfers {
+    service: transfer::Transfers,
+    outputs: Arc<Mutex<HashMap<Uuid, Output>>>,
+}
+
+impl Transfers {
+    pub fn new(service: transfer::Transfers) -> Self {
+        Self { service, outputs: Arc::default() }
+    }
+
+    pub async fn execute(&self, order: TransferOrder) -> Result<Chunk, Error> {
+        let mut output = match order {
+            TransferOrder::Import { path, inode, options } => {
+                let seen = std::fs::File::open(&path).and_then(|file| file.metadata());
+                if !seen.is_ok_and(|metadata| metadata.ino() == inode) {
+                    return Err(Error::new(ErrorCode::NotFound, format!("the node cannot read {}", path.display())));
+                }
+                self.service.import(Input::Path(path), options)?
+            }
+            TransferOrder::Export { room } => self.service.export(room, None).await?,
+            TransferOrder::Read { id } => self.take(id)?,
+        };
+        let bytes = output.recv().await.transpose().map_err(|error| Error::new(ErrorCode::Unavailable, error.to_string()))?;
+        let (id, mut outputs) = (Uuid::now_v7(), self.outputs.lock());
+        outputs.extend(bytes.is_some().then_some((id, output)));
+        if let Some(oldest) = outputs.keys().min().copied().filter(|_| outputs.len() > OUTPUTS_MAX) {
+            outputs.remove(&oldest);
+        }
+        Ok(Chunk { id, data: bytes.map(|bytes| STANDARD.encode(bytes)) })
+    }
+
+    fn take(&self, id: Uuid) -> Result<Output, Error> {
+        self.outputs.lock().remove(&id).ok_or_else(|| Error::new(ErrorCode::Unavailable, "the node has restarted; run the command again"))
+    }
+}

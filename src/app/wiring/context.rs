@@ -1,0 +1,50 @@
+//! What features are built from, and what they hand back to the node.
+
+use std::sync::Arc;
+
+use axum::http::Extensions;
+use features::Host;
+use features::outbound::Outbound;
+use features::personal::PersonalData;
+use sha2::{Digest, Sha256};
+use store::Ephemeral;
+use store::encryption::Keys;
+use tokio::task::JoinSet;
+
+use crate::auth::Auth;
+use crate::config::Config;
+
+pub struct Wiring<'a> {
+    pub config: &'a Config,
+    pub host: Host,
+    pub auth: Auth,
+    pub outbound: Outbound,
+    pub ephemeral: Arc<dyn Ephemeral>,
+    pub cluster_secret: [u8; 32],
+    pub keys: Option<Arc<Keys>>,
+    /// Background work, aborted when the node stops.
+    pub tasks: JoinSet<()>,
+    pub services: Extensions,
+    pub personal_data: Vec<Arc<dyn PersonalData>>,
+}
+
+impl Wiring<'_> {
+    /// Makes a service available to HTTP handlers and to later features.
+    pub fn provide<T: Clone + Send + Sync + 'static>(&mut self, service: T) {
+        self.services.insert(service);
+    }
+
+    pub fn get<T: Clone + Send + Sync + 'static>(&self) -> Option<T> {
+        self.services.get().cloned()
+    }
+
+    /// A signing secret that all nodes share. It does not survive a restore.
+    pub fn secret(&self, purpose: &str) -> [u8; 32] {
+        Sha256::new_with_prefix(purpose).chain_update(self.cluster_secret).finalize().into()
+    }
+
+    /// The key for data outside the store, if encryption at rest is on.
+    pub fn data_key(&self, purpose: &str) -> Option<[u8; 32]> {
+        self.keys.as_ref().map(|keys| keys.derive(purpose))
+    }
+}

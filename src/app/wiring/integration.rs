@@ -1,0 +1,61 @@
+//! Starts the server API, webhooks and bots.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::Context;
+use features::bots::Bots;
+use features::commands::{Commands, Shrug};
+use features::integrations::Registry;
+use features::server_api::{ApiKeys, AppData, ServerRooms};
+use features::webhooks::{BeforeSend, Webhooks};
+
+use super::context::Wiring;
+use crate::http::ServerApi;
+
+const LOAD_RETRIES: usize = 30;
+
+pub async fn start(cx: &mut Wiring<'_>) -> anyhow::Result<()> {
+    let registry = Registry::new(cx.host.clone());
+    if cx.host.is_upgraded() {
+        load(&registry).await?;
+    }
+    cx.tasks.spawn(registry.clone().run());
+
+    let data = AppData::new(cx.host.clone());
+    cx.personal_data.push(Arc::new(data.clone()));
+    cx.provide(Arc::new(ServerApi {
+        host: cx.host.clone(),
+        keys: ApiKeys::new(registry.clone()),
+        rooms: ServerRooms::new(cx.host.clone(), data.clone()),
+        data: data.clone(),
+        issuer: cx.config.jwt.issuer.clone(),
+        ephemeral: cx.ephemeral.clone(),
+        budget: cx.config.api_keys.budget(),
+    }));
+
+    let webhooks = Webhooks::new(registry.clone(), cx.outbound.clone(), data.clone());
+    cx.tasks.spawn(webhooks.clone().run());
+    cx.provide(webhooks);
+    cx.provide(BeforeSend::new(registry.clone(), cx.outbound.clone(), data.clone()));
+
+    let bots = Bots::new(registry.clone());
+    cx.personal_data.push(Arc::new(bots.clone()));
+    cx.provide(bots);
+
+    let commands = Commands::new(registry, cx.outbound.clone(), data);
+    commands.register(Arc::new(Shrug));
+    cx.provide(commands);
+    Ok(())
+}
+
+/// The node must not accept messages before it knows whether there is a before-send hook.
+async fn load(registry: &Registry) -> anyhow::Result<()> {
+    for _ in 0..LOAD_RETRIES {
+        if registry.reload().await.is_ok() {
+            return Ok(());
+        }
+        tokio::time::sleep(Duration::from_secs(1)).await;
+    }
+    registry.reload().await.context("cannot load API keys and webhooks from the store")
+}

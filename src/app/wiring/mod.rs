@@ -1,0 +1,28 @@
+//! Builds each feature from the configuration and starts its background work.
+
+mod context;
+mod files;
+mod identity;
+mod integration;
+mod moderation;
+mod notify;
+mod previews;
+mod privacy;
+mod search;
+pub mod transfer;
+
+pub use context::Wiring;
+
+/// A feature may use the services of those before it. Privacy is last, because it collects the personal data of all others.
+pub async fn start(cx: &mut Wiring<'_>) -> anyhow::Result<()> {
+    Box::pin(moderation::start(cx)).await?;
+    Box::pin(identity::start(cx)).await?;
+    Box::pin(integration::start(cx)).await?;
+    Box::pin(files::start(cx)).await?;
+    Box::pin(previews::start(cx)).await?;
+    Box::pin(search::start(cx)).await?;
+    Box::pin(notify::start(cx)).await?;
+    transfer::start(cx)?;
+    Box::pin(privacy::start(cx)).await?;
+    Ok(())
+}

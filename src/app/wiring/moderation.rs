@@ -1,0 +1,26 @@
+//! Starts moderation, the audit log and engagement.
+
+use std::sync::Arc;
+
+use anyhow::Context;
+use features::audit::Audit;
+use features::engagement::Engagement;
+use features::feed;
+use features::moderation::Moderation;
+
+use super::context::Wiring;
+
+/// `Moderation` and `Engagement` already exist, because they must see the node's first event.
+pub async fn start(cx: &mut Wiring<'_>) -> anyhow::Result<()> {
+    let blocks = cx.get::<Moderation>().context("moderation is not running")?.blocks;
+    cx.personal_data.push(Arc::new(blocks.clone()));
+    cx.provide(blocks);
+
+    let audit = Audit::new(cx.host.clone());
+    cx.tasks.spawn(feed::run(cx.host.clone(), audit.clone(), feed::Limits { concurrency: 4, ..feed::Limits::default() }));
+    cx.provide(audit);
+
+    let engagement = cx.get::<Arc<Engagement>>().context("engagement is not counted")?;
+    cx.tasks.spawn(engagement.run());
+    Ok(())
+}

@@ -1,0 +1,56 @@
+//! Starts notifications.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use anyhow::Context;
+use features::mail::Mailer;
+use features::moderation::Blocks;
+use features::notify::{Config, Notifier};
+use features::push::{Apns, ApnsConfig, Fcm, Mobile};
+
+use super::context::Wiring;
+use crate::config::Push;
+
+/// Some push services refuse a VAPID token without a contact, so an unconfigured server names a reserved domain.
+const NO_CONTACT: &str = "mailto:hubbub@example.org";
+
+pub async fn start(cx: &mut Wiring<'_>) -> anyhow::Result<()> {
+    let (push, mail, public_url) = (&cx.config.push, &cx.config.mail, cx.config.node.public_url.trim_end_matches('/'));
+    let contact = match push.contact.as_str() {
+        "" if public_url.starts_with("https://") => public_url,
+        "" => NO_CONTACT,
+        contact => contact,
+    };
+    let mailer = (!mail.smtp_url.is_empty()).then(|| Mailer::new(&mail.smtp_url, &mail.username, &mail.password, &mail.from));
+    let config = Config {
+        outbound: cx.outbound.clone(),
+        contact: contact.to_owned(),
+        mobile: Arc::new(mobile(push, cx)?),
+        mailer: mailer.transpose()?,
+        public_url: public_url.to_owned(),
+        digest_interval_ms: u64::from(mail.digest_interval_s) * 1000,
+    };
+    let blocks = cx.get::<Blocks>().context("moderation must start before notifications")?;
+    let notifier = Notifier::start(cx.host.clone(), blocks, config, &mut cx.tasks);
+    cx.personal_data.push(notifier.clone());
+    cx.provide(notifier);
+    Ok(())
+}
+
+fn mobile(push: &Push, cx: &Wiring<'_>) -> anyhow::Result<Mobile> {
+    let client = || cx.outbound.trusted().clone();
+    let Push { apns_url: url, apns_key_id: key_id, apns_team_id: team_id, apns_topic: topic, .. } = push.clone();
+    Ok(Mobile {
+        fcm: from_file("push.fcm_credentials", &push.fcm_credentials, |json| Fcm::new(client(), &push.fcm_url, json))?,
+        apns: from_file("push.apns_key", &push.apns_key, |key| Apns::new(client(), ApnsConfig { url, key_id, team_id, topic }, key))?,
+    })
+}
+
+fn from_file<T>(key: &str, path: &Path, open: impl FnOnce(&[u8]) -> anyhow::Result<T>) -> anyhow::Result<Option<T>> {
+    if path.as_os_str().is_empty() {
+        return Ok(None);
+    }
+    let content = std::fs::read(path).with_context(|| format!("{key}: cannot read {}", path.display()))?;
+    open(&content).map(Some).with_context(|| format!("{key}: cannot use {}", path.display()))
+}

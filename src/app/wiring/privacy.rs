@@ -1,0 +1,61 @@
+//! Starts data export, erasure and retention.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use anyhow::Context;
+use features::feed;
+use features::files::Files;
+use features::privacy::{Eraser, Erasures, Exports, Indexer, Ledger};
+use features::retention::Retention;
+use schema::rest::ErasureStage;
+
+use super::context::Wiring;
+use crate::auth::{DeviceData, ProfileData};
+
+const POLL: Duration = Duration::from_millis(500);
+const PROGRESS_EVERY: u64 = 20;
+/// The last stage can depend on external services, so start-up waits for it only this long.
+const LAST_STAGE_WAIT: Duration = Duration::from_secs(60);
+
+pub async fn start(cx: &mut Wiring<'_>) -> anyhow::Result<()> {
+    let (host, data_dir) = (cx.host.clone(), cx.config.node.data_dir.clone());
+    let ledger = cx.config.privacy.ledger(&data_dir);
+    ledger.add(Vec::new()).await.context("privacy.ledger")?;
+
+    let accounts = Arc::new(ProfileData(cx.auth.clone()));
+    let mut personal_data = cx.personal_data.clone();
+    personal_data.push(accounts.clone());
+    personal_data.push(Arc::new(DeviceData(cx.auth.clone())));
+    let files = cx.get::<Files>().context("file storage must start before data export")?;
+    let exports = Exports::new(host.clone(), files, personal_data.clone(), data_dir);
+    let (retention, erasures) = (Retention::new(host.clone()), Erasures::new(host.clone()));
+
+    cx.tasks.spawn(feed::run(host.clone(), Indexer::new(host.clone(), retention.clone()), feed::Limits::default()));
+    cx.tasks.spawn(retention.clone().work());
+    cx.tasks.spawn(exports.clone().work());
+    cx.tasks.spawn(Eraser { erasures: erasures.clone(), accounts, personal_data, ledger: ledger.clone() }.work());
+    if host.is_upgraded() && !ledger.read().await?.is_empty() {
+        reapply(&ledger, &erasures).await;
+    }
+    cx.tasks.spawn(ledger.follow(erasures.clone()));
+    cx.provide(retention);
+    cx.provide(exports);
+    cx.provide(erasures);
+    Ok(())
+}
+
+/// After a restore, the node must not serve an erased user's profile or messages.
+async fn reapply(ledger: &Ledger, erasures: &Erasures) {
+    let started = Instant::now();
+    for poll in 0_u64.. {
+        let awaited = if started.elapsed() < LAST_STAGE_WAIT { ErasureStage::Done } else { ErasureStage::Data };
+        match ledger.reconcile(erasures).await {
+            Ok(running) if running.iter().all(|erasure| erasure.stage >= awaited) => return,
+            _ if poll % PROGRESS_EVERY > 0 => {}
+            Ok(running) => tracing::info!(remaining = running.len(), "reapplying erasures from the ledger before serving"),
+            Err(error) => tracing::warn!(error = format!("{error:#}"), "cannot apply the erasure ledger; retrying"),
+        }
+        tokio::time::sleep(POLL).await;
+    }
+}

@@ -1,0 +1,47 @@
+//! Starts search, threads and saved messages.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::Context;
+use features::feed;
+use features::search::{OpenSearchConfig, Search, index_dir};
+use features::threads::Threads;
+use schema::rest::SearchBackend;
+
+use super::context::Wiring;
+
+pub async fn start(cx: &mut Wiring<'_>) -> anyhow::Result<()> {
+    let search = configured(cx);
+    let directory = index_dir(&cx.config.node.data_dir);
+    // An index that nothing maintains would keep the words of erased messages.
+    if search.backend() != SearchBackend::Embedded && directory.exists() {
+        tokio::fs::remove_dir_all(directory).await.context("cannot remove the unused search index")?;
+    }
+    cx.tasks.spawn(search.clone().run());
+    cx.personal_data.push(Arc::new(search.clone()));
+    cx.provide(search);
+
+    let threads = Threads::new(cx.host.clone());
+    cx.tasks.spawn(feed::run(cx.host.clone(), threads.clone(), feed::Limits::default()));
+    cx.personal_data.push(Arc::new(threads.clone()));
+    cx.provide(threads);
+    Ok(())
+}
+
+fn configured(cx: &Wiring<'_>) -> Search {
+    let (config, host) = (cx.config.search.clone(), cx.host.clone());
+    if !config.index || (!cx.config.cluster.listen.is_empty() && config.opensearch_url.is_empty()) {
+        return Search::without_index(host);
+    }
+    if config.opensearch_url.is_empty() {
+        return Search::embedded(host, &cx.config.node.data_dir, cx.data_key("search"), Duration::from_millis(config.commit_ms.into()));
+    }
+    let opensearch = OpenSearchConfig {
+        url: config.opensearch_url,
+        index: config.opensearch_index,
+        username: config.opensearch_username,
+        password: config.opensearch_password,
+    };
+    Search::opensearch(host, cx.outbound.trusted().clone(), opensearch)
+}

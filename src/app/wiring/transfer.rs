@@ -1,0 +1,57 @@
+//! Starts import and export, in a node or in an offline command.
+
+use anyhow::Context as _;
+use features::Host;
+use features::files::Files;
+use features::transfer::{Accounts, Context, Transfers};
+use futures_util::future::BoxFuture;
+use schema::UserId;
+use schema::record::User;
+use tokio::task::JoinSet;
+
+use super::context::Wiring;
+use crate::auth::Auth;
+use crate::config::Config;
+
+pub fn start(cx: &mut Wiring<'_>) -> anyhow::Result<()> {
+    cx.provide(build(cx.config, cx.host.clone(), cx.auth.clone(), cx.get().context("files start before transfers")?)?);
+    Ok(())
+}
+
+/// The background work on files waits for the next start of a node.
+pub async fn offline(config: &Config, host: Host, auth: Auth, files_key: Option<[u8; 32]>) -> anyhow::Result<Transfers> {
+    let settings = super::files::settings(config, files_key, rand::random()).await?;
+    build(config, host.clone(), auth, Files::start(host, settings, &mut JoinSet::new()))
+}
+
+fn build(config: &Config, host: Host, auth: Auth, files: Files) -> anyhow::Result<Transfers> {
+    let (outbound, scratch_dir) = (config.outbound.client(&config.outbound.allow)?, config.node.data_dir.clone());
+    Ok(Transfers::new(Context {
+        host,
+        accounts: Box::new(Users(auth)),
+        files,
+        outbound,
+        scratch_dir,
+        reserve_bytes: config.store.reserve_bytes,
+    }))
+}
+
+struct Users(Auth);
+
+impl Accounts for Users {
+    fn by_id(&self, id: UserId) -> BoxFuture<'_, anyhow::Result<Option<User>>> {
+        Box::pin(async move { Ok(self.0.user(id).await?) })
+    }
+
+    fn by_name<'a>(&'a self, name: &'a str) -> BoxFuture<'a, anyhow::Result<Option<User>>> {
+        Box::pin(async move { Ok(self.0.user_named(name).await?) })
+    }
+
+    fn is_unclaimed(&self, id: UserId) -> BoxFuture<'_, anyhow::Result<bool>> {
+        Box::pin(async move { Ok(self.0.is_unclaimed(id).await?) })
+    }
+
+    fn add_placeholder<'a>(&'a self, id: UserId, name: &'a str, display: &'a str) -> BoxFuture<'a, anyhow::Result<User>> {
+        Box::pin(async move { Ok(self.0.add_placeholder(id, name, display).await?) })
+    }
+}

@@ -1,0 +1,57 @@
+//! Connects the profile and the signed-in devices to data export and erasure.
+
+use features::personal::{BoxFuture, PersonalData};
+use features::privacy::Accounts;
+use schema::{DeviceId, LoginId, UserId};
+use serde_json::{Value, json};
+
+use super::{Auth, Error, Identity};
+
+pub struct ProfileData(pub Auth);
+pub struct DeviceData(pub Auth);
+
+impl Accounts for ProfileData {
+    fn anonymize(&self, user: UserId) -> BoxFuture<'_, anyhow::Result<()>> {
+        self.erase(user)
+    }
+}
+
+impl PersonalData for ProfileData {
+    fn name(&self) -> &'static str {
+        "profile"
+    }
+
+    fn export(&self, user: UserId) -> BoxFuture<'_, anyhow::Result<Value>> {
+        Box::pin(async move {
+            let account = self.0.user(user).await?.ok_or(Error::NotFound)?;
+            let settings = self.0.settings_of(vec![user]).await?.pop().unwrap_or_default();
+            let mut profile = json!(account);
+            profile["status_text"] = json!(settings.status_text);
+            profile["hide_last_seen"] = json!(settings.hide_last_seen);
+            Ok(profile)
+        })
+    }
+
+    fn erase(&self, user: UserId) -> BoxFuture<'_, anyhow::Result<()>> {
+        Box::pin(async move { Ok(self.0.anonymize(user).await?) })
+    }
+}
+
+impl PersonalData for DeviceData {
+    fn name(&self) -> &'static str {
+        "devices"
+    }
+
+    fn export(&self, user: UserId) -> BoxFuture<'_, anyhow::Result<Value>> {
+        Box::pin(async move {
+            let listed = self.0.devices(Identity { user, login: LoginId::default(), device: DeviceId::default() }).await?;
+            // Without the login ids, which are confidential.
+            let describe = |each: schema::rest::Device| json!({ "label": each.label, "address": each.address, "created_at": each.created_at, "last_used": each.last_used });
+            Ok(listed.devices.into_iter().map(describe).collect::<Value>())
+        })
+    }
+
+    fn erase(&self, user: UserId) -> BoxFuture<'_, anyhow::Result<()>> {
+        Box::pin(async move { Ok(self.0.delete_logins(user).await?) })
+    }
+}

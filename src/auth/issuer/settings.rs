@@ -1,0 +1,151 @@
+//! The `[jwt]` and `[oidc]` configuration sections.
+
+use jsonwebtoken::DecodingKey;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use url::Url;
+
+/// RFC 7518, 3.2.
+const SECRET_BYTES_MIN: usize = 32;
+
+/// The key and what is wrong with it.
+type Problem = (String, String);
+
+/// The issuer whose JWTs `POST /v1/auth/exchange` accepts. Set one of `jwks_url`, `public_key` and `secret`.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct JwtSettings {
+    /// The exact `iss` claim. It is part of each user's identity, so changing it creates new users.
+    pub issuer: String,
+    /// The required `aud` claim. If empty, tokens must have no `aud`.
+    pub audience: String,
+    /// URL of the issuer's JWK Set. Rotated keys are picked up automatically.
+    pub jwks_url: String,
+    /// RSA, ECDSA or Ed25519 public keys, as PEM text.
+    pub public_key: String,
+    /// Shared HMAC secret of at least 32 bytes.
+    pub secret: String,
+    /// More issuers, as `[[jwt.issuers]]` tables with the same keys. Not available as a variable.
+    pub issuers: Vec<IssuerSettings>,
+}
+
+/// One issuer; see `JwtSettings` for the keys.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct IssuerSettings {
+    pub issuer: String,
+    pub audience: String,
+    pub jwks_url: String,
+    pub public_key: String,
+    pub secret: String,
+}
+
+/// Single sign-on with an OpenID Connect provider.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct OidcSettings {
+    /// The provider's issuer URL. Empty disables single sign-on.
+    pub issuer: String,
+    /// The client id. Register the web client's URL plus `/oidc` as its redirect URI.
+    pub client_id: String,
+    /// The client secret. Leave it empty for a public client.
+    pub client_secret: String,
+    /// The provider's name on the sign-in button.
+    pub name: String,
+    /// Scopes to request besides `openid`.
+    pub scopes: Vec<String>,
+    /// Disable password sign-in, sign-up and reset.
+    pub only: bool,
+    /// Create an account at a user's first sign-in, regardless of `auth.signup`.
+    pub create_users: bool,
+    /// Admit only users with a verified e-mail address in one of these domains. Empty admits all of the provider's users.
+    pub allowed_domains: Vec<String>,
+}
+
+impl Default for OidcSettings {
+    fn default() -> Self {
+        Self {
+            issuer: String::new(),
+            client_id: String::new(),
+            client_secret: String::new(),
+            name: "SSO".to_owned(),
+            scopes: vec!["profile".to_owned(), "email".to_owned()],
+            only: false,
+            create_users: true,
+            allowed_domains: Vec::new(),
+        }
+    }
+}
+
+impl JwtSettings {
+    fn primary(&self) -> Option<IssuerSettings> {
+        let Self { issuer, audience, jwks_url, public_key, secret, issuers: _ } = self.clone();
+        Some(IssuerSettings { issuer, audience, jwks_url, public_key, secret }).filter(|primary| *primary != IssuerSettings::default())
+    }
+
+    pub fn all(&self) -> Vec<IssuerSettings> {
+        self.primary().into_iter().chain(self.issuers.iter().cloned()).collect()
+    }
+
+    pub fn check(&self) -> Result<(), Problem> {
+        if let Some((key, problem)) = self.primary().and_then(|primary| primary.problem()) {
+            return Err((format!("jwt.{key}"), problem.to_owned()));
+        }
+        match self.issuers.iter().zip(1..).find_map(|(issuer, number): (_, usize)| Some((number, issuer.problem()?))) {
+            Some((number, (key, problem))) => Err(("jwt.issuers".to_owned(), format!("entry {number}: {key}: {problem}"))),
+            None => Ok(()),
+        }
+    }
+}
+
+impl IssuerSettings {
+    fn problem(&self) -> Option<(&'static str, &'static str)> {
+        let sources = [&self.jwks_url, &self.public_key, &self.secret].into_iter().filter(|source| !source.is_empty()).count();
+        let rules = [
+            (self.issuer.is_empty(), "issuer", "set it to the `iss` claim of the tokens"),
+            (sources != 1, "issuer", "needs exactly one of jwks_url, public_key and secret"),
+            (!self.jwks_url.is_empty() && !is_http_url(&self.jwks_url), "jwks_url", "expected an http or https URL"),
+            ((1..SECRET_BYTES_MIN).contains(&self.secret.len()), "secret", "must have at least 32 bytes; try `openssl rand -hex 32`"),
+            (self.secret.contains("-----BEGIN"), "secret", "this is a PEM key; set public_key instead"),
+            (self.static_keys().is_none(), "public_key", "expected PEM text that starts with -----BEGIN PUBLIC KEY-----"),
+        ];
+        rules.into_iter().find(|(is_broken, ..)| *is_broken).map(|(_, key, problem)| (key, problem))
+    }
+
+    /// `None` if a key cannot be parsed.
+    pub(super) fn static_keys(&self) -> Option<Vec<DecodingKey>> {
+        if !self.secret.is_empty() {
+            return Some(vec![DecodingKey::from_secret(self.secret.as_bytes())]);
+        }
+        // Environment files often hold PEM on one line, with escaped line breaks.
+        let text = self.public_key.replace("\\n", "\n");
+        text.split("-----BEGIN").filter(|block| !block.trim().is_empty()).map(|block| parse_pem(&format!("-----BEGIN{block}"))).collect()
+    }
+}
+
+fn parse_pem(pem: &str) -> Option<DecodingKey> {
+    if pem.contains("PRIVATE KEY") {
+        return None;
+    }
+    let pem = pem.as_bytes();
+    DecodingKey::from_rsa_pem(pem).or_else(|_| DecodingKey::from_ec_pem(pem)).or_else(|_| DecodingKey::from_ed_pem(pem)).ok()
+}
+
+impl OidcSettings {
+    pub fn check(&self) -> Result<(), Problem> {
+        if self.issuer.is_empty() && self.client_id.is_empty() && !self.only {
+            return Ok(());
+        }
+        if !is_http_url(&self.issuer) || self.issuer.contains("/.well-known/") {
+            return Err(("oidc.issuer".to_owned(), "expected the issuer URL, such as \"https://id.example.org/realms/main\"".to_owned()));
+        }
+        if self.client_id.is_empty() {
+            return Err(("oidc.client_id".to_owned(), "is required with oidc.issuer".to_owned()));
+        }
+        Ok(())
+    }
+}
+
+pub(super) fn is_http_url(text: &str) -> bool {
+    Url::parse(text).is_ok_and(|url| matches!(url.scheme(), "http" | "https"))
+}

@@ -1,0 +1,38 @@
+//! What e-mail needs from accounts: self-service password resets, invitation checks and rate limits.
+
+use std::net::IpAddr;
+
+use schema::UserId;
+use schema::record::{Credential, Invite};
+use schema::rest::PasswordResetCode;
+use store::RecordsExt;
+use store::ephemeral::Budget;
+
+use super::{Auth, Error, invites, log_in, secret};
+
+const RESET_LIFETIME_MS: u64 = 3600 * 1000;
+
+impl Auth {
+    /// An account without a password gets none this way, so that e-mail cannot bypass its identity provider.
+    pub async fn create_mailed_reset(&self, user: UserId) -> Result<PasswordResetCode, Error> {
+        self.check_enabled(user).await?;
+        self.records().get(Credential::key_of(user)).await?.ok_or(Error::NotFound)?;
+        self.issue_reset(UserId::SYSTEM, user, RESET_LIFETIME_MS).await
+    }
+
+    /// Whether the code of a sign-up invitation can still be used.
+    pub async fn is_open_invite(&self, code: &str) -> Result<bool, Error> {
+        let hash = secret::hash(code);
+        let found = self.records().fetch::<Invite>(Invite::key_of(invites::id_of(&hash))).await?;
+        Ok(found.is_some_and(|(invite, _)| invite.code_hash == hash && self.now() <= invite.expires_at && invite.uses < invite.uses_max))
+    }
+
+    /// Counts one action against a rate limit. Errors: `Limited`.
+    pub async fn spend(&self, budget: Budget, key: &[u8]) -> Result<(), Error> {
+        self.count(budget, key).await
+    }
+
+    pub async fn spend_for_client(&self, budget: Budget, client: IpAddr) -> Result<(), Error> {
+        self.count(budget, &log_in::address_key(client)).await
+    }
+}

@@ -1,0 +1,55 @@
+//! Confirms that the account's owner, and not just a holder of its session, requests a sensitive action.
+
+use schema::record::Credential;
+use schema::rest::{AccountSecurity, Reauthentication};
+use schema::{ErrorCode, UserId};
+use store::RecordsExt;
+
+use super::issued::NO_REFRESH_TOKEN;
+use super::{Auth, Error, Identity, name};
+
+const RECENT_MS: u64 = 5 * 60_000;
+
+impl Auth {
+    /// Password accounts need the password and any second factor. Other accounts need a recent sign-in.
+    pub async fn reauthenticate(&self, who: Identity, proof: &Reauthentication) -> Result<(), Error> {
+        let required = |detail: &str| Error::Refused(ErrorCode::ReauthenticationRequired, detail.to_owned());
+        let Some(hash) = self.usable_password(who.user).await? else {
+            return if self.is_recent(who).await? { Ok(()) } else { Err(required("sign in again, then retry within 5 minutes")) };
+        };
+        let password = proof.password.as_deref().ok_or_else(|| required("`password` is required to confirm this action"))?;
+        // By id, because the holder of a session can rename the account.
+        self.count(self.0.accounts, who.user.as_bytes()).await?;
+        if name::is_password_too_long(password) || !self.0.passwords.verify(password, Some(hash)).await? {
+            return Err(Error::WrongPassword);
+        }
+        self.give_back(self.0.accounts, who.user.as_bytes()).await;
+        self.check_second_factor(who.user, proof.code.as_deref()).await
+    }
+
+    pub async fn account_security(&self, who: Identity) -> Result<AccountSecurity, Error> {
+        let totp = self.enabled_totp(who.user).await?;
+        Ok(AccountSecurity {
+            password: self.usable_password(who.user).await?.is_some(),
+            totp: totp.is_some(),
+            recovery_codes: totp.map_or(0, |(totp, _)| totp.recovery_hashes.len() as u32),
+            recent_sign_in: self.is_recent(who).await?,
+            identities: self.identities(who.user).await?,
+        })
+    }
+
+    /// The password hash, if the user can sign in with a password.
+    pub(super) async fn usable_password(&self, user: UserId) -> Result<Option<String>, Error> {
+        if self.check_passwords_allowed().is_err() {
+            return Ok(None);
+        }
+        Ok(self.records().fetch::<Credential>(Credential::key_of(user)).await?.map(|(credential, _)| credential.password_hash))
+    }
+
+    /// A refresh proves nothing new, but a token from an issuer does.
+    async fn is_recent(&self, who: Identity) -> Result<bool, Error> {
+        let Some((login, _)) = self.login(who.user, who.login).await? else { return Ok(false) };
+        let authenticated_at = if login.token_hash == NO_REFRESH_TOKEN { login.last_used } else { login.created_at };
+        Ok(!login.revoked && self.now() <= authenticated_at + RECENT_MS)
+    }
+}

@@ -1,0 +1,113 @@
+//! Two-factor authentication for password accounts. A conditional write spends each code, so it works once across all nodes.
+
+mod code;
+
+use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
+use schema::record::TotpFactor;
+use schema::rest::{Reauthentication, RecoveryCodes, TotpEnrollment};
+use schema::{ErrorCode, UserId};
+use store::ephemeral::Budget;
+use store::{Expect, Put, RecordsExt};
+
+use super::rows::{CONFLICT_RETRIES, back_off};
+use super::{Auth, Error, Identity};
+
+/// Stricter than the password limit, because a code has only six digits.
+const ATTEMPTS: Budget = Budget { name: "totp", burst: 10, interval_ms: 600_000 };
+const RECOVERY_CODES: usize = 10;
+
+impl Auth {
+    /// Generates a secret, which takes effect with `confirm_totp`.
+    pub async fn begin_totp(&self, who: Identity, proof: &Reauthentication) -> Result<TotpEnrollment, Error> {
+        self.require_upgrade()?;
+        let already_enabled = || Error::Forbidden("two-factor authentication is already enabled; disable it first");
+        if self.usable_password(who.user).await?.is_none() {
+            return Err(Error::Forbidden("two-factor authentication requires an account that signs in with a password"));
+        }
+        if self.has_totp(who.user).await? {
+            return Err(already_enabled());
+        }
+        self.reauthenticate(who, proof).await?;
+        let name = self.user(who.user).await?.ok_or(Error::NotFound)?.name;
+        let secret = code::new_secret()?;
+        self.update(TotpFactor::key_of(who.user), |stored: Option<TotpFactor>| match stored {
+            Some(stored) if stored.enabled => Err(already_enabled()),
+            _ => Ok(TotpFactor { user: who.user, secret: secret.clone(), enabled: false, last_step: 0, recovery_hashes: Vec::new() }),
+        })
+        .await?;
+        let issuer = utf8_percent_encode(&self.0.config.issuer.replace(':', ""), NON_ALPHANUMERIC).to_string();
+        Ok(TotpEnrollment { uri: format!("otpauth://totp/{issuer}:{name}?secret={secret}&issuer={issuer}"), secret })
+    }
+
+    /// Enables the pending secret and signs out all other devices.
+    pub async fn confirm_totp(&self, who: Identity, code: &str) -> Result<RecoveryCodes, Error> {
+        self.require_upgrade()?;
+        let stored = self.records().fetch::<TotpFactor>(TotpFactor::key_of(who.user)).await?;
+        let (factor, version) = stored.filter(|(factor, _)| !factor.enabled).ok_or(Error::Forbidden("no two-factor set-up is pending"))?;
+        self.count(ATTEMPTS, who.user.as_bytes()).await?;
+        let last_step = code::matching_step(&factor.secret, code, self.now()).ok_or_else(|| Error::of(ErrorCode::WrongCode))?;
+        self.give_back(ATTEMPTS, who.user.as_bytes()).await;
+        // First, because a failure after the write would lose the recovery codes.
+        self.log_out_all(who.user, Some(who.login)).await?;
+        self.store_with_recovery_codes(TotpFactor { enabled: true, last_step, ..factor }, version).await
+    }
+
+    /// Invalidates the previous recovery codes.
+    pub async fn renew_recovery_codes(&self, who: Identity, proof: &Reauthentication) -> Result<RecoveryCodes, Error> {
+        self.reauthenticate(who, proof).await?;
+        let (factor, version) = self.enabled_totp(who.user).await?.ok_or(Error::Forbidden("two-factor authentication is not enabled"))?;
+        self.store_with_recovery_codes(factor, version).await
+    }
+
+    async fn store_with_recovery_codes(&self, factor: TotpFactor, version: u64) -> Result<RecoveryCodes, Error> {
+        let codes = (0..RECOVERY_CODES).map(|_| code::new_recovery_code()).collect::<Result<Vec<_>, _>>()?;
+        let recovery_hashes = codes.iter().map(|code| code::recovery_hash(code)).collect();
+        match self.put(&TotpFactor { recovery_hashes, ..factor }, Expect::Version(version)).await? {
+            Put::Done { .. } => Ok(RecoveryCodes { codes }),
+            Put::Conflict { .. } => Err(Error::Again),
+        }
+    }
+
+    /// The caller must have authorised this.
+    pub async fn remove_totp(&self, user: UserId) -> Result<(), Error> {
+        self.require_upgrade()?;
+        Ok(self.records().delete(TotpFactor::key_of(user)).await?)
+    }
+
+    pub async fn has_totp(&self, user: UserId) -> Result<bool, Error> {
+        Ok(self.enabled_totp(user).await?.is_some())
+    }
+
+    pub(super) async fn enabled_totp(&self, user: UserId) -> Result<Option<(TotpFactor, u64)>, Error> {
+        if !self.is_upgraded() {
+            return Ok(None);
+        }
+        Ok(self.records().fetch::<TotpFactor>(TotpFactor::key_of(user)).await?.filter(|(factor, _)| factor.enabled))
+    }
+
+    /// Spends a TOTP or recovery code, if the user needs one. The password must have been verified.
+    pub(super) async fn check_second_factor(&self, user: UserId, code: Option<&str>) -> Result<(), Error> {
+        for attempt in 0..CONFLICT_RETRIES {
+            let Some((factor, version)) = self.enabled_totp(user).await? else { return Ok(()) };
+            let code = code.filter(|code| !code.is_empty()).ok_or_else(|| Error::of(ErrorCode::TotpRequired))?;
+            self.count(ATTEMPTS, user.as_bytes()).await?;
+            let spent = spend(factor, code, self.now()).ok_or_else(|| Error::of(ErrorCode::WrongCode))?;
+            self.give_back(ATTEMPTS, user.as_bytes()).await;
+            if let Put::Done { .. } = self.put(&spent, Expect::Version(version)).await? {
+                return Ok(());
+            }
+            back_off(attempt).await;
+        }
+        Err(Error::Again)
+    }
+}
+
+fn spend(mut factor: TotpFactor, code: &str, now_ms: u64) -> Option<TotpFactor> {
+    if let Some(last_step) = code::matching_step(&factor.secret, code, now_ms).filter(|step| *step > factor.last_step) {
+        return Some(TotpFactor { last_step, ..factor });
+    }
+    let hash = code::recovery_hash(code);
+    let index = factor.recovery_hashes.iter().position(|stored| *stored == hash)?;
+    factor.recovery_hashes.remove(index);
+    Some(factor)
+}

@@ -1,0 +1,68 @@
+//! `hubbub apikey`.
+
+use clap::Subcommand;
+use schema::IntegrationId;
+use schema::level::FeatureLevel;
+use schema::rest::{ApiKey, ApiScope, CreateApiKey};
+
+use super::reach::{Data, Way};
+use super::show;
+use crate::admin::Order;
+use crate::admin::api_keys::ApiKeyOrder;
+use crate::auth::Auth;
+use crate::config::Config;
+use crate::telemetry::{date_time, logs};
+
+#[derive(Subcommand)]
+pub enum ApiKeyCommand {
+    /// Create a key and print its secret, which cannot be shown again
+    Create {
+        /// What the key is for
+        #[arg(default_value = "backend")]
+        name: String,
+        /// Comma-separated: users, tokens, rooms, messages, webhooks, bots, privacy
+        #[arg(long, alias = "scope", value_delimiter = ',', value_parser = scope, default_value = "users,tokens,rooms,messages,webhooks,bots")]
+        scopes: Vec<ApiScope>,
+    },
+    /// List keys, without their secrets
+    List,
+    /// Revoke a key on all nodes
+    Revoke {
+        /// The id that `list` prints
+        id: IntegrationId,
+    },
+}
+
+fn scope(name: &str) -> Result<ApiScope, String> {
+    let found = ApiScope::ALL.into_iter().find(|scope| scope.name() == name.trim());
+    found.ok_or_else(|| format!("expected one of {}", ApiScope::ALL.map(ApiScope::name).join(", ")))
+}
+
+pub async fn run(command: ApiKeyCommand, config: &Config, json: bool) -> anyhow::Result<()> {
+    logs::start(&config.log.quiet())?;
+    let (order, data) = match command {
+        ApiKeyCommand::Create { name, scopes } => (ApiKeyOrder::Create(CreateApiKey { name, scopes }), Data::MayBegin),
+        ApiKeyCommand::List => (ApiKeyOrder::List, Data::MustBeThere),
+        ApiKeyCommand::Revoke { id } => (ApiKeyOrder::Revoke(id), Data::MustBeThere),
+    };
+    let mut way = Way::open(config, data).await?;
+    if let Way::AtRest(desk) = &mut way
+        && data == Data::MayBegin
+        && !desk.auth.is_upgraded()
+    {
+        // Starting a node on this embedded store would raise the level too. Doing it here lets a key exist before the first start.
+        store::level::raise(&*desk.records, FeatureLevel::CURRENT).await?;
+        desk.auth = Auth::open(desk.records.clone(), config.auth.settings()).await?;
+        desk.auth.follow_feature_level(|| FeatureLevel::CURRENT);
+    }
+    let answer = way.ask(Order::ApiKey(order)).await;
+    way.close().await?;
+    show::answer(&answer?, None, json);
+    Ok(())
+}
+
+pub fn line(key: &ApiKey) -> String {
+    let scopes: Vec<&str> = key.scopes.iter().map(|scope| scope.name()).collect();
+    let state = if key.revoked_at.is_some() { "revoked" } else { "active" };
+    format!("{}  {}  {state:7}  {}  {}", key.id, &date_time(key.created_at)[..10], key.name, scopes.join(","))
+}

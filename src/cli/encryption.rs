@@ -1,0 +1,31 @@
+//! `hubbub encryption`: master key rotation.
+
+use std::path::PathBuf;
+
+use anyhow::Context;
+use clap::Subcommand;
+
+use crate::admin::Order;
+use crate::config::Encryption;
+
+#[derive(Subcommand)]
+pub enum EncryptionCommand {
+    /// Let a further master key open the data; then configure it on every node
+    AddKey {
+        /// File containing the new key: 32 bytes in base64
+        file: PathBuf,
+    },
+    /// Make the configured master key the only one that opens the data
+    RemoveOtherKeys,
+}
+
+pub fn order(command: EncryptionCommand, config: &Encryption) -> anyhow::Result<Order> {
+    let current = config.master_key()?.context("set encryption.key or HUBBUB_ENCRYPTION_KEY_FILE to a key that opens the data")?;
+    Ok(match command {
+        EncryptionCommand::AddKey { file } => {
+            let text = std::fs::read_to_string(&file).with_context(|| format!("cannot read {}", file.display()))?;
+            Order::AddMasterKey { current, new: Encryption::parse_key(&text).with_context(|| file.display().to_string())? }
+        }
+        EncryptionCommand::RemoveOtherKeys => Order::RemoveOtherMasterKeys { current },
+    })
+}

@@ -1,0 +1,21 @@
+//! Where the erasure ledger is kept.
+
+use std::path::{Path, PathBuf};
+
+use features::privacy::Ledger;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// Account erasure.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct Privacy {
+    /// File that lists erased accounts, ideally on another disk. Empty means `erasures.jsonl` in `node.data_dir`.
+    pub ledger: PathBuf,
+}
+
+impl Privacy {
+    pub fn ledger(&self, data_dir: &Path) -> Ledger {
+        Ledger { path: if self.ledger.as_os_str().is_empty() { data_dir.join("erasures.jsonl") } else { self.ledger.clone() } }
+    }
+}

@@ -1,0 +1,67 @@
+//! Handlers for files, pictures and custom emoji.
+
+pub mod assets;
+pub mod download;
+mod transfer;
+pub mod tus;
+
+use axum::Json;
+use axum::extract::State;
+use features::files::{Destination, Files, NewUpload};
+use schema::authz::Action;
+use schema::rest::{FileInfo, SharedFiles, StorageUsage};
+use schema::{FileId, RoomId};
+use serde::Deserialize;
+
+use super::request::{Asked, At, Caller, page_limit};
+use super::service::Service;
+use super::{Http, Problem};
+use transfer::FileBody;
+pub use transfer::{add_headers, deadline};
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct UploadQuery {
+    name: String,
+}
+
+pub async fn upload(
+    State(http): State<Http>,
+    Caller(who): Caller,
+    Service(files): Service<Files>,
+    At(room): At<RoomId>,
+    Asked(query): Asked<UploadQuery>,
+    body: FileBody,
+) -> Result<Json<FileInfo>, Problem> {
+    http.admit(who.user)?;
+    http.0.node.authorize(who.user, room, Action::Post).await?;
+    let FileBody { declared_type, length, content } = body;
+    let new = NewUpload { owner: who.user, destination: Destination::Room(room), name: &query.name, declared_type: &declared_type, length };
+    Ok(Json(files.describe(&files.upload(new, content).await?)))
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ListQuery {
+    before: Option<u64>,
+    limit: Option<usize>,
+}
+
+pub async fn list(
+    State(http): State<Http>,
+    Caller(who): Caller,
+    Service(files): Service<Files>,
+    At(room): At<RoomId>,
+    Asked(query): Asked<ListQuery>,
+) -> Result<Json<SharedFiles>, Problem> {
+    http.0.node.authorize(who.user, room, Action::Read).await?;
+    Ok(Json(files.list(room, query.before.unwrap_or(u64::MAX), page_limit(query.limit)?).await?))
+}
+
+pub async fn info(Caller(who): Caller, Service(files): Service<Files>, At(file): At<FileId>) -> Result<Json<FileInfo>, Problem> {
+    Ok(Json(files.info(who.user, file).await?))
+}
+
+pub async fn usage(Caller(who): Caller, Service(files): Service<Files>) -> Result<Json<StorageUsage>, Problem> {
+    Ok(Json(files.usage(who.user).await?))
+}

@@ -1,0 +1,34 @@
+//! `/v1/admin/api-keys`. Keys cannot manage keys, so none can widen its own scopes.
+
+use axum::Json;
+use axum::extract::State;
+use axum::http::StatusCode;
+use schema::IntegrationId;
+use schema::rest::{ApiKeys, CreateApiKey, CreatedApiKey};
+
+use super::Api;
+use crate::http::moderation::audit;
+use crate::http::request::{Admin, At, Body};
+use crate::http::service::Service;
+use crate::http::{Http, Problem};
+
+pub async fn list(_: Admin, Service(api): Api) -> Result<Json<ApiKeys>, Problem> {
+    Ok(Json(ApiKeys { keys: api.keys.list().await? }))
+}
+
+pub async fn create(
+    State(http): State<Http>,
+    _: Admin,
+    Service(api): Api,
+    Body(body): Body<CreateApiKey>,
+) -> Result<Json<CreatedApiKey>, Problem> {
+    http.0.auth.close_setup().await?;
+    let created = api.keys.create(body).await?;
+    audit::target("key", created.key.id);
+    Ok(Json(created))
+}
+
+pub async fn revoke(_: Admin, Service(api): Api, At(id): At<IntegrationId>) -> Result<StatusCode, Problem> {
+    api.keys.revoke(id).await?;
+    Ok(StatusCode::NO_CONTENT)
+}

@@ -1,0 +1,35 @@
+//! Handlers for the server API, webhooks and bots.
+
+mod access;
+pub mod api_keys;
+pub mod bots;
+pub mod commands;
+pub mod incoming;
+pub mod messages;
+pub mod rooms;
+pub mod users;
+pub mod webhooks;
+
+use std::sync::Arc;
+
+use features::Host;
+use features::server_api::{ApiKeys, AppData, ServerRooms};
+use store::Ephemeral;
+use store::ephemeral::Budget;
+
+pub use access::{Operator, ServerKey};
+
+/// What the handlers of the server API use.
+pub struct ServerApi {
+    pub host: Host,
+    pub keys: ApiKeys,
+    pub rooms: ServerRooms,
+    pub data: AppData,
+    /// The issuer of users whose request names none.
+    pub issuer: String,
+    pub ephemeral: Arc<dyn Ephemeral>,
+    /// The rate limit of each key.
+    pub budget: Option<Budget>,
+}
+
+type Api = super::service::Service<Arc<ServerApi>>;

@@ -1,0 +1,68 @@
+//! `/v1/server/rooms`: an application's rooms and their members.
+
+use axum::Json;
+use axum::extract::State;
+use axum::http::StatusCode;
+use schema::authz::Action;
+use schema::rest::{ApiScope, BatchResults, ChangeMembers, CustomData, EnsureRoom, MemberEntry, Members, ServerRoom};
+use schema::{RoomId, UserId};
+
+use super::{Api, ServerKey, users};
+use crate::http::request::{Asked, At, Body, Caller, List, cursor};
+use crate::http::service::Service;
+use crate::http::{Http, Problem};
+
+pub async fn ensure(
+    State(http): State<Http>,
+    key: ServerKey,
+    Service(api): Api,
+    Body(body): Body<EnsureRoom>,
+) -> Result<Json<ServerRoom>, Problem> {
+    key.require(ApiScope::Rooms)?;
+    if let Some(owner) = body.owner {
+        users::find(&http, owner).await?;
+    }
+    Ok(Json(api.rooms.ensure(body).await?))
+}
+
+pub async fn show(key: ServerKey, Service(api): Api, At(room): At<RoomId>) -> Result<Json<ServerRoom>, Problem> {
+    key.require(ApiScope::Rooms)?;
+    Ok(Json(api.rooms.get(room).await?))
+}
+
+pub async fn custom(Caller(who): Caller, Service(api): Api, At(room): At<RoomId>) -> Result<Json<CustomData>, Problem> {
+    api.host.authorize(who.user, room, Action::Read).await?;
+    Ok(Json(CustomData { custom: api.data.room(room).await?.custom.unwrap_or_default() }))
+}
+
+pub async fn set_custom(
+    key: ServerKey,
+    Service(api): Api,
+    At(room): At<RoomId>,
+    Body(body): Body<CustomData>,
+) -> Result<StatusCode, Problem> {
+    key.require(ApiScope::Rooms)?;
+    api.rooms.get(room).await?;
+    api.data.set_room(room, body.custom).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+pub async fn members(key: ServerKey, Service(api): Api, At(room): At<RoomId>, Asked(list): Asked<List>) -> Result<Json<Members>, Problem> {
+    key.require(ApiScope::Rooms)?;
+    let (limit, after) = (list.limit()?, list.after()?.map(UserId));
+    api.rooms.get(room).await?;
+    let page = api.host.members(room, after, limit).await.map_err(features::Error::from)?;
+    let cursor = cursor(page.last().map(|(user, _)| user.0), page.len(), limit);
+    Ok(Json(Members { members: page.into_iter().map(|(user, role)| MemberEntry { user, role }).collect(), cursor }))
+}
+
+pub async fn change_members(
+    key: ServerKey,
+    Service(api): Api,
+    At(room): At<RoomId>,
+    body: axum::body::Body,
+) -> Result<Json<BatchResults>, Problem> {
+    key.require(ApiScope::Rooms)?;
+    let changes: ChangeMembers = super::messages::read_batch(body).await?;
+    Ok(Json(api.rooms.change_members(room, changes).await?))
+}

@@ -1,0 +1,136 @@
+//! `/v1/server/users`: an application's users and their tokens.
+
+use std::net::Ipv4Addr;
+
+use axum::Json;
+use axum::extract::State;
+use axum::http::StatusCode;
+use schema::record::User;
+use schema::rest::{ApiScope, CustomData, IssueToken, ServerUser, Tokens, UpsertUser};
+use schema::{DeviceId, ErrorCode, UserId};
+use uuid::Uuid;
+
+use super::{Api, ServerApi, ServerKey};
+use crate::auth::{ACCESS_S, ExternalUser, Origin, check_password_hash};
+use crate::http::request::{At, Body, Caller};
+use crate::http::service::Service;
+use crate::http::{Http, Problem};
+
+pub async fn upsert(
+    State(http): State<Http>,
+    key: ServerKey,
+    Service(api): Api,
+    Body(body): Body<UpsertUser>,
+) -> Result<Json<ServerUser>, Problem> {
+    key.require(ApiScope::Users)?;
+    let UpsertUser { external_id, issuer, name, display, custom, disabled, password_hash } = body;
+    let (auth, issuer) = (&http.0.auth, issuer.unwrap_or_else(|| api.issuer.clone()));
+    if let Some(hash) = &password_hash {
+        // A known password is as good as a token.
+        key.require(ApiScope::Tokens)?;
+        check_password_hash(hash)?;
+    }
+    if let Some(user) = auth.external_user(&issuer, &external_id).await? {
+        refuse_erased(&api, user.id).await?;
+        if password_hash.is_some() {
+            refuse_admin(&user)?;
+        }
+    }
+    let (user, created) = auth.upsert_external(ExternalUser { issuer, subject: external_id.clone(), name, display }).await?;
+    if let Some(hash) = password_hash {
+        auth.import_password_hash(user.id, &hash).await?;
+    }
+    if let Some(disabled) = disabled
+        && (disabled || auth.is_disabled(user.id).await?)
+    {
+        auth.set_disabled_by_id(user.id, disabled).await?;
+    }
+    if let Some(custom) = custom {
+        api.data.set_user(user.id, custom).await?;
+    }
+    Ok(Json(ServerUser { created, ..describe(&http, &api, user, Some(external_id)).await? }))
+}
+
+pub async fn show(State(http): State<Http>, key: ServerKey, Service(api): Api, At(id): At<UserId>) -> Result<Json<ServerUser>, Problem> {
+    key.require(ApiScope::Users)?;
+    let user = find(&http, id).await?;
+    let identity = http.0.auth.identities(id).await?.into_iter().max_by_key(|identity| identity.issuer == api.issuer);
+    Ok(Json(describe(&http, &api, user, identity.map(|identity| identity.subject)).await?))
+}
+
+pub async fn custom(State(http): State<Http>, _: Caller, Service(api): Api, At(user): At<UserId>) -> Result<Json<CustomData>, Problem> {
+    find(&http, user).await?;
+    Ok(Json(CustomData { custom: api.data.user(user).await? }))
+}
+
+pub async fn set_custom(
+    State(http): State<Http>,
+    key: ServerKey,
+    Service(api): Api,
+    At(user): At<UserId>,
+    Body(body): Body<CustomData>,
+) -> Result<StatusCode, Problem> {
+    key.require(ApiScope::Users)?;
+    find(&http, user).await?;
+    refuse_erased(&api, user).await?;
+    api.data.set_user(user, body.custom).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+pub async fn issue_token(
+    State(http): State<Http>,
+    key: ServerKey,
+    At(user): At<UserId>,
+    Body(body): Body<IssueToken>,
+) -> Result<Json<Tokens>, Problem> {
+    key.require(ApiScope::Tokens)?;
+    tokens(&http, user, body).await.map(Json)
+}
+
+pub async fn disconnect(State(http): State<Http>, key: ServerKey, At(user): At<UserId>) -> Result<StatusCode, Problem> {
+    key.require(ApiScope::Users)?;
+    find(&http, user).await?;
+    http.0.auth.log_out_all(user, None).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+pub(super) async fn tokens(http: &Http, user: UserId, request: IssueToken) -> Result<Tokens, Problem> {
+    refuse_admin(&find(http, user).await?)?;
+    // Users see this in their device list, where the backend's address would mislead.
+    let origin = |device| Origin { address: Ipv4Addr::UNSPECIFIED.into(), device, label: "Server API".to_owned() };
+    if !request.refresh {
+        return Ok(http.0.auth.issue_access(user, origin(request.device.unwrap_or_default())).await?);
+    }
+    let signed_in = http.0.auth.start_login(user, origin(request.device.unwrap_or_else(|| DeviceId(Uuid::now_v7())))).await?;
+    Ok(Tokens {
+        user,
+        login: signed_in.identity.login,
+        access: signed_in.access,
+        expires_in_s: ACCESS_S as u32,
+        refresh: Some(signed_in.refresh),
+    })
+}
+
+pub(super) async fn find(http: &Http, user: UserId) -> Result<User, Problem> {
+    http.0.auth.user(user).await?.ok_or_else(|| Problem::new(ErrorCode::NotFound, "no user has this id"))
+}
+
+/// An administrator's credentials could create a key with every scope.
+fn refuse_admin(user: &User) -> Result<(), Problem> {
+    if user.admin {
+        return Err(Problem::new(ErrorCode::Forbidden, "the server API does not issue credentials for administrators"));
+    }
+    Ok(())
+}
+
+async fn refuse_erased(api: &ServerApi, user: UserId) -> Result<(), Problem> {
+    if features::privacy::is_erased(&api.host, user).await.map_err(features::Error::from)? {
+        return Err(Problem::new(ErrorCode::Forbidden, "this account was erased"));
+    }
+    Ok(())
+}
+
+async fn describe(http: &Http, api: &ServerApi, user: User, external_id: Option<String>) -> Result<ServerUser, Problem> {
+    let (disabled, custom) = (http.0.auth.is_disabled(user.id).await?, api.data.user(user.id).await?);
+    Ok(ServerUser { id: user.id, external_id, name: user.name, display: user.display, disabled, custom, created: false })
+}

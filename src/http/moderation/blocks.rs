@@ -1,0 +1,30 @@
+//! The caller's block list.
+
+use axum::Json;
+use axum::extract::State;
+use axum::http::StatusCode;
+use features::moderation::Blocks;
+use schema::UserId;
+use schema::rest::BlockedUsers;
+
+use crate::http::request::{At, Caller};
+use crate::http::service::Service;
+use crate::http::{Http, Problem};
+
+pub async fn list(Caller(who): Caller, Service(blocks): Service<Blocks>) -> Result<Json<BlockedUsers>, Problem> {
+    Ok(Json(BlockedUsers { users: blocks.list(who.user).await? }))
+}
+
+pub async fn block(State(http): State<Http>, Caller(who): Caller, At(other): At<UserId>) -> Result<StatusCode, Problem> {
+    set(&http, who.user, other, true).await
+}
+
+pub async fn unblock(State(http): State<Http>, Caller(who): Caller, At(other): At<UserId>) -> Result<StatusCode, Problem> {
+    set(&http, who.user, other, false).await
+}
+
+async fn set(http: &Http, user: UserId, other: UserId, is_blocked: bool) -> Result<StatusCode, Problem> {
+    http.admit(user)?;
+    http.service::<Blocks>()?.set(user, other, is_blocked).await?;
+    Ok(StatusCode::NO_CONTENT)
+}

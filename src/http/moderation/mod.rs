@@ -1,0 +1,10 @@
+//! Handlers for moderation, the audit log and engagement.
+
+mod access;
+pub mod audit;
+pub mod blocks;
+pub mod engagement;
+pub mod reports;
+pub mod rooms;
+pub mod rules;
+pub mod sanctions;

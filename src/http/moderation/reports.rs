@@ -1,0 +1,85 @@
+//! Reporting messages, and the moderators' queue.
+
+use axum::Json;
+use axum::extract::State;
+use features::moderation::{Moderation, SERVER};
+use schema::ErrorCode;
+use schema::authz::Action;
+use schema::id::ReportId;
+use schema::rest::{CreateReport, CreatedReport, MessageReport, MessageReports, ReportContext, ResolveReport};
+use serde::Deserialize;
+
+use super::access::Moderator;
+use super::audit;
+use crate::http::request::{Asked, At, Body, Caller, page_limit};
+use crate::http::service::Service;
+use crate::http::{Http, Problem};
+
+#[derive(Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Filter {
+    scope: Option<String>,
+    resolved: bool,
+    cursor: String,
+    limit: Option<usize>,
+}
+
+pub async fn create(
+    State(http): State<Http>,
+    Caller(who): Caller,
+    Service(moderation): Service<Moderation>,
+    Body(body): Body<CreateReport>,
+) -> Result<Json<CreatedReport>, Problem> {
+    http.admit(who.user)?;
+    http.0.node.authorize(who.user, body.room, Action::Read).await?;
+    Ok(Json(CreatedReport { id: moderation.reports.create(who.user, body).await? }))
+}
+
+pub async fn list(
+    State(http): State<Http>,
+    who: Moderator,
+    Service(moderation): Service<Moderation>,
+    Asked(filter): Asked<Filter>,
+) -> Result<Json<MessageReports>, Problem> {
+    let scope = who.scope(&http, filter.scope.as_deref().unwrap_or("server")).await?;
+    let cursor = filter.cursor.parse::<u64>().ok();
+    if cursor.is_none() && !filter.cursor.is_empty() {
+        return Err(Problem::new(ErrorCode::BadRequest, "invalid `cursor`; use the one from the previous page"));
+    }
+    Ok(Json(moderation.reports.list(scope, filter.resolved, cursor, page_limit(filter.limit)?).await?))
+}
+
+pub async fn context(
+    State(http): State<Http>,
+    who: Moderator,
+    Service(moderation): Service<Moderation>,
+    At(id): At<ReportId>,
+) -> Result<Json<ReportContext>, Problem> {
+    let report = authorized(&http, who, &moderation, id).await?;
+    Ok(Json(moderation.reports.context(report).await?))
+}
+
+pub async fn resolve(
+    State(http): State<Http>,
+    who: Moderator,
+    Service(moderation): Service<Moderation>,
+    At(id): At<ReportId>,
+    Body(body): Body<ResolveReport>,
+) -> Result<Json<MessageReport>, Problem> {
+    let report = authorized(&http, who, &moderation, id).await?;
+    audit::target("scope", report.workspace.map_or_else(|| "server".to_owned(), |workspace| workspace.to_string()));
+    audit::target("room", report.room);
+    audit::target("seq", report.seq);
+    audit::target("user", report.author);
+    audit::target("outcome", format!("{:?}", body.outcome).to_lowercase());
+    Ok(Json(moderation.reports.resolve(&report, who.user, body.outcome).await?))
+}
+
+/// A report's id follows from its message, so a refusal must not reveal whether the report exists.
+async fn authorized(http: &Http, who: Moderator, moderation: &Moderation, id: ReportId) -> Result<MessageReport, Problem> {
+    let report = moderation.reports.get(id).await?;
+    match who.check(http, report.workspace.unwrap_or(SERVER)).await {
+        Err(problem) if problem.code == ErrorCode::Forbidden => Err(ErrorCode::NotFound.into()),
+        checked => checked.map(|()| report),
+    }
+}

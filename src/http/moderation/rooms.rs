@@ -1,0 +1,57 @@
+//! A room's posting limits, and bulk deletion.
+
+use axum::Json;
+use axum::extract::State;
+use axum::http::StatusCode;
+use features::moderation::Moderation;
+use schema::RoomId;
+use schema::authz::Action;
+use schema::rest::{BulkDelete, BulkDeleted, PostingLimits, PostingStatus};
+
+use super::access::Moderator;
+use super::audit;
+use crate::http::request::{At, Body};
+use crate::http::service::Service;
+use crate::http::{Http, Problem};
+
+pub async fn posting(
+    State(http): State<Http>,
+    who: Moderator,
+    Service(moderation): Service<Moderation>,
+    At(room): At<RoomId>,
+) -> Result<Json<PostingStatus>, Problem> {
+    if http.0.node.authorize(who.user, room, Action::Read).await.is_err() {
+        http.0.node.authorize(who.user, room, Action::Moderate).await?;
+    }
+    Ok(Json(moderation.settings.posting_status(room, who.user).await?))
+}
+
+pub async fn set_posting(
+    State(http): State<Http>,
+    who: Moderator,
+    Service(moderation): Service<Moderation>,
+    At(room): At<RoomId>,
+    Body(limits): Body<PostingLimits>,
+) -> Result<StatusCode, Problem> {
+    who.check(&http, room).await?;
+    audit::target("slow_mode_seconds", limits.slow_mode_seconds);
+    audit::target("announcement_only", limits.announcement_only);
+    moderation.settings.set_limits(room, limits).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+pub async fn bulk_delete(
+    State(http): State<Http>,
+    who: Moderator,
+    Service(moderation): Service<Moderation>,
+    At(room): At<RoomId>,
+    Body(body): Body<BulkDelete>,
+) -> Result<Json<BulkDeleted>, Problem> {
+    who.check(&http, room).await?;
+    if let Some(user) = body.user {
+        audit::target("user", user);
+    }
+    let result = moderation.bulk_delete(room, who.user, body).await?;
+    audit::target("deleted", result.deleted);
+    Ok(Json(result))
+}

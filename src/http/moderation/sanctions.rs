@@ -1,0 +1,104 @@
+//! Timeouts and bans.
+
+use axum::Json;
+use axum::extract::State;
+use axum::http::StatusCode;
+use features::moderation::{Moderation, SERVER};
+use schema::authz::Action;
+use schema::client::Act;
+use schema::rest::{PutSanction, Sanction, SanctionKind, Sanctions};
+use schema::{ErrorCode, Role, RoomId, UserId};
+use uuid::Uuid;
+
+use super::access::Moderator;
+use super::audit;
+use crate::http::request::{At, Body, Key};
+use crate::http::service::Service;
+use crate::http::{Http, Problem};
+
+pub async fn list(
+    State(http): State<Http>,
+    who: Moderator,
+    Service(moderation): Service<Moderation>,
+    At(scope): At<String>,
+) -> Result<Json<Sanctions>, Problem> {
+    let (scope, channel) = who.scope_or_channel(&http, &scope).await?;
+    let mut sanctions = moderation.settings.sanctions(scope).await?;
+    sanctions.retain(|sanction| channel.is_none() || sanction.channel == channel);
+    Ok(Json(Sanctions { sanctions }))
+}
+
+/// The sanction is stored before the removal, so the user cannot rejoin in between. A retry completes an interrupted ban.
+pub async fn put(
+    State(http): State<Http>,
+    who: Moderator,
+    Service(moderation): Service<Moderation>,
+    At((scope, user)): At<(String, UserId)>,
+    Body(body): Body<PutSanction>,
+) -> Result<Json<Sanction>, Problem> {
+    let (scope, channel) = who.scope_or_channel(&http, &scope).await?;
+    check_rank(&http, who, scope, channel, user).await?;
+    audit::target("kind", format!("{:?}", body.kind).to_lowercase());
+    if let Some(seconds) = body.seconds {
+        audit::target("seconds", seconds);
+    }
+    let sanction = moderation.settings.impose(scope, channel, user, who.user, body).await?;
+    match sanction.kind {
+        SanctionKind::Timeout => {}
+        SanctionKind::Ban if scope == SERVER => http.0.auth.set_disabled_by_id(user, true).await?,
+        SanctionKind::Ban => {
+            let key = Key::internal(Uuid::now_v7().to_string());
+            if let Err(problem) = http.submit(who.user, channel.unwrap_or(scope), key, None, Act::Kick { user }).await
+                && problem.code != ErrorCode::NotFound
+            {
+                return Err(problem);
+            }
+        }
+    }
+    Ok(Json(sanction))
+}
+
+pub async fn lift(
+    State(http): State<Http>,
+    who: Moderator,
+    Service(moderation): Service<Moderation>,
+    At((scope, user)): At<(String, UserId)>,
+) -> Result<StatusCode, Problem> {
+    let who = Moderator { is_write: user != who.user, ..who };
+    let (scope, channel) = who.scope_or_channel(&http, &scope).await?;
+    let sanction = moderation.settings.sanction(scope, channel, user).await?.ok_or(ErrorCode::NotFound)?;
+    // A rule can time out an owner or an administrator, whom nobody outranks.
+    if user == who.user && sanction.by != UserId::SYSTEM {
+        return Err(Problem::new(ErrorCode::Forbidden, "you cannot lift your own sanction"));
+    }
+    let host = features::Host::new(http.0.node.clone());
+    if scope == SERVER
+        && sanction.kind == SanctionKind::Ban
+        && !features::privacy::is_erased(&host, user).await.map_err(features::Error::from)?
+    {
+        http.0.auth.set_disabled_by_id(user, false).await?;
+    }
+    moderation.settings.lift(scope, sanction).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// A moderator may sanction those whom they could remove, but never a workspace's owner, nor its moderators in one channel.
+async fn check_rank(http: &Http, who: Moderator, scope: RoomId, channel: Option<RoomId>, user: UserId) -> Result<(), Problem> {
+    let (node, room) = (&http.0.node, channel.unwrap_or(scope));
+    let account = http.0.auth.user(user).await?.ok_or_else(|| Problem::new(ErrorCode::NotFound, "no such user"))?;
+    let is_protected = if scope == SERVER {
+        account.admin
+    } else {
+        let target = node.role(room, user).await?.unwrap_or(Role::Guest);
+        node.authorize(who.user, room, Action::Remove { target }).await?;
+        let protected = if channel.is_some() { Action::Moderate } else { Action::ChangeRole { from: Role::Owner, to: Role::Owner } };
+        match node.authorize(user, scope, protected).await {
+            Err(code) if code.is_temporary() => return Err(code.into()),
+            decision => decision.is_ok(),
+        }
+    };
+    if is_protected {
+        return Err(Problem::new(ErrorCode::Forbidden, "this user's role protects them from timeouts and bans; change the role first"));
+    }
+    Ok(())
+}

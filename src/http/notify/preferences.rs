@@ -1,0 +1,50 @@
+//! `/v1/notifications`: a user's preferences.
+
+use axum::Json;
+use axum::extract::State;
+use schema::RoomId;
+use schema::authz::Action;
+use schema::rest::{NotifyPreferences, SetThreadLevel, UpdateNotifyPreferences, UpdateRoomPreference};
+
+use super::Notifications;
+use crate::http::request::{At, Body, Caller};
+use crate::http::service::Service;
+use crate::http::{Http, Problem};
+
+pub async fn get(Caller(who): Caller, Service(notifier): Notifications) -> Result<Json<NotifyPreferences>, Problem> {
+    Ok(Json(notifier.preferences(who.user).await?))
+}
+
+pub async fn update(
+    State(http): State<Http>,
+    Caller(who): Caller,
+    Service(notifier): Notifications,
+    Body(update): Body<UpdateNotifyPreferences>,
+) -> Result<Json<NotifyPreferences>, Problem> {
+    http.admit(who.user)?;
+    Ok(Json(notifier.update_preferences(who.user, update).await?))
+}
+
+pub async fn update_room(
+    State(http): State<Http>,
+    Caller(who): Caller,
+    Service(notifier): Notifications,
+    At(room): At<RoomId>,
+    Body(update): Body<UpdateRoomPreference>,
+) -> Result<Json<NotifyPreferences>, Problem> {
+    http.admit(who.user)?;
+    http.0.node.authorize(who.user, room, Action::Read).await?;
+    Ok(Json(notifier.update_room(who.user, room, update).await?))
+}
+
+pub async fn set_thread(
+    State(http): State<Http>,
+    Caller(who): Caller,
+    Service(notifier): Notifications,
+    At((room, root)): At<(RoomId, u64)>,
+    Body(request): Body<SetThreadLevel>,
+) -> Result<Json<NotifyPreferences>, Problem> {
+    http.admit(who.user)?;
+    http.0.node.authorize(who.user, room, Action::Read).await?;
+    Ok(Json(notifier.set_thread_level(who.user, room, root, request.level).await?))
+}

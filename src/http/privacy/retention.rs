@@ -1,0 +1,27 @@
+//! `/v1/rooms/{room}/retention`.
+
+use axum::Json;
+use features::retention::Retention;
+use schema::RoomId;
+use schema::rest::{RetentionPolicy, UpdateRetention};
+
+use crate::http::Problem;
+use crate::http::request::{At, Body, Caller};
+use crate::http::service::Service;
+
+pub async fn show(
+    Caller(who): Caller,
+    Service(retention): Service<Retention>,
+    At(room): At<RoomId>,
+) -> Result<Json<RetentionPolicy>, Problem> {
+    Ok(Json(retention.policy(who.user, room).await?))
+}
+
+pub async fn update(
+    Caller(who): Caller,
+    Service(retention): Service<Retention>,
+    At(room): At<RoomId>,
+    Body(update): Body<UpdateRetention>,
+) -> Result<Json<RetentionPolicy>, Problem> {
+    Ok(Json(retention.update(who.user, room, update).await?))
+}

@@ -1,0 +1,89 @@
+//! `/v1/rooms/{room}/threads` and `/v1/me/threads`.
+
+use axum::Json;
+use axum::extract::State;
+use axum::http::StatusCode;
+use features::threads::Threads;
+use schema::RoomId;
+use schema::rest::{FollowedThreads, ReadThread, ThreadPage, ThreadSummaries};
+use serde::Deserialize;
+
+use super::numeric_cursor;
+use crate::http::request::{Asked, At, Body, Caller, List, page_limit};
+use crate::http::service::Service;
+use crate::http::{Http, Problem};
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Roots {
+    from: u64,
+    to: u64,
+}
+
+pub async fn summaries(
+    Caller(who): Caller,
+    Service(threads): Service<Threads>,
+    At(room): At<RoomId>,
+    Asked(roots): Asked<Roots>,
+) -> Result<Json<ThreadSummaries>, Problem> {
+    Ok(Json(ThreadSummaries { threads: threads.summaries(who.user, room, roots.from, roots.to).await? }))
+}
+
+pub async fn page(
+    Caller(who): Caller,
+    Service(threads): Service<Threads>,
+    At((room, root)): At<(RoomId, u64)>,
+    Asked(list): Asked<List>,
+) -> Result<Json<ThreadPage>, Problem> {
+    Ok(Json(threads.page(who.user, room, root, numeric_cursor(&list.cursor)?, list.limit()? as u64).await?))
+}
+
+pub async fn follow(
+    State(http): State<Http>,
+    Caller(who): Caller,
+    Service(threads): Service<Threads>,
+    At((room, root)): At<(RoomId, u64)>,
+) -> Result<StatusCode, Problem> {
+    http.admit(who.user)?;
+    threads.follow(who.user, room, root).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+pub async fn unfollow(
+    State(http): State<Http>,
+    Caller(who): Caller,
+    Service(threads): Service<Threads>,
+    At((room, root)): At<(RoomId, u64)>,
+) -> Result<StatusCode, Problem> {
+    http.admit(who.user)?;
+    threads.unfollow(who.user, room, root).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Reading does not count against the posting rate limit.
+pub async fn read(
+    Caller(who): Caller,
+    Service(threads): Service<Threads>,
+    At((room, root)): At<(RoomId, u64)>,
+    Body(body): Body<ReadThread>,
+) -> Result<StatusCode, Problem> {
+    threads.mark_read(who.user, room, root, body.seq).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Filter {
+    unread: bool,
+    cursor: String,
+    limit: Option<usize>,
+}
+
+pub async fn followed(
+    Caller(who): Caller,
+    Service(threads): Service<Threads>,
+    Asked(filter): Asked<Filter>,
+) -> Result<Json<FollowedThreads>, Problem> {
+    let offset = numeric_cursor(&filter.cursor)?.unwrap_or(0) as usize;
+    Ok(Json(threads.followed(who.user, filter.unread, offset, page_limit(filter.limit)?).await?))
+}

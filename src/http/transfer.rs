@@ -1,0 +1,58 @@
+//! Handlers for importing and exporting history. Both stream their response.
+
+use std::time::Duration;
+
+use axum::body::Body;
+use axum::extract::State;
+use axum::response::{IntoResponse, Response};
+use features::transfer::{Context, Input, Options, Output, Transfers};
+use futures_util::{StreamExt, stream};
+use schema::{ErrorCode, RoomId};
+use tokio::io::AsyncWriteExt;
+
+use super::request::{Admin, Asked, At, Caller};
+use super::service::Service;
+use super::{Http, Problem};
+
+const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
+
+pub async fn import(
+    State(http): State<Http>,
+    Admin(admin): Admin,
+    Service(transfers): Service<Transfers>,
+    Asked(mut options): Asked<Options>,
+    body: Body,
+) -> Result<Response, Problem> {
+    if options.owner.is_none() {
+        options.owner = http.0.auth.user(admin).await?.map(|user| user.name);
+    }
+    let file = receive(transfers.context(), body).await?;
+    Ok(respond("application/x-ndjson", transfers.import(Input::Upload(file), options)?))
+}
+
+pub async fn export(Caller(who): Caller, Service(transfers): Service<Transfers>, At(room): At<RoomId>) -> Result<Response, Problem> {
+    Ok(respond("application/zip", transfers.export(room, Some(who.user)).await?))
+}
+
+/// An upload may take half of the free space, since its content is stored again.
+async fn receive(context: &Context, body: Body) -> Result<std::fs::File, Problem> {
+    let no_space = |_: std::io::Error| Problem::new(ErrorCode::ReadOnly, "the server cannot store the upload");
+    let interrupted = || Problem::new(ErrorCode::BadRequest, "the upload was interrupted");
+    let disk = rustix::fs::statvfs(&context.scratch_dir).map_err(|error| no_space(error.into()))?;
+    let mut left = (disk.f_bavail * disk.f_frsize).saturating_sub(context.reserve_bytes) / 2;
+    let mut file = tokio::fs::File::from(tempfile::tempfile_in(&context.scratch_dir).map_err(no_space)?);
+    let mut chunks = body.into_data_stream();
+    while let Some(chunk) = tokio::time::timeout(IDLE_TIMEOUT, chunks.next()).await.map_err(|_| interrupted())? {
+        let chunk = chunk.map_err(|_| interrupted())?;
+        let too_large = || Problem::new(ErrorCode::TooLong, "the upload exceeds half of the server's free disk space");
+        left = left.checked_sub(chunk.len() as u64).ok_or_else(too_large)?;
+        file.write_all(&chunk).await.map_err(no_space)?;
+    }
+    file.flush().await.map_err(no_space)?;
+    Ok(file.into_std().await)
+}
+
+fn respond(content_type: &'static str, mut output: Output) -> Response {
+    let body = Body::from_stream(stream::poll_fn(move |cx| output.poll_recv(cx)));
+    ([("content-type", content_type), ("x-accel-buffering", "no")], body).into_response()
+}

@@ -1,0 +1,44 @@
+//! Reads from the database's system tables, which differ between Cassandra and ScyllaDB.
+
+use std::sync::Arc;
+
+use scylla::client::session::Session;
+use scylla::cluster::Node;
+use scylla::policies::load_balancing::{NodeIdentifier, SingleTargetLoadBalancingPolicy};
+use scylla::statement::{Consistency, Statement};
+use scylla::value::CqlValue;
+
+use super::reply::meaning;
+use super::send::rows;
+use crate::Error;
+
+/// The one value that a query returns, from `node` or else from any node. `None`: it does not exist, or this role may not read it.
+pub async fn value(session: &Session, node: Option<&Arc<Node>>, text: &str) -> Result<Option<CqlValue>, Error> {
+    let mut statement = Statement::new(text);
+    if let Some(node) = node {
+        statement.set_load_balancing_policy(Some(SingleTargetLoadBalancingPolicy::new(NodeIdentifier::Node(node.clone()), None)));
+    }
+    statement.set_consistency(Consistency::One);
+    statement.set_is_idempotent(true);
+    match session.query_unpaged(statement, ()).await.map_err(meaning) {
+        Ok(result) => Ok(rows::<(Option<CqlValue>,)>(result)?.pop().and_then(|(value,)| value)),
+        Err(Error::Unusable(_)) => Ok(None),
+        Err(error) => Err(error),
+    }
+}
+
+/// A configuration value, without the JSON quotes that ScyllaDB adds.
+pub async fn setting(session: &Session, node: Option<&Arc<Node>>, name: &'static str) -> Result<Option<String>, Error> {
+    for table in ["system.config", "system_views.settings"] {
+        let text = format!("SELECT value FROM {table} WHERE name = '{name}'");
+        if let Some(CqlValue::Text(found)) = value(session, node, &text).await? {
+            return Ok(Some(found.trim_matches('"').to_owned()));
+        }
+    }
+    Ok(None)
+}
+
+/// Only ScyllaDB has this column, and every role may read it.
+pub async fn is_scylla(session: &Session, node: &Arc<Node>) -> Result<bool, Error> {
+    Ok(value(session, Some(node), "SELECT supported_features FROM system.local WHERE key = 'local'").await?.is_some())
+}

@@ -1,0 +1,119 @@
+//! Encrypts values on their way to a backend. Keys, stamps and versions pass through unchanged.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use schema::SlotId;
+use schema::record::{BackupHold, Installation, Key, Keyring, StoredLevel, Table};
+
+use super::cipher::Keys;
+use crate::{Answer, Append, Appended, Error, Expect, Fenced, Journal, Put, Range, Records, Row, StoredBlock, Write};
+
+/// Values and blocks must leave [`OVERHEAD`](super::OVERHEAD) bytes below the backend's limits.
+pub struct Encrypted<S: ?Sized> {
+    inner: Arc<S>,
+    keys: Arc<Keys>,
+}
+
+impl<S: ?Sized> Encrypted<S> {
+    pub fn new(inner: Arc<S>, keys: Arc<Keys>) -> Self {
+        Self { inner, keys }
+    }
+
+    fn encrypt(&self, key: &Key, value: Bytes) -> Bytes {
+        if stays_plain(key) { value } else { self.keys.encrypt(&row_context(key), &value) }
+    }
+
+    fn decrypt(&self, row: Row) -> Result<Row, Error> {
+        if stays_plain(&row.key) {
+            return Ok(row);
+        }
+        let value = self.keys.decrypt(&row_context(&row.key), &row.value);
+        Ok(Row { value: value.ok_or_else(|| Error::Corrupt(format!("cannot decrypt a row of {}", row.key.table.name())))?, ..row })
+    }
+
+    fn decrypt_all(&self, rows: Vec<Row>) -> Result<Vec<Row>, Error> {
+        rows.into_iter().map(|row| self.decrypt(row)).collect()
+    }
+}
+
+/// The rows that a backend reads itself, without a key.
+fn stays_plain(key: &Key) -> bool {
+    match key.table {
+        Table::Watermarks | Table::Grants => true,
+        Table::Installations => [Installation::key_of(), BackupHold::key_of(), StoredLevel::key_of(), Keyring::key_of()].contains(key),
+        _ => false,
+    }
+}
+
+/// Binds a value to its row, so that it cannot be moved to another.
+fn row_context(key: &Key) -> Vec<u8> {
+    [&[key.table as u8][..], &(key.partition.len() as u32).to_be_bytes(), &key.partition[..], &key.sort[..]].concat()
+}
+
+// A defaulted method that is not forwarded would silently bypass the backend.
+#[deny(clippy::missing_trait_methods)]
+impl<S: Records + ?Sized> Records for Encrypted<S> {
+    fn get(&self, key: Key) -> Answer<'_, Result<Option<Row>, Error>> {
+        let row = self.inner.get(key);
+        Box::pin(async move { row.await?.map(|row| self.decrypt(row)).transpose() })
+    }
+    fn scan(&self, range: Range) -> Answer<'_, Result<Vec<Row>, Error>> {
+        let rows = self.inner.scan(range);
+        Box::pin(async move { self.decrypt_all(rows.await?) })
+    }
+    fn scan_all(&self, ranges: Vec<Range>) -> Answer<'_, Result<Vec<Vec<Row>>, Error>> {
+        let results = self.inner.scan_all(ranges);
+        Box::pin(async move { results.await?.into_iter().map(|rows| self.decrypt_all(rows)).collect() })
+    }
+    fn put(&self, key: Key, value: Bytes, expect: Expect) -> Answer<'_, Result<Put, Error>> {
+        let value = self.encrypt(&key, value);
+        self.inner.put(key, value, expect)
+    }
+    fn put_many(&self, mut writes: Vec<Write>) -> Answer<'_, Result<(), Error>> {
+        for write in &mut writes {
+            write.value = write.value.take().map(|value| self.encrypt(&write.key, value));
+        }
+        self.inner.put_many(writes)
+    }
+    fn put_max(&self, key: Key, value: Bytes, stamp: u64) -> Answer<'_, Result<(), Error>> {
+        let value = self.encrypt(&key, value);
+        self.inner.put_max(key, value, stamp)
+    }
+    fn delete(&self, key: Key) -> Answer<'_, Result<(), Error>> {
+        self.inner.delete(key)
+    }
+    fn write_barrier(&self) -> Answer<'_, Result<Option<crate::Barrier<'_>>, Error>> {
+        self.inner.write_barrier()
+    }
+    fn sync(&self) -> Answer<'_, Result<(), Error>> {
+        self.inner.sync()
+    }
+    fn refuse_base_level(&self) -> Answer<'_, Result<(), Error>> {
+        self.inner.refuse_base_level()
+    }
+}
+
+#[deny(clippy::missing_trait_methods)]
+impl<S: Journal + ?Sized> Journal for Encrypted<S> {
+    fn fence(&self, slot: SlotId, epoch: u64) -> Answer<'_, Result<Fenced, Error>> {
+        self.inner.fence(slot, epoch)
+    }
+    fn append(&self, append: Append) -> Answer<'_, Result<Appended, Error>> {
+        self.inner.append(Append { block: self.keys.encrypt(&append.slot.0.to_be_bytes(), &append.block), ..append })
+    }
+    fn read(&self, slot: SlotId, from: u64, limit: usize) -> Answer<'_, Result<Vec<StoredBlock>, Error>> {
+        let blocks = self.inner.read(slot, from, limit);
+        let decrypt = move |StoredBlock { number, block }: StoredBlock| match self.keys.decrypt(&slot.0.to_be_bytes(), &block) {
+            Some(block) => Ok(StoredBlock { number, block }),
+            None => Err(Error::Corrupt(format!("slot {}: cannot decrypt block {number}", slot.0))),
+        };
+        Box::pin(async move { blocks.await?.into_iter().map(decrypt).collect() })
+    }
+    fn trim(&self, slot: SlotId, upto: u64) -> Answer<'_, Result<(), Error>> {
+        self.inner.trim(slot, upto)
+    }
+    fn grant(&self) -> u64 {
+        self.inner.grant()
+    }
+}

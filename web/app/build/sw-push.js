@@ -1,0 +1,57 @@
+// The service worker's notifications: one per room, showing its newest message. The build appends this file to sw.js.
+
+/** @typedef {{ type: 'message' | 'clear' | 'test', room: string, seq: number, title?: string, body?: string }} Push */
+
+const FALLBACK_TEXT = {
+  en: { message: 'New message', test: 'Notifications are working' },
+  de: { message: 'Neue Nachricht', test: 'Benachrichtigungen funktionieren' },
+  ar: { message: 'رسالة جديدة', test: 'الإشعارات تعمل' },
+};
+
+const OTHER_PAGES = /^(v1|docs|email|join|oidc|reset|setup)|^[^/?]*\./;
+
+// Each push reads the notification that the previous one showed, so they are handled one at a time.
+let pushes = Promise.resolve();
+
+self.addEventListener('push', (event) => {
+  pushes = pushes.catch(() => undefined).then(() => showPush(event.data.json()));
+  event.waitUntil(pushes);
+});
+
+self.addEventListener('notificationclick', (event) => {
+  const { room, seq } = event.notification.data;
+  event.notification.close();
+  event.waitUntil(openMessage(seq ? `r/${room}/${seq}` : ''));
+});
+
+/** @type {(push: Push) => Promise<void>} */
+async function showPush(push) {
+  const [shown] = await self.registration.getNotifications({ tag: push.room });
+  if (push.type === 'clear') {
+    if (shown && shown.data.seq <= push.seq) shown.close();
+    return;
+  }
+  // Pushes can arrive twice and out of order.
+  const earlier = shown?.data.seqs ?? [];
+  const seqs = [...new Set([...earlier, push.seq])].slice(-100);
+  const newest = shown && shown.data.seq > push.seq ? shown.data : push;
+  const title = newest.title ?? 'Hubbub';
+  await self.registration.showNotification(seqs.length > 1 ? `(${seqs.length > 99 ? '99+' : seqs.length}) ${title}` : title, {
+    body: newest.body ?? (FALLBACK_TEXT[navigator.language.slice(0, 2)] ?? FALLBACK_TEXT.en)[push.type],
+    icon: 'icon.svg',
+    tag: push.room,
+    renotify: push.type === 'test' || !earlier.includes(push.seq),
+    data: { ...newest, seqs },
+  });
+}
+
+/** @type {(path: string) => Promise<unknown>} */
+async function openMessage(path) {
+  const { scope } = self.registration;
+  const pages = await self.clients.matchAll({ type: 'window', includeUncontrolled: true });
+  // Only the chat listens for the message below. It navigates without a reload, which keeps uploads running.
+  const chat = pages.find(({ url }) => url.startsWith(scope) && !OTHER_PAGES.test(url.slice(scope.length)));
+  if (!chat) return self.clients.openWindow(scope + path);
+  if (path) chat.postMessage({ open: `/${path}` }, []);
+  return chat.focus();
+}

@@ -1,0 +1,102 @@
+// Every way to add a file to a composer: the file dialog, paste, drop, a voice note and a sticker.
+
+import type { Attachment, OutgoingMessage, RoomId } from '@hubbub/sdk';
+import { useEffect, useRef, useState, type ReactNode, type RefObject } from 'react';
+import { Icon } from '../components/Icon';
+import { Popover } from '../components/Popover';
+import { toastError } from '../rooms/useBusy';
+import { t } from '../words/features/files';
+import { MediaIcon } from './MediaIcon';
+import { Recorder } from './Recorder';
+import { useFileService } from './service';
+import { StickerPicker } from './StickerPicker';
+import { stickerFile, type Sticker } from './stickers';
+import { useDrop } from './useDrop';
+
+interface AttachMenuProps {
+  composer: string;
+  room: RoomId;
+  field: RefObject<HTMLTextAreaElement | null>;
+  /** The quoted message and the thread, for voice notes and stickers, which are sent at once. */
+  context: Partial<OutgoingMessage>;
+  /** Whether the composer may be completing an emoji name. */
+  needsEmoji: boolean;
+  onSent: () => void;
+}
+
+export function AttachMenu({ composer, room, field, context, needsEmoji, onSent }: AttachMenuProps): ReactNode {
+  const { uploads, emoji } = useFileService();
+  const input = useRef<HTMLInputElement>(null);
+  const [open, setOpen] = useState<{ view: 'menu' | 'stickers' | 'recorder'; anchor: DOMRect } | null>(null);
+  const close = (): void => setOpen((now) => (now === open ? null : now));
+  const stage = (files: File[], details?: Partial<Attachment>): void => {
+    uploads.add(files, { composer, room, details });
+    field.current?.focus();
+  };
+  const send = (file: File, details: Partial<Attachment>): void => {
+    uploads.add([file], { composer, room, details, message: { ...context, text: '' } });
+    onSent();
+  };
+  const sendSticker = (sticker: Sticker): void => {
+    close();
+    stickerFile(sticker).then((file) => send(file, { sticker: true }), toastError);
+  };
+  useDrop(input, stage);
+  useEffect(() => {
+    if (needsEmoji) emoji.load();
+  }, [emoji, needsEmoji]);
+  return (
+    <>
+      <input
+        ref={input}
+        type="file"
+        hidden
+        multiple
+        onChange={({ target }) => {
+          stage([...(target.files ?? [])]);
+          target.value = '';
+        }}
+      />
+      <button
+        type="button"
+        className="icon-btn"
+        aria-label={t('attach')}
+        aria-haspopup="dialog"
+        onClick={(event) => setOpen({ view: 'menu', anchor: event.currentTarget.getBoundingClientRect() })}
+      >
+        <Icon name="plus" />
+      </button>
+      {open?.view === 'menu' && (
+        <Popover anchor={open.anchor} label={t('attach')} onClose={close}>
+          <button
+            type="button"
+            className="menu-item"
+            onClick={() => {
+              input.current?.click();
+              close();
+            }}
+          >
+            <Icon name="file" />
+            {t('chooseFiles')}
+          </button>
+          <button type="button" className="menu-item" onClick={() => setOpen({ ...open, view: 'recorder' })}>
+            <MediaIcon name="microphone" />
+            {t('voiceNote')}
+          </button>
+          <button type="button" className="menu-item" onClick={() => setOpen({ ...open, view: 'stickers' })}>
+            <MediaIcon name="sticker" />
+            {t('sticker')}
+          </button>
+        </Popover>
+      )}
+      {open?.view === 'stickers' && (
+        <Popover anchor={open.anchor} label={t('sticker')} onClose={close}>
+          <StickerPicker onPick={sendSticker} />
+        </Popover>
+      )}
+      {open?.view === 'recorder' && (
+        <Recorder onClose={close} onRecorded={({ file, details }, now) => (now ? send(file, details) : stage([file], details))} />
+      )}
+    </>
+  );
+}

@@ -1,0 +1,59 @@
+// A file as one line, with links to open and to download it.
+
+import type { Attachment, FileInfo } from '@hubbub/sdk';
+import type { ReactNode } from 'react';
+import { Icon } from '../components/Icon';
+import { t } from '../words/features/files';
+import { formatSize } from './format';
+import { MediaIcon } from './MediaIcon';
+import { useFile, useStableSource } from './useFile';
+
+interface FileCardProps {
+  attachment: Attachment;
+  detail?: ReactNode;
+  /** Replaces opening the file in a new tab. */
+  onOpen?: () => void;
+  /** Replaces the download button. */
+  children?: ReactNode;
+}
+
+export function FileCard({ attachment, detail, onOpen, children }: FileCardProps): ReactNode {
+  const info = useFile(attachment.id);
+  const { src, failed, onError } = useStableSource(info?.preview_url);
+  // The sender wrote the attachment's fields; the server's are the true ones.
+  const { name, size } = info?.attachment ?? attachment;
+  const content = (
+    <>
+      <span className="file-icon">{src && !failed ? <img alt="" loading="lazy" src={src} onError={onError} /> : <Icon name="file" />}</span>
+      <span className="file-text">
+        <bdi title={name}>{name}</bdi>
+        <small>
+          {info === null ? t('gone') : formatSize(size)}
+          {detail}
+        </small>
+      </span>
+    </>
+  );
+  return (
+    <div className="file-card">
+      {onOpen ? (
+        <button type="button" className="file-link" onClick={onOpen}>
+          {content}
+        </button>
+      ) : (
+        <a className="file-link" href={info?.url} target="_blank" rel="noopener noreferrer">
+          {content}
+        </a>
+      )}
+      {children ?? (info && <DownloadLink info={info} />)}
+    </div>
+  );
+}
+
+export function DownloadLink({ info }: { info: FileInfo }): ReactNode {
+  return (
+    <a className="icon-btn" href={`${info.url}&download=true`} download aria-label={t('download', { name: info.attachment.name })}>
+      <MediaIcon name="download" />
+    </a>
+  );
+}

@@ -1,0 +1,103 @@
+// The full-screen viewer for images, video and audio. It is mounted outside the message list, whose rows come and go.
+
+import type { Attachment, FileInfo } from '@hubbub/sdk';
+import { useEffect, useRef, useState, type KeyboardEvent, type ReactNode } from 'react';
+import { create } from 'zustand';
+import { Icon } from '../components/Icon';
+import { say } from '../words';
+import { t } from '../words/features/files';
+import { DownloadLink } from './FileCard';
+import { formatSize } from './format';
+import { useFile, useStableSource } from './useFile';
+
+const useViewer = create<{ items: Attachment[]; index: number }>(() => ({ items: [], index: 0 }));
+const closeViewer = (): void => useViewer.setState({ items: [] });
+const showModal = (dialog: HTMLDialogElement | null): void => dialog?.showModal();
+
+export const isVideo = (attachment: Attachment): boolean => attachment.content_type.startsWith('video/');
+export const isViewable = ({ content_type, width }: Attachment): boolean => /^(video|audio)\//.test(content_type) || Boolean(width);
+
+export function openViewer(items: Attachment[], first: Attachment): void {
+  useViewer.setState(items.includes(first) ? { items, index: items.indexOf(first) } : { items: [first], index: 0 });
+}
+
+export function Viewer(): ReactNode {
+  const { items, index } = useViewer();
+  useEffect(() => closeViewer, []);
+  const step = (by: number): void => useViewer.setState({ index: (index + by + items.length) % items.length });
+  return items[index] && <ViewerDialog attachment={items[index]} onStep={items.length > 1 ? step : null} />;
+}
+
+function ViewerDialog({ attachment, onStep }: { attachment: Attachment; onStep: ((by: number) => void) | null }): ReactNode {
+  const info = useFile(attachment.id);
+  const { name, size, content_type } = info?.attachment ?? attachment;
+  const Content = content_type.startsWith('image/') ? FullImage : Player;
+  const onKeyDown = ({ key, target }: KeyboardEvent): void => {
+    if (target instanceof HTMLMediaElement || (key !== 'ArrowLeft' && key !== 'ArrowRight')) return;
+    onStep?.((key === 'ArrowRight') === (document.dir === 'rtl') ? -1 : 1);
+  };
+  return (
+    <dialog ref={showModal} className="viewer" aria-label={name} onClose={closeViewer} onKeyDown={onKeyDown}>
+      <form method="dialog">
+        <span className="file-text">
+          <bdi>{name}</bdi>
+          <small>{formatSize(size)}</small>
+        </span>
+        {onStep && (
+          <button type="button" className="icon-btn" aria-label={t('previous')} onClick={() => onStep(-1)}>
+            <Icon name="back" />
+          </button>
+        )}
+        {onStep && (
+          <button type="button" className="icon-btn viewer-next" aria-label={t('next')} onClick={() => onStep(1)}>
+            <Icon name="back" />
+          </button>
+        )}
+        {info && <DownloadLink info={info} />}
+        <button type="submit" className="icon-btn" aria-label={say('close')}>
+          <Icon name="close" />
+        </button>
+      </form>
+      <div
+        className="viewer-stage"
+        onClick={({ target, currentTarget }) => target === currentTarget && currentTarget.closest('dialog')?.close()}
+      >
+        {info ? <Content key={attachment.id} info={info} /> : <p role="status">{info === null ? t('gone') : say('loading')}</p>}
+      </div>
+    </dialog>
+  );
+}
+
+function FullImage({ info }: { info: FileInfo }): ReactNode {
+  const { src, onError } = useStableSource(info.url);
+  const [zoomed, setZoomed] = useState(false);
+  return (
+    <button type="button" aria-label={t('zoom')} aria-pressed={zoomed} onClick={() => setZoomed(!zoomed)}>
+      <img alt="" src={src} onError={onError} />
+    </button>
+  );
+}
+
+function Player({ info }: { info: FileInfo }): ReactNode {
+  const { src, failed, onError } = useStableSource(info.web_url ?? info.url);
+  // Playback continues from here after an expired link is replaced.
+  const position = useRef(0);
+  const Media = isVideo(info.attachment) ? 'video' : 'audio';
+  if (failed) return <p role="alert">{t('cannotPlay')}</p>;
+  return (
+    <Media
+      key={src}
+      src={src}
+      controls
+      autoPlay
+      playsInline
+      onError={onError}
+      onLoadedMetadata={({ currentTarget }) => {
+        if (position.current) currentTarget.currentTime = position.current;
+      }}
+      onTimeUpdate={({ currentTarget }) => {
+        position.current = currentTarget.currentTime;
+      }}
+    />
+  );
+}

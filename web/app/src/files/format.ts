@@ -1,0 +1,35 @@
+// Sizes, durations and upload errors as text.
+
+import { spoken } from '../words';
+import { sentence } from '../words/errors';
+import { t } from '../words/features/files';
+
+export const IMAGE_TYPES = 'image/jpeg,image/png,image/webp,image/gif';
+
+const UNITS = ['byte', 'kilobyte', 'megabyte', 'gigabyte', 'terabyte'];
+
+export function formatSize(bytes: number): string {
+  const power = Math.min(Math.floor(Math.log10(Math.max(bytes, 1)) / 3), UNITS.length - 1);
+  const { locale } = spoken().number.resolvedOptions();
+  return (bytes / 1000 ** power).toLocaleString(locale, {
+    style: 'unit',
+    unit: UNITS[power],
+    unitDisplay: power ? 'short' : 'long',
+    maximumFractionDigits: 1,
+  });
+}
+
+export const formatDuration = (ms: number): string => `${Math.floor(ms / 60_000)}:${String(Math.floor(ms / 1000) % 60).padStart(2, '0')}`;
+
+export function uploadError(error: unknown): string {
+  if (error instanceof DOMException) return t('unreadable');
+  const detail = sentence({ message: error instanceof Error ? error.message : '' });
+  const interrupted = t('interrupted');
+  return sentence(error, {
+    too_long: `${t('tooLarge')} ${detail}`,
+    forbidden: detail,
+    read_only: t('diskFull'),
+    offline: interrupted,
+    unavailable: interrupted,
+  });
+}

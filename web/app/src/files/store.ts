@@ -1,0 +1,44 @@
+// The state of uploads, pictures and custom emoji. Only this file and `slots.tsx` are part of the first load.
+
+import type { Attachment, CustomEmoji, FileId, OutgoingMessage, RoomId } from '@hubbub/sdk';
+import { create } from 'zustand';
+
+export interface Upload {
+  key: number;
+  /** The draft key of the composer that shows it. */
+  composer: string;
+  room: RoomId;
+  file: File;
+  /** What only the sender knows, such as a waveform. */
+  details?: Partial<Attachment>;
+  /** Set once the user has sent. Uploads that share this object become one message. */
+  message?: OutgoingMessage;
+  id?: FileId;
+  storedBytes: number;
+  running?: AbortController;
+  attachment?: Attachment;
+  error?: string;
+}
+
+interface FilesState {
+  uploads: readonly Upload[];
+  /** Links by `users/<id>` and `rooms/<id>`. */
+  pictures: Readonly<Record<string, string | undefined>>;
+  /** The emoji and stickers of all the user's workspaces, those of the current one first. */
+  emoji: readonly CustomEmoji[];
+}
+
+export const useFiles = create<FilesState>(() => ({ uploads: [], pictures: {}, emoji: [] }));
+
+export const isStaged = (upload: Upload, composer: string): boolean => upload.composer === composer && !upload.message;
+
+/** Sends the message with the composer's files as soon as they are uploaded. */
+export function sendWithFiles(composer: string, message: OutgoingMessage): void {
+  useFiles.setState(({ uploads }) => ({
+    uploads: uploads.map((upload) => (isStaged(upload, composer) ? { ...upload, message } : upload)),
+  }));
+}
+
+/** Whether the text is only the list of file names that the server gives a message without a caption. */
+export const isFallbackText = ({ attachments = [] }: { attachments?: Attachment[] }, text: string): boolean =>
+  !text || text === attachments.map(({ name }) => name.replace(/[<>]/g, '')).join('\n');

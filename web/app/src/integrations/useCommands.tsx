@@ -1,0 +1,74 @@
+// Slash commands in the composer. Text that names no command, such as a path, is sent as a message.
+// This is part of the first load, so it calls the two routes without the SDK's integration classes.
+
+import { uuidv7, type RoomId, type SlashCommand, type SlashCommandResult, type SlashCommands, type Thread } from '@hubbub/sdk';
+import { useCallback, useEffect, useRef, useState, type ReactNode } from 'react';
+import { Icon } from '../components/Icon';
+import { Text } from '../markdown/Text';
+import { useEngine } from '../model/use';
+import { say } from '../words';
+import { sentence } from '../words/errors';
+import { t } from '../words/features/commands';
+
+interface Commands {
+  available: readonly SlashCommand[];
+  /** Returns false if the text cannot be a command. Otherwise it calls `onRun` or `onUnknown`, or shows an error and keeps the text. */
+  intercept: (text: string, onRun: () => void, onUnknown: () => void) => boolean;
+  /** The progress, private response or error of the last command. */
+  notice: ReactNode;
+}
+
+const NONE: SlashCommand[] = [];
+
+/** `active`: the composer holds a new message that starts with a slash. */
+export function useCommands(room: RoomId, thread: Thread | undefined, active: boolean): Commands {
+  const { ask } = useEngine().client.auth;
+  const [list, setList] = useState<SlashCommand[] | null>(null);
+  const [notice, setNotice] = useState('');
+  const attempt = useRef({ text: '', key: '', running: false });
+  const load = useCallback(() => ask<SlashCommands>('/v1/commands').then(({ commands }) => commands), [ask]);
+  useEffect(() => {
+    if (active) load().then(setList, () => undefined);
+  }, [active, load]);
+
+  const intercept: Commands['intercept'] = (text, onRun, onUnknown) => {
+    const [, name, rest] = /^\/([\p{L}\p{M}\p{N}_-]+)(?:\s+(.*))?$/su.exec(text) ?? [];
+    if (!active || !name) return false;
+    if (attempt.current.running) return true;
+    // Sending the same text after a failure is a retry, and keeps its idempotency key.
+    attempt.current = { text, key: attempt.current.text === text ? attempt.current.key : uuidv7(), running: true };
+    const command = name.toLowerCase();
+    const run = async (): Promise<void> => {
+      if (!(list ?? (await load())).some((known) => known.name === command)) return onUnknown();
+      setNotice(t('running', { command }));
+      const result = await ask<SlashCommandResult>(`/v1/rooms/${room}/commands`, {
+        method: 'POST',
+        body: { command, text: rest, thread },
+        key: attempt.current.key,
+      });
+      attempt.current.text = '';
+      setNotice(result.text ?? '');
+      onRun();
+    };
+    void run()
+      .catch((error: unknown) => setNotice(sentence(error, { unavailable: t('failed', { command }) })))
+      .finally(() => (attempt.current.running = false));
+    return true;
+  };
+
+  return {
+    available: (active && list) || NONE,
+    intercept,
+    notice: notice && (
+      <div role="status" className="flex items-start gap-2 border-b border-line py-1.5 ps-3 pe-1">
+        <div className="max-h-[40dvh] min-w-0 flex-1 overflow-y-auto">
+          <p className="text-xs text-ink-2">{t('private')}</p>
+          <Text text={notice} imported={false} me="" />
+        </div>
+        <button type="button" className="icon-btn" aria-label={say('close')} onClick={() => setNotice('')}>
+          <Icon name="close" size={18} />
+        </button>
+      </div>
+    ),
+  };
+}

@@ -1,0 +1,43 @@
+// What the room's timeline needs to know about threads. The screens in `threads/` load later and fill the store.
+
+import { indexAt, messageOf, unreadOf, type Event, type Room, type ThreadSummary } from '@hubbub/sdk';
+import { create } from 'zustand';
+
+/** Both are keyed by `threadKey`. */
+interface ThreadState {
+  summaries: Readonly<Record<string, ThreadSummary>>;
+  unread: Readonly<Record<string, number>>;
+}
+
+export const useThreads = create<ThreadState>(() => ({ summaries: {}, unread: {} }));
+export const threadKey = (room: string, root: number): string => `${room}/${root}`;
+
+/** The root of a reply that was sent only to its thread. */
+export function threadOnlyRoot(event: Event): number | undefined {
+  const thread = messageOf(event)?.thread;
+  return thread?.broadcast ? undefined : thread?.root;
+}
+
+/** A reply stays in the timeline if its root is known to be gone, because nothing else would lead to it. */
+export function isHiddenReply(event: Event, events: readonly Event[]): boolean {
+  const root = threadOnlyRoot(event);
+  if (root === undefined) return false;
+  const found = events[indexAt({ from: 0, events }, root)];
+  return !found || root < events[0]!.seq || (found.seq === root && messageOf(found) !== null);
+}
+
+const counted = new WeakMap<Room, number>();
+
+/** The room's unread count without the loaded thread replies. In a direct room every message counts. */
+export function timelineUnread(room: Room): number {
+  const { state, log } = room;
+  const all = unreadOf(state, log);
+  if (all === 0 || state.kind === 'direct' || state.unread_from != null) return all;
+  const replies =
+    counted.get(room) ??
+    log.spans
+      .flatMap((span) => span.events.slice(indexAt(span, state.read_seq + 1)))
+      .filter((event) => threadOnlyRoot(event) && !state.mentions?.includes(event.seq)).length;
+  counted.set(room, replies);
+  return Math.max(0, all - replies);
+}

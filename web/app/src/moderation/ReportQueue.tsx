@@ -1,0 +1,133 @@
+// A scope's reports, each with the conversation around the message.
+
+import {
+  ModerationApi,
+  type ContextMessage,
+  type MessageReport,
+  type ModerationRule,
+  type ModerationScope,
+  type ReportOutcome,
+} from '@hubbub/sdk';
+import { useState, type ReactNode } from 'react';
+import { ErrorText } from '../components/Form';
+import { Badge, List, Pending } from '../components/List';
+import { PersonName } from '../components/PersonName';
+import { useApi } from '../model/api';
+import { agoOf } from '../model/times';
+import { useLoad } from '../model/useLoad';
+import { useBusy } from '../rooms/useBusy';
+import { t as common } from '../words/features/moderation';
+import { t } from '../words/features/moderation-admin';
+import { SanctionDialog } from './dialogs';
+import { SourceText } from './SourceText';
+import { usePages } from './usePages';
+
+export function ReportQueue({ scope, resolved }: { scope: ModerationScope; resolved: boolean }): ReactNode {
+  const api = useApi(ModerationApi);
+  const { first, pages, more } = usePages(`${scope} ${resolved}`, (cursor) => api.reports(scope, { resolved, cursor, limit: 10 }));
+  const rules = useLoad(scope, () => api.rules(scope));
+  return (
+    <>
+      <div className="flex items-center justify-between gap-2 text-sm text-ink-2">
+        <span>{first.data && t('reports.open', { total: first.data.open })}</span>
+        <button type="button" className="btn btn-quiet" onClick={first.reload}>
+          {t('refresh')}
+        </button>
+      </div>
+      <List source={first} items={pages.flatMap((page) => page.reports)} empty={t('reports.empty')} onMore={more}>
+        {(report) => <ReportCard key={report.id} report={report} rules={rules.data ?? []} onResolved={first.reload} />}
+      </List>
+    </>
+  );
+}
+
+function ReportCard({ report, rules, onResolved }: { report: MessageReport; rules: ModerationRule[]; onResolved: () => void }): ReactNode {
+  const api = useApi(ModerationApi);
+  const context = useLoad(report.id, () => api.reportContext(report.id));
+  const [sanctioning, setSanctioning] = useState(false);
+  const { busy, error, run } = useBusy();
+  const { resolution, workspace } = report;
+  const exists = context.data?.messages.some(({ seq }) => seq === report.seq);
+  const resolveButton = (outcome: ReportOutcome): ReactNode => (
+    <button
+      type="button"
+      className={`btn btn-quiet ${outcome === 'deleted' ? 'text-danger' : ''}`}
+      disabled={busy}
+      onClick={() => void run(() => api.resolveReport(report.id, outcome).then(onResolved))}
+    >
+      {t(`resolve.${outcome}`)}
+    </button>
+  );
+  return (
+    <li className="space-y-3 p-4 wrap-anywhere">
+      <div className="flex flex-wrap items-baseline gap-x-2">
+        <h2 className="font-semibold">
+          <PersonName id={report.author} />
+        </h2>
+        <span className="text-sm text-ink-2">
+          <bdi>{context.data && (context.data.room_name || t('reports.private'))}</bdi> · {agoOf(report.created_at)}
+        </span>
+      </div>
+      <div className="flex flex-wrap gap-2 text-sm text-ink-2">
+        {report.reporters.map(({ user, category }) => (
+          <span key={user}>
+            <Badge warning>{common(`category.${category}`)}</Badge> <PersonName id={user} />
+          </span>
+        ))}
+        {report.rules.map((id) => (
+          <span key={id}>
+            <Badge warning>{t('rule')}</Badge> <bdi>{rules.find((rule) => rule.id === id)?.name}</bdi>
+          </span>
+        ))}
+      </div>
+      {context.data ? (
+        <div className="overflow-hidden rounded-lg border border-line text-sm">
+          {context.data.messages.map((message) => (
+            <Line key={message.seq} message={message} reported={message.seq === report.seq} />
+          ))}
+          {!exists && <p className="px-3 py-2 text-ink-2 italic">{t('reports.gone')}</p>}
+        </div>
+      ) : (
+        <Pending source={context} />
+      )}
+      <ErrorText>{error}</ErrorText>
+      {resolution && (
+        <p className="text-sm text-ink-2">
+          <Badge>{t(`outcome.${resolution.outcome}`)}</Badge> <PersonName id={resolution.by} /> · {agoOf(resolution.at)}
+        </p>
+      )}
+      <div className="flex flex-wrap gap-2">
+        <button type="button" className="btn btn-quiet" onClick={() => setSanctioning(true)}>
+          {common('sanction')}
+        </button>
+        {!resolution && (
+          <>
+            {resolveButton('dismissed')}
+            {resolveButton('handled')}
+            {exists && resolveButton('deleted')}
+          </>
+        )}
+      </div>
+      {sanctioning && (
+        <SanctionDialog
+          user={report.author}
+          reaches={[{ level: workspace ? 'workspace' : 'server', scope: workspace ?? 'server' }]}
+          onClose={() => setSanctioning(false)}
+        />
+      )}
+    </li>
+  );
+}
+
+function Line({ message: { user, text, original, files }, reported }: { message: ContextMessage; reported: boolean }): ReactNode {
+  return (
+    <div
+      aria-current={reported || undefined}
+      className={`border-s-3 px-3 py-1 ${reported ? 'border-loud bg-loud-soft' : 'border-transparent text-ink-2'}`}
+    >
+      <SourceText user={user} text={text} />
+      {original !== undefined && <p className="text-xs">{t('reports.original', { text: original })}</p>}
+      {files.length > 0 && <p className="text-xs">{t('reports.files', { names: files.join(', ') })}</p>}
+    </div>
+  );
+}

@@ -1,0 +1,57 @@
+// The timeouts and bans in force in a scope.
+
+import { ModerationApi, type ModerationScope, type Sanction } from '@hubbub/sdk';
+import type { ReactNode } from 'react';
+import { Avatar } from '../components/Avatar';
+import { Badge, List, Row } from '../components/List';
+import { useApi } from '../model/api';
+import { exactOf } from '../model/times';
+import { usePerson } from '../model/use';
+import { useLoad } from '../model/useLoad';
+import { toastError } from '../rooms/useBusy';
+import { t } from '../words/features/moderation';
+import { RoomLabel } from './RoomLabel';
+
+export function Sanctions({ scope }: { scope: ModerationScope }): ReactNode {
+  const api = useApi(ModerationApi);
+  const sanctions = useLoad(scope, () => api.sanctions(scope));
+  const lift = ({ channel, user }: Sanction): void =>
+    void api
+      .liftSanction(channel ?? scope, user)
+      .catch(toastError)
+      .then(sanctions.reload);
+  return (
+    <List source={sanctions} items={sanctions.data ?? []} empty={t('sanctions.empty')}>
+      {(sanction) => <SanctionRow key={sanction.user + (sanction.channel ?? '')} sanction={sanction} onLift={() => lift(sanction)} />}
+    </List>
+  );
+}
+
+function SanctionRow({ sanction: { user, kind, channel, until, reason }, onLift }: { sanction: Sanction; onLift: () => void }): ReactNode {
+  return (
+    <Row
+      icon={<Avatar id={user} size={36} />}
+      title={usePerson(user)}
+      badges={
+        <>
+          <Badge warning={kind === 'ban'}>{t(`${kind}.badge`)}</Badge>
+          {channel && (
+            <span className="text-sm text-ink-2">
+              <RoomLabel room={channel} />
+            </span>
+          )}
+        </>
+      }
+      detail={
+        <>
+          {until && <span className="block">{t('until', { time: exactOf(until) })}</span>}
+          <bdi>{reason}</bdi>
+        </>
+      }
+    >
+      <button type="button" className="btn btn-quiet" onClick={onLift}>
+        {t('lift')}
+      </button>
+    </Row>
+  );
+}

@@ -1,0 +1,161 @@
+// The dialogs for reporting, blocking, sanctioning and bulk deletion.
+
+import { ModerationApi, type ModerationScope, type ReportCategory, type RoomId, type RoomState, type UserId } from '@hubbub/sdk';
+import { useState, type ReactNode } from 'react';
+import { Dialog } from '../components/Dialog';
+import { ErrorText, Field, Notice, SelectField, submitted } from '../components/Form';
+import { useApi } from '../model/api';
+import { toast } from '../model/state';
+import { usePerson } from '../model/use';
+import { useBusy } from '../rooms/useBusy';
+import { say } from '../words';
+import { t } from '../words/features/moderation';
+import { useSetBlocked } from './Blocked';
+import { DurationOptions, TIMEOUTS } from './Duration';
+
+type FieldValue = (name: string) => string;
+type Close = () => void;
+
+/** Where a sanction can apply. */
+export interface Reach {
+  level: 'channel' | 'workspace' | 'server';
+  scope: ModerationScope;
+}
+
+const CATEGORIES: readonly ReportCategory[] = ['spam', 'harassment', 'inappropriate', 'other'];
+
+export function FormDialog({
+  title,
+  hint,
+  action,
+  wide,
+  onSubmit,
+  onClose,
+  children,
+}: {
+  title: string;
+  hint?: string;
+  action: string;
+  wide?: boolean;
+  onSubmit: (value: FieldValue) => Promise<unknown>;
+  onClose: Close;
+  children?: ReactNode;
+}): ReactNode {
+  const { busy, error, run } = useBusy();
+  return (
+    <Dialog title={title} hint={hint} wide={wide} top={wide} onClose={onClose}>
+      <form
+        className="space-y-4"
+        onSubmit={(event) => {
+          const value = submitted(event);
+          void run(() => onSubmit(value).then(onClose));
+        }}
+      >
+        {children}
+        <ErrorText>{error}</ErrorText>
+        <div className="flex flex-wrap justify-end gap-2">
+          <button type="button" className="btn btn-quiet" onClick={onClose}>
+            {say('form.cancel')}
+          </button>
+          <button type="submit" className="btn btn-accent" disabled={busy}>
+            {action}
+          </button>
+        </div>
+      </form>
+    </Dialog>
+  );
+}
+
+export function ReportDialog({ room, seq, onClose }: { room: RoomState; seq: number; onClose: Close }): ReactNode {
+  const api = useApi(ModerationApi);
+  const send = async (value: FieldValue): Promise<void> => {
+    await api.report({ room: room.room, seq, category: value('category') as ReportCategory, escalate: value('to') === 'server' });
+    toast(t('report.sent'));
+  };
+  return (
+    <FormDialog title={t('report')} action={t('report.send')} onSubmit={send} onClose={onClose}>
+      <SelectField data-first name="category" label={t('reason')}>
+        {CATEGORIES.map((category) => (
+          <option key={category} value={category}>
+            {t(`category.${category}`)}
+          </option>
+        ))}
+      </SelectField>
+      <SelectField name="to" label={t('report.to')} hint={t('report.text')}>
+        {room.kind === 'channel' && <option value="workspace">{t('report.moderators')}</option>}
+        <option value="server">{t('report.admins')}</option>
+      </SelectField>
+    </FormDialog>
+  );
+}
+
+export function BlockDialog({ user, onClose }: { user: UserId; onClose: Close }): ReactNode {
+  const setBlocked = useSetBlocked();
+  return (
+    <FormDialog
+      title={t('block.title', { name: usePerson(user) })}
+      hint={t('block.text')}
+      action={t('block')}
+      onSubmit={() => setBlocked(user, true)}
+      onClose={onClose}
+    />
+  );
+}
+
+export function SanctionDialog({ user, reaches, onClose }: { user: UserId; reaches: readonly Reach[]; onClose: Close }): ReactNode {
+  const api = useApi(ModerationApi);
+  const name = usePerson(user);
+  const [kind, setKind] = useState<'timeout' | 'ban'>('timeout');
+  const apply = async (value: FieldValue): Promise<void> => {
+    await api.sanction(value('scope'), user, { kind, seconds: Number(value('seconds')) || undefined, reason: value('reason').trim() });
+    toast(t(`${kind}.done`, { name }));
+  };
+  return (
+    <FormDialog title={t('sanction')} hint={name} action={t(kind)} onSubmit={apply} onClose={onClose}>
+      <SelectField
+        data-first
+        label={t('action')}
+        hint={t(`${kind}.text`)}
+        value={kind}
+        onChange={(event) => setKind(event.target.value as typeof kind)}
+      >
+        <option value="timeout">{t('timeout')}</option>
+        <option value="ban">{t('ban')}</option>
+      </SelectField>
+      <SelectField name="scope" label={t('reach')}>
+        {reaches.map(({ level, scope }) => (
+          <option key={level} value={scope}>
+            {t(`reach.${level}`)}
+          </option>
+        ))}
+      </SelectField>
+      {kind === 'timeout' && (
+        <SelectField name="seconds" label={t('duration')} defaultValue={3600}>
+          <DurationOptions seconds={TIMEOUTS} />
+        </SelectField>
+      )}
+      <Field name="reason" label={t('reason')} hint={t('reason.hint')} autoComplete="off" />
+    </FormDialog>
+  );
+}
+
+export function BulkDeleteDialog({ room, user, onClose }: { room: RoomId; user: UserId; onClose: Close }): ReactNode {
+  const api = useApi(ModerationApi);
+  const name = usePerson(user);
+  const [progress, setProgress] = useState<number | null>(null);
+  const remove = async (value: FieldValue): Promise<void> => {
+    const seconds = Number(value('seconds'));
+    const request = { user, since: seconds ? Date.now() - seconds * 1000 : undefined, reason: value('reason').trim() || undefined };
+    toast(t('bulk.done', { total: await api.bulkDelete(room, request, setProgress) }));
+  };
+  return (
+    <FormDialog title={t('bulk')} hint={t('bulk.text', { name })} action={say('delete')} onSubmit={remove} onClose={onClose}>
+      <SelectField data-first name="seconds" label={t('bulk.period')}>
+        <DurationOptions seconds={[3600, 86_400, 7 * 86_400]} />
+        <option value={0}>{t('bulk.all')}</option>
+      </SelectField>
+      <Field name="reason" label={t('reason')} autoComplete="off" />
+      {progress !== null && <Notice>{t('bulk.done', { total: progress })}</Notice>}
+    </FormDialog>
+  );
+}

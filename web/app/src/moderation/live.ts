@@ -1,0 +1,38 @@
+// The moderation state that every room needs. It is part of the first load, so it does not import `ModerationApi`.
+
+import { SYSTEM_USER, type BlockedUsers, type UserId } from '@hubbub/sdk';
+import { useEffect, useEffectEvent } from 'react';
+import { setApp, useApp } from '../model/state';
+import { useEngine } from '../model/use';
+
+/** Fetches `path` at each connection, at each server signal of this kind, and when `version` changes. */
+export function useLive(path: string, kind: string, onValue: (value: never) => void, version?: unknown): void {
+  const { client } = useEngine();
+  const connected = useApp((state) => state.connection === 'open');
+  const receive = useEffectEvent(onValue);
+  useEffect(() => {
+    if (!connected) return undefined;
+    let latest = 0;
+    const load = (): void => {
+      const request = ++latest;
+      client.auth.ask<never>(path).then(
+        (value) => request === latest && receive(value),
+        () => undefined,
+      );
+    };
+    load();
+    const stop = client.on('said', (said) => {
+      if ('signal' in said && said.signal.user === SYSTEM_USER && said.signal.kind === kind) load();
+    });
+    return () => {
+      latest++;
+      stop();
+    };
+  }, [client, connected, path, kind, version]);
+}
+
+export function useBlockSync(): void {
+  useLive('/v1/me/blocks', 'blocks', ({ users }: BlockedUsers) => setApp({ blocked: new Set(users) }));
+}
+
+export const useIsBlocked = (user: UserId | null | undefined): boolean => useApp((state) => state.blocked.has(user ?? ''));

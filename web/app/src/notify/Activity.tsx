@@ -1,0 +1,102 @@
+// The activity inbox. Opening the full list marks it as read.
+
+import { NotificationsApi, type ActivityItem, type ActivityKind, type ActivityPage } from '@hubbub/sdk';
+import { useEffect, useEffectEvent, useRef, type ReactNode } from 'react';
+import { Link } from 'wouter';
+import { Avatar } from '../components/Avatar';
+import { Badge, List } from '../components/List';
+import { TabbedPage } from '../components/TabbedPage';
+import { useApi } from '../model/api';
+import { roomName } from '../model/names';
+import { useUnreadActivity } from '../model/roomPreferences';
+import { useApp } from '../model/state';
+import { briefOf } from '../model/times';
+import { usePerson } from '../model/use';
+import { useLoad } from '../model/useLoad';
+import { say } from '../words';
+import { t } from '../words/features/notify';
+
+const PAGE_SIZE = 50;
+
+export default function Activity({ page = 'all' }: { page?: string }): ReactNode {
+  const tabs = ([undefined, 'mention', 'reply', 'reaction'] as const).map((kind) => ({
+    path: kind ?? 'all',
+    title: t(`activity.${kind ?? 'all'}`),
+    content: <Entries kind={kind} />,
+  }));
+  return <TabbedPage title={say('notify.activity')} base="/activity" tabs={tabs} current={page} />;
+}
+
+function Entries({ kind }: { kind?: ActivityKind }): ReactNode {
+  const api = useApi(NotificationsApi);
+  const wanted = useRef(PAGE_SIZE);
+  // Entries stay marked as new until the user leaves the page.
+  const wereUnread = useRef(new Set<number>());
+  const source = useLoad('activity', async (): Promise<ActivityPage> => {
+    const { items, cursor } = await loadAtLeast(api, kind, wanted.current);
+    for (const { at, unread } of items) if (unread) wereUnread.current.add(at);
+    if (!kind && items[0] && items.some(({ unread }) => unread) && !document.hidden)
+      api.markActivityRead(items[0].at).catch(() => undefined);
+    return { cursor, items: items.map((item) => ({ ...item, unread: wereUnread.current.has(item.at) })) };
+  });
+  const refresh = useEffectEvent(() => {
+    if (useUnreadActivity.getState().count > 0) source.reload();
+  });
+  useEffect(() => {
+    const listener = (): void => refresh();
+    const stop = useUnreadActivity.subscribe(listener);
+    addEventListener('focus', listener);
+    return () => {
+      stop();
+      removeEventListener('focus', listener);
+    };
+  }, []);
+  const more = (): void => {
+    wanted.current = (source.data?.items.length ?? 0) + PAGE_SIZE;
+    source.reload();
+  };
+  return (
+    <List source={source} items={source.data?.items ?? []} empty={t('activity.empty')} onMore={source.data?.cursor ? more : undefined}>
+      {(item) => <Entry key={`${item.room} ${item.at}`} item={item} />}
+    </List>
+  );
+}
+
+async function loadAtLeast(api: NotificationsApi, kind: ActivityKind | undefined, count: number): Promise<ActivityPage> {
+  const all = await api.activity({ kind });
+  while (all.cursor && all.items.length < count) {
+    const page = await api.activity({ kind, cursor: all.cursor });
+    all.items.push(...page.items);
+    all.cursor = page.cursor;
+  }
+  return all;
+}
+
+function Entry({ item }: { item: ActivityItem }): ReactNode {
+  const name = usePerson(item.actor);
+  const place = useApp(({ rooms, people, members, me }) => {
+    const room = rooms[item.room];
+    if (!room || room.state.kind === 'direct') return '';
+    return `${room.state.kind === 'channel' ? '#' : ''}${roomName(room, people, members[item.room], me)}`;
+  });
+  return (
+    <li>
+      <Link href={`/r/${item.room}/${item.seq}`} className="flex items-start gap-3 rounded-xl p-3 hover:bg-hover">
+        <Avatar id={item.actor} />
+        <div className="min-w-0 flex-1">
+          <div className="flex flex-wrap items-center gap-x-2 text-sm">
+            <span className="font-semibold wrap-anywhere">
+              {item.kind === 'reaction' ? t('entry.reaction', { name, emoji: item.emoji ?? '' }) : t(`entry.${item.kind}`, { name })}
+            </span>
+            <bdi className="truncate text-ink-2">{place}</bdi>
+            {item.unread && <Badge warning>{t('entry.new')}</Badge>}
+            <time className="ms-auto text-xs text-ink-2">{briefOf(item.at)}</time>
+          </div>
+          <p className="line-clamp-3 wrap-anywhere text-ink-2">
+            <bdi>{item.preview}</bdi>
+          </p>
+        </div>
+      </Link>
+    </li>
+  );
+}

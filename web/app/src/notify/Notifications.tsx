@@ -1,0 +1,33 @@
+// Runs notifications while the chat is open, and offers to turn them on once a mention or direct message is waiting.
+
+import { NotificationsApi } from '@hubbub/sdk';
+import { lazy, Suspense, useEffect, useState, type ReactNode } from 'react';
+import { useLocation } from 'wouter';
+import { useApi } from '../model/api';
+import { useEngine, useMarks } from '../model/use';
+import { reportAttention } from './attention';
+import { isUndecided, usePush } from './browserPush';
+import { startSync } from './sync';
+
+const Offer = lazy(() => import('./Offer').catch(() => ({ default: (): ReactNode => null })));
+
+export default function Notifications(): ReactNode {
+  const { client } = useEngine();
+  const api = useApi(NotificationsApi);
+  const [, go] = useLocation();
+  const hasDevices = usePush(({ devices }) => devices > 0);
+  const { mentions } = useMarks();
+  const [offered, setOffered] = useState(false);
+  if (!offered && mentions > 0 && isUndecided()) setOffered(true);
+
+  useEffect(() => startSync(client, api), [client, api]);
+  useEffect(() => (hasDevices ? reportAttention(api) : undefined), [api, hasDevices]);
+  useEffect(() => {
+    const open = ({ data }: MessageEvent<{ open?: string }>): void => {
+      if (data.open) go(data.open);
+    };
+    navigator.serviceWorker?.addEventListener('message', open);
+    return () => navigator.serviceWorker?.removeEventListener('message', open);
+  }, [go]);
+  return <Suspense>{offered && <Offer />}</Suspense>;
+}

@@ -1,0 +1,70 @@
+// Keeps preferences, the activity count and displayed notifications in step with the server.
+
+import { SYSTEM_USER, type Client, type NotificationsApi } from '@hubbub/sdk';
+import { useUnreadActivity } from '../model/roomPreferences';
+import { getApp, useApp } from '../model/state';
+import { closeNotifications, dropSubscription, refreshPush, usePush } from './browserPush';
+import { setPreferences, syncPreferences } from './preferences';
+
+const COUNTED_MAX = 20;
+/** The server stores a read marker a few seconds after it moves. */
+const RECOUNT_AFTER_MS = [2_000, 7_000];
+
+/** Runs `load` one call at a time. A failure is repaired by the next signal or reconnect. */
+function coalesced(load: () => Promise<void>): () => void {
+  let [running, queued] = [Promise.resolve(), false];
+  return () => {
+    if (queued) return;
+    queued = true;
+    running = running.then(async () => {
+      queued = false;
+      if (getApp().phase === 'in') await load().catch(() => undefined);
+    });
+  };
+}
+
+/** Returns a function that stops it. */
+export function startSync(client: Client, api: NotificationsApi): () => void {
+  const count = coalesced(() => countActivity(api));
+  const recount = (): void => {
+    if (useUnreadActivity.getState().count > 0) count();
+  };
+  let timers: ReturnType<typeof setTimeout>[] = [];
+  const loaders = new Map([
+    ['notify.preferences', coalesced(() => syncPreferences(() => api.preferences()))],
+    ['notify.subscriptions', coalesced(() => refreshPush(api))],
+    ['notify.activity', count],
+    ['threads', recount],
+  ]);
+  const loadAll = (): void => loaders.forEach((load) => load());
+  if (getApp().greeted) loadAll();
+  const stops = [
+    client.on('ready', loadAll),
+    client.on('said', (said) => {
+      if ('signal' in said && said.signal.user === SYSTEM_USER) loaders.get(said.signal.kind)?.();
+    }),
+    useApp.subscribe(({ rooms }, before) => {
+      if (rooms === before.rooms || Object.values(rooms).every(({ state }) => state.read_seq === before.rooms[state.room]?.state.read_seq))
+        return;
+      if (usePush.getState().state === 'on') void closeNotifications(({ room, seq }) => seq <= (rooms[room]?.state.read_seq ?? -1));
+      for (const timer of timers) clearTimeout(timer);
+      timers = RECOUNT_AFTER_MS.map((delay) => setTimeout(recount, delay));
+    }),
+  ];
+  return () => {
+    for (const stop of stops) stop();
+    if (getApp().phase === 'out') forget();
+  };
+}
+
+async function countActivity(api: NotificationsApi): Promise<void> {
+  const { items } = await api.activity({ unread: true, limit: COUNTED_MAX });
+  useUnreadActivity.setState({ count: items.length });
+}
+
+function forget(): void {
+  setPreferences(undefined);
+  useUnreadActivity.setState({ count: 0 });
+  usePush.setState({ state: 'off', devices: 0 });
+  void Promise.allSettled([dropSubscription(), closeNotifications(() => true)]);
+}

@@ -1,0 +1,92 @@
+// The results of one search: users and rooms, then messages with their matches highlighted.
+
+import { SearchApi, type SearchResults, type SearchType, type SnippetPart } from '@hubbub/sdk';
+import { useEffect, type ReactNode } from 'react';
+import { Link, useLocation } from 'wouter';
+import { Avatar } from '../components/Avatar';
+import { Icon } from '../components/Icon';
+import { useApi } from '../model/api';
+import { fromWire } from '../model/compose';
+import { useApp } from '../model/state';
+import { useEngine } from '../model/use';
+import { usePages } from '../model/usePages';
+import { toastError } from '../rooms/useBusy';
+import { t } from '../words/features/search';
+import { IndexNotice } from './IndexNotice';
+import { MessageResult, ResultList } from './results';
+
+/** Users, and rooms, shown above messages. */
+const PREVIEW_MAX = 3;
+/** Private-use characters that carry the highlights through the replacement of mentions and channel links. */
+const [START, END] = ['\ue000', '\ue001'];
+
+export function Matches({ query, type, revision }: { query: string; type: SearchType; revision: number }): ReactNode {
+  const api = useApi(SearchApi);
+  const pages = usePages(revision, (cursor) => api.search(query, { type, cursor }));
+  const first = pages.data?.[0];
+  const hits = pages.data?.flatMap((page) => page.messages) ?? [];
+  const hasNames = first !== undefined && first.users.length + first.rooms.length > 0;
+  return (
+    <>
+      {first && type !== 'users' && type !== 'rooms' && <IndexNotice state={first} onRefresh={pages.reload} />}
+      {hasNames && <Names results={first} limit={type === 'all' ? PREVIEW_MAX : undefined} />}
+      {(!hasNames || hits.length > 0 || pages.more) && (
+        <ResultList pages={pages} items={hits} empty={t('noResults')}>
+          {({ message, snippet }) => (
+            <MessageResult
+              key={`${message.room}/${message.seq}`}
+              href={`/r/${message.room}/${message.seq}`}
+              room={message.room}
+              message={message}
+              snippet={<Snippet parts={snippet} />}
+            />
+          )}
+        </ResultList>
+      )}
+    </>
+  );
+}
+
+function Snippet({ parts }: { parts: SnippetPart[] }): ReactNode {
+  const people = useApp((state) => state.people);
+  const markers = new RegExp(`[${START}${END}]`, 'g');
+  const marked = parts.map(({ text, highlight }) => (highlight ? START : '') + text.replace(markers, '') + (highlight ? END : '')).join('');
+  return fromWire(marked, people)
+    .text.split(markers)
+    .map((text, index) => (index % 2 === 1 ? <mark key={index}>{text}</mark> : text));
+}
+
+function Names({ results: { users, rooms }, limit }: { results: SearchResults; limit: number | undefined }): ReactNode {
+  const engine = useEngine();
+  const [, go] = useLocation();
+  const known = useApp((state) => state.rooms);
+  useEffect(() => engine.people.want(users.map((user) => user.id)), [engine, users]);
+  const openDirect = (user: string): void => void engine.client.create('direct', {}, [user]).then((room) => go(`/r/${room}`), toastError);
+  return (
+    <ul className="rounded-xl border border-line bg-raised p-1">
+      {users.slice(0, limit).map((user) => (
+        <li key={user.id}>
+          <button type="button" className="menu-item" onClick={() => openDirect(user.id)}>
+            <Avatar id={user.id} size={24} />
+            <bdi className="truncate font-medium">{user.display || user.name}</bdi>
+            <bdi className="truncate text-ink-2">@{user.name}</bdi>
+          </button>
+        </li>
+      ))}
+      {rooms.slice(0, limit).map(({ room, kind, settings }) => (
+        <li key={room}>
+          <Link href={`/r/${room}`} className="menu-item">
+            <span className="flex w-6 shrink-0 justify-center">
+              <Icon name={kind === 'group' ? 'people' : settings.public ? 'hash' : 'lock'} size={18} />
+            </span>
+            <bdi className="truncate font-medium">{settings.name}</bdi>
+            <span className="flex-1 truncate text-ink-2">
+              <bdi>{settings.topic}</bdi>
+            </span>
+            <bdi className="max-w-2/5 truncate text-xs text-ink-2">{known[settings.workspace ?? '']?.state.settings.name}</bdi>
+          </Link>
+        </li>
+      ))}
+    </ul>
+  );
+}

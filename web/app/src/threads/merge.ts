@@ -1,0 +1,26 @@
+// Pure. Combines a thread's fetched pages with the room's live log.
+
+import { eventAt, mark, messageOf, NO_MARKS, targetOf, type Event, type RoomLog, type ThreadPage } from '@hubbub/sdk';
+
+export interface MergedThread {
+  /** Null if the root is deleted or not loaded. */
+  first: Event | null;
+  /** Oldest first, without deleted ones. */
+  replies: Event[];
+  marks: RoomLog['marks'];
+}
+
+/** `pages` are in the order of fetching, newest first. Without any, the log alone is shown. */
+export function mergeThread(log: RoomLog, root: number, pages: readonly ThreadPage[]): MergedThread {
+  const marks = new Map(log.marks);
+  for (const event of pages.flatMap((page) => page.marks)) {
+    const target = targetOf(event);
+    if (target !== null) marks.set(target, mark(marks.get(target) ?? NO_MARKS, event));
+  }
+  const fetched = pages.toReversed().flatMap((page) => page.events);
+  const live = log.spans.flatMap((span) => span.events).filter(({ seq }) => seq > (pages[0]?.summary.last_seq ?? root));
+  const exists = (event: Event | null | undefined): event is Event => !!event && !!messageOf(event) && !marks.get(event.seq)?.deleted;
+  const first = pages.length > 0 ? fetched.find(({ seq }) => seq === root) : eventAt(log, root);
+  const replies = [...fetched, ...live].filter((event) => messageOf(event)?.thread?.root === root && exists(event));
+  return { first: exists(first) ? first : null, replies, marks };
+}

@@ -1,0 +1,67 @@
+// Imports an uploaded export, after an optional dry run in which authors can be mapped to accounts.
+
+import { TransferApi, type ImportOptions, type ImportReport } from '@hubbub/sdk';
+import { useState, type ReactNode } from 'react';
+import { ErrorText, Field } from '../components/Form';
+import { Toggle } from '../components/Toggle';
+import { useEngine } from '../model/use';
+import { useBusy } from '../rooms/useBusy';
+import { t } from '../words/features/transfer';
+import { ImportResult } from './ImportResult';
+
+export function ImportPage(): ReactNode {
+  const { client } = useEngine();
+  const [file, setFile] = useState<File>();
+  const [options, setOptions] = useState<ImportOptions>({});
+  const [report, setReport] = useState<ImportReport>();
+  const { busy, error, run } = useBusy();
+  const change = (changes: ImportOptions): void => setOptions({ ...options, ...changes });
+  const choose = (chosen: File | undefined): void => {
+    setFile(chosen);
+    setReport(undefined);
+    change({ map: {} });
+  };
+  const start = (dry_run: boolean): void => {
+    change({ dry_run });
+    setReport(undefined);
+    void run(async () => {
+      const result = await new TransferApi(client.auth).import(file!, { ...options, dry_run }, setReport);
+      // After an error the authors stay listed, so that a mistyped username can be corrected.
+      setReport(result.error ? { ...result, authors: report?.authors ?? [] } : result);
+    });
+  };
+  return (
+    <fieldset disabled={busy} className="min-w-0 space-y-4">
+      <Field
+        type="file"
+        label={t('file')}
+        hint={t('file.hint')}
+        className="field mt-1 py-2"
+        onChange={(event) => choose(event.target.files?.[0])}
+      />
+      {(['workspace', 'room'] as const).map((name) => (
+        <Field key={name} label={t(name)} onChange={(event) => change({ [name]: event.target.value.trim() })} />
+      ))}
+      {(['fetch_files', 'private', 'skip_bad'] as const).map((name) => (
+        <Toggle
+          key={name}
+          label={t(name)}
+          hint={t(`${name}.hint`)}
+          checked={options[name] ?? false}
+          onChange={(on) => change({ [name]: on })}
+        />
+      ))}
+      <div className="flex flex-wrap gap-2">
+        <button type="button" className="btn btn-quiet" disabled={!file} onClick={() => start(true)}>
+          {t('check')}
+        </button>
+        <button type="button" className="btn btn-accent" disabled={!file} onClick={() => start(false)}>
+          {t('start')}
+        </button>
+      </div>
+      {busy && <progress aria-label={t('import')} className="w-full" max={100} value={report?.percent} />}
+      <ErrorText>{error ?? report?.error}</ErrorText>
+      {report && <ImportResult report={report} options={options} onMap={(map) => change({ map })} />}
+    </fieldset>
+  );
+}

@@ -1,0 +1,81 @@
+// The counts and authors of an import.
+
+import type { ImportedAuthor, ImportOptions, ImportReport } from '@hubbub/sdk';
+import { useState, type ReactNode } from 'react';
+import { Tile } from '../components/Avatar';
+import { Dialog } from '../components/Dialog';
+import { Notice } from '../components/Form';
+import { Pending, Row } from '../components/List';
+import { SecretLink } from '../components/SecretLink';
+import { useManagement } from '../model/api';
+import { useLoad } from '../model/useLoad';
+import { numberOf } from '../words';
+import { t } from '../words/features/transfer';
+
+interface Props {
+  report: ImportReport;
+  options: ImportOptions;
+  onMap: (map: Record<string, string>) => void;
+}
+
+export function ImportResult({ report, options, onMap }: Props): ReactNode {
+  const [inviting, setInviting] = useState<ImportedAuthor>();
+  const skipped = [...Object.entries(report.skipped), ...report.problems.map((problem) => [problem, 1] as const)];
+  const counts = [
+    ...(['rooms', 'messages', 'existing', 'reactions', 'pins', 'files'] as const).map((name) => [t(name), report[name]] as const),
+    ...skipped.map(([reason, count]) => [t('skipped', { reason }), count] as const),
+  ];
+  const mapping = Boolean(options.dry_run) || report.error !== null;
+  return (
+    <>
+      {report.done && !report.error && <Notice>{t(options.dry_run ? 'checked' : 'done', { format: report.format })}</Notice>}
+      <dl className="space-y-1 text-sm">
+        {counts.map(
+          ([label, count], index) =>
+            count > 0 && (
+              <div key={index} className="flex justify-between gap-4">
+                <dt className="wrap-anywhere text-ink-2">{label}</dt>
+                <dd className="font-medium tabular-nums">{numberOf(count)}</dd>
+              </div>
+            ),
+        )}
+      </dl>
+      {mapping && report.authors.length > 0 && <p className="text-sm">{t('map.hint')}</p>}
+      <ul>
+        {report.authors.map((author) => (
+          <Row
+            key={author.key}
+            icon={<Tile id={author.user} name={author.name} />}
+            title={author.name}
+            detail={<bdi>{author.username ? `@${author.username}` : author.key}</bdi>}
+          >
+            {mapping && (!author.username || options.map?.[author.key] !== undefined) && (
+              <input
+                aria-label={t('map', { name: author.name })}
+                className="field min-w-0 flex-1"
+                value={options.map?.[author.key] ?? ''}
+                onChange={(event) => onMap({ ...options.map, [author.key]: event.target.value.trim() })}
+              />
+            )}
+            {author.username && author.placeholder && (
+              <button type="button" className="btn btn-quiet" onClick={() => setInviting(author)}>
+                {t('invite')}
+              </button>
+            )}
+          </Row>
+        ))}
+      </ul>
+      {inviting && <Invitation author={inviting} onClose={() => setInviting(undefined)} />}
+    </>
+  );
+}
+
+function Invitation({ author, onClose }: { author: ImportedAuthor; onClose: () => void }): ReactNode {
+  const api = useManagement();
+  const reset = useLoad(author.user, () => api.createPasswordReset(author.user));
+  return (
+    <Dialog title={t('invite')} hint={t('invite.hint', { name: author.name })} onClose={onClose}>
+      {reset.data ? <SecretLink label={t('invite')} path="/reset" code={reset.data.code} /> : <Pending source={reset} />}
+    </Dialog>
+  );
+}

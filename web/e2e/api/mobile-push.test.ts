@@ -1,0 +1,64 @@
+// FCM and APNs, against a local server that enforces their published rules.
+
+import { randomBytes } from 'node:crypto';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { Api } from '../src/api';
+import { apnsError, fcmError, MobilePush, type Phone } from '../src/mobile-push';
+import { HubbubNode } from '../src/node';
+import { notificationsOf, until } from '../src/notified';
+
+const service = new MobilePush();
+let node: HubbubNode;
+
+beforeAll(async () => {
+  node = await HubbubNode.start([], await service.start());
+});
+afterAll(async () => {
+  await node?.stop();
+  service.stop();
+});
+
+test.concurrent.each(['fcm', 'apns'] as const)('%s: payloads, token refresh, Retry-After and dead tokens', async (provider) => {
+  const api = new Api(node.url);
+  const [ann, ben] = [await api.person('Ann'), await api.person('Ben')];
+  const [notify, room, token] = [notificationsOf(node.url, ben), await api.room(ann, 'direct', {}, [ben]), randomBytes(32).toString('hex')];
+  const phone: Phone = { payloads: [], attempts: [], refusals: [] };
+  service.phones.set(token, phone);
+  const send = async (text: string, delivery: object) => {
+    const posted = await api.post(ann, room, text);
+    await until(async () => expect((await notify.explain(room, posted.seq)).deliveries).toMatchObject([delivery]));
+    return posted;
+  };
+
+  // A refreshed device token replaces the old one.
+  await notify.subscribe({ provider, token: 'aa' });
+  await notify.subscribe({ provider, token });
+  const { seq, ordinal } = await send('Lunch?', { status: 'sent' });
+  await api.ask('PUT', `/v1/rooms/${room}/read`, ben, { seq, ordinal });
+  const alert = { title: 'Ann', body: 'Lunch?' };
+  const expected = {
+    fcm: [{ notification: alert, data: { type: 'message', room, seq: String(seq) } }, { data: { type: 'clear' } }],
+    apns: [
+      { aps: { alert, 'thread-id': room }, type: 'message', room, seq },
+      { aps: { 'content-available': 1 }, type: 'clear' },
+    ],
+  };
+  await until(() => expect(phone.payloads).toMatchObject(expected[provider]));
+  await send('🎉"'.repeat(1_200), { status: 'sent' });
+
+  expect(service.tokens[provider]).toHaveLength(1);
+  service.expired.add(service.tokens[provider][0]);
+  await send('after expiry', { status: 'sent', attempts: 2 });
+  expect(service.tokens[provider]).toHaveLength(2);
+
+  phone.refusals.push({ status: 429, retryAfter: 4 });
+  await send('throttled', { status: 'sent' });
+  expect(phone.attempts.at(-1)! - phone.attempts.at(-2)!).toBeGreaterThanOrEqual(4_000);
+
+  // The operator's mistake must not cost the subscription.
+  phone.refusals.push(provider === 'fcm' ? fcmError(403, 'SENDER_ID_MISMATCH') : apnsError(400, 'DeviceTokenNotForTopic'));
+  await send('misconfigured', { status: 'failed' });
+  service.phones.delete(token);
+  await send('uninstalled', { status: 'removed' });
+  await until(async () => expect(await notify.subscriptions()).toEqual({ subscriptions: [] }));
+});

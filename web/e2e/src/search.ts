@@ -1,0 +1,45 @@
+// The SDK's search and thread clients for a test user, and helpers for waiting and paging.
+
+import { randomUUID } from 'node:crypto';
+import { setImmediate } from 'node:timers/promises';
+import { SearchApi, ThreadsApi, type Ask, type SearchHit, type SearchOptions } from '@hubbub/sdk';
+import { expect } from 'vitest';
+import { ask } from '../../sdk/src/rest';
+import { Api, type Person } from './api';
+import type { HubbubNode } from './node';
+
+const askAs =
+  (url: string, user: Person | null): Ask =>
+  (path, asking) =>
+    ask(url, path, user?.access ?? null, asking);
+export const searchAs = (url: string, user: Person | null): SearchApi => new SearchApi(askAs(url, user));
+export const threadsAs = (url: string, user: Person | null): ThreadsApi => new ThreadsApi(askAs(url, user));
+
+export const soon = <T>(read: () => T, timeout: number = 40_000): ReturnType<typeof expect.poll<T>> =>
+  expect.poll(read, { timeout, interval: 100 });
+
+export async function allHits(search: SearchApi, query: string, options: SearchOptions = { limit: 200 }): Promise<SearchHit[]> {
+  const hits: SearchHit[] = [];
+  let cursor: string | undefined;
+  do {
+    const page = await search.search(query, { type: 'messages', ...options, cursor });
+    hits.push(...page.messages);
+    cursor = page.cursor;
+  } while (cursor);
+  return hits;
+}
+
+/** Signs in as the owner of every imported channel. */
+export async function importer(node: HubbubNode): Promise<Person> {
+  const [name, password] = ['importer', 'canary-q7x of the import'];
+  node.command(['user', 'password', name, '--password-stdin'], `${password}\n`);
+  // Commands block the event loop. A full turn lets fetch drop the connections that the node closed meanwhile.
+  await setImmediate();
+  await setImmediate();
+  const { user, access } = await new Api(node.url).ask<{ user: string; access: string }>('POST', '/v1/auth/login', null, {
+    name,
+    password,
+    device: randomUUID(),
+  });
+  return { name, display: name, password, id: user, access };
+}

@@ -1,0 +1,160 @@
+// One member shares media in the browser and another opens it.
+
+import { readFileSync } from 'node:fs';
+import type { Browser, Locator, Route } from 'playwright-core';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { Api } from '../src/api';
+import { eventually, openBrowser, Tab } from '../src/browser';
+import { misfits, picture, serious } from '../src/look';
+import { PDF, phonePhoto, png, video } from '../src/media';
+import { HubbubNode } from '../src/node';
+
+let node: HubbubNode, browser: Browser, ann: Tab, ben: Tab, room: string, workspace: string;
+
+const button = (tab: Tab, name: string) => tab.page.getByRole('button', { name, exact: true });
+const file = (name: string, buffer: Buffer, mimeType = 'application/octet-stream') => ({ name, buffer, mimeType });
+const pixels = (image: Locator) => image.evaluate((element: HTMLImageElement) => [element.naturalWidth, element.naturalHeight]);
+const played = (media: Locator) => media.evaluate((element: HTMLMediaElement) => element.played.length);
+
+async function attach(item: string) {
+  await button(ann, 'Attach').click();
+  await button(ann, item).click();
+}
+
+const transfer = (kind: 'paste' | 'drop', name: string, bytes: number) =>
+  ann.composer.evaluate(
+    (field, given) => {
+      const data = new DataTransfer();
+      data.items.add(new File([new Uint8Array(given.bytes)], given.name));
+      const options = { bubbles: true, cancelable: true, clipboardData: data, dataTransfer: data };
+      field.dispatchEvent(given.kind === 'paste' ? new ClipboardEvent('paste', options) : new DragEvent('drop', options));
+    },
+    { kind, name, bytes },
+  );
+
+beforeAll(async () => {
+  [node, browser] = await Promise.all([
+    HubbubNode.start(),
+    openBrowser(['--use-fake-device-for-media-stream', '--use-fake-ui-for-media-stream']),
+  ]);
+  const api = new Api(node.url);
+  const [first, second] = [await api.person('Ann'), await api.person('Ben')];
+  workspace = await api.room(first, 'workspace', { name: 'Team' }, [second]);
+  room = await api.room(first, 'channel', { name: 'photos', workspace }, [second]);
+  ann = await Tab.signedIn(browser, node.url, first, { permissions: ['microphone'], serviceWorkers: 'block' });
+  ben = await Tab.signedIn(browser, node.url, second);
+  for (const tab of [ann, ben]) await tab.enter(room);
+}, 120_000);
+afterAll(async () => {
+  await browser?.close();
+  await node?.stop();
+});
+
+test('a phone photo, a video and a PDF are shared and opened', async () => {
+  const files = [file('garden.jpg', phonePhoto(), 'image/jpeg'), file('clip.mov', video()), file('plan.pdf', PDF)];
+  const [chooser] = await Promise.all([ann.page.waitForEvent('filechooser'), attach('Photos and files')]);
+  await chooser.setFiles(files);
+  await button(ann, 'Remove plan.pdf').waitFor();
+  await ann.say('From the weekend');
+  await eventually(() => pixels(button(ben, 'Open garden.jpg').locator('[data-loaded]')), 40_000).toEqual([720, 960]);
+  await button(ben, 'Open garden.jpg').click();
+  await eventually(() => pixels(ben.page.locator('.viewer img'))).toEqual([1200, 1600]);
+  await picture(ben, 'files-viewer');
+  await ben.page.keyboard.press('ArrowRight');
+  await eventually(
+    () => ben.page.locator('video').evaluate((element: HTMLVideoElement) => element.played.length && element.videoWidth),
+    100_000,
+  ).toBe(320);
+  await ben.page.keyboard.press('Escape');
+  const [download] = await Promise.all([
+    ben.page.waitForEvent('download'),
+    ben.page.getByRole('link', { name: 'Download plan.pdf' }).click(),
+  ]);
+  expect([download.suggestedFilename(), readFileSync(await download.path())]).toEqual(['plan.pdf', PDF]);
+}, 180_000);
+
+test('a voice note is recorded with its waveform and played', async () => {
+  await attach('Voice note');
+  await ann.page.getByRole('timer').filter({ hasNotText: '0:00' }).waitFor();
+  await ann.page.locator('.recorder i[style*="100%"]').first().waitFor();
+  await picture(ann, 'files-recording');
+  await button(ann, 'Send recording').click();
+  await button(ben, 'Play').click();
+  await eventually(() => played(ben.list.locator('audio'))).toBe(1);
+  expect(await ben.list.locator('.waveform i[style*="100%"]').count()).toBeGreaterThan(0);
+  expect(await ben.texts).toEqual(['From the weekend']);
+});
+
+test('a pasted file shows progress and resumes after a failure, and cancelling a dropped one returns its caption', async () => {
+  const held: Route[] = [];
+  let holding = true;
+  await ann.page.route('**/v1/uploads/*', async (route) => {
+    if (holding && Number(route.request().headers()['upload-offset']) > 0) held.push(route);
+    else await route.continue();
+  });
+  await transfer('paste', 'pasted.bin', 600_000);
+  await eventually(() => held.length).toBe(1);
+  await eventually(() => ann.page.getByRole('progressbar').getAttribute('value')).toBe('262144');
+  await ann.say('The data');
+  await held[0]!.fulfill({ status: 503, json: { code: 'read_only' } });
+  await ann.page.getByText('The server has no space for this file.').waitFor();
+  await transfer('drop', 'dropped.bin', 600_000);
+  await eventually(() => held.length).toBe(2);
+  await ann.say('Wrong file');
+  await picture(ann, 'files-uploading');
+  await button(ann, 'Remove dropped.bin').click();
+  await eventually(() => ann.composer.inputValue()).toBe('Wrong file');
+  await ann.composer.fill('');
+  holding = false;
+  const [resumed] = await Promise.all([
+    ann.page.waitForRequest((request) => request.method() === 'PATCH'),
+    button(ann, 'Try again').click(),
+  ]);
+  expect(resumed.headers()['upload-offset']).toBe('262144');
+  await ben.message('The data').getByText('600 kB').waitFor();
+});
+
+test('pictures, custom emoji and stickers reach the other member', async () => {
+  const image = file('rainbow.png', png(200, 200), 'image/png');
+  await ann.page.goto(`${node.url}/workspace/${workspace}/emoji`);
+  for (const pack of ['', 'Colours']) {
+    await ann.page.getByLabel('Images').setInputFiles({ ...image, name: 'team logo.png' });
+    await ann.page.getByLabel('Sticker pack').fill(pack);
+    await button(ann, 'Upload').click();
+    await ann.page
+      .getByRole('listitem')
+      .getByText(pack || ':team_logo:')
+      .waitFor();
+  }
+  await picture(ann, 'files-emoji');
+  await ann.page.getByRole('link', { name: 'General' }).click();
+  const [chooser] = await Promise.all([ann.page.waitForEvent('filechooser'), button(ann, 'Choose picture').click()]);
+  await chooser.setFiles(image);
+  await eventually(() => pixels(ben.page.locator(`[data-picture="rooms/${workspace}"]`))).toEqual([200, 200]);
+  await ann.enter(room);
+  await ann.composer.pressSequentially(':team_l');
+  await ann.page.getByRole('option', { name: 'team_logo' }).click();
+  await ann.composer.press('Enter');
+  await eventually(() => pixels(ben.list.getByAltText(':team_logo:'))).toEqual([200, 200]);
+  for (const [sticker, name, side] of [
+    ['team_logo', 'team_logo.jpeg', 200],
+    ['Party', 'Party.png', 320],
+  ] as const) {
+    await attach('Sticker');
+    await picture(ann, 'files-stickers');
+    await button(ann, sticker).click();
+    await eventually(() => pixels(button(ben, `Open ${name}`).locator('img'))).toEqual([side, side]);
+  }
+}, 120_000);
+
+test('the Files panel lists everything, and the room fits a phone', async () => {
+  await button(ben, 'Files').click();
+  await eventually(() => ben.page.getByRole('complementary', { name: 'Files' }).getByRole('listitem').count()).toBe(7);
+  await picture(ben, 'files-panel');
+  expect(await serious(ben)).toEqual([]);
+  await ben.page.keyboard.press('Escape');
+  await ben.page.setViewportSize({ width: 360, height: 740 });
+  await eventually(() => misfits(ben)).toEqual([]);
+  await picture(ben, 'files-phone');
+  expect([ben.strangers, ben.complaints.filter((complaint) => !complaint.includes('401'))]).toEqual([[], []]);
+});

@@ -1,0 +1,142 @@
+// Single sign-on, two-factor authentication, static hosting and the API viewer, in a browser.
+
+import { existsSync, readFileSync } from 'node:fs';
+import { extname, join } from 'node:path';
+import { TOTP } from 'otpauth';
+import type { Browser } from 'playwright-core';
+import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { withHosting } from '../../app/build/hosting';
+import { Api } from '../src/api';
+import { eventually, openBrowser, Tab } from '../src/browser';
+import { button, confirm, field, link, sees, userMenu } from '../src/controls';
+import { serve, type Site } from '../src/identity/http';
+import { startProvider } from '../src/identity/provider';
+import { misfits, picture, serious } from '../src/look';
+import { HubbubNode } from '../src/node';
+
+const DIST = join(import.meta.dirname, '../../app/dist');
+const TYPES: Record<string, string> = { '.js': 'text/javascript', '.css': 'text/css', '.svg': 'image/svg+xml' };
+let node: HubbubNode, browser: Browser, api: Api, site: Site, provider: Awaited<ReturnType<typeof startProvider>>;
+
+/** A different host name makes the static site cross-site, so that no cookie reaches the server. */
+const staticOrigin = () => site.url.replace('127.0.0.1', 'localhost');
+
+beforeAll(async () => {
+  site = await serve((request, response) => {
+    const file = join(DIST, new URL(request.url!, site.url).pathname.replace(/^\/chat/, ''));
+    if (extname(file) && existsSync(file))
+      response.setHeader('content-type', TYPES[extname(file)] ?? 'application/octet-stream').end(readFileSync(file));
+    else
+      response
+        .setHeader('content-type', 'text/html')
+        .end(withHosting(readFileSync(join(DIST, 'index.html'), 'utf8'), `${node.url}/`, 'chat'));
+  });
+  provider = await startProvider(() => [`${node.url}/oidc`, `${staticOrigin()}/chat/oidc`]);
+  [node, browser] = await Promise.all([HubbubNode.start([], { ...provider.env, HUBBUB_EDGE_ORIGINS: staticOrigin() }), openBrowser()]);
+  api = new Api(node.url);
+});
+afterEach(async () => {
+  for (const context of browser.contexts()) await context.close();
+});
+afterAll(async () => {
+  await browser?.close();
+  await node?.stop();
+  for (const each of [site, provider]) each?.close();
+});
+
+async function logInAtProvider(tab: Tab, address: string) {
+  await field(tab, 'Address').fill(address);
+  await button(tab, 'Log in').click();
+}
+
+test('a user enables two-factor authentication, links single sign-on, and signs in with a recovery code', async () => {
+  const ann = await api.person('Ann');
+  const tab = await Tab.signedIn(browser, node.url, ann, { serviceWorkers: 'block', reducedMotion: 'reduce' });
+  await userMenu(tab, /Edit profile/);
+  await tab.page.getByRole('tab', { name: 'Security' }).click();
+  await button(tab, 'Set up').click();
+  await field(tab, 'Current password').fill(ann.password);
+  await confirm(tab, 'Set up');
+  const secret = (await tab.page.locator('dialog code').innerText()).replaceAll(' ', '');
+  await picture(tab, 'totp-scan');
+  expect([...(await serious(tab)), ...(await misfits(tab))]).toEqual([]);
+  await field(tab, 'Verification code').fill(new TOTP({ secret }).generate());
+  await confirm(tab, 'Turn on');
+  const codes = (await tab.page.getByRole('list', { name: 'Recovery codes' }).innerText()).split('\n');
+  await picture(tab, 'totp-recovery');
+  await confirm(tab, 'Done');
+  await sees(tab, 'Recovery codes left: 10');
+  await picture(tab, 'security');
+
+  await button(tab, 'Link account').click();
+  await field(tab, 'Current password').fill(ann.password);
+  await field(tab, 'Verification code').fill(codes[0]!);
+  await confirm(tab, 'Link account');
+  await logInAtProvider(tab, 'ann@acme.test');
+  await sees(tab, 'Account linked.');
+
+  await userMenu(tab, 'Sign out');
+  await field(tab, 'Username').fill(ann.name);
+  await field(tab, 'Password').fill(ann.password);
+  await button(tab, 'Sign in').click();
+  await field(tab, 'Verification code').fill(codes[0]!);
+  await button(tab, 'Sign in').click();
+  await sees(tab, 'already used');
+  await picture(tab, 'totp-sign-in');
+  await field(tab, 'Verification code').fill(codes[1]!);
+  await button(tab, 'Sign in').click();
+  await tab.page.locator('nav button[aria-haspopup]').waitFor();
+}, 120_000);
+
+test('the API viewer sends a request, and loads nothing from elsewhere', async () => {
+  const tab = await Tab.open(browser, node.url);
+  tab.context.setDefaultTimeout(40_000);
+  await tab.page.goto(`${node.url}/docs`);
+  await link(tab, 'sign-in').click();
+  await tab.page.locator('[data-path="/v1/server"]').click();
+  await button(tab, 'Try it out').click();
+  await button(tab, 'Execute').click();
+  await tab.page.locator('.live-responses-table').getByText('Acme ID').waitFor();
+  await picture(tab, 'api-viewer');
+  await link(tab, 'WebSocket protocol').click();
+  await tab.page.locator('[id="socket-client.hello"]').waitFor();
+  expect([...tab.strangers, ...tab.complaints]).toEqual([]);
+});
+
+test('on a static host with single sign-on only, an invited user joins, reloads, shares an image and signs out', async () => {
+  const owner = await api.person('Olga');
+  const workspace = await api.room(owner, 'workspace', { name: 'Acme' }, []);
+  const room = await api.room(owner, 'channel', { name: 'general', workspace, public: true }, []);
+  const { code } = await api.ask<{ code: string }>('POST', `/v1/workspaces/${workspace}/invites`, owner, { channels: [room] });
+  await node.kill();
+  node.env.HUBBUB_OIDC_ONLY = 'true';
+  await node.run();
+
+  const tab = await Tab.open(browser, `${staticOrigin()}/chat`);
+  await tab.page.goto(`${tab.url}/join#${code}`);
+  await button(tab, 'Continue with Acme ID').click();
+  await button(tab, 'Deny').click();
+  await sees(tab, 'access_denied');
+  await picture(tab, 'sso-refused');
+  await link(tab, 'Back').click();
+  await button(tab, 'Continue with Acme ID').click();
+  await logInAtProvider(tab, 'sam@acme.test');
+  await button(tab, 'Accept invitation').click();
+  await tab.composer.waitFor();
+  await tab.page.reload();
+  const image = { name: 'logo.png', mimeType: 'image/png', buffer: await tab.composer.screenshot() };
+  await button(tab, 'Attach').click();
+  const [chooser] = await Promise.all([tab.page.waitForEvent('filechooser'), tab.page.getByText('Photos and files').click()]);
+  await chooser.setFiles(image);
+  await button(tab, 'Remove logo.png').waitFor();
+  await tab.say('from another origin');
+  await button(tab, 'Open logo.png').locator('[data-loaded]').waitFor({ timeout: 40_000 });
+  await eventually(() => api.texts(owner, room)).toEqual(['from another origin']);
+
+  await userMenu(tab, 'Sign out');
+  await button(tab, 'Continue with Acme ID').waitFor();
+  expect(await field(tab, 'Password').count()).toBe(0);
+  await eventually(() => tab.page.evaluate(() => Object.keys(localStorage).join())).not.toContain('refresh');
+  await tab.page.goto(`${tab.url}/oidc?code=unrequested&state=unknown`);
+  await sees(tab, 'started in another tab');
+}, 120_000);

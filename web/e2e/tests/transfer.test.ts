@@ -1,0 +1,35 @@
+// An administrator imports a Slack export by upload, reads it and exports it again.
+
+import { readFileSync } from 'node:fs';
+import { strFromU8, unzipSync } from 'fflate';
+import { expect, test } from 'vitest';
+import { Api } from '../src/api';
+import { eventually, openBrowser, Tab } from '../src/browser';
+import { SLACK, zip } from '../src/exports';
+import { HubbubNode } from '../src/node';
+
+test('check, map, import, invite, read and export', async ({ onTestFinished }) => {
+  const [node, browser] = await Promise.all([HubbubNode.start(), openBrowser()]);
+  onTestFinished(() => browser.close().then(() => node.stop()));
+  const api = new Api(node.url);
+  const ann = await api.person('Ann');
+  const tab = await Tab.signedIn(browser, node.url, ann);
+  const { page } = tab;
+  const press = (name: string) => page.getByRole('button', { name, exact: true }).click();
+  await page.goto(`${node.url}/admin/import`);
+  await page.getByLabel('Export file').setInputFiles({ name: 'slack.zip', mimeType: 'application/zip', buffer: zip(SLACK) });
+  await press('Check file');
+  await page.getByLabel('Account for lin').fill(ann.name);
+  if (process.env.PICTURES) await page.screenshot({ path: `${process.env.PICTURES}/import.png` });
+  await press('Start import');
+  await press('Invite');
+  const code = (await page.getByRole('dialog').getByRole('textbox').inputValue()).split('#')[1];
+  expect(await api.ask('POST', '/v1/auth/password/reset', null, { code, password: 'canary-q7x claimed' })).toEqual({ name: 'olga' });
+
+  const { rooms } = await api.ask<{ rooms: { room: string; kind: string }[] }>('GET', '/v1/rooms', ann);
+  await page.goto(`${node.url}/r/${rooms.find((room) => room.kind === 'channel')!.room}`);
+  await eventually(() => tab.texts).toContain('Plan for @Ольга <script> &lt;');
+  await page.getByRole('heading', { name: 'общий', level: 1 }).click();
+  const [download] = await Promise.all([page.waitForEvent('download'), press('Export as zip')]);
+  expect(strFromU8(unzipSync(readFileSync(await download.path()))['index.html']!)).toContain('общий');
+});

@@ -1,0 +1,86 @@
+// Import and export of history.
+
+import type { Auth } from './auth';
+import { RequestError } from './codes';
+import type { RoomId, UserId } from './types';
+import { binaryRequest } from './upload';
+
+export interface ImportOptions {
+  workspace?: string;
+  /** The channel's name, for JSON Lines. */
+  room?: string;
+  /** A username; by default, yours. */
+  owner?: string;
+  /** Usernames of existing accounts, by the author's key or name. */
+  map?: Record<string, string>;
+  dry_run?: boolean;
+  fetch_files?: boolean;
+  private?: boolean;
+  skip_bad?: boolean;
+}
+
+export interface ImportedAuthor {
+  key: string;
+  name: string;
+  user: UserId;
+  /** Null in a dry run, if the account does not exist yet. */
+  username: string | null;
+  /** Nobody has claimed the account. */
+  placeholder: boolean;
+}
+
+export interface ImportReport {
+  done: boolean;
+  /** Why the import stopped. What it had imported stays, and a rerun continues. */
+  error: string | null;
+  format: string;
+  percent: number;
+  /** The last room. */
+  room: RoomId;
+  rooms: number;
+  messages: number;
+  /** Messages that an earlier import added. */
+  existing: number;
+  reactions: number;
+  pins: number;
+  files: number;
+  bad: number;
+  problems: string[];
+  /** Counts by reason. */
+  skipped: Record<string, number>;
+  authors: ImportedAuthor[];
+}
+
+const TIMEOUT_MS = 24 * 3600 * 1000;
+
+/** `new TransferApi(client.auth)`. */
+export class TransferApi {
+  private readonly auth: Auth;
+
+  constructor(auth: Auth) {
+    this.auth = auth;
+  }
+
+  /** For administrators. Resolves to the final report. */
+  async import(file: Blob, options: ImportOptions = {}, onProgress?: (report: ImportReport) => void): Promise<ImportReport> {
+    const map = Object.entries(options.map ?? {}).flatMap(([author, username]) => (username ? `${author}=${username}` : []));
+    const query = new URLSearchParams();
+    for (const [name, value] of Object.entries({ ...options, map: map.join('\n') })) if (value) query.set(name, String(value));
+    const response = await binaryRequest(this.auth, `/v1/admin/imports?${query}`, { method: 'POST', body: file, timeoutMs: TIMEOUT_MS });
+    const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();
+    for (let rest = '', chunk = await reader.read(); !chunk.done; chunk = await reader.read()) {
+      const lines = (rest + chunk.value).split('\n');
+      rest = lines.pop()!;
+      for (const report of lines.map((line) => JSON.parse(line) as ImportReport)) {
+        if (report.done) return report;
+        onProgress?.(report);
+      }
+    }
+    throw new RequestError('offline', 'the connection ended before the import did; run it again');
+  }
+
+  /** Streams a zip of the room, or of your channels in a workspace. */
+  export(room: RoomId): Promise<Response> {
+    return binaryRequest(this.auth, `/v1/rooms/${room}/archive`, { timeoutMs: TIMEOUT_MS });
+  }
+}

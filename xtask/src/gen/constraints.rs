@@ -1,0 +1,87 @@
+//! What the server accepts in request bodies beyond their types: limits, and `null` for an optional field.
+//!
+//! JSON Schema counts characters, so a limit in bytes becomes an upper bound plus a sentence.
+
+use std::collections::BTreeMap;
+
+use schema::limits::*;
+use serde_json::{Value, json};
+
+fn bytes(min: usize, max: usize) -> Value {
+    json!({ "minLength": min, "maxLength": max, "description": format!("At most {max} bytes of UTF-8.") })
+}
+
+/// Schema keywords, each with the `Type.field` names that they apply to.
+fn limits() -> Vec<(&'static str, Value)> {
+    let username = json!({ "minLength": 2, "maxLength": USERNAME_BYTES_MAX, "pattern": "^[A-Za-z0-9][A-Za-z0-9._-]+$" });
+    vec![
+        ("SignUp.name ChangeProfile.name", username),
+        ("SignUp.password ChangePassword.new ResetPassword.password", bytes(PASSWORD_BYTES_MIN, PASSWORD_BYTES_MAX)),
+        ("SignUp.display ChangeProfile.display CreateBot.display RoomSettings.name", bytes(0, NAME_BYTES_MAX)),
+        ("ChangeProfile.status_text", json!({ "maxLength": 140 })),
+        ("RoomSettings.topic", bytes(0, TOPIC_BYTES_MAX)),
+        ("PostMessage.text EditMessage.text ServerMessage.text", bytes(0, TEXT_BYTES_MAX)),
+        ("CreateRoom.members", json!({ "maxItems": CREATE_MEMBERS_MAX })),
+        ("MakeInvite.uses CreateWorkspaceInvite.uses", json!({ "minimum": 1, "maximum": 1000 })),
+        ("MakeInvite.days CreateWorkspaceInvite.days", json!({ "minimum": 1, "maximum": 365 })),
+        ("CreateWorkspaceInvite.channels", json!({ "maxItems": 50 })),
+        ("StartOidc.redirect_uri StartOidcLink.redirect_uri", json!({ "format": "uri" })),
+        ("PostMessage.attachments", json!({ "maxItems": ATTACHMENTS_MAX })),
+        ("PutSanction.reason BulkDelete.reason ClientModerationRule.reason", bytes(0, REASON_BYTES_MAX)),
+        ("PutSanction.seconds", json!({ "minimum": 1 })),
+        ("BulkDelete.seqs", json!({ "maxItems": 200 })),
+        ("ClientModerationRules.rules DryRunRules.rules", json!({ "maxItems": 2000 })),
+        ("ClientModerationRule.name", json!({ "minLength": 1, "maxLength": 100 })),
+        ("ClientPostingLimits.slow_mode_seconds", json!({ "maximum": 6 * 3600 })),
+        ("UpdateNotifyPreferences.keywords", json!({ "maxItems": 100, "items": { "type": "string", "maxLength": 100 } })),
+        ("CreatePushSubscription.endpoint CreatePushSubscription.token", bytes(1, 4096)),
+    ]
+}
+
+/// `schemas` are the request bodies and their parts.
+pub fn apply(schemas: &mut BTreeMap<String, Value>) {
+    for (fields, keywords) in limits() {
+        for (name, field) in fields.split_whitespace().filter_map(|field| field.split_once('.')) {
+            let property = schemas.get_mut(name).and_then(|schema| schema["properties"].get_mut(field));
+            add_keywords(property.unwrap_or_else(|| panic!("no request has the field {name}.{field}")), &keywords);
+        }
+    }
+    for schema in schemas.values_mut() {
+        let required = schema["required"].as_array().cloned().unwrap_or_default();
+        for (name, property) in schema.get_mut("properties").and_then(Value::as_object_mut).into_iter().flatten() {
+            bound_integer(property);
+            if !required.iter().any(|required| required == name) {
+                allow_null(property);
+            }
+        }
+    }
+}
+
+fn add_keywords(property: &mut Value, keywords: &Value) {
+    for (keyword, value) in keywords.as_object().into_iter().flatten() {
+        property[keyword] = match (property[keyword].as_str(), value.as_str()) {
+            (Some(old), Some(new)) if keyword == "description" => format!("{old} {new}").into(),
+            _ => value.clone(),
+        };
+    }
+}
+
+fn bound_integer(property: &mut Value) {
+    let maximum = match property["format"].as_str() {
+        Some("uint32") => u64::from(u32::MAX),
+        Some("uint64") => u64::MAX,
+        _ => return,
+    };
+    if property.get("maximum").is_none() {
+        property["maximum"] = maximum.into();
+    }
+}
+
+fn allow_null(property: &mut Value) {
+    let Some(keywords) = property.as_object_mut() else { return };
+    if let Some(reference) = keywords.remove("$ref") {
+        keywords.insert("anyOf".into(), json!([{ "$ref": reference }, { "type": "null" }]));
+    } else if let Some(kind) = keywords.get_mut("type").filter(|kind| kind.is_string()) {
+        *kind = json!([kind.take(), "null"]);
+    }
+}
