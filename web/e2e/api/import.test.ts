@@ -80,8 +80,10 @@ test('a room from the released importer gains only the new lines', async () => {
   for (const { seq } of posts(room).filter((event) => messageOf(event)!.text.endsWith('gone')))
     await api.ask('DELETE', `/v1/rooms/${room}/messages/${seq}`, ann);
   expect(again(...old, 'grown')).toMatchObject({ messages: 1, existing: 6 });
+  expect(again(...old.slice(0, 3))).toMatchObject({ messages: 0, existing: 3 });
+  expect(again('unrelated')).toMatchObject({ messages: 1, existing: 0 });
   expect(again(...old.slice(2), '+1')).toMatchObject({ messages: 1, existing: 4 });
-  expect(texts(room).slice(1)).toEqual(['+1', '+1', 'z', 'grown', '+1']);
+  expect(texts(room).slice(1)).toEqual(['+1', '+1', 'z', 'grown', 'unrelated', '+1']);
 });
 
 test('two imports at once and a crash leave each message once and in order', async () => {

@@ -23,11 +23,13 @@ pub struct Writer {
     annotations: Vec<(Cmid, UserId, Cmid, Option<String>)>,
     /// The first reply stands in for a thread root that the export lacks.
     stand_ins: HashMap<Cmid, Cmid>,
+    /// Lines that may be deleted messages of a 0.1.0 import. The next line decides.
+    held: Vec<(Cmid, UserId, Message)>,
 }
 
 impl Writer {
     pub fn new(room: Room, target: Target, is_new: bool) -> Self {
-        Self { target, room, is_new, posts: Vec::new(), annotations: Vec::new(), stand_ins: HashMap::new() }
+        Self { target, room, is_new, posts: Vec::new(), annotations: Vec::new(), stand_ins: HashMap::new(), held: Vec::new() }
     }
 
     pub async fn add(&mut self, run: &mut Run<'_>, message: Message) -> anyhow::Result<()> {
@@ -43,18 +45,39 @@ impl Writer {
             }
         };
         let root = self.thread_root(id, &message);
+        let is_line = message.unconverted && message.repeatable;
         if self.target.known(id).seq > 0 || self.target.released.take(&message) {
+            self.settle_held(run).await?;
             run.report.existing += 1;
         } else {
             match run.authors.account(&message.author).await? {
                 None => run.report.skip("message of an erased account"),
                 Some(author) if self.target.released.take_deleted(author) => run.report.existing += 1,
-                Some(author) => self.post(run, id, author, root, &message).await?,
+                Some(author) if is_line && self.target.released.may_be_leading(self.held.len(), author) => {
+                    self.held.push((id, author, message));
+                    return Ok(());
+                }
+                Some(author) => {
+                    self.settle_held(run).await?;
+                    self.post(run, id, author, root, &message).await?;
+                }
             }
         }
         self.annotate(run, id, message).await?;
         if self.posts.len().max(self.annotations.len()) >= BATCH {
             self.flush(run).await?;
+        }
+        Ok(())
+    }
+
+    async fn settle_held(&mut self, run: &mut Run<'_>) -> anyhow::Result<()> {
+        let were_deleted = self.target.released.confirms_leading(self.held.len());
+        for (id, author, message) in std::mem::take(&mut self.held) {
+            if were_deleted {
+                run.report.existing += 1;
+            } else {
+                self.post(run, id, author, None, &message).await?;
+            }
         }
         Ok(())
     }
@@ -152,6 +175,7 @@ impl Writer {
 
     /// A new room is archived if its source was, and starts out read by the members that the source lists.
     pub async fn finish(mut self, run: &mut Run<'_>) -> anyhow::Result<()> {
+        self.settle_held(run).await?;
         self.flush(run).await?;
         let (host, id) = (&run.cx.host, self.target.id);
         let Some(view) = host.room(id).await?.filter(|_| self.is_new && self.room.members.is_some()) else { return Ok(()) };
