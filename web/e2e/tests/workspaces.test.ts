@@ -156,7 +156,7 @@ test('a workspace is renamed, archived, restored, handed over and left', async (
   await rowAction(owner, 'Ben', 'Transfer ownership');
   await confirm(owner, 'Transfer ownership');
   await row(member, ann.name).getByText('moderator').waitFor();
-  await eventually(() => tabs(member)).toEqual(['Members', 'Invitations', 'Channels', 'General']);
+  await eventually(() => tabs(member)).toEqual(['Members', 'Invitations', 'Channels', 'Emoji', 'General', 'Moderation', 'Audit log']);
   await link(owner, 'General').click();
   await button(owner, 'Leave workspace').click();
   await confirm(owner, 'Leave');
