@@ -137,7 +137,7 @@ macro_rules! with_integration_routes {
             .description("Disables the account and deletes its incoming webhooks and commands. Its messages stay.");
         post "/v1/bots/{user}/tokens" => integration::bots::issue_token,
             operation("issueBotToken", "bots", "Issue a bot's tokens")
-            .request::<IssueToken>().response::<Tokens>().errors(&[Forbidden, NotFound, ReadOnly]);
+            .audited().request::<IssueToken>().response::<Tokens>().errors(&[Forbidden, NotFound, ReadOnly]);
         get "/v1/incoming-webhooks" => integration::incoming::list,
             operation("incomingWebhooks", "bots", "List incoming webhooks")
             .response::<IncomingWebhooks>().errors(&[Forbidden]);
