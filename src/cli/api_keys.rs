@@ -2,14 +2,12 @@
 
 use clap::Subcommand;
 use schema::IntegrationId;
-use schema::level::FeatureLevel;
 use schema::rest::{ApiKey, ApiScope, CreateApiKey};
 
 use super::reach::{Data, Way};
 use super::show;
 use crate::admin::Order;
 use crate::admin::api_keys::ApiKeyOrder;
-use crate::auth::Auth;
 use crate::config::Config;
 use crate::telemetry::{date_time, logs};
 
@@ -45,16 +43,8 @@ pub async fn run(command: ApiKeyCommand, config: &Config, json: bool) -> anyhow:
         ApiKeyCommand::List => (ApiKeyOrder::List, Data::MustBeThere),
         ApiKeyCommand::Revoke { id } => (ApiKeyOrder::Revoke(id), Data::MustBeThere),
     };
-    let mut way = Way::open(config, data).await?;
-    if let Way::AtRest(desk) = &mut way
-        && data == Data::MayBegin
-        && !desk.auth.is_upgraded()
-    {
-        // Starting a node on this embedded store would raise the level too. Doing it here lets a key exist before the first start.
-        store::level::raise(&*desk.records, FeatureLevel::CURRENT).await?;
-        desk.auth = Auth::open(desk.records.clone(), config.auth.settings()).await?;
-        desk.auth.follow_feature_level(|| FeatureLevel::CURRENT);
-    }
+    // Upgrading an offline store lets a key exist before the node's first start.
+    let way = if data == Data::MayBegin { Way::open_upgraded(config, data).await? } else { Way::open(config, data).await? };
     let answer = way.ask(Order::ApiKey(order)).await;
     way.close().await?;
     show::answer(&answer?, None, json);
