@@ -56,7 +56,8 @@ impl Consumer for Indexer {
         if self.buffered.lock().len() > BUFFERED_MAX {
             self.flush().await?;
         }
-        for span in events.iter().flat_map(|event| spans_of(event)).filter(|span| self.known.get(span).is_none()) {
+        let spans = events.iter().flat_map(|event| spans_of(event)).flat_map(|span| [span.bucket_start(), span]);
+        for span in spans.filter(|span| self.known.get(span).is_none()) {
             self.buffered.lock().insert(span);
             self.known.insert(span, ());
         }
@@ -101,12 +102,19 @@ pub async fn catch_up(host: &Host) -> anyhow::Result<()> {
     feed::barrier(host, NAME).await
 }
 
-/// The user's spans that follow `after`, ordered by room and seq.
+/// The user's next spans after `after`, ordered by room and seq. Only an empty page marks the end.
 pub async fn spans(host: &Host, user: UserId, after: Option<(RoomId, u64)>, limit: usize) -> Result<Vec<AuthorSpan>, store::Error> {
     let (room, span) = after.unwrap_or_default();
-    let key = AuthorSpan { user, room, span }.key();
-    let from = after.map(|_| [&key.sort[..], &[0]].concat()).unwrap_or_default();
-    Ok(host.records().list::<AuthorSpan>(Range::all(key, limit).from(from)).await?.into_iter().map(|(span, _)| span).collect())
+    let last = AuthorSpan { user, room, span };
+    let (mut from, mut rows) = (Vec::new(), Vec::new());
+    if after.is_some() {
+        from = [&last.key().sort[..], &[0]].concat();
+        rows = host.records().list::<AuthorSpan>(Range::all(last.bucket(), limit).from(from.clone())).await?;
+    }
+    if rows.is_empty() {
+        rows = host.records().list::<AuthorSpan>(Range::all(last.bucket_start().key(), 1).from(from)).await?;
+    }
+    Ok(rows.into_iter().map(|(span, _)| span).collect())
 }
 
 /// The user's events in a span, and how many of them were posts. An erased post is recognised by its ordinal.

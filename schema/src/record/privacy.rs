@@ -22,12 +22,26 @@ pub struct AuthorSpan {
 impl AuthorSpan {
     /// Part of the stored format.
     pub const EVENTS: u64 = 256;
+    /// Part of the stored format.
+    pub const PER_BUCKET: u64 = 65_536;
+
+    /// The first span of this span's bucket. Writers must store it too, whether or not it involves the user: the user's own partition
+    /// holds only these rows, and they lead to the buckets' partitions.
+    pub fn bucket_start(self) -> Self {
+        Self { span: self.span - self.span % Self::PER_BUCKET, ..self }
+    }
+
+    /// The partition of the spans that follow `bucket_start`.
+    pub fn bucket(self) -> Key {
+        Key::new(Self::TABLE, &[self.user.as_bytes(), self.room.as_bytes(), &(self.span / Self::PER_BUCKET).to_be_bytes()], &[])
+    }
 }
 
 impl Record for AuthorSpan {
     const TABLE: Table = Table::AuthorSpans;
     fn key(&self) -> Key {
-        Key::new(Self::TABLE, &[self.user.as_bytes()], &[self.room.as_bytes(), &self.span.to_be_bytes()])
+        let key = Key::new(Self::TABLE, &[self.user.as_bytes()], &[self.room.as_bytes(), &self.span.to_be_bytes()]);
+        if *self == self.bucket_start() { key } else { Key { sort: key.sort, ..self.bucket() } }
     }
 }
 
