@@ -6,16 +6,14 @@ use std::time::Duration;
 use futures_util::future::try_join_all;
 use schema::authz::Action;
 use schema::mention::Mentions;
-use schema::record::{FollowedThreadsRow, ThreadFollowersRow, ThreadMarker, ThreadRow};
+use schema::record::{ThreadFollowersRow, ThreadMarker, ThreadRow};
 use schema::{ErrorCode, Event, RoomId, UserId};
 use tokio::time::{Instant, sleep};
 
-use super::{Threads, rows};
+use super::{Threads, markers, rows};
 use crate::{Error, Host};
 
 const FOLLOWERS_MAX: usize = 10_000;
-/// A thread that drops off a user's list stays followed, and returns with its next reply.
-const LISTED_MAX: usize = 500;
 const USERS_AT_ONCE: usize = 16;
 const CATCH_UP_WITHIN: Duration = Duration::from_secs(5);
 
@@ -30,10 +28,10 @@ pub async fn followers(host: &Host, room: RoomId, root: u64, reply: u64) -> Resu
     members_among(host, room, &row.following).await
 }
 
-/// The user's read marker in a followed thread, or 0.
+/// The user's read marker in the thread, or 0.
 pub async fn read_seq(host: &Host, user: UserId, room: RoomId, root: u64) -> Result<u64, store::Error> {
     let list = rows::load(host, rows::followed(user)).await?;
-    Ok(position(&list, room, root).map_or(0, |index| list.threads[index].read))
+    Ok(markers::position(&list.threads, room, root).map_or(0, |index| list.threads[index].read))
 }
 
 async fn members_among(host: &Host, room: RoomId, users: &[UserId]) -> Result<Vec<UserId>, store::Error> {
@@ -43,10 +41,6 @@ async fn members_among(host: &Host, room: RoomId, users: &[UserId]) -> Result<Ve
         members.extend(chunk.iter().zip(roles).filter_map(|(user, role)| role.map(|_| *user)));
     }
     Ok(members)
-}
-
-fn position(list: &FollowedThreadsRow, room: RoomId, root: u64) -> Option<usize> {
-    list.threads.iter().position(|thread| (thread.room, thread.root) == (room, root))
 }
 
 /// Has no effect if the user unfollowed at or after the seq `as_of`.
@@ -86,13 +80,8 @@ impl Threads {
         Ok(followers)
     }
 
-    /// `new.read` applies only to a thread that is not listed yet. The marker rises to at least `read`.
     async fn move_to_top(&self, user: UserId, new: ThreadMarker, read: u64) -> Result<(), store::Error> {
-        let update = rows::update(&self.host, rows::followed(user), |list| {
-            let old = position(list, new.room, new.root).map_or(new, |index| list.threads.remove(index));
-            list.threads.insert(0, ThreadMarker { last: old.last.max(new.last), read: old.read.max(read), ..new });
-            list.threads.truncate(LISTED_MAX);
-        });
+        let update = rows::update(&self.host, rows::followed(user), |list| markers::move_to_top(&mut list.threads, new, read));
         update.await.map(drop)
     }
 
@@ -114,7 +103,7 @@ impl Threads {
         if !row.following.contains(&user) {
             return Err(Error::new(ErrorCode::TooLong, format!("a thread can have at most {FOLLOWERS_MAX} followers")));
         }
-        self.move_to_top(user, ThreadMarker { room, root, last: thread.last_seq, read: head }, 0).await?;
+        self.move_to_top(user, ThreadMarker { room, root, last: thread.last_seq.max(root), read: head }, 0).await?;
         self.host.signal_user(user, "threads", "");
         Ok(())
     }
@@ -129,20 +118,15 @@ impl Threads {
             row.unfollowed.truncate(FOLLOWERS_MAX);
         })
         .await?;
-        rows::update(&self.host, rows::followed(user), |list| list.threads.retain(|each| (each.room, each.root) != (room, root))).await?;
+        rows::update(&self.host, rows::followed(user), |list| markers::unfollow(&mut list.threads, room, root)).await?;
         self.host.signal_user(user, "threads", "");
         Ok(())
     }
 
-    /// The marker only rises. A thread that the user does not follow has none.
+    /// The marker only rises.
     pub async fn mark_read(&self, user: UserId, room: RoomId, root: u64, seq: u64) -> Result<(), Error> {
         let seq = seq.min(self.head_for(user, room, root).await?);
-        rows::update(&self.host, rows::followed(user), |list| {
-            if let Some(index) = position(list, room, root) {
-                list.threads[index].read = list.threads[index].read.max(seq);
-            }
-        })
-        .await?;
+        rows::update(&self.host, rows::followed(user), |list| markers::mark_read(&mut list.threads, room, root, seq)).await?;
         self.host.signal_user(user, "threads", "");
         Ok(())
     }

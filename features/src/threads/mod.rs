@@ -5,6 +5,7 @@
 
 mod consumer;
 mod following;
+mod markers;
 mod read;
 mod rows;
 mod saved;
@@ -35,11 +36,12 @@ impl PersonalData for Threads {
 
     fn export(&self, user: UserId) -> BoxFuture<'_, anyhow::Result<serde_json::Value>> {
         Box::pin(async move {
-            let followed = rows::load(&self.host, rows::followed(user)).await?.threads;
+            let threads = rows::load(&self.host, rows::followed(user)).await?.threads;
+            let (followed, read): (Vec<_>, Vec<_>) = threads.into_iter().partition(markers::is_followed);
             let saved = rows::load(&self.host, rows::saved(user)).await?.messages;
             let saved: Vec<_> =
                 saved.iter().map(|(room, seq, at)| serde_json::json!({ "room": room, "seq": seq, "saved_at": at })).collect();
-            Ok(serde_json::json!({ "followed": followed, "saved": saved }))
+            Ok(serde_json::json!({ "followed": followed, "read": read, "saved": saved }))
         })
     }
 

@@ -8,6 +8,7 @@ use schema::rest::{FollowedThread, FollowedThreads, ThreadPage, ThreadSummary};
 use schema::{ErrorCode, RoomId, UserId};
 use store::{Range, RecordsExt};
 
+use super::markers::is_followed;
 use super::{Threads, read_seq, rows};
 use crate::{Error, current};
 
@@ -77,7 +78,8 @@ impl Threads {
 
     /// Starts at the entry `offset` of the user's list.
     pub async fn followed(&self, user: UserId, only_unread: bool, offset: usize, limit: usize) -> Result<FollowedThreads, Error> {
-        let markers = rows::load(&self.host, rows::followed(user)).await?.threads;
+        let mut markers = rows::load(&self.host, rows::followed(user)).await?.threads;
+        markers.retain(is_followed);
         let (mut threads, mut next) = (Vec::<FollowedThread>::new(), offset);
         while next < markers.len() && threads.len() < limit {
             let chunk = &markers[next..markers.len().min(next + THREADS_AT_ONCE.min(limit - threads.len()))];

@@ -84,7 +84,7 @@ impl Record for ThreadFollowersRow {
 pub struct ThreadMarker {
     pub room: RoomId,
     pub root: u64,
-    /// The seq of the latest reply.
+    /// The seq of the latest reply, or of the root. 0 if the user only read the thread and does not follow it.
     pub last: u64,
     /// The seq up to which the user has read the thread.
     pub read: u64,

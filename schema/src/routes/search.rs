@@ -35,7 +35,7 @@ macro_rules! with_search_routes {
             .errors(&[NotFound, TooLong]);
         delete "/v1/rooms/{room}/threads/{seq}/follow" => search::threads::unfollow, operation("unfollowThread", "threads", "Unfollow a thread")
             .errors(&[NotFound]);
-        put "/v1/rooms/{room}/threads/{seq}/read" => search::threads::read, operation("readThread", "threads", "Advance a followed thread's read marker")
+        put "/v1/rooms/{room}/threads/{seq}/read" => search::threads::read, operation("readThread", "threads", "Advance a thread's read marker")
             .request::<ReadThread>().errors(&[NotFound]);
         get "/v1/me/threads" => search::threads::followed, operation("followedThreads", "threads", "List the threads you follow")
             .query(&[optional("unread", "boolean", "List only threads with unread replies."), CURSOR, LIMIT]).response::<FollowedThreads>();

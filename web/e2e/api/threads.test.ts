@@ -5,6 +5,7 @@ import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { Api, type Person } from '../src/api';
 import { Group } from '../src/group';
 import { HubbubNode } from '../src/node';
+import { notificationsOf } from '../src/notified';
 import { soon, threadsAs } from '../src/search';
 
 let group: Group, api: Api, ann: Person, ben: Person, cat: Person, room: string, root: number;
@@ -77,6 +78,23 @@ test('authors and mentioned users follow, each with their own unread count', asy
   await counted(3);
   expect(await unread()).toEqual([0, 1, 1]);
   expect((await as(ann).followed({ unread: true })).threads.map((thread) => thread.room)).not.toContain(room);
+});
+
+test('reading a thread clears its activity entries, with or without following it', async () => {
+  const activity = async (user: Person) =>
+    (await notificationsOf(group.urls[1]!, user).activity({ unread: true })).items.filter((item) => item.room === room);
+  const seq = await reply(ann, `<@channel> and <@${ben.id}>`);
+  await counted(1);
+  for (const user of [ben, cat]) {
+    await soon(() => activity(user)).toHaveLength(1);
+    await as(user).markRead(room, root, seq);
+  }
+  await as(ben).follow(room, root, false);
+  expect([await activity(ben), await activity(cat)]).toEqual([[], []]);
+  await reply(ann, 'before Cat follows');
+  await counted(2);
+  await as(cat).follow(room, root);
+  expect(await unread()).toEqual([0, 'not following', 0]);
 });
 
 test('saved messages are private, current and paged', async () => {

@@ -1,0 +1,43 @@
+//! Pure. A user's thread read markers: followed threads by activity, then the threads that the user only read.
+//!
+//! A reply can notify a user who does not follow its thread, so reading any thread must be recorded.
+
+use schema::RoomId;
+use schema::record::ThreadMarker;
+
+/// A thread that drops off a user's list stays followed, and returns with its next reply.
+const LISTED_MAX: usize = 500;
+
+pub fn is_followed(marker: &ThreadMarker) -> bool {
+    marker.last > 0
+}
+
+pub fn position(markers: &[ThreadMarker], room: RoomId, root: u64) -> Option<usize> {
+    markers.iter().position(|marker| (marker.room, marker.root) == (room, root))
+}
+
+/// `new.read` applies only to a thread that was not followed. The marker rises to at least `read`.
+pub fn move_to_top(markers: &mut Vec<ThreadMarker>, new: ThreadMarker, read: u64) {
+    let old = position(markers, new.room, new.root).map_or(new, |index| markers.remove(index));
+    let read = if is_followed(&old) { read } else { read.max(new.read) };
+    markers.insert(0, ThreadMarker { last: old.last.max(new.last), read: old.read.max(read), ..new });
+    markers.truncate(LISTED_MAX);
+}
+
+pub fn mark_read(markers: &mut Vec<ThreadMarker>, room: RoomId, root: u64, read: u64) {
+    if let Some(index) = position(markers, room, root) {
+        markers[index].read = markers[index].read.max(read);
+        return;
+    }
+    markers.truncate(LISTED_MAX - 1);
+    let index = markers.partition_point(is_followed);
+    markers.insert(index, ThreadMarker { room, root, last: 0, read });
+}
+
+/// Keeps the read position.
+pub fn unfollow(markers: &mut Vec<ThreadMarker>, room: RoomId, root: u64) {
+    if let Some(index) = position(markers, room, root) {
+        let read = markers.remove(index).read;
+        mark_read(markers, room, root, read);
+    }
+}
