@@ -18,6 +18,11 @@ impl Host {
         self.node.presence_among(UserId::SYSTEM, vec![room], users).await.into_iter().map(|seen| seen.status).collect()
     }
 
+    /// The read marker in the user's session, which this call wakes. `None` if the session does not answer or the user is no member.
+    pub(crate) async fn session_read_seq(&self, user: UserId, room: RoomId) -> Option<u64> {
+        Box::pin(self.node.room(user, room)).await.ok().map(|state| state.read_seq)
+    }
+
     pub(crate) async fn stored_cursor(&self, consumer: &str, room: RoomId) -> Result<u64, Error> {
         let key = FeedCursor::key_of(consumer, self.node.reader().slot(room), room);
         Ok(self.records().fetch::<FeedCursor>(key).await?.map_or(0, |(cursor, _)| cursor.seq))

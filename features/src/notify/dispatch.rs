@@ -86,8 +86,10 @@ impl Notifier {
         if users.is_empty() {
             return Ok(());
         }
+        let mut recipients = self.recipients(subject, &users).await?;
+        self.load_recent_reads(subject, &mut recipients, &stored).await;
         let mut effects = Effects::default();
-        for (recipient, stored) in self.recipients(subject, &users).await?.iter().zip(&stored) {
+        for (recipient, stored) in recipients.iter().zip(&stored) {
             effects.add(subject, recipient, stored, now_ms());
         }
         // A stored outcome makes a replay skip the user, so everything that depends on the replay comes first.

@@ -1,15 +1,17 @@
 //! Loads what a decision needs to know about a page of users.
 
-use futures_util::future::try_join_all;
+use futures_util::future::{join_all, try_join_all};
 use schema::UserId;
 use schema::client::Status;
 use schema::record::{Attention, Chosen, Login, Marker, NotifyAccount};
+use schema::rest::NotifyReason;
 use store::records::decode;
 use store::{Range, RecordsExt};
 
 use super::Notifier;
-use super::decide::{Situation, Subject};
+use super::decide::{Situation, Subject, decide};
 use super::devices::is_live;
+use super::plan::Stored;
 use crate::{Error, now_ms};
 
 /// After this long without an attention report, presence decides whether a user is active.
@@ -21,6 +23,8 @@ pub struct Recipient {
     pub account: NotifyAccount,
     pub situation: Situation,
     reports_attention: bool,
+    /// The user has reported attention for a time after the message.
+    was_active: bool,
 }
 
 impl Notifier {
@@ -30,7 +34,7 @@ impl Notifier {
         let mut recipients = Vec::new();
         for ((&user, account), has_access) in users.iter().zip(accounts).zip(access) {
             let situation = Situation { user, has_access, ..Situation::default() };
-            recipients.push(Recipient { account: account.unwrap_or_default(), situation, reports_attention: false });
+            recipients.push(Recipient { account: account.unwrap_or_default(), situation, reports_attention: false, was_active: false });
         }
         for chunk in recipients.chunks_mut(CONCURRENT_USERS) {
             let loads: Vec<_> = chunk.iter_mut().map(|recipient| self.complete(subject, recipient)).collect();
@@ -44,6 +48,28 @@ impl Notifier {
             }
         }
         Ok(recipients)
+    }
+
+    /// Sessions store read markers a few seconds late, so a held or retried push asks the session before it starts.
+    pub(super) async fn load_recent_reads(&self, subject: &Subject, recipients: &mut [Recipient], stored: &[Stored]) {
+        // A thread's marker is stored at once.
+        if subject.thread.is_some_and(|thread| !thread.broadcast) {
+            return;
+        }
+        let (now, mut lookups) = (now_ms(), Vec::new());
+        for (recipient, stored) in recipients.iter_mut().zip(stored) {
+            // Retries during a provider outage must not wake the sessions of offline users.
+            let may_have_read = recipient.was_active
+                || stored.reason.is_some_and(|reason| reason == NotifyReason::Active || recipient.situation.is_connected);
+            if may_have_read && decide(subject, &recipient.account.preferences, &recipient.situation, now).is_ok() {
+                lookups.push(self.ask_session(subject, &mut recipient.situation));
+            }
+        }
+        join_all(lookups).await;
+    }
+
+    async fn ask_session(&self, subject: &Subject, situation: &mut Situation) {
+        situation.has_read = self.host.session_read_seq(situation.user, subject.room).await >= Some(subject.seq);
     }
 
     /// Also checks the workspace, because a removal from it reaches its channels with a delay.
@@ -68,7 +94,7 @@ impl Notifier {
     }
 
     async fn complete(&self, subject: &Subject, recipient: &mut Recipient) -> Result<(), Error> {
-        let Recipient { account, situation, reports_attention } = recipient;
+        let Recipient { account, situation, reports_attention, was_active } = recipient;
         let (user, now) = (situation.user, now_ms());
         situation.blocks_author = self.blocks.has_blocked(user, subject.author).await?;
         if account.devices.is_empty() {
@@ -85,6 +111,7 @@ impl Notifier {
         situation.has_read = has_read;
         situation.is_busy = chosen.is_some_and(|chosen| chosen.status == Status::Busy);
         situation.is_active = now < active_until;
+        *was_active = subject.at < active_until;
         *reports_attention = now < active_until + REPORTS_TRUSTED_MS;
         Ok(())
     }

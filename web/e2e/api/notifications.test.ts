@@ -1,10 +1,10 @@
 // Who is notified of what, through Web Push, and the reason that is given.
 
-import { Client } from '@hubbub/sdk';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Api, type Person } from '../src/api';
 import { HubbubNode } from '../src/node';
 import { LOOPBACK, notificationsOf, subscribed, until } from '../src/notified';
+import { connect } from '../src/privacy';
 import { PushService } from '../src/push-service';
 
 let node: HubbubNode, service: PushService, api: Api, admin: Person, ann: Person;
@@ -136,14 +136,22 @@ test.concurrent('an active user who leaves is notified only of what is still unr
   await ends(missed, 'sent', 'mention');
 });
 
+test.concurrent('a held push respects a read that the session has not stored yet', async ({ onTestFinished }) => {
+  const { ben, room, post, ends } = await setUp();
+  const client = await connect(node.url, ben);
+  onTestFinished(() => client.connection.stop());
+  await ben.notify.reportAttention(true);
+  const seq = await post();
+  await ends(seq, 'pending', 'active');
+  await client.connection.request('read', { room, seq, ordinal: 1 });
+  await ben.notify.reportAttention(false);
+  await ends(seq, 'skipped', 'already_read');
+});
+
 test.concurrent('presence stands in for attention reports, and selects the users for @here', async ({ onTestFinished }) => {
   const { ben, post, ends } = await setUp();
-  const client = new Client({ base: node.url, getToken: () => ben.access });
+  const client = await connect(node.url, ben);
   onTestFinished(() => client.connection.stop());
-  await new Promise((resolve) => {
-    client.on('ready', resolve);
-    client.connection.start();
-  });
   await client.connection.request('presence', { status: 'online' });
   await ends(await post(), 'pending', 'active');
   await ben.notify.reportAttention(false);
