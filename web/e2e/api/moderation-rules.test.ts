@@ -82,6 +82,12 @@ test.each<[Partial<ModerationRule>, string[], string[]]>([
     ['BUY 100 likes', 'é 1234-5678', 'yzz', `${'long '.repeat(3000)}1234-5678`],
     ['buy likes', '12345-6789', 'long '.repeat(3000)],
   ],
+  [{ values: ['casino', 'free money'] }, ['free **money**', '`ca`sino', '_free_ ||money||'], ['free * money', '**casinos**']],
+  [
+    { kind: 'patterns', values: ['\\d{4}-\\d{4}'] },
+    ['<@1234-5678>'],
+    ['hi <@0190a1b2-1234-7567-89ab-0123456789ab>', 'see <#0190a1b2-1234-7567-89ab-0123456789ab|ops>'],
+  ],
   [
     { kind: 'blocked_links', values: ['https://Spam.example/', '*.bücher.example'] },
     [

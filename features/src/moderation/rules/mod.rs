@@ -25,7 +25,7 @@ use self::floods::Floods;
 pub(super) use self::floods::{History, Post};
 use self::links::Links;
 use self::profanity::Profanity;
-use self::text::{TextMatcher, normalize};
+use self::text::{TextMatcher, normalize, without_formatting, without_ids};
 pub(super) use self::validate::TIMEOUT_SECONDS_MAX;
 use crate::Error;
 
@@ -83,9 +83,12 @@ impl RuleSet {
     }
 
     fn scan_within(&self, text: &str, work_max: usize) -> Option<Vec<usize>> {
-        let (normalized, mut hits) = (normalize(text), Vec::new());
+        let (normalized, mut hits) = (normalize(&without_ids(text)), Vec::new());
         let remaining = work_max.checked_sub(self.profanity.complexity() * normalized.len())?;
-        self.text.scan(&normalized, remaining, &mut hits)?;
+        self.text.scan(&normalized, remaining / 2, &mut hits)?;
+        if let Some(plain) = without_formatting(&normalized) {
+            self.text.scan(&plain, remaining / 2, &mut hits)?;
+        }
         self.profanity.scan(&normalized, &mut hits);
         self.links.scan(text, &mut hits);
         Some(hits)

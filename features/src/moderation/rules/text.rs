@@ -1,6 +1,8 @@
 //! Word lists and regular expressions. One pass finds the words, and the literal prefixes that make a pattern worth running.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
+use std::sync::LazyLock;
 
 use aho_corasick::AhoCorasick;
 use regex::{Regex, RegexBuilder};
@@ -14,6 +16,20 @@ use super::validate::{invalid, values};
 /// Bounds the memory of a scope's patterns and their worst-case time.
 const COMPLEXITY_MAX: usize = 100_000;
 const DFA_BYTES_MAX: usize = 256 << 10;
+const FORMATTING: [char; 5] = ['*', '_', '~', '`', '|'];
+
+static REFERENCE: LazyLock<Regex> =
+    LazyLock::new(|| Regex::new("<([@#])[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}").expect("the pattern is valid"));
+
+/// Removes the ids from mentions and channel links. Their random digits would match patterns, such as one for phone numbers.
+pub fn without_ids(text: &str) -> Cow<'_, str> {
+    REFERENCE.replace_all(text, "<$1")
+}
+
+/// The text without Markdown delimiters, which can split a word or phrase invisibly. `None` if it has none.
+pub fn without_formatting(text: &str) -> Option<String> {
+    text.contains(FORMATTING).then(|| text.replace(FORMATTING, ""))
+}
 
 /// Lower case and NFKC, without invisible characters, and with one space between words.
 pub fn normalize(text: &str) -> String {
