@@ -33,6 +33,7 @@ macro_rules! told {
 // Declared after the macros, which they use.
 mod accounts;
 mod files;
+mod folder;
 mod identity;
 mod integration;
 mod moderation;
@@ -44,6 +45,7 @@ mod workspaces;
 
 pub use accounts::*;
 pub use files::*;
+pub use folder::*;
 pub use identity::*;
 pub use integration::*;
 pub use moderation::*;

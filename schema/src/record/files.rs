@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{Key, Record, Table};
+use super::{Key, Record, Table, VersionRef};
 use crate::{FileId, RoomId, UserId};
 
 /// An upload in progress or a stored file. The content is in object storage.
@@ -34,6 +34,11 @@ pub struct FileRecord {
     pub placeholder: Option<String>,
     pub preview: Option<FileRendition>,
     pub web: Option<FileRendition>,
+    /// Uploaded for the room's folder: the content is stored unchanged and has no renditions.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub exact: bool,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub versions: Vec<VersionRef>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

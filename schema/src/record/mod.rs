@@ -6,6 +6,7 @@
 mod account;
 mod feature;
 mod files;
+mod folder;
 mod history;
 mod identity;
 mod import;
@@ -27,6 +28,7 @@ use serde::{Serialize, de::DeserializeOwned};
 pub use account::{Credential, Disabled, Invite, Login, Previous, Revocation, SigningKey, User, Username};
 pub use feature::{FeedCursor, JobCursor, JobRow, StoredLevel};
 pub use files::*;
+pub use folder::*;
 pub use history::{Annotation, HistoryRow, RequestKey};
 pub use identity::*;
 pub use import::MappedAuthor;
@@ -130,6 +132,7 @@ tables! {
     OwnedFiles = 76, Conditional, "the files of each user, for quotas and erasure";
     RoomFiles = 77, Stamped, "the files of each message";
     Assets = 78, Conditional, "profile and room pictures, custom emoji and stickers";
+    Folders = 190, Conditional, "the paths and file versions of each room's folder";
 
     // Search and threads: 85 to 94.
     Threads = 85, Stamped, "the reply count of each thread";

@@ -5,7 +5,7 @@ use crate::ErrorCode::{self, *};
 use crate::rest::*;
 
 pub const TAGS: &[(&str, &str)] =
-    &[("files", "Uploads and downloads."), ("pictures", "Profile and room pictures, custom emoji and stickers.")];
+    &[("files", "Uploads, downloads and versions."), ("pictures", "Profile and room pictures, custom emoji and stickers.")];
 
 const UPLOAD_ERRORS: &[ErrorCode] = &[NotFound, Forbidden, Archived, TooLong, QuotaExceeded, ReadOnly];
 const IMAGE_BODY: &str = "The request body is a JPEG, PNG, WebP or GIF image.";
@@ -15,7 +15,11 @@ const IMAGE_BODY: &str = "The request body is a JPEG, PNG, WebP or GIF image.";
 macro_rules! with_files_routes {
     ($callback:ident) => { $callback! {
         post "/v1/rooms/{room}/files" => files::upload, operation("uploadFile", "files", "Upload a file in one request")
-            .raw().query(&[required("name", "string", "The file name.")]).response::<FileInfo>().errors(UPLOAD_ERRORS)
+            .query(&[
+                required("name", "string", "The file name."),
+                optional("exact", "boolean", "Stores the content unchanged, for use in the room's folder."),
+            ])
+            .raw().response::<FileInfo>().errors(UPLOAD_ERRORS)
             .description("The request body is the file's content, with a `Content-Length`. Then post the returned `attachment`.");
         get "/v1/rooms/{room}/files" => files::list, operation("listFiles", "files", "List a room's files, newest first")
             .query(&[optional("before", "integer", "Only files of messages before this seq."), LIMIT])
@@ -36,7 +40,7 @@ macro_rules! with_files_routes {
             .public();
         post "/v1/uploads" => files::tus::create, operation("createUpload", "files", "Start a resumable upload")
             .raw().errors(UPLOAD_ERRORS)
-            .description("Follows tus 1.0. `Upload-Metadata` must have `room` and `filename`, and may have `filetype`. \
+            .description("Follows tus 1.0. `Upload-Metadata` must have `room` and `filename`, and may have `filetype` and `exact`. \
                 Returns 201 with a `Location` whose last segment is the file id.");
         head "/v1/uploads/{file}" => files::tus::offset, operation("uploadOffset", "files", "Get the offset of an upload")
             .errors(&[NotFound, TooLong]).description("Follows tus 1.0.");
@@ -44,6 +48,29 @@ macro_rules! with_files_routes {
             .raw().errors(&[NotFound, OutOfOrder, TooLong, ReadOnly]).description("Follows tus 1.0.");
         delete "/v1/uploads/{file}" => files::tus::cancel, operation("cancelUpload", "files", "Remove an upload that was not posted")
             .errors(&[NotFound, Forbidden]);
+
+        get "/v1/rooms/{room}/folder" => files::folder::list, operation("listFolder", "files", "List a room's folder")
+            .query(&[optional("cursor", "string", "The `cursor` of the previous page.")]).response::<FolderPage>().errors(&[NotFound]);
+        get "/v1/rooms/{room}/folder/status" => files::folder::status, operation("folderStatus", "files", "Poll a folder for changes")
+            .response::<FolderStatus>().errors(&[NotFound, Forbidden]);
+        get "/v1/rooms/{room}/folder/versions" => files::folder::versions, operation("listFileVersions", "files", "List a path's versions")
+            .query(&[required("path", "string", "The path in the folder.")]).response::<FileVersions>().errors(&[NotFound]);
+        post "/v1/rooms/{room}/folder/versions" => files::folder::add_version,
+            operation("addFileVersion", "files", "Create, replace, restore or delete a path")
+            .request::<AddFileVersion>().response::<FileVersion>().errors(&[NotFound, Forbidden, Archived, NameTaken, TooLong, ReadOnly])
+            .description("Fails with `name_taken` unless the path's current file is `replaces`. If it is already `file`, nothing changes.");
+        delete "/v1/rooms/{room}/folder/versions" => files::folder::purge,
+            operation("purgeFileVersions", "files", "Permanently remove versions of a path")
+            .query(&[
+                required("path", "string", "The path in the folder."),
+                optional("version", "integer", "The `id` of an earlier version. Without it, all earlier versions are removed."),
+            ])
+            .audited().errors(&[NotFound, Forbidden, Archived])
+            .description("Never removes the current content. Only moderators can remove other users' versions.");
+        post "/v1/me/device-tokens" => files::device_token::create, operation("createDeviceToken", "files", "Sign in a sync client")
+            .audited().request::<Reauthentication>().response::<DeviceToken>()
+            .errors(&[ReauthenticationRequired, WrongPassword, TotpRequired, WrongCode, Forbidden, ReadOnly])
+            .description("Adds a device to an account that has a password or single sign-on.");
 
         get "/v1/pictures" => files::assets::pictures, operation("getPictures", "pictures", "Get the pictures of users and rooms")
             .query(&[

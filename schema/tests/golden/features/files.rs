@@ -23,6 +23,12 @@ pub fn records() {
         ..FileRecord::default()
     };
     check("file", &file);
+    let versions = vec![VersionRef { shard: 3, id: 41, at: 1000 }];
+    check("folder_file", &FileRecord { exact: true, versions, ..file });
+    let version = StoredFileVersion { id: 41, number: 1, file: Some(id), size: 4900, user: ann(), at: 1000 };
+    let paths = [("plans/garden.jpg".to_owned(), vec![version])].into();
+    check("folder_shard", &FolderShard { room: room(), shard: 3, paths, dropped: vec![(id, 40)] });
+    check("folder_revision", &FolderRevision { room: room(), revision: 9 });
     check("owned_files", &OwnedFiles { files: vec![(id, 5000)], ..OwnedFiles::shard_for(ann(), id) });
     check("message_files", &MessageFiles { room: room(), seq: 70_000, files: vec![id] });
     check("file_bucket", &FileBucket::of(room(), 70_000));
