@@ -1,24 +1,10 @@
 //! Converts the payload of a Slack incoming webhook to Markdown.
 
-use std::sync::LazyLock;
-
-use regex::{Captures, Regex};
 use schema::ErrorCode;
 use serde_json::Value;
 
 use crate::Error;
-
-/// The first alternative matches what must stay as it is: code, bare URLs and emphasis that is already Markdown.
-static MARKUP: LazyLock<Regex> = LazyLock::new(|| {
-    let pattern = r"(?x)
-        `[^`\n]+` | https?://\S+ | \*\*[^\n]+?\*\* | ~~[^\n]+?~~
-        | ```(?<block>(?s).+?)```
-        | <(?<url>(?:https?|mailto):[^|<>\s]+)(?:\|(?<label>[^<>]+))?>
-        | <!(?<everyone>here|channel|everyone)(?:\|[^<>]*)?>
-        | \B\*(?<bold>[^*\s](?:[^*\n]*[^*\s])?)\*\B
-        | \B~(?<strike>[^~\s](?:[^~\n]*[^~\s])?)~\B";
-    Regex::new(pattern).expect("the pattern is valid")
-});
+use crate::transfer::read::markup;
 
 /// Accepts JSON under any content type, or a form with the JSON in `payload`. Unknown fields are ignored.
 pub fn message_text(body: &[u8]) -> Result<String, Error> {
@@ -29,9 +15,9 @@ pub fn message_text(body: &[u8]) -> Result<String, Error> {
     if text.is_empty() {
         return Err(Error::new(ErrorCode::BadRequest, r#"expected JSON with a non-empty `text`, such as {"text": "Hello"}"#));
     }
-    let text = if payload["mrkdwn"] == false { text } else { markdown(&text) };
     // The zero-width space keeps text that the sender escaped from becoming a mention.
-    Ok(text.replace("&lt;@", "<\u{200b}@").replace("&lt;", "<").replace("&gt;", ">").replace("&amp;", "&"))
+    let text = text.replace("&lt;@", "&lt;\u{200b}@");
+    Ok(if payload["mrkdwn"] == false { markup::slack_unescape(&text) } else { markup::slack(&text, &|_| None) })
 }
 
 /// `text` summarises `blocks`, so blocks count only without it. Attachments add to both.
@@ -52,26 +38,4 @@ fn paragraphs(payload: &Value) -> Vec<&str> {
 
 fn non_empty(value: &Value) -> Option<&str> {
     value.as_str().filter(|text| !text.trim().is_empty())
-}
-
-fn markdown(text: &str) -> String {
-    MARKUP.replace_all(text, convert).into_owned()
-}
-
-fn convert(found: &Captures<'_>) -> String {
-    let group = |name: &str| found.name(name).map(|group| group.as_str());
-    if let (Some(url), Some(label)) = (group("url"), group("label")) {
-        format!("[{label}]({})", url.replace('(', "%28").replace(')', "%29"))
-    } else if let Some(code) = group("block") {
-        format!("\n```\n{}\n```\n", code.trim_matches('\n'))
-    } else if let Some(name) = group("everyone") {
-        // Plain text: the room would refuse the whole message if the bot may not notify everyone.
-        format!("@{name}")
-    } else if let Some(text) = group("bold") {
-        format!("**{}**", markdown(text))
-    } else if let Some(text) = group("strike") {
-        format!("~~{}~~", markdown(text))
-    } else {
-        found[0].to_owned()
-    }
 }

@@ -12,6 +12,7 @@ mod remote;
 mod rows;
 mod search;
 mod transfer;
+mod webhook;
 mod wire;
 
 use std::path::{Path, PathBuf};
@@ -47,6 +48,7 @@ pub const ALL: &[Target] = &[
     files::IMPORT_LINE,
     transfer::EXPORT,
     transfer::MARKUP,
+    webhook::INCOMING,
     files::CONFIG,
     files::ORDER,
     rows::STORE_ROW,

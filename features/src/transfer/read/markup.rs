@@ -13,11 +13,16 @@ fn pattern(alternatives: &str) -> Regex {
 
 /// `channel` returns the name of a channel id.
 pub fn slack(text: &str, channel: &dyn Fn(&str) -> Option<String>) -> String {
-    slack_spans(text, channel).replace("&lt;", "<").replace("&gt;", ">").replace("&amp;", "&")
+    slack_unescape(&slack_spans(text, channel))
+}
+
+pub fn slack_unescape(text: &str) -> String {
+    text.replace("&lt;", "<").replace("&gt;", ">").replace("&amp;", "&")
 }
 
 fn slack_spans(text: &str, channel: &dyn Fn(&str) -> Option<String>) -> String {
-    const TOKEN: &str = r"<(?<target>[^<>|]+)(?:\|(?<label>[^<>]*))?>";
+    // Senders of webhooks often leave other angle brackets unescaped, as in `Vec<T>`.
+    const TOKEN: &str = r"<(?<target>(?:[@#]|![a-z]|[A-Za-z][A-Za-z0-9+.-]*://|mailto:|tel:)[^<>|]+)(?:\|(?<label>[^<>]*))?>";
     static TOKENS: LazyLock<Regex> = LazyLock::new(|| Regex::new(TOKEN).expect("a valid pattern"));
     static SPANS: LazyLock<Regex> = LazyLock::new(|| {
         pattern(&format!(r"{TOKEN}|\*\*+|~~+|\B\*(?<bold>[^*\s](?:[^*\n]*[^*\s])?)\*\B|\B~(?<struck>[^~\s](?:[^~\n]*[^~\s])?)~\B"))
