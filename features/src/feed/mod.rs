@@ -6,6 +6,7 @@
 mod backlog;
 mod barrier;
 mod scan;
+mod seek;
 mod worker;
 
 use std::sync::Arc;
@@ -13,6 +14,7 @@ use std::sync::Arc;
 use schema::{Event, RoomId};
 
 pub use barrier::barrier;
+pub use seek::last_seq_before;
 pub use worker::run;
 
 pub trait Consumer: Send + Sync + 'static {

@@ -13,7 +13,7 @@ use tokio::time::{Instant, sleep};
 use super::decide::Subject;
 use super::watchers::Watcher;
 use super::{Notifier, preview};
-use crate::feed::Consumer;
+use crate::feed::{Consumer, last_seq_before};
 
 pub const NAME: &str = "notify";
 const USERS_PER_PAGE: usize = 100;
@@ -52,15 +52,8 @@ impl Consumer for Events {
         is_relevant && event.at >= self.since
     }
 
-    /// Bisects for the last event before `since`, trying the head first.
     async fn bootstrap(&self, room: RoomId, head: u64) -> anyhow::Result<u64> {
-        let (mut low, mut high, mut probe) = (0, head, head);
-        while low < high {
-            let events = self.notifier.host.events(room, probe, probe).await?;
-            (low, high) = if events.iter().all(|event| event.at < self.since) { (probe, high) } else { (low, probe - 1) };
-            probe = (low + high).div_ceil(2);
-        }
-        Ok(low)
+        last_seq_before(&self.notifier.host, room, head, self.since).await
     }
 
     async fn handle(&self, room: RoomId, events: &[Arc<Event>]) -> anyhow::Result<()> {

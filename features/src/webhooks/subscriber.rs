@@ -12,7 +12,7 @@ use tokio::time::{Instant, sleep};
 
 use super::Webhooks;
 use super::delivery::matches_filters;
-use crate::feed::Consumer;
+use crate::feed::{Consumer, last_seq_before};
 
 const BACK_OFF_MAX: Duration = Duration::from_secs(60);
 const RETRY_AFTER_MAX: Duration = Duration::from_secs(600);
@@ -77,21 +77,9 @@ impl Consumer for Subscriber {
         event.at >= record.webhook.created_at && !is_imported && matches_filters(&record.webhook, event)
     }
 
-    /// Finds the last event before the webhook was created, by binary search.
     async fn bootstrap(&self, room: RoomId, head: u64) -> anyhow::Result<u64> {
         let created_at = self.record.borrow().webhook.created_at;
-        // Most rooms have had no event since, so the head is tried first.
-        let (mut low, mut high, mut probe) = (0, head, head);
-        while low < high {
-            let events = self.webhooks.registry.host.events(room, probe, probe).await?;
-            if events.first().is_some_and(|event| event.at < created_at) {
-                low = probe;
-            } else {
-                high = probe - 1;
-            }
-            probe = (low + high).div_ceil(2);
-        }
-        Ok(low)
+        last_seq_before(&self.webhooks.registry.host, room, head, created_at).await
     }
 
     async fn handle(&self, room: RoomId, events: &[Arc<Event>]) -> anyhow::Result<()> {
