@@ -79,3 +79,21 @@ impl Reads {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+    use std::sync::atomic::{AtomicU64, Ordering};
+
+    use super::{Counter, Reads, Table};
+
+    #[test]
+    fn each_table_has_its_own_read_counter() {
+        let counts: Vec<Arc<AtomicU64>> = Table::ALL.iter().map(|_| Arc::default()).collect();
+        let reads = Reads(counts.iter().cloned().map(Counter::from_arc).collect());
+        for (table, count) in Table::ALL.iter().zip(&counts) {
+            reads.count(*table);
+            assert_eq!(count.load(Ordering::Relaxed), 1, "{}", table.name());
+        }
+    }
+}
