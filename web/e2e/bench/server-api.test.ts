@@ -2,6 +2,7 @@
 
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
@@ -25,12 +26,14 @@ beforeEach(async () => {
 });
 afterEach(() => backend.stop());
 
-async function cpuSeconds(): Promise<number> {
-  return Number(/^\w*process_cpu_seconds_total (\S+)/m.exec(await (await fetch(`${backend.node.admin}/metrics`)).text())?.[1]);
+/** The node's CPU time. Its own metric is sampled too rarely for a short run. */
+function cpuMicroseconds(): number {
+  const [userTicks, systemTicks] = readFileSync(`/proc/${backend.node.pid}/stat`, 'utf8').split(' ').slice(13, 15);
+  return (Number(userTicks) + Number(systemTicks)) * 10_000;
 }
 
 test.each([false, true])('batch posting, idempotency keys: %s', async (keyed) => {
-  const [cpu, start] = [await cpuSeconds(), performance.now()];
+  const [cpu, start] = [cpuMicroseconds(), performance.now()];
   let posted = 0;
   await Promise.all(
     range(0, 3).map(async (writer) => {
@@ -45,7 +48,7 @@ test.each([false, true])('batch posting, idempotency keys: %s', async (keyed) =>
     keyed,
     posted,
     postsPerSecond: Math.round((posted * 1000) / (performance.now() - start)),
-    serverCpuSeconds: (await cpuSeconds()) - cpu,
+    cpuMicrosecondsPerPost: Math.round((cpuMicroseconds() - cpu) / posted),
   });
   expect((await Promise.all(rooms.map((room) => backend.server.room(room)))).reduce((sum, { head }) => sum + head - 1, 0)).toBe(posted);
 });
@@ -75,7 +78,7 @@ test('webhook delivery while another endpoint hangs', { timeout: 300_000 }, asyn
   await eventually(() => latencies.length, 60_000).toBe(sent);
   latencies.length = sent = 0;
 
-  const [cpu, start] = [await cpuSeconds(), Date.now()];
+  const [cpu, start] = [cpuMicroseconds(), Date.now()];
   await Promise.all(
     range(0, SECONDS * TICKS_PER_SECOND - 1).map(async (tick) => {
       const offset = (tick * 1000) / TICKS_PER_SECOND;
@@ -91,6 +94,6 @@ test('webhook delivery while another endpoint hangs', { timeout: 300_000 }, asyn
     eventsPerSecond,
     p50Ms: latencies[sent >> 1],
     p99Ms: latencies[Math.floor(sent * 0.99)],
-    serverCpuSeconds: (await cpuSeconds()) - cpu,
+    cpuMicrosecondsPerEvent: Math.round((cpuMicroseconds() - cpu) / sent),
   });
 });
