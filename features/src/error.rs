@@ -2,8 +2,6 @@
 
 use schema::ErrorCode;
 
-use crate::host::{Rejected, code_of};
-
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{detail}")]
 pub struct Error {
@@ -21,17 +19,5 @@ impl Error {
 impl From<ErrorCode> for Error {
     fn from(code: ErrorCode) -> Self {
         Self::new(code, code.sentence())
-    }
-}
-
-impl From<store::Error> for Error {
-    fn from(error: store::Error) -> Self {
-        code_of(error).into()
-    }
-}
-
-impl From<Rejected> for Error {
-    fn from(Rejected(refusal): Rejected) -> Self {
-        Self::new(refusal.code, refusal.message)
     }
 }

@@ -32,7 +32,7 @@ pub mod workspaces;
 
 pub use cmid::derive_cmid;
 pub use error::Error;
-pub use host::{Host, Rejected, now_ms};
+pub use host::{Caller, Host, Rejected, RoomService, now_ms};
 
 /// Starts the background work that needs no configuration. It stops when the returned tasks are dropped.
 pub fn start(host: &Host) -> tokio::task::JoinSet<()> {

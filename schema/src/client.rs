@@ -218,6 +218,8 @@ plain! {
     Signal { room: RoomId, kind: String, data: String }
     /// Keep the connection alive when nothing else was sent for one heartbeat interval.
     Ping { id: u32 }
+    /// Send a request to one of the room's services, such as `documents`. `data` is JSON text. Requires level 3.
+    Rpc { id: u32, room: RoomId, service: String, data: String }
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -262,4 +264,5 @@ pub enum ClientEvent {
     Signal(Signal),
     Ping(Ping),
     DeleteRoom(DeleteRoom),
+    Rpc(Rpc),
 }

@@ -34,6 +34,7 @@ pub enum ServerEvent {
     Draining {},
     Reconnect(Reconnect),
     Pong(Pong),
+    Rpc(RpcResponse),
 }
 
 macro_rules! said {
@@ -181,6 +182,8 @@ said! {
     Reconnect { delay_ms: u32 }
     /// The response to `ping`.
     Pong { id: u32 }
+    /// The response to `rpc`. `data` is JSON text.
+    RpcResponse { id: u32, data: String }
 }
 
 pub(crate) fn is_nobody(count: &u32) -> bool {

@@ -5,13 +5,14 @@
 use std::collections::{HashSet, VecDeque};
 use std::future::Future;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use actors::error::Refused;
 use actors::outlet::{Down, Encoded, Outlet};
 use actors::{Attach, Command, Node, PageQuery, Reply};
 use parking_lot::Mutex;
-use schema::client::{Hello, History, StateHash};
+use schema::client::{Hello, History, Rpc, StateHash};
+use schema::peer::RoomRpc;
 use schema::server::{self, Refusal};
 use schema::wire::Format;
 use schema::{ClientEvent, CloseCode, ConnectionId, ErrorCode, ServerEvent, UserId};
@@ -21,7 +22,8 @@ use tokio::sync::Semaphore;
 use crate::app::active::Active;
 use crate::auth::{Auth, Identity};
 use crate::before_send::Gate;
-use crate::edge::{Up, UpFn};
+use crate::config::limits::Limits;
+use crate::edge::{Up, UpFn, Users};
 use crate::telemetry::logs::Served;
 
 /// Greetings at once; the others wait their turn, for as long as their connection does.
@@ -32,6 +34,9 @@ const READS_MAX: usize = 256;
 const READ_WITHIN: Duration = Duration::from_secs(10);
 /// When a read that was refused for now may be tried again.
 const READ_RETRY_MS: u32 = 1_000;
+/// Per user. Keystrokes and ICE candidates are far more frequent than posts.
+const RPCS_PER_MINUTE: u32 = 3_000;
+const RPC_BURST: u32 = 200;
 
 struct Upward {
     node: Node,
@@ -44,6 +49,8 @@ struct Upward {
     /// Connections whose greeting has not begun, and which are open.
     waiting: Mutex<HashSet<ConnectionId>>,
     reads: Arc<Semaphore>,
+    rpc_rate: Users,
+    started: Instant,
 }
 
 /// The way up for all lots of a node.
@@ -58,6 +65,8 @@ pub fn upward(node: Node, gate: Arc<Gate>, auth: Auth, active: Active, outlets: 
         greetings: Arc::new(Semaphore::new(GREETINGS_MAX)),
         waiting: Mutex::default(),
         reads: Arc::new(Semaphore::new(READS_MAX)),
+        rpc_rate: Users::new(&Limits { user_events_per_minute: RPCS_PER_MINUTE, user_events_burst: RPC_BURST, ..Limits::default() }),
+        started: Instant::now(),
     });
     Arc::new(move |ups| {
         // A lot is a plain thread: what the node starts as a task must find the runtime.
@@ -93,6 +102,7 @@ impl Upward {
             Up::Event { connection, user, format, event } => match event {
                 ClientEvent::History(e) => self.history(connection, user, format, e),
                 ClientEvent::StateHash(e) => self.state_hash(connection, user, e),
+                ClientEvent::Rpc(e) => self.rpc(connection, user, e),
                 other => self.node.say(user, connection, other),
             },
             Up::Left { room, lot, count } => self.node.left(room, lot, count),
@@ -180,6 +190,22 @@ impl Upward {
             let hash = this.in_turn(this.node.state_hash(user, room, from, to)).await;
             let answer = hash.map(|hash| ServerEvent::StateHash(server::StateHash { id, room, from, to, hash }));
             this.answer(connection, id, answer);
+        });
+    }
+
+    fn rpc(self: &Arc<Self>, connection: ConnectionId, user: UserId, request: Rpc) {
+        let Rpc { id, room, service, data } = request;
+        if let Err(delay_ms) = self.rpc_rate.admit(user, None, self.started.elapsed().as_millis() as u64) {
+            let refusal = Refusal { retry_after_ms: Some(delay_ms), ..Refusal::new(id, ErrorCode::RateLimited) };
+            return self.send(connection, ServerEvent::Error(refusal));
+        }
+        let this = self.clone();
+        self.serve(connection, async move {
+            let response = match this.node.rpc(RoomRpc { room, user, from_client: true, service, data }).await {
+                Ok(data) => ServerEvent::Rpc(server::RpcResponse { id, data }),
+                Err(refusal) => ServerEvent::Error(Refusal { id, ..refusal }),
+            };
+            this.send(connection, response);
         });
     }
 

@@ -72,6 +72,8 @@ pub fn manner(event: &ClientEvent) -> Manner {
         ClientEvent::History(e) => (Some(e.id), false),
         ClientEvent::StateHash(e) => (Some(e.id), false),
         ClientEvent::Signal(_) => (None, true),
+        // The dispatcher applies a separate rate limit.
+        ClientEvent::Rpc(e) => (Some(e.id), false),
         ClientEvent::Ping(e) => (Some(e.id), false),
     };
     Manner { id, is_rated }

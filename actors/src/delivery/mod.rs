@@ -6,6 +6,7 @@ mod notices;
 pub mod outlet;
 pub mod presence;
 pub mod relay;
+pub mod rpc;
 mod service;
 pub mod subscribers;
 mod topics;

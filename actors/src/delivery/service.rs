@@ -25,6 +25,7 @@ pub struct Delivery {
     pub relay: Arc<Relay>,
     pub router: Arc<Router>,
     pub topics: super::topics::Topics,
+    pub rpc_handlers: super::rpc::RpcHandlers,
 }
 
 impl Delivery {

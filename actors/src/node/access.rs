@@ -4,9 +4,12 @@ use std::sync::Weak;
 
 use schema::authz::{Action, Context, Principal, authorize};
 use schema::level::FeatureLevel;
+use schema::peer::RoomRpc;
+use schema::server::Refusal;
 use schema::{ErrorCode, RoomId, UserId};
 
 use super::Node;
+use crate::delivery::rpc::RpcHandler;
 use crate::error::code_of;
 use crate::history::Reader;
 use crate::room::policy::Policy;
@@ -36,6 +39,15 @@ impl Node {
     /// Makes this node's rooms consult the policy for as long as it exists. Only the first call has an effect.
     pub fn set_policy(&self, policy: Weak<dyn Policy>) {
         let _ = self.services.rooms.policy.set(policy);
+    }
+
+    pub fn set_rpc_handler(&self, service: &'static str, handler: RpcHandler) {
+        self.services.delivery.rpc_handlers.write().insert(service, handler);
+    }
+
+    /// Runs the request on the room's owner node, at most once. The service's handler authorises it.
+    pub async fn rpc(&self, request: RoomRpc) -> Result<String, Refusal> {
+        self.services.delivery.rpc(request).await
     }
 
     /// The level whose formats this node may write.

@@ -80,6 +80,7 @@ impl Services {
             relay: relay.clone(),
             router: router.clone(),
             topics: Default::default(),
+            rpc_handlers: Default::default(),
         });
         let sessions = Arc::new(Sessions {
             config: config.clone(),

@@ -66,6 +66,7 @@ pub async fn reply(ctx: &Arc<Inbound>, from: NodeId, table: u64, question: Quest
             ctx.subscribers.tracer.follow(whose, for_s);
             Answer::Follows
         }
+        Question::Rpc { request } => ctx.delivery.serve_rpc(request, table).await,
         Question::Figures { names } => ctx.figures(&names),
         Question::Presence { user, rooms, users } => Answer::Presence { users: ctx.presence.seen_from(user, rooms, &users) },
     }

@@ -115,7 +115,10 @@ impl Peers {
 
     /// `None`: there is no answer, and may never be one.
     pub(crate) async fn ask(&self, to: NodeId, question: &Question) -> Option<Answer> {
-        let answer = self.reach.get()?.ask(to, to_msgpack(question), ANSWER_WITHIN).await?;
+        self.ask_within(to, question, ANSWER_WITHIN).await
+    }
+    pub(crate) async fn ask_within(&self, to: NodeId, question: &Question, timeout: Duration) -> Option<Answer> {
+        let answer = self.reach.get()?.ask(to, to_msgpack(question), timeout).await?;
         from_msgpack(&answer).inspect_err(|error| tracing::warn!(node = to.0, %error, "failed to decode peer RPC response")).ok()
     }
 

@@ -2,9 +2,11 @@
 
 mod batch;
 mod deletion;
+mod errors;
 pub(crate) mod moderation;
 mod notices;
 mod notify;
+mod rpc;
 mod selected;
 mod transfer;
 
@@ -16,6 +18,7 @@ pub(crate) use actors::error::code_of;
 pub use actors::now_ms;
 use actors::{Command, Node, Reply};
 pub(crate) use actors::{CommitListener, View};
+pub use rpc::{Caller, RoomService};
 use schema::client::{Act, Order};
 use schema::level::FeatureLevel;
 use schema::rest::Landed;

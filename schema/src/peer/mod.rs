@@ -7,7 +7,7 @@ mod question;
 pub mod trace;
 mod word;
 
-pub use question::{Answer, Question};
+pub use question::{Answer, Question, RoomRpc};
 pub use word::{Act, Audience, Change, Forwarded, Outcome, Word};
 
 use serde::{Deserialize, Serialize};

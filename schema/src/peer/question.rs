@@ -1,4 +1,4 @@
-//! Questions: answered once, or not at all. They change nothing that asking again would not.
+//! Questions: answered once, or not at all. Except for `Rpc`, they change nothing that asking again would not.
 
 use serde::{Deserialize, Serialize};
 
@@ -6,7 +6,7 @@ use super::trace::{Trace, Which, Whose};
 use super::{Known, OwnRoom, RoomView};
 use crate::event::{Event, Role};
 use crate::id::{ConnectionId, LoginId, RoomId, SlotId, UserId};
-use crate::server::UserStatus;
+use crate::server::{Refusal, UserStatus};
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -54,6 +54,19 @@ pub enum Question {
     Follow { whose: Whose, for_s: u32 },
     /// How you are, for an operator: your metrics of these names, and the rooms where most is said.
     Figures { names: Vec<String> },
+    /// To a room's owner: run a feature's request.
+    Rpc { request: RoomRpc },
+}
+
+/// A request to a service on the room's owner node.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RoomRpc {
+    pub room: RoomId,
+    pub user: UserId,
+    pub from_client: bool,
+    pub service: String,
+    /// JSON text.
+    pub data: String,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -123,4 +136,10 @@ pub enum Answer {
     Elsewhere,
     /// Not now.
     Unavailable,
+    Rpc {
+        data: String,
+    },
+    RpcFailed {
+        refusal: Refusal,
+    },
 }

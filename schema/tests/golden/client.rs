@@ -49,6 +49,7 @@ pub fn events() -> Vec<(&'static str, ClientEvent)> {
         }),
         StateHash "state_hash" => ClientEvent::StateHash(StateHash { id, room, from: 1, to: 41 }),
         Signal "signal" => ClientEvent::Signal(Signal { room, kind: "cursor".into(), data: "{\"x\":1}".into() }),
+        Rpc "rpc" => ClientEvent::Rpc(Rpc { id, room, service: "documents".into(), data: "{}".into() }),
         Ping "ping" => ClientEvent::Ping(Ping { id: u32::MAX }),
     })
 }

@@ -134,6 +134,9 @@ fn questions() -> Vec<(&'static str, Question)> {
         Traces "traces" => Question::Traces { max: 50 },
         Follow "follow_room" => Question::Follow { whose: Whose::Room(room), for_s: 600 },
         Follow "follow_user" => Question::Follow { whose: Whose::User(user), for_s: 600 },
+        Rpc "rpc" => Question::Rpc {
+            request: schema::peer::RoomRpc { room, user, from_client: true, service: "documents".into(), data: "{}".into() },
+        },
         Figures "figures" => Question::Figures { names: vec!["hubbub_edge_connections".into()] },
     })
 }
@@ -162,6 +165,8 @@ fn answers() -> Vec<(&'static str, Answer)> {
         Trace "trace" => Answer::Trace { trace: Some(trace) },
         Trace "trace_none" => Answer::Trace { trace: None },
         Follows "follows" => Answer::Follows,
+        Rpc "rpc" => Answer::Rpc { data: "{}".into() },
+        RpcFailed "rpc_failed" => Answer::RpcFailed { refusal: Refusal { message: "no".into(), ..Refusal::new(0, ErrorCode::Forbidden) } },
         Figures "figures" => Answer::Figures { figures: vec![("hubbub_edge_connections".into(), 17.0)], rooms: vec![(room(), 12)] },
         Elsewhere "elsewhere" => Answer::Elsewhere,
         Unavailable "unavailable" => Answer::Unavailable,

@@ -89,6 +89,7 @@ pub fn events() -> Vec<(&'static str, ServerEvent)> {
         Signal "signal" => ServerEvent::Signal(Signal { room, user: bob(), kind: "cursor".into(), data: "{\"x\":1}".into() }),
         Draining "draining" => ServerEvent::Draining {},
         Reconnect "reconnect" => ServerEvent::Reconnect(Reconnect { delay_ms: 1234 }),
+        Rpc "rpc" => ServerEvent::Rpc(RpcResponse { id, data: "{}".into() }),
         Pong "pong" => ServerEvent::Pong(Pong { id }),
     })
 }

@@ -305,7 +305,9 @@ impl Lot {
 
     fn send(&mut self, index: u32, event: Encoded) {
         let (is_answer, kind) = match event.event() {
-            ServerEvent::Ok(_) | ServerEvent::StateHash(_) | ServerEvent::Pong(_) => (true, Kind::Chunk(Class::Direct)),
+            ServerEvent::Ok(_) | ServerEvent::StateHash(_) | ServerEvent::Pong(_) | ServerEvent::Rpc(_) => {
+                (true, Kind::Chunk(Class::Direct))
+            }
             ServerEvent::Error(refusal) => (refusal.id != 0, Kind::Chunk(Class::Direct)),
             ServerEvent::Typing(_) | ServerEvent::Presence(_) | ServerEvent::Online(_) | ServerEvent::Signal(_) => {
                 (false, Kind::Chunk(Class::Ephemeral))

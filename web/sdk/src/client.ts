@@ -142,6 +142,12 @@ export class Client extends Emitter<ClientEvents> {
     return this.patient(() => this.connection.ordered(order, act));
   }
 
+  /** Sends a request to one of the room's services. It is not retried, and concurrent requests can run in any order. */
+  async rpc<Response>(room: RoomId, service: string, request: unknown): Promise<Response> {
+    const response = await this.connection.request('rpc', { room, service, data: JSON.stringify(request) });
+    return JSON.parse('rpc' in response ? response.rpc.data : '') as Response;
+  }
+
   /** Read up to here: shown at once, sent soon, never falls back. */
   read(room: RoomId, seq: number, ordinal: number): void {
     const state = this.rooms.all.get(room)?.state;

@@ -295,6 +295,7 @@ export function answerOf(said: ServerEvent): number | null {
   if ('error' in said) return said.error.id;
   if ('history' in said) return said.history.id;
   if ('state_hash' in said) return said.state_hash.id;
+  if ('rpc' in said) return said.rpc.id;
   if ('pong' in said) return said.pong.id;
   return null;
 }

@@ -1,6 +1,6 @@
 // The protocol's types, as generated, and the few shapes that only the SDK needs: what is kept in the outbox, what a request takes.
 
-import type { ClientDraft, ClientHistory, ClientPresence, ClientRead, ClientSignal, ClientStateHash, ClientTyping, Cmid, Create, Delete, Delivered, Edit, Invite, Join, Kick, Leave, Ping, Pin, Post, React, RoomId, SetRole, Settings, Unread, Watch } from './generated/types';
+import type { ClientDraft, ClientHistory, ClientPresence, ClientRead, ClientSignal, ClientStateHash, ClientTyping, Cmid, Create, Delete, Delivered, Edit, Invite, Join, Kick, Leave, Ping, Pin, Post, React, RoomId, Rpc, SetRole, Settings, Unread, Watch } from './generated/types';
 
 export type * from './generated/types';
 
@@ -23,6 +23,7 @@ export interface Requests {
   watch: Omit<Watch, 'id'>;
   history: Omit<ClientHistory, 'id'>;
   state_hash: Omit<ClientStateHash, 'id'>;
+  rpc: Omit<Rpc, 'id'>;
   ping: Omit<Ping, 'id'>;
 }
 export type HistoryQuery = Omit<ClientHistory, 'id' | 'room'>;

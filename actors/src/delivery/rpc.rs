@@ -1,0 +1,74 @@
+//! Runs a feature's request on the node that owns the room, at most once.
+
+use std::collections::HashMap;
+use std::time::Duration;
+
+use futures_util::future::BoxFuture;
+use parking_lot::RwLock;
+use schema::ErrorCode;
+use schema::level::FeatureLevel;
+use schema::peer::{Answer, Question, RoomRpc};
+use schema::server::Refusal;
+
+use super::Delivery;
+use crate::routing::FRAME_BYTES;
+
+const TIMEOUT: Duration = Duration::from_secs(10);
+/// How long a request waits for a slot that is moving to this node.
+const TAKEOVER_WAIT: Duration = Duration::from_millis(1_500);
+const REROUTE_DELAY: Duration = Duration::from_millis(50);
+
+pub type RpcHandler = Box<dyn Fn(RoomRpc) -> BoxFuture<'static, Result<String, Refusal>> + Send + Sync>;
+
+/// Handlers by service name.
+pub type RpcHandlers = RwLock<HashMap<&'static str, RpcHandler>>;
+
+impl Delivery {
+    pub async fn rpc(&self, request: RoomRpc) -> Result<String, Refusal> {
+        if self.ring.feature_level() < FeatureLevel::WORKSPACES {
+            return Err(Refusal::new(0, ErrorCode::Unavailable));
+        }
+        if request.data.len() > FRAME_BYTES {
+            return Err(Refusal::new(0, ErrorCode::TooLong));
+        }
+        match tokio::time::timeout(TIMEOUT, self.route_rpc(request)).await {
+            Ok(Some(Answer::Rpc { data })) => Ok(data),
+            Ok(Some(Answer::RpcFailed { refusal })) => Err(refusal),
+            _ => Err(Refusal::new(0, ErrorCode::Unavailable)),
+        }
+    }
+
+    /// Resends only a request that is known not to have run.
+    async fn route_rpc(&self, request: RoomRpc) -> Option<Answer> {
+        loop {
+            let answer = match self.reader.owner(request.room) {
+                None => self.serve_rpc(request.clone(), self.ring.version()).await,
+                Some(owner) if !self.peers.up().contains(&owner) => Answer::Elsewhere,
+                Some(owner) => self.peers.ask_within(owner, &Question::Rpc { request: request.clone() }, TIMEOUT).await?,
+            };
+            if !matches!(answer, Answer::Elsewhere) {
+                return Some(answer);
+            }
+            tokio::time::sleep(REROUTE_DELAY).await;
+        }
+    }
+
+    /// `table` is the version of the slot table that the sender routed by.
+    pub async fn serve_rpc(&self, request: RoomRpc, table: u64) -> Answer {
+        if !self.reader.serves(self.reader.slot(request.room), table, TAKEOVER_WAIT).await {
+            return Answer::Elsewhere;
+        }
+        let failed = |code| Answer::RpcFailed { refusal: Refusal::new(0, code) };
+        // A separate task, so that a caller's timeout cannot cancel the handler halfway.
+        let task = match self.rpc_handlers.read().get(request.service.as_str()) {
+            Some(handler) => tokio::spawn(handler(request)),
+            None => return failed(ErrorCode::NotFound),
+        };
+        match task.await {
+            Ok(Ok(data)) if data.len() > FRAME_BYTES => failed(ErrorCode::TooLong),
+            Ok(Ok(data)) => Answer::Rpc { data },
+            Ok(Err(refusal)) => Answer::RpcFailed { refusal },
+            Err(_) => failed(ErrorCode::Internal),
+        }
+    }
+}
