@@ -50,6 +50,22 @@ test('a rule is tested on history, saved, and explained to the sender', async ()
   await sees(member, /Blocked by a moderation rule.*No gambling/);
 });
 
+test('a refused edit keeps its text until it is revised', async () => {
+  const refused = member.page.getByRole('group', { name: 'Edit not saved.' });
+  await member.menu('Good morning', 'Edit');
+  const editor = member.page.locator('textarea');
+  await eventually(() => editor.inputValue()).toBe('Good morning');
+  await editor.fill('Good morning from the casino');
+  await editor.press('Enter');
+  await refused.getByText(/No gambling/).waitFor();
+  await picture(member, 'moderation-refused-edit');
+  await refused.getByRole('button', { name: 'Revise' }).click();
+  await eventually(() => editor.inputValue()).toBe('Good morning from the casino');
+  await editor.fill('Good morning');
+  await editor.press('Enter');
+  await refused.waitFor({ state: 'detached' });
+});
+
 test('a report reaches the queue, where the message is deleted', async () => {
   await member.menu('Visit my casino', 'Report message');
   await confirm(member, 'Send report');

@@ -153,7 +153,7 @@ export class Engine {
     rooms.on('reset', () => { void this.cache.clear(); this.people.clear(); });
     rooms.on('mismatch', ({ room, from, to }) => console.warn(`room ${room}: ${from}..${to} differed from the node's, read anew`));
     outbox.on('change', (entries) => { this.flush(); setApp({ outbox: entries }); });
-    outbox.on('failed', (entry) => { if (!('post' in entry.act)) { toast(sentence(entry.error!)); void outbox.discard(entry.cmid); } });
+    outbox.on('failed', (entry) => { if (!('post' in entry.act)) { toast(sentence(entry.error!)); if (!('edit' in entry.act)) void outbox.discard(entry.cmid); } });
     this.client.on('ready', (ready) => void this.ready(ready));
     this.client.on('said', (said) => this.said(said));
     this.cache.onOutbox = () => this.tabs.say('outbox');

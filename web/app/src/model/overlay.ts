@@ -32,3 +32,9 @@ export function marksWith(room: Room | undefined, pending: ReadonlyMap<number, r
   const marks = room?.log.marks.get(seq) ?? NO_MARKS;
   return (pending.get(seq) ?? []).reduce(mark, marks);
 }
+
+/** The latest edit of a message that the server refused. */
+export const refusedEdit = (entries: readonly Entry[], room: RoomId, seq: number): Entry | undefined =>
+  entries.findLast((entry) => entry.state === 'failed' && entry.room === room && 'edit' in entry.act && entry.act.edit.target === seq);
+
+export const editedText = (entry: Entry | undefined): string | undefined => (entry && 'edit' in entry.act ? entry.act.edit.text : undefined);

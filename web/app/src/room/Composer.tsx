@@ -13,7 +13,7 @@ import { fromWire, toWire, unresolved, type Pick } from '../model/compose';
 import { canMentionEveryone, EVERYONE, typedNames } from '../model/directory';
 import { contentOf } from '../model/message';
 import { roomName } from '../model/names';
-import { marksWith, pendingMarks } from '../model/overlay';
+import { editedText, marksWith, pendingMarks, refusedEdit } from '../model/overlay';
 import { getApp, toast, useApp } from '../model/state';
 import { enterSends } from '../model/theme';
 import { useEngine } from '../model/use';
@@ -57,7 +57,7 @@ export function Composer({ view, thread, mode, onFinish, onSent, onEditLast }: {
   useEffect(() => {
     if (mode?.kind === 'edit') {
       const { rooms: { [id]: now }, outbox, me } = getApp();
-      if (now) show(contentOf(eventAt(now.log, mode.seq), marksWith(now, pendingMarks(outbox, id, me), mode.seq)).text);
+      if (now) show(editedText(refusedEdit(outbox, id, mode.seq)) ?? contentOf(eventAt(now.log, mode.seq), marksWith(now, pendingMarks(outbox, id, me), mode.seq)).text);
     }
     if (mode || matchMedia('(pointer: fine)').matches) field.current?.focus();
     if (mode?.kind === 'edit') requestAnimationFrame(() => field.current?.setSelectionRange(1e6, 1e6));
@@ -99,7 +99,8 @@ export function Composer({ view, thread, mode, onFinish, onSent, onEditLast }: {
     if (!canMentionEveryone(room.state) && toWire(said, EVERYONE) !== said) toast(say('composer.notifyDenied'));
     const fail = (error: unknown) => toast(sentence(error));
     if (mode?.kind === 'edit') {
-      void engine.client.edit(id, mode.seq, said).catch(fail);
+      const refused = refusedEdit(getApp().outbox, id, mode.seq);
+      void engine.client.edit(id, mode.seq, said).then(() => refused && engine.client.outbox.discard(refused.cmid)).catch(fail);
       return onFinish();
     }
     if (hasFiles) sendWithFiles(key, { text: said, ...context });

@@ -1,12 +1,14 @@
 // One message: who, when, what, and what others said about it. Looks the same before and after it is acknowledged.
 
 import { isPinned, mentionsUser, messageOf, standing, type Entry, type Event, type Marks, type RoomKind } from '@hubbub/sdk';
-import { memo, Suspense, useState } from 'react';
+import { lazy, memo, Suspense, useState } from 'react';
 import { Avatar } from '../components/Avatar';
 import { Icon } from '../components/Icon';
 import { PersonName } from '../components/PersonName';
 import { contentOf } from '../model/message';
+import { refusedEdit } from '../model/overlay';
 import { rowKey, timeOf } from '../model/rows';
+import { useApp } from '../model/state';
 import { threadKey, useThreads } from '../model/threads';
 import { bareClockOf, clockOf, exactOf } from '../model/times';
 import { usePerson } from '../model/use';
@@ -25,6 +27,8 @@ import { refusal } from '../words/errors';
 import { sayNodes } from '../words/nodes';
 import { ThreadLink } from '../threads/lazy';
 
+const RefusedEdit = lazy(() => import('./RefusedEdit'));
+
 interface RowProps {
   event: Event; marks: Marks; pending: Entry | null; room: string; kind: RoomKind; reply: number | null;
   first: boolean; mine: boolean; me: string; active: boolean; tools: boolean; flash: boolean;
@@ -35,6 +39,7 @@ export const MessageRow = memo(function MessageRow({ event, marks, pending, room
   const name = usePerson(event.user);
   const gestures = useGestures((box) => actions.show('menu', event, box), () => { if (!marks.deleted) actions.reply(event); });
   const hasReplies = useThreads((state) => threadKey(room, event.seq) in state.summaries);
+  const refused = useApp((state) => (mine ? refusedEdit(state.outbox, room, event.seq) : undefined));
   const at = timeOf(event);
   const edit = marks.edits.at(-1);
   const { text, imported } = contentOf(event, marks);
@@ -83,6 +88,7 @@ export const MessageRow = memo(function MessageRow({ event, marks, pending, room
         {message && MESSAGE_PARTS.map(({ when, Component }, index) => when(message, text) && <Suspense key={index}><Component event={event} message={message} text={text} pending={pending !== null} /></Suspense>)}
         {reactions.length > 0 && <Reactions event={event} reactions={reactions} me={me} />}
         {(hasReplies || message?.thread) && <Suspense><ThreadLink event={event} /></Suspense>}
+        {refused && <Suspense><RefusedEdit event={event} entry={refused} editable={!deleted} /></Suspense>}
         {failed && <Failed entry={pending} />}
       </div>
       {mine && !deleted && <Ticks event={event} pending={pending} room={room} direct={kind === 'direct'} />}

@@ -4,6 +4,9 @@ import { defineWords } from '../feature';
 
 export const t = defineWords(
   {
+    'edit.refused': 'Edit not saved.',
+    'edit.revise': 'Revise',
+    'edit.discard': 'Discard',
     moderation: 'Moderation',
     action: 'Action',
     duration: 'Duration',
@@ -58,6 +61,9 @@ export const t = defineWords(
   },
   {
     de: {
+      'edit.refused': 'Änderung nicht gespeichert.',
+      'edit.revise': 'Überarbeiten',
+      'edit.discard': 'Verwerfen',
       moderation: 'Moderation',
       action: 'Maßnahme',
       duration: 'Dauer',
@@ -111,6 +117,9 @@ export const t = defineWords(
       'announcement.text': 'Nur die Moderation kann schreiben. Alle können reagieren.',
     },
     ar: {
+      'edit.refused': 'لم يُحفظ التعديل.',
+      'edit.revise': 'مراجعة',
+      'edit.discard': 'تجاهل',
       moderation: 'الإشراف',
       action: 'الإجراء',
       duration: 'المدة',
