@@ -3,7 +3,6 @@
 import { ThreadsApi } from '@hubbub/sdk';
 import { useEffect, useLayoutEffect, useRef, type RefObject } from 'react';
 import { useApi } from '../model/api';
-import { threadKey, useThreads } from '../model/threads';
 
 const END_PX = 40;
 
@@ -30,10 +29,9 @@ export function useThreadScroll({ room, root, loaded, target, last, sending }: T
   const top = useRef(0);
   const shown = useRef<number>(undefined);
   const marked = useRef<number>(undefined);
-  const unread = useThreads((state) => state.unread[threadKey(room, root)]);
 
   const markRead = (): void => {
-    if (!loaded || !unread || !last || last === marked.current || !following.current || document.hidden || !document.hasFocus()) return;
+    if (!loaded || !last || last === marked.current || !following.current || document.hidden || !document.hasFocus()) return;
     marked.current = last;
     api.markRead(room, root, last).catch(() => (marked.current = undefined));
   };
