@@ -75,6 +75,16 @@ test('a followed thread has its own unread state', async () => {
   await soon(() => threadsAs(node.url, ann).followed()).toEqual({ threads: [] });
 });
 
+test('reading a mention in an unfollowed thread clears the Activity badge', async () => {
+  await tab.page.keyboard.press('Escape');
+  await panel().waitFor({ state: 'detached' });
+  await shortcut('activity').locator('b').waitFor({ state: 'detached' });
+  await reply(`<@${ann.id}> are you there?`);
+  await eventually(() => shortcut('activity').locator('b').allInnerTexts()).toEqual(['1']);
+  await tab.list.locator(`[data-seq="${root}"] [data-thread]`).click();
+  await shortcut('activity').locator('b').waitFor({ state: 'detached' });
+});
+
 test('a message is saved and removed', async () => {
   await tab.menu('Agreed', 'Save for later');
   await shortcut('saved').click();
@@ -84,12 +94,13 @@ test('a message is saved and removed', async () => {
 
 test('a highlighted result opens an early reply of a long thread, and Back returns to the results', async () => {
   for (let n = 0; n < 55; n++) await reply(`detail ${n}`);
-  await api.post(ben, room, `<@${ann.id}> the release notes keep <b>tags</b> as text`);
+  await api.post(ben, room, `<@${ann.id}> the **release** notes keep <b>tags</b> as text ||the release is off||`);
   await soon(() => searchAs(node.url, ann).search('release')).toMatchObject({ messages: { length: 3 } });
   await tab.page.keyboard.press('Control+Shift+F');
   await tab.page.getByRole('searchbox').fill('RELEASE');
   await eventually(() => results().locator('mark').allInnerTexts()).toEqual(['release', 'release', 'release']);
   expect(await results().first().innerText()).toContain('@Ann Lee the release notes keep <b>tags</b> as text');
+  expect(await results().first().innerText()).not.toContain('is off');
   await inspect('search');
   await results().getByRole('link', { name: 'café' }).click();
   const linked = panel().locator('article.flash', { hasText: 'café' });

@@ -1,24 +1,24 @@
 // The results of one search: users and rooms, then messages with their matches highlighted.
 
-import { SearchApi, type SearchResults, type SearchType, type SnippetPart } from '@hubbub/sdk';
+import { SearchApi, type SearchHit, type SearchResults, type SearchType } from '@hubbub/sdk';
 import { useEffect, type ReactNode } from 'react';
 import { Link, useLocation } from 'wouter';
 import { Avatar } from '../components/Avatar';
 import { Icon } from '../components/Icon';
+import { usePlain } from '../markdown/usePlain';
 import { useApi } from '../model/api';
-import { fromWire } from '../model/compose';
+import { personName } from '../model/names';
 import { useApp } from '../model/state';
 import { useEngine } from '../model/use';
 import { usePages } from '../model/usePages';
 import { toastError } from '../rooms/useBusy';
 import { t } from '../words/features/search';
+import { excerpt } from './excerpt';
 import { IndexNotice } from './IndexNotice';
 import { MessageResult, ResultList } from './results';
 
 /** Users, and rooms, shown above messages. */
 const PREVIEW_MAX = 3;
-/** Private-use characters that carry the highlights through the replacement of mentions and channel links. */
-const [START, END] = ['\ue000', '\ue001'];
 
 export function Matches({ query, type, revision }: { query: string; type: SearchType; revision: number }): ReactNode {
   const api = useApi(SearchApi);
@@ -38,7 +38,7 @@ export function Matches({ query, type, revision }: { query: string; type: Search
               href={`/r/${message.room}/${message.seq}`}
               room={message.room}
               message={message}
-              snippet={<Snippet parts={snippet} />}
+              snippet={<Snippet message={message} snippet={snippet} />}
             />
           )}
         </ResultList>
@@ -47,13 +47,14 @@ export function Matches({ query, type, revision }: { query: string; type: Search
   );
 }
 
-function Snippet({ parts }: { parts: SnippetPart[] }): ReactNode {
+function Snippet({ message, snippet }: SearchHit): ReactNode {
   const people = useApp((state) => state.people);
-  const markers = new RegExp(`[${START}${END}]`, 'g');
-  const marked = parts.map(({ text, highlight }) => (highlight ? START : '') + text.replace(markers, '') + (highlight ? END : '')).join('');
-  return fromWire(marked, people)
-    .text.split(markers)
-    .map((text, index) => (index % 2 === 1 ? <mark key={index}>{text}</mark> : text));
+  const body = usePlain({ text: message.text, imported: false });
+  const files = message.attachments?.map(({ name }) => name).filter((name) => !body.includes(name)) ?? [];
+  const matches = snippet
+    .filter(({ highlight }) => highlight)
+    .map(({ text }) => text.replace(/<@([^<>]+)>/g, (_, id: string) => `@${personName(people, id)}`));
+  return excerpt([body, ...files].join(' '), matches).map((text, index) => (index % 2 === 1 ? <mark key={index}>{text}</mark> : text));
 }
 
 function Names({ results: { users, rooms }, limit }: { results: SearchResults; limit: number | undefined }): ReactNode {
