@@ -23,9 +23,9 @@ use crate::telemetry::logs::{RequestId, Served};
 const DEADLINE: Duration = Duration::from_secs(30);
 
 /// Scripts, styles and connections of our own only; nothing may frame us. A string becomes a script's address by the client's
-/// one policy (`web/app/src/model/trusted.ts`), and markup by none.
+/// one policy (`web/app/src/model/trusted.ts`), and markup by none. End-to-end encryption needs WebAssembly.
 const POLICY: &str = "default-src 'self'; connect-src 'self'{nodes}; img-src 'self' data: blob:{nodes}; \
-    media-src 'self' blob:{nodes}; \
+    media-src 'self' blob:{nodes}; script-src 'self' 'wasm-unsafe-eval'; \
     style-src 'self' 'unsafe-inline'; worker-src 'self' blob:; object-src 'none'; base-uri 'self'; form-action 'self'; \
     frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types hubbub";
 

@@ -115,10 +115,8 @@ async fn every_answer_carries_the_headers_that_keep_a_browser_safe() {
     for path in ["/", "/v1/me", "/docs", "/assets/app-1a2b.js", "/missing.png"] {
         let answer = house.ask("GET", path, &[], None).await;
         let policy = answer.header("content-security-policy").unwrap();
-        assert!(
-            policy.contains("default-src 'self'") && policy.contains("frame-ancestors 'none'") && !policy.contains("script-src"),
-            "{policy}"
-        );
+        assert!(policy.contains("default-src 'self'") && policy.contains("frame-ancestors 'none'"), "{policy}");
+        assert!(policy.contains("script-src 'self' 'wasm-unsafe-eval';"), "{policy}");
         assert_eq!(answer.header("x-content-type-options"), Some("nosniff"));
         assert!(answer.header("x-request-id").is_some(), "{path}");
     }
