@@ -9,6 +9,7 @@ use schema::rest::{AuditActor, ModerationRule, PostingLimits, PutSanction, RuleA
 use schema::{Cmid, Event, EventBody, RoomId, RoomKind, UserId};
 
 use super::flags::{Flag, Flags};
+use super::restrictions::{ANNOUNCEMENT_ONLY, BLOCKED, BLOCKING, describe};
 use super::rules::{History, Post};
 use super::scope::Scope;
 use super::{Blocks, SERVER, Settings};
@@ -108,7 +109,7 @@ impl Enforcer {
         pairs.retain(|&(user, other)| user != other && self.blocks.peek(user, other, now) != Some(false));
         let Some(&(user, other)) = pairs.first() else { return Ok(()) };
         if self.blocks.peek(user, other, now) == Some(true) {
-            let message = if user == sender { "you have blocked this user" } else { "this user does not accept your messages" };
+            let message = if user == sender { BLOCKING } else { BLOCKED };
             return Err(deny(candidate, "block", message.to_owned(), None));
         }
         let blocks = self.blocks.clone();
@@ -128,9 +129,7 @@ impl Enforcer {
             _ if !limits.announcement_only && wait_ms == 0 => Ok(()),
             Some(true) => Ok(()),
             None => Err(Review::NeedRole),
-            Some(false) if limits.announcement_only => {
-                Err(deny(candidate, "announcement_only", "only moderators can post in this channel".to_owned(), None))
-            }
+            Some(false) if limits.announcement_only => Err(deny(candidate, "announcement_only", ANNOUNCEMENT_ONLY.to_owned(), None)),
             Some(false) => Err(deny(candidate, "slow_mode", format!("slow mode is on: wait {} s", wait_ms.div_ceil(1000)), Some(wait_ms))),
         }
     }
@@ -213,9 +212,8 @@ fn check_sanctions(candidate: &Candidate<'_>, scope: &Scope, now: u64) -> Check 
                 return Ok(());
             }
         }
-        let (cause, state) = if is_ban(sanction) { ("ban", "you are banned") } else { ("timeout", "you are timed out") };
-        let message = if sanction.reason.is_empty() { state.to_owned() } else { format!("{state}: {}", sanction.reason) };
-        return Err(deny(candidate, cause, message, sanction.until.map(|until| until - now)));
+        let cause = if is_ban(sanction) { "ban" } else { "timeout" };
+        return Err(deny(candidate, cause, describe(sanction), sanction.until.map(|until| until - now)));
     }
     if added.and_then(|user| scope.sanction(user, event.room, now)).is_some_and(is_ban) {
         return Err(deny(candidate, "ban", "this account is banned here".to_owned(), None));

@@ -10,6 +10,7 @@ mod dry_run;
 mod enforce;
 mod flags;
 mod reports;
+mod restrictions;
 pub mod rules;
 mod scope;
 mod settings;

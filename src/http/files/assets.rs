@@ -6,6 +6,7 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use features::files::Files;
+use features::moderation::Moderation;
 use futures_util::future::try_join_all;
 use schema::authz::Action;
 use schema::record::AssetScope;
@@ -146,5 +147,5 @@ pub async fn remove_emoji(
 
 async fn manage(http: &Http, user: UserId, room: RoomId) -> Result<(), Problem> {
     http.admit(user)?;
-    Ok(http.0.node.authorize(user, room, Action::ChangeSettings).await?)
+    Ok(http.service::<Moderation>()?.authorize(user, room, Action::ChangeSettings).await?)
 }

@@ -30,11 +30,7 @@ pub async fn run(
 ) -> Result<Json<SlashCommandResult>, Problem> {
     http.admit(who.user)?;
     // A bot's response could otherwise speak for a muted user.
-    http.0.node.authorize(who.user, room, Action::Read).await?;
-    let status = http.service::<Moderation>()?.settings.posting_status(room, who.user).await?;
-    if status.sanction.is_some() || (status.limits.announcement_only && !status.exempt) {
-        return Err(Problem::new(ErrorCode::Forbidden, "you cannot post or run commands in this room"));
-    }
+    http.service::<Moderation>()?.authorize(who.user, room, Action::Post).await?;
     let (RunSlashCommand { command, text, thread }, id) = (body, key.cmid(who.user, room, None));
     let private = |text| Ok(Json(SlashCommandResult { text, seq: None }));
     let (author, text) = match commands.run(&command, Invocation { id, user: who.user, room, thread, text }).await? {

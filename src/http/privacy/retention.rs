@@ -1,11 +1,14 @@
 //! `/v1/rooms/{room}/retention`.
 
 use axum::Json;
+use features::moderation::Moderation;
 use features::retention::Retention;
 use schema::RoomId;
+use schema::authz::Action;
 use schema::rest::{RetentionPolicy, UpdateRetention};
 
 use crate::http::Problem;
+use crate::http::moderation::audit;
 use crate::http::request::{At, Body, Caller};
 use crate::http::service::Service;
 
@@ -20,8 +23,16 @@ pub async fn show(
 pub async fn update(
     Caller(who): Caller,
     Service(retention): Service<Retention>,
+    Service(moderation): Service<Moderation>,
     At(room): At<RoomId>,
     Body(update): Body<UpdateRetention>,
 ) -> Result<Json<RetentionPolicy>, Problem> {
+    // A blocked or timed-out user could otherwise delete the messages of others.
+    moderation.authorize(who.user, room, Action::Read).await?;
+    for (name, seconds) in [("max_age_s", update.max_age_s), ("disappear_after_s", update.disappear_after_s)] {
+        if let Some(seconds) = seconds {
+            audit::target(name, seconds);
+        }
+    }
     Ok(Json(retention.update(who.user, room, update).await?))
 }

@@ -20,6 +20,20 @@ beforeAll(async () => {
 });
 afterAll(() => node.stop());
 
+test('a blocked or timed-out user cannot change retention or pictures, and changes are audited', async () => {
+  const cy = await api.person('Cy');
+  const [direct, group] = [await api.room(cy, 'direct', {}, [ann]), await api.room(cy, 'group', {}, [ann])];
+  await set(group, { max_age_s: 86_400 }, cy);
+  await api.ask('PUT', `/v1/me/blocks/${cy.id}`, ann);
+  await expect(set(direct, { max_age_s: 1 }, cy)).rejects.toThrow('does not accept your messages');
+  await api.ask('PUT', `/v1/moderation/server/sanctions/${cy.id}`, admin, { kind: 'timeout', seconds: 600 });
+  await expect(set(group, { max_age_s: 1 }, cy)).rejects.toThrow('you are timed out');
+  await expect(api.ask('DELETE', `/v1/rooms/${group}/picture`, cy)).rejects.toThrow('you are timed out');
+  await expect
+    .poll(() => api.ask('GET', `/v1/moderation/server/audit?involving=${cy.id}&action=Retention`, admin), PATIENT)
+    .toMatchObject({ entries: [{ targets: { max_age_s: '86400' } }] });
+});
+
 test('a timer removes only the messages sent while it was on, with their files', async () => {
   const room = await api.room(ann, 'direct', {}, [ben]);
   await api.post(ann, room, 'before');
