@@ -105,6 +105,8 @@ id!(/// An uploaded file.
 impl UserId {
     /// The author of events that the server creates itself. No account has this id.
     pub const SYSTEM: Self = Self::from_bytes([0xff; 16]);
+    /// The bot account of the AI assistant.
+    pub const ASSISTANT: Self = Self(Uuid::from_u128(0xaaaa_aaaa_aaaa_8aaa_aaaa_aaaa_aaaa_aaaa));
 }
 
 impl Cmid {

@@ -32,6 +32,7 @@ macro_rules! told {
 
 // Declared after the macros, which they use.
 mod accounts;
+mod assistant;
 mod files;
 mod folder;
 mod identity;
@@ -44,6 +45,7 @@ mod search;
 mod workspaces;
 
 pub use accounts::*;
+pub use assistant::*;
 pub use files::*;
 pub use folder::*;
 pub use identity::*;

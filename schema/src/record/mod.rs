@@ -4,6 +4,7 @@
 //! added, with a default; readers ignore what they do not know.
 
 mod account;
+mod assistant;
 mod feature;
 mod files;
 mod folder;
@@ -26,6 +27,7 @@ use bytes::Bytes;
 use serde::{Serialize, de::DeserializeOwned};
 
 pub use account::{Credential, Disabled, Invite, Login, Previous, Revocation, SigningKey, User, Username};
+pub use assistant::AssistantRoom;
 pub use feature::{FeedCursor, JobCursor, JobRow, StoredLevel};
 pub use files::*;
 pub use folder::*;
@@ -151,6 +153,9 @@ tables! {
     NotifyExpiry = 101, Stamped, "the users with notification rows in a week";
 
     // Moderation: 110 to 124.
+
+    // Assistant: 170 to 179.
+    AssistantRooms = 170, Conditional, "the assistant's settings in each room";
 
     // Privacy: 125 to 139.
     AuthorSpans = 125, Stamped, "the parts of each room's history that involve a user";

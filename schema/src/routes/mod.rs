@@ -7,6 +7,7 @@ macro_rules! describe {
     };
 }
 
+mod assistant;
 mod body;
 mod files;
 mod identity;
@@ -37,6 +38,7 @@ pub static ROUTES: LazyLock<Vec<Route>> = LazyLock::new(|| {
         files::ROUTES,
         previews::ROUTES,
         search::ROUTES,
+        assistant::ROUTES,
         notify::ROUTES,
         privacy::ROUTES,
         transfer::ROUTES,
@@ -54,6 +56,7 @@ pub static TAGS: LazyLock<Vec<(&str, &str)>> = LazyLock::new(|| {
         files::TAGS,
         previews::TAGS,
         search::TAGS,
+        assistant::TAGS,
         notify::TAGS,
         privacy::TAGS,
         transfer::TAGS,

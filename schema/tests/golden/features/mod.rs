@@ -1,5 +1,6 @@
 //! Samples of the records that features store.
 
+mod assistant;
 mod files;
 mod identity;
 mod integration;
@@ -14,6 +15,7 @@ pub fn records() {
     integration::records();
     files::records();
     search::records();
+    assistant::records();
     notify::records();
     privacy::records();
 }

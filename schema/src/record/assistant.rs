@@ -1,0 +1,28 @@
+//! Records of the AI assistant.
+
+use serde::{Deserialize, Serialize};
+
+use super::{Key, Record, Table};
+use crate::RoomId;
+
+/// The assistant's settings in one room. A missing row means the defaults.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AssistantRoom {
+    pub room: RoomId,
+    /// The room's head when the assistant was turned on. Only later questions are answered.
+    pub enabled_at: Option<u64>,
+    pub instructions: String,
+}
+
+impl AssistantRoom {
+    pub fn key_of(room: RoomId) -> Key {
+        Key::new(Table::AssistantRooms, &[room.as_bytes()], &[])
+    }
+}
+
+impl Record for AssistantRoom {
+    const TABLE: Table = Table::AssistantRooms;
+    fn key(&self) -> Key {
+        Self::key_of(self.room)
+    }
+}
