@@ -18,7 +18,7 @@ pub enum ApiKeyCommand {
         /// What the key is for
         #[arg(default_value = "backend")]
         name: String,
-        /// Comma-separated: users, tokens, rooms, messages, webhooks, bots, privacy
+        /// Comma-separated: users, tokens, rooms, messages, webhooks, bots, moderation, privacy
         #[arg(long, alias = "scope", value_delimiter = ',', value_parser = scope, default_value = "users,tokens,rooms,messages,webhooks,bots")]
         scopes: Vec<ApiScope>,
     },

@@ -27,7 +27,7 @@ impl ApiKeys {
 
     pub fn validate(request: &CreateApiKey) -> Result<(), Error> {
         validate::line("name", request.name.trim(), 1..=80)?;
-        validate::require((1..=7).contains(&request.scopes.len()), "field `scopes`: must list 1 to 7 scopes")
+        validate::require(!request.scopes.is_empty(), "field `scopes`: must list at least one scope")
     }
 
     pub async fn create(&self, request: CreateApiKey) -> Result<CreatedApiKey, Error> {

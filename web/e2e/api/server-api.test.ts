@@ -94,6 +94,12 @@ test('every route checks its caller and its scope', async () => {
   }
 });
 
+test('a key can have every scope, and needs at least one', async () => {
+  const scopes: ApiScope[] = ['users', 'tokens', 'rooms', 'messages', 'webhooks', 'bots', 'moderation', 'privacy'];
+  expect((await keys.create({ name: 'all', scopes })).key.scopes).toEqual(scopes);
+  await expect(keys.create({ name: 'none', scopes: [] })).rejects.toThrow('at least one');
+});
+
 test('keys are revoked through the API or the CLI', async () => {
   const [first, second] = [await keys.create({ name: 'first', scopes: ['bots'] }), await keys.create({ name: 'second', scopes: ['bots'] })];
   expect(await withKey(first.secret).bots.list()).toEqual([]);

@@ -44,7 +44,7 @@ asked! {
     CreateApiKey {
         #[cfg_attr(feature = "generate", schemars(length(min = 1, max = 80)))]
         name: String,
-        #[cfg_attr(feature = "generate", schemars(length(min = 1, max = 7)))]
+        #[cfg_attr(feature = "generate", schemars(length(min = 1)))]
         scopes: Vec<ApiScope>,
     }
     /// `POST /v1/server/users`: omitted fields keep their values.
