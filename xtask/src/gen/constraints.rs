@@ -15,17 +15,20 @@ fn bytes(min: usize, max: usize) -> Value {
 fn limits() -> Vec<(&'static str, Value)> {
     let username = json!({ "minLength": 2, "maxLength": USERNAME_BYTES_MAX, "pattern": "^[A-Za-z0-9][A-Za-z0-9._-]+$" });
     vec![
-        ("SignUp.name ChangeProfile.name", username),
+        ("SignUp.name ChangeProfile.name CreateBot.name", username),
         ("SignUp.password ChangePassword.new ResetPassword.password", bytes(PASSWORD_BYTES_MIN, PASSWORD_BYTES_MAX)),
         ("SignUp.display ChangeProfile.display CreateBot.display RoomSettings.name", bytes(0, NAME_BYTES_MAX)),
         ("ChangeProfile.status_text", json!({ "maxLength": 140 })),
         ("RoomSettings.topic", bytes(0, TOPIC_BYTES_MAX)),
         ("PostMessage.text EditMessage.text ServerMessage.text", bytes(0, TEXT_BYTES_MAX)),
+        ("EditMessage.text", json!({ "minLength": 1 })),
         ("CreateRoom.members", json!({ "maxItems": CREATE_MEMBERS_MAX })),
         ("MakeInvite.uses CreateWorkspaceInvite.uses", json!({ "minimum": 1, "maximum": 1000 })),
         ("MakeInvite.days CreateWorkspaceInvite.days", json!({ "minimum": 1, "maximum": 365 })),
         ("CreateWorkspaceInvite.channels", json!({ "maxItems": 50 })),
         ("StartOidc.redirect_uri StartOidcLink.redirect_uri", json!({ "format": "uri" })),
+        ("CreateWebhook.url UpdateWebhook.url SetBeforeSendHook.url SetSlashCommand.url", json!({ "format": "uri" })),
+        ("UpsertUser.password_hash", json!({ "pattern": r"^\$2[aby]\$(0[4-9]|1[0-5])\$[./A-Za-z0-9]{53}$" })),
         ("PostMessage.attachments", json!({ "maxItems": ATTACHMENTS_MAX })),
         ("PutSanction.reason BulkDelete.reason ClientModerationRule.reason", bytes(0, REASON_BYTES_MAX)),
         ("PutSanction.seconds", json!({ "minimum": 1 })),

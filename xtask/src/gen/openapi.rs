@@ -131,7 +131,7 @@ fn operation(types: &Types, route: &Route) -> Value {
             operation["requestBody"]["content"]["application/merge-patch+json"] = json!({ "schema": reference(body) });
         }
     }
-    let mut parameters: Vec<Value> = route.query.iter().map(parameters::query).collect();
+    let mut parameters: Vec<Value> = route.query.iter().map(|query| parameters::query(route.name, query)).collect();
     let key = route.ordered.then_some("IdempotencyKey");
     let headers = route.headers.iter().copied().chain(key);
     parameters.extend(headers.map(parameters::header));

@@ -24,16 +24,23 @@ pub fn path(segment: &str) -> Option<Value> {
     Some(json!({ "name": name, "in": "path", "required": true, "description": description, "schema": schema }))
 }
 
-pub fn query(query: &Parameter) -> Value {
+pub fn query(operation: &str, query: &Parameter) -> Value {
     let schema = match (query.name, query.kind) {
         ("limit", "integer") => json!({ "type": "integer", "minimum": 1, "maximum": stated_maximum(query).unwrap_or(PAGE_MAX) }),
         ("level", "integer") => json!({ "type": "integer", "minimum": 0, "maximum": u16::MAX }),
         (_, "integer") => json!({ "type": "integer", "minimum": 0, "maximum": u64::MAX }),
         ("workspace" | "user", "string") if !query.description.contains("name") => json!({ "type": "string", "format": "uuid" }),
         ("reason", "string") => json!({ "type": "string", "maxLength": REASON_BYTES_MAX }),
+        ("kind" | "type", _) if matches!(operation, "activity" | "search") => json!({ "type": "string", "enum": stated_values(query) }),
+        ("name", _) if operation == "uploadFile" => json!({ "type": "string", "minLength": 1, "maxLength": 255 }),
         (_, kind) => json!({ "type": kind }),
     };
     json!({ "name": query.name, "in": "query", "required": query.required, "description": query.description, "schema": schema })
+}
+
+/// The words in backticks in the description.
+fn stated_values(query: &Parameter) -> Vec<&'static str> {
+    query.description.split('`').skip(1).step_by(2).collect()
 }
 
 /// The number after "at most" in the description.
