@@ -118,6 +118,13 @@ test('outsiders and muted users cannot run commands', async () => {
   expect(endpoint.attempts).toHaveLength(calls);
 });
 
+test("issuing a bot's tokens is audited", async () => {
+  const { ask } = backend.client(backend.admin.access).auth;
+  await new BotsApi(ask).issueToken(bot.id);
+  const log = await ask('/v1/moderation/server/audit', { query: { action: 'issueBotToken', involving: bot.id } });
+  expect(log).toMatchObject({ entries: [{ action: 'issueBotToken' }] });
+});
+
 test('deleting a bot ends its tokens, webhooks and commands', async () => {
   const client = backend.client((await bots.issueToken(bot.id)).access);
   expect(await new BotsApi(client.auth.ask).list()).toEqual([bot.id]);
