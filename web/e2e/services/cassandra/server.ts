@@ -12,6 +12,8 @@ import { freePort } from '../../src/node';
 import { program } from '../../src/program';
 import { query } from './client';
 
+const ROOT = join(import.meta.dirname, '../../../..');
+
 export type Env = Record<string, string>;
 
 export const hex = (text: string): string => Buffer.from(text).toString('hex');
@@ -32,7 +34,7 @@ export class Cassandra {
     if (shared) return new Cassandra(shared);
     const [home, port] = [mkdtempSync(join(tmpdir(), 'hubbub-cassandra-')), await freePort()];
     const words = ['cassandra', '--quick-tables', '--home', home, '--port', String(port)];
-    const child = spawn(join(dirname(program()), 'xtask'), words, { stdio: ['ignore', 'pipe', 'inherit'] });
+    const child = spawn(join(dirname(program()), 'xtask'), words, { cwd: ROOT, stdio: ['ignore', 'pipe', 'inherit'] });
     child.on('close', () => rmSync(home, { recursive: true, force: true }));
     await new Promise<void>((resolve, reject) => {
       child.on('error', reject).on('exit', () => reject(new Error('Cassandra did not start')));
