@@ -102,6 +102,9 @@ id!(/// A durable job.
 id!(/// An uploaded file.
     FileId);
 
+id!(/// A shared document.
+    DocumentId);
+
 impl UserId {
     /// The author of events that the server creates itself. No account has this id.
     pub const SYSTEM: Self = Self::from_bytes([0xff; 16]);

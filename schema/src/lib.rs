@@ -26,5 +26,7 @@ pub mod wire;
 pub use client::ClientEvent;
 pub use code::{CloseCode, ErrorCode};
 pub use event::{Event, EventBody, Role, RoomKind, RoomSettings};
-pub use id::{Cmid, ConnectionId, DeviceId, FileId, InstallationId, IntegrationId, InviteId, JobId, LoginId, RoomId, SlotId, UserId};
+pub use id::{
+    Cmid, ConnectionId, DeviceId, DocumentId, FileId, InstallationId, IntegrationId, InviteId, JobId, LoginId, RoomId, SlotId, UserId,
+};
 pub use server::ServerEvent;

@@ -33,6 +33,7 @@ macro_rules! told {
 // Declared after the macros, which they use.
 mod accounts;
 mod assistant;
+mod documents;
 mod files;
 mod folder;
 mod identity;
@@ -46,6 +47,7 @@ mod workspaces;
 
 pub use accounts::*;
 pub use assistant::*;
+pub use documents::*;
 pub use files::*;
 pub use folder::*;
 pub use identity::*;

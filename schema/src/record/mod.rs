@@ -5,6 +5,7 @@
 
 mod account;
 mod assistant;
+mod documents;
 mod feature;
 mod files;
 mod folder;
@@ -28,6 +29,7 @@ use serde::{Serialize, de::DeserializeOwned};
 
 pub use account::{Credential, Disabled, Invite, Login, Previous, Revocation, SigningKey, User, Username};
 pub use assistant::AssistantRoom;
+pub use documents::*;
 pub use feature::{FeedCursor, JobCursor, JobRow, StoredLevel};
 pub use files::*;
 pub use folder::*;
@@ -156,6 +158,12 @@ tables! {
 
     // Assistant: 170 to 179.
     AssistantRooms = 170, Conditional, "the assistant's settings in each room";
+
+    // Documents: 180 to 189. Logs precede snapshots, so that an online backup misses no update that a compaction moves.
+    DocumentCatalogs = 180, Conditional, "the documents of each room";
+    DocumentLogs = 181, Conditional, "each document's recent updates";
+    DocumentSnapshots = 182, Conditional, "each document's compacted state";
+    DocumentVersions = 183, Conditional, "each document's saved versions";
 
     // Privacy: 125 to 139.
     AuthorSpans = 125, Stamped, "the parts of each room's history that involve a user";

@@ -9,6 +9,7 @@ macro_rules! describe {
 
 mod assistant;
 mod body;
+mod documents;
 mod files;
 mod identity;
 mod integration;
@@ -38,6 +39,7 @@ pub static ROUTES: LazyLock<Vec<Route>> = LazyLock::new(|| {
         files::ROUTES,
         previews::ROUTES,
         search::ROUTES,
+        documents::ROUTES,
         assistant::ROUTES,
         notify::ROUTES,
         privacy::ROUTES,
@@ -56,6 +58,7 @@ pub static TAGS: LazyLock<Vec<(&str, &str)>> = LazyLock::new(|| {
         files::TAGS,
         previews::TAGS,
         search::TAGS,
+        documents::TAGS,
         assistant::TAGS,
         notify::TAGS,
         privacy::TAGS,

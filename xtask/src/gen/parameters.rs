@@ -16,6 +16,8 @@ pub fn path(segment: &str) -> Option<Value> {
         "login" => (reference("LoginId"), "The `login` of a signed-in device."),
         "invite" => (reference("InviteId"), "The invitation id."),
         "file" => (reference("FileId"), "The file id."),
+        "document" => (reference("DocumentId"), "The document id."),
+        "revision" => (json!({ "type": "integer", "minimum": 0 }), "The `revision` of the version."),
         "variant" => (json!({ "type": "string", "enum": ["original", "preview", "web"] }), "The version of the file."),
         "seq" | "root" => (json!({ "type": "integer", "minimum": 1 }), "The seq of the message."),
         "emoji" => (json!({ "type": "string", "minLength": 1, "maxLength": EMOJI_BYTES_MAX }), "The emoji, percent-encoded UTF-8."),

@@ -1,6 +1,7 @@
 //! Samples of the records that features store.
 
 mod assistant;
+mod documents;
 mod files;
 mod identity;
 mod integration;
@@ -14,6 +15,7 @@ pub fn records() {
     identity::records();
     integration::records();
     files::records();
+    documents::records();
     search::records();
     assistant::records();
     notify::records();
