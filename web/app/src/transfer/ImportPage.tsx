@@ -36,7 +36,7 @@ export function ImportPage(): ReactNode {
         type="file"
         label={t('file')}
         hint={t('file.hint')}
-        className="field mt-1 py-2"
+        className="field mt-1 py-2 file:me-3 file:cursor-pointer file:font-semibold file:underline"
         onChange={(event) => choose(event.target.files?.[0])}
       />
       {(['workspace', 'room'] as const).map((name) => (
