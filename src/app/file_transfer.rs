@@ -1,5 +1,6 @@
 //! Opens the configured file storage, and includes its content in backups, restores and store copies.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -8,6 +9,7 @@ use std::time::{Duration, Instant};
 use anyhow::Context;
 use features::files::{Bucket, Storage, is_archive};
 use indicatif::{HumanBytes, ProgressBar};
+use schema::record::Table;
 use uuid::Uuid;
 
 use crate::admin::desk::Backup;
@@ -62,6 +64,25 @@ pub fn with_files(backup: Backup, config: &Config) -> Backup {
     })
 }
 
+/// For a store process, whose own data directory never holds the nodes' files.
+pub fn with_shared_files(backup: Backup, config: &Config) -> Backup {
+    let mut config = config.clone();
+    config.store.backend = Backend::Remote;
+    with_files(backup, &config)
+}
+
+/// The files that have a record in the backup. Content without a record could be neither served nor erased.
+async fn recorded_files(backup: &Path) -> anyhow::Result<BTreeSet<Uuid>> {
+    let backup = backup.to_owned();
+    let keys = tokio::task::spawn_blocking(move || store::embedded::backup_partitions(&backup, Table::Files)).await??;
+    Ok(keys.iter().filter_map(|key| Uuid::from_slice(key).ok()).collect())
+}
+
+/// Like `open_storage`, but does not create a missing directory.
+fn existing_storage(config: &Config) -> anyhow::Result<Option<Storage>> {
+    if config.files.s3_bucket.is_empty() && !directory(config).try_exists()? { Ok(None) } else { open_storage(config) }
+}
+
 async fn back_up(config: &Config, to: &Path) -> anyhow::Result<u64> {
     if !config.files.backup {
         return Ok(0);
@@ -69,11 +90,14 @@ async fn back_up(config: &Config, to: &Path) -> anyhow::Result<u64> {
     // A directory without a manifest is not a backup.
     let (manifest, pending) = (to.join("manifest"), to.join("manifest.pending"));
     rename_durably(&manifest, &pending, to).await?;
-    let mut bytes = 0;
-    if (!config.files.s3_bucket.is_empty() || has_entries(&directory(config))?)
-        && let Some(source) = open_storage(config)?
-    {
-        bytes = transfer(&source, &open_directory(&to.join(DIRECTORY), config.store.reserve_bytes)?, is_archive).await?;
+    let (mut files, mut bytes) = (recorded_files(to).await?, 0);
+    files.retain(|file| !is_archive(*file));
+    if !files.is_empty() {
+        let source = existing_storage(config)?.context(
+            "the data includes files, but their storage was not found; restart this process with the nodes' files.dir or \
+             files.s3_bucket, or with files.backup = false, and back up to a new directory",
+        )?;
+        bytes = transfer(&source, &open_directory(&to.join(DIRECTORY), config.store.reserve_bytes)?, Some(files)).await?;
     }
     rename_durably(&pending, &manifest, to).await?;
     Ok(bytes)
@@ -91,8 +115,24 @@ pub async fn restore(from: &Path, config: &Config) -> anyhow::Result<()> {
         return Ok(());
     }
     let target = open_storage(config)?.map_or_else(|| open_directory(&directory(config), 0), Ok)?;
-    let copied = transfer(&open_directory(&source, 0)?, &target, |_| false).await;
+    let files = recorded_files(from).await?;
+    let copied = transfer(&open_directory(&source, 0)?, &target, Some(files)).await;
     copied.map(drop).context("the restore is incomplete; empty the data directory and restore again")
+}
+
+/// Writes the ids of stored files without a record in the backup to a list, and returns its path if there are any.
+///
+/// Only the operator may delete them, because a live installation may share the storage.
+pub async fn list_unreferenced(backup: &Path, config: &Config) -> anyhow::Result<Option<PathBuf>> {
+    let Some(storage) = existing_storage(config)? else { return Ok(None) };
+    let (stored, recorded) = (storage.files().await?, recorded_files(backup).await?);
+    let ids: Vec<String> = stored.difference(&recorded).map(Uuid::to_string).collect();
+    if ids.is_empty() {
+        return Ok(None);
+    }
+    let list = config.node.data_dir.join("unreferenced-files.txt");
+    tokio::fs::write(&list, ids.join("\n") + "\n").await?;
+    Ok(Some(list))
 }
 
 /// Copies from the source's own directory to the target's storage. Files that are there already get the target's encryption in place.
@@ -109,11 +149,11 @@ pub async fn copy(
         _ => return Ok(()),
     };
     let storage = storage.context("the data includes files; set files.s3_bucket or a shared files.dir, and run the same command again")?;
-    let copied = transfer(&source.with_key(source_key), &storage.with_key(target_key), |_| false).await;
+    let copied = transfer(&source.with_key(source_key), &storage.with_key(target_key), None).await;
     copied.map(drop).context("the copy is incomplete; run the same command again to resume")
 }
 
-async fn transfer(source: &Storage, target: &Storage, skip: fn(Uuid) -> bool) -> anyhow::Result<u64> {
+async fn transfer(source: &Storage, target: &Storage, only: Option<BTreeSet<Uuid>>) -> anyhow::Result<u64> {
     let (spinner, mut logged) = (ProgressBar::new_spinner(), Instant::now());
     let mut report = |bytes: u64| {
         spinner.set_message(format!("{} of files copied", HumanBytes(bytes)));
@@ -122,7 +162,7 @@ async fn transfer(source: &Storage, target: &Storage, skip: fn(Uuid) -> bool) ->
             logged = Instant::now();
         }
     };
-    let copied = source.copy_to(target, skip, &mut report).await;
+    let copied = source.copy_to(target, only, &mut report).await;
     spinner.finish_and_clear();
     copied.context("cannot copy the files")
 }

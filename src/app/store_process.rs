@@ -60,7 +60,7 @@ pub async fn serve(config: &Config, options: Options) -> anyhow::Result<()> {
     let check = data::check_of(&store);
     health.ready_while("store", check);
     let socket = admin::socket::bind(&options.data_dir).context("cannot create the admin socket")?;
-    let backup = super::file_transfer::with_files(data::backup_of(&store), config);
+    let backup = super::file_transfer::with_shared_files(data::backup_of(&store), config);
     let orders = tokio::spawn(admin::socket::serve(socket, Desk { backup }));
     let server = Server::start(listener, store.clone(), ServerConfig { door, ..ServerConfig::new(secret) })?;
     health.serving();

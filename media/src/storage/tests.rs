@@ -56,7 +56,7 @@ async fn a_copy_in_place_replaces_plain_parts() {
     let (_directory, plain) = filled(None).await;
     let encrypted = plain.clone().with_key(Some([1; 32]));
     for _ in 0..2 {
-        plain.copy_to(&encrypted, |_| false, &mut |_| {}).await.unwrap();
+        plain.copy_to(&encrypted, None, &mut |_| {}).await.unwrap();
         assert!(read_range(&encrypted, 0..SIZE).await.unwrap() == content());
         assert_eq!(read_range(&plain, 0..1).await.unwrap_err().kind(), io::ErrorKind::NotFound);
     }

@@ -1,6 +1,8 @@
 //! Copies all parts from one storage to another, for backups, restores and store copies.
 
+use std::collections::BTreeSet;
 use std::io;
+use std::sync::Arc;
 
 use futures_util::{StreamExt, TryStreamExt};
 use object_store::{ObjectMeta, ObjectStoreExt};
@@ -10,14 +12,26 @@ use super::{PartName, Storage};
 
 const PARALLEL_PARTS: usize = 8;
 
+/// The files to copy; `None` selects all.
+type Selection = Option<Arc<BTreeSet<Uuid>>>;
+
 impl Storage {
+    /// The files that have at least one part.
+    pub async fn files(&self) -> io::Result<BTreeSet<Uuid>> {
+        let (mut listing, mut files) = (self.objects.list(None), BTreeSet::new());
+        while let Some(object) = listing.try_next().await? {
+            files.extend(PartName::parse(&object.location).map(|(name, _)| name.file));
+        }
+        Ok(files)
+    }
+
     /// Copies the parts that `target` lacks, so a repeated call resumes. Returns the size of all parts and reports the running total.
     ///
     /// Parts are decrypted with this storage's key and encrypted with the target's. Without keys they are copied as they are. If both
     /// storages are the same location, each plain part is replaced by its encrypted copy.
-    pub async fn copy_to(&self, target: &Self, skip: fn(Uuid) -> bool, progress: &mut (dyn FnMut(u64) + Send)) -> io::Result<u64> {
-        let (source, target) = (self.clone(), target.clone());
-        let copies = self.objects.list(None).map(move |object| source.clone().copy_part(target.clone(), skip, object));
+    pub async fn copy_to(&self, target: &Self, only: Option<BTreeSet<Uuid>>, progress: &mut (dyn FnMut(u64) + Send)) -> io::Result<u64> {
+        let (source, target, only) = (self.clone(), target.clone(), only.map(Arc::new));
+        let copies = self.objects.list(None).map(move |object| source.clone().copy_part(target.clone(), only.clone(), object));
         let mut copies = copies.buffer_unordered(PARALLEL_PARTS).boxed();
         let mut total = 0;
         while let Some(bytes) = copies.try_next().await? {
@@ -27,9 +41,12 @@ impl Storage {
         Ok(total)
     }
 
-    async fn copy_part(self, target: Self, skip: fn(Uuid) -> bool, object: object_store::Result<ObjectMeta>) -> io::Result<u64> {
+    async fn copy_part(self, target: Self, only: Selection, object: object_store::Result<ObjectMeta>) -> io::Result<u64> {
         let object = object?;
-        let Some((name, encrypted)) = PartName::parse(&object.location).filter(|(name, _)| !skip(name.file)) else { return Ok(0) };
+        let Some((name, encrypted)) = PartName::parse(&object.location) else { return Ok(0) };
+        if only.is_some_and(|files| !files.contains(&name.file)) {
+            return Ok(0);
+        }
         let cipher = self.cipher(name).filter(|_| encrypted);
         let is_opaque = encrypted && cipher.is_none();
         let path = name.path(is_opaque || target.key.is_some());

@@ -2,6 +2,7 @@
 //! and guard rails (lock, free space, checksums, a mark of what was acknowledged). No fjall type leaves this folder.
 
 mod backup;
+mod backup_keys;
 mod config;
 #[doc(hidden)]
 pub mod decoders;
@@ -29,6 +30,7 @@ use schema::record::Key;
 use tokio::sync::Semaphore;
 
 pub use backup::{BackupSummary, restore};
+pub use backup_keys::backup_partitions;
 pub use config::{EmbeddedConfig, OnFatal};
 pub use disk::{FreeBytes, free_bytes};
 pub use lock::Lock;
