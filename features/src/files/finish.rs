@@ -34,7 +34,9 @@ impl Files {
         let head = self.read_to_vec(file, 0..sniff::HEAD_BYTES).await?;
         let mut content_type = sniff::content_type(&head, &file.content_type).unwrap_or(PLAIN_TYPE);
         if content_type.starts_with("image/") {
-            if let Some(ready) = self.finish_image(file, content_type).await? {
+            if !file.exact
+                && let Some(ready) = self.finish_image(file, content_type).await?
+            {
                 return Ok(ready);
             }
             content_type = PLAIN_TYPE;
@@ -42,7 +44,7 @@ impl Files {
         if file.asset.is_some() {
             return Err(Error::new(ErrorCode::BadRequest, "the image cannot be read; use a JPEG, PNG, WebP or GIF file"));
         }
-        if content_type.starts_with("video/") && self.0.settings.ffmpeg.is_some() {
+        if content_type.starts_with("video/") && !file.exact && self.0.settings.ffmpeg.is_some() {
             self.0.video_jobs.schedule(0, Bytes::copy_from_slice(file.id.as_bytes())).await?;
         }
         self.commit(file.id, &[], |current| (current.state, current.content_type) = (FileState::Ready, content_type.into())).await

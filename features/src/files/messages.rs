@@ -38,7 +38,7 @@ impl Consumer for Tracker {
     fn wants(&self, event: &Event) -> bool {
         let ids = attached(event);
         if ids.is_empty() {
-            return matches!(event.body, EventBody::Delete { .. });
+            return matches!(event.body, EventBody::Delete { .. } | EventBody::RoomDeleted { .. });
         }
         self.unhandled.insert((event.room, event.seq), (event.user, ids));
         true
@@ -52,6 +52,9 @@ impl Consumer for Tracker {
 
     async fn handle(&self, room: RoomId, events: &[Arc<Event>]) -> anyhow::Result<()> {
         for event in events {
+            if matches!(event.body, EventBody::RoomDeleted { .. }) {
+                self.files.clear_folder(room).await?;
+            }
             let seq = if let EventBody::Delete { target, .. } = event.body {
                 if let Some((author, ids)) = self.unhandled.get(&(room, target)) {
                     self.files.attach(room, target, author, &ids).await?;
@@ -60,6 +63,7 @@ impl Consumer for Tracker {
                 target
             } else {
                 self.files.attach(room, event.seq, event.user, &attached(event)).await?;
+                self.files.list_in_folder(event).await?;
                 event.seq
             };
             self.unhandled.remove(&(room, seq));
@@ -117,7 +121,8 @@ impl Files {
         for &id in &row.files {
             let release = |file: &mut FileRecord| {
                 file.messages.retain(|message| *message != seq);
-                if file.messages.is_empty() {
+                // A file that was uploaded for the folder outlives the messages that show it.
+                if file.messages.is_empty() && (!file.exact || file.versions.is_empty()) {
                     file.state = FileState::Removing;
                 }
             };

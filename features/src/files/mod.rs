@@ -1,4 +1,4 @@
-//! Attachments, profile and room pictures, custom emoji and stickers.
+//! Attachments, room folders, profile and room pictures, custom emoji and stickers.
 //!
 //! A file's record is the source of truth and changes only by conditional writes. Content is stored before a record names it and
 //! deleted before the record goes. Every upload starts with an expiry job, which cleans up after any crash.
@@ -7,6 +7,7 @@
 
 mod assets;
 mod finish;
+mod folder;
 mod links;
 mod messages;
 mod name;
@@ -29,6 +30,7 @@ use schema::{ErrorCode, FileId};
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 
+pub use folder::path;
 pub use links::{Content, Variant};
 pub use upload::{Destination, NewUpload, is_archive};
 

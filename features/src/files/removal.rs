@@ -23,6 +23,9 @@ impl Files {
         if let Some(scope) = record.asset {
             self.unlink(scope, file).await?;
         }
+        for reference in &record.versions {
+            self.remove_versions_of(record.room.unwrap_or_default(), reference.shard, file).await?;
+        }
         self.storage()?.delete_file(file.0).await.map_err(|error| storage_error(file, error))?;
         self.release(record.owner, file).await?;
         Ok(self.0.host.records().delete(FileRecord::key_of(file)).await?)
@@ -37,10 +40,16 @@ impl Files {
         Ok(())
     }
 
-    /// Checks that the user owns the upload and has not posted it.
+    /// Checks that the user owns the upload and has not used it.
     pub async fn cancel(&self, user: UserId, id: FileId) -> Result<(), Error> {
-        if !self.own_upload(user, id).await?.messages.is_empty() {
-            return Err(Error::new(ErrorCode::Forbidden, "the file is part of a message; delete the message instead"));
+        self.own_upload(user, id).await?;
+        let unless_used = |file: &mut FileRecord| {
+            if file.messages.is_empty() && file.versions.is_empty() {
+                file.state = FileState::Removing;
+            }
+        };
+        if self.update(id, unless_used).await?.is_some() {
+            return Err(Error::new(ErrorCode::Forbidden, "the file is part of a message or of the room's folder; delete it there instead"));
         }
         self.discard(id, user).await
     }
@@ -83,8 +92,12 @@ impl Handler for Expiry {
             Some(room) if file.state == FileState::Ready && is_due(&file) => files.find_message(&file, room).await?,
             _ => is_due(&file),
         };
+        // A node can stop between writing a version and clearing the expiry time.
+        let is_in_folder = is_unused && files.is_in_folder(&file).await?;
         let expire = |file: &mut FileRecord| {
-            if is_unused && is_due(file) {
+            if is_in_folder {
+                file.expires_at = None;
+            } else if is_unused && is_due(file) {
                 file.state = FileState::Removing;
             }
         };

@@ -22,6 +22,8 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 #[derive(Clone, Copy, Debug)]
 pub enum Destination {
     Room(RoomId),
+    /// Like `Room`, but the content is stored unchanged.
+    Folder(RoomId),
     Asset(AssetScope),
     /// Private to the owner, and exempt from limits and backups.
     Archive {
@@ -76,6 +78,7 @@ impl Files {
         let (mut due, mut limit) = (created_at + self.0.settings.upload_expiry_ms, self.file_bytes_max());
         match destination {
             Destination::Room(room) => (file.room, file.checked_seq) = (Some(room), self.track(room).await?),
+            Destination::Folder(room) => (file.room, file.checked_seq, file.exact) = (Some(room), self.track(room).await?, true),
             Destination::Asset(scope) => (file.asset, limit) = (Some(scope), limit.min(media::picture::FILE_BYTES_MAX)),
             Destination::Archive { expires_at } => (file.id, due, limit) = (FileId(Uuid::new_v8(rand::random())), expires_at, u64::MAX),
         }

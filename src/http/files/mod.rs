@@ -1,7 +1,9 @@
 //! Handlers for files, pictures and custom emoji.
 
 pub mod assets;
+pub mod device_token;
 pub mod download;
+pub mod folder;
 mod transfer;
 pub mod tus;
 
@@ -10,7 +12,7 @@ use axum::extract::State;
 use features::files::{Destination, Files, NewUpload};
 use schema::authz::Action;
 use schema::rest::{FileInfo, SharedFiles, StorageUsage};
-use schema::{FileId, RoomId};
+use schema::{FileId, RoomId, UserId};
 use serde::Deserialize;
 
 use super::request::{Asked, At, Caller, page_limit};
@@ -23,6 +25,19 @@ pub use transfer::{add_headers, deadline};
 #[serde(deny_unknown_fields)]
 pub struct UploadQuery {
     name: String,
+    #[serde(default)]
+    exact: bool,
+}
+
+async fn admit_upload(http: &Http, files: &Files, user: UserId, room: RoomId, exact: bool) -> Result<Destination, Problem> {
+    if exact {
+        folder::admit_write(http, user, room).await?;
+        files.require_folder(room).await?;
+        return Ok(Destination::Folder(room));
+    }
+    http.admit(user)?;
+    http.0.node.authorize(user, room, Action::Post).await?;
+    Ok(Destination::Room(room))
 }
 
 pub async fn upload(
@@ -33,10 +48,9 @@ pub async fn upload(
     Asked(query): Asked<UploadQuery>,
     body: FileBody,
 ) -> Result<Json<FileInfo>, Problem> {
-    http.admit(who.user)?;
-    http.0.node.authorize(who.user, room, Action::Post).await?;
+    let destination = admit_upload(&http, &files, who.user, room, query.exact).await?;
     let FileBody { declared_type, length, content } = body;
-    let new = NewUpload { owner: who.user, destination: Destination::Room(room), name: &query.name, declared_type: &declared_type, length };
+    let new = NewUpload { owner: who.user, destination, name: &query.name, declared_type: &declared_type, length };
     Ok(Json(files.describe(&files.upload(new, content).await?)))
 }
 

@@ -3,6 +3,7 @@
 mod auth;
 mod edge;
 mod files;
+mod folder;
 mod http;
 mod image;
 mod link;
@@ -45,6 +46,7 @@ pub const ALL: &[Target] = &[
     edge::HANDSHAKE,
     http::HTTP_REQUEST,
     auth::TOKEN,
+    folder::PATH,
     files::IMPORT_LINE,
     transfer::EXPORT,
     transfer::MARKUP,

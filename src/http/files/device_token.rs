@@ -1,0 +1,33 @@
+//! Signs in a sync client from an existing session, because a terminal cannot complete single sign-on.
+
+use std::sync::Arc;
+
+use axum::Json;
+use axum::extract::State;
+use schema::rest::{DeviceToken, Reauthentication};
+use schema::{DeviceId, ErrorCode};
+
+use crate::auth::issuer::OidcProvider;
+use crate::http::auth::Way;
+use crate::http::request::{Body, Caller};
+use crate::http::{Http, Problem};
+
+pub async fn create(
+    State(http): State<Http>,
+    Caller(who): Caller,
+    way: Way,
+    Body(proof): Body<Reauthentication>,
+) -> Result<Json<DeviceToken>, Problem> {
+    http.require_upgrade()?;
+    http.admit(who.user)?;
+    let security = http.0.auth.account_security(who).await?;
+    let provider = http.service::<Arc<OidcProvider>>().ok();
+    let has_sso = provider.is_some_and(|provider| security.identities.iter().any(|identity| provider.is_issuer(&identity.issuer)));
+    // The sessions of other accounts must end when their issuer stops renewing them.
+    if !security.password && !has_sso {
+        return Err(Problem::new(ErrorCode::Forbidden, "this account has no password or single sign-on; sync with an access token"));
+    }
+    http.0.auth.reauthenticate(who, &proof).await?;
+    let signed_in = http.0.auth.start_login(who.user, way.origin(DeviceId::default(), "File sync".to_owned())).await?;
+    Ok(Json(DeviceToken { refresh: signed_in.refresh }))
+}
