@@ -80,6 +80,11 @@ pub enum Command {
         #[command(subcommand)]
         command: RoomCommand,
     },
+    /// Sync a room's files with a local directory
+    Files {
+        #[command(subcommand)]
+        command: super::sync::FilesCommand,
+    },
     /// Sign a user in without a password and print the tokens
     Token {
         /// Username

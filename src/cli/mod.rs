@@ -18,6 +18,7 @@ mod scan;
 mod schema;
 mod secret;
 mod show;
+mod sync;
 mod top;
 mod trace;
 
@@ -121,6 +122,7 @@ async fn carry_out(cli: Cli) -> anyhow::Result<()> {
             return way.close().await.and(scanned);
         }
         Command::Apikey { command } => return api_keys::run(command, &loaded.config, cli.json).await,
+        Command::Files { command } => return Box::pin(sync::run(command, cli.json)).await,
         Command::Health => return health::ask(loaded.config.listen.admin, cli.json).await,
         Command::Top { once } => return top::run(&loaded.config, once, cli.json).await,
         Command::Trace(command) => return trace::carry_out(command, &loaded.config, cli.json).await,
@@ -185,6 +187,11 @@ async fn restore(from: PathBuf, ledger: Option<PathBuf>, loaded: &Loaded, json: 
     let (source, into) = (from.clone(), to.clone());
     let id = tokio::task::spawn_blocking(move || store::embedded::restore(source, into)).await??;
     crate::app::file_transfer::restore(&from, &loaded.config).await?;
+    match crate::app::file_transfer::list_unreferenced(&from, &loaded.config).await {
+        Ok(None) => {}
+        Ok(Some(list)) => eprintln!("hubbub: erasure cannot reach the stored files that this backup does not know; see {}", list.display()),
+        Err(error) => eprintln!("hubbub: cannot check the file storage for files that this backup does not know: {error:#}"),
+    }
     show::print(&match json {
         true => format!("{}\n", serde_json::json!({ "installation": id, "into": to, "erasures": erasures })),
         false => format!(
