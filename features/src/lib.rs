@@ -1,6 +1,7 @@
 //! Product features, one folder each. A feature reaches the core only through [`Host`], reacts to committed events through the
 //! [`feed`], and defers work through [`jobs`].
 
+pub mod assistant;
 pub mod audit;
 pub mod bots;
 mod cmid;

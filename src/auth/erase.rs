@@ -22,6 +22,12 @@ impl Auth {
         user: UserId,
         by: ErasureRequester,
     ) -> Result<ErasureReceipt, features::Error> {
+        if user == UserId::ASSISTANT {
+            return Err(features::Error::new(
+                schema::ErrorCode::Forbidden,
+                "the assistant's account cannot be deleted; disable it instead",
+            ));
+        }
         self.profile(user).await.map_err(|error| features::Error::from(error.code()))?;
         let receipt = erasures.request(user, by).await?;
         if let Err(error) = self.set_disabled_by_id(user, true).await {

@@ -135,6 +135,9 @@ impl Auth {
 
     /// A login for a user without asking for the password: after sign-up, and for the command line.
     pub async fn start_login(&self, user: UserId, origin: Origin) -> Result<SignedIn, Error> {
+        if user == UserId::ASSISTANT {
+            return Err(Error::Forbidden("nobody can sign in as the assistant"));
+        }
         let identity = Identity { user, login: schema::LoginId(Uuid::now_v7()), device: origin.device };
         let signed_in = self.make_login(identity, &origin).await?;
         // Asked afterwards: whoever disabled the account since has not seen this login.

@@ -38,6 +38,7 @@ impl Config {
         self.oidc.check()?;
         self.check_store()?;
         self.files.check()?;
+        self.assistant.check().map_err(|(key, problem)| (key.to_owned(), problem.to_owned()))?;
         self.search.check().map_err(|(key, problem)| (key.to_owned(), problem.to_owned()))?;
         self.redis.check().map_err(|(key, problem)| (key.to_owned(), problem.to_owned()))?;
         refuse(!(0.0..=1.0).contains(&self.trace.ratio), "trace.ratio", "must be between 0 (none) and 1 (all)")?;

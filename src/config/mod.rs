@@ -2,6 +2,7 @@
 //! Read once, at start; passed down as values. Does not know what the parts do with it.
 
 mod api_keys;
+mod assistant;
 mod check;
 mod cluster;
 mod cql;
@@ -35,6 +36,7 @@ use crate::config::limits::Limits;
 
 pub use crate::telemetry::logs::{Log, LogFormat};
 pub use api_keys::ApiKeys;
+pub use assistant::Assistant;
 pub use cluster::Cluster;
 pub use cql::Cql;
 pub use data::{Backend, Rooms, Store};
@@ -67,6 +69,7 @@ pub struct Config {
     pub files: Files,
     pub rooms: Rooms,
     pub search: Search,
+    pub assistant: Assistant,
     pub outbound: Outbound,
     pub previews: Previews,
     pub limits: Limits,

@@ -2,6 +2,7 @@
 //! trouble (`problem`). Decides nothing about rooms or people: it asks `auth` and the actors.
 
 mod admin;
+mod assistant;
 mod auth;
 mod body;
 mod channel_preview;
@@ -138,6 +139,7 @@ impl Http {
             .merge(schema::with_files_routes!(mount))
             .merge(schema::with_previews_routes!(mount))
             .merge(schema::with_search_routes!(mount))
+            .merge(schema::with_assistant_routes!(mount))
             .merge(schema::with_notify_routes!(mount))
             .merge(schema::with_privacy_routes!(mount))
             .merge(schema::with_transfer_routes!(mount));

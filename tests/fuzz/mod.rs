@@ -74,7 +74,7 @@ tests! {
     client_json client_msgpack server_json server_msgpack
     block event record peer rest mention search_query image
     frames handshake http_request token folder_path
-    import_line import_export import_markup incoming_webhook config order
+    import_line import_export import_markup incoming_webhook model_stream config order
     store_row store_log backup history
     link remote wish question
 }

@@ -36,8 +36,11 @@ impl Bots {
         validate::capacity("bots", self.registry.current().bots.len(), BOTS_MAX)
     }
 
-    /// Errors: `NotFound` unless the account is a bot.
+    /// Errors: `NotFound` unless the account is a bot; `Forbidden` for the assistant, which only the server controls.
     pub async fn require(&self, user: UserId) -> Result<(), Error> {
+        if user == UserId::ASSISTANT {
+            return Err(Error::new(ErrorCode::Forbidden, "the assistant is managed through the server configuration"));
+        }
         if is_bot(self.registry.host.records(), user).await? { Ok(()) } else { Err(Error::new(ErrorCode::NotFound, "no bot has this id")) }
     }
 

@@ -73,6 +73,8 @@ impl Enforcer {
         }
         self.check_blocks(candidate, now)?;
         let limits = scopes[0].as_ref().and_then(|(_, scope)| scope.limits.get(&event.room)).filter(|_| event.body.is_message());
+        // The assistant only answers posts that have passed the limits themselves.
+        let limits = limits.filter(|_| event.user != UserId::ASSISTANT);
         if let Some(limits) = limits {
             self.check_limits(candidate, limits, now)?;
         }
@@ -135,13 +137,15 @@ impl Enforcer {
     }
 
     fn check_rules(&self, candidate: &Candidate<'_>, post: &Post<'_>, scopes: &Scopes) -> Check {
+        // Otherwise any user could silence the assistant for everyone by making it break a rule.
+        let is_accountable = post.user != UserId::ASSISTANT;
         let (mut matched, mut histories) = (Vec::<(RoomId, &ModerationRule)>::new(), Vec::new());
         for (id, scope) in scopes.iter().flatten() {
             let Some(rules) = &scope.rules else { continue };
             let Some(mut hits) = rules.try_scan(post.text) else {
                 return Err(wait(rules.clone().scan_in_background(post.text.to_owned())));
             };
-            if rules.floods.is_active() {
+            if is_accountable && rules.floods.is_active() {
                 let (history, sample) = (self.history(*id, post.user), post.sample());
                 rules.floods.scan(&sample, &history.lock(), &mut hits);
                 histories.push((rules, history, sample));
@@ -149,7 +153,7 @@ impl Enforcer {
             matched.extend(rules.applicable(hits, post).into_iter().map(|rule| (*id, rule)));
         }
         match matched.iter().rev().max_by_key(|(_, rule)| rule.action) {
-            Some(&(scope, rule)) if rule.action == RuleAction::Timeout && !candidate.is_provisional => {
+            Some(&(scope, rule)) if is_accountable && rule.action == RuleAction::Timeout && !candidate.is_provisional => {
                 return Err(self.time_out(scope, post.user, rule));
             }
             Some(&(_, rule)) if rule.action != RuleAction::Flag => {

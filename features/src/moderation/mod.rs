@@ -14,6 +14,7 @@ mod restrictions;
 pub mod rules;
 mod scope;
 mod settings;
+mod streamed;
 mod telemetry;
 mod update;
 

@@ -5,6 +5,7 @@ mod find;
 mod indexer;
 mod progress;
 mod scan;
+mod terms;
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

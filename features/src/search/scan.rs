@@ -14,8 +14,8 @@ use crate::current::{edits, message_of};
 
 const ROOMS_MAX: usize = 50;
 /// Shared between the rooms.
-const EVENTS_MAX: u64 = 5_000;
-const EVENTS_PER_READ: u64 = 256;
+pub const EVENTS_MAX: u64 = 5_000;
+pub const EVENTS_PER_READ: u64 = 256;
 const ROOMS_AT_ONCE: usize = 8;
 
 pub async fn candidates(host: &Host, rooms: &[RoomState], lookup: &Lookup) -> Result<Vec<Position>, store::Error> {

@@ -1,5 +1,6 @@
 //! Builds each feature from the configuration and starts its background work.
 
+mod assistant;
 mod context;
 mod files;
 mod identity;
@@ -22,6 +23,7 @@ pub async fn start(cx: &mut Wiring<'_>) -> anyhow::Result<()> {
     Box::pin(previews::start(cx)).await?;
     Box::pin(search::start(cx)).await?;
     Box::pin(notify::start(cx)).await?;
+    assistant::start(cx)?;
     transfer::start(cx)?;
     Box::pin(privacy::start(cx)).await?;
     Ok(())

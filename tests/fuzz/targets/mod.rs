@@ -1,5 +1,6 @@
 //! Every decoder as a target: what its input looks like, what to grow noise from, and what has to hold of what it took.
 
+mod assistant;
 mod auth;
 mod edge;
 mod files;
@@ -51,6 +52,7 @@ pub const ALL: &[Target] = &[
     transfer::EXPORT,
     transfer::MARKUP,
     webhook::INCOMING,
+    assistant::MODEL_STREAM,
     files::CONFIG,
     files::ORDER,
     rows::STORE_ROW,

@@ -1,0 +1,111 @@
+//! Generates one answer or summary within the rate, concurrency and context limits, and publishes its text as it grows.
+
+use std::time::Duration;
+
+use schema::rest::AssistantOutcome as Outcome;
+use schema::{RoomId, UserId};
+use sha2::{Digest, Sha256};
+use store::ephemeral::Budget;
+use tokio::time::{Instant, sleep, sleep_until, timeout};
+
+use super::live::LiveAnswer;
+use super::model::Completion;
+use super::prompt::Context;
+use super::{Assistant, output};
+use crate::Error;
+
+/// The first text is sent at once, and later text in batches, so that a fast model cannot flood a large room.
+const SIGNAL_INTERVAL: Duration = Duration::from_millis(80);
+const RECHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// The prompt is halved each time the endpoint finds it too long.
+const PROMPT_ATTEMPTS: usize = 4;
+const HOUR_MS: u64 = 3_600_000;
+
+#[derive(Default)]
+pub struct Generated {
+    pub text: String,
+    pub sources: Vec<u64>,
+}
+
+impl Assistant {
+    /// Counts a request, and returns whether the user's rate limit allows it.
+    pub(super) async fn admit(&self, user: UserId) -> Result<bool, Error> {
+        let burst = self.settings.requests_per_hour;
+        let budget = Budget { name: "assistant requests", burst, interval_ms: HOUR_MS / u64::from(burst) };
+        Ok(self.ephemeral.count(budget, Sha256::digest(user).into()).await?.is_ok())
+    }
+
+    pub(super) async fn generate(&self, live: &LiveAnswer, context: &Context) -> (Generated, Outcome) {
+        let mut generated = Generated::default();
+        let outcome = tokio::select! {
+            outcome = self.query_model(live, context, &mut generated) => outcome,
+            () = live.stop.notified() => Outcome::Stopped,
+            () = self.until_abandoned(live.room) => Outcome::Interrupted,
+        };
+        if outcome == Outcome::Complete && generated.text.is_empty() {
+            tracing::warn!("the model returned an empty answer");
+            return (generated, Outcome::Failed);
+        }
+        (generated, outcome)
+    }
+
+    /// Returns when the room has moved to another node, or the assistant has been removed from it.
+    async fn until_abandoned(&self, room: RoomId) {
+        loop {
+            sleep(RECHECK_INTERVAL).await;
+            if !self.host.owns(room) || !self.is_member(room).await.unwrap_or(true) {
+                return;
+            }
+        }
+    }
+
+    async fn query_model(&self, live: &LiveAnswer, context: &Context, generated: &mut Generated) -> Outcome {
+        let Ok(_permit) = timeout(self.settings.queue_timeout, self.permits.acquire()).await else { return Outcome::Busy };
+        let mut budget = self.settings.context_tokens;
+        for _ in 0..PROMPT_ATTEMPTS {
+            let Some(prompt) = context.prompt(budget) else { break };
+            if live.is_private && prompt.history == 0 {
+                break;
+            }
+            live.limit_coverage(prompt.history);
+            generated.sources.clone_from(&prompt.sources);
+            let outcome = match self.model.complete(&prompt).await {
+                Ok(completion) => self.relay(live, completion, &mut generated.text).await,
+                Err(outcome) => outcome,
+            };
+            if outcome != Outcome::ContextOverflow || !generated.text.is_empty() {
+                return outcome;
+            }
+            if prompt.history + prompt.sources.len() == 0 {
+                break;
+            }
+            budget = context.required_tokens().max(prompt.tokens / 2);
+        }
+        Outcome::ContextOverflow
+    }
+
+    async fn relay(&self, live: &LiveAnswer, mut completion: Completion, text: &mut String) -> Outcome {
+        let (mut checked, mut next_signal) = (0, Instant::now());
+        loop {
+            let has_new_text = text.len() > checked;
+            let output = tokio::select! {
+                output = completion.read() => output,
+                () = sleep_until(next_signal), if has_new_text => Ok(String::new()),
+            };
+            let fits = match output {
+                Ok(output) => output::append(text, &output),
+                Err(outcome) => return outcome,
+            };
+            if !fits {
+                return Outcome::Truncated;
+            }
+            if text.len() > checked && Instant::now() >= next_signal {
+                // A match only pauses the stream, because an unfinished word can match a rule that the whole word does not.
+                if live.is_private || self.moderation.allows_text(UserId::ASSISTANT, live.room, text.as_str()).await.unwrap_or(false) {
+                    live.publish(text.as_str(), None);
+                }
+                (checked, next_signal) = (text.len(), Instant::now() + SIGNAL_INTERVAL);
+            }
+        }
+    }
+}

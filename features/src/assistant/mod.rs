@@ -1,0 +1,92 @@
+//! The AI assistant: a bot that answers mentions and direct messages through an OpenAI-compatible endpoint.
+//!
+//! Answers are generated on the room's owner node and stream as signals. The question's feed cursor advances only after the final
+//! answer is posted, under a request id derived from the question, so a takeover repeats the generation but never the message.
+
+mod context;
+mod generate;
+mod keywords;
+mod live;
+mod model;
+pub mod output;
+mod prompt;
+mod questions;
+mod rooms;
+mod service;
+pub mod stream;
+mod summary;
+mod telemetry;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use schema::UserId;
+use schema::record::Disabled;
+use schema::rest::AssistantInfo;
+use store::Ephemeral;
+use tokio::sync::Semaphore;
+
+pub use self::model::Model;
+pub use self::rooms::PersonalInstructions;
+pub use self::summary::Summarize;
+pub use self::telemetry::register as register_metrics;
+use crate::moderation::Moderation;
+use crate::search::Search;
+use crate::{Error, Host, feed};
+
+/// Rooms that can wait for a model request on one node. Further rooms wait in the feed.
+const WAITING_ROOMS: usize = 60;
+
+pub struct Settings {
+    pub instructions: String,
+    pub context_tokens: usize,
+    pub concurrency: usize,
+    pub requests_per_hour: u32,
+    /// How long a request may wait for the concurrency limit.
+    pub queue_timeout: Duration,
+    /// The base of links to sources. May be empty.
+    pub public_url: String,
+}
+
+pub struct Assistant {
+    host: Host,
+    settings: Settings,
+    model: Model,
+    search: Search,
+    moderation: Moderation,
+    ephemeral: Arc<dyn Ephemeral>,
+    permits: Semaphore,
+    answers: live::Answers,
+}
+
+impl Assistant {
+    pub fn new(
+        host: Host,
+        settings: Settings,
+        model: Model,
+        search: Search,
+        moderation: Moderation,
+        ephemeral: Arc<dyn Ephemeral>,
+    ) -> Arc<Self> {
+        let (permits, answers) = (Semaphore::new(settings.concurrency), live::Answers::default());
+        let assistant = Arc::new(Self { host, settings, model, search, moderation, ephemeral, permits, answers });
+        assistant.host.serve(&assistant);
+        assistant
+    }
+
+    /// Answers questions until the future is dropped.
+    pub async fn run(self: Arc<Self>) {
+        let limits = feed::Limits { concurrency: self.settings.concurrency + WAITING_ROOMS, ..feed::Limits::default() };
+        feed::run(self.host.clone(), questions::Questions(self), limits).await;
+    }
+
+    pub async fn info(&self) -> Result<AssistantInfo, Error> {
+        let exists = crate::bots::is_bot(self.host.records(), UserId::ASSISTANT).await?;
+        let available = exists && !self.is_disabled().await?;
+        Ok(AssistantInfo { available, user: UserId::ASSISTANT, model: self.model.name.clone() })
+    }
+
+    async fn is_disabled(&self) -> Result<bool, Error> {
+        Ok(self.host.records().get(Disabled::key_of(UserId::ASSISTANT)).await?.is_some())
+    }
+}

@@ -1,0 +1,164 @@
+//! Per-room settings. The assistant is on if a moderator has enabled it and its account is a member.
+
+use schema::authz::Action;
+use schema::client::Act;
+use schema::record::AssistantRoom;
+use schema::rest::{AssistantState, RoomAssistant, UpdateRoomAssistant};
+use schema::{ErrorCode, Role, RoomId, RoomKind, UserId};
+use serde_json::{Value, json};
+use uuid::Uuid;
+
+use super::Assistant;
+use crate::integrations::{rows, validate};
+use crate::personal::{BoxFuture, PersonalData};
+use crate::{Error, Host, derive_cmid};
+
+const INSTRUCTIONS_CHARS_MAX: usize = 4_000;
+const CHANGED_SIGNAL: &str = "assistant.settings";
+
+pub(super) struct Status {
+    pub state: AssistantState,
+    pub settings: AssistantRoom,
+    pub head: u64,
+    workspace: Option<RoomId>,
+}
+
+impl Status {
+    pub fn require_supported(&self) -> Result<(), Error> {
+        let detail = match self.state {
+            AssistantState::On | AssistantState::Off => return Ok(()),
+            AssistantState::Encrypted => "the assistant is unavailable in end-to-end encrypted rooms",
+            AssistantState::Unsupported => "the assistant works only in channels, groups and direct messages to it",
+        };
+        Err(Error::new(ErrorCode::Forbidden, detail))
+    }
+}
+
+/// Whether the room is the user's direct room with the assistant.
+pub(super) fn is_private_chat(room: RoomId, user: UserId) -> bool {
+    room.is_direct() && room == RoomId::direct(user, UserId::ASSISTANT)
+}
+
+impl Assistant {
+    pub async fn room_settings(&self, user: UserId, room: RoomId) -> Result<RoomAssistant, Error> {
+        let can_manage = self.authorize_manager(user, room).await.is_ok();
+        if !can_manage {
+            self.host.authorize(user, room, Action::Read).await?;
+        }
+        let status = self.status(room).await?;
+        Ok(RoomAssistant { state: status.state, instructions: status.settings.instructions, can_manage })
+    }
+
+    pub async fn update_room(&self, user: UserId, room: RoomId, update: UpdateRoomAssistant) -> Result<RoomAssistant, Error> {
+        self.authorize_manager(user, room).await?;
+        let status = self.status(room).await?;
+        status.require_supported()?;
+        let length = update.instructions.as_ref().map_or(0, |text| text.chars().count());
+        let too_long = format!("field `instructions`: must have at most {INSTRUCTIONS_CHARS_MAX} characters");
+        validate::require(length <= INSTRUCTIONS_CHARS_MAX, too_long)?;
+        let enabled_at = match update.enabled {
+            Some(true) if status.state == AssistantState::Off => Some(Some(self.join(user, room, status.workspace).await?)),
+            Some(false) => {
+                self.leave(user, room).await?;
+                Some(None)
+            }
+            Some(true) | None => None,
+        };
+        rows::update(&self.host, AssistantRoom::key_of(room), |stored: Option<AssistantRoom>| {
+            let stored = stored.unwrap_or_default();
+            let instructions = update.instructions.as_ref().map_or(stored.instructions, |text| text.trim().to_owned());
+            Ok(AssistantRoom { room, enabled_at: enabled_at.unwrap_or(stored.enabled_at), instructions })
+        })
+        .await?;
+        self.host.signal_room(room, CHANGED_SIGNAL, "");
+        self.room_settings(user, room).await
+    }
+
+    pub(super) async fn authorize_manager(&self, user: UserId, room: RoomId) -> Result<(), Error> {
+        self.moderation.authorize(user, room, if is_private_chat(room, user) { Action::Read } else { Action::ChangeSettings }).await
+    }
+
+    pub(super) async fn status(&self, room: RoomId) -> Result<Status, Error> {
+        let (settings, is_member, is_disabled) = tokio::try_join!(self.stored_settings(room), self.is_member(room), self.is_disabled())?;
+        let Some(view) = self.host.room(room).await? else {
+            return Ok(Status { state: AssistantState::Unsupported, settings, head: 0, workspace: None });
+        };
+        let is_encrypted = self.host.is_encrypted(room).await?;
+        let state = match view.kind {
+            _ if is_encrypted => AssistantState::Encrypted,
+            RoomKind::Workspace => AssistantState::Unsupported,
+            RoomKind::Direct if !is_member => AssistantState::Unsupported,
+            kind if is_member && !is_disabled && (kind == RoomKind::Direct || settings.enabled_at.is_some()) => AssistantState::On,
+            _ => AssistantState::Off,
+        };
+        Ok(Status { state, settings, head: view.head, workspace: view.settings.workspace })
+    }
+
+    pub(super) async fn stored_settings(&self, room: RoomId) -> Result<AssistantRoom, Error> {
+        Ok(rows::get::<AssistantRoom>(&self.host, AssistantRoom::key_of(room)).await?.unwrap_or_default())
+    }
+
+    pub(super) async fn is_member(&self, room: RoomId) -> Result<bool, Error> {
+        Ok(self.host.roles(room, &[UserId::ASSISTANT]).await?.iter().any(Option::is_some))
+    }
+
+    /// Returns the seq of the invitation. A channel's moderator need not be allowed to add users to its workspace.
+    async fn join(&self, user: UserId, room: RoomId, workspace: Option<RoomId>) -> Result<u64, Error> {
+        if self.is_disabled().await? {
+            return Err(Error::new(ErrorCode::Forbidden, "an administrator has disabled the assistant's account"));
+        }
+        if let Some(workspace) = workspace
+            && !self.is_member(workspace).await?
+        {
+            self.submit(UserId::SYSTEM, workspace, Act::Role { user: UserId::ASSISTANT, role: Role::Guest }).await?;
+        }
+        self.submit(user, room, Act::Invite { user: UserId::ASSISTANT }).await
+    }
+
+    async fn leave(&self, user: UserId, room: RoomId) -> Result<(), Error> {
+        validate::require(!room.is_direct(), "field `enabled`: the assistant is always on in direct messages to it")?;
+        if self.is_member(room).await? {
+            self.submit(user, room, Act::Kick { user: UserId::ASSISTANT }).await?;
+        }
+        Ok(())
+    }
+
+    async fn submit(&self, user: UserId, room: RoomId, act: Act) -> Result<u64, Error> {
+        let cmid = derive_cmid(&[Uuid::now_v7().as_bytes()]);
+        Ok(self.host.submit(user, room, cmid, act).await?.seq)
+    }
+
+    /// Any removal turns the assistant off, so that an ordinary member cannot turn it on again by inviting it.
+    pub(super) async fn handle_removal(&self, room: RoomId, seq: u64) -> Result<(), Error> {
+        if self.host.is_deleted(room).await? {
+            return Ok(self.host.records().delete(AssistantRoom::key_of(room)).await?);
+        }
+        rows::update(&self.host, AssistantRoom::key_of(room), |stored: Option<AssistantRoom>| {
+            let stored = stored.unwrap_or_default();
+            Ok(AssistantRoom { room, enabled_at: stored.enabled_at.filter(|at| *at > seq), instructions: stored.instructions })
+        })
+        .await?;
+        self.host.signal_room(room, CHANGED_SIGNAL, "");
+        Ok(())
+    }
+}
+
+/// The instructions of a user's direct room with the assistant.
+pub struct PersonalInstructions(pub Host);
+
+impl PersonalData for PersonalInstructions {
+    fn name(&self) -> &'static str {
+        "assistant"
+    }
+
+    fn export(&self, user: UserId) -> BoxFuture<'_, anyhow::Result<Value>> {
+        Box::pin(async move {
+            let stored = rows::get::<AssistantRoom>(&self.0, AssistantRoom::key_of(RoomId::direct(user, UserId::ASSISTANT))).await?;
+            Ok(stored.map_or(Value::Null, |row| json!({ "instructions": row.instructions })))
+        })
+    }
+
+    fn erase(&self, user: UserId) -> BoxFuture<'_, anyhow::Result<()>> {
+        Box::pin(async move { Ok(self.0.records().delete(AssistantRoom::key_of(RoomId::direct(user, UserId::ASSISTANT))).await?) })
+    }
+}

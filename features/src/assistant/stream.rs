@@ -1,0 +1,94 @@
+//! Pure. Decodes a streamed chat completion: server-sent events whose data is JSON.
+
+use schema::rest::AssistantOutcome as Outcome;
+use serde_json::Value;
+
+const EVENT_BYTES_MAX: usize = 1024 * 1024;
+/// Endpoints share no error code for a prompt that is too long.
+const OVERFLOW_HINTS: [&str; 6] =
+    ["context length", "context size", "context window", "too long", "too many tokens", "maximum number of tokens"];
+
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct Decoder {
+    line: Vec<u8>,
+    data: Vec<u8>,
+    /// The decoded text that the caller has not taken yet.
+    pub text: String,
+    /// The number of events so far. Keep-alive comments do not count.
+    pub events: u64,
+    /// Prompt and completion tokens.
+    pub usage: Option<(u64, u64)>,
+    /// Set once the text is final. The usage may still follow.
+    pub outcome: Option<Outcome>,
+    /// Further input is ignored.
+    pub is_done: bool,
+}
+
+impl Decoder {
+    /// The input may be split anywhere.
+    pub fn push(&mut self, bytes: &[u8]) {
+        for &byte in bytes {
+            match byte {
+                _ if self.is_done => return,
+                b'\r' => {}
+                b'\n' => self.end_line(),
+                _ if self.line.len() + self.data.len() >= EVENT_BYTES_MAX => self.end(Outcome::Failed),
+                _ => self.line.push(byte),
+            }
+        }
+    }
+
+    /// The connection has ended.
+    pub fn close(&mut self) {
+        self.push(b"\n\n");
+        self.end(Outcome::Interrupted);
+    }
+
+    fn end(&mut self, outcome: Outcome) {
+        self.outcome = self.outcome.or(Some(outcome));
+        self.is_done = true;
+    }
+
+    fn end_line(&mut self) {
+        let line = std::mem::take(&mut self.line);
+        if let Some(data) = line.strip_prefix(b"data:") {
+            self.data.extend_from_slice(data.trim_ascii());
+        } else if line.is_empty() && !self.data.is_empty() {
+            let data = std::mem::take(&mut self.data);
+            self.events += 1;
+            match serde_json::from_slice::<Value>(&data) {
+                Ok(chunk) => self.apply(&chunk),
+                Err(_) if data == b"[DONE]" => self.end(Outcome::Complete),
+                Err(_) => self.end(Outcome::Interrupted),
+            }
+        }
+    }
+
+    fn apply(&mut self, chunk: &Value) {
+        let (error, usage, choice) = (&chunk["error"], &chunk["usage"], &chunk["choices"][0]);
+        if !error.is_null() {
+            return self.end(classify_error(error["code"].as_u64().unwrap_or(0), &error.to_string()));
+        }
+        self.usage = usage["prompt_tokens"].as_u64().zip(usage["completion_tokens"].as_u64()).or(self.usage);
+        let delta = &choice["delta"];
+        self.text.extend([&delta["content"], &delta["refusal"]].into_iter().filter_map(Value::as_str));
+        self.outcome = match choice["finish_reason"].as_str() {
+            None | Some("") => self.outcome,
+            Some("length") => Some(Outcome::Truncated),
+            Some("content_filter") => Some(Outcome::Blocked),
+            Some("error") => Some(Outcome::Failed),
+            Some(_) => Some(Outcome::Complete),
+        };
+    }
+}
+
+pub fn classify_error(status: u64, body: &str) -> Outcome {
+    let body = body.to_lowercase().replace('_', " ");
+    match status {
+        429 => Outcome::ModelRateLimited,
+        408 | 504 => Outcome::Timeout,
+        413 => Outcome::ContextOverflow,
+        _ if OVERFLOW_HINTS.iter().any(|hint| body.contains(hint)) => Outcome::ContextOverflow,
+        _ => Outcome::Failed,
+    }
+}

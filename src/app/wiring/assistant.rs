@@ -1,0 +1,70 @@
+//! Starts the AI assistant if it is configured.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::Context;
+use features::Host;
+use features::assistant::{Assistant, Model, PersonalInstructions, Settings, Summarize, register_metrics};
+use features::bots::{Bots, is_bot};
+use features::commands::Commands;
+use schema::level::FeatureLevel;
+use schema::{RoomId, UserId};
+
+use super::context::Wiring;
+use crate::auth::Auth;
+
+const ACCOUNT_RETRY: Duration = Duration::from_secs(1);
+
+pub fn start(cx: &mut Wiring<'_>) -> anyhow::Result<()> {
+    register_metrics();
+    cx.personal_data.push(Arc::new(PersonalInstructions(cx.host.clone())));
+    let config = cx.config.assistant.clone();
+    let Some(url) = config.endpoint() else { return Ok(()) };
+    let timeout = Duration::from_millis(config.timeout_ms.into());
+    let (client, key) = (cx.outbound.trusted().clone(), config.key.trim().to_owned());
+    let model = Model { client, url, name: config.model, key, answer_tokens: config.answer_tokens, timeout };
+    let settings = Settings {
+        instructions: config.instructions,
+        context_tokens: config.context_tokens as usize,
+        concurrency: config.concurrency as usize,
+        requests_per_hour: config.requests_per_hour,
+        queue_timeout: timeout,
+        public_url: cx.config.node.public_url.clone(),
+    };
+    let (search, moderation) = (cx.get().context("search must start first")?, cx.get().context("moderation must start first")?);
+    let assistant = Assistant::new(cx.host.clone(), settings, model, search, moderation, cx.ephemeral.clone());
+    cx.get::<Commands>().context("commands must start first")?.register(Arc::new(Summarize(assistant.clone())));
+    let bots = cx.get::<Bots>().context("bots must start first")?;
+    cx.tasks.spawn(ensure_account(cx.host.clone(), cx.auth.clone(), bots));
+    cx.tasks.spawn(assistant.clone().run());
+    cx.provide(assistant);
+    Ok(())
+}
+
+async fn ensure_account(host: Host, auth: Auth, bots: Bots) {
+    host.until_level(FeatureLevel::WORKSPACES).await;
+    loop {
+        match create_account(&host, &auth, &bots).await {
+            Ok(true) => return,
+            Ok(false) => {}
+            Err(error) => tracing::warn!(error = format!("{error:#}"), "cannot create the assistant's account; retrying"),
+        }
+        tokio::time::sleep(ACCOUNT_RETRY).await;
+    }
+}
+
+/// Returns whether nothing is left to do. Only one node creates the account, so that nodes do not compete for its username.
+async fn create_account(host: &Host, auth: &Auth, bots: &Bots) -> anyhow::Result<bool> {
+    if is_bot(host.records(), UserId::ASSISTANT).await? || auth.is_disabled(UserId::ASSISTANT).await? {
+        return Ok(true);
+    }
+    if !host.owns(RoomId::default()) {
+        return Ok(false);
+    }
+    let name = if auth.user_named("assistant").await?.is_some() { "assistant.bot" } else { "assistant" };
+    auth.mark_managed(UserId::ASSISTANT).await?;
+    auth.add_placeholder(UserId::ASSISTANT, name, "Assistant").await?;
+    bots.register(UserId::ASSISTANT).await?;
+    Ok(true)
+}
