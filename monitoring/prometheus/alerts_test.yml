@@ -265,7 +265,24 @@ tests:
   - name: HubbubFeedBehind is quiet
     interval: 1m
     input_series:
+      - { series: "hubbub_feed_lag_seconds{instance=\"a\",consumer=\"webhook:1\"}", values: "0+60x20" }
       - { series: "hubbub_feed_lag_seconds{instance=\"a\",consumer=\"workspaces\"}", values: "1+0x20" }
+    promql_expr_test:
+      - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
+        eval_time: 10m
+        exp_samples: []
+  - name: HubbubWebhookBehind fires, a ticket
+    interval: 1m
+    input_series:
+      - { series: "hubbub_feed_lag_seconds{instance=\"a\",consumer=\"webhook:1\"}", values: "3600+60x20" }
+    promql_expr_test:
+      - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
+        eval_time: 10m
+        exp_samples: [{ labels: "{alertname=\"HubbubWebhookBehind\", severity=\"ticket\"}", value: 1 }]
+  - name: HubbubWebhookBehind is quiet
+    interval: 1m
+    input_series:
+      - { series: "hubbub_feed_lag_seconds{instance=\"a\",consumer=\"webhook:1\"}", values: "0+60x20" }
     promql_expr_test:
       - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
         eval_time: 10m

@@ -125,12 +125,20 @@ groups:
           runbook: docs/runbooks/HubbubCertificateEnds.md
       - alert: HubbubFeedBehind
         expr: |-
-          max by (instance) (hubbub_feed_lag_seconds) > 60
+          max by (instance) (hubbub_feed_lag_seconds{consumer!~"webhook:.*"}) > 60
         for: 2m
         labels: { service: hubbub, severity: ticket }
         annotations:
           summary: "a change feed consumer on {{ $labels.instance }} is {{ $value | humanizeDuration }} behind"
           runbook: docs/runbooks/HubbubFeedBehind.md
+      - alert: HubbubWebhookBehind
+        expr: |-
+          max by (consumer) (hubbub_feed_lag_seconds{consumer=~"webhook:.*"}) or vector(0) > 3600
+        for: 2m
+        labels: { service: hubbub, severity: ticket }
+        annotations:
+          summary: "{{ $labels.consumer }} is {{ $value | humanizeDuration }} behind"
+          runbook: docs/runbooks/HubbubWebhookBehind.md
       - alert: HubbubPushFailing
         expr: |-
           sum by (provider) (increase(hubbub_push_requests_total{result=~"retry|rejected"}[10m])) / clamp_min(sum by (provider) (increase(hubbub_push_requests_total[10m])), 20) > 0.5

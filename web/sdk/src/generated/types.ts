@@ -43,6 +43,16 @@ export interface ActivityPage {
   cursor?: string;
 }
 
+/** `POST /v1/rooms/{room}/folder/versions` */
+export interface AddFileVersion {
+  /** Relative, with `/` between folders. It is stored in Unicode NFC, and case matters. */
+  path: string;
+  /** Your own `exact` upload, or the file of any version in this folder. Omit it to delete the path. */
+  file?: FileId;
+  /** The file that the path must currently have. Omit it for a new or deleted path. */
+  replaces?: FileId;
+}
+
 export interface AddMember {
   user: UserId;
   /** Without it, a new user becomes a member and a current one keeps their role. */
@@ -82,6 +92,46 @@ export interface ApiKeys {
 
 /** A group of routes that an API key may call. */
 export type ApiScope = "users" | "tokens" | "rooms" | "messages" | "webhooks" | "bots" | "moderation" | "privacy";
+
+/** An answer that is being generated, or a private summary. It is also the data of the `assistant` signal. */
+export interface AssistantAnswer {
+  /** An answer that restarts on another node gets a new id. */
+  id: JobId;
+  room: RoomId;
+  asker: UserId;
+  /** Starts at 0 and rises by 1 with each signal. */
+  version: number;
+  /** The text so far. In a signal, only the text added since the previous version. */
+  text: string;
+  /** Present once generation has ended. */
+  outcome?: AssistantOutcome;
+  /** The seq of the question. Absent for a summary. */
+  question?: number;
+  summary?: SummaryCoverage;
+  /** The root seq of the thread. */
+  thread?: number;
+}
+
+/** A room's answers in progress, and the caller's latest summary. */
+export interface AssistantAnswers {
+  answers: AssistantAnswer[];
+}
+
+/** The server's assistant. */
+export interface AssistantInfo {
+  /** False if the assistant is not configured or its account is disabled. */
+  available: boolean;
+  /** The bot account. Its id is the same on every server. */
+  user: UserId;
+  /** Empty if the assistant is not configured. */
+  model: string;
+}
+
+/** How an answer or summary ended. */
+export type AssistantOutcome = "complete" | "stopped" | "truncated" | "interrupted" | "timeout" | "context_overflow" | "model_rate_limited" | "rate_limited" | "busy" | "blocked" | "failed";
+
+/** The assistant's state in a room. `encrypted` and `unsupported` (a workspace, or a direct room of two users) cannot be changed. */
+export type AssistantState = "on" | "off" | "encrypted" | "unsupported";
 
 /** A file as the sender describes it. It grants no access: downloads are authorised from the file's own record. */
 export interface Attachment {
@@ -274,7 +324,8 @@ export type ClientEvent =
   | { state_hash: ClientStateHash }
   | { signal: ClientSignal }
   | { ping: Ping }
-  | { delete_room: DeleteRoom };
+  | { delete_room: DeleteRoom }
+  | { rpc: Rpc };
 
 /** Fetch a history page. Give one of `before`, `after`, `around` (a seq) or `at` (Unix milliseconds), or none for the latest page. */
 export interface ClientHistory {
@@ -593,12 +644,85 @@ export interface Device {
 /** One installation of a client. */
 export type DeviceId = string;
 
+/** `POST /v1/me/device-tokens` */
+export interface DeviceToken {
+  /** The refresh token of the new device. */
+  refresh: string;
+}
+
 export interface Devices {
   devices: Device[];
 }
 
 /** Which users a search can find: all, or those who share a workspace with the caller. */
 export type DirectoryScope = "all" | "workspace";
+
+/** The fields of a new document, or those to change. */
+export interface DocumentFields {
+  /** Markdown that replaces the whole text. */
+  text?: string;
+  /** At most 200 characters. Empty means untitled. */
+  title?: string;
+}
+
+/** A document that matches a search. */
+export interface DocumentHit {
+  document: DocumentInfo;
+  snippet: SnippetPart[];
+}
+
+/** Matching documents, newest first. */
+export interface DocumentHits {
+  hits: DocumentHit[];
+  /** Present if documents remain to be searched, even after an empty page. */
+  cursor?: string;
+}
+
+/** A shared document. */
+export type DocumentId = string;
+
+/** A shared document. Times are Unix time in milliseconds. */
+export interface DocumentInfo {
+  id: DocumentId;
+  room: RoomId;
+  title: string;
+  created_by: UserId;
+  created_at: number;
+  updated_at: number;
+}
+
+/** A room's documents, most recently changed first. */
+export interface DocumentList {
+  documents: DocumentInfo[];
+  can_edit: boolean;
+}
+
+/** Base64 Yjs updates (v1 encoding) that together give the document. */
+export interface DocumentState {
+  updates: string[];
+}
+
+/** A document's Markdown at one revision. */
+export interface DocumentText {
+  revision: number;
+  text: string;
+}
+
+/** A saved version of a document. */
+export interface DocumentVersion {
+  revision: number;
+  /** The time of its last change, as Unix time in milliseconds. */
+  at: number;
+  /** Up to 20 users who made changes since the previous version. */
+  editors: UserId[];
+  /** Whether a user asked to save it. */
+  manual: boolean;
+}
+
+/** A document's versions, newest first. */
+export interface DocumentVersions {
+  versions: DocumentVersion[];
+}
 
 /** The request succeeded. An ordered request is durably stored at `seq`. */
 export interface Done {
@@ -843,11 +967,44 @@ export interface FileInfo {
   web_url?: string;
 }
 
+/** One version of a path in a room's folder. */
+export interface FileVersion {
+  path: string;
+  id: number;
+  /** Counts from 1 for each path. */
+  number: number;
+  size: number;
+  user: UserId;
+  at: number;
+  /** Absent if this version deleted the path. */
+  file?: FileId;
+}
+
+/** `GET /v1/rooms/{room}/folder/versions`, newest first. */
+export interface FileVersions {
+  versions: FileVersion[];
+}
+
 /** `POST /v1/auth/oidc/finish` */
 export interface FinishOidc {
   grant: OidcGrant;
   device: DeviceId;
   label?: string;
+}
+
+/** `GET /v1/rooms/{room}/folder` */
+export interface FolderPage {
+  /** The latest version of each path, including deletions, in no particular order. */
+  files: FileVersion[];
+  cursor?: string;
+}
+
+/** `GET /v1/rooms/{room}/folder/status` */
+export interface FolderStatus {
+  /** Changes after the folder has changed. A node failure can skip a change, so list the folder now and then regardless. */
+  revision: string;
+  /** Changes when the server is restored from a backup. */
+  installation: InstallationId;
 }
 
 /** A thread that the caller follows. */
@@ -956,6 +1113,9 @@ export interface IssueToken {
   /** Also return a refresh token. Each such call adds a signed-in device. */
   refresh?: boolean;
 }
+
+/** A durable job. */
+export type JobId = string;
 
 /** Join a public channel. */
 export interface Join {
@@ -1595,6 +1755,14 @@ export interface RetentionPolicy {
 /** Roles in ascending order; each includes the permissions of the previous one. */
 export type Role = "guest" | "member" | "moderator" | "owner";
 
+/** The assistant's settings in one room. */
+export interface RoomAssistant {
+  state: AssistantState;
+  instructions: string;
+  /** Whether the caller may change the settings and stop other users' answers. */
+  can_manage: boolean;
+}
+
 /** A conversation or a workspace (a room without messages). */
 export type RoomId = string;
 
@@ -1644,6 +1812,20 @@ export interface RoomState {
 
 export interface Rooms {
   rooms: RoomState[];
+}
+
+/** Send a request to one of the room's services, such as `documents`. `data` is JSON text. Requires level 3. */
+export interface Rpc {
+  id: number;
+  room: RoomId;
+  service: string;
+  data: string;
+}
+
+/** The response to `rpc`. `data` is JSON text. */
+export interface RpcResponse {
+  id: number;
+  data: string;
 }
 
 /** In ascending severity: report the message, refuse it, or refuse it and time out its sender. */
@@ -1770,7 +1952,8 @@ export type ServerEvent =
   /** The node will shut down soon. Continue normally until `reconnect` arrives. */
   | { draining: Record<string, never> }
   | { reconnect: Reconnect }
-  | { pong: Pong };
+  | { pong: Pong }
+  | { rpc: RpcResponse };
 
 /**
  * A history page. `events` are consecutive from `from` to `to`; `marks` are the latest later edits, deletions, reactions and pins of
@@ -2030,6 +2213,14 @@ export interface StartOidcLink {
   proof: Reauthentication;
 }
 
+/** Without fields, the summary covers the caller's unread messages. */
+export interface StartSummary {
+  /** The first seq that counts as unread, instead of the one after the read marker. Ignored for a thread. */
+  from?: number;
+  /** Summarize the thread with this root seq. */
+  thread?: number;
+}
+
 export type Status = "online" | "idle" | "busy" | "away" | "invisible" | "offline";
 
 /** `GET /v1/me/storage` */
@@ -2039,6 +2230,17 @@ export interface StorageUsage {
   quota_bytes: number;
   file_bytes_max: number;
 }
+
+/** The messages that a summary is based on. */
+export interface SummaryCoverage {
+  scope: SummaryScope;
+  messages: number;
+  /** Whether older messages of the scope were left out to fit the context budget. */
+  partial: boolean;
+}
+
+/** What a summary is about. `recent` applies if nothing is unread. */
+export type SummaryScope = "unread" | "recent" | "thread";
 
 /** The thread that a reply belongs to. */
 export interface Thread {
@@ -2134,6 +2336,13 @@ export interface UpdateRetention {
   disappear_after_s?: number;
   /** Delete all messages, including existing ones, at this age in seconds. */
   max_age_s?: number;
+}
+
+/** Absent fields stay unchanged. */
+export interface UpdateRoomAssistant {
+  enabled?: boolean;
+  /** Added to the system prompt. At most 4,000 characters. */
+  instructions?: string;
 }
 
 /** Omitted fields keep their value. */
@@ -2256,10 +2465,10 @@ export interface WorkspaceInvites {
 }
 
 /** The names of what a client says. */
-export type ClientEventName = "create" | "delete" | "delete_room" | "delivered" | "draft" | "edit" | "hello" | "history" | "invite" | "join" | "kick" | "leave" | "pin" | "ping" | "post" | "presence" | "react" | "read" | "role" | "settings" | "signal" | "state_hash" | "typing" | "unread" | "watch";
+export type ClientEventName = "create" | "delete" | "delete_room" | "delivered" | "draft" | "edit" | "hello" | "history" | "invite" | "join" | "kick" | "leave" | "pin" | "ping" | "post" | "presence" | "react" | "read" | "role" | "rpc" | "settings" | "signal" | "state_hash" | "typing" | "unread" | "watch";
 
 /** The names of what a node says. */
-export type ServerEventName = "behind" | "draft" | "draining" | "error" | "event" | "events" | "gap" | "history" | "notify" | "ok" | "online" | "pong" | "presence" | "read" | "ready" | "reconnect" | "room" | "signal" | "state_hash" | "typing";
+export type ServerEventName = "behind" | "draft" | "draining" | "error" | "event" | "events" | "gap" | "history" | "notify" | "ok" | "online" | "pong" | "presence" | "read" | "ready" | "reconnect" | "room" | "rpc" | "signal" | "state_hash" | "typing";
 
 /** The names of what a room journals. */
 export type EventBodyName = "created" | "delete" | "edit" | "erased" | "member" | "message" | "pin" | "react" | "room_deleted" | "settings";
