@@ -7,6 +7,7 @@ pub mod bots;
 mod cmid;
 pub mod commands;
 mod current;
+pub mod documents;
 pub mod engagement;
 mod error;
 pub mod feed;

@@ -12,6 +12,7 @@ mod cors;
 mod devices;
 mod directory;
 mod docs;
+mod documents;
 mod done;
 mod files;
 mod guard;
@@ -140,6 +141,7 @@ impl Http {
             .merge(schema::with_previews_routes!(mount))
             .merge(schema::with_search_routes!(mount))
             .merge(schema::with_assistant_routes!(mount))
+            .merge(schema::with_documents_routes!(mount))
             .merge(schema::with_notify_routes!(mount))
             .merge(schema::with_privacy_routes!(mount))
             .merge(schema::with_transfer_routes!(mount));

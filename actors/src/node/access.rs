@@ -11,7 +11,7 @@ use schema::{ErrorCode, RoomId, UserId};
 use super::Node;
 use crate::delivery::rpc::RpcHandler;
 use crate::error::code_of;
-use crate::history::Reader;
+use crate::history::{Reader, View};
 use crate::room::policy::Policy;
 
 impl Node {
@@ -39,6 +39,11 @@ impl Node {
     /// Makes this node's rooms consult the policy for as long as it exists. Only the first call has an effect.
     pub fn set_policy(&self, policy: Weak<dyn Policy>) {
         let _ = self.services.rooms.policy.set(policy);
+    }
+
+    /// Answers from memory while the room has no new event.
+    pub async fn cached_view(&self, room: RoomId) -> Result<Option<View>, store::Error> {
+        self.reader().kept_view(room).await
     }
 
     pub fn set_rpc_handler(&self, service: &'static str, handler: RpcHandler) {

@@ -8,7 +8,7 @@ use schema::{ErrorCode, RoomId, UserId};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::Host;
+use super::{Host, View};
 use crate::error::Error;
 
 #[derive(Clone, Copy, Debug)]
@@ -42,6 +42,11 @@ impl Host {
         let request = RoomRpc { room, user, from_client: false, service: S::NAME.to_owned(), data };
         let response = self.node.rpc(request).await.map_err(|refusal| Error::new(refusal.code, refusal.message))?;
         serde_json::from_str(&response).map_err(|_| ErrorCode::Internal.into())
+    }
+
+    /// Like `room`, but cheap enough for every request: the owner answers from memory while the room has no new event.
+    pub async fn cached_room(&self, room: RoomId) -> Result<Option<View>, store::Error> {
+        self.node.cached_view(room).await
     }
 
     /// Whether the slot table assigns the room to this node.

@@ -43,7 +43,10 @@ impl Waker {
             }
             let wakes = match &event.body {
                 EventBody::Created { settings, .. } => self.retention.workspace_max_age(settings.workspace).await?.is_some(),
-                EventBody::RoomDeleted { .. } => true,
+                EventBody::RoomDeleted { .. } => {
+                    crate::documents::purge_room(&self.retention.host, room).await?;
+                    true
+                }
                 // Every wake stores the row, also in a channel that only inherits its policy.
                 _ => self.retention.load(room).await?.1 != Expect::Absent,
             };

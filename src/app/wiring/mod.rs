@@ -2,6 +2,7 @@
 
 mod assistant;
 mod context;
+mod documents;
 mod files;
 mod identity;
 mod integration;
@@ -24,6 +25,7 @@ pub async fn start(cx: &mut Wiring<'_>) -> anyhow::Result<()> {
     Box::pin(search::start(cx)).await?;
     Box::pin(notify::start(cx)).await?;
     assistant::start(cx)?;
+    documents::start(cx)?;
     transfer::start(cx)?;
     Box::pin(privacy::start(cx)).await?;
     Ok(())

@@ -1,5 +1,6 @@
 //! Handlers for search, threads and saved messages.
 
+pub mod documents;
 pub mod index;
 mod names;
 pub mod query;

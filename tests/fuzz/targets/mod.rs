@@ -2,6 +2,7 @@
 
 mod assistant;
 mod auth;
+mod documents;
 mod edge;
 mod files;
 mod folder;
@@ -42,6 +43,7 @@ pub const ALL: &[Target] = &[
     wire::REST,
     mention::MENTION,
     search::QUERY,
+    documents::UPDATE,
     image::IMAGE,
     edge::FRAMES,
     edge::HANDSHAKE,

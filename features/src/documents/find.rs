@@ -1,0 +1,126 @@
+//! Searches titles and current text. There is no index to keep in step with typing: a request scans a bounded number of documents.
+
+use std::cmp::Reverse;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::try_join_all;
+use quick_cache::Weighter;
+use quick_cache::sync::Cache;
+use schema::authz::Action;
+use schema::record::{DocumentEntry, DocumentLog};
+use schema::rest::{DocumentHit, DocumentHits, SnippetPart};
+use schema::{DocumentId, ErrorCode, RoomId, UserId};
+use search::Query;
+use tokio::sync::Semaphore;
+use tokio::time::Instant;
+
+use super::catalog;
+use super::storage::{Stored, blocking};
+use crate::integrations::rows;
+use crate::{Error, Host};
+
+const HITS_MAX: usize = 20;
+/// After this long, a request returns a short page with a cursor.
+const TIME_SLICE: Duration = Duration::from_secs(1);
+const ROOMS_AT_ONCE: usize = 32;
+const SEARCHES_AT_ONCE: usize = 4;
+const CACHE_BYTES: u64 = 64 << 20;
+
+/// A document's text at a revision.
+type Cached = Arc<(u64, String)>;
+
+#[derive(Clone)]
+struct BySize;
+
+impl Weighter<DocumentId, Cached> for BySize {
+    fn weight(&self, _: &DocumentId, cached: &Cached) -> u64 {
+        cached.1.len() as u64 + 128
+    }
+}
+
+pub struct Finder {
+    host: Host,
+    texts: Cache<DocumentId, Cached, BySize>,
+    permits: Semaphore,
+}
+
+impl Finder {
+    pub(super) fn new(host: Host) -> Self {
+        Self { host, texts: Cache::with_weighter(1_024, CACHE_BYTES, BySize), permits: Semaphore::new(SEARCHES_AT_ONCE) }
+    }
+
+    /// `creators` and `rooms` are the query's `from:` and `in:` filters, resolved.
+    pub async fn find(
+        &self,
+        user: UserId,
+        query: Query,
+        creators: &[UserId],
+        rooms: &[RoomId],
+        cursor: Option<DocumentId>,
+    ) -> Result<DocumentHits, Error> {
+        let mut found = DocumentHits { hits: Vec::new(), cursor: None };
+        if !self.host.is_upgraded() || !query.has.is_empty() || (query.words.is_empty() && !query.has_filters()) {
+            return Ok(found);
+        }
+        let _permit = self.permits.acquire().await;
+        let mut candidates: Vec<(RoomId, DocumentEntry)> = Vec::new();
+        for chunk in rooms.chunks(ROOMS_AT_ONCE) {
+            let reads: Vec<_> = chunk.iter().map(|room| self.readable(user, *room)).collect();
+            candidates.extend(try_join_all(reads).await?.into_iter().flatten());
+        }
+        candidates.retain(|(_, entry)| query.from.is_empty() || creators.contains(&entry.created_by));
+        candidates.retain(|(_, entry)| cursor.is_none_or(|cursor| entry.id <= cursor));
+        candidates.sort_by_key(|(_, entry)| Reverse(entry.id));
+        let (query, started) = (Arc::new(query), Instant::now());
+        for (room, entry) in candidates {
+            if found.hits.len() == HITS_MAX || started.elapsed() > TIME_SLICE {
+                found.cursor = Some(entry.id.to_string());
+                break;
+            }
+            match self.evaluate(query.clone(), room, entry).await {
+                Err(error) if error.code == ErrorCode::NotFound => {}
+                hit => found.hits.extend(hit?),
+            }
+        }
+        Ok(found)
+    }
+
+    async fn readable(&self, user: UserId, room: RoomId) -> Result<Vec<(RoomId, DocumentEntry)>, Error> {
+        let entries = catalog::entries(&self.host, room).await?;
+        if entries.is_empty() || self.host.is_encrypted(room).await? {
+            return Ok(Vec::new());
+        }
+        match self.host.authorize(user, room, Action::Read).await {
+            Ok(()) => Ok(entries.into_iter().map(|entry| (room, entry)).collect()),
+            Err(ErrorCode::NotFound) => Ok(Vec::new()),
+            Err(code) => Err(code.into()),
+        }
+    }
+
+    async fn evaluate(&self, query: Arc<Query>, room: RoomId, entry: DocumentEntry) -> Result<Option<DocumentHit>, Error> {
+        let log = rows::get::<DocumentLog>(&self.host, DocumentLog::key_of(entry.id)).await?.ok_or(ErrorCode::NotFound)?;
+        if !query.time.contains(&log.updated_at) {
+            return Ok(None);
+        }
+        let cached = self.text(entry.id, log.revision).await?;
+        blocking(move || {
+            if !query.matches(&format!("{}\n{}", entry.title, cached.1)) {
+                return Ok(None);
+            }
+            let snippet = query.snippet(&cached.1).into_iter().map(|(text, highlight)| SnippetPart { text, highlight }).collect();
+            Ok(Some(DocumentHit { document: catalog::info(room, entry, log.updated_at), snippet }))
+        })
+        .await
+    }
+
+    async fn text(&self, id: DocumentId, revision: u64) -> Result<Cached, Error> {
+        if let Some(cached) = self.texts.get(&id).filter(|cached| cached.0 == revision) {
+            return Ok(cached);
+        }
+        let stored = Stored::read(&self.host, id).await?;
+        let cached = blocking(move || Ok(Arc::new((stored.log.revision, stored.replica()?.text())))).await?;
+        self.texts.insert(id, cached.clone());
+        Ok(cached)
+    }
+}

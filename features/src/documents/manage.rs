@@ -1,0 +1,136 @@
+//! The operations behind the REST routes. Each checks the user's permission.
+
+use std::cmp::Reverse;
+
+use futures_util::future::try_join_all;
+use schema::authz::Action;
+use schema::record::{DocumentEntry, DocumentLog};
+use schema::rest::{DocumentFields, DocumentInfo, DocumentList, DocumentState, DocumentText, DocumentVersions};
+use schema::{DocumentId, ErrorCode, RoomId, UserId};
+use store::Expect;
+use uuid::Uuid;
+
+use super::protocol::{Command, to_base64};
+use super::replica::Replica;
+use super::storage::{Stored, blocking, purge, snapshot_of, write};
+use super::{Documents, catalog, versions};
+use crate::integrations::rows;
+use crate::{Error, now_ms};
+
+const READS_AT_ONCE: usize = 32;
+
+impl Documents {
+    pub async fn list(&self, user: UserId, room: RoomId) -> Result<DocumentList, Error> {
+        let can_edit = self.access.edit_denial(user, room).await?.is_none();
+        let (entries, mut documents) = (catalog::entries(&self.host, room).await?, Vec::new());
+        for chunk in entries.chunks(READS_AT_ONCE) {
+            let reads: Vec<_> = chunk.iter().map(|entry| rows::get::<DocumentLog>(&self.host, DocumentLog::key_of(entry.id))).collect();
+            for (log, entry) in try_join_all(reads).await?.into_iter().zip(chunk) {
+                documents.push(catalog::info(room, entry.clone(), log.map_or(0, |log| log.updated_at)));
+            }
+        }
+        documents.sort_by_key(|document| Reverse(document.updated_at));
+        Ok(DocumentList { documents, can_edit })
+    }
+
+    /// The catalog entry is written first and removed last, so that no content exists that deletion cannot find.
+    pub async fn create(&self, user: UserId, room: RoomId, fields: DocumentFields) -> Result<DocumentInfo, Error> {
+        self.access.check(user, room, Action::Post).await?;
+        let (id, now, text) = (DocumentId(Uuid::now_v7()), now_ms(), normalize(&fields.text.unwrap_or_default()));
+        let title = catalog::validate_title(&fields.title.unwrap_or_default())?;
+        let entry = DocumentEntry { id, title, titled_by: user, created_by: user, created_at: now };
+        let editors = if text.is_empty() { Vec::new() } else { vec![user] };
+        let (snapshot, _) = blocking(move || {
+            let mut replica = Replica::default();
+            let (update, authors) = replica.replacement(vec![(user, text)]);
+            replica.apply(&update, &authors)?;
+            snapshot_of(id, &replica)
+        })
+        .await?;
+        catalog::update(&self.host, room, |entries| {
+            entries.retain(|other| other.id != id);
+            entries.push(entry.clone());
+        })
+        .await?;
+        // With `edited_since` at 0, the first edit saves the initial text as a version.
+        write(&self.host, &DocumentLog { id, updated_at: now, editors, ..DocumentLog::default() }, Expect::Absent).await?;
+        write(&self.host, &snapshot, Expect::Absent).await?;
+        catalog::announce(&self.host, room);
+        Ok(catalog::info(room, entry, now))
+    }
+
+    pub async fn update(&self, user: UserId, room: RoomId, id: DocumentId, fields: DocumentFields) -> Result<(), Error> {
+        self.entry(user, room, id, Action::Post).await?;
+        let title = fields.title.as_deref().map(catalog::validate_title).transpose()?;
+        if let Some(text) = fields.text {
+            self.command(user, room, id, Command::Replace(normalize(&text))).await?;
+        }
+        let Some(title) = title else { return Ok(()) };
+        catalog::update(&self.host, room, |entries| {
+            if let Some(entry) = entries.iter_mut().find(|entry| entry.id == id && entry.title != title) {
+                (entry.title, entry.titled_by) = (title.clone(), user);
+            }
+        })
+        .await?;
+        catalog::announce(&self.host, room);
+        Ok(())
+    }
+
+    pub async fn delete(&self, user: UserId, room: RoomId, id: DocumentId) -> Result<(), Error> {
+        let own = self.entry(user, room, id, Action::Read).await?.created_by == user;
+        self.access.check(user, room, Action::DeleteMessage { own }).await?;
+        match self.command(user, room, id, Command::Delete).await {
+            // The document cannot be loaded, for example because an earlier deletion was interrupted.
+            Err(error) if matches!(error.code, ErrorCode::NotFound | ErrorCode::Internal) => purge(&self.host, id).await?,
+            other => other?,
+        }
+        catalog::update(&self.host, room, |entries| entries.retain(|entry| entry.id != id)).await?;
+        catalog::announce(&self.host, room);
+        Ok(())
+    }
+
+    /// The title and the current text.
+    pub async fn text(&self, user: UserId, room: RoomId, id: DocumentId) -> Result<(String, DocumentText), Error> {
+        let title = self.entry(user, room, id, Action::Read).await?.title;
+        let stored = Stored::read(&self.host, id).await?;
+        blocking(move || Ok((title, DocumentText { revision: stored.log.revision, text: stored.replica()?.text() }))).await
+    }
+
+    pub async fn state(&self, user: UserId, room: RoomId, id: DocumentId) -> Result<DocumentState, Error> {
+        self.entry(user, room, id, Action::Read).await?;
+        let stored = Stored::read(&self.host, id).await?;
+        blocking(move || Ok(DocumentState { updates: stored.updates()?.iter().map(to_base64).collect() })).await
+    }
+
+    pub async fn versions(&self, user: UserId, room: RoomId, id: DocumentId) -> Result<DocumentVersions, Error> {
+        self.entry(user, room, id, Action::Read).await?;
+        Ok(DocumentVersions { versions: versions::list(&self.host, id).await? })
+    }
+
+    pub async fn version(&self, user: UserId, room: RoomId, id: DocumentId, revision: u64) -> Result<DocumentText, Error> {
+        self.entry(user, room, id, Action::Read).await?;
+        let runs = versions::read(&self.host, id, revision).await?;
+        Ok(DocumentText { revision, text: runs.into_iter().map(|(_, text)| text).collect() })
+    }
+
+    pub async fn save_version(&self, user: UserId, room: RoomId, id: DocumentId) -> Result<DocumentVersions, Error> {
+        self.access.check(user, room, Action::Post).await?;
+        self.command(user, room, id, Command::SaveVersion).await?;
+        Ok(DocumentVersions { versions: versions::list(&self.host, id).await? })
+    }
+
+    pub async fn restore(&self, user: UserId, room: RoomId, id: DocumentId, revision: u64) -> Result<(), Error> {
+        self.access.check(user, room, Action::Post).await?;
+        self.command(user, room, id, Command::Restore(revision)).await
+    }
+
+    async fn entry(&self, user: UserId, room: RoomId, id: DocumentId, action: Action) -> Result<DocumentEntry, Error> {
+        self.access.check(user, room, action).await?;
+        catalog::entry(&self.host, room, id).await
+    }
+}
+
+/// Removes a byte order mark and converts Windows line endings.
+fn normalize(text: &str) -> String {
+    text.trim_start_matches('\u{feff}').replace("\r\n", "\n")
+}

@@ -1,0 +1,91 @@
+//! Shared Markdown documents. The room's owner node merges and stores Yjs updates; any node serves reads from the store.
+
+mod access;
+mod actor;
+mod catalog;
+mod find;
+mod manage;
+mod personal;
+mod protocol;
+mod replica;
+mod sessions;
+mod storage;
+mod update;
+mod versions;
+mod writer;
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+use schema::{DocumentId, ErrorCode, RoomId, UserId};
+use serde_json::Value;
+use tokio::sync::{Semaphore, mpsc, oneshot};
+
+use self::access::Access;
+use self::actor::Job;
+use self::find::Finder;
+use self::protocol::{Command, Operation, Request};
+pub use self::replica::Replica;
+pub(crate) use self::storage::purge_room;
+pub use self::update::{TextUpdate, parse_state_vector};
+use crate::moderation::Moderation;
+use crate::{Caller, Error, Host, RoomService};
+
+/// The encoded size of all documents that are open on a node.
+const OPEN_KIB_MAX: usize = 128 << 10;
+
+pub struct Documents {
+    host: Host,
+    access: Access,
+    pub finder: Finder,
+    mailboxes: Mutex<HashMap<(RoomId, DocumentId), mpsc::Sender<Job>>>,
+    budget: Arc<Semaphore>,
+}
+
+impl Documents {
+    pub fn start(host: &Host, moderation: Moderation) -> Arc<Self> {
+        let documents = Arc::new(Self {
+            host: host.clone(),
+            access: Access::new(host.clone(), moderation),
+            finder: Finder::new(host.clone()),
+            mailboxes: Mutex::default(),
+            budget: Arc::new(Semaphore::new(OPEN_KIB_MAX)),
+        });
+        host.serve(&documents);
+        documents
+    }
+
+    async fn command(&self, user: UserId, room: RoomId, document: DocumentId, command: Command) -> Result<(), Error> {
+        self.host.rpc::<Self>(user, room, &Request { document, session: 0, op: Operation::Internal(command) }).await.map(drop)
+    }
+
+    fn enqueue(&self, room: RoomId, id: DocumentId, job: Job) -> Result<(), Error> {
+        let mut mailboxes = self.mailboxes.lock();
+        if mailboxes.get(&(room, id)).is_none_or(mpsc::Sender::is_closed) {
+            mailboxes.retain(|_, sender| !sender.is_closed());
+        }
+        let sender = mailboxes.entry((room, id)).or_insert_with(|| actor::spawn(self.host.clone(), room, id, self.budget.clone()));
+        sender.try_send(job).map_err(|_| Error::new(ErrorCode::Busy, "the document is busy; retry later"))
+    }
+}
+
+impl RoomService for Documents {
+    const NAME: &'static str = "documents";
+    type Request = Request;
+    type Response = Value;
+
+    async fn handle(self: Arc<Self>, caller: Caller, request: Request) -> Result<Value, Error> {
+        let denial = if caller.from_client { self.access.edit_denial(caller.user, caller.room).await? } else { None };
+        match (&request.op, &denial) {
+            (Operation::Internal(_), _) if caller.from_client => return Err(ErrorCode::Forbidden.into()),
+            (Operation::Edit(edit), Some(denial)) if !edit.update.is_empty() || edit.offset > 0 => return Err(denial.clone()),
+            _ => {}
+        }
+        let (reply, response) = oneshot::channel();
+        self.enqueue(caller.room, request.document, Job { session: (caller.user, request.session), op: request.op, reply })?;
+        let mut response = response.await.map_err(|_| ErrorCode::Unavailable)??;
+        response["can_edit"] = Value::Bool(denial.is_none());
+        Ok(response)
+    }
+}

@@ -1,0 +1,114 @@
+//! Reads, creates and removes a document's rows.
+
+use std::io::{Read, Write};
+
+use bytes::Bytes;
+use flate2::Compression;
+use flate2::read::DeflateDecoder;
+use flate2::write::DeflateEncoder;
+use schema::record::{DocumentCatalog, DocumentHistory, DocumentLog, DocumentSnapshot, DocumentVersionRow, Record};
+use schema::{DocumentId, ErrorCode, RoomId};
+use store::{Expect, Put, Range, RecordsExt};
+use tokio::sync::Semaphore;
+
+use super::replica::{Authors, Replica, internal};
+use super::update::Clocks;
+use crate::{Error, Host};
+
+/// Version texts per read.
+pub const VERSIONS_PAGE: usize = 8;
+
+/// Limits the threads that documents take from the blocking pool.
+static WORKERS: Semaphore = Semaphore::const_new(8);
+
+/// A document's log and snapshot, with the row version of each.
+pub struct Stored {
+    pub log: DocumentLog,
+    pub log_version: u64,
+    pub snapshot: DocumentSnapshot,
+    pub snapshot_version: u64,
+}
+
+impl Stored {
+    /// Reads the log first: a compaction in between then repeats updates instead of hiding them.
+    pub async fn read(host: &Host, id: DocumentId) -> Result<Self, Error> {
+        let (log, log_version) = host.records().fetch::<DocumentLog>(DocumentLog::key_of(id)).await?.ok_or(ErrorCode::NotFound)?;
+        let (snapshot, snapshot_version) =
+            host.records().fetch::<DocumentSnapshot>(DocumentSnapshot::key_of(id)).await?.ok_or(ErrorCode::NotFound)?;
+        Ok(Self { log, log_version, snapshot, snapshot_version })
+    }
+
+    pub fn updates(&self) -> Result<Vec<Vec<u8>>, Error> {
+        Ok(std::iter::once(inflate(&self.snapshot.state)?).chain(self.log.updates.iter().map(|update| update.to_vec())).collect())
+    }
+
+    pub fn authors(&self) -> Authors {
+        self.snapshot.authors.iter().chain(&self.log.authors).copied().collect()
+    }
+
+    pub fn replica(&self) -> Result<Replica, Error> {
+        Replica::load(&self.updates()?, self.authors())
+    }
+}
+
+/// Also returns the uncompressed size.
+pub fn snapshot_of(id: DocumentId, replica: &Replica) -> Result<(DocumentSnapshot, usize), Error> {
+    let state = replica.diff(&Clocks::new());
+    Ok((DocumentSnapshot { id, state: deflate(&state)?, authors: replica.authors() }, state.len()))
+}
+
+/// Returns the row's new version.
+pub async fn write<R: Record>(host: &Host, row: &R, expect: Expect) -> Result<u64, Error> {
+    match host.records().store(row, expect).await? {
+        Put::Done { version } => Ok(version),
+        Put::Conflict { .. } => Err(Error::new(ErrorCode::Unavailable, "another node changed the document; retry")),
+    }
+}
+
+/// The log goes first, which stops further commits.
+pub async fn purge(host: &Host, id: DocumentId) -> Result<(), store::Error> {
+    let records = host.records();
+    for key in [DocumentLog::key_of(id), DocumentSnapshot::key_of(id), DocumentHistory::key_of(id)] {
+        records.delete(key).await?;
+    }
+    loop {
+        let rows = records.scan(Range::all(DocumentVersionRow::key_of(id, 0), VERSIONS_PAGE)).await?;
+        if rows.is_empty() {
+            return Ok(());
+        }
+        for row in rows {
+            records.delete(row.key).await?;
+        }
+    }
+}
+
+/// Removes the documents of a deleted room.
+pub async fn purge_room(host: &Host, room: RoomId) -> Result<(), store::Error> {
+    let Some((catalog, _)) = host.records().fetch::<DocumentCatalog>(DocumentCatalog::key_of(room)).await? else { return Ok(()) };
+    for entry in &catalog.entries {
+        purge(host, entry.id).await?;
+    }
+    host.records().delete(catalog.key()).await
+}
+
+pub fn deflate(bytes: &[u8]) -> Result<Bytes, Error> {
+    let mut encoder = DeflateEncoder::new(Vec::new(), Compression::new(3));
+    encoder.write_all(bytes).map_err(internal)?;
+    encoder.finish().map(Bytes::from).map_err(internal)
+}
+
+pub fn inflate(bytes: &[u8]) -> Result<Vec<u8>, Error> {
+    let mut inflated = Vec::new();
+    DeflateDecoder::new(bytes).read_to_end(&mut inflated).map_err(internal)?;
+    Ok(inflated)
+}
+
+/// Runs CPU-bound work. A panic becomes `Internal`.
+pub async fn blocking<T: Send + 'static>(work: impl FnOnce() -> Result<T, Error> + Send + 'static) -> Result<T, Error> {
+    let permit = WORKERS.acquire().await;
+    let task = tokio::task::spawn_blocking(move || {
+        let _permit = permit;
+        work()
+    });
+    task.await.map_err(internal)?
+}

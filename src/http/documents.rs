@@ -1,0 +1,110 @@
+//! `/v1/rooms/{room}/documents`.
+
+use std::sync::Arc;
+
+use axum::Json;
+use axum::extract::State;
+use axum::http::StatusCode;
+use axum::response::{IntoResponse, Response};
+use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
+use schema::rest::{DocumentFields, DocumentInfo, DocumentList, DocumentState, DocumentText, DocumentVersions};
+use schema::{DocumentId, RoomId};
+
+use super::json::Body;
+use super::request::{At, Caller};
+use super::service::Service;
+use super::{Http, Problem};
+
+type Documents = Service<Arc<features::documents::Documents>>;
+type Document = At<(RoomId, DocumentId)>;
+type Version = At<(RoomId, DocumentId, u64)>;
+
+pub async fn list(Caller(who): Caller, Service(documents): Documents, At(room): At<RoomId>) -> Result<Json<DocumentList>, Problem> {
+    Ok(Json(documents.list(who.user, room).await?))
+}
+
+pub async fn create(
+    State(http): State<Http>,
+    Caller(who): Caller,
+    Service(documents): Documents,
+    At(room): At<RoomId>,
+    Body(fields): Body<DocumentFields>,
+) -> Result<Json<DocumentInfo>, Problem> {
+    http.admit(who.user)?;
+    Ok(Json(documents.create(who.user, room, fields).await?))
+}
+
+pub async fn text(Caller(who): Caller, Service(documents): Documents, At((room, id)): Document) -> Result<Json<DocumentText>, Problem> {
+    Ok(Json(documents.text(who.user, room, id).await?.1))
+}
+
+pub async fn update(
+    State(http): State<Http>,
+    Caller(who): Caller,
+    Service(documents): Documents,
+    At((room, id)): Document,
+    Body(fields): Body<DocumentFields>,
+) -> Result<StatusCode, Problem> {
+    http.admit(who.user)?;
+    documents.update(who.user, room, id, fields).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+pub async fn delete(
+    State(http): State<Http>,
+    Caller(who): Caller,
+    Service(documents): Documents,
+    At((room, id)): Document,
+) -> Result<StatusCode, Problem> {
+    http.admit(who.user)?;
+    documents.delete(who.user, room, id).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+pub async fn export(Caller(who): Caller, Service(documents): Documents, At((room, id)): Document) -> Result<Response, Problem> {
+    let (title, content) = documents.text(who.user, room, id).await?;
+    let name = if title.is_empty() { "document".to_owned() } else { title.replace(['/', '\\'], "_") };
+    let disposition = format!("attachment; filename=\"document.md\"; filename*=UTF-8''{}.md", utf8_percent_encode(&name, NON_ALPHANUMERIC));
+    Ok(([("content-type", "text/markdown; charset=utf-8".to_owned()), ("content-disposition", disposition)], content.text).into_response())
+}
+
+pub async fn state(Caller(who): Caller, Service(documents): Documents, At((room, id)): Document) -> Result<Json<DocumentState>, Problem> {
+    Ok(Json(documents.state(who.user, room, id).await?))
+}
+
+pub async fn versions(
+    Caller(who): Caller,
+    Service(documents): Documents,
+    At((room, id)): Document,
+) -> Result<Json<DocumentVersions>, Problem> {
+    Ok(Json(documents.versions(who.user, room, id).await?))
+}
+
+pub async fn save_version(
+    State(http): State<Http>,
+    Caller(who): Caller,
+    Service(documents): Documents,
+    At((room, id)): Document,
+) -> Result<Json<DocumentVersions>, Problem> {
+    http.admit(who.user)?;
+    Ok(Json(documents.save_version(who.user, room, id).await?))
+}
+
+pub async fn version(
+    Caller(who): Caller,
+    Service(documents): Documents,
+    At((room, id, revision)): Version,
+) -> Result<Json<DocumentText>, Problem> {
+    Ok(Json(documents.version(who.user, room, id, revision).await?))
+}
+
+pub async fn restore(
+    State(http): State<Http>,
+    Caller(who): Caller,
+    Service(documents): Documents,
+    At((room, id, revision)): Version,
+) -> Result<StatusCode, Problem> {
+    http.admit(who.user)?;
+    documents.restore(who.user, room, id, revision).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
