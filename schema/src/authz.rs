@@ -59,6 +59,8 @@ pub enum Action {
     DeleteRoom,
     /// Set the maximum age of messages, including existing ones.
     SetRetention,
+    /// Turn on end-to-end encryption.
+    EnableEncryption,
     /// In a workspace: list or revoke its invitation links.
     ManageInvites,
     /// In a workspace: find public channels.
@@ -96,6 +98,7 @@ impl Action {
                 | Self::EditMessage { .. }
                 | Self::DeleteMessage { .. }
                 | Self::Pin
+                | Self::EnableEncryption
                 | Self::Join
                 | Self::Invite { .. }
                 | Self::CreateChannel
@@ -166,6 +169,7 @@ pub fn authorize(principal: Principal, action: Action, context: &Context) -> Res
         Action::EditMessage { own } => own,
         Action::DeleteMessage { own } => own || is_moderator,
         Action::SetRetention => role == Role::Owner,
+        Action::EnableEncryption => is_moderator && (is(RoomKind::Direct) || is(RoomKind::Group)),
         // The two members of a direct room and its settings never change.
         _ if is(RoomKind::Direct) => false,
         Action::Leave => true,

@@ -4,6 +4,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::ciphertext::{Ciphertext, EncryptedFile};
 use crate::content::{Attachment, Custom, Thread};
 use crate::event::{AskedSettings, Message, Origin, Role, RoomKind, RoomSettings};
 use crate::id::{Cmid, DeviceId, RoomId, UserId};
@@ -40,6 +41,9 @@ pub enum Act {
     DeleteRoom,
     // A post with fields that `Post` lacks. Build it with `Act::post`.
     PostMessage(Box<Message>),
+    EnableEncryption,
+    AnnounceDevices { user: UserId },
+    EditEncrypted { target: u64, encrypted: Ciphertext },
 }
 
 impl Act {
@@ -50,6 +54,7 @@ impl Act {
             && message.custom.is_none()
             && !message.rewritten
             && !message.converted
+            && message.encrypted.is_none()
         {
             return Self::Post { text: message.text, reply: message.reply, origin: message.origin };
         }
@@ -60,11 +65,11 @@ impl Act {
         Self::PostMessage(Box::new(message))
     }
 
-    /// The text of a post or an edit.
+    /// The text of a post or an edit, unless it is encrypted.
     pub fn text(&self) -> Option<&str> {
         match self {
             Self::Post { text, .. } | Self::Edit { text, .. } => Some(text),
-            Self::PostMessage(message) => Some(&message.text),
+            Self::PostMessage(message) if message.encrypted.is_none() => Some(&message.text),
             _ => None,
         }
     }
@@ -112,7 +117,7 @@ ordered! {
         /// Application data.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         custom: Option<Custom>,
-    } => Act::post(Message { text, reply, origin: None, attachments, thread, custom, rewritten: false, converted: false });
+    } => Act::post(Message { text, reply, attachments, thread, custom, ..Message::default() });
     /// Edit your own message.
     Edit { target: u64, text: String } => Act::Edit { target, text };
     /// Delete your own message. Moderators can delete any message and give a reason.
@@ -151,6 +156,23 @@ ordered! {
     } => Act::Settings { settings };
     /// Delete a channel and remove all its members. Requires level 3.
     DeleteRoom {} => Act::DeleteRoom;
+    /// Turn on end-to-end encryption in a direct or group room. It cannot be turned off. Requires level 3.
+    EnableEncryption {} => Act::EnableEncryption;
+    /// Make the senders of an encrypted room fetch your devices again and rotate their keys. `user` is your own id. Requires level 3.
+    AnnounceDevices { user: UserId } => Act::AnnounceDevices { user };
+    /// Post a message in an encrypted room. A retry may carry a new ciphertext. Requires level 3.
+    PostEncrypted {
+        encrypted: Ciphertext,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        reply: Option<u64>,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        thread: Option<Thread>,
+        /// The uploads that the ciphertext refers to, at most 10.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        files: Vec<EncryptedFile>,
+    } => Act::post(encrypted.into_message(reply, thread, files));
+    /// Edit your own message in an encrypted room. A retry may carry a new ciphertext. Requires level 3.
+    EditEncrypted { target: u64, encrypted: Ciphertext } => Act::EditEncrypted { target, encrypted };
 }
 
 macro_rules! plain {
@@ -264,5 +286,9 @@ pub enum ClientEvent {
     Signal(Signal),
     Ping(Ping),
     DeleteRoom(DeleteRoom),
+    EnableEncryption(EnableEncryption),
+    AnnounceDevices(AnnounceDevices),
+    PostEncrypted(PostEncrypted),
+    EditEncrypted(EditEncrypted),
     Rpc(Rpc),
 }

@@ -4,6 +4,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::ciphertext::Ciphertext;
 use crate::content::{Attachment, Custom, Thread};
 use crate::id::{Cmid, RoomId, UserId};
 
@@ -59,6 +60,12 @@ pub enum EventBody {
     Erased,
     /// The channel was deleted from `workspace`. A removal of each member follows. Clients below level 3 receive `erased` instead.
     RoomDeleted { workspace: RoomId },
+    /// End-to-end encryption was turned on, permanently. Requires level 3.
+    EncryptionEnabled {},
+    /// The devices or the identity of `user` changed, so senders must list the recipients again. Requires level 3.
+    DevicesChanged { user: UserId },
+    /// The text of the message at `target` was replaced, in an encrypted room. Requires level 3.
+    EncryptedEdit { target: u64, encrypted: Ciphertext },
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -87,6 +94,9 @@ pub struct Message {
     /// Whether the before-send hook changed what the author sent.
     #[serde(default, skip_serializing_if = "is_false")]
     pub rewritten: bool,
+    /// The content of an end-to-end encrypted message. `text` is then a placeholder.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub encrypted: Option<Box<Ciphertext>>,
 }
 
 /// Source metadata of an imported message.

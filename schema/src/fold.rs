@@ -85,7 +85,11 @@ impl RoomFold {
             }
             EventBody::Settings(settings) => self.settings = Some(settings.clone()),
             // Kinds that older clients receive as placeholders must not change the hash.
-            EventBody::Erased | EventBody::RoomDeleted { .. } => {}
+            EventBody::Erased
+            | EventBody::RoomDeleted { .. }
+            | EventBody::EncryptionEnabled {}
+            | EventBody::DevicesChanged { .. }
+            | EventBody::EncryptedEdit { .. } => {}
         }
     }
 

@@ -7,7 +7,8 @@ use crate::level::FeatureLevel;
 use crate::{Event, EventBody, RoomSettings, UserId};
 
 /// The wire name and protocol level of each event kind above level 1. The golden tests compare it with `protocol_level`.
-pub(crate) const NEWER_KINDS: &[(&str, u16)] = &[("room_deleted", 3)];
+pub(crate) const NEWER_KINDS: &[(&str, u16)] =
+    &[("room_deleted", 3), ("encryption_enabled", 3), ("devices_changed", 3), ("encrypted_edit", 3)];
 
 impl EventBody {
     /// The lowest protocol level that can decode this kind. Older clients receive a placeholder.
@@ -22,27 +23,41 @@ impl EventBody {
             | Self::Member { .. }
             | Self::Settings(_)
             | Self::Erased => 1,
-            Self::RoomDeleted { .. } => 3,
+            Self::RoomDeleted { .. } | Self::EncryptionEnabled {} | Self::DevicesChanged { .. } | Self::EncryptedEdit { .. } => 3,
         }
     }
 
     /// The seq of the message that this event refers to.
     pub fn target(&self) -> Option<u64> {
         match self {
-            Self::Edit { target, .. } | Self::Delete { target, .. } | Self::React { target, .. } | Self::Pin { target, .. } => {
-                Some(*target)
-            }
-            Self::Created { .. } | Self::Message(_) | Self::Member { .. } | Self::Settings(_) | Self::Erased | Self::RoomDeleted { .. } => {
-                None
-            }
+            Self::Edit { target, .. }
+            | Self::EncryptedEdit { target, .. }
+            | Self::Delete { target, .. }
+            | Self::React { target, .. }
+            | Self::Pin { target, .. } => Some(*target),
+            Self::Created { .. }
+            | Self::Message(_)
+            | Self::Member { .. }
+            | Self::Settings(_)
+            | Self::Erased
+            | Self::RoomDeleted { .. }
+            | Self::EncryptionEnabled {}
+            | Self::DevicesChanged { .. } => None,
         }
     }
 
     /// Whether the event changes the room itself (members, settings, existence) and not just its messages.
     pub fn changes_room(&self) -> bool {
         match self {
-            Self::Created { .. } | Self::Member { .. } | Self::Settings(_) | Self::RoomDeleted { .. } => true,
-            Self::Message(_) | Self::Edit { .. } | Self::Delete { .. } | Self::React { .. } | Self::Pin { .. } | Self::Erased => false,
+            Self::Created { .. } | Self::Member { .. } | Self::Settings(_) | Self::RoomDeleted { .. } | Self::EncryptionEnabled {} => true,
+            Self::Message(_)
+            | Self::Edit { .. }
+            | Self::Delete { .. }
+            | Self::React { .. }
+            | Self::Pin { .. }
+            | Self::Erased
+            | Self::DevicesChanged { .. }
+            | Self::EncryptedEdit { .. } => false,
         }
     }
 }
@@ -55,18 +70,24 @@ impl Event {
             + match &self.body {
                 EventBody::Message(message) => message_bytes(message) + 48,
                 EventBody::Edit { text, .. } => text.len() + 24,
+                EventBody::EncryptedEdit { encrypted, .. } => encrypted.payload.len() + 96,
                 EventBody::Delete { reason, .. } => reason.as_ref().map_or(0, String::len) + 24,
                 EventBody::React { emoji, .. } => emoji.len() + 32,
                 EventBody::Created { settings, members, .. } => settings_bytes(settings) + 128 + members.len() * 48,
                 EventBody::Settings(settings) => settings_bytes(settings) + 96,
-                EventBody::Pin { .. } | EventBody::Member { .. } | EventBody::Erased | EventBody::RoomDeleted { .. } => 64,
+                EventBody::Pin { .. }
+                | EventBody::Member { .. }
+                | EventBody::Erased
+                | EventBody::RoomDeleted { .. }
+                | EventBody::EncryptionEnabled {}
+                | EventBody::DevicesChanged { .. } => 64,
             }
     }
 
     /// The target, and which of its annotations the event sets. A later event with the same key supersedes this one.
     pub fn annotation_key(&self) -> Option<(u64, Vec<u8>)> {
         match &self.body {
-            EventBody::Edit { target, .. } => Some((*target, b"e".into())),
+            EventBody::Edit { target, .. } | EventBody::EncryptedEdit { target, .. } => Some((*target, b"e".into())),
             EventBody::Delete { target, .. } => Some((*target, b"d".into())),
             EventBody::Pin { target, .. } => Some((*target, b"p".into())),
             EventBody::React { target, emoji, .. } => Some((*target, [b"r", self.user.as_bytes().as_slice(), emoji.as_bytes()].concat())),
@@ -75,7 +96,9 @@ impl Event {
             | EventBody::Member { .. }
             | EventBody::Settings(_)
             | EventBody::Erased
-            | EventBody::RoomDeleted { .. } => None,
+            | EventBody::RoomDeleted { .. }
+            | EventBody::EncryptionEnabled {}
+            | EventBody::DevicesChanged { .. } => None,
         }
     }
 }
@@ -96,7 +119,11 @@ impl Act {
             | Self::Role { user: _, role: _ }
             | Self::Create { kind: _, settings: _, members: _ }
             | Self::Settings { settings: _ } => FeatureLevel::BASE,
-            Self::DeleteRoom | Self::PostMessage(_) => FeatureLevel::WORKSPACES,
+            Self::DeleteRoom
+            | Self::PostMessage(_)
+            | Self::EnableEncryption
+            | Self::AnnounceDevices { user: _ }
+            | Self::EditEncrypted { target: _, encrypted: _ } => FeatureLevel::WORKSPACES,
         }
     }
 
@@ -108,6 +135,7 @@ impl Act {
                 Self::Post { text, origin, .. } => text.len() + origin_bytes(origin.as_ref()),
                 Self::PostMessage(message) => message_bytes(message),
                 Self::Edit { text, .. } => text.len(),
+                Self::EditEncrypted { encrypted, .. } => encrypted.payload.len(),
                 Self::Delete { reason, .. } => reason.as_ref().map_or(0, String::len),
                 Self::React { emoji, .. } => emoji.len(),
                 Self::Create { settings, members, .. } => settings_bytes(settings) + members.len() * 48,
@@ -118,6 +146,8 @@ impl Act {
                 | Self::Invite { .. }
                 | Self::Kick { .. }
                 | Self::Role { .. }
+                | Self::EnableEncryption
+                | Self::AnnounceDevices { .. }
                 | Self::DeleteRoom => 0,
             }
     }
@@ -128,6 +158,13 @@ impl Act {
             // The before-send hook may answer a retry differently, so a rewritten message is identified by its cmid alone.
             Self::Post { .. } | Self::PostMessage(_) if matches!(body, EventBody::Message(m) if m.rewritten) => true,
             Self::PostMessage(message) if message.rewritten => body.is_message(),
+            // A retry is encrypted again, and its first attempt may date from before encryption was turned on.
+            Self::PostMessage(message) if message.encrypted.is_some() => body.is_message(),
+            Self::EditEncrypted { target, .. } => {
+                matches!(body, EventBody::Edit { target: t, .. } | EventBody::EncryptedEdit { target: t, .. } if t == target)
+            }
+            Self::EnableEncryption => matches!(body, EventBody::EncryptionEnabled {}),
+            Self::AnnounceDevices { user } => *body == EventBody::DevicesChanged { user: *user },
             Self::Post { text, reply, .. } => matches!(body, EventBody::Message(m) if m.text == *text && m.reply == *reply),
             Self::PostMessage(message) => matches!(body, EventBody::Message(m) if *m == **message),
             Self::Edit { target, text } => matches!(body, EventBody::Edit { target: t, text: x } if t == target && x == text),
@@ -158,8 +195,8 @@ fn origin_bytes(origin: Option<&Origin>) -> usize {
 
 fn message_bytes(message: &Message) -> usize {
     const FIELD_NAMES: usize = 64;
-    let Message { text, reply: _, origin, attachments, thread, custom, rewritten, converted } = message;
+    let Message { text, reply: _, origin, attachments, thread, custom, rewritten, converted, encrypted } = message;
     let is_plain = attachments.is_empty() && thread.is_none() && custom.is_none() && !rewritten && !converted;
     let content = if is_plain { 0 } else { FIELD_NAMES + crate::wire::to_msgpack(&(attachments, thread, custom)).len() };
-    text.len() + origin_bytes(origin.as_ref()) + content
+    text.len() + origin_bytes(origin.as_ref()) + content + encrypted.as_ref().map_or(0, |encrypted| FIELD_NAMES + encrypted.payload.len())
 }

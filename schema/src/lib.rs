@@ -3,6 +3,7 @@
 
 pub mod authz;
 pub mod block;
+pub mod ciphertext;
 pub mod client;
 pub mod code;
 pub mod content;

@@ -31,6 +31,9 @@ impl Mentions {
             | EventBody::Member { .. }
             | EventBody::Settings(_)
             | EventBody::RoomDeleted { .. }
+            | EventBody::EncryptionEnabled {}
+            | EventBody::DevicesChanged { .. }
+            | EventBody::EncryptedEdit { .. }
             | EventBody::Erased => return None,
         };
         let (users, channel) = (mentions(text, USERS_MAX), !is_imported && mentions_channel(text));

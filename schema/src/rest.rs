@@ -34,6 +34,7 @@ macro_rules! told {
 mod accounts;
 mod assistant;
 mod documents;
+mod e2ee;
 mod files;
 mod folder;
 mod identity;
@@ -48,6 +49,7 @@ mod workspaces;
 pub use accounts::*;
 pub use assistant::*;
 pub use documents::*;
+pub use e2ee::*;
 pub use files::*;
 pub use folder::*;
 pub use identity::*;

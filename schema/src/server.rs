@@ -102,6 +102,9 @@ said! {
         /// Number of members online. If 0, an `online` event follows with the count.
         #[serde(default, skip_serializing_if = "is_nobody")]
         online: u32,
+        /// The seq of the event that turned on end-to-end encryption.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        encrypted_since: Option<u64>,
     }
     /// The request succeeded. An ordered request is durably stored at `seq`.
     Done {

@@ -18,14 +18,7 @@ pub async fn say(
     Body(body): Body<PostMessage>,
 ) -> Result<Done, Problem> {
     let PostMessage { text, reply, after, attachments, thread, custom } = body;
-    http.land(
-        who,
-        room,
-        key,
-        after,
-        Act::post(Message { text, reply, origin: None, attachments, thread, custom, rewritten: false, converted: false }),
-    )
-    .await
+    http.land(who, room, key, after, Act::post(Message { text, reply, attachments, thread, custom, ..Message::default() })).await
 }
 
 pub async fn edit(

@@ -89,6 +89,7 @@ fn state(room: RoomId, head: u64) -> RoomState {
         peer: None,
         members: 2,
         online: 0,
+        encrypted_since: None,
     }
 }
 

@@ -159,5 +159,6 @@ pub fn room_state(user: UserId, own: &OwnRoom, view: &View) -> RoomState {
         peer: view.peer(user),
         members: view.members,
         online: view.online,
+        encrypted_since: view.encrypted_since,
     }
 }

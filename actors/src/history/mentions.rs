@@ -122,7 +122,8 @@ impl Reader {
 }
 
 fn is_version_of(event: &Event, seq: u64) -> bool {
-    event.seq == seq || matches!(event.body, EventBody::Edit { target, .. } | EventBody::Delete { target, .. } if target == seq)
+    event.seq == seq
+        || matches!(event.body, EventBody::Edit { target, .. } | EventBody::EncryptedEdit { target, .. } | EventBody::Delete { target, .. } if target == seq)
 }
 
 /// The index ranges that cover `from..=head`.

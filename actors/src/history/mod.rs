@@ -183,7 +183,7 @@ fn erase_deleted(events: BTreeMap<u64, Arc<Event>>, tail: &[Arc<Event>]) -> Vec<
         .collect();
     let is_erased = |event: &Event| match &event.body {
         EventBody::Message(_) => deleted.contains(&event.seq),
-        EventBody::Edit { target, .. } => deleted.contains(target),
+        EventBody::Edit { target, .. } | EventBody::EncryptedEdit { target, .. } => deleted.contains(target),
         _ => false,
     };
     events.into_values().map(|event| if is_erased(&event) { Arc::new(erased(&event)) } else { event }).collect()

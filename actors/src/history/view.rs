@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use futures_util::future::try_join_all;
 use schema::peer::{Answer, Question, RoomView};
-use schema::record::{LastRemoval, MemberRow, RoomHead, RoomRow, RoomSize, SettingsRow};
+use schema::record::{LastRemoval, MemberRow, RoomEncryption, RoomHead, RoomRow, RoomSize, SettingsRow};
 use schema::{Event, EventBody, Role, RoomId, RoomKind, RoomSettings, UserId};
 use store::records::decode;
 use store::{Range, RecordsExt};
@@ -23,19 +23,21 @@ pub struct View {
     /// As in `RoomView`.
     pub removed: Option<u64>,
     pub online: u32,
+    /// The seq of the event that turned on end-to-end encryption.
+    pub encrypted_since: Option<u64>,
 }
 
 impl From<RoomView> for View {
     fn from(view: RoomView) -> Self {
-        let RoomView { kind, pair, settings, members, head, ordinal, at, removed, online } = view;
-        Self { kind, pair, settings: Arc::new(settings), members, head, ordinal, at, removed, online }
+        let RoomView { kind, pair, settings, members, head, ordinal, at, removed, online, encrypted_since } = view;
+        Self { kind, pair, settings: Arc::new(settings), members, head, ordinal, at, removed, online, encrypted_since }
     }
 }
 
 impl From<View> for RoomView {
     fn from(view: View) -> Self {
-        let View { kind, pair, settings, members, head, ordinal, at, removed, online } = view;
-        Self { kind, pair, settings: Arc::unwrap_or_clone(settings), members, head, ordinal, at, removed, online }
+        let View { kind, pair, settings, members, head, ordinal, at, removed, online, encrypted_since } = view;
+        Self { kind, pair, settings: Arc::unwrap_or_clone(settings), members, head, ordinal, at, removed, online, encrypted_since }
     }
 }
 
@@ -55,6 +57,7 @@ impl View {
         (self.head, self.ordinal, self.at) = (event.seq, event.ordinal, event.at);
         match &event.body {
             EventBody::Settings(settings) => self.settings = Arc::new(settings.clone()),
+            EventBody::EncryptionEnabled {} => self.encrypted_since = Some(event.seq),
             EventBody::Member { role, members, .. } => {
                 self.members = *members;
                 self.removed = if role.is_none() { Some(event.seq) } else { self.removed };
@@ -67,7 +70,7 @@ impl View {
         let pair = (*kind == RoomKind::Direct).then(|| (members[0].user, members[members.len() - 1].user));
         let (head, ordinal, at) = (event.seq, event.ordinal, event.at);
         let (settings, members) = (Arc::new(settings.clone()), members.len() as u32);
-        Some(Self { kind: *kind, pair, settings, members, head, ordinal, at, removed: Some(0), online: 0 })
+        Some(Self { kind: *kind, pair, settings, members, head, ordinal, at, removed: Some(0), online: 0, encrypted_since: None })
     }
 }
 
@@ -124,18 +127,22 @@ impl Reader {
     async fn stored_view(&self, room: RoomId) -> Result<Option<View>, store::Error> {
         // Before the others: what is newer than this head in them is said again by the events that follow it.
         let Some((head, _)) = self.records.fetch::<RoomHead>(RoomHead::key_of(self.slot(room), room)).await? else { return Ok(None) };
-        let rows = [RoomRow::key_of(room), SettingsRow::key_of(room), RoomSize::key_of(room), LastRemoval::key_of(room)].map(Range::one);
-        let found = self.records.scan_all(rows.into()).await?;
+        let rows = [SettingsRow::key_of(room), RoomSize::key_of(room), LastRemoval::key_of(room)].map(Range::one);
+        // The room's row is followed by its encryption marker, if it has one.
+        let rows = [Range::all(RoomRow::key_of(room), 2)].into_iter().chain(rows).collect();
+        let found = self.records.scan_all(rows).await?;
         let [row, settings, size, removal] = &found[..] else {
             return Err(store::Error::Unknown("store returned an unexpected number of results".into()));
         };
-        let Some(row) = row.first().map(decode::<RoomRow>).transpose()? else { return Ok(None) };
+        let marker = row.iter().find(|row| row.key == RoomEncryption::key_of(room));
+        let encrypted_since = marker.map(decode::<RoomEncryption>).transpose()?.map(|marker| marker.since);
+        let Some(row) = row.iter().find(|row| row.key.sort.is_empty()).map(decode::<RoomRow>).transpose()? else { return Ok(None) };
         let settings = settings.first().map(decode::<SettingsRow>).transpose()?.map(|row| row.settings).unwrap_or_default();
         let members = size.first().map(decode::<RoomSize>).transpose()?.map_or(0, |row| row.members);
         let removed = removal.first().map(decode::<LastRemoval>).transpose()?.map_or(0, |row| row.seq);
         let RoomHead { head, ordinal, at, .. } = head;
         let (settings, removed) = (Arc::new(settings), Some(removed));
-        Ok(Some(View { kind: row.kind, pair: row.pair, settings, members, head, ordinal, at, removed, online: 0 }))
+        Ok(Some(View { kind: row.kind, pair: row.pair, settings, members, head, ordinal, at, removed, online: 0, encrypted_since }))
     }
 
     /// The user's role, as of everything applied.

@@ -7,6 +7,7 @@
 
 pub mod actor;
 pub mod core;
+mod encryption;
 mod exactly_once;
 pub(crate) mod forward;
 pub mod learn;

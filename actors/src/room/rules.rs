@@ -6,6 +6,7 @@ use schema::event::{Member, Message};
 use schema::{ErrorCode, EventBody, Role, RoomId, RoomKind, RoomSettings, UserId, limits, mention};
 
 use super::core::{Ask, Fact, Facts, Need};
+use super::encryption;
 use super::state::State;
 use super::validate::{self, limit, require};
 use crate::error::Refused;
@@ -62,9 +63,24 @@ impl Request<'_> {
             Act::PostMessage(message) => self.post((**message).clone()),
             Act::Edit { target, text } => {
                 self.allow(Action::EditMessage { own: true })?;
+                encryption::check(state, None)?;
                 self.typed_text(text)?;
                 self.allow(Action::EditMessage { own: message(state, facts, *target)? == sender })?;
                 Ok(EventBody::Edit { target: *target, text: text.clone() })
+            }
+            Act::EditEncrypted { target, encrypted } => {
+                self.allow(Action::EditMessage { own: true })?;
+                self.allow(Action::EditMessage { own: message(state, facts, *target)? == sender })?;
+                encryption::check(state, Some(encrypted))?;
+                Ok(EventBody::EncryptedEdit { target: *target, encrypted: encrypted.clone() })
+            }
+            Act::EnableEncryption => {
+                self.allow(Action::EnableEncryption)?;
+                Ok(encryption::enable(state, sender))
+            }
+            Act::AnnounceDevices { user } => {
+                self.allow(Action::Read)?;
+                Ok(encryption::announce(state, sender, *user)?)
             }
             Act::Delete { target, reason } => {
                 self.allow(Action::DeleteMessage { own: state.members.role(sender).is_some() })?;
@@ -135,6 +151,7 @@ impl Request<'_> {
         if message.origin.is_none() || self.state.room_deleted || self.kind()? == RoomKind::Workspace {
             self.allow(Action::Post)?;
         }
+        encryption::check(self.state, message.encrypted.as_deref())?;
         match message.origin {
             None => self.typed_text(&message.text)?,
             // An imported message may have consisted of a file.

@@ -26,6 +26,10 @@ pub struct State {
     pub at: u64,
     /// The channel is deleted: it accepts only removals of members.
     pub room_deleted: bool,
+    /// The seq of the event that turned on end-to-end encryption.
+    pub encrypted_since: Option<u64>,
+    /// No member or device has changed after this seq. After a wake it may be later than the last change.
+    pub recipients_changed: u64,
     recent: Recent,
     /// Invariant: the deletions in `recent`, by their own seq, and their targets. History says the same of older ones.
     deletions: VecDeque<(u64, u64)>,
@@ -56,12 +60,14 @@ impl State {
             EventBody::Settings(settings) => self.settings = settings.clone(),
             EventBody::Delete { target, .. } if self.deleted.insert(*target) => self.deletions.push_back((event.seq, *target)),
             EventBody::RoomDeleted { .. } => self.room_deleted = true,
+            EventBody::EncryptionEnabled {} => (self.encrypted_since, self.recipients_changed) = (Some(event.seq), event.seq),
+            EventBody::Member { .. } | EventBody::DevicesChanged { .. } => self.recipients_changed = event.seq,
             EventBody::Message(_)
             | EventBody::Edit { .. }
+            | EventBody::EncryptedEdit { .. }
             | EventBody::Delete { .. }
             | EventBody::React { .. }
             | EventBody::Pin { .. }
-            | EventBody::Member { .. }
             | EventBody::Erased => {}
         }
         self.members.apply(&event);
@@ -78,7 +84,7 @@ impl State {
     /// As it was at `applied`, for whoever has the room next. `None`: it changed since by more than messages, or is too much to say.
     pub fn at(&self, applied: u64) -> Option<AwakeRoom> {
         let has_changed = (applied + 1..=self.head).any(|seq| self.recent(seq).is_none_or(|event| event.body.changes_room()));
-        if has_changed || self.room_deleted || self.members.count() > GOING_MEMBERS_MAX {
+        if has_changed || self.room_deleted || self.encrypted_since.is_some() || self.members.count() > GOING_MEMBERS_MAX {
             return None;
         }
         let mut bytes = 0;

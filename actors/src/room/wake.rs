@@ -1,6 +1,6 @@
 //! How a room wakes: as its owner before said it; else by what is stored, first what the slot holds above the watermark, then history; a hole means read again, never serve.
 
-use schema::record::{MemberRow, RoomHead, RoomRow, RoomTombstone, SettingsRow};
+use schema::record::{MemberRow, RoomEncryption, RoomHead, RoomRow, RoomTombstone, SettingsRow};
 use schema::{RoomId, UserId};
 use store::records::decode;
 use store::{Range, RecordsExt, Row};
@@ -24,13 +24,15 @@ pub async fn wake(reader: &Reader, room: RoomId) -> Result<Option<State>, store:
     metrics().rooms_woken.increment(1);
     // In any order: what changed in them since the tail was looked at, its events say again.
     let rows = [SettingsRow::key_of(room), RoomHead::key_of(reader.slot(room), room)].map(Range::one);
-    // The room's row is followed by its tombstone, if it has one.
+    // The room's row is followed by a channel's tombstone or a private room's encryption marker.
     let rows = [Range::all(RoomRow::key_of(room), 2)].into_iter().chain(rows).chain([members(room)]).collect();
     let found = reader.records.scan_all(rows).await?;
     let [row, settings, head, page] = &found[..] else {
         return Err(store::Error::Unknown("store returned an unexpected number of results".into()));
     };
     state.room_deleted = row.iter().any(|row| row.key == RoomTombstone::key_of(room));
+    let marker = row.iter().find(|row| row.key == RoomEncryption::key_of(room));
+    state.encrypted_since = marker.map(decode::<RoomEncryption>).transpose()?.map(|marker| marker.since);
     state.kind = row.iter().find(|row| row.key.sort.is_empty()).map(decode::<RoomRow>).transpose()?.map(|row| row.kind);
     state.settings = settings.first().map(decode::<SettingsRow>).transpose()?.map(|row| row.settings).unwrap_or_default();
     take_members(reader, room, page, &mut state).await?;
@@ -40,6 +42,7 @@ pub async fn wake(reader: &Reader, room: RoomId) -> Result<Option<State>, store:
         return Ok(Some(state));
     }
     let from = tail.first().map_or(head, |event| event.seq).min(head.saturating_sub(RECENT - 1)).max(1);
+    state.recipients_changed = from - 1;
     for event in reader.events(room, from, head).await? {
         state.take(event, head);
     }

@@ -2,6 +2,7 @@
 
 mod batch;
 mod deletion;
+mod encryption;
 mod errors;
 pub(crate) mod moderation;
 mod notices;

@@ -89,7 +89,9 @@ fn spans_of(event: &Event) -> impl Iterator<Item = AuthorSpan> {
     let (user, members) = match &event.body {
         EventBody::Created { members, .. } => (None, members.as_slice()),
         EventBody::Member { user, role: Some(_), .. } => (Some(*user), &[][..]),
-        EventBody::Message(_) | EventBody::Edit { .. } | EventBody::React { .. } | EventBody::Erased => (Some(event.user), &[][..]),
+        EventBody::Message(_) | EventBody::Edit { .. } | EventBody::EncryptedEdit { .. } | EventBody::React { .. } | EventBody::Erased => {
+            (Some(event.user), &[][..])
+        }
         _ => (None, &[][..]),
     };
     let (room, span) = (event.room, (event.seq - 1) / AuthorSpan::EVENTS);

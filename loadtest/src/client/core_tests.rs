@@ -37,6 +37,7 @@ fn state(head: u64) -> RoomState {
         peer: None,
         members: 2,
         online: 0,
+        encrypted_since: None,
     }
 }
 fn ready(head: u64) -> ServerEvent {

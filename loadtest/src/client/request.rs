@@ -26,8 +26,17 @@ pub fn frame(order: Order, act: Act) -> ClientEvent {
         Act::Join => ClientEvent::Join(client::Join { id, room, cmid, after, prev }),
         Act::Leave => ClientEvent::Leave(client::Leave { id, room, cmid, after, prev }),
         Act::PostMessage(message) => {
-            let schema::event::Message { text, reply, origin: _, attachments, thread, custom, rewritten: _, converted: _ } = *message;
+            let schema::event::Message { text, reply, attachments, thread, custom, encrypted, .. } = *message;
+            if let Some(encrypted) = encrypted.map(|boxed| *boxed) {
+                let files = attachments.iter().map(|file| schema::ciphertext::EncryptedFile { id: file.id, size: file.size }).collect();
+                return ClientEvent::PostEncrypted(client::PostEncrypted { id, room, cmid, after, prev, encrypted, reply, thread, files });
+            }
             ClientEvent::Post(client::Post { id, room, cmid, after, prev, text, reply, attachments, thread, custom })
+        }
+        Act::EnableEncryption => ClientEvent::EnableEncryption(client::EnableEncryption { id, room, cmid, after, prev }),
+        Act::AnnounceDevices { user } => ClientEvent::AnnounceDevices(client::AnnounceDevices { id, room, cmid, after, prev, user }),
+        Act::EditEncrypted { target, encrypted } => {
+            ClientEvent::EditEncrypted(client::EditEncrypted { id, room, cmid, after, prev, target, encrypted })
         }
         Act::DeleteRoom => ClientEvent::DeleteRoom(client::DeleteRoom { id, room, cmid, after, prev }),
         Act::Invite { user } => ClientEvent::Invite(client::Invite { id, room, cmid, after, prev, user }),
@@ -51,6 +60,10 @@ pub fn parts(frame: &ClientEvent) -> Option<(Order, Act)> {
         ClientEvent::Join(it) => it.into_parts(),
         ClientEvent::Leave(it) => it.into_parts(),
         ClientEvent::DeleteRoom(it) => it.into_parts(),
+        ClientEvent::EnableEncryption(it) => it.into_parts(),
+        ClientEvent::AnnounceDevices(it) => it.into_parts(),
+        ClientEvent::PostEncrypted(it) => it.into_parts(),
+        ClientEvent::EditEncrypted(it) => it.into_parts(),
         ClientEvent::Invite(it) => it.into_parts(),
         ClientEvent::Kick(it) => it.into_parts(),
         ClientEvent::Role(it) => it.into_parts(),
@@ -81,6 +94,7 @@ pub fn became(act: &Act, sender: UserId, body: &EventBody) -> bool {
         (Act::Settings { settings }, EventBody::Settings(now)) => settings == now,
         (Act::PostMessage(sent), EventBody::Message(stored)) => **sent == *stored,
         (Act::DeleteRoom, EventBody::RoomDeleted { .. }) => true,
+        (Act::EnableEncryption | Act::AnnounceDevices { .. } | Act::EditEncrypted { .. }, _) => act.produces(sender, body),
         _ => false,
     }
 }

@@ -34,6 +34,9 @@ pub struct RoomView {
     /// How many members are here, as everybody was told last; 0: nobody was.
     #[serde(default, skip_serializing_if = "crate::server::is_nobody")]
     pub online: u32,
+    /// The seq of the event that turned on end-to-end encryption.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub encrypted_since: Option<u64>,
 }
 
 /// A room that was awake, as its owner before knew it at the last of `events`.

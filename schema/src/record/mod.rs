@@ -6,6 +6,7 @@
 mod account;
 mod assistant;
 mod documents;
+mod e2ee;
 mod feature;
 mod files;
 mod folder;
@@ -30,6 +31,7 @@ use serde::{Serialize, de::DeserializeOwned};
 pub use account::{Credential, Disabled, Invite, Login, Previous, Revocation, SigningKey, User, Username};
 pub use assistant::AssistantRoom;
 pub use documents::*;
+pub use e2ee::*;
 pub use feature::{FeedCursor, JobCursor, JobRow, StoredLevel};
 pub use files::*;
 pub use folder::*;
@@ -171,6 +173,13 @@ tables! {
     FormerNames = 127, Conditional, "a user's previous usernames";
     Exports = 128, Conditional, "each user's latest data export";
     Retention = 129, Conditional, "retention policies and their progress";
+
+    // End-to-end encryption: 150 to 169.
+    KeyAccounts = 150, Conditional, "each user's public keys and signatures, and text revealed in reports";
+    PreKeys = 151, Conditional, "each device's one-time and fallback keys";
+    // Before the segments, so that an online backup holds every segment that a head refers to.
+    KeyLogs = 152, Conditional, "the newest entries of to-device inboxes and key backups";
+    KeyLogSegments = 153, Conditional, "the older entries of to-device inboxes and key backups";
 }
 
 /// Where a record lies. Parts are order-preserving bytes: ids as they are, numbers big-endian.

@@ -73,6 +73,9 @@ asked! {
         /// Send a report about a channel to the server administrators instead of the workspace's moderators.
         #[serde(default)]
         escalate: bool,
+        /// In an encrypted room: the text that the reporter chooses to show to moderators. It is kept until the report is resolved.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        revealed: Option<String>,
     }
     /// `POST /v1/reports/{report}/resolve`
     ResolveReport { outcome: ReportOutcome }
@@ -210,7 +213,14 @@ told! {
         files: Vec<String>,
     }
     /// A report with the conversation around it, read from current history. Deleted messages are left out.
-    ReportContext { report: MessageReport, room_name: String, messages: Vec<ContextMessage> }
+    ReportContext {
+        report: MessageReport,
+        room_name: String,
+        messages: Vec<ContextMessage>,
+        /// Whether the message is encrypted and its `text` comes from the reporters. The server cannot check that text.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        revealed: bool,
+    }
     /// A timeout or ban.
     Sanction {
         user: UserId,

@@ -10,6 +10,7 @@ macro_rules! describe {
 mod assistant;
 mod body;
 mod documents;
+mod e2ee;
 mod files;
 mod identity;
 mod integration;
@@ -43,6 +44,7 @@ pub static ROUTES: LazyLock<Vec<Route>> = LazyLock::new(|| {
         assistant::ROUTES,
         notify::ROUTES,
         privacy::ROUTES,
+        e2ee::ROUTES,
         transfer::ROUTES,
     ]
     .concat()
@@ -62,6 +64,7 @@ pub static TAGS: LazyLock<Vec<(&str, &str)>> = LazyLock::new(|| {
         assistant::TAGS,
         notify::TAGS,
         privacy::TAGS,
+        e2ee::TAGS,
         transfer::TAGS,
     ]
     .concat()

@@ -3,7 +3,7 @@
 use schema::client::*;
 use schema::{Role, RoomKind, RoomSettings};
 
-use super::event::settings;
+use super::event::{ciphertext, settings};
 use super::sample::*;
 use super::{files, samples};
 
@@ -24,6 +24,12 @@ pub fn events() -> Vec<(&'static str, ClientEvent)> {
         Join "join" => ClientEvent::Join(Join { id, room, cmid, after, prev }),
         Leave "leave" => ClientEvent::Leave(Leave { id, room, cmid, after, prev }),
         DeleteRoom "delete_room" => ClientEvent::DeleteRoom(DeleteRoom { id, room, cmid, after, prev }),
+        EnableEncryption "enable_encryption" => ClientEvent::EnableEncryption(EnableEncryption { id, room, cmid, after, prev }),
+        AnnounceDevices "announce_devices" => ClientEvent::AnnounceDevices(AnnounceDevices { id, room, cmid, after, prev, user: bob() }),
+        PostEncrypted "post_encrypted" => ClientEvent::PostEncrypted(PostEncrypted {
+            id, room, cmid, after, prev, encrypted: ciphertext(), reply: Some(3), thread: None, files: vec![],
+        }),
+        EditEncrypted "edit_encrypted" => ClientEvent::EditEncrypted(EditEncrypted { id, room, cmid, after, prev, target: 3, encrypted: ciphertext() }),
         Invite "invite" => ClientEvent::Invite(Invite { id, room, cmid, after, prev, user: bob() }),
         Kick "kick" => ClientEvent::Kick(Kick { id, room, cmid, after, prev, user: bob() }),
         Role "role" => ClientEvent::Role(SetRole { id, room, cmid, after, prev, user: bob(), role: Role::Moderator }),

@@ -1,6 +1,7 @@
 //! What a room journals, and the block that holds it.
 
 use schema::block::Block;
+use schema::ciphertext::Ciphertext;
 use schema::event::{Event, EventBody, Member, Message, Origin, Role, RoomKind, RoomSettings};
 
 use super::sample::*;
@@ -8,6 +9,10 @@ use super::{files, samples};
 
 pub fn settings() -> RoomSettings {
     RoomSettings { name: "garden".into(), topic: "what grows".into(), workspace: Some(workspace()), public: true, archived: true }
+}
+
+pub fn ciphertext() -> Ciphertext {
+    Ciphertext { payload: "AwgAEn".into(), recipients_at: 5 }
 }
 
 pub fn bodies() -> Vec<(&'static str, EventBody)> {
@@ -36,6 +41,9 @@ pub fn bodies() -> Vec<(&'static str, EventBody)> {
         Settings "settings_empty" => EventBody::Settings(RoomSettings::default()),
         Erased "erased" => EventBody::Erased,
         RoomDeleted "room_deleted" => EventBody::RoomDeleted { workspace: workspace() },
+        EncryptionEnabled "encryption_enabled" => EventBody::EncryptionEnabled {},
+        DevicesChanged "devices_changed" => EventBody::DevicesChanged { user: bob() },
+        EncryptedEdit "encrypted_edit" => EventBody::EncryptedEdit { target: 3, encrypted: ciphertext() },
     })
 }
 

@@ -20,7 +20,7 @@ fn own_room() -> OwnRoom {
 
 fn view() -> RoomView {
     let (kind, pair, settings) = (RoomKind::Direct, Some((ann(), bob())), settings());
-    RoomView { kind, pair, settings, members: 2, head: 41, ordinal: 30, at: AT, removed: None, online: 0 }
+    RoomView { kind, pair, settings, members: 2, head: 41, ordinal: 30, at: AT, removed: None, online: 0, encrypted_since: None }
 }
 
 fn awake() -> AwakeRoom {

@@ -25,6 +25,7 @@ pub fn room_state() -> RoomState {
         peer: Some(bob()),
         members: 2,
         online: 0,
+        encrypted_since: None,
     }
 }
 

@@ -192,6 +192,7 @@ fn room_state() -> BoxedStrategy<server::RoomState> {
                     peer,
                     members,
                     online,
+                    encrypted_since: None,
                 }
             },
         )

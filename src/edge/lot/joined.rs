@@ -138,7 +138,8 @@ fn about_bytes(event: &ServerEvent) -> usize {
     let text = match event {
         ServerEvent::Events(many) => return many.events.len() * 256,
         ServerEvent::Event(event) => match &event.body {
-            EventBody::Message(message) => message.text.len(),
+            EventBody::Message(message) => message.encrypted.as_ref().map_or(message.text.len(), |encrypted| encrypted.payload.len()),
+            EventBody::EncryptedEdit { encrypted, .. } => encrypted.payload.len(),
             EventBody::Edit { text, .. } => text.len(),
             EventBody::Created { members, .. } => members.len() * 80,
             _ => 0,

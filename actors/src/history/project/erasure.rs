@@ -25,7 +25,7 @@ pub async fn rows(records: &dyn Records, delete: &Event) -> Result<Vec<Write>, E
             let Annotation(event) = store::records::decode(row)?;
             if matches!(event.body, EventBody::Pin { .. }) {
                 writes.push(Write::delete(Annotation::pin_key_of(room, target), stamp));
-            } else if matches!(event.body, EventBody::Edit { .. }) {
+            } else if matches!(event.body, EventBody::Edit { .. } | EventBody::EncryptedEdit { .. }) {
                 writes.push(Write::put(&HistoryRow(erased(&event)), stamp));
                 // The row stays without its text, so that a retry after a partial write finds the edit again.
                 let blank = Annotation(Event { body: EventBody::Edit { target, text: String::new() }, ..event });

@@ -16,7 +16,7 @@ pub fn rows(event: &Event, writes: &mut Vec<Write>) {
             writes.push(if *on { Write { key, ..last.clone() } } else { Write::delete(key, event.seq) });
             writes.push(last);
         }
-        EventBody::Edit { target, .. } => {
+        EventBody::Edit { target, .. } | EventBody::EncryptedEdit { target, .. } => {
             let last = Write::put(&Annotation(event.clone()), event.seq);
             // Each edit once more by its own seq: what a deletion has to erase besides the message.
             let key = Annotation::key_of(event.room, *target, &edit_sort(event.seq));
@@ -33,7 +33,9 @@ pub fn rows(event: &Event, writes: &mut Vec<Write>) {
         | EventBody::Member { .. }
         | EventBody::Settings(_)
         | EventBody::Erased
-        | EventBody::RoomDeleted { .. } => {}
+        | EventBody::RoomDeleted { .. }
+        | EventBody::EncryptionEnabled {}
+        | EventBody::DevicesChanged { .. } => {}
     }
 }
 

@@ -1,6 +1,6 @@
 //! Pure. Who is where: members of a room, rooms of a user, channels of a workspace, a room's settings and size.
 
-use schema::record::{Channel, LastRemoval, MemberRow, RoomListEntry, RoomRow, RoomSize, RoomTombstone, SettingsRow};
+use schema::record::{Channel, LastRemoval, MemberRow, RoomEncryption, RoomListEntry, RoomRow, RoomSize, RoomTombstone, SettingsRow};
 use schema::{Event, EventBody, Role, RoomKind, RoomSettings, UserId};
 use store::Write;
 
@@ -32,11 +32,14 @@ pub fn rows(event: &Event, writes: &mut Vec<Write>) {
             writes.push(Write::put(&RoomTombstone { room, at: event.at }, seq));
             writes.push(Write::delete(Channel::key_of(*workspace, room), seq));
         }
+        EventBody::EncryptionEnabled {} => writes.push(Write::put(&RoomEncryption { room, since: seq }, seq)),
         EventBody::Message(_)
         | EventBody::Edit { .. }
+        | EventBody::EncryptedEdit { .. }
         | EventBody::Delete { .. }
         | EventBody::React { .. }
         | EventBody::Pin { .. }
+        | EventBody::DevicesChanged { .. }
         | EventBody::Erased => {}
     }
 }

@@ -121,6 +121,7 @@ fn ready(head: u64) -> Ready {
         peer: None,
         members: 2,
         online: 0,
+        encrypted_since: None,
     };
     let (user, login, device, installation) = Default::default();
     Ready { level: 1, user, login, device, installation, now: 1, heartbeat_ms: 30_000, limits, rooms: vec![state], nodes: Vec::new() }

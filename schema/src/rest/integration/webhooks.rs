@@ -34,14 +34,14 @@ impl WebhookEventType {
     pub fn of(body: &EventBody) -> Self {
         match body {
             EventBody::Message(_) => Self::MessageCreated,
-            EventBody::Edit { .. } => Self::MessageEdited,
+            EventBody::Edit { .. } | EventBody::EncryptedEdit { .. } => Self::MessageEdited,
             EventBody::Delete { .. } => Self::MessageDeleted,
             EventBody::Erased => Self::MessageErased,
             EventBody::React { .. } => Self::ReactionChanged,
             EventBody::Pin { .. } => Self::PinChanged,
             EventBody::Member { .. } => Self::MemberChanged,
             EventBody::Created { .. } => Self::RoomCreated,
-            EventBody::Settings(_) => Self::RoomUpdated,
+            EventBody::Settings(_) | EventBody::EncryptionEnabled {} | EventBody::DevicesChanged { .. } => Self::RoomUpdated,
             EventBody::RoomDeleted { .. } => Self::RoomDeleted,
         }
     }

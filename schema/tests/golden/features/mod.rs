@@ -2,6 +2,7 @@
 
 mod assistant;
 mod documents;
+mod e2ee;
 mod files;
 mod identity;
 mod integration;
@@ -15,6 +16,7 @@ pub fn records() {
     identity::records();
     integration::records();
     files::records();
+    e2ee::records();
     documents::records();
     search::records();
     assistant::records();

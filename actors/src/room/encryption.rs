@@ -1,0 +1,42 @@
+//! Pure. The rules of end-to-end encrypted rooms.
+
+use schema::ciphertext::{Ciphertext, PAYLOAD_BYTES_MAX};
+use schema::{ErrorCode, EventBody, UserId};
+
+use super::state::State;
+use super::validate::{limit, require};
+use crate::error::Refused;
+
+const PLAINTEXT: Refused =
+    Refused { code: ErrorCode::Forbidden, why: "this room is end-to-end encrypted; use a client that supports encryption" };
+const STALE: Refused =
+    Refused { code: ErrorCode::OutOfOrder, why: "field `encrypted.recipients_at`: members or devices have changed; encrypt again" };
+const NOT_ENCRYPTED: &str = "this room is not end-to-end encrypted";
+
+/// Checks the content of a post or an edit; `None` is plaintext.
+///
+/// Refusing ciphertext for an outdated recipient list makes the room's order decide exactly who can read each message.
+pub fn check(state: &State, encrypted: Option<&Ciphertext>) -> Result<(), Refused> {
+    let Some(Ciphertext { payload, recipients_at }) = encrypted else {
+        return if state.encrypted_since.is_some() { Err(PLAINTEXT) } else { Ok(()) };
+    };
+    require(state.encrypted_since.is_some(), NOT_ENCRYPTED)?;
+    limit(payload.len(), PAYLOAD_BYTES_MAX, "field `encrypted.payload`: exceeds 48 KiB")?;
+    require(
+        !payload.is_empty() && payload.bytes().all(|byte| (b' '..=b'~').contains(&byte)),
+        "field `encrypted.payload`: must be printable ASCII",
+    )?;
+    require(*recipients_at <= state.head, "field `encrypted.recipients_at`: exceeds the room's head")?;
+    if *recipients_at < state.recipients_changed { Err(STALE) } else { Ok(()) }
+}
+
+/// A repeated request succeeds with a harmless event, so that a room has one enabling event.
+pub fn enable(state: &State, sender: UserId) -> EventBody {
+    if state.encrypted_since.is_some() { EventBody::DevicesChanged { user: sender } } else { EventBody::EncryptionEnabled {} }
+}
+
+pub fn announce(state: &State, sender: UserId, user: UserId) -> Result<EventBody, Refused> {
+    require(state.encrypted_since.is_some(), NOT_ENCRYPTED)?;
+    require(sender == user || sender == UserId::SYSTEM, "field `user`: must be your own id")?;
+    Ok(EventBody::DevicesChanged { user })
+}
