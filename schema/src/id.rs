@@ -102,6 +102,11 @@ id!(/// A durable job.
 id!(/// An uploaded file.
     FileId);
 
+id!(/// A call or a live stream.
+    CallId);
+id!(/// One device's stay in a call. The device chooses a random id.
+    PeerId);
+
 id!(/// A shared document.
     DocumentId);
 

@@ -33,6 +33,7 @@ macro_rules! told {
 // Declared after the macros, which they use.
 mod accounts;
 mod assistant;
+mod calls;
 mod documents;
 mod e2ee;
 mod files;
@@ -48,6 +49,7 @@ mod workspaces;
 
 pub use accounts::*;
 pub use assistant::*;
+pub use calls::*;
 pub use documents::*;
 pub use e2ee::*;
 pub use files::*;

@@ -5,6 +5,7 @@
 
 mod account;
 mod assistant;
+mod calls;
 mod documents;
 mod e2ee;
 mod feature;
@@ -30,6 +31,7 @@ use serde::{Serialize, de::DeserializeOwned};
 
 pub use account::{Credential, Disabled, Invite, Login, Previous, Revocation, SigningKey, User, Username};
 pub use assistant::AssistantRoom;
+pub use calls::*;
 pub use documents::*;
 pub use e2ee::*;
 pub use feature::{FeedCursor, JobCursor, JobRow, StoredLevel};
@@ -166,6 +168,9 @@ tables! {
     DocumentLogs = 181, Conditional, "each document's recent updates";
     DocumentSnapshots = 182, Conditional, "each document's compacted state";
     DocumentVersions = 183, Conditional, "each document's saved versions";
+
+    // Calls: 200 to 209.
+    Calls = 200, Conditional, "the current call of each room";
 
     // Privacy: 125 to 139.
     AuthorSpans = 125, Stamped, "the parts of each room's history that involve a user";

@@ -9,6 +9,7 @@ macro_rules! describe {
 
 mod assistant;
 mod body;
+mod calls;
 mod documents;
 mod e2ee;
 mod files;
@@ -43,6 +44,7 @@ pub static ROUTES: LazyLock<Vec<Route>> = LazyLock::new(|| {
         documents::ROUTES,
         assistant::ROUTES,
         notify::ROUTES,
+        calls::ROUTES,
         privacy::ROUTES,
         e2ee::ROUTES,
         transfer::ROUTES,
@@ -63,6 +65,7 @@ pub static TAGS: LazyLock<Vec<(&str, &str)>> = LazyLock::new(|| {
         documents::TAGS,
         assistant::TAGS,
         notify::TAGS,
+        calls::TAGS,
         privacy::TAGS,
         e2ee::TAGS,
         transfer::TAGS,

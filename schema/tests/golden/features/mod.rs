@@ -1,6 +1,7 @@
 //! Samples of the records that features store.
 
 mod assistant;
+mod calls;
 mod documents;
 mod e2ee;
 mod files;
@@ -21,5 +22,6 @@ pub fn records() {
     search::records();
     assistant::records();
     notify::records();
+    calls::records();
     privacy::records();
 }
