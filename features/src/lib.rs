@@ -4,6 +4,7 @@
 pub mod assistant;
 pub mod audit;
 pub mod bots;
+pub mod calls;
 mod cmid;
 pub mod commands;
 mod current;

@@ -3,6 +3,7 @@
 
 mod api_keys;
 mod assistant;
+mod calls;
 mod check;
 mod cluster;
 mod cql;
@@ -37,6 +38,7 @@ use crate::config::limits::Limits;
 pub use crate::telemetry::logs::{Log, LogFormat};
 pub use api_keys::ApiKeys;
 pub use assistant::Assistant;
+pub use calls::Calls;
 pub use cluster::Cluster;
 pub use cql::Cql;
 pub use data::{Backend, Rooms, Store};
@@ -72,6 +74,7 @@ pub struct Config {
     pub assistant: Assistant,
     pub outbound: Outbound,
     pub previews: Previews,
+    pub calls: Calls,
     pub limits: Limits,
     pub privacy: Privacy,
     pub push: Push,

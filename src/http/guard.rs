@@ -36,6 +36,12 @@ pub fn policy(nodes: &[String]) -> HeaderValue {
     HeaderValue::from_str(&POLICY.replace("{nodes}", &sources)).or_else(|_| own()).expect("the policy is a header")
 }
 
+/// The other nodes and the media server.
+fn other_origins(http: &Http) -> Vec<String> {
+    let calls = http.0.services.get().and_then(|services| services.get::<std::sync::Arc<features::calls::Calls>>());
+    http.0.config.nodes.iter().cloned().chain(calls.and_then(|calls| calls.media_origin())).collect()
+}
+
 pub async fn guard(State(http): State<Http>, request: Request, next: Next) -> Response {
     let id = RequestId::of(request.headers());
     let route = match request.extensions().get::<MatchedPath>() {
@@ -73,7 +79,10 @@ async fn answer(http: Http, request: Request, next: Next, id: RequestId, route: 
     let mut response = write_out(response, is_api, &id);
     let status = response.status();
     add_headers(response.headers_mut(), peer, is_api, &id);
-    response.headers_mut().entry(header::CONTENT_SECURITY_POLICY).or_insert_with(|| http.0.policy.clone());
+    response
+        .headers_mut()
+        .entry(header::CONTENT_SECURITY_POLICY)
+        .or_insert_with(|| http.0.policy.get_or_init(|| policy(&other_origins(&http))).clone());
     if let Ok(Some(origin)) = &page {
         cors::allow(response.headers_mut(), origin);
     }

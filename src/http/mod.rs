@@ -5,6 +5,7 @@ mod admin;
 mod assistant;
 mod auth;
 mod body;
+mod calls;
 mod channel_preview;
 mod channels;
 mod cookie;
@@ -100,7 +101,7 @@ struct Inner {
     directory: DirectoryScope,
     origins: Origins,
     /// Of every answer: what pages may load, and whom they may talk to.
-    policy: HeaderValue,
+    policy: OnceLock<HeaderValue>,
     places: Semaphore,
     /// How many of them are taken, 0 to 1.
     used: Gauge,
@@ -121,7 +122,7 @@ impl Http {
         let pages = pages::Pages::new(config.web_dir.clone());
         // One that is no origin lets nobody in; the configuration was checked and has none.
         let origins = Origins::new(config.origins.iter().chain(&config.nodes).cloned()).unwrap_or_default();
-        let policy = guard::policy(&config.nodes);
+        let policy = OnceLock::new();
         Self(Arc::new(Inner { auth, node, admit, config, directory, origins, policy, places, used, pages, services: OnceLock::new() }))
     }
 
@@ -143,6 +144,7 @@ impl Http {
             .merge(schema::with_assistant_routes!(mount))
             .merge(schema::with_documents_routes!(mount))
             .merge(schema::with_notify_routes!(mount))
+            .merge(schema::with_calls_routes!(mount))
             .merge(schema::with_privacy_routes!(mount))
             .merge(schema::with_transfer_routes!(mount));
         let guarded = axum::middleware::from_fn_with_state(self.clone(), guard::guard);

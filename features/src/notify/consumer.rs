@@ -42,6 +42,12 @@ impl Consumer for Events {
 
     fn wants(&self, event: &Event) -> bool {
         let is_relevant = match &event.body {
+            // Calls send their own pushes.
+            EventBody::Message(message)
+                if event.user == UserId::SYSTEM && message.custom.as_ref().is_some_and(|custom| custom.fields().contains_key("call")) =>
+            {
+                false
+            }
             EventBody::Message(message) => message.origin.is_none(),
             EventBody::Edit { text, .. } => text.contains("<@"),
             EventBody::React { on, .. } => *on && !event.cmid.is_imported(),

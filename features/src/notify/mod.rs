@@ -21,6 +21,7 @@ mod preferences;
 mod preview;
 mod quiet_hours;
 mod recipients;
+mod ring;
 mod subject;
 mod tasks;
 mod watchers;

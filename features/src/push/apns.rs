@@ -6,7 +6,7 @@ use parking_lot::Mutex;
 use serde_json::json;
 
 use super::response::Response;
-use super::{Failure, Payload, PayloadKind, TTL_S};
+use super::{Failure, Payload};
 use crate::now_ms;
 
 /// APNs refuses a token older than 60 minutes, and a new token more often than every 20.
@@ -40,7 +40,7 @@ impl Apns {
     pub(super) async fn send(&self, device: &str, payload: &Payload) -> Result<(), Failure> {
         let now = now_ms() / 1000;
         let token = self.provider_token(now).map_err(|_| Failure::temporary("cannot sign the provider token"))?;
-        let (push_type, priority, aps) = if payload.kind == PayloadKind::Clear {
+        let (push_type, priority, aps) = if payload.kind.is_silent() {
             ("background", "5", json!({ "content-available": 1 }))
         } else {
             ("alert", "10", json!({ "alert": payload.alert(), "sound": "default", "thread-id": payload.room }))
@@ -52,7 +52,7 @@ impl Apns {
             .header("apns-topic", &self.config.topic)
             .header("apns-push-type", push_type)
             .header("apns-priority", priority)
-            .header("apns-expiration", now + TTL_S)
+            .header("apns-expiration", now + payload.kind.ttl_s())
             // A push that is repeated after a failover replaces the first one.
             .header("apns-collapse-id", format!("{}-{}", payload.room, payload.seq))
             .json(&json!({ "aps": aps, "type": payload.kind, "room": payload.room, "seq": payload.seq }));

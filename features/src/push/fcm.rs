@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use tokio::sync::Mutex;
 
 use super::response::Response;
-use super::{Failure, Payload, PayloadKind, TTL_S};
+use super::{Failure, Payload};
 use crate::now_ms;
 
 const SCOPE: &str = "https://www.googleapis.com/auth/firebase.messaging";
@@ -100,9 +100,9 @@ fn message(device: &str, payload: &Payload) -> Value {
     let mut message = json!({
         "token": device,
         "data": { "type": payload.kind, "room": payload.room, "seq": payload.seq.to_string() },
-        "android": { "ttl": format!("{TTL_S}s") },
+        "android": { "ttl": format!("{}s", payload.kind.ttl_s()) },
     });
-    if payload.kind == PayloadKind::Clear {
+    if payload.kind.is_silent() {
         message["apns"] = json!({ "headers": { "apns-priority": "5" }, "payload": { "aps": { "content-available": 1 } } });
     } else {
         message["notification"] = payload.alert();

@@ -14,6 +14,28 @@ pub enum PayloadKind {
     /// The room was read up to `seq`: remove its notification.
     Clear,
     Test,
+    /// A call is ringing.
+    Call,
+    /// The user answered or declined on some device: stop ringing.
+    CallHandled,
+    CallMissed,
+}
+
+impl PayloadKind {
+    /// Whether the push shows nothing.
+    pub fn is_silent(self) -> bool {
+        matches!(self, Self::Clear | Self::CallHandled)
+    }
+
+    /// How long a push service keeps the push for a device that is offline.
+    pub(super) fn ttl_s(self) -> u64 {
+        if matches!(self, Self::Call | Self::CallHandled) { 45 } else { super::TTL_S }
+    }
+
+    /// A waiting push is replaced by a later one for the same room and topic.
+    pub(super) fn topic(self) -> &'static str {
+        if matches!(self, Self::Call | Self::CallHandled | Self::CallMissed) { "call" } else { "" }
+    }
 }
 
 #[derive(Clone, Serialize)]
@@ -44,7 +66,12 @@ impl Payload {
 
     /// The title and body for services that display the push themselves.
     pub(super) fn alert(&self) -> serde_json::Value {
-        let fallback = if self.kind == PayloadKind::Test { "Notifications are working" } else { "New message" };
+        let fallback = match self.kind {
+            PayloadKind::Test => "Notifications are working",
+            PayloadKind::Call => "Incoming call",
+            PayloadKind::CallMissed => "Missed call",
+            PayloadKind::Message | PayloadKind::Clear | PayloadKind::CallHandled => "New message",
+        };
         serde_json::json!({ "title": self.title.as_deref().unwrap_or("Hubbub"), "body": self.body.as_deref().unwrap_or(fallback) })
     }
 }

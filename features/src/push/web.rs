@@ -13,7 +13,7 @@ use sha2::{Digest, Sha256};
 use url::Url;
 
 use super::response::Response;
-use super::{Failure, Payload, PayloadKind, TTL_S, encrypt};
+use super::{Failure, Payload, PayloadKind, encrypt};
 use crate::now_ms;
 use crate::outbound::Outbound;
 
@@ -47,13 +47,13 @@ impl WebPush {
     pub(super) async fn send(&self, device: &PushDevice, payload: &Payload) -> Result<(), Failure> {
         let body = serde_json::to_vec(payload).ok().and_then(|json| encrypt(&device.p256dh, &device.auth, &json).ok());
         // A newer push replaces an undelivered one of the same room. The secret keeps the service from linking a room's members.
-        let topic = Sha256::new_with_prefix(&device.auth).chain_update(payload.room).finalize();
+        let topic = Sha256::new_with_prefix(&device.auth).chain_update(payload.room).chain_update(payload.kind.topic()).finalize();
         let request = self.outbound.request(Method::POST, &device.address).map_err(|error| Failure::Rejected(error.to_string()))?;
         let request = request
             .header("authorization", self.authorization(origin(&device.address))?)
             .header("content-encoding", "aes128gcm")
             .header("content-type", "application/octet-stream")
-            .header("ttl", TTL_S)
+            .header("ttl", payload.kind.ttl_s())
             .header("urgency", if payload.kind == PayloadKind::Clear { "normal" } else { "high" })
             .header("topic", URL_SAFE_NO_PAD.encode(&topic[..24]))
             .body(body.ok_or_else(|| Failure::Rejected("cannot encrypt with the subscription's keys".into()))?);

@@ -1,6 +1,7 @@
 //! Builds each feature from the configuration and starts its background work.
 
 mod assistant;
+mod calls;
 mod context;
 mod documents;
 mod files;
@@ -24,6 +25,7 @@ pub async fn start(cx: &mut Wiring<'_>) -> anyhow::Result<()> {
     Box::pin(previews::start(cx)).await?;
     Box::pin(search::start(cx)).await?;
     Box::pin(notify::start(cx)).await?;
+    calls::start(cx)?;
     assistant::start(cx)?;
     documents::start(cx)?;
     transfer::start(cx)?;

@@ -1,0 +1,122 @@
+//! LiveKit's access tokens and room service. Each call has its own LiveKit room, so a token is useless for later calls.
+
+use std::time::Duration;
+
+use jsonwebtoken::{EncodingKey, Header};
+use reqwest::{Client, StatusCode};
+use schema::id::{CallId, PeerId};
+use schema::rest::MediaAccess;
+use schema::{ErrorCode, UserId};
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use crate::outbound::describe;
+use crate::{Error, now_ms};
+
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
+/// LiveKit renews the token of a connected client.
+const TOKEN_LIFETIME_S: u64 = 120;
+/// An encoder reconnects with the token that the presenter pasted into it.
+const ENCODER_TOKEN_LIFETIME_S: u64 = 12 * 3600;
+
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Seat {
+    Speaker,
+    Encoder,
+    Viewer,
+}
+
+/// A connection to a call. Its JSON form is the LiveKit participant identity.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Identity {
+    pub user: UserId,
+    pub peer: PeerId,
+    pub seat: Seat,
+}
+
+pub struct LiveKit {
+    client: Client,
+    url: String,
+    api_url: String,
+    key: String,
+    secret: EncodingKey,
+}
+
+impl LiveKit {
+    /// Clients connect to `url`, and this node to `api_url`. Both may have a WebSocket or an HTTP scheme.
+    pub fn new(client: Client, url: &str, api_url: &str, key: &str, secret: &str) -> Self {
+        let secret = EncodingKey::from_secret(secret.as_bytes());
+        Self { client, url: http_url(url), api_url: http_url(api_url), key: key.to_owned(), secret }
+    }
+
+    pub(super) fn origin(&self) -> Option<String> {
+        url::Url::parse(&self.url).ok().map(|url| url.origin().ascii_serialization())
+    }
+
+    pub(super) fn access(&self, call: CallId, identity: Identity) -> Result<MediaAccess, Error> {
+        let grant = json!({
+            "room": call,
+            "roomJoin": true,
+            "canPublish": identity.seat != Seat::Viewer,
+            "canSubscribe": identity.seat != Seat::Encoder,
+            "canPublishData": false,
+            "hidden": identity.seat == Seat::Viewer,
+        });
+        let (url, lifetime_s) = match identity.seat {
+            Seat::Encoder => (format!("{}/whip/v1", self.url), ENCODER_TOKEN_LIFETIME_S),
+            Seat::Speaker | Seat::Viewer => (self.url.replacen("http", "ws", 1), TOKEN_LIFETIME_S),
+        };
+        Ok(MediaAccess { url, token: self.sign(&json!(identity).to_string(), &grant, lifetime_s)? })
+    }
+
+    /// Succeeds if the room exists already.
+    pub(super) async fn create_room(&self, call: CallId) -> Result<(), Error> {
+        self.send("CreateRoom", call, json!({ "name": call })).await.map(drop)
+    }
+
+    pub(super) async fn delete_room(&self, call: CallId) -> Result<(), Error> {
+        self.send("DeleteRoom", call, json!({ "room": call })).await.map(drop)
+    }
+
+    /// Leaves out participants with tokens from elsewhere, such as an operator's recorder.
+    pub(super) async fn participants(&self, call: CallId) -> Result<Vec<Identity>, Error> {
+        let response = self.send("ListParticipants", call, json!({ "room": call })).await?;
+        let participants = response["participants"].as_array().into_iter().flatten();
+        Ok(participants.filter_map(|participant| serde_json::from_str(participant["identity"].as_str()?).ok()).collect())
+    }
+
+    pub(super) async fn remove(&self, call: CallId, identity: Identity) -> Result<(), Error> {
+        self.send("RemoveParticipant", call, json!({ "room": call, "identity": json!(identity).to_string() })).await.map(drop)
+    }
+
+    fn sign(&self, subject: &str, grant: &Value, lifetime_s: u64) -> Result<String, Error> {
+        let claims = json!({ "iss": self.key, "sub": subject, "exp": now_ms() / 1000 + lifetime_s, "video": grant });
+        jsonwebtoken::encode(&Header::default(), &claims, &self.secret).map_err(|_| ErrorCode::Internal.into())
+    }
+
+    /// A room or participant that is already gone is no error.
+    async fn send(&self, method: &str, call: CallId, body: Value) -> Result<Value, Error> {
+        let token = self.sign("hubbub", &json!({ "room": call, "roomCreate": true, "roomAdmin": true }), TOKEN_LIFETIME_S)?;
+        let request = self.client.post(format!("{}/twirp/livekit.RoomService/{method}", self.api_url));
+        let response = request.bearer_auth(token).timeout(REQUEST_TIMEOUT).json(&body).send().await;
+        let response = response.map_err(|error| failure(method, &describe(&error)))?;
+        let status = response.status();
+        match response.json::<Value>().await {
+            Ok(body) if status.is_success() || body["code"] == "not_found" => Ok(body),
+            _ if status == StatusCode::UNAUTHORIZED => Err(failure(method, "calls.livekit_key or calls.livekit_secret was refused")),
+            _ => Err(failure(method, &format!("unexpected response with status {status}"))),
+        }
+    }
+}
+
+fn http_url(url: &str) -> String {
+    let url = url.trim_end_matches('/');
+    url.strip_prefix("ws").map_or_else(|| url.to_owned(), |rest| format!("http{rest}"))
+}
+
+/// Clients recognise the error by the part before the colon.
+fn failure(method: &str, reason: &str) -> Error {
+    tracing::warn!(method, reason, "LiveKit request failed");
+    Error::new(ErrorCode::Unavailable, "the media server is unavailable: retry, or ask an administrator to check LiveKit")
+}
