@@ -4,6 +4,8 @@ import type { Event, Message, Page, ServerEvent, UserId } from './types';
 
 /** The author of events that the server makes itself. It has no profile. */
 export const SYSTEM_USER: UserId = 'ffffffff-ffff-ffff-ffff-ffffffffffff';
+/** The bot account of the AI assistant. */
+export const ASSISTANT_USER: UserId = 'aaaaaaaa-aaaa-8aaa-aaaa-aaaaaaaaaaaa';
 
 const KINDS = ['created', 'message', 'edit', 'delete', 'react', 'pin', 'member', 'settings'];
 

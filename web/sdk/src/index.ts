@@ -2,6 +2,9 @@
 export { Addresses, type Address } from './addresses';
 export { Client, type ClientInit, type ClientOptions } from './client';
 export { Auth } from './auth';
+export { AnswerWatcher } from './answer-watcher';
+export { AssistantApi, postedAnswerOf, type PostedAnswer } from './assistant';
+export { ASSISTANT_USER } from './events';
 export { SecurityApi } from './identity';
 export { RequestError } from './codes';
 export { LIMITS } from './generated/types';

@@ -1,6 +1,6 @@
 // Manages bot accounts, with their incoming webhooks and slash commands below.
 
-import { BotsApi, type Profile } from '@hubbub/sdk';
+import { ASSISTANT_USER, BotsApi, type Profile } from '@hubbub/sdk';
 import { useState, type ReactNode } from 'react';
 import { Avatar } from '../components/Avatar';
 import { useConfirm } from '../components/Confirm';
@@ -21,7 +21,7 @@ export function BotsPage(): ReactNode {
   const api = useApi(BotsApi);
   const { rest } = useEngine().client;
   const bots = useLoad('bots', async () => {
-    const ids = await api.list();
+    const ids = (await api.list()).filter((id) => id !== ASSISTANT_USER);
     const profiles: Profile[] = [];
     while (ids.length > 0) profiles.push(...(await rest.profiles(ids.splice(0, PROFILES_PER_REQUEST))));
     return profiles;

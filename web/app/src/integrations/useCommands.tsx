@@ -20,8 +20,8 @@ interface Commands {
 
 const NONE: SlashCommand[] = [];
 
-/** `active`: the composer holds a new message that starts with a slash. */
-export function useCommands(room: RoomId, thread: Thread | undefined, active: boolean): Commands {
+/** `active`: the composer holds a new message that starts with a slash. `newFrom`: the seq at the "New" line. */
+export function useCommands(room: RoomId, thread: Thread | undefined, active: boolean, newFrom: number | null): Commands {
   const { ask } = useEngine().client.auth;
   const [list, setList] = useState<SlashCommand[] | null>(null);
   const [notice, setNotice] = useState('');
@@ -43,7 +43,8 @@ export function useCommands(room: RoomId, thread: Thread | undefined, active: bo
       setNotice(t('running', { command }));
       const result = await ask<SlashCommandResult>(`/v1/rooms/${room}/commands`, {
         method: 'POST',
-        body: { command, text: rest, thread },
+        // Opening the room has already moved the read marker past the messages that the user wants summarized.
+        body: { command, text: rest ?? (command === 'summarize' && newFrom ? `from:${newFrom}` : undefined), thread },
         key: attempt.current.key,
       });
       attempt.current.text = '';

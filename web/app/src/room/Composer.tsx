@@ -71,7 +71,7 @@ export function Composer({ view, thread, mode, onFinish, onSent, onEditLast }: {
     engine.client.typing(id, value.trim() !== '');
   };
 
-  const commands = useCommands(id, thread, !editing && text.startsWith('/'));
+  const commands = useCommands(id, thread, !editing && text.startsWith('/'), view.newFrom);
   const completion = useCompletion(field, text, change, picks, room.state, commands.available);
 
   /** A typed name may belong to a member who is not loaded yet. The text stays in the field and in the draft during the lookup. */

@@ -50,7 +50,7 @@ export const MessageRow = memo(function MessageRow({ event, marks, pending, room
   const loud = !deleted && !mine && mentionsUser(text, me, messageOf(event)?.origin != null);
   const failed = pending?.state === 'failed';
   const message = deleted ? null : messageOf(event);
-  const textHidden = message && MESSAGE_PARTS.some((part) => part.when(message, text) && part.hidesText?.(message, text));
+  const textHidden = message && MESSAGE_PARTS.some((part) => part.when(message, text, event.user) && part.hidesText?.(message, text));
   const [revealed, setRevealed] = useState(false);
   if (useIsBlocked(event.user) && !revealed) {
     return (
@@ -85,7 +85,7 @@ export const MessageRow = memo(function MessageRow({ event, marks, pending, room
             {edit && <button type="button" className="ms-1.5 text-xs text-ink-3 hover:underline" title={say('message.showEdits')} onClick={(click) => actions.show('edits', event, click.currentTarget.getBoundingClientRect())}>{say('message.edited')}</button>}
           </div>
         )}
-        {message && MESSAGE_PARTS.map(({ when, Component }, index) => when(message, text) && <Suspense key={index}><Component event={event} message={message} text={text} pending={pending !== null} /></Suspense>)}
+        {message && MESSAGE_PARTS.map(({ when, Component }, index) => when(message, text, event.user) && <Suspense key={index}><Component event={event} message={message} text={text} pending={pending !== null} /></Suspense>)}
         {reactions.length > 0 && <Reactions event={event} reactions={reactions} me={me} />}
         {(hasReplies || message?.thread) && <Suspense><ThreadLink event={event} /></Suspense>}
         {refused && <Suspense><RefusedEdit event={event} entry={refused} editable={!deleted} /></Suspense>}

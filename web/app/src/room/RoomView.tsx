@@ -3,6 +3,7 @@
 import { messageOf, type Event, type Room } from '@hubbub/sdk';
 import { lazy, Suspense, useCallback, useEffect, useMemo, useRef, useState } from 'react';
 import { useLocation } from 'wouter';
+import { AssistantDock } from '../assistant/lazy';
 import { Icon } from '../components/Icon';
 import { Viewer } from '../files/slots';
 import { decodeBasic } from '../markdown/entities';
@@ -99,6 +100,7 @@ function Conversation({ room, seq, onOpen }: { room: Room; seq: number | null; o
               <Icon name="reply" size={16} />{say('room.goBack')}
             </button>
           )}
+          <Suspense><AssistantDock room={id} /></Suspense>
           <TypingLine room={id} />
           <PostingGate room={room.state} editing={mode?.kind === 'edit'}>
             <Composer view={view} mode={mode} onFinish={finish} onSent={() => { setLine(null); latest(); list.current?.toEnd(); }} onEditLast={editLast} />

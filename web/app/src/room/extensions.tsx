@@ -1,6 +1,6 @@
 // Where features add to a message, its menu and the room's side panels. Components may be lazy.
 
-import type { Event, Message } from '@hubbub/sdk';
+import { ASSISTANT_USER, type Event, type Message } from '@hubbub/sdk';
 import { lazy, type ComponentType, type ReactNode } from 'react';
 import type { IconName } from '../components/Icon';
 import { RoomNotifications, WhyMenuItem } from '../notify/lazy';
@@ -21,7 +21,7 @@ export interface MessagePartProps {
 }
 
 interface MessagePart {
-  when: (message: Message, text: string) => boolean;
+  when: (message: Message, text: string, author: string) => boolean;
   /** Whether the text is only a fallback for clients without this part. */
   hidesText?: (message: Message, text: string) => boolean;
   Component: ComponentType<MessagePartProps>;
@@ -46,8 +46,12 @@ interface RoomPanel {
 
 /** Drawn below the text of a message that is not deleted. */
 export const MESSAGE_PARTS: MessagePart[] = [
+  { when: (_, __, author) => author === ASSISTANT_USER, hidesText: () => true, Component: lazy(() => import('../assistant/PostedAnswer')) },
   { when: (message) => Boolean(message.attachments?.length), hidesText: isFallbackText, Component: Attachments },
-  { when: (message, text) => !message.origin && /https?:\/\//i.test(text), Component: lazy(() => import('../previews/LinkPreviews')) },
+  {
+    when: (message, text, author) => author !== ASSISTANT_USER && !message.origin && /https?:\/\//i.test(text),
+    Component: lazy(() => import('../previews/LinkPreviews')),
+  },
 ];
 
 /** Drawn after the author's name. */

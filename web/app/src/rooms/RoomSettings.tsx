@@ -12,6 +12,7 @@ import { channelName, checkNameIsFree, checkSettings } from '../model/channels';
 import { canAddMembers, canBrowse, canDelete, canManage, withEffectiveRole } from '../model/permissions';
 import { getApp, toast, useApp } from '../model/state';
 import { useEngine } from '../model/use';
+import { AssistantSettings } from '../assistant/AssistantSettings';
 import { RetentionSettings } from '../privacy/RetentionSettings';
 import { ChannelModeration } from '../moderation/ChannelModeration';
 import { t as moderationText } from '../words/features/moderation';
@@ -48,6 +49,7 @@ export function RoomSettings({
     return (
       <>
         <p className="text-sm text-ink-2">{say('about.direct')}</p>
+        <AssistantSettings room={state} />
         <RetentionSettings room={state} />
         <ExportButton room={state} />
       </>
@@ -122,6 +124,7 @@ export function RoomSettings({
           </button>
         )}
       </form>
+      <AssistantSettings room={state} />
       <RetentionSettings room={effective} />
       <ExportButton room={state} />
       <div className="mt-6 divide-y divide-line overflow-hidden rounded-xl border border-line bg-raised">

@@ -2,6 +2,7 @@
 
 import { eventAt, ThreadsApi, type Event } from '@hubbub/sdk';
 import { useEffect, useMemo, useRef, useState, type ReactNode } from 'react';
+import AssistantDock from '../assistant/Dock';
 import { Icon } from '../components/Icon';
 import { useApi } from '../model/api';
 import { useApp } from '../model/state';
@@ -95,6 +96,7 @@ export function ThreadPanel({ view: roomView, root, focus, onClose }: ThreadPane
             </button>
           </header>
           <ThreadMessages view={view} root={root} thread={thread} pages={pages} focus={focus} />
+          <AssistantDock room={id} thread={root} />
           {!state.settings.archived && (
             <label className="flex min-h-9 shrink-0 items-center gap-2 px-5 text-sm text-ink-2 pointer-coarse:min-h-11">
               <input type="checkbox" checked={broadcast} onChange={(event) => setBroadcast(event.target.checked)} />

@@ -1,0 +1,44 @@
+// Loads a room's assistant settings and keeps them current.
+
+import { AssistantApi, SYSTEM_USER, type AssistantInfo, type RoomAssistant, type RoomId } from '@hubbub/sdk';
+import { useEffect, useEffectEvent, useState } from 'react';
+import { useApi } from '../model/api';
+import { useApp } from '../model/state';
+import { useEngine } from '../model/use';
+
+export type Settings = RoomAssistant & Pick<AssistantInfo, 'model'>;
+
+const RETRY_MS = 5_000;
+
+/** Null until loaded, and on a server without an assistant. The last settings stay while the client is offline. */
+export function useAssistant(room: RoomId): [settings: Settings | null, reload: () => void] {
+  const { client } = useEngine();
+  const api = useApi(AssistantApi);
+  const online = useApp((state) => state.greeted && state.connection === 'open');
+  const role = useApp((state) => state.rooms[room]?.state.role);
+  const encryptedSince = useApp((state) => state.rooms[room]?.state.encrypted_since);
+  const [loaded, setLoaded] = useState<{ room: RoomId; settings: Settings | null } | null>(null);
+  const [revision, setRevision] = useState(0);
+  const reload = (): void => setRevision((count) => count + 1);
+  const onOutdated = useEffectEvent(reload);
+
+  useEffect(() => {
+    let current = true;
+    const load = async (): Promise<void> => {
+      const { available, model } = await api.info();
+      const settings = available ? { ...(await api.settings(room)), model } : null;
+      if (current) setLoaded({ room, settings });
+    };
+    if (online) load().catch(() => setTimeout(() => current && onOutdated(), RETRY_MS));
+    return (): void => void (current = false);
+  }, [api, room, online, role, encryptedSince, revision]);
+  useEffect(
+    () =>
+      client.on('said', (event) => {
+        const signal = 'signal' in event ? event.signal : null;
+        if (signal?.user === SYSTEM_USER && signal.kind === 'assistant.settings' && signal.room === room) onOutdated();
+      }),
+    [client, room],
+  );
+  return [loaded?.room === room ? loaded.settings : null, reload];
+}
