@@ -37,6 +37,7 @@ pub fn message_of(event: &Event, edit: Option<&str>) -> Option<CurrentMessage> {
 pub fn edits<'a>(events: impl IntoIterator<Item = &'a Event>) -> HashMap<u64, &'a str> {
     let edits = events.into_iter().filter_map(|event| match &event.body {
         EventBody::Edit { target, text } => Some((*target, text.as_str())),
+        EventBody::EncryptedEdit { target, .. } => Some((*target, schema::ciphertext::PLACEHOLDER)),
         _ => None,
     });
     edits.collect()

@@ -9,6 +9,7 @@ mod cmid;
 pub mod commands;
 mod current;
 pub mod documents;
+pub mod e2ee;
 pub mod engagement;
 mod error;
 pub mod feed;

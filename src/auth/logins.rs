@@ -177,6 +177,9 @@ impl Auth {
                 self.revoke_until(id, until);
             }
             self.tell_revoked(user, id);
+            if let Some(hook) = self.0.on_signed_out.get() {
+                hook(user).await;
+            }
             return Ok(true);
         }
         Err(Error::Again)

@@ -157,6 +157,9 @@ pub struct Origin {
 /// Told when a login must not be served any more; closes its sockets.
 pub type OnRevoked = Box<dyn Fn(UserId, LoginId) + Send + Sync>;
 
+/// Runs on the node that ends one of the user's logins, before the sign-out is acknowledged.
+pub type OnSignedOut = Box<dyn Fn(UserId) -> futures_util::future::BoxFuture<'static, ()> + Send + Sync>;
+
 #[derive(Clone)]
 pub struct Auth(Arc<Inner>);
 
@@ -173,6 +176,7 @@ struct Inner {
     sign_ups: Budget,
     revoked: Mutex<Revoked>,
     on_revoked: OnceLock<OnRevoked>,
+    on_signed_out: OnceLock<OnSignedOut>,
     directory: directory::Directory,
     creations: rows::StripedLock,
     policy: OnceLock<SignInPolicy>,
@@ -206,6 +210,7 @@ impl Auth {
             verified: Verified::new()?,
             revoked: Mutex::default(),
             on_revoked: OnceLock::new(),
+            on_signed_out: OnceLock::new(),
             directory: directory::Directory::default(),
             creations: rows::StripedLock::default(),
             policy: OnceLock::new(),
@@ -223,6 +228,10 @@ impl Auth {
     /// before is not repeated.
     pub fn on_revoked(&self, tell: impl Fn(UserId, LoginId) + Send + Sync + 'static) {
         let _ = self.0.on_revoked.set(Box::new(tell));
+    }
+
+    pub fn on_signed_out(&self, hook: OnSignedOut) {
+        let _ = self.0.on_signed_out.set(hook);
     }
 
     /// Sets the source of the cluster's feature level, once. Without one, every node is assumed to run this release.

@@ -15,6 +15,7 @@ mod directory;
 mod docs;
 mod documents;
 mod done;
+mod e2ee;
 mod files;
 mod guard;
 mod history;
@@ -146,6 +147,7 @@ impl Http {
             .merge(schema::with_notify_routes!(mount))
             .merge(schema::with_calls_routes!(mount))
             .merge(schema::with_privacy_routes!(mount))
+            .merge(schema::with_e2ee_routes!(mount))
             .merge(schema::with_transfer_routes!(mount));
         let guarded = axum::middleware::from_fn_with_state(self.clone(), guard::guard);
         let audited = axum::middleware::from_fn_with_state(self.clone(), moderation::audit::record);

@@ -33,6 +33,10 @@ impl Node {
                 ClientEvent::Unread(e)
             }
             ClientEvent::Delivered(e) if self.services.subscribers.view(e.room).is_some_and(|view| e.seq > view.head) => return,
+            // A client that does not know of encryption sends its drafts. An error would make it send them again.
+            ClientEvent::Draft(e) if self.services.subscribers.view(e.room).is_some_and(|view| view.encrypted_since.is_some()) => {
+                ClientEvent::Draft(client::Draft { text: String::new(), ..e })
+            }
             ClientEvent::Presence(e) => match shed.check(Class::Presence) {
                 Ok(()) => ClientEvent::Presence(e),
                 Err(code) => return self.refuse(connection, e.id, code),

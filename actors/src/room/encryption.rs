@@ -1,6 +1,7 @@
 //! Pure. The rules of end-to-end encrypted rooms.
 
 use schema::ciphertext::{Ciphertext, PAYLOAD_BYTES_MAX};
+use schema::event::Message;
 use schema::{ErrorCode, EventBody, UserId};
 
 use super::state::State;
@@ -28,6 +29,11 @@ pub fn check(state: &State, encrypted: Option<&Ciphertext>) -> Result<(), Refuse
     )?;
     require(*recipients_at <= state.head, "field `encrypted.recipients_at`: exceeds the room's head")?;
     if *recipients_at < state.recipients_changed { Err(STALE) } else { Ok(()) }
+}
+
+/// The server's record of a call holds only what the server knows anyway, so it needs no encryption.
+pub fn is_call_record(sender: UserId, message: &Message) -> bool {
+    sender == UserId::SYSTEM && message.custom.as_ref().is_some_and(|custom| custom.fields().contains_key("call"))
 }
 
 /// A repeated request succeeds with a harmless event, so that a room has one enabling event.

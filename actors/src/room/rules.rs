@@ -151,7 +151,9 @@ impl Request<'_> {
         if message.origin.is_none() || self.state.room_deleted || self.kind()? == RoomKind::Workspace {
             self.allow(Action::Post)?;
         }
-        encryption::check(self.state, message.encrypted.as_deref())?;
+        if !encryption::is_call_record(self.user, &message) {
+            encryption::check(self.state, message.encrypted.as_deref())?;
+        }
         match message.origin {
             None => self.typed_text(&message.text)?,
             // An imported message may have consisted of a file.

@@ -10,6 +10,7 @@ use store::RecordsExt;
 
 use super::SERVER;
 use super::update::update;
+use crate::e2ee::revealed;
 use crate::{Error, Host, derive_cmid, now_ms};
 
 /// Rules can fill only half of a queue, so that users can still report.
@@ -31,9 +32,17 @@ impl Reports {
     }
 
     pub async fn create(&self, user: UserId, request: CreateReport) -> Result<ReportId, Error> {
-        let CreateReport { room, seq, category, escalate } = request;
-        let workspace = self.host.room(room).await?.ok_or(ErrorCode::NotFound)?.settings.workspace;
-        self.file(workspace.filter(|_| !escalate).unwrap_or(SERVER), room, seq, Some(&Reporter { user, category }), &[]).await
+        let CreateReport { room, seq, category, escalate, revealed: text } = request;
+        let view = self.host.room(room).await?.ok_or(ErrorCode::NotFound)?;
+        let text = text.filter(|text| view.encrypted_since.is_some() && !text.is_empty());
+        text.as_deref().map_or(Ok(()), revealed::check)?;
+        let id = self
+            .file(view.settings.workspace.filter(|_| !escalate).unwrap_or(SERVER), room, seq, Some(&Reporter { user, category }), &[])
+            .await?;
+        if let Some(text) = text {
+            revealed::add(&self.host, &self.get(id).await?, user, &text).await?;
+        }
+        Ok(id)
     }
 
     /// Adds to the message's report, and reopens it if it was resolved.
@@ -110,7 +119,8 @@ impl Reports {
         }
         messages.truncate(messages.partition_point(|message| message.seq <= report.seq) + CONTEXT_MESSAGES);
         let first = messages.partition_point(|message| message.seq < report.seq).saturating_sub(CONTEXT_MESSAGES);
-        Ok(ReportContext { report, room_name: view.settings.name.clone(), messages: messages.split_off(first) })
+        let context = ReportContext { report, room_name: view.settings.name.clone(), messages: messages.split_off(first), revealed: false };
+        if view.encrypted_since.is_some() { revealed::restrict(&self.host, context).await } else { Ok(context) }
     }
 
     pub async fn resolve(&self, report: &MessageReport, by: UserId, outcome: ReportOutcome) -> Result<MessageReport, Error> {
@@ -122,6 +132,7 @@ impl Reports {
         };
         let resolved = update(&self.host, MessageReport::key_of(report.id), change).await?;
         self.requeue(report.workspace.unwrap_or(SERVER), report.id).await?;
+        revealed::remove(&self.host, report).await?;
         Ok(resolved)
     }
 

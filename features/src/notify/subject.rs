@@ -2,6 +2,7 @@
 
 use std::collections::HashSet;
 
+use schema::ciphertext::PLACEHOLDER;
 use schema::{EventBody, RoomId, UserId, mention};
 
 use super::decide::Subject;
@@ -21,9 +22,11 @@ impl Notifier {
         let text = message.and_then(|message| match change.map(|change| change.body) {
             None => Some(message.text.clone()),
             Some(EventBody::Edit { text, .. }) => Some(text),
+            Some(EventBody::EncryptedEdit { .. }) => Some(PLACEHOLDER.to_owned()),
             Some(_) => None,
         });
-        let current = text.as_deref().unwrap_or_default();
+        // Keywords must not match the placeholder.
+        let current = text.as_deref().filter(|text| *text != PLACEHOLDER).unwrap_or_default();
         let mentions_channel = mention::mentions_channel(current);
         let subject = Subject {
             room,

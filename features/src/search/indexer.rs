@@ -33,14 +33,15 @@ impl Consumer for Indexer {
     }
 
     fn wants(&self, event: &Event) -> bool {
-        matches!(event.body, EventBody::Message(_) | EventBody::Edit { .. } | EventBody::Delete { .. })
+        matches!(event.body, EventBody::Message(_) | EventBody::Edit { .. } | EventBody::EncryptedEdit { .. } | EventBody::Delete { .. })
     }
 
     async fn handle(&self, room: RoomId, events: &[Arc<Event>]) -> anyhow::Result<()> {
         let mut changes = Vec::with_capacity(events.len());
         for event in events {
             let message = match &event.body {
-                EventBody::Delete { target, .. } => {
+                EventBody::Message(message) if message.encrypted.is_some() => None,
+                EventBody::Delete { target, .. } | EventBody::EncryptedEdit { target, .. } => {
                     changes.push(Change::Delete { room: room.0, seq: *target });
                     continue;
                 }

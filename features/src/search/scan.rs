@@ -48,6 +48,7 @@ async fn scan_room(host: &Host, room: &RoomState, depth: u64, lookup: &Lookup) -
             later_edits.entry(target).or_insert_with(|| text.to_owned());
         }
         let messages = events.iter().filter_map(|event| message_of(event, later_edits.remove(&event.seq).as_deref()));
+        let messages = messages.filter(|message| message.text != schema::ciphertext::PLACEHOLDER);
         found.extend(messages.map(|message| document_of(&message, 0)).filter(lookup.filter()).map(|document| document.position));
         last = from - 1;
     }

@@ -72,6 +72,12 @@ impl BeforeSend {
     pub async fn review(&self, user: UserId, order: Order, act: &Act) -> Verdict {
         let snapshot = self.registry.current();
         let (Some(record), Some(message)) = (&snapshot.before_send, content(act)) else { return Verdict::Allow };
+        // An encrypted room refuses plaintext, which must not reach the hook either.
+        match self.registry.host.is_encrypted(order.room).await {
+            Ok(false) => {}
+            Ok(true) => return Verdict::Allow,
+            Err(error) => return Verdict::Reject(error.into()),
+        }
         let target = if let Act::Edit { target, .. } = act { Some(*target) } else { None };
         let response = self.call(record, user, order, &message, target).await;
         response.and_then(|response| verdict(response, message, target)).unwrap_or_else(|error| {
@@ -111,7 +117,7 @@ impl BeforeSend {
 fn content(act: &Act) -> Option<Message> {
     match act {
         Act::Post { text, reply, origin: None } => Some(Message { text: text.clone(), reply: *reply, ..Message::default() }),
-        Act::PostMessage(message) => Some((**message).clone()),
+        Act::PostMessage(message) if message.encrypted.is_none() => Some((**message).clone()),
         Act::Edit { text, .. } => Some(Message { text: text.clone(), ..Message::default() }),
         _ => None,
     }

@@ -4,6 +4,7 @@ mod assistant;
 mod calls;
 mod context;
 mod documents;
+mod e2ee;
 mod files;
 mod identity;
 mod integration;
@@ -28,6 +29,7 @@ pub async fn start(cx: &mut Wiring<'_>) -> anyhow::Result<()> {
     calls::start(cx)?;
     assistant::start(cx)?;
     documents::start(cx)?;
+    e2ee::start(cx);
     transfer::start(cx)?;
     Box::pin(privacy::start(cx)).await?;
     Ok(())

@@ -31,6 +31,9 @@ pub async fn run(
     http.admit(who.user)?;
     // A bot's response could otherwise speak for a muted user.
     http.service::<Moderation>()?.authorize(who.user, room, Action::Post).await?;
+    if http.view(room).await?.encrypted_since.is_some() {
+        return Err(Problem::new(ErrorCode::Forbidden, "slash commands are off in end-to-end encrypted rooms"));
+    }
     let (RunSlashCommand { command, text, thread }, id) = (body, key.cmid(who.user, room, None));
     let private = |text| Ok(Json(SlashCommandResult { text, seq: None }));
     let (author, text) = match commands.run(&command, Invocation { id, user: who.user, room, thread, text }).await? {

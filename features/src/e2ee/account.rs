@@ -1,0 +1,96 @@
+//! Changes to a user's key account, and their consequences: an event in each encrypted room, and deletion of retired rows.
+
+use bytes::Bytes;
+use schema::client::Act;
+use schema::record::{KeyAccount, KeyLogId, PreKeys};
+use schema::{Cmid, RoomId, UserId};
+use uuid::Uuid;
+
+use super::log::Log;
+use super::{KeyServer, SIGNAL, rows};
+use crate::jobs::{Handler, Job};
+use crate::{Error, now_ms};
+
+/// When a job completes the work of a request that failed or whose node died.
+const RECOVERY_DELAY_MS: u64 = 10_000;
+
+fn empty(user: UserId) -> KeyAccount {
+    KeyAccount { user, ..KeyAccount::default() }
+}
+
+impl KeyServer {
+    pub(super) async fn account(&self, user: UserId) -> Result<KeyAccount, Error> {
+        Ok(rows::load(&self.host, empty(user)).await?.0)
+    }
+
+    /// On success, no encrypted room of the user accepts ciphertext for the previous devices.
+    pub(super) async fn change_account<F>(&self, user: UserId, change: F) -> Result<(), Error>
+    where
+        F: Fn(&mut KeyAccount) -> Result<(), Error>,
+    {
+        let before = self.account(user).await?;
+        let mut after = before.clone();
+        change(&mut after)?;
+        if after != before {
+            self.jobs.schedule(now_ms() + RECOVERY_DELAY_MS, Bytes::copy_from_slice(user.as_bytes())).await?;
+            let revise = |account: &mut KeyAccount| {
+                let (devices, identity) = (account.devices.clone(), account.identity.clone());
+                change(account)?;
+                account.revision += u64::from(devices != account.devices || identity != account.identity);
+                Ok(())
+            };
+            rows::update(&self.host, empty(user), revise).await?;
+            self.host.signal_user(user, SIGNAL, "");
+        }
+        self.settle(user).await
+    }
+
+    async fn settle(&self, user: UserId) -> Result<(), Error> {
+        let KeyAccount { revision, announced, retired, .. } = self.account(user).await?;
+        if announced < revision {
+            let rooms = self.host.joined_rooms(user).await?;
+            let calls: Vec<_> = rooms.into_iter().map(|room| self.announce(user, room)).collect();
+            rows::in_batches(calls).await?;
+        }
+        for id in &retired {
+            self.delete_rows(user, *id).await?;
+        }
+        let finish = |account: &mut KeyAccount| {
+            account.announced = account.announced.max(revision).min(account.revision);
+            account.retired.retain(|id| !retired.contains(id));
+            Ok(())
+        };
+        rows::update(&self.host, empty(user), finish).await
+    }
+
+    async fn announce(&self, user: UserId, room: RoomId) -> Result<(), Error> {
+        if !self.host.is_encrypted(room).await? {
+            return Ok(());
+        }
+        // A repeated announcement is harmless, so the id need not be stable.
+        let cmid = Cmid(Uuid::new_v8(Uuid::new_v4().into_bytes()));
+        match self.host.submit(UserId::SYSTEM, room, cmid, Act::AnnounceDevices { user }).await {
+            Err(rejected) if rejected.0.code.is_temporary() => Err(rejected.into()),
+            _ => Ok(()),
+        }
+    }
+
+    pub(super) async fn delete_rows(&self, user: UserId, id: KeyLogId) -> Result<(), Error> {
+        if let KeyLogId::Inbox(device) = id {
+            self.host.records().delete(PreKeys::key_of(user, device)).await?;
+        }
+        self.log(user, id).delete().await
+    }
+
+    pub(super) fn log(&self, user: UserId, id: KeyLogId) -> Log<'_> {
+        Log { host: &self.host, user, id }
+    }
+}
+
+impl Handler for KeyServer {
+    async fn run(&self, job: &Job) -> anyhow::Result<()> {
+        let user = UserId(Uuid::from_slice(&job.payload)?);
+        self.live_account(user).await?;
+        Ok(self.settle(user).await?)
+    }
+}

@@ -1,0 +1,97 @@
+//! Registration and removal of encryption devices. Each lives as long as the login that registered it.
+
+use schema::record::{KeyAccount, KeyDevice, KeyLogId, Login};
+use schema::{DeviceId, ErrorCode, LoginId, UserId};
+use store::Range;
+use store::records::decode;
+
+use super::{KeyServer, OwnDevice, signed};
+use crate::{Error, now_ms};
+
+const DEVICES_MAX: usize = 100;
+/// A client without persistent storage registers a device at each start. Beyond this, the login's oldest device is removed.
+const DEVICES_PER_LOGIN_MAX: usize = 20;
+
+impl KeyServer {
+    pub async fn register(&self, own: OwnDevice, keys: String) -> Result<(), Error> {
+        signed::check("keys", &keys)?;
+        self.live_account(own.user).await?;
+        self.change_account(own.user, |account| add(account, own, &keys)).await
+    }
+
+    pub async fn remove_device(&self, user: UserId, device: DeviceId) -> Result<(), Error> {
+        let change = |account: &mut KeyAccount| {
+            retire(account, |each| each.id == device);
+            Ok(())
+        };
+        self.change_account(user, change).await
+    }
+
+    /// Removes the devices of ended logins. A sign-out must succeed regardless, so a failure is left to the job or the next query.
+    pub async fn signed_out(&self, user: UserId) {
+        if self.host.is_upgraded()
+            && let Err(error) = self.live_account(user).await
+        {
+            tracing::warn!(%user, %error, "removal of a signed-out encryption device is delayed");
+        }
+    }
+
+    /// The account, after the devices of revoked and expired logins are removed.
+    pub(super) async fn live_account(&self, user: UserId) -> Result<KeyAccount, Error> {
+        let account = self.account(user).await?;
+        let ended = self.ended_logins(&account).await?;
+        if ended.is_empty() {
+            return Ok(account);
+        }
+        let change = |account: &mut KeyAccount| {
+            retire(account, |device| ended.contains(&device.login));
+            Ok(())
+        };
+        self.change_account(user, change).await?;
+        self.account(user).await
+    }
+
+    async fn ended_logins(&self, account: &KeyAccount) -> Result<Vec<LoginId>, Error> {
+        let mut logins: Vec<LoginId> = account.devices.iter().map(|device| device.login).collect();
+        if logins.is_empty() {
+            return Ok(logins);
+        }
+        let ranges: Vec<Range> = logins.iter().map(|login| Range::one(Login::key_of(account.user, *login))).collect();
+        for row in self.host.records().scan_all(ranges).await?.concat() {
+            let login: Login = decode(&row)?;
+            logins.retain(|id| *id != login.id || login.revoked || login.expires_at < now_ms());
+        }
+        Ok(logins)
+    }
+
+    pub(super) async fn check_registered(&self, own: OwnDevice) -> Result<(), Error> {
+        let is_registered = self.account(own.user).await?.devices.iter().any(|device| device.id == own.device && device.login == own.login);
+        if is_registered {
+            Ok(())
+        } else {
+            Err(Error::new(ErrorCode::NotFound, "this login has not registered the device; publish its keys"))
+        }
+    }
+}
+
+fn add(account: &mut KeyAccount, own: OwnDevice, keys: &str) -> Result<(), Error> {
+    if let Some(known) = account.devices.iter_mut().find(|device| device.id == own.device) {
+        known.keys = signed::merge(&known.keys, keys)?;
+        known.login = own.login;
+        return Ok(());
+    }
+    let siblings: Vec<DeviceId> = account.devices.iter().filter(|device| device.login == own.login).map(|device| device.id).collect();
+    if siblings.len() >= DEVICES_PER_LOGIN_MAX {
+        retire(account, |device| device.id == siblings[0]);
+    }
+    if account.devices.len() >= DEVICES_MAX {
+        return Err(Error::new(ErrorCode::QuotaExceeded, format!("an account has at most {DEVICES_MAX} encryption devices; sign one out")));
+    }
+    account.retired.retain(|id| *id != KeyLogId::Inbox(own.device));
+    account.devices.push(KeyDevice { id: own.device, login: own.login, keys: keys.to_owned() });
+    Ok(())
+}
+
+fn retire(account: &mut KeyAccount, is_removed: impl Fn(&KeyDevice) -> bool) {
+    account.retired.extend(account.devices.extract_if(.., |device| is_removed(device)).map(|device| KeyLogId::Inbox(device.id)));
+}

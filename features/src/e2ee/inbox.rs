@@ -1,0 +1,48 @@
+//! The to-device inbox, which carries room keys and verification messages.
+
+use schema::UserId;
+use schema::record::KeyLogId;
+use schema::rest::{DeviceAddress, DeviceInbox, DeviceMessage, SendToDevices, SentToDevices};
+
+use super::log::{Quota, check_entry};
+use super::{ADDRESSES_MAX, KeyServer, OwnDevice, SIGNAL, check_count, rows};
+use crate::Error;
+
+/// One sender cannot fill an inbox and so keep out the keys of others.
+const QUOTA: Quota = Quota { total: 32 << 20, per_sender: 4 << 20 };
+
+impl KeyServer {
+    pub async fn send(&self, caller: UserId, request: SendToDevices) -> Result<SentToDevices, Error> {
+        let SendToDevices { id, room, messages } = request;
+        check_count("messages", messages.len(), ADDRESSES_MAX)?;
+        messages.iter().try_for_each(|message| check_entry(&id, &message.data))?;
+        let addresses: Vec<DeviceAddress> = messages.iter().map(|message| message.to.clone()).collect();
+        let reachable = self.reachable(caller, room, &addresses).await?;
+        let (known, unknown): (Vec<_>, Vec<_>) =
+            messages.into_iter().partition(|message| reachable.contains(&(message.to.user, message.to.device)));
+        let calls: Vec<_> = known.into_iter().map(|message| self.deliver(caller, &id, message)).collect();
+        let full = rows::in_batches(calls).await?.into_iter().flatten().collect();
+        Ok(SentToDevices { unknown: unknown.into_iter().map(|message| message.to).collect(), full })
+    }
+
+    /// Returns the address if its inbox is full.
+    async fn deliver(&self, sender: UserId, request: &str, message: DeviceMessage) -> Result<Option<DeviceAddress>, Error> {
+        let DeviceMessage { to, data } = message;
+        if !self.log(to.user, KeyLogId::Inbox(to.device)).append(sender, request, &data, QUOTA).await? {
+            return Ok(Some(to));
+        }
+        self.host.signal_user(to.user, SIGNAL, to.device.to_string());
+        Ok(None)
+    }
+
+    pub async fn inbox(&self, own: OwnDevice) -> Result<DeviceInbox, Error> {
+        self.check_registered(own).await?;
+        let (messages, more) = self.log(own.user, KeyLogId::Inbox(own.device)).read(0).await?;
+        Ok(DeviceInbox { messages, more, counts: self.pre_key_counts(own).await? })
+    }
+
+    pub async fn acknowledge(&self, own: OwnDevice, seq: u64) -> Result<(), Error> {
+        self.check_registered(own).await?;
+        self.log(own.user, KeyLogId::Inbox(own.device)).acknowledge(seq).await
+    }
+}

@@ -1,0 +1,150 @@
+//! A durable, ordered log for inboxes and key backups.
+//!
+//! One conditional write to the head row appends an entry. A full tail first moves to a segment with a partition of its own, so
+//! no read crosses tombstones. A segment is named by its last seq, so concurrent writers store the same entries under it.
+
+use std::collections::BTreeMap;
+
+use schema::UserId;
+use schema::record::{KeyLog, KeyLogId, KeyLogSegment};
+use schema::rest::KeyLogEntry;
+use store::{Expect, Put, RecordsExt};
+
+use super::{check_bytes, rows};
+use crate::{Error, Host};
+
+const ENTRY_BYTES_MAX: usize = 32 << 10;
+/// The least that an entry counts for, which bounds the number of entries and the size of the index.
+const ENTRY_BYTES_MIN: usize = 1 << 10;
+const SEGMENT_BYTES: usize = 32 << 10;
+const PAGE_SEGMENTS: usize = 4;
+const REQUEST_ID_BYTES_MAX: usize = 64;
+const REQUESTS_REMEMBERED: usize = 32;
+
+/// In bytes.
+#[derive(Clone, Copy)]
+pub struct Quota {
+    pub total: usize,
+    pub per_sender: usize,
+}
+
+#[derive(Clone, Copy)]
+pub struct Log<'a> {
+    pub host: &'a Host,
+    pub user: UserId,
+    pub id: KeyLogId,
+}
+
+pub fn check_entry(request: &str, data: &str) -> Result<(), Error> {
+    check_bytes("id", request, REQUEST_ID_BYTES_MAX)?;
+    check_bytes("data", data, ENTRY_BYTES_MAX)
+}
+
+impl Log<'_> {
+    /// Returns `false` if the entry exceeds the quota.
+    pub async fn append(self, sender: UserId, request: &str, data: &str, quota: Quota) -> Result<bool, Error> {
+        let request = (sender, request.to_owned());
+        for _ in 0..rows::ATTEMPTS {
+            let (mut head, expect) = rows::load(self.host, self.empty()).await?;
+            if head.requests.contains(&request) {
+                return Ok(true);
+            }
+            if !fits(&head, sender, weight(data), quota) {
+                return Ok(false);
+            }
+            if let Some(segment) = split_full_tail(&mut head) {
+                self.host.records().store(&segment, Expect::Any).await?;
+            }
+            head.last += 1;
+            head.tail.push(KeyLogEntry { seq: head.last, sender, data: data.to_owned() });
+            head.requests.push(request.clone());
+            rows::keep_last(&mut head.requests, REQUESTS_REMEMBERED);
+            if let Put::Done { .. } = self.host.records().store(&head, expect).await? {
+                return Ok(true);
+            }
+        }
+        Err(rows::contended())
+    }
+
+    /// A page of the unacknowledged entries after the seq, and whether more follow.
+    pub async fn read(self, after: u64) -> Result<(Vec<KeyLogEntry>, bool), Error> {
+        let (head, _) = rows::load(self.host, self.empty()).await?;
+        let (after, mut entries, mut segments) = (after.max(head.acknowledged), Vec::new(), 0);
+        for (last, _) in head.segments {
+            if last <= after {
+                continue;
+            }
+            // A segment is missing only if its acknowledgement has begun.
+            let Some((segment, _)) = self.host.records().fetch::<KeyLogSegment>(KeyLogSegment::key_of(self.user, self.id, last)).await?
+            else {
+                continue;
+            };
+            entries.extend(segment.entries.into_iter().filter(|entry| entry.seq > after));
+            segments += 1;
+            if segments == PAGE_SEGMENTS {
+                return Ok((entries, true));
+            }
+        }
+        entries.extend(head.tail.into_iter().filter(|entry| entry.seq > after));
+        Ok((entries, false))
+    }
+
+    /// Deletes the entries up to and including the seq.
+    pub async fn acknowledge(self, seq: u64) -> Result<(), Error> {
+        let deleted = self.delete_segments(seq).await?;
+        let change = |head: &mut KeyLog| {
+            head.acknowledged = head.acknowledged.max(seq.min(head.last));
+            head.segments.retain(|(last, _)| *last > deleted);
+            head.tail.retain(|entry| entry.seq > seq);
+            Ok(())
+        };
+        rows::update(self.host, self.empty(), change).await
+    }
+
+    pub async fn delete(self) -> Result<(), Error> {
+        self.delete_segments(u64::MAX).await?;
+        Ok(self.host.records().delete(KeyLog::key_of(self.user, self.id)).await?)
+    }
+
+    /// Returns the last seq of the last deleted segment.
+    async fn delete_segments(self, up_to: u64) -> Result<u64, Error> {
+        let (head, _) = rows::load(self.host, self.empty()).await?;
+        let calls: Vec<_> = head.segments.iter().filter(|(last, _)| *last <= up_to).map(|(last, _)| self.delete_segment(*last)).collect();
+        Ok(rows::in_batches(calls).await?.pop().unwrap_or(0))
+    }
+
+    async fn delete_segment(self, last: u64) -> Result<u64, Error> {
+        self.host.records().delete(KeyLogSegment::key_of(self.user, self.id, last)).await?;
+        Ok(last)
+    }
+
+    fn empty(self) -> KeyLog {
+        KeyLog::new(self.user, self.id)
+    }
+}
+
+fn weight(data: &str) -> usize {
+    data.len().max(ENTRY_BYTES_MIN)
+}
+
+fn fits(head: &KeyLog, sender: UserId, bytes: usize, quota: Quota) -> bool {
+    let older = head.segments.iter().flat_map(|(_, senders)| senders).map(|(user, used)| (*user, *used as usize));
+    let (mut total, mut own) = (bytes, bytes);
+    for (user, used) in older.chain(head.tail.iter().map(|entry| (entry.sender, weight(&entry.data)))) {
+        total += used;
+        own += if user == sender { used } else { 0 };
+    }
+    total <= quota.total && own <= quota.per_sender
+}
+
+fn split_full_tail(head: &mut KeyLog) -> Option<KeyLogSegment> {
+    if head.tail.iter().map(|entry| weight(&entry.data)).sum::<usize>() < SEGMENT_BYTES {
+        return None;
+    }
+    let mut senders = BTreeMap::<UserId, u32>::new();
+    for entry in &head.tail {
+        *senders.entry(entry.sender).or_default() += weight(&entry.data) as u32;
+    }
+    head.segments.push((head.last, senders.into_iter().collect()));
+    Some(KeyLogSegment { user: head.user, id: head.id, last: head.last, entries: std::mem::take(&mut head.tail) })
+}

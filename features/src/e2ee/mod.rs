@@ -1,0 +1,57 @@
+//! Key distribution for end-to-end encrypted rooms. The server stores and forwards; clients do all cryptography.
+//!
+//! Every write is conditional, so any node can serve any request.
+
+mod account;
+mod backup;
+mod devices;
+mod identity;
+mod inbox;
+mod log;
+mod personal;
+mod pre_keys;
+mod recipients;
+pub(crate) mod revealed;
+mod rows;
+mod signed;
+
+use schema::{DeviceId, ErrorCode, LoginId, UserId};
+use tokio::task::JoinSet;
+
+use crate::{Error, Host, jobs};
+
+/// Tells a user's connections to synchronise. The data is the id of the device concerned, or empty for all.
+const SIGNAL: &str = "keys";
+/// Per claim or send.
+const ADDRESSES_MAX: usize = 250;
+
+#[derive(Clone)]
+pub struct KeyServer {
+    host: Host,
+    jobs: jobs::Queue,
+}
+
+/// A device as its own client addresses it.
+#[derive(Clone, Copy)]
+pub struct OwnDevice {
+    pub user: UserId,
+    pub login: LoginId,
+    pub device: DeviceId,
+}
+
+impl KeyServer {
+    pub fn start(host: Host, tasks: &mut JoinSet<()>) -> Self {
+        let server = Self { jobs: jobs::Queue::new(host.clone(), "keys"), host };
+        tasks.spawn(jobs::run(server.jobs.clone(), server.clone()));
+        server
+    }
+}
+
+fn check_bytes(field: &str, value: &str, max: usize) -> Result<(), Error> {
+    let code = if value.is_empty() { ErrorCode::BadRequest } else { ErrorCode::TooLong };
+    if (1..=max).contains(&value.len()) { Ok(()) } else { Err(Error::new(code, format!("`{field}` must have 1 to {max} bytes"))) }
+}
+
+fn check_count(field: &str, count: usize, max: usize) -> Result<(), Error> {
+    if count <= max { Ok(()) } else { Err(Error::new(ErrorCode::TooLong, format!("`{field}` must have at most {max} entries"))) }
+}

@@ -1,0 +1,56 @@
+//! The caller's encrypted key backup.
+
+use axum::Json;
+use axum::extract::State;
+use axum::http::StatusCode;
+use features::e2ee::KeyServer;
+use schema::rest::{AppendKeyBackup, CreateKeyBackup, CurrentKeyBackup, KeyBackup, KeyBackupPage};
+use serde::Deserialize;
+
+use crate::http::request::{Asked, At, Body, Caller};
+use crate::http::service::Service;
+use crate::http::{Http, Problem};
+
+#[derive(Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Position {
+    after: u64,
+}
+
+pub async fn show(Caller(who): Caller, Service(keys): Service<KeyServer>) -> Result<Json<CurrentKeyBackup>, Problem> {
+    Ok(Json(CurrentKeyBackup { backup: keys.backup(who.user).await? }))
+}
+
+pub async fn create(
+    State(http): State<Http>,
+    Caller(who): Caller,
+    Service(keys): Service<KeyServer>,
+    Body(body): Body<CreateKeyBackup>,
+) -> Result<Json<KeyBackup>, Problem> {
+    http.admit(who.user)?;
+    Ok(Json(keys.create_backup(who.user, body).await?))
+}
+
+pub async fn delete(Caller(who): Caller, Service(keys): Service<KeyServer>) -> Result<StatusCode, Problem> {
+    keys.delete_backup(who.user).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+pub async fn append(
+    Caller(who): Caller,
+    Service(keys): Service<KeyServer>,
+    At(version): At<u64>,
+    Body(body): Body<AppendKeyBackup>,
+) -> Result<StatusCode, Problem> {
+    keys.append_backup(who.user, version, body).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+pub async fn read(
+    Caller(who): Caller,
+    Service(keys): Service<KeyServer>,
+    At(version): At<u64>,
+    Asked(position): Asked<Position>,
+) -> Result<Json<KeyBackupPage>, Problem> {
+    Ok(Json(keys.read_backup(who.user, version, position.after).await?))
+}

@@ -1,0 +1,57 @@
+//! The caller's own devices: their keys and inboxes.
+
+use axum::Json;
+use axum::extract::State;
+use axum::http::StatusCode;
+use features::e2ee::{KeyServer, OwnDevice};
+use schema::DeviceId;
+use schema::rest::{AcknowledgeInbox, DeviceInbox, PreKeyCounts, RegisterKeyDevice, UploadPreKeys};
+
+use crate::auth::Identity;
+use crate::http::request::{At, Body, Caller};
+use crate::http::service::Service;
+use crate::http::{Http, Problem};
+
+fn own(who: Identity, device: DeviceId) -> OwnDevice {
+    OwnDevice { user: who.user, login: who.login, device }
+}
+
+pub async fn register(
+    State(http): State<Http>,
+    Caller(who): Caller,
+    Service(keys): Service<KeyServer>,
+    At(device): At<DeviceId>,
+    Body(body): Body<RegisterKeyDevice>,
+) -> Result<StatusCode, Problem> {
+    http.admit(who.user)?;
+    keys.register(own(who, device), body.keys).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+pub async fn remove(Caller(who): Caller, Service(keys): Service<KeyServer>, At(device): At<DeviceId>) -> Result<StatusCode, Problem> {
+    keys.remove_device(who.user, device).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+pub async fn upload(
+    Caller(who): Caller,
+    Service(keys): Service<KeyServer>,
+    At(device): At<DeviceId>,
+    Body(body): Body<UploadPreKeys>,
+) -> Result<Json<PreKeyCounts>, Problem> {
+    Ok(Json(keys.upload_pre_keys(own(who, device), body).await?))
+}
+
+pub async fn inbox(Caller(who): Caller, Service(keys): Service<KeyServer>, At(device): At<DeviceId>) -> Result<Json<DeviceInbox>, Problem> {
+    Ok(Json(keys.inbox(own(who, device)).await?))
+}
+
+pub async fn acknowledge(
+    Caller(who): Caller,
+    Service(keys): Service<KeyServer>,
+    At(device): At<DeviceId>,
+    Body(body): Body<AcknowledgeInbox>,
+) -> Result<StatusCode, Problem> {
+    keys.acknowledge(own(who, device), body.seq).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
