@@ -2,7 +2,7 @@
 
 use schema::authz::Action;
 use schema::record::Disabled;
-use schema::rest::{CallKind, SanctionKind};
+use schema::rest::CallKind;
 use schema::{ErrorCode, RoomId, UserId};
 
 use super::Calls;
@@ -17,35 +17,17 @@ impl Calls {
 
     /// Applies at joining and throughout the call.
     pub(super) async fn check_access(&self, user: UserId, room: RoomId, kind: CallKind, seat: Seat) -> Result<(), Error> {
-        self.host.authorize(user, room, Action::Post).await?;
-        // Presenting addresses the whole room, as `@channel` does.
-        if kind == CallKind::Stream && seat != Seat::Viewer {
-            self.host.authorize(user, room, Action::MentionAll).await?;
-        }
         if self.host.records().get(Disabled::key_of(user)).await?.is_some() {
             return Err(forbidden("this account is disabled"));
         }
-        let status = self.moderation.settings.posting_status(room, user).await?;
-        match status.sanction {
-            Some(sanction) if sanction.kind == SanctionKind::Ban => Err(forbidden("you are banned")),
-            _ if seat == Seat::Viewer => Ok(()),
-            Some(_) => Err(forbidden("you are timed out")),
-            None if status.limits.announcement_only && !status.exempt => Err(forbidden("only moderators can post in this channel")),
-            None => self.check_blocks(user, room).await,
+        if seat == Seat::Viewer {
+            return Ok(self.host.authorize(user, room, Action::Read).await?);
         }
-    }
-
-    /// A block closes a direct room in both directions.
-    async fn check_blocks(&self, user: UserId, room: RoomId) -> Result<(), Error> {
-        let Some((first, second)) = self.view(room).await?.pair else { return Ok(()) };
-        let other = if first == user { second } else { first };
-        if self.moderation.blocks.has_blocked(user, other).await? {
-            return Err(forbidden("you have blocked this user"));
+        // Presenting addresses the whole room, as `@channel` does.
+        if kind == CallKind::Stream {
+            self.host.authorize(user, room, Action::MentionAll).await?;
         }
-        if self.moderation.blocks.has_blocked(other, user).await? {
-            return Err(forbidden("this user does not accept your calls"));
-        }
-        Ok(())
+        self.moderation.authorize(user, room, Action::Post).await
     }
 }
 
