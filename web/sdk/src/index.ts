@@ -10,6 +10,7 @@ export { RequestError } from './codes';
 export { LIMITS } from './generated/types';
 export { Connection, type ConnectionState } from './connection';
 export { FilesApi } from './files';
+export { FolderApi, type PutFileOptions } from './folder';
 export type { UploadOptions } from './upload';
 export { ManagementApi, PublicApi } from './management';
 export { PreviewsApi } from './previews';

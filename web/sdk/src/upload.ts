@@ -14,6 +14,8 @@ export interface UploadOptions {
   onProgress?: (bytes: number, id: FileId) => void;
   /** Continues an earlier upload of the same content. */
   resume?: FileId;
+  /** Stores the content unchanged and without previews, for the room's folder. */
+  exact?: boolean;
 }
 
 type BinaryRequest = Omit<RequestInit, 'headers'> & { headers?: Record<string, string>; timeoutMs?: number };
@@ -50,14 +52,14 @@ export async function uploadResumably(
   content: Blob & { name?: string },
   options: UploadOptions,
 ): Promise<FileId> {
-  const { name = content.name ?? 'file', signal, onProgress } = options;
+  const { name = content.name ?? 'file', signal, onProgress, exact = false } = options;
   const tus = async (method: string, path: string, headers: Record<string, string> = {}, body?: ArrayBuffer): Promise<Headers> =>
     (await binaryRequest(auth, `/v1/uploads${path}`, { method, headers: { ...headers, 'tus-resumable': '1.0.0' }, body, signal })).headers;
   let [id, offset, chunkBytes, failures] = [options.resume, null as number | null, CHUNK_BYTES_MIN, 0];
   while (!id || offset !== content.size) {
     try {
       if (!id) {
-        const metadata = `room ${base64(room)},filename ${base64(name)},filetype ${base64(content.type)}`;
+        const metadata = `room ${base64(room)},filename ${base64(name)},filetype ${base64(content.type)},exact ${base64(String(exact))}`;
         const created = await tus('POST', '', { 'upload-length': String(content.size), 'upload-metadata': metadata });
         [id, offset] = [required(created, 'location').replace(/^.*\//, ''), 0];
       } else if (offset === null) {

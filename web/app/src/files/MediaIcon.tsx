@@ -4,6 +4,7 @@ import type { ReactNode } from 'react';
 
 const PATHS = {
   download: 'M12 4v11M7 10l5 5 5-5M5 20h14',
+  folder: 'M3 7a2 2 0 0 1 2-2h4l2 3h8a2 2 0 0 1 2 2v7a2 2 0 0 1-2 2H5a2 2 0 0 1-2-2Z',
   microphone: 'M9 6a3 3 0 0 1 6 0v5a3 3 0 0 1-6 0ZM6 11a6 6 0 0 0 12 0M12 17v4',
   play: 'M8 5v14l11-7Z',
   pause: 'M9 5v14M15 5v14',
