@@ -1,6 +1,7 @@
 //! Registration and removal of encryption devices. Each lives as long as the login that registered it.
 
 use schema::record::{KeyAccount, KeyDevice, KeyLogId, Login};
+use schema::rest::RegisterKeyDevice;
 use schema::{DeviceId, ErrorCode, LoginId, UserId};
 use store::Range;
 use store::records::decode;
@@ -13,9 +14,12 @@ const DEVICES_MAX: usize = 100;
 const DEVICES_PER_LOGIN_MAX: usize = 20;
 
 impl KeyServer {
-    pub async fn register(&self, own: OwnDevice, keys: String) -> Result<(), Error> {
+    pub async fn register(&self, own: OwnDevice, request: RegisterKeyDevice) -> Result<(), Error> {
+        let RegisterKeyDevice { keys, pre_keys } = request;
         signed::check("keys", &keys)?;
-        self.live_account(own.user).await?;
+        // A trial run, so that a refused device leaves no keys behind.
+        add(&mut self.live_account(own.user).await?, own, &keys)?;
+        self.store_pre_keys(own, pre_keys).await?;
         self.change_account(own.user, |account| add(account, own, &keys)).await
     }
 

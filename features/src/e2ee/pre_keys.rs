@@ -13,11 +13,15 @@ const KEY_BYTES_MAX: usize = 512;
 
 impl KeyServer {
     pub async fn upload_pre_keys(&self, own: OwnDevice, request: UploadPreKeys) -> Result<PreKeyCounts, Error> {
+        self.check_registered(own).await?;
+        self.store_pre_keys(own, request).await
+    }
+
+    pub(super) async fn store_pre_keys(&self, own: OwnDevice, request: UploadPreKeys) -> Result<PreKeyCounts, Error> {
         for PreKey { id, key } in request.keys.iter().chain(&request.fallback) {
             check_bytes("id", id, ID_BYTES_MAX)?;
             check_bytes("key", key, KEY_BYTES_MAX)?;
         }
-        self.check_registered(own).await?;
         rows::update(&self.host, empty(own.user, own.device), |stored| add(stored, &request)).await
     }
 

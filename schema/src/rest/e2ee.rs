@@ -9,6 +9,8 @@ asked! {
     RegisterKeyDevice {
         /// The signed device keys.
         keys: String,
+        /// Stored first, so that a sender who sees the device can start a session with it.
+        pre_keys: UploadPreKeys,
     }
     /// `POST /v1/keys/devices/{device}/one-time-keys`
     UploadPreKeys {
@@ -72,7 +74,7 @@ asked! {
     }
     /// `PUT /v1/keys/backup`
     CreateKeyBackup {
-        /// The signed public key of the backup.
+        /// Public parameters of the backup, such as its algorithm.
         auth_data: String,
         /// The private cross-signing keys, encrypted.
         secrets: String,

@@ -24,7 +24,7 @@ pub async fn register(
     Body(body): Body<RegisterKeyDevice>,
 ) -> Result<StatusCode, Problem> {
     http.admit(who.user)?;
-    keys.register(own(who, device), body.keys).await?;
+    keys.register(own(who, device), body).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
