@@ -15,7 +15,7 @@ import { fitHello, gapsOf } from './resume';
 import { Rooms } from './rooms';
 import { SharedLink, type Channel } from './shared';
 import type { Ticker } from './ticker';
-import type { Act, Done, Hello, OutgoingMessage, Ready, Resume, RoomId, RoomKind, RoomSettings, ServerEvent, Status, UserId } from './types';
+import type { Act, Done, Hello, Order, OutgoingMessage, Ready, Resume, RoomId, RoomKind, RoomSettings, ServerEvent, Status, UserId } from './types';
 
 export interface ClientOptions extends Omit<AuthOptions, 'addresses'> {
   /** `http://…`; of several nodes a list: any of them will do. */
@@ -34,6 +34,9 @@ export interface ClientOptions extends Omit<AuthOptions, 'addresses'> {
 
 /** Only `base` is required. Without a `device`, all of a user's `getToken` clients count as one device. */
 export type ClientInit = Pick<ClientOptions, 'base'> & Partial<ClientOptions>;
+
+/** Encrypts a post or an edit, and sends it. */
+export type Encryptor = (order: Omit<Order, 'id'>, act: Extract<Act, { post: unknown } | { edit: unknown }>) => Promise<Done>;
 
 export interface ClientEvents {
   ready: Ready;
@@ -62,6 +65,7 @@ export class Client extends Emitter<ClientEvents> {
   private deliveredTimer: ReturnType<typeof setTimeout> | null = null;
   private typedAt = new Map<RoomId, number>();
   private chosen: Status | null = null;
+  private encryptor: Encryptor | null = null;
 
   constructor(options: ClientInit) {
     super();
@@ -90,7 +94,8 @@ export class Client extends Emitter<ClientEvents> {
     });
     this.outbox = new Outbox({
       store: options.outbox ?? new MemoryOutbox(),
-      send: (order, act) => this.connection.ordered(order, act),
+      send: (order, act, encrypt) => this.submit(order, act, encrypt),
+      isEncrypted: (room) => this.rooms.encrypted.has(room),
       headOf: (room) => this.headOf(room),
     });
     // What was missed may come as a page: an event with our cmid is the answer there too.
@@ -139,7 +144,27 @@ export class Client extends Emitter<ClientEvents> {
   /** An ordered request that a person waits for: tried again, verbatim, while that can help. Not kept over a reload. */
   now(room: RoomId, act: Act): Promise<Done> {
     const order = { room, cmid: uuidv7(), after: this.headOf(room) };
-    return this.patient(() => this.connection.ordered(order, act));
+    return this.patient(() => this.submit(order, act));
+  }
+
+  /** Called by `@hubbub/sdk/e2ee`. Without an encryptor, posts and edits in encrypted rooms wait in the outbox. */
+  setEncryptor(encryptor: Encryptor | null): void {
+    this.encryptor = encryptor;
+    this.outbox.setOnline(this.connection.state === 'open');
+  }
+
+  private async submit(order: Omit<Order, 'id'>, act: Act, encrypt = false): Promise<Done> {
+    if (!('post' in act || 'edit' in act)) return this.connection.ordered(order, act);
+    if (!encrypt && !this.rooms.encrypted.has(order.room)) {
+      try {
+        return await this.connection.ordered(order, act);
+      } catch (error) {
+        // Encryption may have been turned on while the request was in flight.
+        if (!this.rooms.encrypted.has(order.room)) throw error;
+      }
+    }
+    if (!this.encryptor) throw new RequestError('busy', 'this room is encrypted; open @hubbub/sdk/e2ee to send');
+    return this.encryptor(order, act);
   }
 
   /** Sends a request to one of the room's services. It is not retried, and concurrent requests can run in any order. */
@@ -177,7 +202,8 @@ export class Client extends Emitter<ClientEvents> {
   /** Says whether the node has it; if not, it is the caller's to say again. */
   async draft(room: RoomId, text: string): Promise<boolean> {
     try {
-      await this.connection.request('draft', { room, text });
+      // In an encrypted room a draft stays on this device. Clearing still removes one from before encryption.
+      if (!text || !this.rooms.encrypted.has(room)) await this.connection.request('draft', { room, text });
     } catch {
       return false;
     }

@@ -7,7 +7,19 @@ export const SYSTEM_USER: UserId = 'ffffffff-ffff-ffff-ffff-ffffffffffff';
 /** The bot account of the AI assistant. */
 export const ASSISTANT_USER: UserId = 'aaaaaaaa-aaaa-8aaa-aaaa-aaaaaaaaaaaa';
 
-const KINDS = ['created', 'message', 'edit', 'delete', 'react', 'pin', 'member', 'settings'];
+const KINDS = [
+  'created',
+  'message',
+  'edit',
+  'delete',
+  'react',
+  'pin',
+  'member',
+  'settings',
+  'encryption_enabled',
+  'devices_changed',
+  'encrypted_edit',
+];
 
 export const isKnownKind = ({ body }: Event): boolean =>
   typeof body === 'string' ? body === 'erased' : KINDS.some((kind) => kind in body);

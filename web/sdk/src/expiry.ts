@@ -12,7 +12,9 @@ export function eraseRemoved(log: RoomLog, events: readonly Event[]): RoomLog {
     events.flatMap(({ user, body }) => (user === SYSTEM_USER && typeof body !== 'string' && 'delete' in body ? body.delete.target : [])),
   );
   if (targets.size === 0) return log;
-  const isRemoved = ({ seq, body }: Event): boolean => typeof body !== 'string' && targets.has('edit' in body ? body.edit.target : seq);
+  const isRemoved = ({ seq, body }: Event): boolean =>
+    typeof body !== 'string' &&
+    targets.has('edit' in body ? body.edit.target : 'encrypted_edit' in body ? body.encrypted_edit.target : seq);
   const erase = (event: Event): Event => (isRemoved(event) ? { ...event, body: 'erased' } : event);
   const marks = new Map(log.marks);
   for (const target of targets) marks.set(target, { ...NO_MARKS, deleted: marks.get(target)?.deleted ?? null });

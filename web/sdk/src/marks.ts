@@ -3,7 +3,8 @@
 
 import type { Event, UserId } from './types';
 
-export interface Edit { seq: number; at: number; text: string }
+/** An encrypted edit has an empty `text`, and the `event` to decrypt. */
+export interface Edit { seq: number; at: number; text: string; event?: Event }
 export interface Marks {
   /** Rising seq; the last one is what the message says now. May lack early ones: a page tells only the last. */
   readonly edits: readonly Edit[];
@@ -20,6 +21,7 @@ export function targetOf(event: Event): number | null {
   const body = event.body;
   if (typeof body === 'string') return null;
   if ('edit' in body) return body.edit.target;
+  if ('encrypted_edit' in body) return body.encrypted_edit.target;
   if ('delete' in body) return body.delete.target;
   if ('react' in body) return body.react.target;
   if ('pin' in body) return body.pin.target;
@@ -29,9 +31,9 @@ export function targetOf(event: Event): number | null {
 export function mark(marks: Marks, event: Event): Marks {
   const { body, seq, user } = event;
   if (typeof body === 'string') return marks;
-  if ('edit' in body) {
+  if ('edit' in body || 'encrypted_edit' in body) {
     if (marks.edits.some((edit) => edit.seq === seq)) return marks;
-    const edits = [...marks.edits, { seq, at: event.at, text: body.edit.text }].sort((a, b) => a.seq - b.seq);
+    const edits = [...marks.edits, { seq, at: event.at, ...('edit' in body ? { text: body.edit.text } : { text: '', event }) }].sort((a, b) => a.seq - b.seq);
     return { ...marks, edits };
   }
   if ('delete' in body) {

@@ -20,6 +20,8 @@ export interface Entry {
   state: 'queued' | 'sent' | 'acked' | 'failed';
   /** Where it is in the room, once acknowledged. */
   seq?: number;
+  /** Set if the room was encrypted when the entry was made. It then never leaves as plaintext, even after a restart. */
+  encrypt?: true;
   error?: { code: string; message: string };
 }
 
@@ -38,7 +40,8 @@ export class MemoryOutbox implements OutboxStore {
 
 export interface OutboxOptions {
   store: OutboxStore;
-  send: (order: Omit<Order, 'id'>, act: Act) => Promise<Done>;
+  send: (order: Omit<Order, 'id'>, act: Act, encrypt?: boolean) => Promise<Done>;
+  isEncrypted?: (room: RoomId) => boolean;
   headOf: (room: RoomId) => number;
   now?: () => number;
 }
@@ -117,6 +120,7 @@ export class Outbox extends Emitter<{ change: readonly Entry[]; failed: Entry }>
     const at = Math.max((this.options.now ?? Date.now)(), this.lastAt + 1);
     this.lastAt = at;
     const entry: Entry = { cmid: uuidv7(at), room, act, at, after: null, state: 'queued' };
+    if (this.options.isEncrypted?.(room)) entry.encrypt = true;
     this.change([...this.entries, entry]);
     await this.write(entry);
     this.pump();
@@ -166,7 +170,7 @@ export class Outbox extends Emitter<{ change: readonly Entry[]; failed: Entry }>
       this.update(sent);
       await this.write(sent);
       const { cmid, room, after } = sent;
-      const done = await this.options.send({ cmid, room, after: after!, ...(sent.prev ? { prev: sent.prev } : {}) }, sent.act);
+      const done = await this.options.send({ cmid, room, after: after!, ...(sent.prev ? { prev: sent.prev } : {}) }, sent.act, sent.encrypt);
       this.putOff.delete(room);
       this.update({ ...sent, state: 'acked', seq: done.seq ?? 0 });
       await this.options.store.remove(cmid);

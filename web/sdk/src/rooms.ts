@@ -47,6 +47,8 @@ export class Rooms extends Emitter<RoomsEvents> {
   me: UserId = '';
   installation = '';
   readonly all = new Map<RoomId, Room>();
+  /** The `encrypted_since` of every room that was ever seen encrypted. Nothing that the server says removes an entry. */
+  readonly encrypted = new Map<RoomId, number>();
   private loading = new Map<string, Promise<Page>>();
   /** Events after this seq may have been missed, and may have changed messages that are loaded. */
   private staleAfter = new Map<RoomId, number>();
@@ -145,6 +147,8 @@ export class Rooms extends Emitter<RoomsEvents> {
   }
 
   private merge(room: RoomId, page: Page, merge: typeof mergePage, keep: number): void {
+    const enabled = page.events.find(({ body }) => typeof body !== 'string' && 'encryption_enabled' in body);
+    if (enabled && !this.encrypted.has(room)) this.encrypted.set(room, enabled.seq);
     this.change(room, (was) => ({ ...was, log: this.bounded(eraseRemoved(merge(was.log, page), [...page.events, ...page.marks]), keep || page.from) }));
     this.emit('page', page);
   }
@@ -275,7 +279,9 @@ export class Rooms extends Emitter<RoomsEvents> {
   }
 
   private put(id: RoomId, room: Room): void {
-    this.all.set(id, room);
+    const since = this.encrypted.get(id) ?? room.state.encrypted_since;
+    if (since) this.encrypted.set(id, since);
+    this.all.set(id, since === room.state.encrypted_since ? room : { ...room, state: { ...room.state, encrypted_since: since } });
     this.emit('change', id);
   }
 

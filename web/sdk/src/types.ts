@@ -1,6 +1,6 @@
 // The protocol's types, as generated, and the few shapes that only the SDK needs: what is kept in the outbox, what a request takes.
 
-import type { ClientDraft, ClientHistory, ClientPresence, ClientRead, ClientSignal, ClientStateHash, ClientTyping, Cmid, Create, Delete, Delivered, Edit, Invite, Join, Kick, Leave, Ping, Pin, Post, React, RoomId, Rpc, SetRole, Settings, Unread, Watch } from './generated/types';
+import type { ClientDraft, ClientHistory, ClientPresence, ClientRead, ClientSignal, ClientStateHash, ClientTyping, Cmid, Create, Delete, Delivered, Edit, EditEncrypted, EnableEncryption, PostEncrypted, AnnounceDevices, Invite, Join, Kick, Leave, Ping, Pin, Post, React, RoomId, Rpc, SetRole, Settings, Unread, Watch } from './generated/types';
 
 export type * from './generated/types';
 
@@ -12,7 +12,8 @@ export type OutgoingMessage = Wish<Post>;
 /** What an ordered request wants done, without its order. */
 export type Act =
   | { post: Wish<Post> } | { edit: Wish<Edit> } | { delete: Wish<Delete> } | { react: Wish<React> } | { pin: Wish<Pin> } | { join: Wish<Join> }
-  | { leave: Wish<Leave> } | { invite: Wish<Invite> } | { kick: Wish<Kick> } | { role: Wish<SetRole> } | { create: Wish<Create> } | { settings: Wish<Settings> };
+  | { leave: Wish<Leave> } | { invite: Wish<Invite> } | { kick: Wish<Kick> } | { role: Wish<SetRole> } | { create: Wish<Create> } | { settings: Wish<Settings> }
+  | { enable_encryption: Wish<EnableEncryption> } | { announce_devices: Wish<AnnounceDevices> } | { post_encrypted: Wish<PostEncrypted> } | { edit_encrypted: Wish<EditEncrypted> };
 
 /** Requests outside of a room's order that are answered; the connection adds `id`. */
 export interface Requests {

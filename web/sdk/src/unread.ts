@@ -29,6 +29,7 @@ export function advance(state: RoomState, event: Event, me: UserId): RoomState {
   const { body } = event;
   if (typeof body === 'string') return next;
   if ('settings' in body) next.settings = body.settings;
+  if ('encryption_enabled' in body) next.encrypted_since ??= event.seq;
   if ('member' in body) {
     next.members = body.member.members;
     if (body.member.user === me && body.member.role) next.role = body.member.role;
