@@ -17,6 +17,8 @@ use crate::{Error, Host};
 
 /// Version texts per read.
 pub const VERSIONS_PAGE: usize = 8;
+/// Smaller values stay readable, so that `hubbub store scan` can verify an erasure.
+const COMPRESS_FROM_BYTES: usize = 256 << 10;
 
 /// Limits the threads that documents take from the blocking pool.
 static WORKERS: Semaphore = Semaphore::const_new(8);
@@ -92,7 +94,8 @@ pub async fn purge_room(host: &Host, room: RoomId) -> Result<(), store::Error> {
 }
 
 pub fn deflate(bytes: &[u8]) -> Result<Bytes, Error> {
-    let mut encoder = DeflateEncoder::new(Vec::new(), Compression::new(3));
+    let level = if bytes.len() < COMPRESS_FROM_BYTES { Compression::none() } else { Compression::new(3) };
+    let mut encoder = DeflateEncoder::new(Vec::new(), level);
     encoder.write_all(bytes).map_err(internal)?;
     encoder.finish().map(Bytes::from).map_err(internal)
 }
