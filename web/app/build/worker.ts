@@ -9,7 +9,7 @@ export function serviceWorker(): Plugin {
     name: 'hubbub-service-worker',
     apply: 'build',
     generateBundle(_, bundle) {
-      const lazy = /emoji|shortcodes|highlight|fold|cyrillic|greek|vietnamese|latin-ext/;
+      const lazy = /DocumentPage|emoji|shortcodes|highlight|fold|cyrillic|greek|vietnamese|latin-ext/;
       const files = Object.keys(bundle).filter((name) => !lazy.test(name) && !name.endsWith('.map') && name !== 'index.html').map((name) => `/${name}`);
       const shell = ['/', ...files, '/icon.svg', '/manifest.webmanifest'].sort();
       const source = ['./sw.js', './sw-push.js'].map((file) => readFileSync(new URL(file, import.meta.url), 'utf8')).join('\n');

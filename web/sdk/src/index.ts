@@ -36,3 +36,4 @@ export { newFrom, unreadOf } from './unread';
 export type * from './types';
 export { SearchApi, type SearchOptions, type SearchType } from './search';
 export { ThreadsApi, watchThreads, type ThreadListeners } from './threads';
+export { DocumentsApi } from './documents/api';

@@ -7,6 +7,7 @@ const PATHS = {
   archive: 'M4 5h16v4H4ZM5.500 9v10h13V9M10 13h4',
   transfer: 'M4 8h15M15 4l4 4-4 4M20 16H5M9 12l-4 4 4 4',
   keyboard: 'M3 6h18v12H3ZM7 10h.01M12 10h.01M17 10h.01M8 14h8',
+  document: 'M5 3h14v18H5zM9 8h6M9 12h6M9 16h3',
   file: 'M14 3H6v18h13V8l-5-5v5h5',
   hash: 'M5 9h15M4 15h15M10 4 8 20M16 4l-2 16',
   lock: 'M7 11V8a5 5 0 0 1 10 0v3M6 11h12a1 1 0 0 1 1 1v7a1 1 0 0 1-1 1H6a1 1 0 0 1-1-1v-7a1 1 0 0 1 1-1Z',

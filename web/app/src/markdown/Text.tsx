@@ -29,7 +29,7 @@ const inside = (nodes: readonly Nodes[], context: Context): ReactNode => nodes.m
 function one(node: Nodes, context: Context): ReactNode {
   switch (node.type) {
     case 'paragraph': return <p dir="auto">{all(node.children, context)}</p>;
-    case 'heading': return <p dir="auto" className="font-semibold">{all(node.children, context)}</p>;
+    case 'heading': return <p dir="auto" data-depth={node.depth} className="font-semibold">{all(node.children, context)}</p>;
     case 'strong': return <strong>{all(node.children, context)}</strong>;
     case 'emphasis': return <em>{all(node.children, context)}</em>;
     case 'delete': return <del>{all(node.children, context)}</del>;

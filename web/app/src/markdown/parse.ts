@@ -10,6 +10,8 @@ import { structure } from './structure';
 /** CommonMark constructs that drop characters from ordinary chat text. The extensions replace those that chat needs. */
 const DISABLED = ['attention', 'autolink', 'blockQuote', 'characterEscape', 'characterReference', 'codeIndented', 'codeText', 'hardBreakEscape', 'htmlText', 'labelEnd', 'labelStartImage', 'labelStartLink', 'list'];
 const CACHED_MAX = 400;
+/** Longer than any message: the revisions of a long document are not cached. */
+const CACHED_LENGTH_MAX = 20_000;
 const cache = new Map<string, Root>();
 
 export function parseUncached(text: string, imported: boolean): Root {
@@ -20,6 +22,7 @@ export function parseUncached(text: string, imported: boolean): Root {
 
 /** The tree is shared with later callers and must not be changed. */
 export function parse(text: string, imported: boolean): Root {
+  if (text.length > CACHED_LENGTH_MAX) return parseUncached(text, imported);
   const key = (imported ? '1' : '0') + text;
   const known = cache.get(key);
   if (known) return known;

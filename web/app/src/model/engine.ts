@@ -140,6 +140,7 @@ export class Engine {
     await this.cache.clear();
     for (const name of ['drafts', 'replies', 'room', 'workspace']) localStorage.removeItem(`hubbub.${name}`);
     this.client.outbox.clear();
+    globalThis.indexedDB?.deleteDatabase('hubbub-documents');
     setApp({ ...START, phase: 'out', why });
   }
 

@@ -64,4 +64,5 @@ export const MENU_ITEMS: ComponentType<MenuItemProps>[] = [ThreadMenuItems, WhyM
 export const ROOM_PANELS: RoomPanel[] = [
   { name: 'notifications', icon: 'bell', label: () => say('notify.title'), Component: RoomNotifications },
   { name: 'files', icon: 'file', label: () => say('files'), Component: FilesPanel },
+  { name: 'documents', icon: 'document', label: () => say('documents'), Component: lazy(() => import('../documents/DocumentsPanel')) },
 ];

@@ -25,6 +25,7 @@ import { ListPage } from '../threads/lazy';
 const Dialogs = lazy(() => import('../rooms/dialogs'));
 const Settings = lazy(() => import('../settings/Settings'));
 const WorkspaceSettings = lazy(() => import('../workspace/WorkspaceSettings'));
+const DocumentPage = lazy(() => import('../documents/DocumentPage'));
 const Admin = lazy(() => import('../admin/Admin'));
 
 export function Chat({ open, onOpen: setOpen }: { open: Open | null; onOpen: (open: Open | null) => void }) {
@@ -47,6 +48,7 @@ export function Chat({ open, onOpen: setOpen }: { open: Open | null; onOpen: (op
         </div>
         <main className={`${pageOpen ? 'flex' : 'hidden md:flex'} min-w-0 flex-1 flex-col bg-bg`}>
           <Switch>
+            <Route path="/r/:room/documents/:id">{(route) => <Suspense><DocumentPage key={route.id} room={route.room} id={route.id} /></Suspense>}</Route>
             <Route path="/r/:room/:seq?">{({ room, seq }) => outsider ? <JoinChannel key={room} room={room} /> : <RoomView key={room} room={room!} seq={seq ? Number(seq) : null} onOpen={setOpen} />}</Route>
             <Route path="/workspace/:room/:page?">{({ room, page }) => <Suspense><WorkspaceSettings id={room} page={page} onOpen={setOpen} /></Suspense>}</Route>
             <Route path="/activity/:page?">{({ page }) => <Suspense><Activity page={page} /></Suspense>}</Route>

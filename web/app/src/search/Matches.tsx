@@ -1,6 +1,6 @@
 // The results of one search: users and rooms, then messages with their matches highlighted.
 
-import { SearchApi, type SearchHit, type SearchResults, type SearchType } from '@hubbub/sdk';
+import { DocumentsApi, SearchApi, type SearchHit, type SearchResults, type SearchType } from '@hubbub/sdk';
 import { useEffect, type ReactNode } from 'react';
 import { Link, useLocation } from 'wouter';
 import { Avatar } from '../components/Avatar';
@@ -10,19 +10,23 @@ import { useApi } from '../model/api';
 import { personName } from '../model/names';
 import { useApp } from '../model/state';
 import { useEngine } from '../model/use';
+import { useLoad } from '../model/useLoad';
 import { usePages } from '../model/usePages';
 import { toastError } from '../rooms/useBusy';
 import { t } from '../words/features/search';
+import { DocumentResult } from './DocumentMatches';
 import { excerpt } from './excerpt';
 import { IndexNotice } from './IndexNotice';
 import { MessageResult, ResultList } from './results';
 
-/** Users, and rooms, shown above messages. */
+/** Users, rooms and documents shown above messages. */
 const PREVIEW_MAX = 3;
 
 export function Matches({ query, type, revision }: { query: string; type: SearchType; revision: number }): ReactNode {
   const api = useApi(SearchApi);
   const pages = usePages(revision, (cursor) => api.search(query, { type, cursor }));
+  const documentsApi = useApi(DocumentsApi);
+  const documents = useLoad(String(revision), async () => (type === 'all' ? (await documentsApi.search(query)).hits : [])).data ?? [];
   const first = pages.data?.[0];
   const hits = pages.data?.flatMap((page) => page.messages) ?? [];
   const hasNames = first !== undefined && first.users.length + first.rooms.length > 0;
@@ -30,7 +34,14 @@ export function Matches({ query, type, revision }: { query: string; type: Search
     <>
       {first && type !== 'users' && type !== 'rooms' && <IndexNotice state={first} onRefresh={pages.reload} />}
       {hasNames && <Names results={first} limit={type === 'all' ? PREVIEW_MAX : undefined} />}
-      {(!hasNames || hits.length > 0 || pages.more) && (
+      {documents.length > 0 && (
+        <ul className="divide-y divide-line rounded-xl border border-line bg-raised">
+          {documents.slice(0, PREVIEW_MAX).map((hit) => (
+            <DocumentResult key={hit.document.id} {...hit} />
+          ))}
+        </ul>
+      )}
+      {((!hasNames && documents.length === 0) || hits.length > 0 || pages.more) && (
         <ResultList pages={pages} items={hits} empty={t('noResults')}>
           {({ message, snippet }) => (
             <MessageResult

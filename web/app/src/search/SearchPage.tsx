@@ -4,11 +4,15 @@ import type { SearchType } from '@hubbub/sdk';
 import { Fragment, useEffect, useEffectEvent, useState, type ReactNode } from 'react';
 import { useSearchParams } from 'wouter';
 import { Icon } from '../components/Icon';
+import { say } from '../words';
 import { t } from '../words/features/search';
+import { DocumentMatches } from './DocumentMatches';
 import { Matches } from './Matches';
 import { ResultPage } from './results';
 
-const TYPES: SearchType[] = ['all', 'messages', 'files', 'users', 'rooms'];
+type Tab = SearchType | 'documents';
+
+const TYPES: Tab[] = ['all', 'messages', 'files', 'documents', 'users', 'rooms'];
 const TYPING_PAUSE_MS = 300;
 /** Keeps the request's URL within common proxy limits. */
 const QUERY_LENGTH_MAX = 500;
@@ -28,7 +32,7 @@ export function SearchPage(): ReactNode {
   /** What is typed and not yet in the URL. */
   const [typed, setTyped] = useState<string | null>(null);
   const [submissions, setSubmissions] = useState(0);
-  const show = (chosen: SearchType): void => {
+  const show = (chosen: Tab): void => {
     setParameters({ q: typed ?? query, type: chosen }, { replace: true });
     setTyped(null);
   };
@@ -64,12 +68,16 @@ export function SearchPage(): ReactNode {
       <div className="flex flex-wrap gap-x-2 border-b border-line">
         {TYPES.map((each) => (
           <button key={each} type="button" className="tab" aria-current={each === type ? 'page' : undefined} onClick={() => show(each)}>
-            {t(each)}
+            {each === 'documents' ? say(each) : t(each)}
           </button>
         ))}
       </div>
       {query.trim() || type === 'files' ? (
-        <Matches key={`${type} ${query}`} query={query} type={type} revision={submissions} />
+        type === 'documents' ? (
+          <DocumentMatches key={query} query={query} revision={submissions} />
+        ) : (
+          <Matches key={`${type} ${query}`} query={query} type={type} revision={submissions} />
+        )
       ) : (
         <dl className="search-tips text-sm">
           {TIPS.map(([example, meaning]) => (

@@ -102,6 +102,7 @@ export default {
   'pins.empty': 'لا شيء مثبت',
   'pins.emptyHint': 'ثبّت رسالة من قائمتها ليجدها الجميع هنا.',
   'pins.offline': 'لا يوجد اتصال: هذا ما تم تحميله من قبل.',
+  documents: 'المستندات',
   files: 'الملفات',
   'pins.title': 'المثبتة',
 

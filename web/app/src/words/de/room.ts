@@ -96,6 +96,7 @@ export default {
   'pins.empty': 'Nichts ist angeheftet',
   'pins.emptyHint': 'Hefte eine Nachricht über ihr Menü an, dann finden sie alle hier wieder.',
   'pins.offline': 'Du bist offline: Das sind die, die schon geladen waren.',
+  documents: 'Dokumente',
   files: 'Dateien',
   'pins.title': 'Angeheftet',
 

@@ -96,6 +96,7 @@ export default {
   'pins.empty': 'No pinned messages',
   'pins.emptyHint': 'Pin important messages from the message menu so everyone can find them here.',
   'pins.offline': 'You are offline. Some pinned messages may be missing.',
+  documents: 'Documents',
   files: 'Files',
   'pins.title': 'Pinned',
 
