@@ -20,6 +20,12 @@ export interface AccountSecurity {
   identities: LinkedIdentity[];
 }
 
+/** `POST /v1/keys/devices/{device}/inbox/ack` */
+export interface AcknowledgeInbox {
+  /** Messages up to and including this seq are deleted. */
+  seq: number;
+}
+
 /** A mention, reply or reaction. */
 export interface ActivityItem {
   kind: ActivityKind;
@@ -77,6 +83,16 @@ export interface AdminUsers {
   cursor?: string;
 }
 
+/** Make the senders of an encrypted room fetch your devices again and rotate their keys. `user` is your own id. Requires level 3. */
+export interface AnnounceDevices {
+  id: number;
+  room: RoomId;
+  cmid: Cmid;
+  user: UserId;
+  after?: number;
+  prev?: Cmid;
+}
+
 /** An API key, without its secret. */
 export interface ApiKey {
   id: IntegrationId;
@@ -92,6 +108,14 @@ export interface ApiKeys {
 
 /** A group of routes that an API key may call. */
 export type ApiScope = "users" | "tokens" | "rooms" | "messages" | "webhooks" | "bots" | "moderation" | "privacy";
+
+/** `POST /v1/keys/backup/{version}/entries` */
+export interface AppendKeyBackup {
+  /** Identifies the request, so that a retry is stored once. At most 64 bytes. */
+  id: string;
+  /** Encrypted room keys, at most 32 KiB. */
+  data: string;
+}
 
 /** An answer that is being generated, or a private summary. It is also the data of the `assistant` signal. */
 export interface AssistantAnswer {
@@ -249,6 +273,78 @@ export interface BulkDeleted {
   before?: number;
 }
 
+/** A call or stream in progress. Times are Unix time in milliseconds. */
+export interface Call {
+  id: CallId;
+  kind: CallKind;
+  transport: CallTransport;
+  started_by: UserId;
+  started_at: number;
+  participants: CallParticipant[];
+  ringing: UserId[];
+  declined: UserId[];
+  viewers: number;
+  /** Absent while the caller waits for the first answer. */
+  answered_at?: number;
+}
+
+/** `POST /v1/rooms/{room}/call/heartbeat` */
+export interface CallHeartbeat {
+  peer: PeerId;
+  /** The peers whose media connection is up. They stay in the call even if they cannot reach the server. */
+  connected?: PeerId[];
+}
+
+/** A call or a live stream. */
+export type CallId = string;
+
+/** In a `call` everybody speaks. In a `stream` presenters publish and the room watches. */
+export type CallKind = "call" | "stream";
+
+/** What the caller can start in a room. */
+export interface CallOptions {
+  /** The transport that a new call would use. */
+  transport: CallTransport;
+  /** Whether LiveKit is configured and the caller may present a stream. */
+  can_present: boolean;
+}
+
+/** A device or a WHIP encoder that may publish. */
+export interface CallParticipant {
+  user: UserId;
+  peer: PeerId;
+  encoder: boolean;
+}
+
+/** `POST /v1/rooms/{room}/call/signal` */
+export interface CallSignal {
+  from: PeerId;
+  to: PeerId;
+  /** A session description or ICE candidates, at most 48 KiB. The server does not read it. */
+  data: string;
+}
+
+/** A room's call, if it has one. Of two states, the one with the higher `version` is newer. */
+export interface CallState {
+  room: RoomId;
+  version: number;
+  call?: Call;
+}
+
+/** What a device needs to connect its media. */
+export interface CallTicket {
+  state: CallState;
+  ice_servers: IceServer[];
+  /** Whether peer-to-peer media must go through TURN. */
+  relay_only: boolean;
+  /** How often to send a heartbeat. */
+  heartbeat_ms: number;
+  livekit?: MediaAccess;
+}
+
+/** Whether media flows between the participants (`mesh`) or through LiveKit. */
+export type CallTransport = "mesh" | "livekit";
+
 /** `POST /v1/server/rooms/{room}/members`: at most 1,000 users in all, each named once. */
 export interface ChangeMembers {
   add?: AddMember[];
@@ -292,6 +388,34 @@ export interface Channels {
   cursor?: string;
 }
 
+/** The encrypted content of a message or an edit. */
+export interface Ciphertext {
+  /** A Megolm message as JSON text, at most 48 KiB. */
+  payload: string;
+  /** The room's head when the sender listed the recipients. After a later member or device change the room answers `out_of_order`. */
+  recipients_at: number;
+}
+
+/** `POST /v1/keys/claim` */
+export interface ClaimKeys {
+  /** At most 250. */
+  devices: DeviceAddress[];
+  /** A room that the caller shares with the users. Without it, the server searches for one. */
+  room?: RoomId;
+}
+
+/** A key for starting a session with a device. */
+export interface ClaimedKey {
+  user: UserId;
+  device: DeviceId;
+  key: PreKey;
+}
+
+/** Devices that are unknown or unreachable for the caller are left out. */
+export interface ClaimedKeys {
+  keys: ClaimedKey[];
+}
+
 /** Sync a draft to your other devices. Empty text clears it. */
 export interface ClientDraft {
   id: number;
@@ -325,6 +449,10 @@ export type ClientEvent =
   | { signal: ClientSignal }
   | { ping: Ping }
   | { delete_room: DeleteRoom }
+  | { enable_encryption: EnableEncryption }
+  | { announce_devices: AnnounceDevices }
+  | { post_encrypted: PostEncrypted }
+  | { edit_encrypted: EditEncrypted }
   | { rpc: Rpc };
 
 /** Fetch a history page. Give one of `before`, `after`, `around` (a seq) or `at` (Unix milliseconds), or none for the latest page. */
@@ -474,6 +602,14 @@ export interface CreateIncomingWebhook {
   room: RoomId;
 }
 
+/** `PUT /v1/keys/backup` */
+export interface CreateKeyBackup {
+  /** The signed public key of the backup. */
+  auth_data: string;
+  /** The private cross-signing keys, encrypted. */
+  secrets: string;
+}
+
 /** A browser's `PushSubscription.toJSON()`, or a mobile app's `provider` and `token`. */
 export interface CreatePushSubscription {
   endpoint?: string;
@@ -493,6 +629,8 @@ export interface CreateReport {
   category: ReportCategory;
   /** Send a report about a channel to the server administrators instead of the workspace's moderators. */
   escalate?: boolean;
+  /** In an encrypted room: the text that the reporter chooses to show to moderators. It is kept until the report is resolved. */
+  revealed?: string;
 }
 
 /** `POST /v1/rooms`: only a direct room may omit `room`. */
@@ -554,6 +692,11 @@ export interface CreatedWebhook {
 export interface CreatedWorkspaceInvite {
   code: string;
   invite: WorkspaceInvite;
+}
+
+/** `backup` is absent if the user has none. */
+export interface CurrentKeyBackup {
+  backup?: KeyBackup;
 }
 
 /** A message as it reads now, with edits applied. */
@@ -641,8 +784,28 @@ export interface Device {
   current: boolean;
 }
 
+/** One encryption device of a user. */
+export interface DeviceAddress {
+  user: UserId;
+  device: DeviceId;
+}
+
 /** One installation of a client. */
 export type DeviceId = string;
+
+/** The oldest unacknowledged messages of a device. */
+export interface DeviceInbox {
+  messages: KeyLogEntry[];
+  more: boolean;
+  counts: PreKeyCounts;
+}
+
+/** A message for one device. */
+export interface DeviceMessage {
+  to: DeviceAddress;
+  /** At most 32 KiB. */
+  data: string;
+}
 
 /** `POST /v1/me/device-tokens` */
 export interface DeviceToken {
@@ -776,6 +939,17 @@ export interface Edit {
   prev?: Cmid;
 }
 
+/** Edit your own message in an encrypted room. A retry may carry a new ciphertext. Requires level 3. */
+export interface EditEncrypted {
+  id: number;
+  room: RoomId;
+  cmid: Cmid;
+  target: number;
+  encrypted: Ciphertext;
+  after?: number;
+  prev?: Cmid;
+}
+
 /** `PATCH /v1/rooms/{room}/messages/{seq}` */
 export interface EditMessage {
   text: string;
@@ -798,6 +972,22 @@ export interface EmailStatus {
   /** An address whose verification link has not been opened. */
   pending?: string;
   verified?: string;
+}
+
+/** Turn on end-to-end encryption in a direct or group room. It cannot be turned off. Requires level 3. */
+export interface EnableEncryption {
+  id: number;
+  room: RoomId;
+  cmid: Cmid;
+  after?: number;
+  prev?: Cmid;
+}
+
+/** What the server knows of an encrypted attachment, so that it can delete the file with its message. */
+export interface EncryptedFile {
+  id: FileId;
+  /** In bytes. */
+  size: number;
 }
 
 /** Activity on one UTC day. */
@@ -927,6 +1117,17 @@ export type EventBody =
   /** The channel was deleted from `workspace`. A removal of each member follows. Clients below level 3 receive `erased` instead. */
   | { room_deleted: {
       workspace: RoomId;
+    } }
+  /** End-to-end encryption was turned on, permanently. Requires level 3. */
+  | { encryption_enabled: Record<string, never> }
+  /** The devices or the identity of `user` changed, so senders must list the recipients again. Requires level 3. */
+  | { devices_changed: {
+      user: UserId;
+    } }
+  /** The text of the message at `target` was replaced, in an encrypted room. Requires level 3. */
+  | { encrypted_edit: {
+      target: number;
+      encrypted: Ciphertext;
     } };
 
 /** A batch of consecutive events of one room, equivalent to separate `event`s. Requires protocol level 2. */
@@ -1044,6 +1245,13 @@ export interface Hello {
  */
 export type HookFailurePolicy = "allow" | "block";
 
+/** A WebRTC `RTCIceServer`. The credentials are empty for STUN. */
+export interface IceServer {
+  urls: string[];
+  username: string;
+  credential: string;
+}
+
 /** A secret URL that posts to one room as a bot. */
 export interface IncomingWebhook {
   id: IntegrationId;
@@ -1126,6 +1334,17 @@ export interface Join {
   prev?: Cmid;
 }
 
+/** `POST /v1/rooms/{room}/call` */
+export interface JoinCall {
+  peer: PeerId;
+  /** Join only this call, and start none if it has ended. */
+  call?: CallId;
+  /** What to start if the room has no call. The default is `call`. */
+  kind?: CallKind;
+  /** Watch a stream without publishing. */
+  watch?: boolean;
+}
+
 /** An Ed25519 public key (RFC 8037). */
 export interface JsonWebKey {
   kty: string;
@@ -1139,6 +1358,26 @@ export interface JsonWebKey {
 /** `GET /.well-known/jwks.json` */
 export interface JsonWebKeySet {
   keys: JsonWebKey[];
+}
+
+/** A user's key backup. */
+export interface KeyBackup {
+  version: number;
+  auth_data: string;
+  secrets: string;
+}
+
+/** A page of a key backup. */
+export interface KeyBackupPage {
+  entries: KeyLogEntry[];
+  more: boolean;
+}
+
+/** An entry of an inbox or a key backup. Seqs are consecutive. */
+export interface KeyLogEntry {
+  seq: number;
+  sender: UserId;
+  data: string;
 }
 
 /** Remove a member, who receives no later events. */
@@ -1167,6 +1406,11 @@ export interface Leave {
   cmid: Cmid;
   after?: number;
   prev?: Cmid;
+}
+
+/** `POST /v1/rooms/{room}/call/leave` */
+export interface LeaveCall {
+  peer: PeerId;
 }
 
 /** What a page says about itself, as plain text. Both texts are empty for a link to an image. */
@@ -1229,6 +1473,12 @@ export interface MarkActivityRead {
   until: number;
 }
 
+/** A LiveKit or WHIP endpoint with its bearer token. */
+export interface MediaAccess {
+  url: string;
+  token: string;
+}
+
 export interface Member {
   user: UserId;
   role: Role;
@@ -1254,6 +1504,8 @@ export interface Message {
   converted?: boolean;
   /** Application data. */
   custom?: Custom;
+  /** The content of an end-to-end encrypted message. `text` is then a placeholder. */
+  encrypted?: Ciphertext;
   /** Source metadata, for imported messages. */
   origin?: Origin;
   /** Seq of the message that this one replies to. */
@@ -1395,6 +1647,9 @@ export interface PasswordResetDone {
   name: string;
 }
 
+/** One device's stay in a call. The device chooses a random id. */
+export type PeerId = string;
+
 /** A signed link to the picture of a user or room. */
 export interface PictureLink {
   id: string;
@@ -1452,6 +1707,20 @@ export interface Post {
   thread?: Thread;
 }
 
+/** Post a message in an encrypted room. A retry may carry a new ciphertext. Requires level 3. */
+export interface PostEncrypted {
+  id: number;
+  room: RoomId;
+  cmid: Cmid;
+  encrypted: Ciphertext;
+  after?: number;
+  /** The uploads that the ciphertext refers to, at most 10. */
+  files?: EncryptedFile[];
+  prev?: Cmid;
+  reply?: number;
+  thread?: Thread;
+}
+
 /** `POST /v1/rooms/{room}/messages`; with `after`, an `Idempotency-Key` that is a UUID is the cmid. */
 export interface PostMessage {
   text: string;
@@ -1472,6 +1741,18 @@ export interface PostingStatus {
   /** Whether the caller is exempt from `limits`. False if there are none. */
   exempt: boolean;
   sanction?: Sanction;
+}
+
+/** A one-time or fallback key. */
+export interface PreKey {
+  id: string;
+  key: string;
+}
+
+/** The keys that a device has left on the server. */
+export interface PreKeyCounts {
+  one_time_keys: number;
+  unused_fallback: boolean;
 }
 
 /** An error response (RFC 9457) with a stable `code`. */
@@ -1502,6 +1783,12 @@ export interface Profile {
 /** `GET /v1/users` */
 export interface Profiles {
   users: Profile[];
+}
+
+/** The public keys of a device. */
+export interface PublicDevice {
+  id: DeviceId;
+  keys: string;
 }
 
 /** The latest attempt to push to one device. */
@@ -1544,6 +1831,15 @@ export interface PushTestResult {
   deliveries: PushDelivery[];
 }
 
+/** `PUT /v1/keys/identity`: the public cross-signing keys. */
+export interface PutKeyIdentity {
+  master: string;
+  self_signing: string;
+  user_signing: string;
+  /** Whether to replace a different identity. */
+  replace?: boolean;
+}
+
 /** `PUT /v1/rooms/{room}/members/{user}`: adds a member or sets their role. */
 export interface PutMember {
   role?: Role;
@@ -1562,6 +1858,17 @@ export interface PutSanction {
   reason?: string;
   /** Required for a timeout: up to 28 days. A ban lasts until it is lifted. */
   seconds?: number;
+}
+
+/** In the order of the request. */
+export interface QueriedKeys {
+  users: UserKeys[];
+}
+
+/** `POST /v1/keys/query` */
+export interface QueryKeys {
+  /** At most 100. */
+  users: UserId[];
 }
 
 /** A daily period without pushes. It can cross midnight. */
@@ -1664,6 +1971,12 @@ export interface Refusal {
   retry_after_ms?: number;
 }
 
+/** `PUT /v1/keys/devices/{device}` */
+export interface RegisterKeyDevice {
+  /** The signed device keys. */
+  keys: string;
+}
+
 /** A slash command that an HTTP endpoint answers. */
 export interface RemoteCommand {
   name: string;
@@ -1699,6 +2012,8 @@ export interface ReportContext {
   report: MessageReport;
   room_name: string;
   messages: ContextMessage[];
+  /** Whether the message is encrypted and its `text` comes from the reporters. The server cannot check that text. */
+  revealed?: boolean;
 }
 
 /** A reported message in a moderation queue. */
@@ -1776,6 +2091,12 @@ export interface RoomPreference {
   favourite: boolean;
 }
 
+/** Whom to encrypt for. Query their keys after this request. */
+export interface RoomRecipients {
+  recipients_at: number;
+  users: UserId[];
+}
+
 export interface RoomSettings {
   /** Whether the room is read-only until it is unarchived. */
   archived?: boolean;
@@ -1801,6 +2122,8 @@ export interface RoomState {
   read_ordinal: number;
   members: number;
   draft?: string;
+  /** The seq of the event that turned on end-to-end encryption. */
+  encrypted_since?: number;
   /** Seqs above `read_seq` that mention this user by name; at most 100, the oldest first. */
   mentions?: number[];
   /** Number of members online. If 0, an `online` event follows with the count. */
@@ -1921,6 +2244,24 @@ export interface SearchStatus {
   documents?: number;
   /** Present while history is being indexed. An estimate from 0 to 99. */
   indexed_percent?: number;
+}
+
+/** `POST /v1/keys/messages` */
+export interface SendToDevices {
+  /** Identifies the request, so that a retry is delivered once. At most 64 bytes. */
+  id: string;
+  /** At most 250, one per device. */
+  messages: DeviceMessage[];
+  /** A room that the caller shares with the users. Without it, the server searches for one. */
+  room?: RoomId;
+}
+
+/** Every message that is not listed is durably stored. */
+export interface SentToDevices {
+  /** Devices that do not exist, or whose user shares no room with the caller. */
+  unknown: DeviceAddress[];
+  /** Devices whose inbox quota is used up. */
+  full: DeviceAddress[];
 }
 
 /** A draft saved by another of your devices. */
@@ -2368,6 +2709,22 @@ export interface UpdateWebhook {
   url?: string;
 }
 
+/** `POST /v1/keys/devices/{device}/one-time-keys` */
+export interface UploadPreKeys {
+  /** Replaces the key that is handed out when no one-time key is left. */
+  fallback?: PreKey;
+  keys?: PreKey[];
+}
+
+/** `POST /v1/keys/signatures` */
+export interface UploadSignature {
+  user: UserId;
+  /** The key object with the new signatures. */
+  signed: string;
+  /** One of the caller's devices. Without it, the user's master key is signed. */
+  device?: DeviceId;
+}
+
 /** `POST /v1/server/users`: omitted fields keep their values. */
 export interface UpsertUser {
   /** The user's id in your system. It equals the `sub` claim of your JWTs. */
@@ -2386,6 +2743,16 @@ export interface UpsertUser {
 
 /** A user. */
 export type UserId = string;
+
+/** The public keys of a user. */
+export interface UserKeys {
+  user: UserId;
+  devices: PublicDevice[];
+  master?: string;
+  self_signing?: string;
+  /** Only for the caller. */
+  user_signing?: string;
+}
 
 export interface UserStatus {
   user: UserId;
@@ -2465,13 +2832,13 @@ export interface WorkspaceInvites {
 }
 
 /** The names of what a client says. */
-export type ClientEventName = "create" | "delete" | "delete_room" | "delivered" | "draft" | "edit" | "hello" | "history" | "invite" | "join" | "kick" | "leave" | "pin" | "ping" | "post" | "presence" | "react" | "read" | "role" | "rpc" | "settings" | "signal" | "state_hash" | "typing" | "unread" | "watch";
+export type ClientEventName = "announce_devices" | "create" | "delete" | "delete_room" | "delivered" | "draft" | "edit" | "edit_encrypted" | "enable_encryption" | "hello" | "history" | "invite" | "join" | "kick" | "leave" | "pin" | "ping" | "post" | "post_encrypted" | "presence" | "react" | "read" | "role" | "rpc" | "settings" | "signal" | "state_hash" | "typing" | "unread" | "watch";
 
 /** The names of what a node says. */
 export type ServerEventName = "behind" | "draft" | "draining" | "error" | "event" | "events" | "gap" | "history" | "notify" | "ok" | "online" | "pong" | "presence" | "read" | "ready" | "reconnect" | "room" | "rpc" | "signal" | "state_hash" | "typing";
 
 /** The names of what a room journals. */
-export type EventBodyName = "created" | "delete" | "edit" | "erased" | "member" | "message" | "pin" | "react" | "room_deleted" | "settings";
+export type EventBodyName = "created" | "delete" | "devices_changed" | "edit" | "encrypted_edit" | "encryption_enabled" | "erased" | "member" | "message" | "pin" | "react" | "room_deleted" | "settings";
 
 export interface ErrorInfo {
   /** Never changes its meaning. */
