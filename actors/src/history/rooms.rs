@@ -36,6 +36,11 @@ impl Reader {
     ///
     /// `is_told`: the user's session hears what rooms say from now on, so that only those need be asked who named the user until now.
     pub(crate) async fn recent_memberships(&self, user: UserId, is_told: bool) -> Vec<Change> {
+        self.collect_memberships(user, is_told).await.0
+    }
+
+    /// Also returns whether every slot answered.
+    pub(crate) async fn collect_memberships(&self, user: UserId, is_told: bool) -> (Vec<Change>, bool) {
         let (mut recent, deadline, mut again) = (Vec::new(), Instant::now() + SAID_WITHIN, AGAIN_MIN);
         let mut unsaid: Vec<SlotId> = (0..self.slots()).map(SlotId).collect();
         loop {
@@ -53,11 +58,11 @@ impl Reader {
                 unsaid.retain(|slot| !served.as_ref().map_or(owner(slot) == node, |served| served.has(*slot)));
             }
             if unsaid.is_empty() {
-                return recent;
+                return (recent, true);
             }
             if Instant::now() + again > deadline {
                 self.peers.changes.lock().unasked(silent);
-                return recent;
+                return (recent, false);
             }
             tokio::time::sleep(again).await;
             again *= 2;
@@ -121,6 +126,16 @@ impl Reader {
         let recent = self.recent_memberships(user, false).await;
         let rows = self.records.scan(room_list(user)).await?;
         rooms_in(&rows, recent)
+    }
+
+    /// Like `rooms_of`, but fails if a slot does not answer, because a room that was just joined could then be missing.
+    pub async fn all_rooms_of(&self, user: UserId) -> Result<Vec<RoomId>, store::Error> {
+        let (recent, is_complete) = self.collect_memberships(user, false).await;
+        if !is_complete {
+            return Err(store::Error::Unknown("a slot did not report its recent memberships".into()));
+        }
+        let rows = self.records.scan(room_list(user)).await?;
+        Ok(rooms_in(&rows, recent)?.into_keys().collect())
     }
 }
 

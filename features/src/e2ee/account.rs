@@ -48,7 +48,7 @@ impl KeyServer {
     async fn settle(&self, user: UserId) -> Result<(), Error> {
         let KeyAccount { revision, announced, retired, .. } = self.account(user).await?;
         if announced < revision {
-            let rooms = self.host.joined_rooms(user).await?;
+            let rooms = self.host.all_rooms_of(user).await?;
             let calls: Vec<_> = rooms.into_iter().map(|room| self.announce(user, room)).collect();
             rows::in_batches(calls).await?;
         }

@@ -61,12 +61,12 @@ impl KeyServer {
             self.host.authorize(caller, room, Action::Read).await?;
             return Ok(self.host.roles(room, users).await?.iter().map(Option::is_some).collect());
         }
-        let own: BTreeSet<RoomId> = self.host.joined_rooms(caller).await?.into_iter().collect();
+        let own: BTreeSet<RoomId> = self.host.all_rooms_of(caller).await?.into_iter().collect();
         let calls: Vec<_> = users.iter().map(|user| self.is_in_any(*user, &own)).collect();
         rows::in_batches(calls).await
     }
 
     async fn is_in_any(&self, user: UserId, rooms: &BTreeSet<RoomId>) -> Result<bool, Error> {
-        Ok(self.host.joined_rooms(user).await?.iter().any(|room| rooms.contains(room)))
+        Ok(self.host.all_rooms_of(user).await?.iter().any(|room| rooms.contains(room)))
     }
 }
