@@ -4,11 +4,20 @@ export type Json = Record<string, unknown>;
 
 export const isObject = (value: unknown): value is Json => typeof value === 'object' && value !== null && !Array.isArray(value);
 
-/** `undefined` unless the text is a JSON object. */
+const DEPTH_MAX = 32;
+
+const isShallow = (value: unknown, levels: number): boolean =>
+  typeof value !== 'object' || value === null || (levels > 0 && Object.values(value).every((each) => isShallow(each, levels - 1)));
+
+/** Replaces unpaired surrogates, which the library's JSON parser refuses. */
+export const wellFormedJson = (value: unknown): string =>
+  JSON.stringify(value, (_, each: unknown) => (typeof each === 'string' ? each.replace(/\p{Cs}/gu, '\ufffd') : each));
+
+/** `undefined` unless the text is a JSON object that is shallow enough to serialise again. */
 export function parseObject(text: string | null | undefined): Json | undefined {
   try {
     const value: unknown = JSON.parse(text ?? '');
-    return isObject(value) ? value : undefined;
+    return isObject(value) && isShallow(value, DEPTH_MAX) ? value : undefined;
   } catch {
     return undefined;
   }

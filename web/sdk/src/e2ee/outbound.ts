@@ -6,6 +6,7 @@ import { RequestError } from '../codes';
 import type { Act, RoomId, RoomRecipients, UserId } from '../types';
 import { bindingOf, EVENT_TYPE, outgoingContent } from './envelope';
 import { matrixRoom, matrixUser } from './ids';
+import { wellFormedJson } from './json';
 import { rememberLateKey } from './late-keys';
 import type { Transport } from './transport';
 
@@ -67,7 +68,7 @@ export class Outbound {
     const plain = 'post' in act ? act.post : act.edit;
     const envelope = { binding: bindingOf({ room, cmid, user: this.transport.me }, plain, recipientsAt), content: outgoingContent(plain) };
     session.messages++;
-    const payload = await this.transport.machine.encryptRoomEvent(matrixRoom(room), EVENT_TYPE, JSON.stringify(envelope));
+    const payload = await this.transport.machine.encryptRoomEvent(matrixRoom(room), EVENT_TYPE, wellFormedJson(envelope));
     if (payload.length > PAYLOAD_LENGTH_MAX) throw new RequestError('too_long', 'the encrypted message exceeds 48 KiB');
     if (session.waiting.length > 0)
       await rememberLateKey(this.transport, session.waiting, (JSON.parse(payload) as { session_id: string }).session_id);
