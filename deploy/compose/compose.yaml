@@ -5,6 +5,7 @@
 #   docker compose --profile cassandra up -d                            Cassandra
 #   HUBBUB_REDIS_URL=redis://redis:6379 docker compose --profile core --profile redis up -d
 #   docker compose --profile core --profile observability up -d         Prometheus, and Grafana on port 3000
+#   docker compose --profile core --profile turn --profile livekit up -d    media servers (see docs/call-servers.md)
 #
 # The first account becomes the administrator: sign up at http://localhost:8080, or run `docker compose exec node hubbub user add NAME`.
 
@@ -36,6 +37,12 @@ x-settings: &settings
   HUBBUB_REDIS_URL: ${HUBBUB_REDIS_URL:-}
   HUBBUB_EDGE_TRUSTED_PROXIES: ${HUBBUB_EDGE_TRUSTED_PROXIES:-}
   HUBBUB_AUTH_SIGNUP: ${HUBBUB_AUTH_SIGNUP:-open}
+  HUBBUB_CALLS_TURN_URLS: ${HUBBUB_CALLS_TURN_URLS:-}
+  HUBBUB_CALLS_TURN_SECRET: ${HUBBUB_CALLS_TURN_SECRET:-}
+  HUBBUB_CALLS_LIVEKIT_URL: ${HUBBUB_CALLS_LIVEKIT_URL:-}
+  HUBBUB_CALLS_LIVEKIT_API_URL: ${HUBBUB_CALLS_LIVEKIT_API_URL:-http://livekit:7880}
+  HUBBUB_CALLS_LIVEKIT_KEY: ${HUBBUB_CALLS_LIVEKIT_KEY:-hubbub}
+  HUBBUB_CALLS_LIVEKIT_SECRET: ${HUBBUB_CALLS_LIVEKIT_SECRET:-}
 
 x-on-cassandra: &on-cassandra
   <<: *settings
@@ -131,6 +138,44 @@ services:
     user: valkey
     read_only: true
     cap_drop: [ALL]
+
+  turn:
+    profiles: [turn]
+    image: coturn/coturn:4.6.1
+    restart: unless-stopped
+    # Publishing the range of relay ports would start a proxy for each.
+    network_mode: host
+    environment:
+      SECRET: ${HUBBUB_CALLS_TURN_SECRET:-}
+      PUBLIC_IP: ${HUBBUB_PUBLIC_IP:-}
+    entrypoint: [sh, -c]
+    command:
+      - >-
+        exec turnserver -c /etc/hubbub/turnserver.conf
+        --static-auth-secret="$${SECRET:?set HUBBUB_CALLS_TURN_SECRET}" --external-ip="$${PUBLIC_IP:?set HUBBUB_PUBLIC_IP}"
+    volumes: ["./turnserver.conf:/etc/hubbub/turnserver.conf:ro"]
+
+  livekit:
+    profiles: [livekit]
+    image: livekit/livekit-server:v1.13.5
+    restart: unless-stopped
+    user: "65532"
+    read_only: true
+    cap_drop: [ALL]
+    # Publish 7880 through a TLS proxy. The other two ports carry media.
+    ports: ["127.0.0.1:7880:7880", "7881:7881", "7882:7882/udp"]
+    environment:
+      LIVEKIT_KEYS: "${HUBBUB_CALLS_LIVEKIT_KEY:-hubbub}: ${HUBBUB_CALLS_LIVEKIT_SECRET:-}"
+      # Without `stun_servers`, LiveKit uses public ones.
+      LIVEKIT_CONFIG: |
+        port: 7880
+        room: {auto_create: false}
+        rtc:
+          tcp_port: 7881
+          udp_port: 7882
+          use_external_ip: false
+          node_ip: ${HUBBUB_PUBLIC_IP:-127.0.0.1}
+          stun_servers: ["${HUBBUB_PUBLIC_IP:-127.0.0.1}:3478"]
 
   prometheus:
     profiles: [observability]

@@ -24,6 +24,10 @@ EVERYTHING = {
     "service": {"type": "LoadBalancer", "port": 443, "tlsSecret": "certificate", "annotations": {"a": "b"}},
     "config": {"auth": {"signup": "invite"}, "limits": {"user_events_per_minute": 1000000}, "edge": {"origins": ["https://a.example"]}},
     "envSecret": "credentials",
+    "calls": {
+        "turn": {"urls": ["turn:a.example:3478", "turns:a.example:5349?transport=tcp"], "secret": "turn"},
+        "livekit": {"url": "wss://b.example", "key": "hubbub", "secret": "livekit"},
+    },
     "autoscaling": {"enabled": True},
     "serviceMonitor": {"enabled": True, "labels": {"a": "b"}},
     "prometheusRule": {"enabled": True, "labels": {"a": "b"}},
@@ -76,8 +80,8 @@ class Chart(unittest.TestCase):
             pod = one("StatefulSet", objects)["spec"]["template"]["spec"]["containers"][0]
             with tempfile.TemporaryDirectory() as folder:
                 files = {f"config/{name}": text for name, text in one("ConfigMap", objects)["data"].items()}
-                files |= {"cql/password": "a", "cql/ca.crt": "a", "redis/password": "a"}
-                for name in ("config", "cql", "redis", "tls"):
+                files |= {"cql/password": "a", "cql/ca.crt": "a", "redis/password": "a", "turn/secret": "a", "livekit/secret": "a"}
+                for name in ("config", "cql", "redis", "tls", "turn", "livekit"):
                     pathlib.Path(folder, name).mkdir()
                 for name, text in files.items():
                     pathlib.Path(folder, name).write_text(text, encoding="utf-8")

@@ -30,6 +30,18 @@ redis:
   # A Secret with the key `password`.
   secret: ""
 
+# Media servers for calls, installed separately. Each `secret` names a Secret with the key `secret`.
+calls:
+  turn:
+    urls: []
+    secret: ""
+  livekit:
+    url: ""
+    # For nodes, if it differs from `url`.
+    apiUrl: ""
+    key: ""
+    secret: ""
+
 # Any other key of hubbub.toml, by section: {auth: {signup: invite}, limits: {connections_per_user_max: 10}}.
 config: {}
 # A Secret whose keys become environment variables of the nodes, such as HUBBUB_FILES_S3_SECRET or HUBBUB_ENCRYPTION_KEY.

@@ -64,6 +64,21 @@ spec:
             # The pod's DNS name is stable; its IP address is not.
             - {name: HUBBUB_CLUSTER_ADVERTISE, value: "$(POD_NAME).{{ $name }}-nodes.{{ .Release.Namespace }}.svc:7000"}
             {{- end }}
+            {{- with .Values.calls }}
+            {{- if .turn.urls }}
+            - {name: HUBBUB_CALLS_TURN_URLS, value: {{ join "," .turn.urls | quote }}}
+            {{- end }}
+            {{- if .livekit.url }}
+            - {name: HUBBUB_CALLS_LIVEKIT_URL, value: {{ .livekit.url | quote }}}
+            - {name: HUBBUB_CALLS_LIVEKIT_API_URL, value: {{ .livekit.apiUrl | quote }}}
+            - {name: HUBBUB_CALLS_LIVEKIT_KEY, value: {{ .livekit.key | quote }}}
+            {{- end }}
+            {{- end }}
+            {{- range $server, $settings := .Values.calls }}
+            {{- if $settings.secret }}
+            - {name: HUBBUB_CALLS_{{ upper $server }}_SECRET_FILE, value: /run/hubbub/{{ $server }}/secret}
+            {{- end }}
+            {{- end }}
             {{- with .Values.redis }}
             {{- if .url }}
             - {name: HUBBUB_REDIS_URL, value: {{ .url | quote }}}
@@ -107,6 +122,11 @@ spec:
             {{- if .Values.store.cql.secret }}
             - {name: cql, mountPath: /run/hubbub/cql, readOnly: true}
             {{- end }}
+            {{- range $server, $settings := .Values.calls }}
+            {{- if $settings.secret }}
+            - {name: {{ $server }}, mountPath: /run/hubbub/{{ $server }}, readOnly: true}
+            {{- end }}
+            {{- end }}
             {{- if .Values.redis.secret }}
             - {name: redis, mountPath: /run/hubbub/redis, readOnly: true}
             {{- end }}
@@ -118,6 +138,11 @@ spec:
           configMap: {name: {{ $name }}}
         {{- with .Values.store.cql.secret }}
         - {name: cql, secret: {secretName: {{ . }}}}
+        {{- end }}
+        {{- range $server, $settings := .Values.calls }}
+        {{- if $settings.secret }}
+        - {name: {{ $server }}, secret: {secretName: {{ $settings.secret }}}}
+        {{- end }}
         {{- end }}
         {{- with .Values.redis.secret }}
         - {name: redis, secret: {secretName: {{ . }}}}
