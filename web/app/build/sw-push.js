@@ -1,12 +1,15 @@
 // The service worker's notifications: one per room, showing its newest message. The build appends this file to sw.js.
 
-/** @typedef {{ type: 'message' | 'clear' | 'test', room: string, seq: number, title?: string, body?: string }} Push */
+/** @typedef {{ type: 'message' | 'clear' | 'test' | 'call' | 'call_handled' | 'call_missed', room: string, seq: number, title?: string, body?: string }} Push */
 
 const FALLBACK_TEXT = {
-  en: { message: 'New message', test: 'Notifications are working' },
-  de: { message: 'Neue Nachricht', test: 'Benachrichtigungen funktionieren' },
-  ar: { message: 'رسالة جديدة', test: 'الإشعارات تعمل' },
+  en: { message: 'New message', test: 'Notifications are working', call: 'Incoming call', call_missed: 'Missed call' },
+  de: { message: 'Neue Nachricht', test: 'Benachrichtigungen funktionieren', call: 'Eingehender Anruf', call_missed: 'Verpasster Anruf' },
+  ar: { message: 'رسالة جديدة', test: 'الإشعارات تعمل', call: 'مكالمة واردة', call_missed: 'مكالمة فائتة' },
 };
+
+/** @type {(push: Push) => string} */
+const fallbackText = ({ type }) => (FALLBACK_TEXT[navigator.language.slice(0, 2)] ?? FALLBACK_TEXT.en)[type];
 
 const OTHER_PAGES = /^(v1|docs|email|join|oidc|reset|setup)|^[^/?]*\./;
 
@@ -26,6 +29,7 @@ self.addEventListener('notificationclick', (event) => {
 
 /** @type {(push: Push) => Promise<void>} */
 async function showPush(push) {
+  if (push.type.startsWith('call')) return showCall(push);
   const [shown] = await self.registration.getNotifications({ tag: push.room });
   if (push.type === 'clear') {
     if (shown && shown.data.seq <= push.seq) shown.close();
@@ -37,11 +41,27 @@ async function showPush(push) {
   const newest = shown && shown.data.seq > push.seq ? shown.data : push;
   const title = newest.title ?? 'Hubbub';
   await self.registration.showNotification(seqs.length > 1 ? `(${seqs.length > 99 ? '99+' : seqs.length}) ${title}` : title, {
-    body: newest.body ?? (FALLBACK_TEXT[navigator.language.slice(0, 2)] ?? FALLBACK_TEXT.en)[push.type],
+    body: newest.body ?? fallbackText(push),
     icon: 'icon.svg',
     tag: push.room,
     renotify: push.type === 'test' || !earlier.includes(push.seq),
     data: { ...newest, seqs },
+  });
+}
+
+/** A call has its own notification, so that a message cannot replace it. @type {(push: Push) => Promise<void>} */
+async function showCall(push) {
+  const [tag, isRinging] = [`call:${push.room}`, push.type === 'call'];
+  const [shown] = await self.registration.getNotifications({ tag });
+  if (shown && (shown.data.seq > push.seq || (isRinging && shown.data.seq === push.seq))) return;
+  if (push.type === 'call_handled') return shown?.close();
+  await self.registration.showNotification(push.title ?? 'Hubbub', {
+    body: fallbackText(push),
+    icon: 'icon.svg',
+    tag,
+    renotify: isRinging,
+    requireInteraction: isRinging,
+    data: push,
   });
 }
 
