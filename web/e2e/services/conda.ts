@@ -10,7 +10,7 @@ const inPath = (program: string): boolean => (process.env.PATH ?? '').split(deli
 /** `spec` is a package and version, such as `seaweedfs=4.18`. */
 export function condaProgram(spec: string, program: string): string {
   if (inPath(program)) return program;
-  const prefix = join(process.env.XDG_CACHE_HOME ?? join(homedir(), '.cache'), 'hubbub', spec.replace('=', '-'));
+  const prefix = join(process.env.XDG_CACHE_HOME ?? join(homedir(), '.cache'), 'hubbub', spec.replaceAll('=', '-').replaceAll('*', ''));
   const path = join(prefix, 'bin', program);
   if (existsSync(path)) return path;
   const installer = ['micromamba', 'conda'].find(inPath);
