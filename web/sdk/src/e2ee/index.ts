@@ -3,3 +3,6 @@
 export { Encryption } from './encryption';
 export { deleteKeyStore } from './store';
 export type * from './types';
+export { decryptFile, encryptFile, ENCRYPTED_FILE_BYTES_MAX, type EncryptedAttachment, type EncryptedFile } from './attachments';
+export { SharedEncryption, type SharedEncryptionEvents, type SharedEncryptionOptions, type SharedMethods } from './tabs';
+export { Verifier, type VerificationState } from './verification';
