@@ -10,7 +10,9 @@ export function serviceWorker(): Plugin {
     apply: 'build',
     generateBundle(_, bundle) {
       const lazy = /DocumentPage|emoji|shortcodes|highlight|fold|cyrillic|greek|vietnamese|latin-ext/;
-      const files = Object.keys(bundle).filter((name) => !lazy.test(name) && !name.endsWith('.map') && name !== 'index.html').map((name) => `/${name}`);
+      // Only users with an encrypted room download the encryption library.
+      const encryption = Object.values(bundle).filter((file) => ('moduleIds' in file ? file.moduleIds : [file.fileName]).some((id) => id.includes('matrix_sdk_crypto')));
+      const files = Object.keys(bundle).filter((name) => !lazy.test(name) && !encryption.includes(bundle[name]!) && !name.endsWith('.map') && name !== 'index.html').map((name) => `/${name}`);
       const shell = ['/', ...files, '/icon.svg', '/manifest.webmanifest'].sort();
       const source = ['./sw.js', './sw-push.js'].map((file) => readFileSync(new URL(file, import.meta.url), 'utf8')).join('\n');
       const version = createHash('sha256').update(shell.join()).update(source).update(`${process.env.HUBBUB_WEB_SERVER_URL}`).digest('hex').slice(0, 12);

@@ -5,6 +5,7 @@ import { Route, Router, Switch } from 'wouter';
 import { useLocationProperty } from 'wouter/use-browser-location';
 import { Toast } from './components/Toast';
 import { basePath } from './model/base';
+import { encryptedRooms, KEY_STORE_ITEM } from './model/encryption';
 import type { Engine } from './model/engine';
 import { useApp } from './model/state';
 import { EngineContext } from './model/use';
@@ -15,6 +16,7 @@ import { say, useLanguage } from './words';
 
 const AcceptInvite = lazy(() => import('./screens/AcceptInvite'));
 const EmailPage = lazy(() => import('./notify/EmailPage'));
+const EncryptionRoot = lazy(() => import('./e2ee/EncryptionRoot'));
 const OidcCallback = lazy(() => import('./identity/OidcCallback'));
 const ResetPassword = lazy(() => import('./screens/ResetPassword'));
 const Receipt = lazy(() => import('./privacy/Receipt'));
@@ -24,6 +26,8 @@ export function App({ engine }: { engine: Engine }) {
   const phase = useApp((state) => state.phase);
   const [open, setOpen] = useState<Open | null>(null);
   if (phase === 'out' && open) setOpen(null);
+  const [hasKeys, setHasKeys] = useState(() => localStorage.getItem(KEY_STORE_ITEM) !== null);
+  if (useApp(() => !hasKeys && encryptedRooms().length > 0)) setHasKeys(true);
   const fragment = useLocationProperty(() => location.hash.slice(1));
   // Another language: everything is drawn anew, but for what was open.
   const language = useLanguage();
@@ -43,6 +47,7 @@ export function App({ engine }: { engine: Engine }) {
                 <Route>{phase === 'out' ? <SignIn fragment={fragment} /> : <Chat open={open} onOpen={setOpen} />}</Route>
               </Switch>
             </Suspense>
+            {hasKeys && <Suspense><EncryptionRoot /></Suspense>}
           </Router>
         )}
         <Toast />

@@ -6,12 +6,15 @@ import type { MessagePartProps } from '../room/extensions';
 import { t } from '../words/features/files';
 import { FileCard } from './FileCard';
 import { MediaIcon } from './MediaIcon';
-import { useFile, useStableSource } from './useFile';
+import { useAttachment } from './useAttachment';
+import { useStableSource } from './useFile';
 import { isVideo, isViewable, openViewer } from './Viewer';
 import { VoiceNote } from './VoiceNote';
 
 /** Larger animations play in the viewer only. */
 const INLINE_ANIMATION_BYTES = 5_000_000;
+/** Encrypted images have no previews. Larger ones are downloaded when they are opened. */
+const INLINE_DECRYPTED_BYTES = 25_000_000;
 
 export function Attachments({ message: { attachments = [] } }: MessagePartProps): ReactNode {
   const viewable = attachments.filter(isViewable);
@@ -30,11 +33,11 @@ export function Attachments({ message: { attachments = [] } }: MessagePartProps)
 }
 
 function Item({ attachment, small, onOpen }: { attachment: Attachment; small: boolean; onOpen: () => void }): ReactNode {
-  const info = useFile(attachment.id);
+  const info = useAttachment(attachment, attachment.width || attachment.waveform?.length ? INLINE_DECRYPTED_BYTES : 0);
   const animates = info?.animated && info.attachment.size <= INLINE_ANIMATION_BYTES && !matchMedia('(prefers-reduced-motion)').matches;
   const { src, failed, onError } = useStableSource(animates ? info.url : info?.preview_url);
   const stored = info?.attachment ?? attachment;
-  if (info !== null && attachment.waveform?.length) return <VoiceNote attachment={attachment} url={info?.url} />;
+  if (info !== null && attachment.waveform?.length) return <VoiceNote attachment={attachment} url={info?.url || undefined} />;
   if (info === null || !isViewable(stored)) return <FileCard attachment={attachment} />;
   if (stored.content_type.startsWith('audio/')) return <FileCard attachment={attachment} onOpen={onOpen} />;
   const placeholder = /^[\w+/=]+$/.test(stored.placeholder ?? '') && !attachment.sticker;

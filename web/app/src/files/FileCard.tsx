@@ -6,7 +6,8 @@ import { Icon } from '../components/Icon';
 import { t } from '../words/features/files';
 import { formatSize } from './format';
 import { MediaIcon } from './MediaIcon';
-import { useFile, useStableSource } from './useFile';
+import { useAttachment, useSave } from './useAttachment';
+import { useStableSource } from './useFile';
 
 interface FileCardProps {
   attachment: Attachment;
@@ -18,7 +19,8 @@ interface FileCardProps {
 }
 
 export function FileCard({ attachment, detail, onOpen, children }: FileCardProps): ReactNode {
-  const info = useFile(attachment.id);
+  const info = useAttachment(attachment, 0);
+  const { save, saving } = useSave(attachment);
   const { src, failed, onError } = useStableSource(info?.preview_url);
   // The sender wrote the attachment's fields; the server's are the true ones.
   const { name, size } = info?.attachment ?? attachment;
@@ -36,8 +38,8 @@ export function FileCard({ attachment, detail, onOpen, children }: FileCardProps
   );
   return (
     <div className="file-card">
-      {onOpen ? (
-        <button type="button" className="file-link" onClick={onOpen}>
+      {onOpen || save ? (
+        <button type="button" className={`file-link ${saving ? 'pulse' : ''}`} aria-busy={saving} onClick={onOpen ?? save}>
           {content}
         </button>
       ) : (
@@ -51,8 +53,16 @@ export function FileCard({ attachment, detail, onOpen, children }: FileCardProps
 }
 
 export function DownloadLink({ info }: { info: FileInfo }): ReactNode {
+  const { save, saving } = useSave(info.attachment);
+  const label = t('download', { name: info.attachment.name });
+  if (save)
+    return (
+      <button type="button" className={`icon-btn ${saving ? 'pulse' : ''}`} aria-label={label} aria-busy={saving} onClick={save}>
+        <MediaIcon name="download" />
+      </button>
+    );
   return (
-    <a className="icon-btn" href={`${info.url}&download=true`} download aria-label={t('download', { name: info.attachment.name })}>
+    <a className="icon-btn" href={`${info.url}&download=true`} download aria-label={label}>
       <MediaIcon name="download" />
     </a>
   );

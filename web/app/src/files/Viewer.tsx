@@ -8,7 +8,8 @@ import { say } from '../words';
 import { t } from '../words/features/files';
 import { DownloadLink } from './FileCard';
 import { formatSize } from './format';
-import { useFile, useStableSource } from './useFile';
+import { useAttachment } from './useAttachment';
+import { useStableSource } from './useFile';
 
 const useViewer = create<{ items: Attachment[]; index: number }>(() => ({ items: [], index: 0 }));
 const closeViewer = (): void => useViewer.setState({ items: [] });
@@ -29,7 +30,7 @@ export function Viewer(): ReactNode {
 }
 
 function ViewerDialog({ attachment, onStep }: { attachment: Attachment; onStep: ((by: number) => void) | null }): ReactNode {
-  const info = useFile(attachment.id);
+  const info = useAttachment(attachment, Infinity);
   const { name, size, content_type } = info?.attachment ?? attachment;
   const Content = content_type.startsWith('image/') ? FullImage : Player;
   const onKeyDown = ({ key, target }: KeyboardEvent): void => {
@@ -62,7 +63,7 @@ function ViewerDialog({ attachment, onStep }: { attachment: Attachment; onStep: 
         className="viewer-stage"
         onClick={({ target, currentTarget }) => target === currentTarget && currentTarget.closest('dialog')?.close()}
       >
-        {info ? <Content key={attachment.id} info={info} /> : <p role="status">{info === null ? t('gone') : say('loading')}</p>}
+        {info?.url ? <Content key={attachment.id} info={info} /> : <p role="status">{info === null ? t('gone') : say('loading')}</p>}
       </div>
     </dialog>
   );

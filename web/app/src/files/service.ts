@@ -4,6 +4,7 @@ import { FilesApi, SYSTEM_USER, type Client } from '@hubbub/sdk';
 import { useApp } from '../model/state';
 import { useEngine } from '../model/use';
 import { EmojiCache } from './emojiCache';
+import { DecryptedFiles } from './encrypted';
 import { FileCache } from './fileCache';
 import { PictureCache } from './pictureCache';
 import { UploadQueue } from './uploadQueue';
@@ -12,6 +13,7 @@ interface FileService {
   api: FilesApi;
   uploads: UploadQueue;
   files: FileCache;
+  decrypted: DecryptedFiles;
   pictures: PictureCache;
   emoji: EmojiCache;
 }
@@ -24,6 +26,7 @@ function serviceOf(client: Client): FileService {
   const parts = {
     uploads: new UploadQueue(client, api),
     files: new FileCache(api),
+    decrypted: new DecryptedFiles(),
     pictures: new PictureCache(api),
     emoji: new EmojiCache(api),
   };

@@ -1,6 +1,7 @@
 // The state of uploads, pictures and custom emoji. Only this file and `slots.tsx` are part of the first load.
 
 import type { Attachment, CustomEmoji, FileId, OutgoingMessage, RoomId } from '@hubbub/sdk';
+import type { EncryptedFile } from '@hubbub/sdk/e2ee';
 import { create } from 'zustand';
 
 export interface Upload {
@@ -13,6 +14,8 @@ export interface Upload {
   details?: Partial<Attachment>;
   /** Set once the user has sent. Uploads that share this object become one message. */
   message?: OutgoingMessage;
+  /** What is uploaded to an encrypted room. A resumed upload needs the same bytes. */
+  encrypted?: EncryptedFile;
   id?: FileId;
   storedBytes: number;
   running?: AbortController;

@@ -5,6 +5,7 @@ import { toast } from '../model/state';
 import { toastError } from '../rooms/useBusy';
 import { codeOf } from '../words/errors';
 import { t } from '../words/features/files';
+import { encryptUpload } from './encrypted';
 import { uploadError } from './format';
 import { isStaged, useFiles, type Upload } from './store';
 
@@ -26,6 +27,7 @@ export class UploadQueue {
     this.client = client;
     this.api = api;
     useFiles.subscribe(() => this.advance());
+    client.rooms.on('change', (room) => all().some((upload) => upload.room === room) && this.advance());
   }
 
   add(files: readonly File[], target: Pick<Upload, 'composer' | 'room' | 'details' | 'message'>): void {
@@ -57,7 +59,10 @@ export class UploadQueue {
     else removeEventListener('beforeunload', confirmLeaving);
     const done = uploads.find(({ message }) => message && uploads.every((other) => other.message !== message || other.attachment));
     const waiting = uploads.find(({ running, attachment, error }) => !running && !attachment && !error);
-    if (done?.message) {
+    const exposed = uploads.find(({ room, id, encrypted }) => id && !encrypted && this.isEncrypted(room));
+    if (exposed) {
+      this.restart(exposed);
+    } else if (done?.message) {
       const attachments = uploads.flatMap(({ message, attachment }) => (message === done.message && attachment) || []);
       this.client.send(done.room, { ...done.message, attachments }).catch(toastError);
       set(uploads.filter(({ message }) => message !== done.message));
@@ -66,13 +71,25 @@ export class UploadQueue {
     }
   }
 
-  private async run({ key, room, file, details, id: resume }: Upload): Promise<void> {
+  private isEncrypted(room: string): boolean {
+    return this.client.rooms.encrypted.has(room);
+  }
+
+  /** Replaces an upload that began before its room was encrypted. */
+  private restart(old: Upload): void {
+    const { composer, room, file, details, message } = old;
+    set(all().map((upload) => (upload === old ? { composer, room, file, details, message, key: this.nextKey++, storedBytes: 0 } : upload)));
+    this.cancel(old);
+  }
+
+  private async run({ key, room, file, details, encrypted, id: resume }: Upload): Promise<void> {
     const running = new AbortController();
     update(key, { running });
     try {
-      const onProgress = (storedBytes: number, id: string): void => update(key, { storedBytes, id });
-      const { attachment } = await this.api.upload(room, file, { resume, signal: running.signal, onProgress });
-      update(key, { running: undefined, attachment: { ...attachment, ...details } });
+      if (!encrypted && this.isEncrypted(room)) encrypted = await encryptUpload(file);
+      const onProgress = (storedBytes: number, id: string): void => update(key, { storedBytes, id, encrypted });
+      const { attachment } = await this.api.upload(room, encrypted?.file ?? file, { resume, signal: running.signal, onProgress });
+      update(key, { running: undefined, attachment: { ...attachment, ...encrypted?.details, ...details } });
     } catch (error) {
       const isGone = ['not_found', 'too_long'].includes(codeOf(error));
       update(key, { running: undefined, error: uploadError(error), ...(isGone && { id: undefined, storedBytes: 0 }) });

@@ -20,6 +20,7 @@ export type Change =
   | 'became'
   | 'archived'
   | 'unarchived'
+  | 'encrypted'
   | 'changed'
   | 'changedName'
   | 'changedTopic'
@@ -37,6 +38,7 @@ export function changeOf(known: Known, { body, user: author }: Event): Change | 
   if (typeof body === 'string') return null;
   if ('created' in body) return body.created.kind === 'channel' ? 'startedChannel' : 'startedTalk';
   if ('settings' in body) return settingsChange(known.settings, body.settings);
+  if ('encryption_enabled' in body) return 'encrypted';
   if (!('member' in body)) return null;
   const { user, role, members } = body.member;
   if (role === null) return author === user ? 'left' : author === SYSTEM_USER ? 'wasRemoved' : 'removed';

@@ -5,6 +5,7 @@ import { Client, RequestError, uuidv7, type HistoryQuery, type MemberEntry, type
 import { serverUrl } from './base';
 import { roomsToCache } from './cache';
 import { cache, kept } from './early';
+import { ENCRYPTED_ROOMS_ITEM, isEncrypted } from './encryption';
 import { whenIdle } from './idle';
 import { withMember } from './members';
 import { People } from './people';
@@ -55,6 +56,7 @@ export class Engine {
       ticker: workerTicker(),
       ...(channel ? { share: { channel, onSilent: () => this.tabs.seize(this.lead) } } : {}),
     });
+    for (const [room, since] of JSON.parse(localStorage.getItem(ENCRYPTED_ROOMS_ITEM) ?? '[]') as [RoomId, number][]) this.client.rooms.encrypted.set(room, since);
     this.people = new People(this.client, this.cache);
     this.watch = new Watch((users) => this.client.watch(users));
     this.listen();
@@ -115,6 +117,7 @@ export class Engine {
   /** The page that leads has the socket and sends what all pages wrote. */
   private readonly lead = (leads: boolean): void => {
     const { outbox, shared } = this.client;
+    setApp({ leads });
     outbox.hold(leads);
     if (leads) void outbox.reload();
     if (leads) shared?.lead();
@@ -209,7 +212,7 @@ export class Engine {
     else if ('presence' in said) setApp((was) => ({ here: { ...was.here, ...Object.fromEntries(said.presence.users.map(({ user, ...here }) => [user, here])) } }));
     else if ('online' in said) setApp((was) => ({ online: { ...was.online, [said.online.room]: said.online.count } }));
     else if ('event' in said) this.event(said.event.room, said.event.user, said.event.body);
-    else if ('draft' in said && said.draft.room !== this.writing) this.setDraft(said.draft.room, said.draft.text);
+    else if ('draft' in said && said.draft.room !== this.writing && !isEncrypted(said.draft.room)) this.setDraft(said.draft.room, said.draft.text);
     else if ('room' in said && said.room.peer) this.people.want([said.room.peer]);
   }
 

@@ -1,15 +1,27 @@
-// What a message says now. Pure.
+// What a message says now.
 
-import { messageOf, type Event, type Marks } from '@hubbub/sdk';
+import { messageOf, SYSTEM_USER, type Attachment, type Event, type Marks } from '@hubbub/sdk';
+import { isEncrypted, useEncryptionHooks } from './encryption';
 
 /** `imported` text uses Slack's markup. An edit replaces it with typed text. */
 export interface Content {
   text: string;
   imported: boolean;
+  /** In an encrypted room, these replace the message's own. */
+  attachments?: Attachment[];
+  /** The message is not decrypted, and `text` says why. */
+  unreadable?: boolean;
+  /** A reason to doubt who sent an encrypted message. */
+  warning?: string;
 }
 
 export function contentOf(event: Event | null, marks: Marks): Content {
   const message = event && !marks.deleted ? messageOf(event) : null;
   const edit = message && marks.edits.at(-1);
+  // The server writes a room's call history in plaintext, under its own name.
+  if (event && message && !(event.user === SYSTEM_USER && message.custom?.call) && isEncrypted(event.room))
+    return (
+      useEncryptionHooks.getState().reveal?.(event, edit ?? undefined) ?? { text: '…', imported: false, unreadable: true, attachments: [] }
+    );
   return { text: edit?.text ?? message?.text ?? '', imported: message?.origin != null && !message.converted && !edit };
 }

@@ -3,7 +3,7 @@
 import { mark, NO_MARKS, type Entry, type Event, type EventBody, type Marks, type OutgoingMessage, type Room, type RoomId } from '@hubbub/sdk';
 
 /** Above every seq that a room reaches: what is pending counts as the newest. */
-const LATER = 2 ** 52;
+export const LATER = 2 ** 52;
 
 export interface Pending { entry: Entry; event: Event }
 

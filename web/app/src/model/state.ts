@@ -20,6 +20,8 @@ export interface State {
   awaySince: number;
   /** `ready` came at least once since the page opened. */
   greeted: boolean;
+  /** Whether this tab holds the socket and sends the outbox. */
+  leads: boolean;
   rooms: Readonly<Record<RoomId, Room>>;
   outbox: readonly Entry[];
   people: Readonly<Record<UserId, Profile>>;
@@ -35,7 +37,7 @@ export interface State {
 }
 
 export const START: State = {
-  phase: 'boot', why: null, me: '', admin: false, connection: 'idle', awaySince: 0, greeted: false, rooms: {}, outbox: [], people: {}, here: {},
+  phase: 'boot', why: null, me: '', admin: false, connection: 'idle', awaySince: 0, greeted: false, leads: false, rooms: {}, outbox: [], people: {}, here: {},
   typing: {}, online: {}, drafts: {}, members: {}, workspace: null, blocked: new Set(), updateReady: false, toast: null,
 };
 

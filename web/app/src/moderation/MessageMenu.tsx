@@ -3,6 +3,8 @@
 import type { ReactNode } from 'react';
 import { Icon } from '../components/Icon';
 import type { MenuItem } from '../components/Menu';
+import { contentOf } from '../model/message';
+import { marksWith } from '../model/overlay';
 import { useApp } from '../model/state';
 import type { MenuItemProps } from '../room/extensions';
 import { t } from '../words/features/moderation';
@@ -15,10 +17,11 @@ export default function MessageMenu({ view, event, close, showDialog }: MenuItem
   const role = useApp((app) => app.members[state.room]?.find(({ user }) => user === event.user)?.role);
   const actionsFor = useUserActions(state, showDialog, close);
   if (mine) return null;
+  const { text, unreadable } = contentOf(event, marksWith(view.room, view.marks, event.seq));
   const report: MenuItem = {
     label: t('report'),
     icon: 'alert',
-    onSelect: () => showDialog((done) => <ReportDialog room={state} seq={event.seq} onClose={done} />),
+    onSelect: () => showDialog((done) => <ReportDialog room={state} seq={event.seq} text={unreadable ? '' : text} onClose={done} />),
   };
   return [report, ...actionsFor(event.user, role ?? 'guest')].map(({ label, icon, onSelect }) => (
     <button key={label} type="button" className="menu-item" onClick={onSelect}>

@@ -16,6 +16,7 @@ import { useApi } from '../model/api';
 import { agoOf } from '../model/times';
 import { useLoad } from '../model/useLoad';
 import { useBusy } from '../rooms/useBusy';
+import { t as encryptionText } from '../words/features/e2ee';
 import { t as common } from '../words/features/moderation';
 import { t } from '../words/features/moderation-admin';
 import { SanctionDialog } from './dialogs';
@@ -85,6 +86,7 @@ function ReportCard({ report, rules, onResolved }: { report: MessageReport; rule
           {context.data.messages.map((message) => (
             <Line key={message.seq} message={message} reported={message.seq === report.seq} />
           ))}
+          {context.data.revealed && <p className="px-3 py-2 text-ink-2 italic">{encryptionText('report.unverified')}</p>}
           {!exists && <p className="px-3 py-2 text-ink-2 italic">{t('reports.gone')}</p>}
         </div>
       ) : (

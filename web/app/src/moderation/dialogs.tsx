@@ -1,7 +1,7 @@
 // The dialogs for reporting, blocking, sanctioning and bulk deletion.
 
 import { ModerationApi, type ModerationScope, type ReportCategory, type RoomId, type RoomState, type UserId } from '@hubbub/sdk';
-import { useState, type ReactNode } from 'react';
+import { lazy, Suspense, useState, type ReactNode } from 'react';
 import { Dialog } from '../components/Dialog';
 import { ErrorText, Field, Notice, SelectField, submitted } from '../components/Form';
 import { useApi } from '../model/api';
@@ -12,6 +12,8 @@ import { say } from '../words';
 import { t } from '../words/features/moderation';
 import { useSetBlocked } from './Blocked';
 import { DurationOptions, TIMEOUTS } from './Duration';
+
+const RevealField = lazy(() => import('../e2ee/RevealField'));
 
 type FieldValue = (name: string) => string;
 type Close = () => void;
@@ -66,10 +68,12 @@ export function FormDialog({
   );
 }
 
-export function ReportDialog({ room, seq, onClose }: { room: RoomState; seq: number; onClose: Close }): ReactNode {
+export function ReportDialog({ room, seq, text, onClose }: { room: RoomState; seq: number; text: string; onClose: Close }): ReactNode {
   const api = useApi(ModerationApi);
+  const encrypted = seq > (room.encrypted_since ?? Infinity);
   const send = async (value: FieldValue): Promise<void> => {
-    await api.report({ room: room.room, seq, category: value('category') as ReportCategory, escalate: value('to') === 'server' });
+    const revealed = value('revealed').trim() || undefined;
+    await api.report({ room: room.room, seq, category: value('category') as ReportCategory, escalate: value('to') === 'server', revealed });
     toast(t('report.sent'));
   };
   return (
@@ -81,10 +85,11 @@ export function ReportDialog({ room, seq, onClose }: { room: RoomState; seq: num
           </option>
         ))}
       </SelectField>
-      <SelectField name="to" label={t('report.to')} hint={t('report.text')}>
+      <SelectField name="to" label={t('report.to')} hint={encrypted ? undefined : t('report.text')}>
         {room.kind === 'channel' && <option value="workspace">{t('report.moderators')}</option>}
         <option value="server">{t('report.admins')}</option>
       </SelectField>
+      <Suspense>{encrypted && <RevealField text={text} />}</Suspense>
     </FormDialog>
   );
 }

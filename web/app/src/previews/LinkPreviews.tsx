@@ -4,6 +4,7 @@ import { PreviewsApi, type LinkPreview } from '@hubbub/sdk';
 import { useEffect, useState, type ReactNode } from 'react';
 import { Icon } from '../components/Icon';
 import { useApi } from '../model/api';
+import { isEncrypted } from '../model/encryption';
 import { useApp } from '../model/state';
 import { useEngine } from '../model/use';
 import type { MessagePartProps } from '../room/extensions';
@@ -21,7 +22,7 @@ const cache = new Map<string, LinkPreview | null>();
 export default function LinkPreviews({ event, text, pending }: MessagePartProps): ReactNode {
   const { client } = useEngine();
   const mine = useApp((state) => state.me === event.user);
-  const urls = pending ? [] : previewedLinks(text).filter((url) => !url.startsWith(`${location.origin}/`));
+  const urls = pending || isEncrypted(event.room) ? [] : previewedLinks(text).filter((url) => !url.startsWith(`${location.origin}/`));
   return urls.map((url) => (
     <Card key={url} url={url} onRemove={mine ? (): void => void client.edit(event.room, event.seq, withoutPreview(text, url)) : null} />
   ));

@@ -41,10 +41,10 @@ export function useCompletion(field: RefObject<HTMLTextAreaElement | null>, text
   useEffect(() => { setClosed(null); }, [key]);
   useEffect(() => {
     if (word?.kind === ':' && !emoji) void loadEmoji().then(setEmoji, () => undefined);
-    if (word?.kind !== '@' || !word.query) return;
+    if (word?.kind !== '@' || !word.query || room.encrypted_since) return;
     const timer = setTimeout(() => void engine.people.search(word.query).catch(() => undefined), 150);
     return () => clearTimeout(timer);
-  }, [engine, word?.kind, word?.query, emoji]);
+  }, [engine, word?.kind, word?.query, emoji, room.encrypted_since]);
 
   const workspace = word?.kind === '#' && room.role !== 'guest' ? room.settings.workspace : undefined;
   useEffect(() => {

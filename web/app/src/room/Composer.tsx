@@ -11,6 +11,7 @@ import { isStaged, sendWithFiles, useFiles } from '../files/store';
 import { useCommands } from '../integrations/useCommands';
 import { fromWire, toWire, unresolved, type Pick } from '../model/compose';
 import { canMentionEveryone, EVERYONE, typedNames } from '../model/directory';
+import { isEncrypted } from '../model/encryption';
 import { contentOf } from '../model/message';
 import { roomName } from '../model/names';
 import { editedText, marksWith, pendingMarks, refusedEdit } from '../model/overlay';
@@ -57,7 +58,8 @@ export function Composer({ view, thread, mode, onFinish, onSent, onEditLast }: {
   useEffect(() => {
     if (mode?.kind === 'edit') {
       const { rooms: { [id]: now }, outbox, me } = getApp();
-      if (now) show(editedText(refusedEdit(outbox, id, mode.seq)) ?? contentOf(eventAt(now.log, mode.seq), marksWith(now, pendingMarks(outbox, id, me), mode.seq)).text);
+      const content = now && contentOf(eventAt(now.log, mode.seq), marksWith(now, pendingMarks(outbox, id, me), mode.seq));
+      if (content) show(editedText(refusedEdit(outbox, id, mode.seq)) ?? (content.unreadable ? '' : content.text));
     }
     if (mode || matchMedia('(pointer: fine)').matches) field.current?.focus();
     if (mode?.kind === 'edit') requestAnimationFrame(() => field.current?.setSelectionRange(1e6, 1e6));
@@ -71,7 +73,9 @@ export function Composer({ view, thread, mode, onFinish, onSent, onEditLast }: {
     engine.client.typing(id, value.trim() !== '');
   };
 
-  const commands = useCommands(id, thread, !editing && text.startsWith('/'), view.newFrom);
+  // Commands and name lookups would send typed text to the server.
+  const encrypted = isEncrypted(id);
+  const commands = useCommands(id, thread, !editing && !encrypted && text.startsWith('/'), view.newFrom);
   const completion = useCompletion(field, text, change, picks, room.state, commands.available);
 
   /** A typed name may belong to a member who is not loaded yet. The text stays in the field and in the draft during the lookup. */
@@ -81,7 +85,7 @@ export function Composer({ view, thread, mode, onFinish, onSent, onEditLast }: {
     if (commands.intercept(wire(), () => { const rest = typedSince(); draft.clear(); change(rest); onSent(); }, () => submit(typedSince()))) return;
     const { people, members, connection } = getApp();
     const loaded = (members[id] ?? []).filter(({ user }) => people[user]).length;
-    const names = connection === 'open' && loaded < room.state.members ? unresolved(wire()).slice(0, LOOKUPS_MAX) : [];
+    const names = connection === 'open' && !encrypted && loaded < room.state.members ? unresolved(wire()).slice(0, LOOKUPS_MAX) : [];
     if (names.length === 0) return submit();
     resolving.current = true;
     void Promise.race([Promise.allSettled(names.map((each) => engine.people.search(each))), new Promise((resolve) => setTimeout(resolve, LOOKUP_MS))]).then(() => {

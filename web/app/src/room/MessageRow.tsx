@@ -5,6 +5,7 @@ import { lazy, memo, Suspense, useState } from 'react';
 import { Avatar } from '../components/Avatar';
 import { Icon } from '../components/Icon';
 import { PersonName } from '../components/PersonName';
+import { useEncryptionHooks } from '../model/encryption';
 import { contentOf } from '../model/message';
 import { refusedEdit } from '../model/overlay';
 import { rowKey, timeOf } from '../model/rows';
@@ -42,14 +43,16 @@ export const MessageRow = memo(function MessageRow({ event, marks, pending, room
   const refused = useApp((state) => (mine ? refusedEdit(state.outbox, room, event.seq) : undefined));
   const at = timeOf(event);
   const edit = marks.edits.at(-1);
-  const { text, imported } = contentOf(event, marks);
+  useEncryptionHooks();
+  const { text, imported, attachments, unreadable, warning } = contentOf(event, marks);
   const summary = usePlain({ text, imported });
   const deleted = marks.deleted !== null;
   const reactions = deleted ? [] : standing(marks);
   const pinned = isPinned(marks);
   const loud = !deleted && !mine && mentionsUser(text, me, messageOf(event)?.origin != null);
   const failed = pending?.state === 'failed';
-  const message = deleted ? null : messageOf(event);
+  const stored = deleted ? null : messageOf(event);
+  const message = stored && attachments ? { ...stored, attachments } : stored;
   const textHidden = message && MESSAGE_PARTS.some((part) => part.when(message, text, event.user) && part.hidesText?.(message, text));
   const [revealed, setRevealed] = useState(false);
   if (useIsBlocked(event.user) && !revealed) {
@@ -81,11 +84,12 @@ export const MessageRow = memo(function MessageRow({ event, marks, pending, room
         {reply !== null && <Quote room={room} seq={reply} from={event.seq} />}
         {deleted ? <Tombstone event={event} marks={marks} /> : (
           <div className={`${edit ? 'edited' : ''} ${failed ? 'text-ink-2' : ''}`}>
-            {!textHidden && <Text text={text} imported={imported} me={me} />}
+            {unreadable ? <p data-unreadable className="text-ink-2 italic">{text}</p> : !textHidden && <Text text={text} imported={imported} me={me} />}
             {edit && <button type="button" className="ms-1.5 text-xs text-ink-3 hover:underline" title={say('message.showEdits')} onClick={(click) => actions.show('edits', event, click.currentTarget.getBoundingClientRect())}>{say('message.edited')}</button>}
           </div>
         )}
         {message && MESSAGE_PARTS.map(({ when, Component }, index) => when(message, text, event.user) && <Suspense key={index}><Component event={event} message={message} text={text} pending={pending !== null} /></Suspense>)}
+        {warning && <p className="flex items-center gap-1 text-xs text-danger"><Icon name="alert" size={12} />{warning}</p>}
         {reactions.length > 0 && <Reactions event={event} reactions={reactions} me={me} />}
         {(hasReplies || message?.thread) && <Suspense><ThreadLink event={event} /></Suspense>}
         {refused && <Suspense><RefusedEdit event={event} entry={refused} editable={!deleted} /></Suspense>}

@@ -1,6 +1,6 @@
 // What opens beside one message: emoji, the menu, who has read it, how it was before.
 
-import { EMPTY_LOG, marksOf, messageOf, type Edit, type Event } from '@hubbub/sdk';
+import { EMPTY_LOG, marksOf, NO_MARKS, type Event } from '@hubbub/sdk';
 import { Suspense, useEffect, useState } from 'react';
 import { Avatar } from '../components/Avatar';
 import { EmojiPicker, recentEmoji } from '../components/EmojiPicker';
@@ -8,6 +8,8 @@ import { Icon, type IconName } from '../components/Icon';
 import { PersonName } from '../components/PersonName';
 import { Popover } from '../components/Popover';
 import { Text } from '../markdown/Text';
+import { useEncryptionHooks } from '../model/encryption';
+import { contentOf } from '../model/message';
 import { marksWith } from '../model/overlay';
 import { useApp } from '../model/state';
 import { exactOf } from '../model/times';
@@ -107,14 +109,14 @@ function Edits({ view, event }: { view: View; event: Event }) {
     };
     void load().catch(() => undefined);
   }, [engine, room, event.seq, last]);
-  const first = messageOf(event);
-  const all: Edit[] = [{ seq: event.seq, at: event.at, text: first?.text ?? '' }, ...edits];
+  useEncryptionHooks();
+  const all = [{ ...event, ...contentOf(event, NO_MARKS) }, ...edits.map((edit) => ({ ...edit, ...contentOf(event, { ...NO_MARKS, edits: [edit] }) }))];
   return (
     <ol className="max-h-80 space-y-2 overflow-y-auto p-2" tabIndex={0}>
       {all.toReversed().map((version, i) => (
         <li key={version.seq} className="text-sm">
           <time className="text-xs text-ink-3" dateTime={new Date(version.at).toISOString()}>{i === 0 ? say('edits.now', { when: exactOf(version.at) }) : exactOf(version.at)}</time>
-          <div className={i === 0 ? '' : 'text-ink-2'}><Text text={version.text} imported={version.seq === event.seq && first?.origin != null && !first.converted} me={me} /></div>
+          <div className={i === 0 ? '' : 'text-ink-2'}><Text text={version.text} imported={version.imported} me={me} /></div>
         </li>
       ))}
     </ol>

@@ -29,6 +29,7 @@ import { say } from '../words';
 import { sentence } from '../words/errors';
 import { RoomThreads } from '../threads/lazy';
 
+const EncryptionBar = lazy(() => import('../e2ee/EncryptionBar'));
 const Panel = lazy(() => import('./Panel'));
 // The room stays usable if the notice cannot be loaded.
 const RetentionNotice = lazy(() => import('../privacy/RetentionNotice').catch(() => ({ default: (_: { room: string }) => null })));
@@ -93,6 +94,7 @@ function Conversation({ room, seq, onOpen }: { room: Room; seq: number | null; o
       <div className="flex min-h-0 flex-1">
         <section className="relative flex min-w-0 flex-1 flex-col" aria-label={say('room.title')}>
           <Header view={view} panel={panel} onPanel={setPanel} onBack={() => go('/')} onDate={(at) => void toDate(at).catch(() => toast(say('date.failed')))} onOpen={onOpen} />
+          {room.state.encrypted_since && <Suspense><EncryptionBar room={room.state} /></Suspense>}
           <Suspense><RetentionNotice room={id} /></Suspense>
           <MessageList ref={list} view={view} place={place} navigation={navigation} />
           {back !== null && (

@@ -1,19 +1,20 @@
 // The unsent text of a room: kept in this browser at each key, on the node when the hand rests; and taken over from other devices.
 
 import { useEffect, useMemo, useRef } from 'react';
+import { isEncrypted } from '../model/encryption';
 import { getApp, useApp } from '../model/state';
 import { useEngine } from '../model/use';
 
 const REST_MS = 1_000;
 
-/** A thread's draft has the key `<room>/<root>` and stays in this browser. */
-const isLocal = (key: string): boolean => key.includes('/');
+/** A thread's draft has the key `<room>/<root>` and stays in this browser, as does the draft of an encrypted room. */
+const isLocal = (key: string): boolean => key.includes('/') || isEncrypted(key);
 
 export function useDraft(room: string, editing: boolean, show: (wire: string) => void) {
   const engine = useEngine();
   const said = useRef<string>('');
   const timer = useRef<ReturnType<typeof setTimeout> | null>(null);
-  const theirs = useApp((state) => state.rooms[room]?.state.draft ?? '');
+  const theirs = useApp((state) => (!isLocal(room) && state.rooms[room]?.state.draft) || '');
 
   const draft = useMemo(() => {
     const current = () => getApp().drafts[room] ?? '';
@@ -54,7 +55,7 @@ export function useDraft(room: string, editing: boolean, show: (wire: string) =>
       if (kept !== undefined && kept !== theirs) timer.current = setTimeout(draft.leave, REST_MS);
       return;
     }
-    if (theirs === said.current) return;
+    if (theirs === said.current || isLocal(room)) return;
     const untouched = draft.current() === said.current;
     said.current = theirs;
     if (!untouched) return;
@@ -62,7 +63,7 @@ export function useDraft(room: string, editing: boolean, show: (wire: string) =>
     if (!editing) show(theirs);
   }, [theirs, room, editing, show, engine, draft]);
   useEffect(() => {
-    if (!isLocal(room)) engine.writing = room;
+    if (!room.includes('/')) engine.writing = room;
     addEventListener('pagehide', draft.leave);
     return () => {
       removeEventListener('pagehide', draft.leave);

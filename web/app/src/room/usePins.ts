@@ -3,6 +3,7 @@
 
 import type { Event, Room } from '@hubbub/sdk';
 import { useEffect, useState } from 'react';
+import { useEncryptionHooks } from '../model/encryption';
 import { pinsOf, type Pins } from '../model/pins';
 import { useApp } from '../model/state';
 import { useEngine } from '../model/use';
@@ -11,6 +12,7 @@ const PAGES_MAX = 10;
 
 export function usePins(room: Room) {
   const engine = useEngine();
+  useEncryptionHooks();
   const id = room.state.room;
   const connected = useApp((state) => state.connection === 'open');
   const [asked, setAsked] = useState<Pins | null>(null);
@@ -31,7 +33,7 @@ export function usePins(room: Room) {
     const look = () => void load().catch(() => undefined);
     look();
     const stop = engine.client.rooms.on('event', ({ room: where, body }) => {
-      if (where === id && body !== 'erased' && ('pin' in body || 'edit' in body || 'delete' in body)) look();
+      if (where === id && body !== 'erased' && ('pin' in body || 'edit' in body || 'encrypted_edit' in body || 'delete' in body)) look();
     });
     return () => { over = true; stop(); };
   }, [engine, id, connected]);

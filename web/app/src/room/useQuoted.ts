@@ -3,6 +3,7 @@
 import { EMPTY_LOG, eventAt, marksOf } from '@hubbub/sdk';
 import { useEffect } from 'react';
 import { usePlain } from '../markdown/usePlain';
+import { useEncryptionHooks } from '../model/encryption';
 import { contentOf } from '../model/message';
 import { useApp } from '../model/state';
 import { useEngine } from '../model/use';
@@ -17,6 +18,7 @@ export function useQuoted(room: string, seq: number, keep: number): { user: stri
   useEffect(() => {
     if (wanted) void engine.client.rooms.load(room, { around: seq, limit: 20 }, keep).catch(() => undefined);
   }, [engine, room, seq, keep, wanted]);
+  useEncryptionHooks();
   const text = usePlain(contentOf(event, marks));
   return { user: event?.user, line: !event ? '…' : marks.deleted || event.body === 'erased' ? say('quote.deleted') : text };
 }

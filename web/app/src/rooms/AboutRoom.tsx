@@ -2,6 +2,7 @@
 
 import type { ReactNode } from 'react';
 import { Dialog } from '../components/Dialog';
+import { EnableEncryption } from '../e2ee/EnableEncryption';
 import { roomName } from '../model/names';
 import { useApp } from '../model/state';
 import { say } from '../words';
@@ -24,6 +25,7 @@ export function AboutRoom({ room, onClose, onInvite }: { room: string; onClose: 
         </p>
       )}
       <RoomSettings room={known} onDone={onClose} onAddPeople={onInvite} />
+      <EnableEncryption room={known} onDone={onClose} />
     </Dialog>
   );
 }

@@ -1,9 +1,11 @@
 // The search page. The query is in the URL, so Back returns from a message to its results.
 
 import type { SearchType } from '@hubbub/sdk';
-import { Fragment, useEffect, useEffectEvent, useState, type ReactNode } from 'react';
+import { Fragment, lazy, Suspense, useEffect, useEffectEvent, useState, type ReactNode } from 'react';
 import { useSearchParams } from 'wouter';
 import { Icon } from '../components/Icon';
+import { encryptedRooms } from '../model/encryption';
+import { useApp } from '../model/state';
 import { say } from '../words';
 import { t } from '../words/features/search';
 import { DocumentMatches } from './DocumentMatches';
@@ -11,6 +13,9 @@ import { Matches } from './Matches';
 import { ResultPage } from './results';
 
 type Tab = SearchType | 'documents';
+
+const LocalSearch = lazy(() => import('../e2ee/LocalSearch'));
+const LocalSearchLink = lazy(() => import('../e2ee/LocalSearchLink'));
 
 const TYPES: Tab[] = ['all', 'messages', 'files', 'documents', 'users', 'rooms'];
 const TYPING_PAUSE_MS = 300;
@@ -26,6 +31,12 @@ const TIPS = [
 ] as const;
 
 export function SearchPage(): ReactNode {
+  const room = useSearchParams()[0].get('encrypted');
+  return room === null ? <ServerSearch /> : <LocalSearch key={room} room={room} />;
+}
+
+function ServerSearch(): ReactNode {
+  const hasEncrypted = useApp(() => encryptedRooms().length > 0);
   const [parameters, setParameters] = useSearchParams();
   const query = parameters.get('q') ?? '';
   const type = TYPES.find((each) => each === parameters.get('type')) ?? 'all';
@@ -65,6 +76,7 @@ export function SearchPage(): ReactNode {
           onChange={(event) => setTyped(event.target.value)}
         />
       </form>
+      <Suspense>{hasEncrypted && <LocalSearchLink />}</Suspense>
       <div className="flex flex-wrap gap-x-2 border-b border-line">
         {TYPES.map((each) => (
           <button key={each} type="button" className="tab" aria-current={each === type ? 'page' : undefined} onClick={() => show(each)}>

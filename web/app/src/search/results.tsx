@@ -8,10 +8,12 @@ import { Icon } from '../components/Icon';
 import { List, Pending } from '../components/List';
 import { PersonName } from '../components/PersonName';
 import { usePlain } from '../markdown/usePlain';
+import { isEncrypted } from '../model/encryption';
 import { roomName } from '../model/names';
 import { useApp } from '../model/state';
 import { briefOf, exactOf } from '../model/times';
 import type { Pages } from '../model/usePages';
+import { useQuoted } from '../room/useQuoted';
 import { say } from '../words';
 import { t } from '../words/features/search';
 
@@ -63,6 +65,8 @@ interface MessageResultProps {
   action?: ReactNode;
 }
 
+const DecryptedLine = ({ room, seq }: CurrentMessage): string => useQuoted(room, seq, seq).line;
+
 export function MessageResult({ href, room, message, snippet, footer, action }: MessageResultProps): ReactNode {
   const text = usePlain({ text: message?.text ?? '', imported: false });
   const where = useApp(
@@ -89,7 +93,11 @@ export function MessageResult({ href, room, message, snippet, footer, action }: 
             )}
           </span>
           <span dir="auto" className={`wrap-anywhere ${snippet ? 'block' : 'line-clamp-3'}`}>
-            {message ? (snippet ?? text) : <i className="text-ink-2">{t('rootDeleted')}</i>}
+            {message ? (
+              (snippet ?? (isEncrypted(room) ? <DecryptedLine {...message} /> : text))
+            ) : (
+              <i className="text-ink-2">{t('rootDeleted')}</i>
+            )}
           </span>
           {message?.attachments && (
             <span className="block text-xs text-ink-2">{t('attachments', { count: message.attachments.length })}</span>

@@ -3,8 +3,10 @@
 import { Tabs } from 'radix-ui';
 import { lazy, Suspense, type ReactNode } from 'react';
 import { Dialog } from '../components/Dialog';
+import { useEncryptionHooks } from '../model/encryption';
 import { YourData } from '../privacy/YourData';
 import { BlockedUsers } from '../moderation/Blocked';
+import { t as encryptionText } from '../words/features/e2ee';
 import { t as moderationText } from '../words/features/moderation';
 import { say, spoken } from '../words';
 import { t as privacyWords } from '../words/features/privacy';
@@ -19,6 +21,7 @@ const TABS = [
   ['profile', (): string => say('profile.title'), Profile],
   ['password', (): string => say('password.title'), Password],
   ['security', (): string => identityText('title'), lazy(() => import('../identity/Security'))],
+  ['encryption', (): string => encryptionText('title'), lazy(() => import('../e2ee/Recovery'))],
   ['data', (): string => privacyWords('title'), YourData],
   ['blocked', (): string => moderationText('blocked'), BlockedUsers],
   ['notifications', (): string => say('notify.title'), lazy(() => import('../notify/NotifySettings'))],
@@ -34,17 +37,19 @@ export default function Settings({
   onTab: (tab: SettingsTab) => void;
   onClose: () => void;
 }): ReactNode {
+  const hasKeys = useEncryptionHooks((hooks) => hooks.reveal !== undefined);
+  const tabs = TABS.filter(([name]) => name !== 'encryption' || hasKeys);
   return (
     <Dialog title={say('settings.title')} wide top onClose={onClose}>
       <Tabs.Root value={tab} onValueChange={(value) => onTab(value as SettingsTab)} dir={spoken().direction}>
         <Tabs.List aria-label={say('settings.title')} className="-mx-5 -mt-2 mb-4 flex flex-wrap gap-x-2 border-b border-line px-3">
-          {TABS.map(([name, title]) => (
+          {tabs.map(([name, title]) => (
             <Tabs.Trigger key={name} value={name} className="tab">
               {title()}
             </Tabs.Trigger>
           ))}
         </Tabs.List>
-        {TABS.map(([name, , Content]) => (
+        {tabs.map(([name, , Content]) => (
           <Tabs.Content key={name} value={name} tabIndex={-1} className="outline-none">
             <Suspense>
               <Content />
