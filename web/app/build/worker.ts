@@ -9,7 +9,7 @@ export function serviceWorker(): Plugin {
     name: 'hubbub-service-worker',
     apply: 'build',
     generateBundle(_, bundle) {
-      const lazy = /DocumentPage|emoji|shortcodes|highlight|fold|cyrillic|greek|vietnamese|latin-ext/;
+      const lazy = /DocumentPage|emoji|shortcodes|highlight|livekit|fold|cyrillic|greek|vietnamese|latin-ext/;
       // Only users with an encrypted room download the encryption library.
       const encryption = Object.values(bundle).filter((file) => ('moduleIds' in file ? file.moduleIds : [file.fileName]).some((id) => id.includes('matrix_sdk_crypto')));
       const files = Object.keys(bundle).filter((name) => !lazy.test(name) && !encryption.includes(bundle[name]!) && !name.endsWith('.map') && name !== 'index.html').map((name) => `/${name}`);

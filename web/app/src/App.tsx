@@ -3,6 +3,7 @@
 import { Component, lazy, Suspense, useState, type ReactNode } from 'react';
 import { Route, Router, Switch } from 'wouter';
 import { useLocationProperty } from 'wouter/use-browser-location';
+import { CallLayer } from './calls/lazy';
 import { Toast } from './components/Toast';
 import { basePath } from './model/base';
 import { encryptedRooms, KEY_STORE_ITEM } from './model/encryption';
@@ -48,6 +49,7 @@ export function App({ engine }: { engine: Engine }) {
               </Switch>
             </Suspense>
             {hasKeys && <Suspense><EncryptionRoot /></Suspense>}
+            <Suspense>{phase === 'in' && <CallLayer />}</Suspense>
           </Router>
         )}
         <Toast />

@@ -1,6 +1,7 @@
 // A room's name and topic, who is here, and what can be opened beside it.
 
-import { useRef, useState } from 'react';
+import { Suspense, useRef, useState } from 'react';
+import { CallButton } from '../calls/lazy';
 import { Avatar, statusOf, Tile } from '../components/Avatar';
 import { Icon } from '../components/Icon';
 import { Popover } from '../components/Popover';
@@ -42,6 +43,7 @@ export function Header({ view, panel, onPanel, onBack, onDate, onOpen }: HeaderP
         </span>
       </button>
       <div className="ms-auto flex">
+        <Suspense><CallButton room={room.state} /></Suspense>
         {tools.map((tool) => <button key={tool.name} type="button" className="icon-btn max-sm:hidden" aria-label={tool.label()} title={tool.label()} aria-pressed={tool.name === 'date' ? undefined : panel === tool.name} onClick={(event) => openTool(tool.name, event.currentTarget.getBoundingClientRect())}><Icon name={tool.icon} /></button>)}
         <button type="button" className="icon-btn sm:hidden" aria-label={say('form.actions', { name })} aria-haspopup="dialog" onClick={(event) => setMenu(event.currentTarget.getBoundingClientRect())}><Icon name="more" /></button>
         <button type="button" className="icon-btn w-auto gap-1 px-2 pointer-coarse:w-auto" aria-label={say('header.membersLabel', { members: room.state.members })} title={say('members')} aria-pressed={panel === 'members'} onClick={() => toggle('members')}>

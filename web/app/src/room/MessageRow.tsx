@@ -1,7 +1,8 @@
 // One message: who, when, what, and what others said about it. Looks the same before and after it is acknowledged.
 
-import { isPinned, mentionsUser, messageOf, standing, type Entry, type Event, type Marks, type RoomKind } from '@hubbub/sdk';
+import { isPinned, mentionsUser, messageOf, standing, SYSTEM_USER, type Entry, type Event, type Marks, type RoomKind } from '@hubbub/sdk';
 import { lazy, memo, Suspense, useState } from 'react';
+import { CallHistory } from '../calls/lazy';
 import { Avatar } from '../components/Avatar';
 import { Icon } from '../components/Icon';
 import { PersonName } from '../components/PersonName';
@@ -61,6 +62,9 @@ export const MessageRow = memo(function MessageRow({ event, marks, pending, room
         {say('message.blocked')} · <button type="button" className="text-accent-text hover:underline pointer-coarse:min-h-11" onClick={() => setRevealed(true)}>{say('message.reveal')}</button>
       </article>
     );
+  }
+  if (event.user === SYSTEM_USER && message?.custom?.call) {
+    return <article data-key={rowKey(event, me)} data-seq={event.seq} tabIndex={active ? 0 : -1} className="min-h-8 px-5 py-1.5 text-sm focus-visible:-outline-offset-2 md:px-7"><Suspense><CallHistory event={event} /></Suspense></article>;
   }
   return (
     <article

@@ -4,6 +4,7 @@ import { messageOf, type Event, type Room } from '@hubbub/sdk';
 import { lazy, Suspense, useCallback, useEffect, useMemo, useRef, useState } from 'react';
 import { useLocation } from 'wouter';
 import { AssistantDock } from '../assistant/lazy';
+import { RoomCall } from '../calls/lazy';
 import { Icon } from '../components/Icon';
 import { Viewer } from '../files/slots';
 import { decodeBasic } from '../markdown/entities';
@@ -96,6 +97,7 @@ function Conversation({ room, seq, onOpen }: { room: Room; seq: number | null; o
           <Header view={view} panel={panel} onPanel={setPanel} onBack={() => go('/')} onDate={(at) => void toDate(at).catch(() => toast(say('date.failed')))} onOpen={onOpen} />
           {room.state.encrypted_since && <Suspense><EncryptionBar room={room.state} /></Suspense>}
           <Suspense><RetentionNotice room={id} /></Suspense>
+          <Suspense><RoomCall room={id} /></Suspense>
           <MessageList ref={list} view={view} place={place} navigation={navigation} />
           {back !== null && (
             <button type="button" className="btn btn-quiet absolute bottom-32 left-1/2 z-10 -translate-x-1/2 rounded-full shadow-float" onClick={() => { jump(back); setBack(null); }}>

@@ -1,0 +1,83 @@
+// What the page shows of calls before the user is in one. The rest loads when a call rings or starts.
+
+import type { Event, RoomId, RoomState } from '@hubbub/sdk';
+import { callRecordOf, type CallRecord } from '@hubbub/sdk/calls';
+import { lazy, Suspense, useEffect, type ReactNode } from 'react';
+import { useApp } from '../model/state';
+import { clockOf, exactOf } from '../model/times';
+import { useEngine, usePerson } from '../model/use';
+import { t } from '../words/features/calls';
+import { CallIcon } from './CallIcon';
+import { durationOf } from './format';
+import { followCalls, loadCall, useCalls, useRoomCall } from './store';
+import './calls.css';
+
+const Overlays = lazy(() => import('./Overlays'));
+const Stage = lazy(() => import('./Stage'));
+const JoinBar = lazy(() => import('./JoinBar'));
+
+export function CallLayer(): ReactNode {
+  const { client } = useEngine();
+  const me = useApp((state) => state.me);
+  const ringing = useCalls(({ states, active, checking }) =>
+    Object.values(states).find(
+      (state) => state?.call?.ringing.includes(me) && state.room !== active?.session.room && state.room !== checking,
+    ),
+  );
+  const inUse = useCalls(({ active, checking, failure }) => Boolean(active ?? checking ?? failure));
+  useEffect(() => followCalls(client), [client]);
+  return <Suspense>{(ringing || inUse) && <Overlays ringing={ringing} />}</Suspense>;
+}
+
+export function CallButton({ room }: { room: RoomState }): ReactNode {
+  const hasCall = useCalls(({ states, active }) => Boolean(states[room.room]?.call) || active?.session.room === room.room);
+  if (hasCall || room.settings.archived || room.kind === 'workspace') return null;
+  return (
+    <button
+      type="button"
+      className="icon-btn"
+      aria-label={t('call')}
+      title={t('call')}
+      onClick={() => useCalls.setState({ checking: room.room })}
+    >
+      <CallIcon name="phone" />
+    </button>
+  );
+}
+
+export function RoomCall({ room }: { room: RoomId }): ReactNode {
+  const { client } = useEngine();
+  const connected = useApp((state) => state.connection === 'open');
+  const call = useRoomCall(room);
+  const active = useCalls((store) => (store.active?.session.room === room ? store.active : undefined));
+  useEffect(() => {
+    if (connected) loadCall(client, room);
+    // Unlike signals, history is never lost.
+    return client.on('said', (said) => {
+      if ('event' in said && said.event.room === room && callRecordOf(said.event)) loadCall(client, room);
+    });
+  }, [client, room, connected]);
+  return <Suspense>{active ? <Stage {...active} /> : call && <JoinBar room={room} call={call} />}</Suspense>;
+}
+
+export function CallHistory({ event }: { event: Event }): ReactNode {
+  const record = callRecordOf(event)!;
+  const name = usePerson(record.started_by);
+  const isOwn = useApp((state) => state.me === record.started_by);
+  return (
+    <p className="call-history" data-missed={(record.outcome === 'missed' && !isOwn) || undefined}>
+      <CallIcon name={record.kind === 'stream' ? 'live' : record.outcome ? 'hangUp' : 'phone'} />
+      <span>{describe(record, name, isOwn)}</span>
+      <time dateTime={new Date(event.at).toISOString()} title={exactOf(event.at)} className="shrink-0 text-xs text-ink-3">
+        {clockOf(event.at)}
+      </time>
+    </p>
+  );
+}
+
+function describe({ kind, outcome, duration_ms = 0 }: CallRecord, name: string, isOwn: boolean): string {
+  if (outcome === 'missed') return isOwn ? t('unanswered') : t('missed', { name });
+  if (outcome === 'declined') return t('declined');
+  if (outcome) return t(kind === 'stream' ? 'streamEnded' : 'callEnded', { duration: durationOf(duration_ms) });
+  return t(kind === 'stream' ? 'streamStarted' : 'callStarted', { name });
+}
