@@ -103,6 +103,12 @@ async fn back_up(config: &Config, to: &Path) -> anyhow::Result<u64> {
     Ok(bytes)
 }
 
+/// Adds the stored files that a backup omits, so that a scan also finds content that has lost its record.
+pub async fn add_remaining(config: &Config, backup: &Path) -> anyhow::Result<()> {
+    let Some(source) = existing_storage(config)?.filter(|_| config.files.backup) else { return Ok(()) };
+    transfer(&source, &open_directory(&backup.join(DIRECTORY), config.store.reserve_bytes)?, None).await.map(drop)
+}
+
 async fn rename_durably(from: &Path, to: &Path, parent: &Path) -> io::Result<()> {
     tokio::fs::rename(from, to).await?;
     tokio::fs::File::open(parent).await?.sync_all().await

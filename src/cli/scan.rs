@@ -24,7 +24,7 @@ pub async fn scan(way: &Way, word: &str, config: &Config, json: bool) -> anyhow:
     // A fixed name, so that the next scan removes the copy that an interrupted one left.
     let backup = data_dir.join("scan");
     let _ = std::fs::remove_dir_all(&backup);
-    let copied = way.ask(Order::Backup { to: backup.clone() }).await;
+    let copied = copy_data(way, config, &backup).await;
     let [records, journal, files] = ["records", "journal", "files"].map(|part| count(&backup.join(part), word.as_bytes()));
     let removed = std::fs::remove_dir_all(&backup);
     copied?;
@@ -39,6 +39,11 @@ pub async fn scan(way: &Way, word: &str, config: &Config, json: bool) -> anyhow:
         }
     });
     Ok(())
+}
+
+async fn copy_data(way: &Way, config: &Config, to: &Path) -> anyhow::Result<()> {
+    way.ask(Order::Backup { to: to.to_owned() }).await?;
+    crate::app::file_transfer::add_remaining(config, to).await
 }
 
 /// Occurrences in a file, or in all files below a directory.
