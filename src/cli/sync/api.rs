@@ -60,7 +60,7 @@ pub fn has_code(error: &anyhow::Error, code: ErrorCode) -> bool {
     error.downcast_ref::<ApiError>().is_some_and(|error| error.code == code.text())
 }
 
-/// Whether requests for other files would fail too.
+/// Whether requests for other files may fail too.
 pub fn is_outage(error: &anyhow::Error) -> bool {
     error.downcast_ref::<ApiError>().is_some_and(|error| error.is_temporary() || error.is_signed_out())
 }

@@ -18,6 +18,8 @@ use super::state::State;
 
 /// Ends a sync even if files never stop changing.
 const PASSES_MAX: usize = 6;
+/// A few server errors may concern single files. More of them end the pass.
+const OUTAGES_MAX: usize = 2;
 const SAVE_INTERVAL: Duration = Duration::from_secs(2);
 
 pub struct Engine {
@@ -51,6 +53,7 @@ pub struct Pass {
     pub trashed: BTreeMap<FileId, PathBuf>,
     pub failures: BTreeMap<String, String>,
     pub needs_another: bool,
+    outages: usize,
 }
 
 pub fn conflict_name(path: &str, id: impl ToString) -> String {
@@ -87,6 +90,13 @@ impl Engine {
         scan.with_context(|| format!("cannot read {}", self.directory.root.display()))
     }
 
+    /// Fails if a file was created at the path since the scan. Only another scan tells it from a name that differs in case.
+    pub fn check_absent(&self, path: &str, pass: &Pass) -> anyhow::Result<()> {
+        self.directory.check_present()?;
+        let exists = self.directory.root.join(pass.local.locate(path)).is_file() && self.scan()?.files.contains_key(path);
+        if exists { Err(Changed.into()) } else { Ok(()) }
+    }
+
     async fn pass(&mut self) -> anyhow::Result<Pass> {
         let FolderStatus { revision, installation } = self.status().await?;
         if installation != self.state.installation {
@@ -107,7 +117,9 @@ impl Engine {
                 saved = Instant::now();
             }
         }
-        self.cancel_unused_uploads().await?;
+        if pass.outages == 0 {
+            self.cancel_unused_uploads().await?;
+        }
         self.state.save(&self.directory)?;
         Ok(pass)
     }
@@ -116,7 +128,14 @@ impl Engine {
     pub fn record(&self, pass: &mut Pass, path: String, result: anyhow::Result<()>) -> anyhow::Result<()> {
         match result {
             Ok(()) => pass.needs_another = true,
-            Err(error) if is_outage(&error) => return Err(error),
+            Err(error) if is_outage(&error) => {
+                if pass.outages == OUTAGES_MAX {
+                    return Err(error);
+                }
+                pass.outages += 1;
+                pass.needs_another |= self.is_watching;
+                pass.failures.insert(path, format!("{error:#}"));
+            }
             Err(error) => {
                 self.directory.check_present()?;
                 let is_race = error.is::<Changed>() || has_code(&error, ErrorCode::NameTaken);

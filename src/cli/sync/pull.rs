@@ -30,6 +30,7 @@ impl Engine {
             if pass.hashes.contains_key(path) {
                 self.replace(path, &fetched, pass, is_edited).await?;
             } else {
+                self.check_absent(path, pass)?;
                 self.directory.rename(&fetched, &location)?;
             }
             self.report.change("downloaded", path);

@@ -44,10 +44,8 @@ impl Engine {
     }
 
     pub async fn delete_remote(&mut self, path: &str, pass: &Pass) -> anyhow::Result<()> {
-        self.directory.check_present()?;
-        // Some editors save by deleting and recreating. Only a scan tells that from a name in another case.
-        let is_back = self.directory.root.join(pass.local.locate(path)).is_file() && self.scan()?.files.contains_key(path);
-        ensure!(!is_back, Changed);
+        // Some editors save by deleting and recreating.
+        self.check_absent(path, pass)?;
         self.add_version(path, None, Some(pass.remote[path].file)).await?;
         self.report.change("deleted", path);
         Ok(())
