@@ -24,6 +24,8 @@ export default defineConfig({
     target: 'es2023', assetsInlineLimit: 0, sourcemap: false, modulePreload: { polyfill: false }, reportCompressedSize: false,
     rolldownOptions: { output: { chunkFileNames: ({ facadeModuleId }) => `assets/${/\/src\/words\/\w+\.ts$/.test(facadeModuleId ?? '') ? 'words-' : ''}[name]-[hash].js` } },
   },
+  // Pre-bundling would move the library away from its WebAssembly file.
+  optimizeDeps: { exclude: ['@matrix-org/matrix-sdk-crypto-wasm'] },
   worker: { format: 'es' },
   server: { proxy: { '/v1': { target: node, ws: true, changeOrigin: false } } },
 });

@@ -16,8 +16,10 @@ const ALERT = 'flex flex-wrap items-center gap-2 bg-loud-soft px-5 py-2 text-sm 
 
 export default function EncryptionBar({ room }: { room: RoomState }): ReactNode {
   const { status, problem } = useSession();
-  const identities = useOtherMembers(room);
+  const identities = useIdentities(room);
   const [open, setOpen] = useState(false);
+  const me = useApp((state) => state.me);
+  const unsigned = identities.flatMap(({ devices }) => devices).filter(({ id, signed }) => !signed && id !== status?.device).length;
   const locked = status && (!status.signed || status.backup === 'locked');
   return (
     <div className="max-h-[40dvh] shrink-0 overflow-y-auto border-b border-line">
@@ -26,6 +28,7 @@ export default function EncryptionBar({ room }: { room: RoomState }): ReactNode 
           <Icon name="lock" size={14} />
           {t('encrypted')}
         </button>
+        {status && unsigned > 0 && <span className="text-danger">{t('devices.unsigned', { devices: unsigned })}</span>}
         {!status && !problem && (
           <span role="status" className="text-ink-2">
             {t('starting')}
@@ -44,7 +47,8 @@ export default function EncryptionBar({ room }: { room: RoomState }): ReactNode 
         </p>
       )}
       {identities.map(
-        ({ user, state }) => state === 'changed' && <IdentityWarning key={user} user={user} onVerify={() => setOpen(true)} />,
+        ({ user, state }) =>
+          state === 'changed' && user !== me && <IdentityWarning key={user} user={user} onVerify={() => setOpen(true)} />,
       )}
       {open && <RoomDetails room={room.room} identities={identities} onClose={() => setOpen(false)} />}
     </div>
@@ -66,9 +70,8 @@ function IdentityWarning({ user, onVerify }: { user: string; onVerify: () => voi
 }
 
 /** Keeps the last list while a newer one loads or cannot be loaded, so that a warning stays visible. */
-function useOtherMembers({ room, members }: RoomState): Identity[] {
+function useIdentities({ room, members }: RoomState): Identity[] {
   const revision = useSession((state) => state.identitiesRevision);
-  const me = useApp((state) => state.me);
   const connection = useApp((state) => state.connection);
   const [identities, setIdentities] = useState<Identity[]>([]);
   useEffect(() => {
@@ -81,5 +84,5 @@ function useOtherMembers({ room, members }: RoomState): Identity[] {
       current = false;
     };
   }, [room, members, revision, connection]);
-  return identities.filter(({ user }) => user !== me);
+  return identities;
 }

@@ -18,7 +18,7 @@ import { useHistory, type LocalMessage } from './useHistory';
 
 const indexed = new WeakMap<LocalMessage, string>();
 const withFileNames = (text: string, { attachments = [] }: LocalMessage): string =>
-  [text, ...attachments.map(({ name }) => name)].join(' ');
+  [text, ...attachments.map(({ name }) => name).filter((name) => !text.includes(name))].join(' ');
 const focusField = (box: HTMLElement | null): void => box?.querySelector('input')?.focus();
 
 function matches(message: LocalMessage, terms: string[]): boolean {

@@ -58,7 +58,7 @@ function Unlock({ status }: { status: KeyStatus }): ReactNode {
   const hasBackup = status.backup !== 'none';
   const restore = (event: FormEvent<HTMLFormElement>): void => {
     const key = submitted(event)('key');
-    void run(async () => void (await call('restore', key)), { wrong_code: t('unlock.wrong') });
+    void run(() => call('restore', key).then(() => undefined), { wrong_code: t('unlock.wrong') });
   };
   const verify = (): void => void run(() => call('startVerification', getApp().me), { not_found: t('unlock.noDevice') });
   return (

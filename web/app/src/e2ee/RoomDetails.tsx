@@ -8,6 +8,7 @@ import { Dialog } from '../components/Dialog';
 import { ErrorText } from '../components/Form';
 import { Icon } from '../components/Icon';
 import { Badge } from '../components/List';
+import { useApp } from '../model/state';
 import { usePerson } from '../model/use';
 import { useBusy } from '../rooms/useBusy';
 import { t } from '../words/features/e2ee';
@@ -36,6 +37,7 @@ export function RoomDetails({ room, identities, onClose }: { room: string; ident
 function Member({ identity: { user, state, devices } }: { identity: Identity }): ReactNode {
   const name = usePerson(user);
   const { busy, error, run } = useBusy();
+  const own = useApp((app) => app.me === user);
   const unsigned = devices.filter(({ signed }) => !signed).length;
   const verify = (): void =>
     void run(() => call('startVerification', user), { forbidden: t('verify.unlockFirst'), not_found: t('verify.noDevice') });
@@ -51,7 +53,7 @@ function Member({ identity: { user, state, devices } }: { identity: Identity }):
           <p className="text-xs text-ink-2">{t('devices', { devices: devices.length })}</p>
           {unsigned > 0 && <p className="text-xs text-danger">{t('devices.unsigned', { devices: unsigned })}</p>}
         </div>
-        {(state === 'unverified' || state === 'changed') && (
+        {!own && (state === 'unverified' || state === 'changed') && (
           <button type="button" className="btn btn-quiet" aria-label={t('verify.user', { name })} disabled={busy} onClick={verify}>
             {t('verify')}
           </button>

@@ -2,6 +2,7 @@
 
 import { messageOf, type Edit, type Entry, type Event } from '@hubbub/sdk';
 import type { Decrypted } from '@hubbub/sdk/e2ee';
+import { fallbackText } from '../files/store';
 import type { Content } from '../model/message';
 import { LATER } from '../model/overlay';
 import { getApp } from '../model/state';
@@ -34,7 +35,7 @@ function setBounded<Value>(map: Map<string, Value>, key: string, value: Value, m
 export class Plaintexts {
   private readonly cache = new Map<string, Cached>();
   private readonly outgoing = new Map<string, Result>();
-  private timer: ReturnType<typeof setTimeout> | undefined;
+  private notifying = false;
 
   constructor(
     private readonly decrypt: Decrypt,
@@ -47,10 +48,11 @@ export class Plaintexts {
     const original = message?.encrypted ? this.lookUp(event) : unencrypted(event.room, event.seq, message ?? { text: '' });
     const latest = !edit ? original : edit.event ? this.lookUp(edit.event, event) : unencrypted(event.room, edit.seq, edit);
     if ('failure' in latest) return { text: t(`failure.${latest.failure}`), imported: false, unreadable: true, attachments: [] };
+    const attachments = ('content' in original && original.content.attachments) || [];
     return {
-      text: latest.content.text,
+      text: latest.content.text || fallbackText(attachments),
       imported: !edit && message?.origin != null && !message.converted,
-      attachments: ('content' in original && original.content.attachments) || [],
+      attachments,
       warning: isWarning(latest.trust) ? t(`trust.${latest.trust}`) : undefined,
     };
   }
@@ -97,8 +99,10 @@ export class Plaintexts {
   }
 
   private notify(): void {
-    this.timer ??= setTimeout(() => {
-      this.timer = undefined;
+    if (this.notifying) return;
+    this.notifying = true;
+    setTimeout(() => {
+      this.notifying = false;
       this.onChange();
     }, NOTIFY_MS);
   }

@@ -4,6 +4,7 @@ import type { Attachment } from '@hubbub/sdk';
 import type { CSSProperties, ReactNode } from 'react';
 import type { MessagePartProps } from '../room/extensions';
 import { t } from '../words/features/files';
+import { hasSecret } from './encrypted';
 import { FileCard } from './FileCard';
 import { MediaIcon } from './MediaIcon';
 import { useAttachment } from './useAttachment';
@@ -39,7 +40,8 @@ function Item({ attachment, small, onOpen }: { attachment: Attachment; small: bo
   const stored = info?.attachment ?? attachment;
   if (info !== null && attachment.waveform?.length) return <VoiceNote attachment={attachment} url={info?.url || undefined} />;
   if (info === null || !isViewable(stored)) return <FileCard attachment={attachment} />;
-  if (stored.content_type.startsWith('audio/')) return <FileCard attachment={attachment} onOpen={onOpen} />;
+  const deferred = hasSecret(attachment) && !isVideo(attachment) && attachment.size > INLINE_DECRYPTED_BYTES;
+  if (deferred || stored.content_type.startsWith('audio/')) return <FileCard attachment={attachment} onOpen={onOpen} />;
   const placeholder = /^[\w+/=]+$/.test(stored.placeholder ?? '') && !attachment.sticker;
   return (
     <button

@@ -42,6 +42,8 @@ export function sendWithFiles(composer: string, message: OutgoingMessage): void 
   }));
 }
 
+export const fallbackText = (attachments: Attachment[]): string => attachments.map(({ name }) => name.replace(/[<>]/g, '')).join('\n');
+
 /** Whether the text is only the list of file names that the server gives a message without a caption. */
 export const isFallbackText = ({ attachments = [] }: { attachments?: Attachment[] }, text: string): boolean =>
-  !text || text === attachments.map(({ name }) => name.replace(/[<>]/g, '')).join('\n');
+  !text || text === fallbackText(attachments);

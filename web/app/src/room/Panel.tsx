@@ -1,6 +1,5 @@
 // The side panel: members, or what is pinned. Over the room on a narrow page.
 
-import { lazy } from 'react';
 import { Icon } from '../components/Icon';
 import { PersonName } from '../components/PersonName';
 import { usePlain } from '../markdown/usePlain';
@@ -18,8 +17,6 @@ import { usePins } from './usePins';
 import type { View } from './useRoom';
 import { say } from '../words';
 
-const LocalFiles = lazy(() => import('../e2ee/LocalFiles'));
-
 export default function Panel({ view, panel, onClose, onOpen }: { view: View; panel: PanelName; onClose: () => void; onOpen: (open: Open) => void }) {
   const added = ROOM_PANELS.find(({ name }) => name === panel);
   const title = added?.label() ?? say(panel === 'members' ? 'members' : 'pins.title');
@@ -30,7 +27,7 @@ export default function Panel({ view, panel, onClose, onOpen }: { view: View; pa
         {panel === 'members' && view.room.state.kind !== 'direct' && view.room.state.role !== 'guest' && !view.room.state.settings.archived && <button type="button" className="icon-btn" aria-label={say('invite.people')} onClick={() => onOpen({ what: 'invite', room: view.room.state.room })}><Icon name="plus" /></button>}
         <button type="button" className="icon-btn" aria-label={say('panel.close')} onClick={onClose}><Icon name="close" /></button>
       </header>
-      <div className="min-h-0 flex-1 overflow-y-auto p-2">{panel === 'files' && view.room.state.encrypted_since ? <LocalFiles view={view} /> : added ? <added.Component view={view} /> : panel === 'members' ? <Members view={view} /> : <Pins view={view} />}</div>
+      <div className="min-h-0 flex-1 overflow-y-auto p-2">{added ? <added.Component view={view} /> : panel === 'members' ? <Members view={view} /> : <Pins view={view} />}</div>
     </aside>
   );
 }

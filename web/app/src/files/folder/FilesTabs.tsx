@@ -6,6 +6,7 @@ import type { View } from '../../room/useRoom';
 import { t } from '../../words/features/files';
 import { FilesPanel } from '../FilesPanel';
 
+const LocalFiles = lazy(() => import('../../e2ee/LocalFiles'));
 const FolderView = lazy(() => import('./FolderView'));
 
 export function FilesTabs({ view }: { view: View }): ReactNode {
@@ -17,7 +18,7 @@ export function FilesTabs({ view }: { view: View }): ReactNode {
         <Tabs.Trigger value="folder">{t('tabFolder')}</Tabs.Trigger>
       </Tabs.List>
       <Tabs.Content value="shared">
-        <FilesPanel view={view} />
+        <Suspense>{encryptedSince ? <LocalFiles view={view} /> : <FilesPanel view={view} />}</Suspense>
       </Tabs.Content>
       <Tabs.Content value="folder">
         <Suspense>

@@ -14,7 +14,7 @@ export const t = defineWords(
       'Encryption could not start, so your messages are waiting to be sent. Reload the page. If that does not help, allow site data and WebAssembly in your browser.',
     enable: 'Turn on encryption',
     'enable.text':
-      'Encryption cannot be turned off again. Earlier messages stay unencrypted, and members who join later cannot read encrypted messages from before they joined.',
+      'Encryption cannot be turned off again. Earlier messages stay unencrypted, and members who join later cannot read encrypted messages from before they joined. Download any shared documents first: this chat will no longer show them.',
     'enable.confirm': 'Turn on permanently',
     off: 'Server features that are off',
     'off.search': 'Server search. Search runs on your device instead',
@@ -114,7 +114,7 @@ export const t = defineWords(
         'Die Verschlüsselung konnte nicht starten, deshalb warten deine Nachrichten. Lade die Seite neu. Hilft das nicht, erlaube Websitedaten und WebAssembly im Browser.',
       enable: 'Verschlüsselung einschalten',
       'enable.text':
-        'Die Verschlüsselung lässt sich nicht wieder ausschalten. Frühere Nachrichten bleiben unverschlüsselt, und neue Mitglieder können verschlüsselte Nachrichten aus der Zeit vor ihrem Beitritt nicht lesen.',
+        'Die Verschlüsselung lässt sich nicht wieder ausschalten. Frühere Nachrichten bleiben unverschlüsselt, und neue Mitglieder können verschlüsselte Nachrichten aus der Zeit vor ihrem Beitritt nicht lesen. Lade gemeinsame Dokumente vorher herunter: Dieser Chat zeigt sie danach nicht mehr.',
       'enable.confirm': 'Dauerhaft einschalten',
       off: 'Ausgeschaltete Serverfunktionen',
       'off.search': 'Serversuche. Stattdessen sucht dein Gerät',
@@ -217,7 +217,8 @@ export const t = defineWords(
       'problem.failed':
         'تعذّر بدء التشفير، لذا تنتظر رسائلك الإرسال. أعد تحميل الصفحة. إن لم ينفع ذلك، فاسمح ببيانات الموقع وWebAssembly في المتصفح.',
       enable: 'تفعيل التشفير',
-      'enable.text': 'لا يمكن إيقاف التشفير لاحقًا. تبقى الرسائل السابقة غير مشفّرة، ولا يقرأ الأعضاء الجدد الرسائل المشفّرة التي سبقت انضمامهم.',
+      'enable.text':
+        'لا يمكن إيقاف التشفير لاحقًا. تبقى الرسائل السابقة غير مشفّرة، ولا يقرأ الأعضاء الجدد الرسائل المشفّرة التي سبقت انضمامهم. نزّل المستندات المشتركة أولًا، فلن تعرضها هذه المحادثة بعد ذلك.',
       'enable.confirm': 'تفعيل دائم',
       off: 'ميزات الخادم المتوقفة',
       'off.search': 'البحث على الخادم. يجري البحث على جهازك بدلًا منه',

@@ -1,0 +1,47 @@
+// What the client shows for messages in an encrypted room, given the results of decryption.
+
+import type { Event, Room } from '@hubbub/sdk';
+import type { Decrypted } from '@hubbub/sdk/e2ee';
+import { expect, test, vi } from 'vitest';
+import { termsOf } from '../src/e2ee/matching';
+import { Plaintexts } from '../src/e2ee/plaintexts';
+import { validAttachments } from '../src/e2ee/validate';
+import { setApp } from '../src/model/state';
+import { speak } from '../src/words';
+import en from '../src/words/en';
+
+speak('en', en);
+setApp({ rooms: { room: { state: { encrypted_since: 5 } } as Room } });
+const event = (seq: number, message: object) => ({ room: 'room', seq, cmid: `${seq}`, body: { message } }) as Event;
+
+test('plaintext messages and edits are hidden if they follow the start of encryption', () => {
+  const plaintexts = new Plaintexts(vi.fn(), vi.fn());
+  const earlier = event(3, { text: 'earlier' });
+  expect(plaintexts.reveal(earlier, { seq: 4, at: 0, text: 'edited' }).text).toBe('edited');
+  const hidden = { unreadable: true, text: expect.stringContaining('forged') };
+  expect(plaintexts.reveal(event(6, { text: 'injected' }), undefined)).toMatchObject(hidden);
+  expect(plaintexts.reveal(earlier, { seq: 6, at: 0, text: 'injected' })).toMatchObject(hidden);
+});
+
+test('a key that arrives during a failing attempt causes another, and a success is final', async () => {
+  const decrypt = vi.fn(async (): Promise<Decrypted> => ({ content: { text: 'hello' }, trust: 'unverified' }));
+  const plaintexts = new Plaintexts(decrypt.mockResolvedValueOnce({ failure: 'key_pending' }), vi.fn());
+  const message = event(6, { text: '', encrypted: {} });
+  expect(plaintexts.reveal(message, undefined).unreadable).toBe(true);
+  for (let round = 0; round < 2; round++) {
+    plaintexts.recheck();
+    expect((await plaintexts.read(message, undefined)).text).toBe('hello');
+  }
+  expect(decrypt).toHaveBeenCalledTimes(2);
+});
+
+test('attachments with wrong field types are dropped', () => {
+  const good = { id: crypto.randomUUID(), name: 'a', size: 1, content_type: 'text/plain', secret: 'AA==' };
+  const changes = [{ id: '../me' }, { name: {} }, { size: -1 }, { waveform: 'loud' }, { width: '1' }, { secret: null }];
+  expect(validAttachments([null, 1, ...changes.map((change) => ({ ...good, ...change })), good])).toEqual([good]);
+  expect(validAttachments('files')).toEqual([]);
+});
+
+test('a query consists of folded words and phrases', () => {
+  expect(termsOf(' Café  "release  notes" „Über uns“ deploy* "東京')).toEqual(['cafe', 'release notes', 'uber uns', 'deploy', '東京']);
+});
