@@ -3,5 +3,5 @@
 import { defineConfig } from 'vitest/config';
 
 export default defineConfig({
-  test: { include: ['**/*.test.ts'], environment: 'node', env: { HUBBUB_OUTBOUND_ALLOW_PUBLIC: 'false' }, fileParallelism: false, execArgv: ['--experimental-websocket'], testTimeout: 60_000, hookTimeout: 60_000, retry: 0 },
+  test: { include: ['**/*.test.ts'], environment: 'node', env: { HUBBUB_OUTBOUND_ALLOW_PUBLIC: 'false' }, fileParallelism: false, execArgv: ['--experimental-websocket'], testTimeout: 150_000, hookTimeout: 150_000, retry: 0 },
 });

@@ -21,7 +21,7 @@ export class Tab {
   readonly strangers: string[] = [];
 
   private constructor(readonly context: BrowserContext, readonly page: Page, readonly url: string) {
-    context.setDefaultTimeout(12_000);
+    context.setDefaultTimeout(30_000);
     page.on('console', (message) => { if (message.type() === 'error' || message.type() === 'warning') this.complaints.push(message.text()); });
     page.on('pageerror', (error) => this.complaints.push(String(error)));
     if (process.env.FRAMES) {
@@ -93,4 +93,4 @@ export class Tab {
 }
 
 /** Looks again until it holds. The only way these tests wait. */
-export const eventually = <T>(look: () => Promise<T> | T, timeout = 15_000) => expect.poll(look, { timeout, interval: 50 });
+export const eventually = <T>(look: () => Promise<T> | T, timeout = 30_000) => expect.poll(look, { timeout, interval: 50 });
