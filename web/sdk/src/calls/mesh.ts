@@ -42,7 +42,7 @@ export class MeshTransport implements Transport {
       () => removeEventListener('online', restart),
       client.on('ready', () => this.peers.forEach((peer) => peer.negotiation.send())),
       this.api.onSignal(({ from, to, data }) => {
-        if (to === self) this.peers.get(from)?.negotiation.receive(data);
+        if (to === self) this.peers.get(from)?.receive(data);
       }),
     ];
   }

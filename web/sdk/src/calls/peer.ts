@@ -32,6 +32,7 @@ export class Peer {
   private connectedAt = this.heardAt;
   private restartedAt = this.heardAt;
   private sentAt = this.heardAt;
+  private signalledAt = -Infinity;
   private spokeAt = -Infinity;
 
   constructor(options: Options) {
@@ -52,6 +53,8 @@ export class Peer {
   get media(): PeerMedia {
     const [microphone, camera, screen] = this.connection.getTransceivers().map(({ receiver }) => receiver.track);
     const [now, muted] = [performance.now(), !this.sources.includes('microphone')];
+    // A peer that has stopped signalling too has crashed, and the server will remove it.
+    const isUnreachable = now - this.connectedAt > FAILED_MS && this.signalledAt > this.connectedAt;
     return {
       tracks: {
         microphone,
@@ -60,8 +63,13 @@ export class Peer {
       },
       muted,
       speaking: !muted && now - this.spokeAt < SPEECH_HOLD_MS,
-      connection: this.isConnected ? 'connected' : now - this.connectedAt > FAILED_MS ? 'failed' : 'connecting',
+      connection: this.isConnected ? 'connected' : isUnreachable ? 'failed' : 'connecting',
     };
+  }
+
+  receive(data: string): void {
+    this.signalledAt = performance.now();
+    this.negotiation.receive(data);
   }
 
   publish(): void {

@@ -73,8 +73,8 @@ export class CallSession extends Emitter<{ change: CallView; end: { reason: EndR
   /** Replaces all media connections, with new credentials. */
   async reconnect(): Promise<void> {
     if (this.isConnecting || this.isEnded) return;
-    // A retry keeps its id, because the failed attempt may have reached the server.
-    if (this.transport) this.peer = uuidv7();
+    // In a mesh, a new id makes the other participants replace their ends of the connections.
+    if (this.transport && this.latest?.call?.transport === 'mesh') this.peer = uuidv7();
     this.transport?.close();
     this.transport = undefined;
     try {
