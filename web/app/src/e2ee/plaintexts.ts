@@ -53,6 +53,7 @@ export class Plaintexts {
       text: latest.content.text || fallbackText(attachments),
       imported: !edit && message?.origin != null && !message.converted,
       attachments,
+      note: latest.trust === 'unconfirmed' ? t('trust.unconfirmed') : undefined,
       warning: isWarning(latest.trust) ? t(`trust.${latest.trust}`) : undefined,
     };
   }
@@ -73,9 +74,10 @@ export class Plaintexts {
     }
   }
 
-  /** Messages with a failure or a warning are decrypted again when they are next shown. */
+  /** Messages with a failure or a doubtful sender are decrypted again when they are next shown. */
   recheck(): void {
-    for (const cached of this.cache.values()) cached.stale = 'failure' in cached.result || isWarning(cached.result.trust);
+    for (const cached of this.cache.values())
+      cached.stale = 'failure' in cached.result || !['verified', 'unverified'].includes(cached.result.trust);
     this.notify();
   }
 

@@ -13,6 +13,8 @@ export interface Content {
   unreadable?: boolean;
   /** A reason to doubt who sent an encrypted message. */
   warning?: string;
+  /** A lesser doubt, which is normal for restored history. */
+  note?: string;
 }
 
 export function contentOf(event: Event | null, marks: Marks): Content {

@@ -45,7 +45,7 @@ export const MessageRow = memo(function MessageRow({ event, marks, pending, room
   const at = timeOf(event);
   const edit = marks.edits.at(-1);
   useEncryptionHooks();
-  const { text, imported, attachments, unreadable, warning } = contentOf(event, marks);
+  const { text, imported, attachments, unreadable, warning, note } = contentOf(event, marks);
   const summary = usePlain({ text, imported });
   const deleted = marks.deleted !== null;
   const reactions = deleted ? [] : standing(marks);
@@ -99,6 +99,7 @@ export const MessageRow = memo(function MessageRow({ event, marks, pending, room
         {refused && <Suspense><RefusedEdit event={event} entry={refused} editable={!deleted} /></Suspense>}
         {failed && <Failed entry={pending} />}
       </div>
+      {note && <span role="img" aria-label={note} title={note} className="self-end pb-1 text-ink-3"><Icon name="alert" size={14} /></span>}
       {mine && !deleted && <Ticks event={event} pending={pending} room={room} direct={kind === 'direct'} />}
       {tools && !pending && !deleted && <Tools event={event} mine={mine} />}
     </article>

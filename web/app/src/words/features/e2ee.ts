@@ -35,6 +35,7 @@ export const t = defineWords(
     'failure.malformed': 'This message is damaged. Ask the sender to send it again.',
     'trust.unsigned_device': 'Sent from a device that its owner has not verified',
     'trust.identity_changed': 'The sender’s identity has changed',
+    'trust.unconfirmed': 'This device cannot confirm the sender. That is normal for restored or late messages.',
     'recovery.key': 'Recovery key',
     'recovery.setUp': 'Set up recovery',
     'recovery.why':
@@ -136,6 +137,8 @@ export const t = defineWords(
       'failure.malformed': 'Diese Nachricht ist beschädigt. Bitte darum, sie erneut zu senden.',
       'trust.unsigned_device': 'Von einem Gerät gesendet, das die Person nicht verifiziert hat',
       'trust.identity_changed': 'Die Identität dieser Person hat sich geändert',
+      'trust.unconfirmed':
+        'Dieses Gerät kann nicht bestätigen, von wem die Nachricht stammt. Bei wiederhergestellten oder verspäteten Nachrichten ist das normal.',
       'recovery.key': 'Wiederherstellungsschlüssel',
       'recovery.setUp': 'Sicherung einrichten',
       'recovery.why':
@@ -238,6 +241,7 @@ export const t = defineWords(
       'failure.malformed': 'هذه الرسالة تالفة. اطلب من المرسل إعادة إرسالها.',
       'trust.unsigned_device': 'أُرسلت من جهاز لم يتحقق منه صاحبه',
       'trust.identity_changed': 'تغيّرت هوية المرسل',
+      'trust.unconfirmed': 'لا يستطيع هذا الجهاز تأكيد المرسل. هذا معتاد في الرسائل المستعادة أو المتأخرة.',
       'recovery.key': 'مفتاح الاسترداد',
       'recovery.setUp': 'إعداد الاسترداد',
       'recovery.why': 'يستعيد مفتاح الاسترداد رسائلك المشفّرة على جهاز جديد. من دونه تفقدها عند تسجيل الخروج أو مسح بيانات المتصفح.',
