@@ -76,6 +76,9 @@ impl Request<'_> {
             }
             Act::EnableEncryption => {
                 self.allow(Action::EnableEncryption)?;
+                // A user has only one direct room with the assistant, and would lose its use for good.
+                let is_assistant_chat = state.kind == Some(RoomKind::Direct) && state.members.role(UserId::ASSISTANT).is_some();
+                require(!is_assistant_chat, "direct messages to the assistant cannot be end-to-end encrypted")?;
                 Ok(encryption::enable(state, sender))
             }
             Act::AnnounceDevices { user } => {
