@@ -1,6 +1,6 @@
 // The button in a conversation's details that turns encryption on.
 
-import type { RoomState } from '@hubbub/sdk';
+import { ASSISTANT_USER, type RoomState } from '@hubbub/sdk';
 import { useState, type ReactNode } from 'react';
 import { Icon } from '../components/Icon';
 import { canManage } from '../model/permissions';
@@ -12,7 +12,7 @@ import { FeaturesOff } from './FeaturesOff';
 export function EnableEncryption({ room, onDone }: { room: RoomState; onDone: () => void }): ReactNode {
   const { client } = useEngine();
   const [asking, setAsking] = useState(false);
-  const allowed = room.kind === 'direct' || (room.kind === 'group' && canManage(room));
+  const allowed = (room.kind === 'direct' && room.peer !== ASSISTANT_USER) || (room.kind === 'group' && canManage(room));
   if (!allowed || room.settings.archived || room.encrypted_since !== undefined) return null;
   const enable = (): Promise<void> => client.now(room.room, { enable_encryption: {} }).then(onDone);
   return (
