@@ -604,7 +604,7 @@ export interface CreateIncomingWebhook {
 
 /** `PUT /v1/keys/backup` */
 export interface CreateKeyBackup {
-  /** The signed public key of the backup. */
+  /** Public parameters of the backup, such as its algorithm. */
   auth_data: string;
   /** The private cross-signing keys, encrypted. */
   secrets: string;
@@ -1975,6 +1975,8 @@ export interface Refusal {
 export interface RegisterKeyDevice {
   /** The signed device keys. */
   keys: string;
+  /** Stored first, so that a sender who sees the device can start a session with it. */
+  pre_keys: UploadPreKeys;
 }
 
 /** A slash command that an HTTP endpoint answers. */
