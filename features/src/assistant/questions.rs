@@ -60,9 +60,12 @@ impl Assistant {
     async fn answer(&self, event: &Event, message: &Message) -> anyhow::Result<()> {
         let (room, question, thread) = (event.room, event.seq, message.thread);
         let cmid = derive_cmid(&[b"assistant answer", room.as_bytes(), &question.to_be_bytes()]);
-        let Some(context) = self.prepare(event, message.reply, cmid).await? else { return Ok(()) };
+        let root = thread.map(|thread| thread.root);
+        // A thread reply quotes its root only as a fallback for older clients.
+        let quoted = message.reply.filter(|seq| Some(*seq) != root);
+        let Some(context) = self.prepare(event, quoted, cmid).await? else { return Ok(()) };
         let is_admitted = self.admit(event.user).await?;
-        let registration = self.answers.start(&self.host, room, event.user, thread.map(|thread| thread.root), Subject::Question(question));
+        let registration = self.answers.start(&self.host, room, event.user, root, Subject::Question(question));
         let (generated, outcome) =
             if is_admitted { self.generate(&registration.live, &context).await } else { (Generated::default(), Outcome::RateLimited) };
         ensure!(outcome != Outcome::Interrupted || self.host.owns(room), "the room moved; its new owner answers the question");
