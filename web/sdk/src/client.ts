@@ -5,6 +5,7 @@ import { Auth, type AuthOptions } from './auth';
 import { RequestError } from './codes';
 import { Connection } from './connection';
 import { Emitter } from './emitter';
+import { LEVEL } from './generated/types';
 import { NIL, uuidv7 } from './ids';
 import type { Link } from './link';
 import { contiguousSeq, EMPTY_LOG, marksOf } from './log';
@@ -74,7 +75,7 @@ export class Client extends Emitter<ClientEvents> {
     const { device = options.getToken ? NIL : uuidv7(), label = '' } = options;
     const addresses = new Addresses([sockets].flat().map((socket, n) => ({ socket, base: bases[n] ?? bases[0] ?? '' })));
     this.auth = new Auth({ ...options, addresses, device, label });
-    this.rest = reads(this.auth.ask);
+    this.rest = reads(this.auth.ask, () => (this.rooms.encrypted.size > 0 ? LEVEL : undefined));
     const direct = new Connection({
       addresses,
       ticker: options.ticker,

@@ -35,8 +35,8 @@ export async function ask<T>(base: string, path: string, access: string | null, 
   throw new RequestError(code, problem.detail ?? problem.title ?? `the node answered ${answer.status}`, after > 0 ? after * 1000 : undefined);
 }
 
-/** Every list and look-up that the app needs. */
-export const reads = (ask: Ask) => ({
+/** Every list and look-up that the app needs. `level` is the protocol level to request events at; older servers refuse it. */
+export const reads = (ask: Ask, level?: () => number | undefined) => ({
   me: () => ask<Profile>('/v1/me'),
   changeProfile: (display: string) => ask<Profile>('/v1/me', { method: 'PATCH', body: { display } }),
   users: (q: string, limit = 20) => ask<{ users: Profile[] }>('/v1/users', { query: { q, limit } }).then((found) => found.users),
@@ -55,8 +55,8 @@ export const reads = (ask: Ask) => ({
     ask<{ receipts: ReceiptEntry[]; cursor?: string }>(`/v1/rooms/${room}/receipts`, { query: { cursor, limit: 200 } }),
   pins: (room: RoomId, cursor?: string) => ask<{ events: Event[]; marks: Event[]; cursor?: string }>(`/v1/rooms/${room}/pins`, { query: { cursor, limit: 100 } }),
   putMember: (room: RoomId, user: UserId, key: string) => ask<void>(`/v1/rooms/${room}/members/${user}`, { method: 'PUT', body: {}, key }),
-  page: (room: RoomId, query: Record<string, number>) => ask<Page & { events: Event[] }>(`/v1/rooms/${room}/messages`, { query }).then(decodePage),
-  compactPage: (room: RoomId, query: HistoryQuery) => ask<Page>(`/v1/rooms/${room}/messages`, { query: { ...query, compact: 'true' } }).then(decodePage),
+  page: (room: RoomId, query: Record<string, number>) => ask<Page & { events: Event[] }>(`/v1/rooms/${room}/messages`, { query: { level: level?.(), ...query } }).then(decodePage),
+  compactPage: (room: RoomId, query: HistoryQuery) => ask<Page>(`/v1/rooms/${room}/messages`, { query: { ...query, compact: 'true', level: level?.() } }).then(decodePage),
 });
 
 export type { Tokens };

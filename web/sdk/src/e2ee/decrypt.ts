@@ -65,7 +65,8 @@ export async function decryptEvent(
 
 function openEnvelope(decrypted: DecryptedRoomEvent, binding: string): Decrypted {
   const { type, content: envelope } = parseObject(decrypted.event) ?? {};
-  const shield = decrypted.shieldState(true).code;
+  // Only the lax state singles out an unsigned device, and only the strict one an unverified user.
+  const shield = decrypted.shieldState(false).code ?? decrypted.shieldState(true).code;
   if (type !== EVENT_TYPE || !isObject(envelope)) return MALFORMED;
   if (envelope.binding !== binding || shield === ShieldStateCode.MismatchedSender) return TAMPERED;
   const content = incomingContent(envelope.content);

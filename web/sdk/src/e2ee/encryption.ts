@@ -197,7 +197,7 @@ export class Encryption extends Emitter<EncryptionEvents> {
       try {
         return await this.client.connection.ordered(order, request);
       } catch (error) {
-        if (!hasCode(error, 'out_of_order') || !error.message.includes('recipients_at')) throw error;
+        if (!hasCode(error, 'out_of_order', 'bad_request') || !error.message.includes('recipients_at')) throw error;
         this.outbound.recipientsChanged(order.room, recipientsAt + 1);
         if (attempt === SEND_ATTEMPTS) throw error;
       }

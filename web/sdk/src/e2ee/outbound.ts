@@ -8,7 +8,7 @@ import { bindingOf, EVENT_TYPE, outgoingContent } from './envelope';
 import { matrixRoom, matrixUser } from './ids';
 import { wellFormedJson } from './json';
 import { rememberLateKey } from './late-keys';
-import type { Transport } from './transport';
+import { hasCode, type Transport } from './transport';
 
 /** Both are within the library's own limits, beyond which it refuses to encrypt. */
 const SESSION_MESSAGES_MAX = 100;
@@ -50,7 +50,7 @@ export class Outbound {
     const { machine } = transport;
     this.sessions.delete(room);
     this.changedAt.delete(room);
-    const { users, recipients_at: recipientsAt } = await transport.ask<RoomRecipients>(`/v1/keys/rooms/${room}`);
+    const { users, recipients_at: recipientsAt } = await this.listRecipients(room);
     await transport.refresh(users);
     await transport.establish(users, room);
     await machine.invalidateGroupSession(matrixRoom(room));
@@ -80,5 +80,17 @@ export class Outbound {
       request: { post_encrypted: { encrypted, reply, thread, files: attachments?.map(({ id, size }) => ({ id, size })) } },
       recipientsAt,
     };
+  }
+
+  private async listRecipients(room: RoomId): Promise<RoomRecipients> {
+    const list = (): Promise<RoomRecipients> => this.transport.ask(`/v1/keys/rooms/${room}`);
+    try {
+      return await list();
+    } catch (error) {
+      // A server that was restored from an older backup has forgotten that the room is encrypted.
+      if (!hasCode(error, 'bad_request')) throw error;
+      await this.transport.ask(`/v1/rooms/${room}/encryption`, { method: 'PUT' });
+      return list();
+    }
   }
 }

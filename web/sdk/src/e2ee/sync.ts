@@ -9,7 +9,7 @@ import { sendLateKeys } from './late-keys';
 import type { TaskQueue } from './queue';
 import type { Transport } from './transport';
 
-/** Signals are best effort, so the inbox is also polled. */
+/** Signals are best effort, and none announces new keys in the backup. */
 const POLL_MS = 60_000;
 
 export interface SyncHooks {
@@ -53,7 +53,7 @@ export class Synchronizer {
         throw error;
       } finally {
         this.stop();
-        this.timer = setTimeout(() => this.runInBackground(), this.failures > 0 ? backoff(this.failures, Math.random()) : POLL_MS);
+        this.timer = setTimeout(() => this.poll(), this.failures > 0 ? backoff(this.failures, Math.random()) : POLL_MS);
       }
     }));
   }
@@ -64,6 +64,11 @@ export class Synchronizer {
 
   stop(): void {
     clearTimeout(this.timer);
+  }
+
+  private poll(): void {
+    this.markStale(this.transport.me);
+    this.runInBackground();
   }
 
   private async pass(): Promise<void> {
