@@ -51,17 +51,19 @@ async fn settled(node: &Process) -> [u64; 3] {
 
 impl House {
     /// Does it ten times. `most`: what each may cost, in the order of `KINDS`. Background work only ever adds statements, so the
-    /// cheapest run shows the action's own cost.
-    async fn costs<F: Future<Output = ()>>(&self, what: &str, most: [u64; 3], act: impl Fn(u64) -> F) {
-        let mut cost = [u64::MAX; 3];
+    /// cheapest run shows the action's own cost. Returns the cost of every run.
+    async fn costs<F: Future<Output = ()>>(&self, what: &str, most: [u64; 3], act: impl Fn(u64) -> F) -> Vec<[u64; 3]> {
+        let mut runs: Vec<[u64; 3]> = Vec::new();
         for n in 0..TIMES {
             let before = settled(&self.node).await;
             act(n).await;
             let after = asked(&self.node).await;
-            cost = std::array::from_fn(|kind| cost[kind].min(after[kind] - before[kind]));
+            runs.push(std::array::from_fn(|kind| after[kind] - before[kind]));
         }
+        let cost: [u64; 3] = std::array::from_fn(|kind| runs.iter().map(|run| run[kind]).min().unwrap());
         println!("{what}: {cost:?} {KINDS:?}");
         assert!(cost.iter().zip(most).all(|(cost, most)| *cost <= most), "{what} costs {cost:?} of {KINDS:?}, and may cost {most:?}");
+        runs
     }
 
     async fn ask(&self, act: Act) {
@@ -102,7 +104,10 @@ async fn people_cost_the_database_what_operations_says() {
     }
     let house = house;
     let target = |n: u64| house.said[n as usize];
-    house.costs("a message", [1, 0, 0], |n| house.ask(Act::Post { text: format!("again {n}"), reply: None, origin: None })).await;
+    let posts =
+        house.costs("a message", [1, 0, 0], |n| house.ask(Act::Post { text: format!("again {n}"), reply: None, origin: None })).await;
+    let at_budget = posts.iter().filter(|cost| **cost == [1, 0, 0]).count();
+    assert!(at_budget * 2 >= posts.len(), "most posts cost more than one append: {posts:?}");
     house.costs("an edit", [1, 0, 0], |n| house.ask(Act::Edit { target: target(n), text: "edited".into() })).await;
     house.costs("a reaction", [1, 0, 1], |n| house.ask(Act::React { target: target(n), emoji: "👍".into(), on: true })).await;
     house.costs("a pin", [1, 0, 0], |n| house.ask(Act::Pin { target: target(n), on: true })).await;
