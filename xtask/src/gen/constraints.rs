@@ -28,7 +28,11 @@ fn limits() -> Vec<(&'static str, Value)> {
         ("CreateWorkspaceInvite.channels", json!({ "maxItems": 50 })),
         ("StartOidc.redirect_uri StartOidcLink.redirect_uri", json!({ "format": "uri" })),
         ("CreateWebhook.url UpdateWebhook.url SetBeforeSendHook.url SetSlashCommand.url", json!({ "format": "uri" })),
-        ("UpsertUser.password_hash", json!({ "pattern": r"^\$2[aby]\$(0[4-9]|1[0-5])\$[./A-Za-z0-9]{53}$" })),
+        // The unused bits of the salt's and the digest's last character must be zero.
+        (
+            "UpsertUser.password_hash",
+            json!({ "pattern": r"^\$2[aby]\$(0[4-9]|1[0-5])\$[./A-Za-z0-9]{21}[.Oeu][./A-Za-z0-9]{30}[.CGKOSWaeimquy26]$" }),
+        ),
         ("PostMessage.attachments", json!({ "maxItems": ATTACHMENTS_MAX })),
         ("PutSanction.reason BulkDelete.reason ClientModerationRule.reason", bytes(0, REASON_BYTES_MAX)),
         ("PutSanction.seconds", json!({ "minimum": 1 })),
