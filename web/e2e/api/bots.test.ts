@@ -54,7 +54,10 @@ test.each([
   [{ text: '<!channel> 1 &lt; 2 &amp;lt;' }, '@channel 1 < 2 &lt;'],
   [{ text: '`*code*` **bold** 2*3*4 a * b * c ~/x ~/y' }, '`*code*` **bold** 2*3*4 a * b * c ~/x ~/y'],
   [{ text: 'Log:```*a*\nb```end' }, 'Log:```*a*\nb```end'],
-  [{ text: '`Vec<std::string>` ```<!DOCTYPE html>``` sort <in | uniq >out' }, '`Vec<std::string>` ```<!DOCTYPE html>``` sort <in | uniq >out'],
+  [
+    { text: '`Vec<std::string>` ```<!DOCTYPE html>``` sort <in | uniq >out' },
+    '`Vec<std::string>` ```<!DOCTYPE html>``` sort <in | uniq >out',
+  ],
   [{ text: '<#C1|ops> <!subteam^S1|@oncall> <!date^1^{date}|1 January>' }, '#ops @oncall 1 January'],
   [{ text: '&lt;@channel&gt;' }, '<\u200b@channel>'],
   [{ text: '*as is*', mrkdwn: false }, '*as is*'],
