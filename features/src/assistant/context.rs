@@ -74,20 +74,20 @@ impl Assistant {
     async fn sources(&self, question: &CurrentMessage, quoted: Option<u64>) -> Result<Vec<CurrentMessage>, Error> {
         let terms = keywords::terms(&question.text);
         let mut ranked = keywords::rank(&self.search.matches_per_term(question.room, &terms, question.seq).await?);
+        ranked.retain(|(seq, _)| Some(*seq) != quoted);
         ranked.truncate(CANDIDATES_MAX);
-        let seqs: Vec<u64> = ranked.iter().map(|(seq, _)| *seq).chain(quoted).collect();
-        let messages = self.messages_at(question.room, &seqs).await?;
-        let mut messages: HashMap<u64, CurrentMessage> = messages.into_iter().map(|message| (message.seq, message)).collect();
-        let mut sources: Vec<CurrentMessage> = quoted.and_then(|seq| messages.remove(&seq)).into_iter().collect();
-        let mut best = None;
+        let mut sources = self.messages_at(question.room, quoted.as_slice()).await?;
+        let mut best_score: usize = 0;
         for (seq, score) in ranked {
-            let Some(message) = messages.remove(&seq) else { continue };
-            let is_evidence = message.user != UserId::ASSISTANT && !mentions_assistant(&message.text);
-            if is_evidence && keywords::is_relevant(&message.text, &terms) && score * 2 >= *best.get_or_insert(score) {
+            if sources.len() == SOURCES_MAX || score * 2 < best_score {
+                break;
+            }
+            let Some(message) = self.messages_at(question.room, &[seq]).await?.pop() else { continue };
+            if message.user != UserId::ASSISTANT && !mentions_assistant(&message.text) && keywords::is_relevant(&message.text, &terms) {
+                best_score = best_score.max(score);
                 sources.push(message);
             }
         }
-        sources.truncate(SOURCES_MAX);
         Ok(sources)
     }
 

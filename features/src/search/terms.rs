@@ -33,20 +33,31 @@ impl Search {
     }
 
     async fn scan_terms(&self, room: RoomId, terms: &[String], before: u64) -> Result<Vec<Vec<u64>>, Error> {
-        let mut matches: Vec<(String, BTreeSet<u64>)> = terms.iter().map(|term| (format!(" {term}"), BTreeSet::new())).collect();
-        for from in (before.saturating_sub(EVENTS_MAX).max(1)..before).step_by(EVENTS_PER_READ as usize) {
-            for event in self.0.host.events(room, from, before.min(from + EVENTS_PER_READ) - 1).await? {
-                let (seq, text) = match &event.body {
-                    EventBody::Message(message) => (event.seq, normalize(&message.text)),
-                    EventBody::Edit { target, text } => (*target, normalize(text)),
-                    _ => continue,
-                };
-                for (_, seqs) in matches.iter_mut().filter(|(prefix, _)| text.contains(prefix.as_str())) {
-                    seqs.insert(seq);
+        let mut matches: Vec<BTreeSet<u64>> = vec![BTreeSet::new(); terms.len()];
+        let (first, mut end) = (before.saturating_sub(EVENTS_MAX).max(1), before);
+        while end > first {
+            let from = first.max(end.saturating_sub(EVENTS_PER_READ));
+            let events = self.0.host.events(room, from, end - 1).await?;
+            for event in events.iter().rev() {
+                match &event.body {
+                    EventBody::Message(message) => record_matches(event.seq, &message.text, terms, &mut matches),
+                    EventBody::Edit { target, text } => record_matches(*target, text, terms, &mut matches),
+                    _ => {}
                 }
             }
+            end = from;
         }
-        Ok(matches.into_iter().map(|(_, seqs)| seqs.into_iter().rev().take(MATCHES_MAX).collect()).collect())
+        Ok(matches.into_iter().map(|seqs| seqs.into_iter().collect()).collect())
+    }
+}
+
+fn record_matches(seq: u64, text: &str, terms: &[String], matches: &mut [BTreeSet<u64>]) {
+    // Tokenizing dominates the scan, and ASCII text needs only its case folded.
+    let text = if text.is_ascii() { text.to_ascii_lowercase() } else { normalize(text) };
+    for (term, seqs) in terms.iter().zip(matches.iter_mut()) {
+        if seqs.len() < MATCHES_MAX && text.match_indices(term.as_str()).any(|(at, _)| !text[..at].ends_with(char::is_alphanumeric)) {
+            seqs.insert(seq);
+        }
     }
 }
 
