@@ -1,5 +1,6 @@
 // A room's name and topic, who is here, and what can be opened beside it.
 
+import { ASSISTANT_USER } from '@hubbub/sdk';
 import { Suspense, useRef, useState } from 'react';
 import { CallButton } from '../calls/lazy';
 import { Avatar, statusOf, Tile } from '../components/Avatar';
@@ -65,6 +66,8 @@ function Under({ view }: { view: View }) {
   const online = useApp((state) => state.online[room]);
   const here = useHere(kind === 'direct' ? peer : null);
   const status = useFreshProfile(peer)?.status_text;
+  // The assistant has no connection, so its presence would always read as offline.
+  if (peer === ASSISTANT_USER) return null;
   if (kind === 'direct') {
     const presence = here?.status === 'offline' && here.last_seen ? say('header.last', { when: agoOf(here.last_seen) }) : statusOf(here?.status ?? 'offline');
     return <>{presence}{status && <> · <bdi>{status}</bdi></>}</>;
