@@ -41,17 +41,27 @@ pub async fn page(
     Ok(([(CONTENT_TYPE, "application/json")], schema::placeholder::page_for_level(&bytes, Format::Json, level)))
 }
 
+#[derive(Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct PinsQuery {
+    cursor: String,
+    limit: Option<usize>,
+    level: u16,
+}
+
 /// The cursor is the last message's seq.
 pub async fn pins(
     State(http): State<Http>,
     Caller(who): Caller,
     At(room): At<RoomId>,
-    Asked(list): Asked<List>,
+    Asked(query): Asked<PinsQuery>,
 ) -> Result<Json<Pins>, Problem> {
+    let (level, list) = (query.level.max(1), List { cursor: query.cursor, limit: query.limit });
     let (limit, after) = (list.limit()?, list.after()?.map_or(0, |last| last.as_u64_pair().1));
     let pinned = http.0.node.pins(who.user, room, after, limit).await?;
     let cursor = pinned.next.and_then(|seq| cursor(Some(Uuid::from_u64_pair(0, seq)), limit, limit));
-    Ok(Json(Pins { events: pinned.events, marks: pinned.marks, cursor }))
+    let marks = pinned.marks.into_iter().filter(|mark| mark.body.protocol_level() <= level).collect();
+    Ok(Json(Pins { events: pinned.events, marks, cursor }))
 }
 
 #[derive(Deserialize)]
