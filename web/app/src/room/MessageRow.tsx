@@ -88,7 +88,7 @@ export const MessageRow = memo(function MessageRow({ event, marks, pending, room
         {reply !== null && <Quote room={room} seq={reply} from={event.seq} />}
         {deleted ? <Tombstone event={event} marks={marks} /> : (
           <div className={`${edit ? 'edited' : ''} ${failed ? 'text-ink-2' : ''}`}>
-            {unreadable ? <p data-unreadable className="text-ink-2 italic">{text}</p> : !textHidden && <Text text={text} imported={imported} me={me} />}
+            {unreadable ? <p data-unreadable className="text-sm text-ink-2 italic">{text}</p> : !textHidden && <Text text={text} imported={imported} me={me} />}
             {edit && <button type="button" className="ms-1.5 text-xs text-ink-3 hover:underline" title={say('message.showEdits')} onClick={(click) => actions.show('edits', event, click.currentTarget.getBoundingClientRect())}>{say('message.edited')}</button>}
           </div>
         )}

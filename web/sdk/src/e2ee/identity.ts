@@ -59,3 +59,12 @@ export async function acceptIdentity(machine: OlmMachine, user: UserId): Promise
   if (identity?.hasVerificationViolation()) await identity.withdrawVerification();
   if (identity instanceof OtherUserIdentity) await identity.pinCurrentMasterKey();
 }
+
+/** A reset of this user's identity voids their signatures. Contacts whose own key is the same become unverified, not changed. */
+export async function withdrawVoidVerifications(machine: OlmMachine): Promise<void> {
+  for (const user of await machine.trackedUsers()) {
+    const identity = await machine.getIdentity(user);
+    if (identity instanceof OtherUserIdentity && identity.hasVerificationViolation() && !identity.identityNeedsUserApproval())
+      await identity.withdrawVerification();
+  }
+}

@@ -3,7 +3,7 @@
 import { backoff } from '../backoff';
 import type { UserId } from '../types';
 import type { Backup } from './backup';
-import { ensureIdentity, isSigned } from './identity';
+import { ensureIdentity, isSigned, withdrawVoidVerifications } from './identity';
 import { receivePage } from './inbox';
 import { sendLateKeys } from './late-keys';
 import type { TaskQueue } from './queue';
@@ -83,6 +83,7 @@ export class Synchronizer {
     if (users.length > 0) await transport.refresh(users);
     if (isOwnStale) {
       await ensureIdentity(transport);
+      await withdrawVoidVerifications(transport.machine);
       await backup.refresh();
     }
     if (users.length > 0) {
