@@ -1,11 +1,11 @@
 // The SDK's search and thread clients for a test user, and helpers for waiting and paging.
 
 import { randomUUID } from 'node:crypto';
-import { setImmediate } from 'node:timers/promises';
 import { SearchApi, ThreadsApi, type Ask, type SearchHit, type SearchOptions } from '@hubbub/sdk';
 import { expect } from 'vitest';
 import { ask } from '../../sdk/src/rest';
 import { Api, type Person } from './api';
+import { runCommand } from './command';
 import type { HubbubNode } from './node';
 
 const askAs =
@@ -32,10 +32,7 @@ export async function allHits(search: SearchApi, query: string, options: SearchO
 /** Signs in as the owner of every imported channel. */
 export async function importer(node: HubbubNode): Promise<Person> {
   const [name, password] = ['importer', 'canary-q7x of the import'];
-  node.command(['user', 'password', name, '--password-stdin'], `${password}\n`);
-  // Commands block the event loop. A full turn lets fetch drop the connections that the node closed meanwhile.
-  await setImmediate();
-  await setImmediate();
+  await runCommand(node, ['user', 'password', name, '--password-file', node.file('password', password)]);
   const { user, access } = await new Api(node.url).ask<{ user: string; access: string }>('POST', '/v1/auth/login', null, {
     name,
     password,
