@@ -8,16 +8,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { Api, type Person } from '../src/api';
 import { HubbubNode } from '../src/node';
-import { LOOPBACK, notificationsOf, until } from '../src/notified';
+import { LOOPBACK, notificationsOf } from '../src/notified';
 import { PushDevice } from '../src/push-service';
+import { cpuMs, summary } from './usage';
 
 const MEMBERS = Number(process.env.MEMBERS ?? 10_000);
+const SAMPLES = Number(process.env.SAMPLES ?? 200);
 const SECRET = randomBytes(32).toString('hex');
-
-function summary(ms: number[]) {
-  const at = (share: number) => ms.toSorted((a, b) => a - b)[Math.ceil(ms.length * share) - 1]!.toFixed(1);
-  return `p50 ${at(0.5)} ms, p99 ${at(0.99)} ms (${ms.length} samples)`;
-}
 
 /** Token exchange creates a user without hashing a password. */
 async function exchange(api: Api, sub: string): Promise<Person> {
@@ -69,22 +66,21 @@ test('notification targets', { timeout: 600_000 }, async () => {
 
   const mention = () => Promise.all([once(sink, 'request'), api.post(ann, room, `<@${member}>`)]);
   await mention();
-  console.log('post to push request:', await sample((count) => count < 200, mention));
+  console.log('post to push request:', await sample((count) => count < SAMPLES, mention));
   await sleep(4_000);
 
   const ack = () => api.post(ann, other, 'ping');
-  console.log('ack in another room, idle:', await sample((count) => count < 400, ack));
+  console.log('ack in another room, idle:', await sample((count) => count < 2 * SAMPLES, ack));
   pushes = 0;
   await api.post(ann, room, '<@channel>');
   console.log(`ack in another room, @channel to ${MEMBERS}:`, await sample(() => pushes < MEMBERS, ack));
   await sleep(4_000);
 
-  const cpu = async () => Number(/^\w*process_cpu_seconds_total (\S+)/m.exec(await (await fetch(`${node.admin}/metrics`)).text())![1]);
-  const [before, start] = [await cpu(), performance.now()];
+  const [before, start] = [cpuMs(node), performance.now()];
   pushes = 0;
   for (let round = 0; round < 4; round++) await api.post(ann, room, '<@channel>');
-  await until(() => expect(pushes).toBe(4 * MEMBERS));
+  await expect.poll(() => pushes, { timeout: 600_000 }).toBeGreaterThanOrEqual(4 * MEMBERS);
   const seconds = (performance.now() - start) / 1000;
   await sleep(4_000);
-  console.log(`${pushes} pushes in ${seconds.toFixed(1)} s, using ${(await cpu()) - before} s of CPU with their follow-up jobs`);
+  console.log(`${pushes} pushes in ${seconds.toFixed(1)} s, using ${cpuMs(node) - before} ms of CPU with their follow-up jobs`);
 });

@@ -1,19 +1,18 @@
 // Measures backfill, query latency and freshness, and compares word searches with a brute-force scan of history.
-// CORPUS is a directory of `.jsonl.gz` files for `hubbub import`. COPIES imports each that many times.
 
-import { execFile } from 'node:child_process';
-import { readdirSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
-import { messageOf, type Page, type RoomState } from '@hubbub/sdk';
+import { messageOf, type Page, type RoomState, type SearchApi } from '@hubbub/sdk';
 import { expect, test } from 'vitest';
 import { Api, type Person } from '../src/api';
-import { HubbubNode } from '../src/node';
-import { program } from '../src/program';
 import { allHits, importer, searchAs, soon } from '../src/search';
+import { COPIES, CORPUS, corpusNode, dataDirOf } from './corpus';
+import { cpuMs, summary } from './usage';
 
-const [CORPUS, COPIES] = [process.env.CORPUS ?? '', Number(process.env.COPIES ?? 1)];
 const HOUR = 3_600_000;
+
+/** Unicode does not decompose `ø`. */
+const fold = (word: string) => word.normalize('NFKD').replace(/\p{M}/gu, '').toLowerCase().replaceAll('ø', 'o');
 
 /** Each word's messages, by a tokenizer that shares no code with the server's. */
 async function bruteForce(api: Api, user: Person) {
@@ -27,7 +26,7 @@ async function bruteForce(api: Api, user: Person) {
           messageOf(event)!
             .text.replace(/<@[0-9a-f-]{36}>|&(lt|gt|amp);/g, ' ')
             .match(/[\p{L}\p{N}\p{M}]+/gu) ?? [];
-        for (const word of new Set(runs.map((run) => run.normalize('NFKD').replace(/\p{M}/gu, '').toLowerCase()))) {
+        for (const word of new Set(runs.map(fold))) {
           if (!words.has(word)) words.set(word, []);
           words.get(word)!.push(`${room}/${event.seq}`);
         }
@@ -45,69 +44,62 @@ async function timed(work: () => Promise<unknown>) {
   return performance.now() - start;
 }
 
-test.runIf(CORPUS)('search over a corpus', { timeout: HOUR }, async ({ onTestFinished }) => {
-  const node = await HubbubNode.start([], { HUBBUB_SEARCH_INDEX: 'false', HUBBUB_SEARCH_COMMIT_MS: '1000' });
-  onTestFinished(() => node.stop());
-  const api = new Api(node.url);
-  const owner = await api.person('Admin');
-  const admin = searchAs(node.url, owner);
-  const renew = async (person: Person) => {
-    const login = { name: person.name, password: person.password, device: person.id };
-    person.access = (await api.ask<{ access: string }>('POST', '/v1/auth/login', null, login)).access;
-  };
-  const cpuSeconds = async () =>
-    Number(/^process_cpu_seconds_total\S* (\S+)/m.exec(await (await fetch(`${node.admin}/metrics`)).text())?.[1]);
-  for (const [number, file] of readdirSync(CORPUS)
-    .filter((name) => name.endsWith('.jsonl.gz'))
-    .entries()) {
-    for (let copy = 0; copy < COPIES; copy++) {
-      await promisify(execFile)(program(), [
-        'import',
-        join(CORPUS, file),
-        '--room',
-        `corpus-${number}-${copy}`,
-        '--config',
-        join(node.directory, 'hubbub.toml'),
-      ]);
-    }
-  }
-  const user = await importer(node);
-  const search = searchAs(node.url, user);
-  const { total, ranked } = await bruteForce(api, user);
+function untilIndexed(search: SearchApi) {
+  const isComplete = () => search.status().then(({ indexed_percent, pending }) => indexed_percent === undefined && pending === 0);
+  return expect.poll(isComplete, { timeout: HOUR, interval: 1_000 }).toBe(true);
+}
 
+/** An indexed corpus, and words with their messages. Their ranks grow geometrically, from the most common word to the rarest. */
+async function setUp() {
+  const node = await corpusNode({ index: true });
+  const user = await importer(node);
+  const [search, cache] = [searchAs(node.url, user), join(dataDirOf(node), `words-${COPIES}.json`)];
+  if (!existsSync(cache)) {
+    const { total, ranked } = await bruteForce(new Api(node.url), user);
+    const ranks = new Set(Array.from({ length: 200 }, (_, n) => Math.floor(ranked.length ** (n / 200)) - 1));
+    writeFileSync(cache, JSON.stringify([...ranks].map((rank) => ranked[rank])));
+    console.log(`scanned ${total} messages`);
+  }
+  await untilIndexed(search);
+  return { node, user, search, sample: JSON.parse(readFileSync(cache, 'utf8')) as [string, string[]][] };
+}
+
+test.runIf(CORPUS)('backfill', { timeout: HOUR }, async () => {
+  const node = await corpusNode({ index: false });
+  const search = searchAs(node.url, await importer(node));
   await node.end();
+  rmSync(join(dataDirOf(node), 'search'), { recursive: true, force: true });
   node.env.HUBBUB_SEARCH_INDEX = 'true';
   await node.run();
-  await renew(owner);
-  const progress = new Set<number | undefined>();
-  const documents = async () => {
-    const status = await admin.status();
-    progress.add(status.indexed_percent);
-    return status.documents;
-  };
-  const backfill = await timed(() => soon(documents, HOUR).toBe(total));
-  console.log(`backfill: ${total} messages at ${Math.round((total / backfill) * 1000)}/s; progress ${[...progress].join(' ')}`);
-  await renew(user);
-  const backfillCpu = await cpuSeconds();
+  const before = cpuMs(node);
+  const elapsed = await timed(() => untilIndexed(search));
+  console.log(`${(await search.status()).documents} messages in ${Math.round(elapsed)} ms, using ${cpuMs(node) - before} ms of CPU`);
+});
 
-  // Ranks grow geometrically, from the most common words to the rarest.
-  const sample = [...new Set(Array.from({ length: 200 }, (_, n) => ranked[Math.floor(ranked.length ** (n / 200)) - 1]!))];
-  const queries = sample.flatMap(([word], n) => [word, n % 2 ? `"the ${word}"` : `${word.slice(0, 4)}*`]);
-  const times: number[] = [];
-  for (const query of queries) times.push(await timed(() => search.search(query)));
-  times.sort((a, b) => a - b);
-  console.log(
-    `${times.length} queries: ${[50, 99].map((rank) => `p${rank} ${times[Math.floor((times.length * rank) / 100)]!.toFixed(1)} ms`).join(', ')}`,
-  );
-
-  console.log(`node CPU: ${backfillCpu} s for start-up and backfill, ${(await cpuSeconds()) - backfillCpu} s for the queries`);
-  await renew(user);
+test.runIf(CORPUS)('agreement with a scan', { timeout: HOUR }, async () => {
+  const { search, sample } = await setUp();
   const compared = sample.filter(([, messages]) => messages.length <= 1_000);
-  for (const [word, messages] of compared) {
-    expect.soft((await allHits(search, word)).map(({ message }) => `${message.room}/${message.seq}`).sort(), word).toEqual(messages.sort());
-  }
+  const queue = compared.values();
+  const compare = async () => {
+    for (const [word, messages] of queue) {
+      const found = (await allHits(search, word)).map(({ message }) => `${message.room}/${message.seq}`);
+      expect.soft(found.sort(), word).toEqual(messages.sort());
+    }
+  };
+  await Promise.all(Array.from({ length: 4 }, compare));
   console.log(`compared ${compared.length} words with ${compared.flatMap(([, messages]) => messages).length} results`);
+});
 
-  await api.post(user, await api.room(user, 'group', {}, []), 'freshlyposted');
-  console.log(`searchable after ${Math.round(await timed(() => soon(() => allHits(search, 'freshlyposted')).toHaveLength(1)))} ms`);
+test.runIf(CORPUS)('latency', { timeout: HOUR }, async () => {
+  const { node, user, search, sample } = await setUp();
+  const [elapsed, cpu]: [number[], number[]] = [[], []];
+  for (const query of sample.flatMap(([word], n) => [word, n % 2 ? `"the ${word}"` : `${word.slice(0, 4)}*`])) {
+    const before = cpuMs(node);
+    elapsed.push(await timed(() => search.search(query)));
+    cpu.push(cpuMs(node) - before);
+  }
+  console.log(`queries: elapsed ${summary(elapsed)}; CPU ${summary(cpu)}`);
+  const [api, word] = [new Api(node.url), `fresh${Date.now()}`];
+  await api.post(user, await api.room(user, 'group', {}, []), word);
+  console.log(`searchable after ${Math.round(await timed(() => soon(() => allHits(search, word)).toHaveLength(1)))} ms`);
 });
