@@ -167,7 +167,9 @@ export class CallSession extends Emitter<{ change: CallView; end: { reason: EndR
 
   private refused(error: RequestError): void {
     if (error.code !== 'not_found') this.end('failed', error);
-    else this.end(error.message === 'the call has ended' ? 'ended' : 'removed');
+    else if (error.message === 'the call has ended') this.end('ended');
+    // A node that is still starting also answers `not_found`.
+    else if (!this.client.rooms.all.has(this.room)) this.end('removed');
   }
 
   private end(reason: EndReason, error?: unknown): void {
