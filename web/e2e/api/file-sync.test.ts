@@ -1,0 +1,162 @@
+// `hubbub files sync` on what real directories hold.
+
+import { execFileSync } from 'node:child_process';
+import { chmodSync, existsSync, mkdtempSync, readdirSync, renameSync, rmSync, statSync, symlinkSync, utimesSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
+import { Api, type Person } from '../src/api';
+import { eventually } from '../src/browser';
+import { FolderClient, runSync, SyncedDirectory } from '../src/folder';
+import { HubbubNode } from '../src/node';
+
+let node: HubbubNode, api: Api, ann: Person, ben: Person, a: SyncedDirectory, b: SyncedDirectory;
+
+async function converge() {
+  for (const directory of [a, b, a]) await directory.sync();
+  const contents = await a.remote.contents();
+  expect([a.contents(), b.contents()]).toEqual([contents, contents]);
+  return Object.fromEntries(Object.entries(contents).map(([path, text]) => [path.replace(/conflict \w{8}/, 'conflict'), text]));
+}
+
+beforeAll(async () => {
+  node = await HubbubNode.start();
+  api = new Api(node.url);
+  [ann, ben] = [await api.person('Ann'), await api.person('Ben')];
+});
+beforeEach(async () => {
+  const room = await api.room(ann, 'group', {}, [ben]);
+  a = new SyncedDirectory(node.directory, new FolderClient(node.url, ann, room));
+  b = new SyncedDirectory(node.directory, new FolderClient(node.url, ben, room));
+});
+afterAll(() => node?.stop());
+
+test('two folders converge after conflicting edits', async () => {
+  a.write({ 'plan.md': 'base', 'a-edits': 'base', 'b-edits': 'base', same: 'base' });
+  await converge();
+  a.write({ 'plan.md': 'from A', 'a-edits': 'A', same: 'equal', new: 'new A', 'x/child': 'in x', y: 'file y' });
+  b.write({ 'plan.md': 'from B', 'b-edits': 'B', same: 'equal', new: 'new B', x: 'file x', 'y/child': 'in y' });
+  rmSync(a.path('b-edits'));
+  rmSync(b.path('a-edits'));
+  expect(await converge()).toEqual({
+    'plan.md': 'from A',
+    'plan (conflict).md': 'from B',
+    'a-edits': 'A',
+    'b-edits': 'B',
+    same: 'equal',
+    new: 'new A',
+    'new (conflict)': 'new B',
+    'x/child': 'in x',
+    'x (conflict)': 'file x',
+    'y/child': 'in y',
+    'y (conflict)': 'file y',
+  });
+  expect(await b.sync('--json')).toBe('{"event":"synced","files":11}\n');
+});
+
+test('names in any script and case, empty files and long names arrive unchanged', async () => {
+  const long = `${'語'.repeat(84)}.md`;
+  const names = ['ملف.txt', '📁/深/い/x', 'Readme', 'README', ' 50% #1 + a&b?.txt ', 'CON', '.env', '-rf', long];
+  const files = { empty: '', ...Object.fromEntries(names.map((name) => [name, `\ufeff${name}\r\n`])) };
+  a.write(files);
+  expect(await converge()).toEqual(files);
+  a.write({ [long]: 'A' });
+  b.write({ [long]: 'B' });
+  expect(Object.values(await converge())).toEqual(expect.arrayContaining(['A', 'B']));
+});
+
+test('both Unicode forms of a name are one file, and names that cannot be synced are reported', async () => {
+  await a.write({ 'e\u0301/u\u0308': 'one' }).sync();
+  await b.sync();
+  await b.write({ '\u00e9/\u00fc': 'two', '\u00e9/new': 'new' }).sync();
+  await a.sync();
+  expect(a.contents()).toEqual({ 'e\u0301/u\u0308': 'two', 'e\u0301/new': 'new' });
+  a.write({ 'e\u0301/\u00fc': 'twin', 'back\\slash': 'x', fine: 'fine' });
+  await expect(a.sync()).rejects.toThrow(/backslashes[^]*normalisation/);
+  expect(await a.remote.contents()).toEqual({ '\u00e9/\u00fc': 'two', '\u00e9/new': 'new', fine: 'fine' });
+});
+
+test('a rename uploads nothing, and a deleted file goes to the trash', async () => {
+  a.write({ 'old/one': '1', 'old/two': '2', 'old/copy': '2', gone: 'gone' });
+  await converge();
+  const used = await a.remote.usedBytes();
+  renameSync(a.path('old'), a.path('new'));
+  rmSync(a.path('gone'));
+  expect(await converge()).toEqual({ 'new/one': '1', 'new/two': '2', 'new/copy': '2' });
+  expect([await a.remote.usedBytes(), existsSync(b.path('old'))]).toEqual([used, false]);
+  expect(b.trash()).toContain('gone');
+});
+
+test('an edit that keeps size and time is found, and a replaced file keeps its permissions', async () => {
+  utimesSync(a.write({ script: 'one' }).path('script'), 1000, 1000);
+  await converge();
+  chmodSync(b.path('script'), 0o700);
+  utimesSync(a.write({ script: 'two' }).path('script'), 1000, 1000);
+  expect(await converge()).toEqual({ script: 'two' });
+  expect(statSync(b.path('script')).mode & 0o777).toBe(0o700);
+});
+
+test('links, pipes and version control directories are left alone', async () => {
+  const outside = mkdtempSync(join(node.directory, 'outside-'));
+  await a.write({ 'linked/old': 'old', '.git/config': 'local' }).sync();
+  rmSync(a.path('linked'), { recursive: true });
+  symlinkSync(outside, a.path('linked'));
+  symlinkSync(join(outside, 'target'), a.path('link'));
+  execFileSync('mkfifo', [a.path('pipe')]);
+  const remote = { 'linked/new': 'x', link: 'x', '.git/HEAD': 'x', fine: 'x' };
+  for (const [path, text] of Object.entries(remote)) await b.remote.put(path, text);
+  await expect(a.sync()).rejects.toThrow('skipped linked: it is a symbolic link');
+  expect([readdirSync(outside), a.contents()]).toEqual([[], { '.git/config': 'local', fine: 'x' }]);
+  expect(await a.remote.contents()).toEqual({ ...remote, 'linked/old': 'old' });
+});
+
+test('an emptied directory deletes nothing unless asked to', async () => {
+  const files = { 'd/one': '1', 'd/two': '2' };
+  await a.write(files).sync();
+  rmSync(a.path('d'), { recursive: true });
+  await expect(a.sync()).rejects.toThrow('2 of 2 synced files are missing');
+  await a.sync('--restore-missing');
+  expect(a.contents()).toEqual(files);
+  rmSync(a.root, { recursive: true });
+  await a.sync();
+  expect(a.contents()).toEqual(files);
+  rmSync(a.path('d'), { recursive: true });
+  await a.sync('--allow-mass-delete');
+  expect(await a.remote.contents()).toEqual({});
+});
+
+test('a newcomer signs in once, with a password or a token', async () => {
+  await api.room(ann, 'group', { name: 'Design' }, []);
+  const sync = (root: string, flags: string[] = [], input = '') => runSync(['#design', root, '--url', node.url, ...flags], input).done();
+  await expect(sync(a.root)).rejects.toThrow('pass --user or --token-file');
+  await expect(sync(a.root, ['--user', ann.name], 'wrong\n')).rejects.toThrow('incorrect');
+  await sync(a.write({ file: 'x' }).root, ['--user', ann.name], `${ann.password}\r\n`);
+  expect(await sync(a.root)).toBe('files in sync: 1\n');
+  expect(statSync(a.path('.hubbub/login.json')).mode & 0o077).toBe(0);
+  await expect(a.sync()).rejects.toThrow('synced with another room');
+
+  await expect(api.ask('POST', '/v1/me/device-tokens', null, {})).rejects.toThrow('unauthenticated');
+  await expect(api.ask('POST', '/v1/me/device-tokens', ann, {})).rejects.toThrow('reauthentication_required');
+  const { refresh } = await api.ask<{ refresh: string }>('POST', '/v1/me/device-tokens', ann, { password: ann.password });
+  for (const [index, token] of [refresh, ann.access, node.command(['token', ann.name])].entries()) {
+    const flags = ['--token-file', node.file('token', token)];
+    expect(await sync(b.path(`${index}`), flags)).toContain('downloaded  file');
+    expect(await sync(b.path(`${index}`), flags)).toBe('files in sync: 1\n');
+  }
+});
+
+test('watchers converge across a server crash, and stop when the directory disappears', async () => {
+  const [first, second] = [a.write({ note: 'base' }).start('--watch'), b.start('--watch')];
+  await eventually(() => b.contents()).toEqual({ note: 'base' });
+  await expect(a.sync()).rejects.toThrow('is running there');
+  await node.kill();
+  a.write({ note: 'A' });
+  b.write({ note: 'B' });
+  await node.run();
+  for (const directory of [a, b]) await eventually(() => Object.values(directory.contents()).sort(), 45_000).toEqual(['A', 'B']);
+  expect(a.contents()).toEqual(b.contents());
+  renameSync(a.root, `${a.root}-unmounted`);
+  await expect(first.done()).rejects.toThrow('unmounted');
+  second.child.kill('SIGTERM');
+  await second.done();
+  expect([existsSync(a.root), await a.remote.contents()]).toEqual([false, b.contents()]);
+}, 120_000);
