@@ -3,6 +3,7 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { AnswerWatcher, SYSTEM_USER, type AssistantAnswer, type Client } from '../src';
 
+let watcher: AnswerWatcher;
 let shown: AssistantAnswer[], requests: ((body: object) => void)[], listeners: Record<string, (event?: object) => void>;
 
 const answer = (version: number, text: string, fields: Partial<AssistantAnswer> = {}) => ({
@@ -24,11 +25,20 @@ beforeEach(async () => {
   vi.useFakeTimers();
   [requests, listeners] = [[], {}];
   const ask = () => new Promise((resolve) => requests.push(resolve));
-  const client = { auth: { ask }, on: (name: string, listener: () => void) => (listeners[name] = listener) };
-  void new AnswerWatcher(client as unknown as Client, 'r', (answers) => (shown = answers));
+  const client = {
+    auth: { ask },
+    on: (name: string, listener: () => void) => {
+      listeners[name] = listener;
+      return () => delete listeners[name];
+    },
+  };
+  watcher = new AnswerWatcher(client as unknown as Client, 'r', (answers) => (shown = answers));
   await respond(answer(1, 'A'));
 });
-afterEach(() => void vi.useRealTimers());
+afterEach(() => {
+  watcher.close();
+  vi.useRealTimers();
+});
 
 test('a gap reloads the text, and signals during the reload count once', async () => {
   signal(answer(3, 'C'));

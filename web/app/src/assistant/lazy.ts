@@ -3,4 +3,4 @@
 import { lazy } from 'react';
 import type { DockProps } from './Dock';
 
-export const AssistantDock = lazy(() => import('./Dock').catch(() => ({ default: (_: DockProps): null => null })));
+export const AssistantDock = lazy(() => import('./Dock').catch(() => ({ default: (_props: DockProps): null => null })));
