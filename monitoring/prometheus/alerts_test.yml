@@ -316,7 +316,7 @@ tests:
     interval: 1m
     input_series:
       - { series: "hubbub_health_failing{check=\"projection\", instance=\"a\"}", values: "0x20" }
-      - { series: "hubbub_health_failing{check=\"store\", instance=\"a\"}", values: "1x20" }
+      - { series: "hubbub_health_failing{check=\"redis\", instance=\"a\"}", values: "1x20" }
     promql_expr_test:
       - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
         eval_time: 10m
@@ -332,7 +332,7 @@ tests:
   - name: HubbubTrimFailing is quiet
     interval: 1m
     input_series:
-      - { series: "hubbub_health_failing{check=\"store\", instance=\"a\"}", values: "1x20" }
+      - { series: "hubbub_health_failing{check=\"redis\", instance=\"a\"}", values: "1x20" }
       - { series: "hubbub_health_failing{check=\"trim\", instance=\"a\"}", values: "0x20" }
     promql_expr_test:
       - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
@@ -350,7 +350,7 @@ tests:
     interval: 1m
     input_series:
       - { series: "hubbub_health_failing{check=\"database\", instance=\"a\"}", values: "0x20" }
-      - { series: "hubbub_health_failing{check=\"store\", instance=\"a\"}", values: "1x20" }
+      - { series: "hubbub_health_failing{check=\"redis\", instance=\"a\"}", values: "1x20" }
     promql_expr_test:
       - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
         eval_time: 10m

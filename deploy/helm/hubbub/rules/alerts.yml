@@ -133,7 +133,7 @@ groups:
           runbook: docs/runbooks/HubbubFeedBehind.md
       - alert: HubbubWebhookBehind
         expr: |-
-          max by (consumer) (hubbub_feed_lag_seconds{consumer=~"webhook:.*"}) or vector(0) > 3600
+          (max by (consumer) (hubbub_feed_lag_seconds{consumer=~"webhook:.*"}) or vector(0)) > 3600
         for: 2m
         labels: { service: hubbub, severity: ticket }
         annotations:
