@@ -125,7 +125,7 @@ groups:
           runbook: docs/runbooks/HubbubCertificateEnds.md
       - alert: HubbubFeedBehind
         expr: |-
-          max by (instance) (hubbub_feed_lag_seconds{consumer!~"webhook:.*"}) > 60
+          max by (instance) (hubbub_feed_lag_seconds{consumer!~"webhook:.*|assistant"}) > 60
         for: 2m
         labels: { service: hubbub, severity: ticket }
         annotations:
