@@ -35,7 +35,12 @@ export function VersionsDialog({ api, latest, canAdd, onChange, onClose }: Props
   const [confirmation, confirm] = useConfirm();
 
   const setFile = (file?: FileId): Promise<void> =>
-    run(async () => void (await api.addVersion({ path, file, replaces: latest.file }).finally(onChange)), { name_taken: t('conflict') });
+    run(
+      async () => {
+        await api.addVersion({ path, file, replaces: latest.file }).finally(onChange);
+      },
+      { name_taken: t('conflict') },
+    );
   const download = (file: FileId): Promise<void> =>
     run(async () => {
       const href = `${files.url((await files.get(file)).url)}&download=true`;
