@@ -66,7 +66,9 @@ export class Transport {
   /** `room` is one that the recipients are in, if known. */
   async send(request: OutgoingRequest, room?: RoomId): Promise<void> {
     const response = await this.respond(request, room);
-    if (request.id) await this.machine.markRequestAsSent(request.id, request.type, JSON.stringify(response));
+    // Under the real id, the library would skip a device that yielded no key for a while, even if its user rejoins at once.
+    const id = request.type === RequestType.KeysClaim ? 'claim' : request.id;
+    if (id) await this.machine.markRequestAsSent(id, request.type, JSON.stringify(response));
   }
 
   /** Sends what the library has queued. */
