@@ -89,3 +89,17 @@ test('expired messages arrive as deletions on resume, and are not unread', async
   await eventually(() => [2, 3].map((seq) => sdk.marksOf(logOf(room), seq).deleted?.reason)).toEqual(['expired', 'expired']);
   expect([sdk.contiguousSeq(logOf(room)), unread()]).toEqual([5, 0]);
 });
+
+test('in an encrypted room it receives placeholders and cannot post', async () => {
+  const room = await createRoom('group', {});
+  const encrypted = { payload: 'opaque', recipients_at: 2 };
+  await sender.now(room, { enable_encryption: {} });
+  await sender.now(room, { post_encrypted: { encrypted } });
+  await sender.now(room, { edit_encrypted: { target: 3, encrypted } });
+  await eventually(() => [2, 3, 4].map((seq) => bodyAt(room, seq))).toMatchObject([
+    'erased',
+    { message: { text: '🔒 Encrypted message' } },
+    'erased',
+  ]);
+  await expect(receiver.now(room, { post: { text: 'plain' } })).rejects.toMatchObject({ code: 'forbidden' });
+});
