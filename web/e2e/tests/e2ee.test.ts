@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs';
 import type { ReportContext } from '@hubbub/sdk';
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { Api, type Person } from '../src/api';
 import { eventually, openBrowser, Tab } from '../src/browser';
 import { button, confirm, field, link, sees, userMenu } from '../src/controls';
@@ -20,6 +20,7 @@ const requests: string[] = [];
 const errors: string[] = [];
 /** Loading the encryption library is slow on a busy machine. */
 const TIMEOUT_MS = 40_000;
+vi.setConfig({ testTimeout: 3 * TIMEOUT_MS });
 
 function record(page: Page) {
   page.setDefaultTimeout(TIMEOUT_MS);
@@ -37,7 +38,7 @@ function record(page: Page) {
 }
 
 async function device(user: Person, options: BrowserContextOptions = {}) {
-  const tab = await Tab.open(browser, node.url, { serviceWorkers: 'block', ...options });
+  const tab = await Tab.open(browser, node.url, { serviceWorkers: 'block', viewport: { width: 1100, height: 1200 }, ...options });
   record(tab.page);
   await tab.signIn(user);
   await tab.enter(room);
@@ -97,6 +98,8 @@ test('the library loads only after a member turns encryption on', async () => {
   await attach(ann, `${CONTROL}.txt`, 'text/plain', Buffer.from(CONTROL));
   await ann.say(`earlier ${CONTROL}`);
   await reads(ben, CONTROL);
+  await attach(ben, 'staged.txt', 'text/plain', Buffer.from('staged'));
+  await eventually(() => requests.join()).toContain('"staged.txt"');
   expect(requests.join()).not.toMatch(/\.wasm|\/v1\/keys|assets\/e2ee/);
   expect(await (await fetch(`${node.url}/sw.js`)).text()).not.toContain('.wasm');
 
@@ -108,6 +111,8 @@ test('the library loads only after a member turns encryption on', async () => {
   await sees(ben, 'Ann turned on encryption');
   for (const tab of [ann, ben, cat]) await button(tab, 'Set up recovery').waitFor();
   await reads(ben, CONTROL);
+  // The file in Ben's composer is uploaded again, under the neutral name.
+  await eventually(() => requests.join()).toContain('"encrypted"');
 });
 
 test('messages, edits, replies and threads are readable by the members', async () => {
@@ -119,6 +124,7 @@ test('messages, edits, replies and threads are readable by the members', async (
   await eventually(() => ben.composer.inputValue()).toBe(`/me tpyo ${MARKER}`);
   await ben.say(`Café ${MARKER}`);
   await reads(cat, 'Café');
+  await button(cat, 'Download staged.txt').waitFor();
   await cat.menu('Café', 'Reply');
   await cat.say(`answer ${MARKER}`);
   await ann.message('answer').locator('[data-quote]').getByText(`Café ${MARKER}`).waitFor();
@@ -142,6 +148,9 @@ test('an image and a file are decrypted in the browser', async () => {
     const [download] = await Promise.all([tab.page.waitForEvent('download'), button(tab, `Download ${MARKER}.txt`).click()]);
     expect([download.suggestedFilename(), readFileSync(await download.path(), 'utf8')]).toEqual([`${MARKER}.txt`, `content ${MARKER}`]);
   }
+  await ben.list.locator('.media-tile').click();
+  await eventually(() => ben.page.locator('.viewer img').evaluate((image: HTMLImageElement) => image.naturalWidth)).toBe(240);
+  await confirm(ben, 'Close');
   await button(cat, 'Files').click();
   await cat.page.locator('.files-panel').getByText(`${MARKER}.txt`).waitFor();
   await looksRight(cat, 'room');
@@ -250,6 +259,10 @@ test('an identity change shows a warning', async () => {
   await button(ann, 'Accept').click();
   await button(ann, 'Accept').waitFor({ state: 'detached' });
   await ben.page.getByText('Do this only if').waitFor({ state: 'detached' });
+  await confirm(ben, 'Close');
+  // The reset voids Ben's verification of Ann, but her identity is the same.
+  await button(ben, 'End-to-end encrypted').click();
+  await ben.page.locator('dialog li', { hasText: 'Ann' }).getByText('Not verified', { exact: true }).waitFor();
   await confirm(ben, 'Close');
 });
 
