@@ -1,6 +1,6 @@
 // The CodeMirror extension that publishes the local selection and draws those of other editors.
 
-import type { Extension, Range } from '@codemirror/state';
+import type { Extension, Range, Text } from '@codemirror/state';
 import { Decoration, ViewPlugin, WidgetType, type DecorationSet, type EditorView, type ViewUpdate } from '@codemirror/view';
 import type { Editor, SharedDocument } from '@hubbub/sdk/documents';
 import { hueOf, personName } from '../model/names';
@@ -12,12 +12,14 @@ class Caret extends WidgetType {
   constructor(
     readonly name: string,
     readonly style: string,
+    /** A caret that moves is drawn anew, which shows its name again. */
+    readonly column: number,
   ) {
     super();
   }
 
   override eq(other: Caret): boolean {
-    return other.name === this.name && other.style === this.style;
+    return other.name === this.name && other.style === this.style && other.column === this.column;
   }
 
   toDOM(): HTMLElement {
@@ -28,11 +30,14 @@ class Caret extends WidgetType {
   }
 }
 
-function decorate({ user, selection }: Editor): Range<Decoration>[] {
+function decorate({ user, selection }: Editor, doc: Text): Range<Decoration>[] {
   if (!selection) return [];
   const { anchor, head } = selection;
   const style = `--hue: ${hueOf(user)}`;
-  const caret = Decoration.widget({ widget: new Caret(personName(getApp().people, user), style), side: 1 }).range(head);
+  const caret = Decoration.widget({
+    widget: new Caret(personName(getApp().people, user), style, head - doc.lineAt(head).from),
+    side: 1,
+  }).range(head);
   const mark = Decoration.mark({ class: 'remote-selection', attributes: { style } });
   return anchor === head ? [caret] : [caret, mark.range(Math.min(anchor, head), Math.max(anchor, head))];
 }
@@ -69,7 +74,10 @@ class Cursors {
   private redrawSoon(): void {
     this.timer ??= setTimeout(() => {
       this.timer = undefined;
-      this.decorations = Decoration.set(this.shared.editors.flatMap(decorate), true);
+      this.decorations = Decoration.set(
+        this.shared.editors.flatMap((editor) => decorate(editor, this.view.state.doc)),
+        true,
+      );
       this.view.dispatch({});
     }, REDRAW_MS);
   }

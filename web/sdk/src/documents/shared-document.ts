@@ -80,8 +80,11 @@ export class SharedDocument extends Emitter<{ status: DocumentStatus; editors: u
       client.on('said', (event) => this.receive(event)),
       client.connection.on('state', () => this.schedule('sync')),
     ];
-    this.doc.on('update', (update, origin) => {
-      if (origin !== this) this.enqueue(update);
+    // Yjs encodes a transaction only if `update` has a listener, and that work is wasted on remote changes.
+    const enqueue = (update: Uint8Array): void => this.enqueue(update);
+    this.doc.on('afterTransaction', ({ origin }) => {
+      if (origin === this) this.doc.off('update', enqueue);
+      else this.doc.on('update', enqueue);
     });
     this.schedule('sync');
   }
