@@ -1,4 +1,4 @@
-// The browser's tests: the real node (HUBBUB_BIN), the built client, Chromium. One file after another, since a browser and a node share few cores.
+// The browser's tests: the real node (HUBBUB_BIN), the built client, Chromium. One file at a time by default, because service tests and benchmarks share resources.
 // Node 20 has a WebSocket, behind a flag.
 import { defineConfig } from 'vitest/config';
 

@@ -1,12 +1,13 @@
 // A real node on a free port with a data directory of its own: started, killed, started again on the same data.
 
 import { execFileSync } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { freePort } from './ports';
 import { Program, program } from './program';
+
+export { freePort };
 
 export class HubbubNode {
   readonly url: string;
@@ -68,13 +69,4 @@ export class HubbubNode {
     await this.kill();
     rmSync(this.directory, { recursive: true, force: true });
   }
-}
-
-export async function freePort(): Promise<number> {
-  const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const address = server.address();
-  server.close();
-  await once(server, 'close');
-  return (address as { port: number }).port;
 }

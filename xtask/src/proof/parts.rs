@@ -11,6 +11,8 @@ use crate::{client, doctor, run};
 
 /// The exit code of a test that lacks root, loop devices or network namespaces.
 const UNABLE: i32 = 77;
+/// For suites whose files share no service. One file keeps only about one core busy.
+const TWO_WORKERS: [&str; 2] = ["--fileParallelism", "--maxWorkers=2"];
 
 pub fn rust() -> Result<Tally> {
     doctor::require(&doctor::TO_RUN[..3])?;
@@ -43,13 +45,13 @@ pub fn docs() -> Result<Tally> {
 pub fn api() -> Result<Tally> {
     client::install()?;
     client::build()?;
-    counted(e2e_suite("api")?.env("HUBBUB_BIN", node()?))
+    counted(e2e_suite("api")?.args(TWO_WORKERS).env("HUBBUB_BIN", node()?))
 }
 
 pub fn browser() -> Result<Tally> {
     client::install()?;
     client::build()?;
-    counted(browser_suite("tests")?.env("HUBBUB_BIN", node()?))
+    counted(browser_suite("tests")?.args(TWO_WORKERS).env("HUBBUB_BIN", node()?))
 }
 
 pub fn deploy() -> Result<Tally> {
