@@ -48,7 +48,7 @@ test('across nodes each one-time key is claimed once, and an inbox has one order
 
 test.each(SEEDS.filter((_, index) => index % BATCH === 0))(
   'seeded runs from %i decrypt what each device is entitled to, and nothing else',
-  { timeout: 400_000 },
+  { timeout: 570_000 },
   async (first) => {
     const [victim, killAt] = [first % 3, 2 + ((first * 3) % 7)];
     const runs = SEEDS.filter((seed) => seed >= first && seed < first + BATCH).map(

@@ -133,6 +133,14 @@ test('search skips encrypted messages, and a push has only the placeholder', asy
   await until(async () => expect((await new SearchApi(ann.client.auth.ask).search('message')).messages).toHaveLength(1));
 });
 
+test('pins include an encrypted edit only for clients that know the kind', async () => {
+  const target = await post();
+  await act(ann, { pin: { target, on: true } });
+  await act(ann, { edit_encrypted: { target, encrypted: await ciphertext() } });
+  await until(async () => expect(JSON.stringify(await ann.client.rest.pins(room))).toContain('encrypted_edit'));
+  expect(JSON.stringify(await call(ann, 'GET', `rooms/${room}/pins`))).not.toContain('encrypted_edit');
+});
+
 test('a report shows only what the reporter reveals, until it is resolved', async () => {
   const seq = await post();
   const report = (revealed?: string) => call<{ id: string }>(ben, 'POST', 'reports', { room, seq, category: 'spam', revealed });

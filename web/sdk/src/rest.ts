@@ -53,7 +53,7 @@ export const reads = (ask: Ask, level?: () => number | undefined) => ({
     ask<{ channels: ChannelEntry[]; cursor?: string }>(`/v1/workspaces/${workspace}/channels`, { query: { cursor, limit: 200 } }),
   receipts: (room: RoomId, cursor?: string) =>
     ask<{ receipts: ReceiptEntry[]; cursor?: string }>(`/v1/rooms/${room}/receipts`, { query: { cursor, limit: 200 } }),
-  pins: (room: RoomId, cursor?: string) => ask<{ events: Event[]; marks: Event[]; cursor?: string }>(`/v1/rooms/${room}/pins`, { query: { cursor, limit: 100 } }),
+  pins: (room: RoomId, cursor?: string) => ask<{ events: Event[]; marks: Event[]; cursor?: string }>(`/v1/rooms/${room}/pins`, { query: { cursor, limit: 100, level: level?.() } }),
   putMember: (room: RoomId, user: UserId, key: string) => ask<void>(`/v1/rooms/${room}/members/${user}`, { method: 'PUT', body: {}, key }),
   page: (room: RoomId, query: Record<string, number>) => ask<Page & { events: Event[] }>(`/v1/rooms/${room}/messages`, { query: { level: level?.(), ...query } }).then(decodePage),
   compactPage: (room: RoomId, query: HistoryQuery) => ask<Page>(`/v1/rooms/${room}/messages`, { query: { ...query, compact: 'true', level: level?.() } }).then(decodePage),
