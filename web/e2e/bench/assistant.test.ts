@@ -1,5 +1,6 @@
 // Measures what the assistant adds to a model's first token, with a model that responds at once. MESSAGES sets the room's history.
 
+import { readFileSync } from 'node:fs';
 import { ServerClient, type CreatedApiKey } from '@hubbub/sdk';
 import { expect, onTestFinished, test } from 'vitest';
 import { Asker, MENTION } from '../src/assistant';
@@ -11,6 +12,12 @@ import { searchAs, soon } from '../src/search';
 
 const MESSAGES = Number(process.env.MESSAGES ?? 2_000);
 const QUESTIONS = 60;
+
+/** User and system time. Unlike latency, it hardly depends on the machine's other load. */
+function cpuMs(node: HubbubNode) {
+  const fields = readFileSync(`/proc/${node.pid}/stat`, 'utf8').split(' ');
+  return (Number(fields[13]) + Number(fields[14])) * 10;
+}
 
 test.each(['true', 'false'])('time to the first token, search.index = %s', { timeout: 600_000 }, async (index) => {
   const model = await ModelServer.start();
@@ -41,6 +48,7 @@ test.each(['true', 'false'])('time to the first token, search.index = %s', { tim
     });
 
   const samples: number[] = [];
+  const cpuBefore = cpuMs(node);
   for (const n of range(1, QUESTIONS)) {
     const [firstToken, finished, sent] = [signalled('Soon'), signalled('complete'), performance.now()];
     const posted = client.now(room, { post: { text: `${MENTION} When is the deadline of project p${MESSAGES - n * 7}?` } });
@@ -50,6 +58,7 @@ test.each(['true', 'false'])('time to the first token, search.index = %s', { tim
     call.finish('.');
     await Promise.all([posted, finished]);
   }
+  console.log(`node CPU time per question and answer: ${((cpuMs(node) - cpuBefore) / QUESTIONS).toFixed(1)} ms`);
   samples.sort((a, b) => a - b);
   const at = (quantile: number) => samples[Math.ceil(quantile * QUESTIONS) - 1]!.toFixed(1);
   console.log(
