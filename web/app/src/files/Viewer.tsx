@@ -79,8 +79,13 @@ function FullImage({ info }: { info: FileInfo }): ReactNode {
   );
 }
 
+const isBlank = (media: HTMLMediaElement): boolean => media instanceof HTMLVideoElement && media.videoWidth === 0;
+
 function Player({ info }: { info: FileInfo }): ReactNode {
-  const { src, failed, onError } = useStableSource(info.web_url ?? info.url);
+  const [first, converted] = [useStableSource(info.web_url ?? info.url), useStableSource(info.web_url)];
+  // A browser that lacks only the video codec plays the sound and reports no error.
+  const [lacksPicture, setLacksPicture] = useState(false);
+  const { src, failed, onError } = lacksPicture && converted.src ? converted : first;
   // Playback continues from here after an expired link is replaced.
   const position = useRef(0);
   const Media = isVideo(info.attachment) ? 'video' : 'audio';
@@ -94,10 +99,11 @@ function Player({ info }: { info: FileInfo }): ReactNode {
       playsInline
       onError={onError}
       onLoadedMetadata={({ currentTarget }) => {
+        if (isBlank(currentTarget)) setLacksPicture(true);
         if (position.current) currentTarget.currentTime = position.current;
       }}
       onTimeUpdate={({ currentTarget }) => {
-        position.current = currentTarget.currentTime;
+        if (!isBlank(currentTarget)) position.current = currentTarget.currentTime;
       }}
     />
   );
