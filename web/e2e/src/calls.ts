@@ -138,7 +138,7 @@ export async function expectMedia(tab: Tab, video: number, audio: number = video
     .toEqual({ video, audio })
     .catch(async (cause: unknown) => {
       const state = await tab.page.evaluate(() => [...window.connections.map((each) => each.connectionState), document.body.innerText]);
-      throw new Error(`media is missing: ${JSON.stringify(state)}`, { cause });
+      throw new Error(`media is missing: ${JSON.stringify([tab.complaints.slice(-5), state])}`, { cause });
     });
 }
 

@@ -45,7 +45,9 @@ export function DeviceCheck({ room }: { room: RoomId }): ReactNode {
           </div>
         </div>
         <ErrorText>{warning}</ErrorText>
-        <DeviceFields media={media} />
+        <div className="call-devices">
+          <DeviceFields media={media} />
+        </div>
         <EncryptionNote room={room} transport={call?.transport ?? options?.transport} stream={canStream} />
         <div className="flex flex-wrap justify-end gap-2">
           {canStream && (

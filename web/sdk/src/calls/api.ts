@@ -1,6 +1,7 @@
 // Call requests and signals, over the client's socket.
 
 import type { Client } from '../client';
+import { RequestError } from '../codes';
 import { messageOf, SYSTEM_USER } from '../events';
 import type {
   CallHeartbeat,
@@ -15,6 +16,9 @@ import type {
   RoomId,
   UserId,
 } from '../types';
+import { problemOf } from './problems';
+
+const RETRY_DELAYS_MS = [300, 1_000, 3_000];
 
 /** A call's start in the room's history or, with `outcome`, its end. */
 export interface CallRecord {
@@ -45,16 +49,16 @@ export class CallsApi {
 
   /** Starts the call if the room has none. Repeating it with the same `peer` is harmless. */
   join(room: RoomId, join: JoinCall): Promise<CallTicket> {
-    return this.client.rpc(room, 'calls', { join });
+    return retry(() => this.client.rpc(room, 'calls', { join }));
   }
 
   /** Uses REST, so that it works while the socket is down. */
   leave(room: RoomId, peer: string): Promise<void> {
-    return this.client.auth.ask(`/v1/rooms/${room}/call/leave`, { method: 'POST', body: { peer } });
+    return retry(() => this.client.auth.ask(`/v1/rooms/${room}/call/leave`, { method: 'POST', body: { peer } }));
   }
 
   decline(room: RoomId): Promise<void> {
-    return this.client.rpc(room, 'calls', 'decline');
+    return retry(() => this.client.rpc(room, 'calls', 'decline'));
   }
 
   /** Ends the call for everybody. */
@@ -90,4 +94,17 @@ export class CallsApi {
         listener(JSON.parse(event.signal.data) as Data);
     });
   }
+}
+
+/** Outlasts a reconnect or a room's move to another node. The request must be idempotent. */
+async function retry<Response>(request: () => Promise<Response>): Promise<Response> {
+  for (const delay of RETRY_DELAYS_MS) {
+    try {
+      return await request();
+    } catch (error) {
+      if (!(error instanceof RequestError) || !error.temporary || error.code === 'rate_limited' || problemOf(error)) throw error;
+      await new Promise((resolve) => setTimeout(resolve, delay));
+    }
+  }
+  return request();
 }

@@ -27,7 +27,12 @@ interface Options {
 
 export class LiveKitTransport implements Transport {
   private readonly options: Options;
-  private readonly room = new Room({ dynacast: true, stopLocalTrackOnUnpublish: false, disconnectOnPageLeave: false });
+  private readonly room = new Room({
+    dynacast: true,
+    singlePeerConnection: false,
+    stopLocalTrackOnUnpublish: false,
+    disconnectOnPageLeave: false,
+  });
   private publishing: Promise<void> = Promise.resolve();
   private publishFailed = false;
   private quality = VideoQuality.HIGH;

@@ -97,8 +97,8 @@ export class CallSession extends Emitter<{ change: CallView; end: { reason: EndR
       this.timer = setInterval(() => void this.heartbeat(), ticket.heartbeat_ms);
       const connected = transport.connect();
       this.receive(ticket.state);
-      await connected;
-      this.problem = undefined;
+      // After a failure the transport is lost, and the next heartbeat tries again.
+      this.problem = await connected.then(() => undefined, problemOf);
     } finally {
       this.isConnecting = false;
     }
