@@ -18,7 +18,6 @@ interface Options {
 }
 
 export class MeshTransport implements Transport {
-  readonly health = 'up';
   private readonly options: Options;
   private readonly api: CallsApi;
   private readonly peers = new Map<string, Peer>();
@@ -27,6 +26,10 @@ export class MeshTransport implements Transport {
   constructor(options: Options) {
     this.options = options;
     this.api = new CallsApi(options.client);
+  }
+
+  get health(): Transport['health'] {
+    return [...this.peers.values()].some((peer) => peer.isBroken) ? 'lost' : 'up';
   }
 
   async connect(): Promise<void> {

@@ -33,6 +33,7 @@ export class Peer {
   private restartedAt = this.heardAt;
   private sentAt = this.heardAt;
   private signalledAt = -Infinity;
+  private tickedAt = this.heardAt;
   private spokeAt = -Infinity;
 
   constructor(options: Options) {
@@ -91,13 +92,14 @@ export class Peer {
     const isSilent = now - this.heardAt > SILENCE_MS;
     const level = this.connection.getReceivers()[0]?.getSynchronizationSources()[0]?.audioLevel ?? 0;
     if (level > SPEECH_LEVEL && !isSilent) this.spokeAt = now;
-    if (isSilent && (this.restartedAt < this.heardAt || now - this.restartedAt > RESTART_MS)) {
+    if (isSilent && this.mayRestart(now)) {
       this.restart();
       this.options.onSilence();
     } else if ((isSilent || !this.isConnected || this.negotiation.isPending) && now - this.sentAt > RESEND_MS) {
       this.sentAt = now;
       this.negotiation.send();
     }
+    this.tickedAt = now;
   }
 
   /** Looks for a new network path. Media continues on the old one meanwhile, if that still works. */
@@ -108,6 +110,17 @@ export class Peer {
 
   close(): void {
     this.connection.close();
+  }
+
+  /** An ICE restart cannot repair a failed DTLS handshake. */
+  get isBroken(): boolean {
+    return this.connection.sctp?.transport.state === 'failed';
+  }
+
+  /** An overloaded device also falls silent. Restarts add to its load, and must not cancel an attempt that is merely slow. */
+  private mayRestart(now: number): boolean {
+    const isTrying = this.negotiation.isPending || this.connection.connectionState === 'connecting';
+    return !isTrying && now - this.tickedAt < SILENCE_MS && now - this.restartedAt > RESTART_MS;
   }
 
   private get isConnected(): boolean {
