@@ -98,3 +98,43 @@ test('roles decide who publishes; a WHIP encoder carries the stream alone, until
   await sees(presenter, /Live stream ended · \d+:\d\d/);
   await encoder.reload();
 });
+
+test('a call of five outlives the chat node and drops a removed member', async () => {
+  const room = await api.room(ann, 'group', { name: 'Five' }, people.slice(1));
+  await presenter.enter(room);
+  await enterCall(presenter);
+  for (const tab of tabs.slice(1)) await button(tab, 'Answer with video').click();
+  await allReceive(tabs, 4);
+  await picture(presenter, 'call-five');
+
+  await node.kill();
+  await allReceive(tabs, 4);
+  await node.run();
+  await api.ask('DELETE', `/v1/rooms/${room}/members/${people[4]!.id}`, ann);
+  await tile(presenter, 'Eve').waitFor({ state: 'detached' });
+  for (const name of ['Mute', 'Turn camera off', 'Share screen']) await button(viewers[0]!, name).click();
+  await tile(presenter, 'Ben').getByRole('img', { name: 'Muted' }).waitFor();
+  await tile(presenter, 'Ben (screen)').locator('video').waitFor();
+  await button(viewers[0]!, 'Unmute').click();
+  await expectMedia(presenter, 3);
+
+  for (const tab of viewers) await button(tab, 'Hang up').click();
+  await api.ask('PUT', `/v1/rooms/${room}/encryption`, ann);
+  await stage(presenter).getByText('Not end-to-end encrypted').waitFor();
+  await button(presenter, 'Call settings').click();
+  await confirm(presenter, 'End for everyone');
+  await allLeave();
+});
+
+test('a mesh of four moves to LiveKit for the fifth participant', async () => {
+  const room = await api.room(ann, 'group', { name: 'Team' }, people.slice(1, 4));
+  await presenter.enter(room);
+  await enterCall(presenter);
+  for (const tab of viewers) await button(tab, 'Answer with video').click();
+  await allReceive(tabs.slice(0, 4), 3);
+
+  await api.ask('PUT', `/v1/rooms/${room}/members/${people[4]!.id}`, ann, {});
+  await tabs[4]!.enter(room);
+  await enterCall(tabs[4]!, 'Join call');
+  await expectMedia(tabs[4]!, 4);
+});

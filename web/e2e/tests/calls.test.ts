@@ -4,7 +4,7 @@ import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { Api, type Person } from '../src/api';
 import { eventually, type Tab } from '../src/browser';
-import { callTab, enterCall, expectMedia, expectNoIceServers, MEDIA_MS, openCallBrowser, PHONE, stage, tile } from '../src/calls';
+import { callTab, enterCall, expectMedia, expectNoIceServers, openCallBrowser, PHONE, stage, tile } from '../src/calls';
 import { button, confirm, link, sees } from '../src/controls';
 import { Group } from '../src/group';
 import { misfits, picture, serious } from '../src/look';
@@ -15,7 +15,7 @@ let group: Group, browser: Browser, api: Api, ann: Person, ben: Person, direct: 
 
 beforeAll(async () => {
   [group, browser] = await Promise.all([
-    Group.start(3),
+    Group.start(3, { HUBBUB_CALLS_RING_S: '300', HUBBUB_CALLS_PARTICIPANT_TIMEOUT_S: '60' }),
     openCallBrowser(['--host-resolver-rules=MAP hubbub.test 127.0.0.1', '--no-proxy-server']),
   ]);
   api = new Api(group.urls[0]!);
@@ -89,9 +89,9 @@ test('killing chat nodes, even all of them, does not interrupt the media', async
   await Promise.all([0, 1, 2].map((node) => group.run(node)));
   for (const tab of [a, b]) {
     await tab.page.evaluate(() => dispatchEvent(new Event('online')));
-    await tab.say(`back at ${tab.url}`);
+    await tab.say(tab === a ? 'Ann is back' : 'Ben is back');
   }
-  await Promise.all([a.message(b.url).waitFor(), b.message(a.url).waitFor()]);
+  await Promise.all([a.message('Ben is back').waitFor(), b.message('Ann is back').waitFor()]);
   await bothHaveMedia();
   for (const tab of [a, b])
     expect(await tab.page.evaluate(() => window.connections.map((each) => each.connectionState))).toEqual(['connected']);
@@ -141,5 +141,6 @@ test('a failed connection is explained and can be retried, and an encrypted room
   await offer('127.0.0.1');
   await a.page.evaluate(() => dispatchEvent(new Event('online')));
   await Promise.all([expectMedia(a, 0, 1), expectMedia(b, 1)]);
-  await eventually(() => a.message('Ann started a call').count(), MEDIA_MS).toBe(4);
+  await button(a, 'Hang up').click();
+  await a.list.locator('article').last().getByText('Call ended').waitFor();
 });
