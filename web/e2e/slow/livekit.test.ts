@@ -14,12 +14,15 @@ import { startLiveKit, type LiveKit } from './livekit';
 
 vi.setConfig({ testTimeout: 300_000, hookTimeout: 1_800_000 });
 
+/** Twenty streams must fit on two cores. */
+const LOW_CPU = ['--use-fake-device-for-media-stream=fps=2', '--audio-buffer-size=4096', '--fake-vsync-rate=10'];
+
 let livekit: LiveKit, node: HubbubNode, browser: Browser, api: Api, ann: Person, presenter: Tab, viewers: Tab[], channel: string;
 const [people, tabs]: [Person[], Tab[]] = [[], []];
 
 beforeAll(async () => {
   livekit = await startLiveKit();
-  [node, browser] = await Promise.all([HubbubNode.start([], { ...livekit.env, HUBBUB_CALLS_RING_S: '300' }), openCallBrowser()]);
+  [node, browser] = await Promise.all([HubbubNode.start([], { ...livekit.env, HUBBUB_CALLS_RING_S: '300' }), openCallBrowser(LOW_CPU)]);
   api = new Api(node.url);
   for (const name of ['Ann', 'Ben', 'Cleo', 'Dev', 'Eve']) people.push(await api.person(name));
   ann = people[0]!;
@@ -103,7 +106,10 @@ test('a call of five outlives the chat node and drops a removed member', async (
   const room = await api.room(ann, 'group', { name: 'Five' }, people.slice(1));
   await presenter.enter(room);
   await enterCall(presenter);
-  for (const tab of tabs.slice(1)) await button(tab, 'Answer with video').click();
+  for (const [index, tab] of tabs.slice(1).entries()) {
+    await button(tab, 'Answer with video').click();
+    await expectMedia(presenter, index + 1);
+  }
   await allReceive(tabs, 4);
   await picture(presenter, 'call-five');
 

@@ -4,6 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Browser, BrowserContextOptions, Locator } from 'playwright-core';
 import { expect } from 'vitest';
 import type { Person } from './api';
@@ -130,6 +131,8 @@ export const stats = (tab: Tab, type: RTCStatsType): Promise<Stat[]> =>
 export async function expectMedia(tab: Tab, video: number, audio: number = video): Promise<void> {
   const before = new Map((await stats(tab, 'inbound-rtp')).map((stat) => [stat.id, stat]));
   await eventually(async () => {
+    // Collecting statistics is expensive, and competes with the media for CPU.
+    await sleep(500);
     const now = await stats(tab, 'inbound-rtp');
     const grown = (key: 'framesDecoded' | 'totalAudioEnergy', by: number): number =>
       now.filter((stat) => (stat[key] ?? 0) > (before.get(stat.id)?.[key] ?? 0) + by).length;
