@@ -108,10 +108,11 @@ async fn people_cost_the_database_what_operations_says() {
         house.costs("a message", [1, 0, 0], |n| house.ask(Act::Post { text: format!("again {n}"), reply: None, origin: None })).await;
     let at_budget = posts.iter().filter(|cost| **cost == [1, 0, 0]).count();
     assert!(at_budget * 2 >= posts.len(), "most posts cost more than one append: {posts:?}");
-    house.costs("an edit", [1, 0, 0], |n| house.ask(Act::Edit { target: target(n), text: "edited".into() })).await;
+    // The search indexer reads the original message.
+    house.costs("an edit", [1, 0, 1], |n| house.ask(Act::Edit { target: target(n), text: "edited".into() })).await;
     house.costs("a reaction", [1, 0, 1], |n| house.ask(Act::React { target: target(n), emoji: "👍".into(), on: true })).await;
     house.costs("a pin", [1, 0, 0], |n| house.ask(Act::Pin { target: target(n), on: true })).await;
-    house.costs("a deletion", [1, 0, 2], |n| house.ask(Act::Delete { target: target(n), reason: None })).await;
+    house.costs("a deletion", [1, 0, 3], |n| house.ask(Act::Delete { target: target(n), reason: None })).await;
     let page = PageAsk { room, before: None, after: None, limit: Some(50) };
     // The first has it read.
     house.costs("a page", [0, 0, 0], async |_| drop(house.author.page(page).await.unwrap())).await;
