@@ -72,6 +72,20 @@ pub const TO_PROVE: &[Need] = &[
         get: "install Python 3.11 or newer with venv: `apt-get install python3 python3-venv`",
     },
     Need { name: "git", programs: &["git"], arguments: &["--version"], at_least: &[2], get: "install git: `apt-get install git`" },
+    Need {
+        name: "ffmpeg",
+        programs: &["ffmpeg"],
+        arguments: &["-version"],
+        at_least: &[],
+        get: "install ffmpeg: `apt-get install ffmpeg`",
+    },
+    Need {
+        name: "coturn",
+        programs: &["turnserver"],
+        arguments: &["--version"],
+        at_least: &[],
+        get: "install coturn: `apt-get install coturn`",
+    },
     Need { name: "nginx", programs: &["nginx"], arguments: &["-v"], at_least: &[], get: "install nginx: `apt-get install nginx`" },
     Need { name: "HAProxy", programs: &["haproxy"], arguments: &["-v"], at_least: &[], get: "install HAProxy: `apt-get install haproxy`" },
     Need {

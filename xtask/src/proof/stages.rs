@@ -40,7 +40,7 @@ pub struct Stage {
 }
 
 const CASSANDRA: &[&str] = &["Java", "Maven"];
-const SERVICES: &[&str] = &["Java", "Maven", "Redis", "Python", "Chromium"];
+const SERVICES: &[&str] = &["Java", "Maven", "Redis", "Python", "Chromium", "ffmpeg", "coturn"];
 
 pub const STAGES: &[Stage] = &[
     Tier::Default.stage("format", "rustfmt", &["rustfmt"], || one(check::format())),
@@ -54,11 +54,12 @@ pub const STAGES: &[Stage] = &[
     Tier::Default.stage("docs", "links and examples in the manual", &[], parts::docs),
     Tier::Default.stage("foreign", "independent Python and Node clients", &["Python"], parts::foreign),
     Tier::Default.stage("up", "`cargo xtask up` with one and three nodes", &[], || up::prove(parts::node()?, up::STEPS)),
-    Tier::Default.stage("api", "the features through their public API", &[], parts::api),
-    Tier::Default.stage("browser", "the web client in Chromium", &["Chromium"], parts::browser),
+    Tier::Default.stage("api", "the features through their public API", &["ffmpeg"], parts::api),
+    Tier::Default.stage("browser", "the web client in Chromium", &["Chromium", "ffmpeg"], parts::browser),
     Tier::Services.stage("redis", "the shared cache on Redis, with outages", &["Redis"], redis::prove),
     Tier::Services.stage("cassandra", "the store on one and three Cassandra nodes", CASSANDRA, cassandra::prove),
-    Tier::Services.stage("integrations", "the features with S3, OpenSearch, SMTP and Cassandra", SERVICES, || cassandra::e2e("services")),
+    Tier::Services
+        .stage("integrations", "the features with S3, OpenSearch, SMTP, TURN and Cassandra", SERVICES, || cassandra::e2e("services")),
     Tier::Services.stage("up-cassandra", "`cargo xtask up` on Cassandra", CASSANDRA, || up::prove(parts::node()?, up::CASSANDRA_STEPS)),
     Tier::Services.stage(
         "deploy",
