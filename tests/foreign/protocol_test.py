@@ -325,6 +325,24 @@ class Socket(unittest.TestCase):
         bodies = [device.until("event", lambda event: event["seq"] == seq)["body"] for device in (older, newer)]
         self.assertEqual(bodies, ["erased", {"room_deleted": {"workspace": workspace}}])
 
+    def test_an_encrypted_room_accepts_only_ciphertext_for_its_current_devices(self):
+        ann, room = self.device_of(self.person("ann"), 3), uuid7()
+        ann.does("create", room, kind="group")
+        encrypted = {"payload": "opaque", "recipients_at": ann.does("enable_encryption", room)["seq"]}
+        self.assertEqual(ann.refused("post", room=room, cmid=uuid7(), text="plain"), "forbidden")
+        target = ann.does("post_encrypted", room, encrypted=encrypted)["seq"]
+        changed = ann.does("announce_devices", room, user=ann.user)["seq"]
+        self.assertEqual(ann.refused("post_encrypted", room=room, cmid=uuid7(), encrypted=encrypted), "out_of_order")
+        edit = ann.does("edit_encrypted", room, target=target, encrypted={**encrypted, "recipients_at": changed})
+        self.assertEqual(edit["seq"], changed + 1)
+
+    def test_an_rpc_reaches_a_room_service(self):
+        ann, room = self.device_of(self.person("ann"), 3), uuid7()
+        ann.does("create", room, kind="group")
+        request = ann.ask("rpc", room=room, service="calls", data=json.dumps("get"))
+        response = ann.until("rpc")
+        self.assertEqual((response["id"], json.loads(response["data"])["room"]), (request, room))
+
     def test_a_ticket_is_good_for_one_hello(self):
         ann = self.person("ann")
         ticket = ann.rest("POST", "/v1/auth/ticket", {})["ticket"]
