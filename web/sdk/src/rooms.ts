@@ -42,6 +42,7 @@ const PAGE_MESSAGES_MIN = 15;
 const CATCH_UP_PAGES_MAX = 5;
 /** A node hashes no more at once. */
 const HASHED_EVENTS_MAX = 500;
+const EARLY_EVENTS_MAX = 200;
 
 export class Rooms extends Emitter<RoomsEvents> {
   me: UserId = '';
@@ -53,6 +54,8 @@ export class Rooms extends Emitter<RoomsEvents> {
   /** Events after this seq may have been missed, and may have changed messages that are loaded. */
   private staleAfter = new Map<RoomId, number>();
   private away = new Map<RoomId, number>();
+  /** Events of unknown rooms. The server subscribes a connection before it sends the room's state, so events can overtake it. */
+  private early: Event[] = [];
   private readonly options: RoomsOptions;
 
   constructor(options: RoomsOptions) {
@@ -78,6 +81,7 @@ export class Rooms extends Emitter<RoomsEvents> {
     if (this.installation && this.installation !== ready.installation) this.reset(ready.installation);
     this.installation = ready.installation;
     this.me = ready.user;
+    this.early = [];
     const named = new Set(ready.rooms.map((state) => state.room));
     for (const room of [...this.all.keys()]) if (!named.has(room)) this.remove(room);
     for (const state of ready.rooms) {
@@ -89,7 +93,7 @@ export class Rooms extends Emitter<RoomsEvents> {
 
   hear(said: ServerEvent): void {
     if ('event' in said) this.onEvent(said.event);
-    else if ('room' in said) this.take(said.room);
+    else if ('room' in said) this.onRoom(said.room);
     else if ('gap' in said) this.note(said.gap.room, said.gap.to);
     else if ('behind' in said) void this.catchUp(said.behind.room, said.behind.head).catch(() => undefined);
     else if ('read' in said) this.onRead(said.read.room, said.read.marks);
@@ -180,9 +184,19 @@ export class Rooms extends Emitter<RoomsEvents> {
     this.onRead(room, entries.map((entry) => ({ ...entry, ordinal: 0 })));
   }
 
+  private onRoom(state: RoomState): void {
+    const newer = this.early.filter(({ room, seq }) => room === state.room && seq > state.head);
+    this.early = this.early.filter(({ room }) => room !== state.room);
+    this.take(state);
+    for (const event of newer) this.onEvent(event);
+  }
+
   private onEvent(event: Event): void {
     const was = this.all.get(event.room);
-    if (!was) return;
+    if (!was) {
+      this.early = [...this.early, event].slice(-EARLY_EVENTS_MAX);
+      return;
+    }
     const { body } = event;
     if (typeof body !== 'string' && 'member' in body && body.member.user === this.me && body.member.role === null) return this.remove(event.room);
     const state = advance(was.state, event, this.me);

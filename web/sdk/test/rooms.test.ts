@@ -48,3 +48,15 @@ test('a log that differs from the node\'s is dropped and read anew', async () =>
   expect(mismatches).toHaveLength(1);
   await vi.waitFor(() => expect(rooms.all.get(ROOM)!.log.spans.map((span) => span.from)).toEqual([all.length - 59]));
 });
+
+test('events that overtake the state of a new room are applied after it, once', () => {
+  const rooms = new Rooms({ history: vi.fn(), stateHash: vi.fn() });
+  const received: number[] = [];
+  rooms.on('event', ({ seq }) => received.push(seq));
+  rooms.hear({ event: all[0]! });
+  rooms.hear({ event: { ...all[1]!, body: { encryption_enabled: {} } } });
+  rooms.hear({ room: stateAt(1) });
+  rooms.hear({ room: stateAt(1) });
+  expect(rooms.all.get(ROOM)!.state).toMatchObject({ head: 2, encrypted_since: 2 });
+  expect(received).toEqual([2]);
+});
