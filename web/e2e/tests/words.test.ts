@@ -135,8 +135,8 @@ for (const locale of ['de-DE', 'ar-EG']) {
         await tab.list.evaluate((list) => { list.scrollTop = 0; });
         await page.locator('[data-row="system"]').first().waitFor();
         await see('room-start');
-        const panels = page.locator('main header > div button');
-        // A phone has all but the last button in a menu.
+        const panels = page.locator('main header > div button:is([class*="max-sm:hidden"], [aria-pressed])');
+        // The call button is left out. A phone has all but the last of the others in a menu.
         const openTool = async (at: number) => {
           if (!touch || at < 0) return panels.nth(at).click();
           await page.locator('main header [aria-haspopup]').click();
