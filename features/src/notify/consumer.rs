@@ -132,7 +132,7 @@ fn joined(events: &[Arc<Event>]) -> Vec<UserId> {
     users
 }
 
-/// The messages that may notify somebody, each once.
+/// The messages that may notify a user, each once.
 fn triggers(events: &[Arc<Event>], watchers: &[Watcher]) -> Vec<(u64, Trigger)> {
     let mut triggers = BTreeMap::new();
     for event in events {

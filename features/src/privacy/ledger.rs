@@ -1,6 +1,6 @@
 //! The erasure ledger: a file of erased user ids, one JSON object per line. It is outside the store, so a restore cannot roll it back.
 //!
-//! Every node keeps a copy. `reconcile` adds what the file lacks from the store, and erases again whoever only the file lists.
+//! Every node keeps a copy. `reconcile` adds what the file lacks from the store, and re-erases the users that only the file lists.
 
 use std::collections::HashSet;
 use std::fs::{File, OpenOptions};

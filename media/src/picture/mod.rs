@@ -19,7 +19,7 @@ const PROFILE_BYTES_MAX: usize = 64 << 10;
 const PLACEHOLDER_PIXELS: u32 = 6;
 const JPEG_QUALITY: u8 = 80;
 
-/// An image that would exhaust the memory of whoever opens it.
+/// An image that would exhaust the memory of a client that opens it.
 #[derive(Debug, thiserror::Error)]
 pub enum Excessive {
     #[error("the image has {0} × {1} pixels; the limit is 300 megapixels")]

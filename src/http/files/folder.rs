@@ -37,7 +37,7 @@ pub struct PurgeQuery {
     version: Option<u64>,
 }
 
-/// Whoever may post in a room may change its folder.
+/// Members who may post in a room may change its folder.
 pub(super) async fn admit_write(http: &Http, user: UserId, room: RoomId) -> Result<(), Problem> {
     http.0.auth.spend(WRITES_PER_USER, user.as_bytes()).await?;
     let moderation = http.service::<Moderation>()?;

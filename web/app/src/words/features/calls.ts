@@ -73,8 +73,8 @@ export const t = defineWords(
       'Audio and video cannot get through. Try another network or turn off your VPN, or ask your administrator to set up a TURN server.',
     media_server: 'The media server cannot be reached. Check your connection and try again, or ask your administrator to check LiveKit.',
     needs_livekit:
-      'This call is full: the server supports four participants. Wait until somebody leaves, or ask your administrator to set up LiveKit for larger calls.',
-    full: 'This call is full. Wait until somebody leaves, or use a live stream for a larger audience.',
+      'This call is full: the server supports four participants. Wait until a participant leaves, or ask your administrator to set up LiveKit for larger calls.',
+    full: 'This call is full. Wait until a participant leaves, or use a live stream for a larger audience.',
   },
   {
     de: {
