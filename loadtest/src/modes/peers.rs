@@ -3,8 +3,9 @@
 use std::path::PathBuf;
 
 use anyhow::{Context, Result};
+use clap::ValueEnum;
 
-use crate::peers;
+use crate::peers::{self, Workload};
 use crate::process;
 use crate::report::judge;
 
@@ -16,6 +17,9 @@ pub struct Options {
     /// Also write the results to this JSON file
     #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
+    /// Workloads to run [default: all]
+    #[arg(long = "workload", value_name = "NAME", value_delimiter = ',')]
+    workloads: Vec<Workload>,
     #[command(flatten)]
     peers: peers::Options,
 }
@@ -26,12 +30,13 @@ pub fn peers(options: &Options) -> Result<u8> {
         // On the last processor alone: the servers are measured, not this program.
         process::pin(&[processors - 1]).context("cannot pin the process to one core")?;
     }
-    let report = options.peers.run(&options.server, processors)?;
-    print!("{report}");
+    let workloads = if options.workloads.is_empty() { Workload::value_variants() } else { &options.workloads };
+    let results = options.peers.run_workloads(&options.server, processors, workloads)?;
+    print!("{results}");
     if let Some(file) = &options.json {
-        std::fs::write(file, serde_json::to_vec_pretty(&report)?).with_context(|| format!("cannot write {}", file.display()))?;
+        std::fs::write(file, serde_json::to_vec_pretty(&results)?).with_context(|| format!("cannot write {}", file.display()))?;
     }
-    let Some(row) = options.peers.over(&report) else { return Ok(judge::GREEN) };
+    let Some(row) = options.peers.over(&results.report) else { return Ok(judge::GREEN) };
     eprintln!("{} at {} in flight: {:.2} times its CPU per delivery exceeds the allowed ratio", row.peer, row.under_way, row.ratio);
     Ok(judge::THRESHOLD_MISSED)
 }

@@ -13,6 +13,8 @@ use bytes::BytesMut;
 pub enum Heard<'a> {
     /// Has a post's text somewhere in it.
     Delivery(&'a [u8]),
+    /// Newline-separated messages, each to be passed to `Adapter::classify_line`.
+    Lines(&'a [u8]),
     /// Wants this answer.
     Ping(Vec<u8>),
     /// Something was not done as asked.
@@ -22,10 +24,15 @@ pub enum Heard<'a> {
 
 pub trait Adapter {
     /// The connection of one member, signed on and in its room, and what was read beyond that. Blocks.
-    fn join(&mut self, member: usize) -> Result<(TcpStream, Vec<u8>), Error>;
+    fn join(&mut self, member: usize, room: usize) -> Result<(TcpStream, Vec<u8>), Error>;
 
     /// The length of the first frame, and what it is; `None` until it is whole.
     fn split<'a>(&self, bytes: &'a [u8]) -> Result<Option<(usize, Heard<'a>)>, Error>;
+
+    /// Classifies one message of a `Heard::Lines` frame.
+    fn classify_line<'a>(&self, line: &'a [u8]) -> Heard<'a> {
+        Heard::Delivery(line)
+    }
 
     /// Appends a post to what the first member of a room sends, who has so many of the room's posts.
     fn post(&mut self, out: &mut BytesMut, room: usize, text: &str, seen: u64);

@@ -14,7 +14,7 @@ use uuid::Uuid;
 
 use super::adapter::{Adapter, Heard};
 use super::server::Server;
-use super::{Launch, MEMBERS, Side, websocket};
+use super::{Launch, Side, websocket};
 use crate::process::free_address;
 
 const SCRIPT: &str = include_str!("../../peers/bun.js");
@@ -51,8 +51,8 @@ enum Body {
 }
 
 impl Adapter for Bun {
-    fn join(&mut self, member: usize) -> Result<(TcpStream, Vec<u8>), Error> {
-        let mut talk = websocket::open(self.address, &format!("/?room={}", member / MEMBERS))?;
+    fn join(&mut self, _member: usize, room: usize) -> Result<(TcpStream, Vec<u8>), Error> {
+        let mut talk = websocket::open(self.address, &format!("/?room={room}"))?;
         websocket::read(&mut talk, "the subscription confirmation")?;
         Ok(talk.into_parts())
     }

@@ -11,7 +11,7 @@ use bytes::BytesMut;
 
 use super::adapter::{Adapter, Heard, Talk, find};
 use super::server::Server;
-use super::{Launch, MEMBERS, Side};
+use super::{Launch, Side};
 use crate::process::free_address;
 
 const CONFIGURATION: &str = include_str!("../../peers/ejabberd.yml");
@@ -43,7 +43,7 @@ struct Ejabberd {
 const OPEN: &[u8] = b"<stream:stream xmlns='jabber:client' xmlns:stream='http://etherx.jabber.org/streams' to='localhost' version='1.0'>";
 
 impl Adapter for Ejabberd {
-    fn join(&mut self, member: usize) -> Result<(TcpStream, Vec<u8>), Error> {
+    fn join(&mut self, member: usize, room: usize) -> Result<(TcpStream, Vec<u8>), Error> {
         let mut talk = Talk::open(self.address)?;
         talk.say(OPEN)?;
         talk.until_bytes(b"</stream:features>")?;
@@ -55,7 +55,6 @@ impl Adapter for Ejabberd {
         talk.until_bytes(b"</stream:features>")?;
         talk.say(b"<iq type='set' id='bind'><bind xmlns='urn:ietf:params:xml:ns:xmpp-bind'><resource>any</resource></bind></iq>")?;
         talk.until_bytes(b"</iq>")?;
-        let room = member / MEMBERS;
         let enter = format!(
             "<presence to='room{room}@rooms.localhost/member{member}'><x xmlns='http://jabber.org/protocol/muc'>\
              <history maxstanzas='0'/></x></presence>"

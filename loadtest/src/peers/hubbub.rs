@@ -1,9 +1,9 @@
-//! Our own node on the same terms: everybody has an account, is in a group of a hundred and posts through the whole product.
+//! Our own node on the same terms: everybody has an account, is in one group and posts through the whole product.
 //! What is changed of its configuration is printed: everybody comes from one machine, and nobody may be cut off.
 
 use std::net::TcpStream;
 
-use anyhow::Error;
+use anyhow::{Context, Error};
 use bytes::BytesMut;
 use schema::client::{ClientEvent, Hello, Post};
 use schema::wire::Format;
@@ -13,34 +13,42 @@ use uuid::Uuid;
 
 use super::adapter::{Adapter, Heard};
 use super::server::Server;
-use super::{Launch, MEMBERS, ROOMS, Side, websocket};
+use super::{Launch, Layout, Side, websocket};
 use crate::client::{self, Socket, Target};
 use crate::load::told;
 use crate::people::{Person, enrol, make_rooms, source};
 use crate::process::{self, Process};
 
-const MEMBERS_ALL: usize = ROOMS * MEMBERS;
-
 pub fn launch(launch: &Launch<'_>) -> Result<Side, Error> {
     eprintln!("hubbub: starting a node");
+    let layout = launch.layout;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let cpus = (!launch.cpus.is_empty()).then(|| launch.cpus.to_vec());
     let (node, people, rooms) = runtime.block_on(async {
-        let node = Process::start(launch.program, launch.folder, &process::counted_keys(), cpus).await?;
-        let people = enrol(&node, "member", MEMBERS_ALL as u32, &told("creating users", MEMBERS_ALL)).await?;
-        let members: Vec<_> = (0..ROOMS).map(|room| (room * MEMBERS..(room + 1) * MEMBERS).collect()).collect();
-        let rooms = make_rooms(node.target(), None, &people, &members, &told("creating rooms", ROOMS)).await?;
+        let mut node = Process::start(launch.program, launch.folder, &process::counted_keys(), cpus).await?;
+        let users = layout.connections() + if launch.cold { layout.rooms } else { 0 };
+        let people = enrol(&node, "member", users as u32, &told("creating users", users)).await?;
+        // An owner connects to create the room, so a cold start needs owners who are not among the measured users.
+        let extra_owner = |room| launch.cold.then_some(layout.connections() + room);
+        let members: Vec<_> =
+            (0..layout.rooms).map(|room| extra_owner(room).into_iter().chain(layout.members_of(room)).collect()).collect();
+        let rooms = make_rooms(node.target(), None, &people, &members, &told("creating rooms", layout.rooms)).await?;
         let rooms = rooms.into_iter().map(|(room, _)| room).collect();
+        if launch.cold {
+            node.terminate().await?;
+            node.start_again().await?;
+        }
         Ok::<_, Error>((node, people, rooms))
     })?;
-    let heads = vec![0; ROOMS];
-    let adapter = Box::new(Hubbub { target: node.target(), runtime, people, rooms, heads, posted: 0 });
+    let heads = vec![0; layout.rooms];
+    let adapter = Box::new(Hubbub { target: node.target(), runtime, layout, people, rooms, heads, posted: 0 });
     Ok(Side { server: Server::Ours(node), adapter })
 }
 
 struct Hubbub {
     target: Target,
     runtime: Runtime,
+    layout: Layout,
     people: Vec<Person>,
     rooms: Vec<RoomId>,
     /// The heads of the rooms as their first members found them.
@@ -49,11 +57,11 @@ struct Hubbub {
 }
 
 impl Adapter for Hubbub {
-    fn join(&mut self, member: usize) -> Result<(TcpStream, Vec<u8>), Error> {
+    fn join(&mut self, member: usize, room: usize) -> Result<(TcpStream, Vec<u8>), Error> {
         let target = Target { source: Some(source(0, member as u32)), ..self.target };
-        let (stream, read, head) = self.runtime.block_on(say_hello(target, &self.people[member], self.rooms[member / MEMBERS]))?;
-        if member.is_multiple_of(MEMBERS) {
-            self.heads[member / MEMBERS] = head;
+        let (stream, read, head) = self.runtime.block_on(say_hello(target, &self.people[member], self.rooms[room]))?;
+        if member == self.layout.author(room) {
+            self.heads[room] = head;
         }
         stream.set_nonblocking(true)?;
         Ok((stream, read))
@@ -116,7 +124,7 @@ async fn say_hello(target: Target, person: &Person, room: RoomId) -> Result<(Tcp
             None => {}
         }
     };
-    let head = ready.rooms.iter().find(|at| at.room == room).map_or(0, |at| at.head);
+    let head = ready.rooms.iter().find(|at| at.room == room).context("`ready` does not list the user's room")?.head;
     let (stream, read) = socket.into_raw();
     Ok((stream.into_plain()?.into_std()?, read.to_vec(), head))
 }

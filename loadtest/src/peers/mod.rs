@@ -7,27 +7,39 @@
 
 mod adapter;
 mod bun;
+mod centrifugo;
+mod connect;
+mod cost;
 mod crowd;
 mod ejabberd;
 mod hubbub;
 mod nats;
 mod nchan;
+mod open_loop;
 mod report;
+mod results;
 mod room;
+mod schedule;
 mod server;
 mod socketio;
 mod text;
+mod timer;
+mod usage;
 mod websocket;
+mod workload;
 
 use std::path::{Path, PathBuf};
 
 use adapter::Adapter;
-use anyhow::{Context, Error, bail, ensure};
+use anyhow::{Context, Error, ensure};
 use crowd::Crowd;
 use report::Pair;
 pub use report::{Report, Row, Sample};
+pub use results::Results;
 pub(crate) use room::Room as Posts;
 pub(crate) use server::Server;
+use workload::Layout;
+pub use workload::Workload;
 
 use crate::process;
 
@@ -44,16 +56,16 @@ pub struct Options {
     /// An unavailable server and the reason, to list in the report
     #[arg(long = "missing", value_name = "NAME=REASON", value_parser = pair)]
     missing: Vec<(String, String)>,
-    /// Posts in flight per room
+    /// Posts in flight per room in the `large-rooms` workload
     #[arg(long, value_delimiter = ',', default_value = "1,4,16")]
     under_way: Vec<usize>,
     /// Number of rounds per server
     #[arg(long, default_value_t = 5)]
     turns: usize,
     /// Duration of each round
-    #[arg(long, default_value_t = 2.0)]
+    #[arg(long, default_value_t = 1.0)]
     turn_seconds: f64,
-    /// Exit with 99 if Hubbub's CPU per delivery exceeds this multiple of a peer's
+    /// Exit with 99 if Hubbub's CPU per delivery in the `large-rooms` workload exceeds this multiple of a peer's
     #[arg(long)]
     ratio_max: Option<f64>,
 }
@@ -75,6 +87,7 @@ const PEERS: &[Peer] = &[
     Peer { name: "another-hubbub", keeps: "same as Hubbub (another build or configuration)", launch: hubbub::launch },
     Peer { name: "bun", keeps: "nothing", launch: bun::launch },
     Peer { name: "bun-our-bytes", keeps: "nothing; same payload size as Hubbub", launch: bun::launch_with_our_bytes },
+    Peer { name: "centrifugo", keeps: "memory, the last 100 of a room; resume by offset", launch: centrifugo::launch },
     Peer { name: "socket.io", keeps: "nothing", launch: socketio::launch },
     Peer { name: "nats", keeps: "nothing", launch: nats::launch },
     Peer { name: "jetstream", keeps: "file, synced before the ack; resume by sequence", launch: nats::launch_jetstream },
@@ -90,6 +103,9 @@ struct Launch<'a> {
     folder: &'a Path,
     /// The processors it may use; empty: all.
     cpus: &'a [usize],
+    layout: Layout,
+    /// Whether no member may have connected before, and nothing may be cached from the setup.
+    cold: bool,
 }
 
 /// One server that runs, and how to talk to it.
@@ -99,34 +115,75 @@ struct Side {
 }
 
 impl Options {
-    /// Runs all of it; `server` is the node's binary.
+    /// Runs the given workloads against every peer; `server` is the node's binary.
+    pub fn run_workloads(&self, server: &Path, processors: usize, workloads: &[Workload]) -> Result<Results, Error> {
+        self.validate()?;
+        let report = if workloads.contains(&Workload::LargeRooms) { self.run(server, processors)? } else { self.empty_report(processors) };
+        let mut results = Results { report, open_loop: Vec::new(), connect: Vec::new() };
+        for (peer, program) in self.selected()? {
+            for workload in workloads.iter().copied().filter(|workload| *workload != Workload::LargeRooms) {
+                let label = format!("{}, {workload}", peer.name);
+                eprintln!("{label}: starting");
+                // Both servers are new for each comparison, so neither carries state from an earlier one.
+                let folder = tempfile::tempdir()?;
+                let (layout, cold) = (workload.layout(self.turns), workload == Workload::Connect);
+                let launch = Launch { program: server, folder: &folder.path().join("hubbub"), cpus: server_cpus(processors), layout, cold };
+                let theirs = Launch { program, folder: &folder.path().join(peer.name), ..launch };
+                let theirs = match require_files(layout).and_then(|()| Table::start(peer.launch, &theirs)) {
+                    Ok(theirs) => theirs,
+                    Err(error) => {
+                        results.report.missing.push((peer.name.to_owned(), format!("{workload}: {error:#}")));
+                        continue;
+                    }
+                };
+                let tables = &mut [Table::start(hubbub::launch, &launch).context("hubbub")?, theirs];
+                match workload.posts_per_second() {
+                    Some(rate) => results.open_loop.push(open_loop::compare(self, peer, workload, rate, tables).context(label)?),
+                    None => results.connect.push(connect::compare(peer, layout, tables).context(label)?),
+                }
+            }
+        }
+        Ok(results)
+    }
+
+    /// Runs the `large-rooms` workload against every peer; `server` is the node's binary.
     pub fn run(&self, server: &Path, processors: usize) -> Result<Report, Error> {
+        self.validate()?;
+        let layout = Workload::LargeRooms.layout(self.turns);
+        require_files(layout)?;
+        let folder = tempfile::tempdir()?;
+        let launch = Launch { program: server, folder: &folder.path().join("hubbub"), cpus: server_cpus(processors), layout, cold: false };
+        let mut ours = Table::start(hubbub::launch, &launch).context("hubbub")?;
+        let mut report = self.empty_report(processors);
+        for (peer, program) in self.selected()? {
+            let name = peer.name;
+            eprintln!("{name}: starting");
+            // One that does not start is told in the table, and the others are measured; one that loses something ends the run.
+            match Table::start(peer.launch, &Launch { program, folder: &folder.path().join(name), ..launch }) {
+                Ok(theirs) => report.rows.extend(self.against(&mut ours, peer, theirs).with_context(|| format!("against {name}"))?),
+                Err(error) => report.missing.push((name.to_owned(), format!("{error:#}"))),
+            }
+        }
+        Ok(report)
+    }
+
+    fn validate(&self) -> Result<(), Error> {
         ensure!(!self.under_way.is_empty() && self.turns > 0 && self.turn_seconds > 0.0, "there is nothing to measure");
         ensure!(
             self.under_way.iter().all(|n| (1..=room::UNDER_WAY_MAX).contains(n)),
             "posts in flight must be between 1 and {}",
             room::UNDER_WAY_MAX
         );
-        let files = process::raise_open_files();
-        ensure!(files > 3000, "2,200 open files are required but the limit is {files}; raise `ulimit -n`");
-        let cpus = if processors > 1 { vec![0] } else { Vec::new() };
-        let folder = tempfile::tempdir()?;
-        let launch = Launch { program: server, folder: &folder.path().join("hubbub"), cpus: &cpus };
-        let mut ours = Table::open(hubbub::launch(&launch)?).context("hubbub")?;
-        let mut report = Report::new(processors);
-        for (name, program) in &self.peers {
-            let Some(peer) = PEERS.iter().find(|peer| peer.name == name) else { bail!("unsupported peer {name}") };
-            let launch = Launch { program: Path::new(program), folder: &folder.path().join(name), cpus: &cpus };
-            eprintln!("{name}: starting");
-            std::fs::create_dir_all(launch.folder)?;
-            // One that does not start is told in the table, and the others are measured; one that loses something ends the run.
-            match (peer.launch)(&launch).and_then(Table::open) {
-                Ok(theirs) => report.rows.extend(self.against(&mut ours, peer, theirs).with_context(|| format!("against {name}"))?),
-                Err(error) => report.missing.push((name.clone(), format!("{error:#}"))),
-            }
-        }
-        report.missing.extend(self.missing.iter().cloned());
-        Ok(report)
+        Ok(())
+    }
+
+    fn selected(&self) -> Result<Vec<(&'static Peer, &Path)>, Error> {
+        let find = |name: &str| PEERS.iter().find(|peer| peer.name == name).with_context(|| format!("unsupported peer {name}"));
+        self.peers.iter().map(|(name, program)| Ok((find(name)?, Path::new(program)))).collect()
+    }
+
+    fn empty_report(&self, processors: usize) -> Report {
+        Report { missing: self.missing.clone(), ..Report::new(processors) }
     }
 
     fn against(&self, ours: &mut Table, peer: &Peer, mut theirs: Table) -> Result<Vec<Row>, Error> {
@@ -158,18 +215,37 @@ impl Options {
     }
 }
 
-/// A server with all its members in their rooms.
+/// The cores that the servers are pinned to; empty: all.
+fn server_cpus(processors: usize) -> &'static [usize] {
+    if processors > 1 { &[0] } else { &[] }
+}
+
+/// The generator holds the connections to both servers at once.
+fn require_files(layout: Layout) -> Result<(), Error> {
+    let (required, limit) = (2 * layout.connections() as u64 + 200, process::raise_open_files());
+    ensure!(limit >= required, "{required} open files are required but the limit is {limit}; raise `ulimit -n`");
+    Ok(())
+}
+
+/// A server and the generator's connections to it.
 struct Table {
     side: Side,
     crowd: Crowd,
 }
 
 impl Table {
-    fn open(mut side: Side) -> Result<Self, Error> {
-        match Crowd::join(side.adapter.as_mut()) {
-            Ok(crowd) => Ok(Self { side, crowd }),
-            Err(error) => Err(error.context(side.server.last_words())),
+    /// Starts the server and, unless the start is cold, connects every member.
+    fn start(start: fn(&Launch<'_>) -> Result<Side, Error>, launch: &Launch<'_>) -> Result<Self, Error> {
+        std::fs::create_dir_all(launch.folder)?;
+        let mut table = Self { side: start(launch)?, crowd: Crowd::new(launch.layout)? };
+        if !launch.cold {
+            table.join(launch.layout.connections())?;
         }
+        Ok(table)
+    }
+
+    fn join(&mut self, count: usize) -> Result<(), Error> {
+        self.crowd.join(self.side.adapter.as_mut(), count).with_context(|| self.side.server.last_words())
     }
 
     fn turn(&mut self, under_way: usize, seconds: f64) -> Result<Sample, Error> {

@@ -11,7 +11,7 @@ use serde_json::json;
 
 use super::adapter::{Adapter, Heard, Talk, find};
 use super::server::Server;
-use super::{Launch, MEMBERS, ROOMS, Side};
+use super::{Launch, Layout, Side};
 use crate::process::free_address;
 
 /// Nobody is asked whether they are still there, and nobody is cut off for being slow: both cost, and neither is measured.
@@ -20,13 +20,13 @@ const JETSTREAM: &str = include_str!("../../peers/jetstream.conf");
 
 pub fn launch(launch: &Launch<'_>) -> Result<Side, Error> {
     let (server, address) = start(launch, CONFIGURATION)?;
-    Ok(Side { server, adapter: Box::new(Nats { address, keeps: false }) })
+    Ok(Side { server, adapter: Box::new(Nats { address, keeps: false, layout: launch.layout }) })
 }
 
 pub fn launch_jetstream(launch: &Launch<'_>) -> Result<Side, Error> {
     let (server, address) = start(launch, &format!("{CONFIGURATION}{JETSTREAM}"))?;
-    make_streams(address)?;
-    Ok(Side { server, adapter: Box::new(Nats { address, keeps: true }) })
+    make_streams(address, launch.layout.rooms)?;
+    Ok(Side { server, adapter: Box::new(Nats { address, keeps: true, layout: launch.layout }) })
 }
 
 fn start(launch: &Launch<'_>, configuration: &str) -> Result<(Server, SocketAddr), Error> {
@@ -40,10 +40,10 @@ fn start(launch: &Launch<'_>, configuration: &str) -> Result<(Server, SocketAddr
 }
 
 /// A stream for each room: each has its own sequence, as our rooms have.
-fn make_streams(address: SocketAddr) -> Result<(), Error> {
+fn make_streams(address: SocketAddr, rooms: usize) -> Result<(), Error> {
     let mut talk = connect(address)?;
     talk.say(b"SUB answers 1\r\n")?;
-    for room in 0..ROOMS {
+    for room in 0..rooms {
         let stream = json!({
             "name": format!("room{room}"), "subjects": [format!("room.{room}")], "storage": "file", "retention": "limits", "num_replicas": 1,
         });
@@ -113,11 +113,12 @@ fn split(bytes: &[u8]) -> Result<Option<(usize, Heard<'_>)>, Error> {
 struct Nats {
     address: SocketAddr,
     keeps: bool,
+    layout: Layout,
 }
 
 impl Adapter for Nats {
-    fn join(&mut self, member: usize) -> Result<(TcpStream, Vec<u8>), Error> {
-        let (mut talk, room) = (connect(self.address)?, member / MEMBERS);
+    fn join(&mut self, member: usize, room: usize) -> Result<(TcpStream, Vec<u8>), Error> {
+        let mut talk = connect(self.address)?;
         if self.keeps {
             talk.say(format!("SUB answers.{member} 1\r\nSUB member.{member} 2\r\n").as_bytes())?;
             let consumer = json!({
@@ -143,7 +144,7 @@ impl Adapter for Nats {
     }
 
     fn post(&mut self, out: &mut BytesMut, room: usize, text: &str, _seen: u64) {
-        let answers = if self.keeps { format!("answers.{} ", room * MEMBERS) } else { String::new() };
+        let answers = if self.keeps { format!("answers.{} ", self.layout.author(room)) } else { String::new() };
         out.extend_from_slice(format!("PUB room.{room} {answers}{}\r\n{text}\r\n", text.len()).as_bytes());
     }
 }

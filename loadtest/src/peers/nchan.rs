@@ -10,7 +10,7 @@ use bytes::BytesMut;
 
 use super::adapter::{Adapter, Heard, find};
 use super::server::Server;
-use super::{Launch, MEMBERS, Side, websocket};
+use super::{Launch, Side, websocket};
 use crate::process::free_address;
 
 const CONFIGURATION: &str = include_str!("../../peers/nginx.conf");
@@ -52,8 +52,8 @@ struct Nchan {
 }
 
 impl Adapter for Nchan {
-    fn join(&mut self, member: usize) -> Result<(TcpStream, Vec<u8>), Error> {
-        Ok(websocket::open(self.address, &format!("/room/{}", member / MEMBERS))?.into_parts())
+    fn join(&mut self, _member: usize, room: usize) -> Result<(TcpStream, Vec<u8>), Error> {
+        Ok(websocket::open(self.address, &format!("/room/{room}"))?.into_parts())
     }
 
     fn split<'a>(&self, bytes: &'a [u8]) -> Result<Option<(usize, Heard<'a>)>, Error> {

@@ -84,7 +84,7 @@ fn sorted(pairs: &[Pair], what: impl Fn(&Pair) -> f64) -> Vec<f64> {
 }
 
 /// The median; of an even number of values the mean of the two in the middle.
-fn middle(sorted: &[f64]) -> f64 {
+pub fn middle(sorted: &[f64]) -> f64 {
     match (sorted.len(), sorted.len() / 2) {
         (0, _) => 0.0,
         (length, half) if length % 2 == 0 => (sorted[half - 1] + sorted[half]) / 2.0,
@@ -115,19 +115,19 @@ impl Report {
 impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "{}", self.machine)?;
-        writeln!(
-            f,
-            "{} rooms of {} members, posts of {} bytes; Hubbub configuration: {}",
-            super::ROOMS,
-            super::MEMBERS,
-            super::text::TEXT_BYTES,
-            self.changed.join(", ")
-        )?;
+        writeln!(f, "Posts of {} bytes; Hubbub configuration: {}", super::text::TEXT_BYTES, self.changed.join(", "))?;
         writeln!(f, "Hubbub persists everything, synced to disk before ack and delivery, with resume and history from any position")?;
+        for (name, reason) in &self.missing {
+            writeln!(f, "{name:22} not measured: {reason}")?;
+        }
+        if self.rows.is_empty() {
+            return Ok(());
+        }
+        writeln!(f, "\nlarge-rooms: {} rooms of {}, closed loop; CPU per delivery", super::ROOMS, super::MEMBERS)?;
         let name = "against";
         writeln!(
             f,
-            "\n{name:22} {:>9} {:>9} {:>9} {:>7} {:>13} {:>15} {:>15}  persistence",
+            "{name:22} {:>9} {:>9} {:>9} {:>7} {:>13} {:>15} {:>15}  persistence",
             "in flight", "ours µs", "theirs µs", "ratio", "least–most", "generator µs", "deliveries/s"
         )?;
         for row in &self.rows {
@@ -146,9 +146,6 @@ impl fmt::Display for Report {
                 format!("{:.0} k | {:.0} k", pace / 1000.0, their_pace / 1000.0),
                 row.keeps
             )?;
-        }
-        for (name, reason) in &self.missing {
-            writeln!(f, "{name:22} not measured: {reason}")?;
         }
         write!(f, "{}", self.generator())
     }

@@ -81,6 +81,16 @@ impl Server {
 
     /// User and system time of it and of everything it started, in microseconds.
     pub fn cpu_us(&self) -> Result<u64, Error> {
+        let ticks: u64 = self.process_tree()?.iter().map(|process| process.ticks).sum();
+        Ok(ticks * 1_000_000 / rustix::param::clock_ticks_per_second())
+    }
+
+    /// The ids of the server's process and of its descendants.
+    pub fn pids(&self) -> Result<Vec<u32>, Error> {
+        Ok(self.process_tree()?.iter().map(|process| process.pid).collect())
+    }
+
+    fn process_tree(&self) -> Result<Vec<Usage>, Error> {
         let root = match self {
             Self::Ours(node) => node.pid(),
             Self::Theirs { child, .. } => child.id(),
@@ -91,8 +101,7 @@ impl Server {
             tree.extend(all.iter().filter(|process| process.parent == parent).map(|process| process.pid));
             at += 1;
         }
-        let ticks: u64 = all.iter().filter(|process| tree.contains(&process.pid)).map(|process| process.ticks).sum();
-        Ok(ticks * 1_000_000 / rustix::param::clock_ticks_per_second())
+        Ok(all.into_iter().filter(|process| tree.contains(&process.pid)).collect())
     }
 }
 

@@ -9,7 +9,7 @@ use bytes::BytesMut;
 
 use super::adapter::{Adapter, Heard};
 use super::server::Server;
-use super::{Launch, MEMBERS, Side, websocket};
+use super::{Launch, Side, websocket};
 use crate::process::free_address;
 
 const SCRIPT: &str = include_str!("../../peers/socketio.js");
@@ -35,12 +35,12 @@ struct SocketIo {
 }
 
 impl Adapter for SocketIo {
-    fn join(&mut self, member: usize) -> Result<(TcpStream, Vec<u8>), Error> {
+    fn join(&mut self, _member: usize, room: usize) -> Result<(TcpStream, Vec<u8>), Error> {
         let mut talk = websocket::open(self.address, "/socket.io/?EIO=4&transport=websocket")?;
         let open = websocket::read(&mut talk, "the Engine.IO handshake")?;
         ensure!(open.starts_with(b"0{"), "invalid Engine.IO handshake: {:?}", String::from_utf8_lossy(&open));
         let mut connect = BytesMut::new();
-        websocket::write(&mut connect, format!("40{{\"room\":\"{}\"}}", member / MEMBERS).as_bytes());
+        websocket::write(&mut connect, format!("40{{\"room\":\"{room}\"}}").as_bytes());
         talk.say(&connect)?;
         let connected = websocket::read(&mut talk, "the connect response")?;
         ensure!(connected.starts_with(b"40{"), "invalid Socket.IO response: {:?}", String::from_utf8_lossy(&connected));

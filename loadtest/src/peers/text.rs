@@ -5,14 +5,14 @@ use std::fmt::Write;
 
 pub const TEXT_BYTES: usize = 128;
 const MARK: &[u8] = b"post #";
-const REST: &str = "The quick brown fox jumps over the lazy dog, and the dog, who has seen this all before, sleeps on..";
+const REST: &str = "The quick brown fox jumps over the lazy dog, and the dog, who has seen this all before, sleeps on";
 
-const _: () = assert!(REST.len() == TEXT_BYTES - 29);
+const _: () = assert!(REST.len() == TEXT_BYTES - 31);
 
-/// Writes the text of a post.
+/// Writes the text of a post. `room` must be below 10,000.
 pub fn write(text: &mut String, room: usize, number: u64) {
     text.clear();
-    let written = write!(text, "post #{number:010} to room {room:02}: {REST}");
+    let written = write!(text, "post #{number:010} to room {room:04}: {REST}");
     debug_assert!(written.is_ok() && text.len() == TEXT_BYTES, "{text}");
 }
 
@@ -35,8 +35,8 @@ impl Finder {
             }
         };
         let text = text.get(..TEXT_BYTES)?;
-        let whole = &text[29..] == REST.as_bytes() && &text[16..25] == b" to room ";
-        Some((digits(&text[25..27])? as usize, digits(&text[6..16])?)).filter(|_| whole)
+        let whole = &text[31..] == REST.as_bytes() && &text[16..25] == b" to room ";
+        Some((digits(&text[25..29])? as usize, digits(&text[6..16])?)).filter(|_| whole)
     }
 }
 
@@ -52,9 +52,9 @@ mod tests {
     fn a_text_is_found_whatever_is_around_it() {
         let (mut text, mut finder) = (String::new(), Finder::default());
         for (before, after) in [("", ""), ("{\"text\":\"", "\"}"), ("{\"post\":1,\"text\":\"", "\"}"), ("", "</body><id>77</id>")] {
-            write(&mut text, 7, 1_234_567);
+            write(&mut text, 1999, 1_234_567);
             assert_eq!(text.len(), TEXT_BYTES);
-            assert_eq!(finder.find(format!("{before}{text}{after}").as_bytes()), Some((7, 1_234_567)));
+            assert_eq!(finder.find(format!("{before}{text}{after}").as_bytes()), Some((1999, 1_234_567)));
         }
     }
 

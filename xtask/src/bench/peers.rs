@@ -19,6 +19,7 @@ struct Peer {
 const PEERS: &[Peer] = &[
     Peer { name: "bun", fetch: bun },
     Peer { name: "bun-our-bytes", fetch: bun },
+    Peer { name: "centrifugo", fetch: centrifugo },
     Peer { name: "socket.io", fetch: npm },
     Peer { name: "nats", fetch: nats },
     Peer { name: "jetstream", fetch: nats },
@@ -28,6 +29,8 @@ const PEERS: &[Peer] = &[
 
 const NATS: &str = "github.com/nats-io/nats-server/v2";
 const NATS_VERSION: &str = "v2.15.2";
+const CENTRIFUGO: &str = "github.com/centrifugal/centrifugo/v6";
+const CENTRIFUGO_VERSION: &str = "v6.9.1";
 
 /// What `hubbub-bench peers` is to be told: the peers with their programs, and those that could not be had.
 pub fn arguments(only: &[String]) -> Result<Vec<String>> {
@@ -70,14 +73,21 @@ fn bun(cache: &Path) -> Result<PathBuf> {
     found.pop().context("the package `bun` has no program for this machine")
 }
 
-/// Built from its module.
 fn nats(cache: &Path) -> Result<PathBuf> {
-    let folder = cache.join(format!("nats-{NATS_VERSION}"));
-    let program = folder.join("nats-server");
+    go_install(&cache.join(format!("nats-{NATS_VERSION}")), "nats-server", &format!("{NATS}@{NATS_VERSION}"))
+}
+
+fn centrifugo(cache: &Path) -> Result<PathBuf> {
+    go_install(&cache.join(format!("centrifugo-{CENTRIFUGO_VERSION}")), "centrifugo", &format!("{CENTRIFUGO}@{CENTRIFUGO_VERSION}"))
+}
+
+/// Builds a Go module (`path@version`) into `folder`, unless its binary is already there.
+fn go_install(folder: &Path, binary: &str, module: &str) -> Result<PathBuf> {
+    let program = folder.join(binary);
     if !program.exists() {
         let mut go = Command::new("go");
-        go.args(["install", &format!("{NATS}@{NATS_VERSION}")]).env("GOBIN", &folder).env("CGO_ENABLED", "0");
-        ensure!(run::through(&mut go).context("NATS is built with Go")?, "go could not build {NATS}@{NATS_VERSION}");
+        go.args(["install", module]).env("GOBIN", folder).env("CGO_ENABLED", "0");
+        ensure!(run::through(&mut go).context("this peer is built with Go")?, "go could not build {module}");
     }
     Ok(program)
 }

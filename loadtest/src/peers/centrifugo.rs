@@ -1,0 +1,159 @@
+//! Centrifugo over its JSON WebSocket protocol, with JWT authentication, in-memory history and recovery.
+//!
+//! The token's `channels` claim subscribes the member on the server side, so connecting takes one command and one HMAC check.
+//! The adapter fails the run unless every subscription is recoverable and every publication carries its stream offset.
+
+use std::net::{SocketAddr, TcpStream};
+use std::process::Command;
+
+use anyhow::{Context, Error, ensure};
+use bytes::BytesMut;
+use jsonwebtoken::{EncodingKey, Header};
+use serde_json::{Value, json};
+use uuid::Uuid;
+
+use super::adapter::{Adapter, Heard};
+use super::server::Server;
+use super::text::Finder;
+use super::{Launch, Side, websocket};
+use crate::process::free_address;
+
+const CONFIGURATION: &str = include_str!("../../peers/centrifugo.toml");
+const TOKEN_LIFETIME_S: u64 = 24 * 3600;
+
+pub fn launch(launch: &Launch<'_>) -> Result<Side, Error> {
+    let (address, secret) = (free_address()?, Uuid::new_v4().to_string());
+    let file = launch.folder.join("centrifugo.toml");
+    std::fs::write(&file, CONFIGURATION.replace("PORT", &address.port().to_string()).replace("SECRET", &secret))?;
+    let mut command = Command::new(launch.program);
+    command.arg("--config").arg(file);
+    let server = Server::start(command, launch.folder, launch.cpus, address, version(launch))?;
+    Ok(Side { server, adapter: Box::new(Centrifugo { address, key: EncodingKey::from_secret(secret.as_bytes()), command_id: 1 }) })
+}
+
+/// `go install` leaves Centrifugo's own version at 0.0.0, so the version comes from the Go build information in the binary.
+fn version(launch: &Launch<'_>) -> String {
+    let output = Command::new("go").args(["version", "-m"]).arg(launch.program).output();
+    let information = output.map(|output| String::from_utf8_lossy(&output.stdout).into_owned()).unwrap_or_default();
+    module_version(&information).unwrap_or("(unknown version)").to_owned()
+}
+
+fn module_version(build_information: &str) -> Option<&str> {
+    let module = build_information.lines().find_map(|line| line.trim_start().strip_prefix("mod\t"))?;
+    module.split_whitespace().nth(1)?.strip_prefix('v')
+}
+
+struct Centrifugo {
+    address: SocketAddr,
+    key: EncodingKey,
+    command_id: u32,
+}
+
+impl Adapter for Centrifugo {
+    fn join(&mut self, member: usize, room: usize) -> Result<(TcpStream, Vec<u8>), Error> {
+        let (channel, expires) = (format!("room{room}"), jsonwebtoken::get_current_timestamp() + TOKEN_LIFETIME_S);
+        let claims = json!({ "sub": format!("member{member}"), "exp": expires, "channels": [channel] });
+        let token = jsonwebtoken::encode(&Header::default(), &claims, &self.key)?;
+        let mut talk = websocket::open(self.address, "/connection/websocket")?;
+        let mut connect = BytesMut::new();
+        websocket::write(&mut connect, format!(r#"{{"id":1,"connect":{{"token":"{token}"}}}}"#).as_bytes());
+        talk.say(&connect)?;
+        let reply = websocket::read(&mut talk, "the connect reply")?;
+        check_subscription(&reply, &channel).with_context(|| format!("connect reply {}", String::from_utf8_lossy(&reply)))?;
+        Ok(talk.into_parts())
+    }
+
+    fn split<'a>(&self, bytes: &'a [u8]) -> Result<Option<(usize, Heard<'a>)>, Error> {
+        Ok(match websocket::split(bytes)? {
+            Some((length, Heard::Delivery(body))) => Some((length, Heard::Lines(body))),
+            other => other,
+        })
+    }
+
+    fn classify_line<'a>(&self, line: &'a [u8]) -> Heard<'a> {
+        classify(line)
+    }
+
+    fn post(&mut self, out: &mut BytesMut, room: usize, text: &str, _seen: u64) {
+        self.command_id += 1;
+        // The text contains nothing that JSON would escape.
+        let command = format!(r#"{{"id":{},"publish":{{"channel":"room{room}","data":"{text}"}}}}"#, self.command_id);
+        websocket::write(out, command.as_bytes());
+    }
+}
+
+fn check_subscription(reply: &[u8], channel: &str) -> Result<(), Error> {
+    let reply: Value = serde_json::from_slice(reply)?;
+    let subscription = &reply["connect"]["subs"][channel];
+    ensure!(subscription.is_object(), "the connection is not subscribed to {channel}");
+    ensure!(subscription["recoverable"] == true && subscription["epoch"].is_string(), "recovery is off for {channel}");
+    Ok(())
+}
+
+fn classify(line: &[u8]) -> Heard<'_> {
+    if line.starts_with(br#"{"push":"#) {
+        // A channel starts empty, so a post's number is also its offset.
+        let post = Finder::default().find(line).map(|(_, post)| post);
+        if post.is_some() && post == offset(line) { Heard::Delivery(line) } else { Heard::Refused(line) }
+    } else if line.starts_with(br#"{"id":"#) && line.ends_with(br#","publish":{}}"#) {
+        Heard::Other
+    } else if line == b"{}" {
+        let mut pong = BytesMut::new();
+        websocket::write(&mut pong, b"{}");
+        Heard::Ping(pong.to_vec())
+    } else {
+        Heard::Refused(line)
+    }
+}
+
+/// The stream offset, which is near the end of a publication.
+fn offset(push: &[u8]) -> Option<u64> {
+    const KEY: &[u8] = br#""offset":"#;
+    let value = &push[push.windows(KEY.len()).rposition(|window| window == KEY)? + KEY.len()..];
+    std::str::from_utf8(value.split(|byte| !byte.is_ascii_digit()).next()?).ok()?.parse().ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::text;
+    use super::*;
+
+    fn push(post: u64, more_fields: &str) -> Vec<u8> {
+        let mut data = String::new();
+        text::write(&mut data, 3, post);
+        format!(r#"{{"push":{{"channel":"room3","pub":{{"data":"{data}","info":{{"user":"member6"}}{more_fields}}}}}}}"#).into_bytes()
+    }
+
+    #[test]
+    fn a_publication_must_carry_its_offset() {
+        for good in [push(12, r#","offset":12"#), push(1, r#","offset":1,"epoch":"x""#)] {
+            assert_eq!(classify(&good), Heard::Delivery(&good));
+        }
+        for bad in [push(12, ""), push(12, r#","offset":13"#), push(12, r#","time":12"#)] {
+            assert_eq!(classify(&bad), Heard::Refused(&bad));
+        }
+    }
+
+    #[test]
+    fn replies_and_pings_are_not_deliveries() {
+        assert_eq!(classify(br#"{"id":7,"publish":{}}"#), Heard::Other);
+        assert!(matches!(classify(b"{}"), Heard::Ping(_)));
+        assert!(matches!(classify(br#"{"id":7,"error":{"code":103,"message":"permission denied"}}"#), Heard::Refused(_)));
+        assert!(matches!(classify(br#"{"push":{"channel":"room3","unsubscribe":{"code":2500}}}"#), Heard::Refused(_)));
+    }
+
+    #[test]
+    fn a_subscription_must_be_recoverable() {
+        let recoverable = br#"{"id":1,"connect":{"subs":{"room3":{"recoverable":true,"epoch":"x"}}}}"#;
+        assert!(check_subscription(recoverable, "room3").is_ok());
+        assert!(check_subscription(recoverable, "room4").is_err());
+        assert!(check_subscription(br#"{"id":1,"connect":{"subs":{"room3":{}}}}"#, "room3").is_err());
+    }
+
+    #[test]
+    fn the_version_is_that_of_the_main_module() {
+        let information = "server: go1.26\n\tpath\texample.com/server/v6\n\tmod\texample.com/server/v6\tv6.9.1\th1:x\n\tdep\ty\tv1.0.0\n";
+        assert_eq!(module_version(information), Some("6.9.1"));
+        assert_eq!(module_version(""), None);
+    }
+}

@@ -1,0 +1,78 @@
+//! The `connect` workload: CPU time per first connection, from TCP accept until the user is authenticated and subscribed,
+//! and then resident memory per idle connection.
+
+use std::thread::sleep;
+use std::time::Duration;
+
+use anyhow::{Context, Error};
+use serde::Serialize;
+
+use super::cost::{self, Both, Comparison, Cost};
+use super::open_loop::{self, Timings};
+use super::usage::{Snapshot, resident_bytes};
+use super::workload::BATCH_CONNECTIONS;
+use super::{Layout, Peer, Table, schedule};
+
+/// A server frees the memory that it used to start within this time, so that memory is not in the baseline.
+const STARTUP: Duration = Duration::from_secs(5);
+/// The pause after each batch, in which a server finishes deferred work.
+const SETTLE: Duration = Duration::from_millis(500);
+/// Hubbub unloads an idle session within 15 s and returns its memory a second later.
+const IDLE: Duration = Duration::from_secs(17);
+const CHECK_POSTS_PER_SECOND: f64 = 2000.0;
+
+#[derive(Debug, Serialize)]
+pub struct ConnectRow {
+    pub peer: &'static str,
+    pub version: String,
+    #[serde(flatten)]
+    pub layout: Layout,
+    /// An operation is one connection.
+    #[serde(flatten)]
+    pub cpu: Comparison,
+    /// CPU time per connection in the idle period after the last batch. It is not part of `cpu`.
+    pub idle_period_cpu_us: Both<f64>,
+    /// Growth of resident memory per connection, from before the first connection to the end of the idle period.
+    pub idle_resident_bytes: Both<f64>,
+}
+
+/// The servers must have no connections yet.
+pub fn compare(peer: &Peer, layout: Layout, tables: &mut [Table; 2]) -> Result<ConnectRow, Error> {
+    sleep(STARTUP);
+    let empty_bytes = [resident_bytes(&tables[0].side.server)?, resident_bytes(&tables[1].side.server)?];
+    let batch = |_, table: &mut Table| {
+        table.join(BATCH_CONNECTIONS)?;
+        sleep(SETTLE);
+        Ok(BATCH_CONNECTIONS as u64)
+    };
+    // The first batch is the warm-up.
+    cost::round(tables, batch)?;
+    let (count, mut rounds) = (layout.connections() / BATCH_CONNECTIONS - 1, Vec::new());
+    for round in 1..=count {
+        let costs = cost::round(tables, batch)?;
+        let Both { ours, theirs } = costs.map(Cost::cpu_us_per_operation);
+        eprintln!("{}, connect: round {round} of {count}: {ours:.1} | {theirs:.1} µs per connection", peer.name);
+        rounds.push(costs);
+    }
+
+    eprintln!("{}, connect: idling for {} s before measuring memory", peer.name, IDLE.as_secs());
+    let before_idle = [Snapshot::take(&tables[0].side.server)?, Snapshot::take(&tables[1].side.server)?];
+    sleep(IDLE);
+    let (mut idle_cpu_us, mut idle_bytes, connections) = ([0.0; 2], [0.0; 2], layout.connections() as f64);
+    for (side, table) in tables.iter().enumerate() {
+        idle_cpu_us[side] = Snapshot::take(&table.side.server)?.since(&before_idle[side]).cpu_us as f64 / connections;
+        idle_bytes[side] = (resident_bytes(&table.side.server)? as f64 - empty_bytes[side] as f64) / connections;
+    }
+
+    // One post per room proves that every connection is still open and subscribed.
+    let check = schedule::poisson(0, layout.rooms, CHECK_POSTS_PER_SECOND, layout.rooms);
+    cost::round(tables, |_, table| open_loop::play(table, layout, &check, &mut Timings::default())).context("checking subscriptions")?;
+    Ok(ConnectRow {
+        peer: peer.name,
+        version: tables[1].side.server.version().to_owned(),
+        layout,
+        cpu: Comparison::new(rounds),
+        idle_period_cpu_us: idle_cpu_us.into(),
+        idle_resident_bytes: idle_bytes.into(),
+    })
+}

@@ -1,0 +1,55 @@
+//! Pure. The schedule of an open-loop round: Poisson arrivals that cycle through the rooms in a shuffled order.
+
+use std::time::Duration;
+
+use crate::plan::Random;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Arrival {
+    /// Time since the start of the round.
+    pub at: Duration,
+    pub room: usize,
+}
+
+/// The same arguments give the same schedule.
+pub fn poisson(seed: u64, rooms: usize, posts_per_second: f64, posts: usize) -> Vec<Arrival> {
+    let mut random = Random::of(seed, 0);
+    let mut order: Vec<usize> = (0..rooms).collect();
+    random.shuffle(&mut order);
+    let mut seconds = 0.0;
+    let arrival = |room| {
+        seconds += random.exponential() / posts_per_second;
+        Arrival { at: Duration::from_secs_f64(seconds), room }
+    };
+    order.into_iter().cycle().take(posts).map(arrival).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn gaps_are_exponential_with_the_requested_mean() {
+        let schedule = poisson(1, 100, 2000.0, 20_000);
+        let gaps: Vec<_> = schedule.windows(2).map(|pair| pair[1].at - pair[0].at).collect();
+        assert!((schedule[19_999].at.as_secs_f64() - 10.0).abs() < 0.3);
+        // For an exponential distribution, 1 - 1/e of the gaps are shorter than the mean.
+        let short = gaps.iter().filter(|gap| **gap < Duration::from_micros(500)).count() as f64 / gaps.len() as f64;
+        assert!((short - 0.632).abs() < 0.02, "{short}");
+    }
+
+    #[test]
+    fn every_room_gets_one_post_per_cycle() {
+        for cycle in poisson(7, 50, 1000.0, 150).chunks(50) {
+            let mut rooms: Vec<_> = cycle.iter().map(|arrival| arrival.room).collect();
+            rooms.sort_unstable();
+            assert_eq!(rooms, (0..50).collect::<Vec<_>>());
+        }
+    }
+
+    #[test]
+    fn the_seed_determines_the_schedule() {
+        assert_eq!(poisson(3, 10, 1000.0, 40), poisson(3, 10, 1000.0, 40));
+        assert_ne!(poisson(3, 10, 1000.0, 40), poisson(4, 10, 1000.0, 40));
+    }
+}

@@ -1,0 +1,27 @@
+//! A high-resolution timer for a poll loop. epoll's own timeout is in whole milliseconds, which would send posts in bursts.
+
+use std::io;
+use std::os::fd::{AsRawFd, OwnedFd};
+use std::time::Duration;
+
+use mio::unix::SourceFd;
+use mio::{Interest, Registry, Token};
+use rustix::time::{Itimerspec, TimerfdClockId, TimerfdFlags, TimerfdTimerFlags, Timespec, timerfd_create, timerfd_settime};
+
+pub struct Timer(OwnedFd);
+
+impl Timer {
+    pub fn register(registry: &Registry, token: Token) -> io::Result<Self> {
+        let fd = timerfd_create(TimerfdClockId::Monotonic, TimerfdFlags::CLOEXEC | TimerfdFlags::NONBLOCK)?;
+        registry.register(&mut SourceFd(&fd.as_raw_fd()), token, Interest::READABLE)?;
+        Ok(Self(fd))
+    }
+
+    /// Replaces the deadline. Setting the timer also clears its last expiry, so it never has to be read.
+    pub fn set(&self, delay: Duration) -> io::Result<()> {
+        // A delay of zero would disarm the timer.
+        let it_value = Timespec::try_from(delay.max(Duration::from_nanos(1))).map_err(io::Error::other)?;
+        timerfd_settime(&self.0, TimerfdTimerFlags::empty(), &Itimerspec { it_interval: Timespec::default(), it_value })?;
+        Ok(())
+    }
+}
