@@ -1,9 +1,11 @@
 //! Best-effort notices from features to a user's connections, a room's members or all nodes. Nothing is stored or retried.
 
+use std::collections::BTreeSet;
+
 use schema::level::FeatureLevel;
 use schema::peer::{Audience, Word};
 use schema::server::Signal;
-use schema::{RoomId, ServerEvent, UserId};
+use schema::{RoomId, ServerEvent, SlotId, UserId};
 
 use super::Delivery;
 
@@ -21,6 +23,18 @@ impl Delivery {
         }
         if remote.is_empty() || to == Audience::Nodes {
             self.receive_notice(to, kind, data);
+        }
+    }
+
+    /// Like a notice to all nodes, but only the owners of these slots receive it, once each.
+    pub fn send_notice_to_owners(&self, slots: &[SlotId], kind: &str, data: &str) {
+        let owners: BTreeSet<_> = slots.iter().map(|slot| self.ring.placement(*slot).owner).collect();
+        for owner in owners {
+            if owner == self.ring.node() {
+                self.receive_notice(Audience::Nodes, kind.to_owned(), data.to_owned());
+            } else if self.ring.feature_level() >= FeatureLevel::WORKSPACES {
+                self.peers.say(owner, &Word::Notice { to: Audience::Nodes, kind: kind.to_owned(), data: data.to_owned() });
+            }
         }
     }
 

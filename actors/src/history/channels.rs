@@ -72,9 +72,7 @@ impl Reader {
         after: Option<RoomId>,
     ) -> Result<BTreeMap<RoomId, rest::ChannelEntry>, store::Error> {
         let mut fresh = BTreeMap::new();
-        for (room, _, _) in
-            self.recent_memberships(user, false).await.into_iter().filter(|(room, ..)| after.is_none_or(|after| *room > after))
-        {
+        for (room, _, _) in self.lookup_memberships(user).await.into_iter().filter(|(room, ..)| after.is_none_or(|after| *room > after)) {
             let Some(view) = self.view(room).await?.filter(|view| view.settings.workspace == Some(workspace)) else { continue };
             if self.role(room, user).await?.is_some() {
                 fresh.insert(room, rest::ChannelEntry { room, settings: (*view.settings).clone(), joined: true });

@@ -8,6 +8,7 @@ mod compact;
 mod expired;
 mod heads;
 mod kept;
+mod lookup;
 mod marks;
 mod mentions;
 mod owner;

@@ -26,7 +26,7 @@ pub const ROOMS_MAX: usize = 10_000;
 /// Rooms that are asked about one user at a time.
 const ASKED_MAX: usize = 64;
 /// For the tails of slots that nobody serves in this moment, less than a node waits that asked us; and before the first look again.
-const SAID_WITHIN: Duration = Duration::from_secs(1);
+pub(super) const SAID_WITHIN: Duration = Duration::from_secs(1);
 const AGAIN_MIN: Duration = Duration::from_millis(20);
 
 impl Reader {
@@ -70,7 +70,7 @@ impl Reader {
     }
 
     /// `home_by`: the table by which the user is at home here, and told.
-    async fn memberships_at(&self, node: NodeId, user: UserId, home_by: Option<u64>) -> Option<Recent> {
+    pub(super) async fn memberships_at(&self, node: NodeId, user: UserId, home_by: Option<u64>) -> Option<Recent> {
         if node == self.ring.node() {
             let (mut changes, served) = self.memberships().of([user]);
             return Some((changes.pop()?, Some(served)));
@@ -120,15 +120,22 @@ impl Reader {
         answered.filter_map(async |(room, role)| matches!(role, Ok(None)).then_some(room)).collect().await
     }
 
-    /// Role, and the seq that said so.
+    /// Role, and the seq that said so. In a stable cluster, the number of peer messages does not depend on the number of nodes.
     pub async fn rooms_of(&self, user: UserId) -> Result<BTreeMap<RoomId, (Role, u64)>, store::Error> {
         // Tails first: what leaves one in between is in the room list by then.
+        let recent = self.lookup_memberships(user).await;
+        let rows = self.records.scan(room_list(user)).await?;
+        rooms_in(&rows, recent)
+    }
+
+    /// Like `rooms_of`, but asks every owner. It repairs sessions that may have missed notifications, so it must not rely on them.
+    pub(crate) async fn rooms_from_all_owners(&self, user: UserId) -> Result<BTreeMap<RoomId, (Role, u64)>, store::Error> {
         let recent = self.recent_memberships(user, false).await;
         let rows = self.records.scan(room_list(user)).await?;
         rooms_in(&rows, recent)
     }
 
-    /// Like `rooms_of`, but fails if a slot does not answer, because a room that was just joined could then be missing.
+    /// Asks every owner, and fails if a slot does not answer, because a room that was just joined could then be missing.
     pub async fn all_rooms_of(&self, user: UserId) -> Result<Vec<RoomId>, store::Error> {
         let (recent, is_complete) = self.collect_memberships(user, false).await;
         if !is_complete {

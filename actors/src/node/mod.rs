@@ -226,6 +226,11 @@ impl Node {
         self.services.delivery.send_notice(to, kind, data);
     }
 
+    /// Sends a best-effort notice to the subscribers of `kind` on the nodes that own these slots.
+    pub fn send_notice_to_owners(&self, slots: &[schema::SlotId], kind: &str, data: &str) {
+        self.services.delivery.send_notice_to_owners(slots, kind, data);
+    }
+
     /// Receives the data of this kind's notices to all nodes.
     pub fn subscribe(&self, kind: &'static str) -> tokio::sync::broadcast::Receiver<String> {
         self.services.delivery.topics.subscribe(kind)

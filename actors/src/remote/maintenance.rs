@@ -44,6 +44,7 @@ fn look(ctx: &Arc<Inbound>) {
     ctx.sessions.asleep.forget(Instant::now());
     peers.handed.lock().forget(Instant::now());
     peers.marks.lock().forget(Instant::now().into_std());
+    peers.expire_forwards();
     ctx.early.look(ctx);
     ctx.rooms.forwards.expire();
     ctx.delivery.give_up(|remarks, now_ms| remarks.expired(now_ms));

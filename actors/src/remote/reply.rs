@@ -51,6 +51,12 @@ pub async fn reply(ctx: &Arc<Inbound>, from: NodeId, table: u64, question: Quest
         Question::HandOver { slot } => hand_over(&ctx.reader, slot),
         Question::Sessions { slot, grant } => crate::session::homes::known(&ctx.sessions, slot, grant).await,
         Question::Memberships { user, others } => memberships(ctx, from, user, others),
+        // With an older table, this node would not know whom the asker's slots have moved to.
+        Question::RecentMemberships { .. } if ctx.ring.version() < table => Answer::Elsewhere,
+        Question::RecentMemberships { user } => match ctx.reader.memberships_as_session_owner(user).await {
+            Some(changes) => Answer::Memberships { changes, served: None, others: Vec::new(), named: None },
+            None => Answer::Unavailable,
+        },
         Question::Attach { user, .. } | Question::Rooms { user } if ctx.router.home(user).is_some() => Answer::Elsewhere,
         Question::Attach { user, connection, login, again } => {
             let attachment = Attachment { connection: ctx.peers.foreign(from, connection), login };

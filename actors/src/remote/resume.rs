@@ -119,7 +119,7 @@ async fn look_for_rooms(ctx: &Arc<Inbound>, user: UserId) -> Option<UserId> {
 /// Than their connections were told of. Errors: the store does not say.
 async fn has_other_rooms(ctx: &Inbound, user: UserId) -> Result<bool, store::Error> {
     let told: HashSet<RoomId> = ctx.presence.rooms_of(user).into_iter().collect();
-    let rooms = ctx.reader.rooms_of(user).await?;
+    let rooms = ctx.reader.rooms_from_all_owners(user).await?;
     let missing = told.iter().copied().filter(|room| !rooms.contains_key(room));
     Ok(rooms.keys().any(|room| !told.contains(room)) || !ctx.reader.out_of(user, missing).await.is_empty())
 }

@@ -46,6 +46,7 @@ impl Forwards {
         let (slot, until_ms) = (ctx.reader.slot(room), self.now_ms() + GIVE_UP_MS);
         let mut pending = self.pending.lock();
         for Request { user, order, act, answering } in requests {
+            ctx.peers.record_forward(slot, user, &act);
             pending.take(slot, (user, order, act), answering, until_ms);
         }
         self.say(&mut pending, ctx);

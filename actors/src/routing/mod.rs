@@ -6,6 +6,7 @@
 mod changes;
 pub mod directory;
 mod foreign;
+mod forwarded_changes;
 mod gathered;
 mod handed;
 mod marks;

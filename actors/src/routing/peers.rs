@@ -7,14 +7,16 @@ use bytes::Bytes;
 use cluster::NodeId;
 use cluster::link::{Asked, Meet, Receive, Said, Whence};
 use parking_lot::Mutex;
+use schema::client::Act;
 use schema::peer::{Answer, AwakeRoom, Mark, Question, Word};
 use schema::wire::{from_msgpack, to_msgpack};
-use schema::{ConnectionId, RoomId, ServerEvent, UserId};
+use schema::{ConnectionId, RoomId, ServerEvent, SlotId, UserId};
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
 use super::changes::Changes;
 use super::foreign::Foreign;
+use super::forwarded_changes::{ForwardedChanges, affected_users};
 use super::gathered::Gathered;
 use super::handed::{Going, Handed};
 use super::marks::Marks;
@@ -45,6 +47,7 @@ pub struct Peers {
     pub(crate) silent: Mutex<Silent>,
     pub(crate) changes: Mutex<Changes>,
     pub(crate) named: Mutex<Named>,
+    forwarded_changes: Mutex<ForwardedChanges>,
     pub(crate) handed: Mutex<Handed>,
     going: Mutex<Option<Going>>,
     /// Whose rooms others are asked for.
@@ -136,6 +139,20 @@ impl Peers {
             _ => return true,
         };
         self.remarks.lock().answered(connection, id)
+    }
+
+    /// Must be called before a request is forwarded to the owner of `slot`.
+    pub(crate) fn record_forward(&self, slot: SlotId, sender: UserId, act: &Act) {
+        for user in affected_users(sender, act) {
+            self.forwarded_changes.lock().record(user, slot, self.uptime.elapsed_ms());
+        }
+    }
+    /// The slots to which this node recently forwarded a change of the user's memberships.
+    pub(crate) fn forwarded_slots(&self, user: UserId) -> Vec<SlotId> {
+        self.forwarded_changes.lock().slots_of(user)
+    }
+    pub(crate) fn expire_forwards(&self) {
+        self.forwarded_changes.lock().expire(self.uptime.elapsed_ms());
     }
 
     /// Whether there may be others at all.

@@ -211,7 +211,7 @@ impl State {
     }
 
     async fn reload(&mut self, myself: &ActorRef<SessionMessage>) {
-        match self.ctx.reader.rooms_of(self.user).await {
+        match self.ctx.reader.rooms_from_all_owners(self.user).await {
             Ok(rooms) => {
                 self.look_for(self.core().departed(&rooms));
                 for (room, (role, seq)) in rooms {

@@ -25,7 +25,7 @@ use crate::cluster::world::{at, order, post};
 pub struct Member {
     pub id: NodeId,
     pub node: Node,
-    ring: Arc<Ring>,
+    pub ring: Arc<Ring>,
     pub mesh: Arc<Mesh>,
     lot: Arc<Lot>,
     heard: Arc<Heard>,
@@ -134,6 +134,11 @@ impl Member {
     /// What this node has said to others since it was asked last, and to whom.
     pub fn said(&self) -> Vec<(NodeId, Word)> {
         std::mem::take(&mut *self.heard.said.lock())
+    }
+
+    /// The number of RPCs that this node has sent.
+    pub fn questions(&self) -> usize {
+        self.heard.asked.borrow().len()
     }
 
     /// Waits until it has said such a word, since it was asked last.

@@ -1,7 +1,7 @@
 //! Best-effort notices. Receivers must also refetch after a reconnect or a timeout, because a notice can be lost.
 
 use schema::peer::Audience;
-use schema::{RoomId, UserId};
+use schema::{RoomId, SlotId, UserId};
 use tokio::sync::broadcast;
 
 use super::Host;
@@ -20,6 +20,17 @@ impl Host {
     /// Sends `data` to the topic's subscribers on every node, including this one.
     pub fn broadcast(&self, topic: &str, data: impl Into<String>) {
         self.node.send_notice(Audience::Nodes, topic.to_owned(), data.into());
+    }
+
+    /// Sends `data` to the topic's subscribers on the slot's owner.
+    pub(crate) fn send_to_slot_owner(&self, slot: SlotId, topic: &str, data: &str) {
+        self.node.send_notice_to_owners(&[slot], topic, data);
+    }
+
+    /// Sends `data` to the topic's subscribers on the nodes that own these users' sessions.
+    pub(crate) fn send_to_session_owners(&self, users: impl IntoIterator<Item = UserId>, topic: &str, data: &str) {
+        let slots: Vec<SlotId> = users.into_iter().map(|user| self.node.reader().session_slot(user)).collect();
+        self.node.send_notice_to_owners(&slots, topic, data);
     }
 
     pub fn subscribe(&self, topic: &'static str) -> broadcast::Receiver<String> {

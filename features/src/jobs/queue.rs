@@ -53,7 +53,7 @@ impl Queue {
             records.store(&row, Expect::Absent).await?;
             let (cursor, _) = self.cursor(row.slot).await?;
             if row.bucket >= cursor.open {
-                self.host.broadcast(HINTS, self.hint(row.slot));
+                self.host.send_to_slot_owner(row.slot, HINTS, &self.hint(row.slot));
                 return Ok(());
             }
             records.delete(row.key()).await?;

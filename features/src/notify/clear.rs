@@ -1,6 +1,6 @@
 //! Tells a user's devices to remove a room's notification once the room is read. Best effort: the state is in memory.
 //!
-//! Reads arrive at the owner of the user's session, so every node learns what was pushed. Other reads then cost one cache lookup.
+//! Reads arrive at the owner of the user's session, so that node learns what was pushed. Other reads then cost one cache lookup.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -26,7 +26,8 @@ struct Pushed {
 }
 
 pub fn announce(host: &Host, subject: &Subject, users: BTreeSet<UserId>) {
-    host.broadcast(TOPIC, serde_json::json!([subject.room, subject.seq, users]).to_string());
+    let announcement = serde_json::json!([subject.room, subject.seq, users]).to_string();
+    host.send_to_session_owners(users, TOPIC, &announcement);
 }
 
 pub async fn run(notifier: Arc<Notifier>) {

@@ -56,6 +56,8 @@ pub enum Question {
     Figures { names: Vec<String> },
     /// To a room's owner: run a feature's request.
     Rpc { request: RoomRpc },
+    /// To a user's session owner, from feature level 1: the user's membership changes in the tails of all slots. The answer is `Memberships`.
+    RecentMemberships { user: UserId },
 }
 
 /// A request to a service on the room's owner node.

@@ -128,6 +128,7 @@ fn questions() -> Vec<(&'static str, Question)> {
         Attach "attach" => Question::Attach { user, connection: CONNECTION, login: login(), again: false },
         Attach "attach_again" => Question::Attach { user, connection: CONNECTION, login: login(), again: true },
         Rooms "rooms" => Question::Rooms { user },
+        RecentMemberships "recent_memberships" => Question::RecentMemberships { user },
         Presence "presence" => Question::Presence { user, rooms: vec![room], users: vec![bob()] },
         Trace "trace" => Question::Trace { message: Which::Id { cmid: cmid() } },
         Trace "trace_place" => Question::Trace { message: Which::Place { room, seq: 42 } },

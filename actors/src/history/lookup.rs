@@ -1,0 +1,79 @@
+//! Finds a user's unprojected membership changes without asking every node.
+//!
+//! Room owners notify the user's session owner of each change, so the session owner knows which nodes to ask (`routing/named.rs`).
+
+use cluster::{Kind, NodeId};
+use futures_util::future::{join, join_all};
+use schema::peer::{Answer, Question};
+use schema::{SlotId, UserId};
+use tokio::time::timeout;
+
+use super::rooms::SAID_WITHIN;
+use super::{Reader, Sure};
+use crate::journal::Change;
+
+impl Reader {
+    /// Asks every owner only if the session owner gives no complete answer in time.
+    pub(super) async fn lookup_memberships(&self, user: UserId) -> Vec<Change> {
+        if self.is_upgraded()
+            && self.has_remote_slots()
+            && let Ok(Some(changes)) = timeout(SAID_WITHIN, self.memberships_via_session_owner(user)).await
+        {
+            return changes;
+        }
+        self.recent_memberships(user, false).await
+    }
+
+    /// `None` if this node does not own the session, or a slot did not answer.
+    pub(crate) async fn memberships_as_session_owner(&self, user: UserId) -> Option<Vec<Change>> {
+        // A replaced owner receives no notifications, and may not know that it was replaced.
+        if self.session_owner(user) != self.ring.node() || !self.confirm(self.session_slot(user), Sure::Lately).await.ok()? {
+            return None;
+        }
+        let (changes, is_complete) = self.collect_memberships(user, true).await;
+        is_complete.then_some(changes)
+    }
+
+    async fn memberships_via_session_owner(&self, user: UserId) -> Option<Vec<Change>> {
+        // The session owner may not yet know of a change that was acknowledged through this node, from its own slots or a remote one.
+        let mut changes = self.memberships().of([user]).0.pop()?;
+        let forwarded = join_all(self.peers.forwarded_slots(user).into_iter().map(|slot| self.memberships_in(slot, user)));
+        let (notified, forwarded) = join(self.ask_session_owner(user), forwarded).await;
+        for found in forwarded.into_iter().chain([notified]) {
+            changes.extend(found?);
+        }
+        // The sources overlap, and a repeated join must not follow the leave that ended it.
+        changes.sort_unstable_by_key(|(room, _, seq)| (*room, *seq));
+        changes.dedup();
+        Some(changes)
+    }
+
+    async fn ask_session_owner(&self, user: UserId) -> Option<Vec<Change>> {
+        let owner = self.session_owner(user);
+        if owner == self.ring.node() {
+            return self.memberships_as_session_owner(user).await;
+        }
+        match self.peers.ask(owner, &Question::RecentMemberships { user }).await? {
+            Answer::Memberships { changes, .. } => Some(changes),
+            _ => None,
+        }
+    }
+
+    /// The changes in all tails of the slot's owner. `None` if it does not serve the slot.
+    async fn memberships_in(&self, slot: SlotId, user: UserId) -> Option<Vec<Change>> {
+        let (changes, served) = self.memberships_at(self.ring.placement(slot).owner, user, None).await?;
+        served.is_none_or(|served| served.has(slot)).then_some(changes)
+    }
+
+    fn has_remote_slots(&self) -> bool {
+        self.ring.table().slots.iter().any(|slot| slot.owner != self.ring.node())
+    }
+
+    pub fn session_slot(&self, user: UserId) -> SlotId {
+        self.ring.slot(Kind::User, user.as_bytes())
+    }
+
+    fn session_owner(&self, user: UserId) -> NodeId {
+        self.ring.placement(self.session_slot(user)).owner
+    }
+}
