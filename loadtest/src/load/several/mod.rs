@@ -1,6 +1,7 @@
 //! Benchmarks of several nodes that are one group on one store process, all on this machine. What a node does alone is measured beside.
 
 mod cpu;
+mod idle;
 mod kills;
 mod message;
 mod moves;
@@ -18,8 +19,17 @@ use super::{Error, Figure, Options};
 use crate::group::{Group, Plan};
 use crate::process::{Key, Process};
 
-pub const PARTS: [&str; 8] =
-    ["group-message", "group-words", "group-cpu", "group-moves", "group-roll", "group-kills", "group-storm", "sleeping-rooms"];
+pub const PARTS: [&str; 9] = [
+    "group-message",
+    "group-words",
+    "group-cpu",
+    "group-moves",
+    "group-roll",
+    "group-kills",
+    "group-storm",
+    "group-idle",
+    "sleeping-rooms",
+];
 
 pub async fn run_part(part: &str, options: &Options, keys: &[Key<'_>], folder: &Path) -> Result<Vec<Figure>, Error> {
     let host = Host { options, keys, folder };
@@ -31,6 +41,7 @@ pub async fn run_part(part: &str, options: &Options, keys: &[Key<'_>], folder: &
         "group-roll" => scenes::roll(&host).await,
         "group-kills" => kills::measure(&host).await,
         "group-storm" => scenes::storm(&host).await,
+        "group-idle" => idle::measure(&host).await,
         _ => sleepers::measure(&host).await,
     }
 }
