@@ -16,6 +16,7 @@ pub mod peers;
 pub mod people;
 pub mod plan;
 pub mod process;
+pub mod realistic;
 pub mod report;
 pub mod run;
 pub mod scenario;

@@ -2,6 +2,7 @@
 //! between them breaks one. The broken servers are a proxy's doing; the product has no such code.
 
 mod proxy;
+mod realistic;
 
 use std::path::Path;
 

@@ -21,6 +21,9 @@ pub struct Options {
     /// Run the regression checks: CPU ratios for delivery and reconnection, idle memory, unstable connections
     #[arg(long, conflicts_with_all = ["peers", "json"])]
     guards: bool,
+    /// Run realistic traffic with every feature on: users per core and the cost of each feature
+    #[arg(long, conflicts_with_all = ["peers", "guards"])]
+    realistic: bool,
     /// Further arguments for `hubbub-bench` (see `-- --help`)
     #[arg(last = true)]
     rest: Vec<String>,
@@ -32,6 +35,7 @@ pub fn run(options: &Options) -> Result<()> {
     match &options.peers {
         Some(only) => bench.arg("peers").args(peers::arguments(only)?),
         None if options.guards => bench.arg("guards").args(peers::arguments(&["bun".to_owned()])?),
+        None if options.realistic => bench.arg("realistic"),
         None => bench.arg("figures"),
     };
     bench.args(&options.rest);

@@ -12,6 +12,7 @@ mod node;
 mod output;
 mod peers;
 mod quick;
+mod realistic;
 mod record;
 mod report;
 mod run;
@@ -66,6 +67,8 @@ enum Mode {
     Check(check::Options),
     /// Benchmark a local node: durable posts per second, CPU per delivery and memory per idle connection
     Figures(figures::Options),
+    /// Benchmark realistic traffic with TLS, search, moderation, notifications and a webhook: users per core and the cost of each feature
+    Realistic(realistic::Options),
     /// Compare CPU per delivery with other servers; `cargo xtask bench --peers` installs them and runs this
     Peers(peers::Options),
     /// Run the regression checks: idle memory, delivery cost relative to Bun, reconnect storm and unstable connections
@@ -105,6 +108,7 @@ fn carry_out(arguments: Arguments) -> Result<u8> {
         Mode::Record(options) => record::record(&options),
         Mode::Check(options) => check::check(&options),
         Mode::Figures(options) => figures::figures(options),
+        Mode::Realistic(options) => runtime()?.block_on(realistic::realistic(&options)),
         Mode::Peers(options) => peers::peers(&options),
         Mode::Guards(options) => guards::guards(&options),
         Mode::Schema { of } => {

@@ -229,6 +229,11 @@ impl Process {
         metric(self.place.admin, name).await
     }
 
+    /// A metric's current values by their labels.
+    pub async fn metric_by_labels(&self, name: &str) -> Result<Vec<(String, f64)>, Error> {
+        metric_by_labels(self.place.admin, name).await
+    }
+
     /// The end of its log.
     pub fn last_words(&self) -> String {
         end_of(&self.log.text())

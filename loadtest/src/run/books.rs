@@ -16,6 +16,8 @@ pub struct Books {
     pub tally: Tally,
     pub counts: Counts,
     pub joined: Joined,
+    /// Whether posts contain varied words instead of a fixed filler.
+    pub prose: bool,
 }
 
 /// Of a whole run.
@@ -48,6 +50,7 @@ impl Books {
             tally: Tally::default(),
             counts: Counts::default(),
             joined: Joined::default(),
+            prose: false,
         }
     }
 }

@@ -33,6 +33,9 @@ pub struct Job {
     pub reconnecting_max: u32,
     /// How long to wait for everything to have arrived in the end.
     pub converge_us: u64,
+    /// Whether posts contain varied words instead of a fixed filler.
+    #[serde(default)]
+    pub prose: bool,
 }
 
 /// What a coordinator says.

@@ -138,7 +138,7 @@ impl Ledger {
             }
             empty => {
                 *empty = Some(known);
-                if known.mark.is_some_and(|mark| text_of(event).is_some_and(|text| mark.text(text.len()) != text)) {
+                if known.mark.is_some_and(|mark| text_of(event).is_some_and(|text| !mark.matches(text))) {
                     let what = format!("{} at seq {seq} differs from the posted text", known.name());
                     self.offences.add(Offending::Wrong, book.room, Some(seq), what);
                 }

@@ -1,6 +1,6 @@
 //! Carries out a scenario against a node and reports what was found. The coordinator is here; a worker does the talking.
 //!
-//! Pure within it: `text`, `wire`, `ledger`, `books`, `offences`, `collect`, `user/core`, `user/hear`, `user/way`.
+//! Pure within it: `text`, `prose`, `wire`, `ledger`, `books`, `offences`, `collect`, `user/core`, `user/hear`, `user/way`.
 
 mod account;
 mod audit;
@@ -16,8 +16,10 @@ mod nodes;
 mod offences;
 mod places;
 mod prepare;
+mod prose;
 mod reported;
 mod slices;
+mod stages;
 mod stop;
 pub mod text;
 mod ticker;
@@ -30,27 +32,28 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Result, bail, ensure};
 
 pub use fleet::{Guests, Hiring, KEY, WorkerKind, join};
 pub use nodes::Watched;
 pub use stop::Stop;
 
-use crate::check::{self, Bounds};
+pub(crate) use clock::unix_us;
+pub(crate) use prepare::Prepared;
+pub(crate) use stages::Connected;
+
 use crate::client::Trust;
 use crate::group::Group;
-use crate::history::Run;
 use crate::measure::Tally;
 use crate::report::{self, Moment, RunReport};
 use crate::scenario::{Needs, Scenario};
-use clock::{RunClock, unix_us};
+use clock::RunClock;
 use collect::Collected;
 use faults::Faults;
 use fleet::Fleet;
 use job::{Order, Outcome, Said};
 use nodes::Watch;
 use prepare::prepare;
-use reported::{protocol, reported, write_faults};
 
 /// How a scenario is to be carried out.
 #[derive(Clone)]
@@ -130,44 +133,10 @@ pub type Tell<'a> = &'a (dyn Fn(News) + Sync);
 /// Prepares people and rooms, runs all phases, waits until all has arrived, audits, and judges.
 pub async fn run(scenario: &Scenario, options: &Options, tell: Tell<'_>) -> Result<RunReport> {
     let started_us = unix_us();
-    let clock = RunClock::since(started_us);
     let scenario = &dealt(scenario, options)?;
     let mut prepared = options.stop.or(prepare(scenario, options, tell)).await?;
     options.stop.or(prepared.sign_in_again(options, tell)).await?;
-    let hiring = Hiring { workers: workers(scenario, options.hiring), ..options.hiring };
-    let job = |worker| prepared.job(scenario, options, worker, hiring.all(), started_us);
-    if options.until_asleep {
-        options.stop.or(nodes::all_asleep(&options.nodes, tell)).await?;
-    }
-    let watch = Watch::over(&options.nodes);
-    let mut fleet = Fleet::start(hiring, job, |wanted| tell(News::Wanted(wanted))).await?;
-    options.stop.or(connected(&mut fleet, scenario.people.users, tell)).await?;
-    let mut found = carry_out(scenario, options, &mut fleet, watch, clock, tell).await?;
-    tell(News::Converging);
-    let outcomes = match found.ended.take() {
-        Some(ended) => Err(ended),
-        None => converge(prepared.rooms.len(), &mut fleet, &mut found).await,
-    };
-    drop(fleet);
-    // What was measured until then is worth reading, most of all when a node died.
-    let (outcomes, unfinished) = outcomes.map_or_else(|why| (Vec::new(), Some(format!("{why:#}"))), |outcomes| (outcomes, None));
-    let mut report = reported(scenario, options, found, outcomes, prepared.rooms.len(), started_us);
-    report.integrity.unfinished = unfinished;
-    report.server.version = match options.nodes.first().and_then(Watched::version) {
-        Some(version) => Some(version.to_owned()),
-        None => protocol(prepared.places.open()?.node(options.addresses[0])).await,
-    };
-    if let Some(folder) = options.history.as_ref().filter(|_| report.integrity.unfinished.is_none()) {
-        tell(News::Auditing);
-        write_faults(folder, scenario, &report).context("cannot write the complete history")?;
-        let bounds = if options.group.is_some() { Bounds::of_a_group() } else { Bounds::default() };
-        let verdict = check::check(&Run::read(folder)?, bounds);
-        report.integrity.history = Some(folder.display().to_string());
-        report.integrity.checker = Some(verdict.to_string());
-    }
-    report.elapsed_s = clock.now_us() as f64 / 1e6;
-    report.judge(&scenario.threshold);
-    Ok(report)
+    Connected::new(scenario, options, prepared, started_us, tell).await?.load().await?.verify().await
 }
 
 /// The scenario over as many nodes as there are. Errors: it does not fit, or wants what cannot be done to them.

@@ -26,6 +26,7 @@ pub struct Prepared {
     since: Instant,
     pub rooms: Vec<(RoomId, u64)>,
     pub places: Places,
+    prose: bool,
 }
 
 /// Nodes that share nothing have the accounts and rooms that the plan gives each; a group is asked by its first.
@@ -58,10 +59,16 @@ pub async fn prepare(scenario: &Scenario, options: &Options, tell: Tell<'_>) -> 
         rooms_here.iter().zip(ids).for_each(|((number, _), room): (&(usize, _), _)| rooms[*number] = room);
         here.into_iter().zip(people).for_each(|(account, person)| accounts[account as usize] = Some(person));
     }
-    Ok(Prepared { accounts: accounts.into_iter().flatten().collect(), prefix, since, rooms, places })
+    Ok(Prepared { accounts: accounts.into_iter().flatten().collect(), prefix, since, rooms, places, prose: false })
 }
 
 impl Prepared {
+    /// Accounts and rooms that already exist on one local node, in the order of the plan. Their posts contain varied words.
+    pub fn existing(accounts: Vec<Person>, rooms: Vec<(RoomId, u64)>, options: &Options) -> Self {
+        let places = Places { nodes: options.addresses.clone(), together: false, sources: Some(0), trust: options.trust.clone() };
+        Self { accounts, prefix: String::new(), since: Instant::now(), rooms, places, prose: true }
+    }
+
     /// People of a group that it took long to prepare have new tokens, or half of them would be turned away at first.
     pub async fn sign_in_again(&mut self, options: &Options, tell: Tell<'_>) -> Result<()> {
         let node = options.nodes.first().filter(|node| self.places.together && node.is_breakable());
@@ -87,6 +94,7 @@ impl Prepared {
             connecting_max: options.connecting_max.min(CONNECTING_MAX / workers).max(1),
             reconnecting_max: options.reconnecting_max,
             converge_us: options.converge.as_micros() as u64,
+            prose: self.prose,
         }
     }
 }

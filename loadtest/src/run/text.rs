@@ -5,6 +5,9 @@ use std::fmt::Write;
 
 use serde::{Deserialize, Serialize};
 
+use super::prose;
+use crate::plan::Random;
+
 /// A text must have room for any mark.
 pub const MARK_BYTES_MAX: usize = 64;
 
@@ -35,6 +38,18 @@ impl Mark {
         text
     }
 
+    /// Like `text`, with varied words that follow from the room, sender and number.
+    pub(super) fn prose(&self, bytes: usize) -> String {
+        let mut text = self.text(0);
+        prose::fill(&mut text, bytes, Random::of(u64::from(self.room) << 32 | u64::from(self.sender), self.number.into()));
+        text
+    }
+
+    /// Whether `text` is exactly what a sender posts with this mark.
+    pub(super) fn matches(&self, text: &str) -> bool {
+        self.text(text.len()) == text || self.prose(text.len()) == text
+    }
+
     /// Of a text that a run posted.
     pub fn of(text: &str) -> Option<Self> {
         let (inner, _) = text.strip_prefix('[')?.split_once(']')?;
@@ -59,6 +74,15 @@ mod tests {
             assert_eq!((text.len(), Mark::of(&text)), (bytes, Some(mark)));
         }
         assert_eq!((Mark::of("hello"), Mark::of("[1/2]"), Mark::of("[1/2/x/4/5] hi")), (None, None, None));
+    }
+
+    #[test]
+    fn prose_keeps_its_mark_and_an_altered_text_does_not_match() {
+        let mark = Mark { room: 3, sender: 99, number: 7, intended_us: 123_456_789, lag_us: 42 };
+        let text = mark.prose(128);
+        assert_eq!((text.len(), Mark::of(&text)), (128, Some(mark)));
+        assert!(mark.matches(&text) && mark.matches(&mark.text(128)));
+        assert!(!mark.matches(&text.replacen(' ', "_", 1)));
     }
 
     #[test]

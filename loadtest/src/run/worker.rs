@@ -69,7 +69,7 @@ impl Worker {
         };
         let shared = Rc::new(Shared {
             places: job.places.open()?,
-            books: RefCell::new(Books::of(&job.rooms, ENTRIES_MAX)),
+            books: RefCell::new(Books { prose: job.prose, ..Books::of(&job.rooms, ENTRIES_MAX) }),
             clock: RunClock::since(job.epoch_us),
             accounts: Accounts::new(job.accounts.clone()),
             recorder: RefCell::new(recorder),

@@ -206,7 +206,7 @@ impl Core {
             number = Some(room.said);
             let lag_us = moments.actual_us.saturating_sub(moments.intended_us);
             let mark = Mark { room: room.number, sender: self.number, number: room.said, intended_us: moments.intended_us, lag_us };
-            mark.text(bytes as usize)
+            if books.prose { mark.prose(bytes as usize) } else { mark.text(bytes as usize) }
         };
         let act = match (deed, target) {
             (Deed::Edit, Some(target)) => Act::Edit { target, text: text() },

@@ -1,0 +1,81 @@
+//! `hubbub-bench realistic`: users per core under realistic traffic with every feature on, and the cost of each feature.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use anyhow::{Context, Result, bail};
+use clap::value_parser;
+use rustix::thread::{CpuSet, sched_getaffinity};
+
+use super::output;
+use crate::process;
+use crate::realistic::{self, Feature};
+use crate::report::judge;
+use crate::scenario::Span;
+
+/// A push has a follow-up job that is due after 2 s, and job queues poll once a second.
+const DRAIN: Duration = Duration::from_secs(3);
+/// All cost trials share one set of access tokens, which expire after ten minutes.
+const SECONDS_MAX: u64 = 60;
+
+#[derive(Clone, Debug, clap::Args)]
+pub struct Options {
+    /// Server binary; it runs in a temporary directory
+    #[arg(long, env = "HUBBUB_BIN", default_value = "hubbub", value_name = "FILE")]
+    server: PathBuf,
+    /// Number of users in the cost trials
+    #[arg(long, default_value_t = 2_000, value_name = "N", value_parser = value_parser!(u32).range(200..=1_000_000))]
+    users: u32,
+    /// Measured duration of each cost trial
+    #[arg(long, default_value_t = 10, value_parser = value_parser!(u64).range(1..=SECONDS_MAX))]
+    seconds: u64,
+    /// Features to measure alone, besides the trials with none and with all; without a value, no feature is measured alone
+    #[arg(long, value_name = "FEATURE", value_enum, value_delimiter = ',', num_args = 0.., default_values_t = Feature::ALL)]
+    alone: Vec<Feature>,
+    /// Maximum number of capacity trials; 0 measures only the costs
+    #[arg(long, default_value_t = 6, value_name = "N")]
+    steps: u32,
+    /// Measured duration of each capacity trial
+    #[arg(long, default_value_t = 25, value_name = "SECONDS", value_parser = value_parser!(u64).range(1..=SECONDS_MAX))]
+    step_seconds: u64,
+    /// Skip further capacity trials that would make the whole run longer than this
+    #[arg(long, default_value = "6m", value_name = "TIME")]
+    time_limit: Span,
+    /// Also write the results to this JSON file
+    #[arg(long, value_name = "FILE")]
+    json: Option<PathBuf>,
+}
+
+pub async fn realistic(options: &Options) -> Result<u8> {
+    let allowed = sched_getaffinity(None)?;
+    let cores: Vec<_> = (0..CpuSet::MAX_CPU).filter(|core| allowed.is_set(*core)).collect();
+    let [server_core, .., generator_core] = cores[..] else {
+        bail!("this benchmark needs two cores: one for the server, one for the load")
+    };
+    process::pin(&[generator_core]).context("cannot pin the generator to one core")?;
+    if let Some(file) = &options.json {
+        // A path that cannot be written must fail now, not after the run.
+        output::write(file, b"")?;
+    }
+    let benchmark = realistic::Options {
+        server: options.server.clone(),
+        server_core: Some(server_core),
+        cost_users: options.users,
+        cost_duration: Span::of_us(options.seconds * 1_000_000),
+        alone: options.alone.clone(),
+        steps: options.steps,
+        step_duration: Span::of_us(options.step_seconds * 1_000_000),
+        time_limit: options.time_limit.duration(),
+        drain: DRAIN,
+    };
+    // Dropping the run stops the server and removes its data.
+    let report = tokio::select! {
+        report = realistic::run(&benchmark) => report?,
+        _ = tokio::signal::ctrl_c() => bail!("interrupted"),
+    };
+    output::say(&report.to_string());
+    if let Some(file) = &options.json {
+        output::write(file, &serde_json::to_vec_pretty(&report)?)?;
+    }
+    Ok(if options.steps > 0 && report.users_per_core.is_none() { judge::THRESHOLD_MISSED } else { judge::GREEN })
+}

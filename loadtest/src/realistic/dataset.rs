@@ -1,0 +1,92 @@
+//! A data directory with the accounts and rooms of a workload. Each trial runs on its own copy.
+
+use std::path::Path;
+use std::{fs, io};
+
+use anyhow::{Context, Result, ensure};
+use futures_util::stream::{self, StreamExt, TryStreamExt};
+use hyper::Method;
+use schema::rest::CreateRoom;
+use schema::{RoomId, RoomKind, RoomSettings, UserId};
+use serde_json::Value;
+use tempfile::TempDir;
+use uuid::Uuid;
+
+use super::progress::Progress;
+use super::workload::Workload;
+use super::{Options, server};
+use crate::client::{Api, Target};
+use crate::people::{Person, enrol};
+
+/// Enough concurrent requests to share each fsync.
+const CONCURRENT_REQUESTS: usize = 64;
+
+pub struct Dataset {
+    pub workload: Workload,
+    pub online: Vec<Person>,
+    /// In the order of `workload.offline_rooms`.
+    pub offline: Vec<Person>,
+    /// An administrator who is in no room.
+    pub admin: Person,
+    /// Each room with its head, in the order of the plan.
+    pub rooms: Vec<(RoomId, u64)>,
+    folder: TempDir,
+}
+
+impl Dataset {
+    pub async fn create(workload: Workload, options: &Options, progress: &Progress) -> Result<Self> {
+        let folder = tempfile::tempdir()?;
+        let mut node = server::start(options, folder.path(), vec![("search", "index", "false".to_owned())]).await?;
+        progress.stage("creating accounts");
+        let online = enrol(&node, "online-", workload.scenario.people.users, &|_| {}).await?;
+        let offline = enrol(&node, "offline-", workload.offline_rooms.len() as u32, &|_| {}).await?;
+        let admin = enrol(&node, "operator-", 1, &|_| {}).await?.remove(0);
+        let promoted = tokio::process::Command::from(node.command(&["user", "promote", &admin.name])).output().await?;
+        ensure!(promoted.status.success(), "cannot create an administrator: {}", String::from_utf8_lossy(&promoted.stderr).trim());
+
+        progress.stage("creating rooms");
+        let target = node.target();
+        let requests = workload.crowd.rooms.iter().enumerate().map(|(number, room)| {
+            let offline = workload.offline_rooms.binary_search(&number).ok().map(|index| &offline[index]);
+            let others = room.members[1..].iter().map(|account| &online[*account as usize]).chain(offline);
+            create_room(target, &online[room.members[0] as usize], others.map(|person| person.tokens.user).collect(), number)
+        });
+        let rooms = stream::iter(requests).buffered(CONCURRENT_REQUESTS).try_collect().await?;
+        node.terminate().await?;
+        Ok(Self { workload, online, offline, admin, rooms, folder })
+    }
+
+    /// Copies the data to where a node that is started in `folder` expects it.
+    pub fn copy_to(&self, folder: &Path) -> Result<()> {
+        copy_directory(&self.folder.path().join("data"), &folder.join("data")).context("cannot copy the prepared data")
+    }
+}
+
+/// Creates a direct room for two users and a group for more. Its only event is its creation, so its head is 1.
+async fn create_room(target: Target, owner: &Person, members: Vec<UserId>, number: usize) -> Result<(RoomId, u64)> {
+    let (room, kind, name) = match members[..] {
+        [other] => (RoomId::direct(owner.tokens.user, other), RoomKind::Direct, String::new()),
+        _ => (RoomId(Uuid::now_v7()), RoomKind::Group, format!("group {number}")),
+    };
+    let request = CreateRoom { room: Some(room), kind, settings: RoomSettings { name, ..RoomSettings::default() }, members };
+    let api = Api::signed_in(target, &owner.tokens.access);
+    server::send::<Value>(&api, Method::POST, "/v1/rooms", &request).await.with_context(|| format!("cannot create room {number}"))?;
+    Ok((room, 1))
+}
+
+fn copy_directory(from: &Path, to: &Path) -> io::Result<()> {
+    fs::create_dir(to)?;
+    fs::set_permissions(to, fs::metadata(from)?.permissions())?;
+    for entry in fs::read_dir(from)? {
+        let entry = entry?;
+        let (kind, copy) = (entry.file_type()?, to.join(entry.file_name()));
+        if kind.is_dir() {
+            copy_directory(&entry.path(), &copy)?;
+        } else if kind.is_file() {
+            fs::copy(entry.path(), &copy)?;
+            // Otherwise the server's first fsync would write the copy.
+            fs::File::open(copy)?.sync_all()?;
+        }
+    }
+    Ok(())
+}

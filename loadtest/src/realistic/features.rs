@@ -1,0 +1,159 @@
+//! Enables features on a running node, waits for their background work, and collects evidence of it.
+
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result, ensure};
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use futures_util::stream::{self, StreamExt, TryStreamExt};
+use hyper::Method;
+use schema::EventBody;
+use schema::rest::{SearchBackend, SearchResults, SearchStatus};
+use serde_json::{Value, json};
+
+use super::dataset::Dataset;
+use super::receiver::Receiver;
+use super::server::send;
+use super::variant::{Evidence, Feature};
+use crate::client::{Api, Error, Target};
+use crate::people::Person;
+use crate::process::Process;
+
+const BLOCKED_PHRASE: &str = "free spins";
+const CONCURRENT_REQUESTS: usize = 32;
+const WAIT_MAX: Duration = Duration::from_secs(60);
+/// Each poll of the node costs it CPU time that counts in the result.
+const POLL_NODE_EVERY: Duration = Duration::from_millis(500);
+const POLL_RECEIVER_EVERY: Duration = Duration::from_millis(20);
+/// Job queues poll once a second, so an idle one lags by about that much.
+const JOB_LAG_S_MAX: f64 = 2.0;
+
+pub struct Features<'a> {
+    pub enabled: &'a [Feature],
+    pub dataset: &'a Dataset,
+    pub node: &'a Process,
+    pub target: Target,
+    pub receiver: &'a Receiver,
+}
+
+impl Features<'_> {
+    fn api(&self, person: &Person) -> Api {
+        Api::signed_in(self.target, &person.tokens.access)
+    }
+
+    pub fn expected(&self) -> Evidence {
+        Evidence::expected(self.enabled, self.dataset.workload.posts, self.dataset.workload.pushes)
+    }
+
+    /// Enables the features that are not part of the node's configuration file.
+    pub async fn enable(&self) -> Result<()> {
+        if self.enabled.contains(&Feature::Moderation) {
+            self.save_rules().await.context("cannot save the moderation rules")?;
+        }
+        if self.enabled.contains(&Feature::Notifications) {
+            self.subscribe_offline_users().await.context("cannot create a push subscription")?;
+        }
+        if self.enabled.contains(&Feature::Webhook) {
+            let webhook = json!({ "url": self.receiver.webhook_url(), "events": ["message.created"] });
+            let admin = self.api(&self.dataset.admin);
+            send::<Value>(&admin, Method::POST, "/v1/webhooks", &webhook).await.context("cannot create the webhook")?;
+        }
+        Ok(())
+    }
+
+    /// Saves the recommended rules, a word list and a domain list for the whole server.
+    async fn save_rules(&self) -> Result<()> {
+        let admin = self.api(&self.dataset.admin);
+        let mut body: Value = admin.call(Method::GET, "/v1/moderation/default-rules", None).await?;
+        body["rules"].as_array_mut().context("the recommended rules are not a list")?.extend([
+            json!({ "name": "Gambling", "kind": "words", "values": ["casino*", "jackpot", BLOCKED_PHRASE], "action": "block" }),
+            json!({ "name": "Spam links", "kind": "blocked_links", "values": ["spam.example"], "action": "block" }),
+        ]);
+        send::<Value>(&admin, Method::POST, "/v1/moderation/server/rules", &body).await?;
+        Ok(())
+    }
+
+    async fn subscribe_offline_users(&self) -> Result<()> {
+        // The server derives a new key for every push, so sharing one subscription key saves it no work.
+        let public_key = URL_SAFE_NO_PAD.encode(rcgen::KeyPair::generate()?.public_key_raw());
+        let keys = &json!({ "p256dh": public_key, "auth": URL_SAFE_NO_PAD.encode(rand::random::<[u8; 16]>()) });
+        let requests = self.dataset.offline.iter().map(|person| async move {
+            let subscription = json!({ "endpoint": self.receiver.push_url(&person.name), "keys": keys });
+            send::<Value>(&self.api(person), Method::POST, "/v1/push/subscriptions", &subscription).await.map(drop)
+        });
+        Ok(stream::iter(requests).buffer_unordered(CONCURRENT_REQUESTS).try_collect().await?)
+    }
+
+    /// Waits until the receiver has all webhook events and pushes of the load.
+    pub async fn until_delivered(&self) -> Result<()> {
+        let (expected, started) = (self.expected(), Instant::now());
+        loop {
+            let (webhooks, pushes) = (self.receiver.webhooks(), self.receiver.pushes());
+            if webhooks >= expected.webhooks && pushes >= expected.pushes {
+                return Ok(());
+            }
+            ensure!(
+                started.elapsed() < WAIT_MAX,
+                "only {webhooks} of {} webhook events and {pushes} of {} pushes arrived",
+                expected.webhooks,
+                expected.pushes
+            );
+            tokio::time::sleep(POLL_RECEIVER_EVERY).await;
+        }
+    }
+
+    /// Waits until the index is written and no feed consumer or job queue has a backlog.
+    pub async fn until_idle(&self) -> Result<()> {
+        let started = Instant::now();
+        while !self.is_idle().await? {
+            ensure!(started.elapsed() < WAIT_MAX, "background work did not finish within {} s", WAIT_MAX.as_secs());
+            tokio::time::sleep(POLL_NODE_EVERY).await;
+        }
+        Ok(())
+    }
+
+    async fn is_idle(&self) -> Result<bool> {
+        if self.search_status().await?.pending > 0 {
+            return Ok(false);
+        }
+        let scans = self.node.metric_by_labels("hubbub_feed_pending_scans").await?;
+        let has_started = |feature, consumer| !self.enabled.contains(&feature) || scans.iter().any(|(labels, _)| labels.contains(consumer));
+        Ok(has_started(Feature::Search, "search")
+            && has_started(Feature::Webhook, "webhook")
+            && scans.iter().all(|(_, slots)| *slots == 0.0)
+            && self.node.metric("hubbub_feed_lag_seconds").await? == 0.0
+            && self.node.metric_by_labels("hubbub_jobs_lag_seconds").await?.iter().all(|(_, lag)| *lag <= JOB_LAG_S_MAX))
+    }
+
+    async fn search_status(&self) -> Result<SearchStatus> {
+        self.api(&self.dataset.admin).call(Method::GET, "/v1/admin/search", None).await.context("cannot read the search status")
+    }
+
+    /// Must run after the audit, because an accepted probe adds a message to a room.
+    pub async fn evidence(&self) -> Result<Evidence> {
+        let (webhooks, pushes) = (self.receiver.webhooks(), self.receiver.pushes());
+        let indexed = self.search_status().await?.documents.unwrap_or(0);
+        let Dataset { workload, online, rooms, .. } = self.dataset;
+        let member = self.api(&online[workload.crowd.rooms[workload.first_room].members[0] as usize]);
+        let (room, head) = rooms[workload.first_room];
+
+        let page = member.page_after(room, head, 1).await.context("cannot read a posted message")?;
+        let Some(EventBody::Message(message)) = page.events.first().map(|event| &event.body) else {
+            anyhow::bail!("room {room} has no message to search for");
+        };
+        // The first item is the tracking marker.
+        let words: Vec<_> = message.text.split(' ').skip(1).take(3).map(|word| word.trim_end_matches('.')).collect();
+        let query = format!("/v1/search?type=messages&q={}", words.join("%20"));
+        let found: SearchResults = member.call(Method::GET, &query, None).await.context("the search failed")?;
+        let search_hit = found.backend == SearchBackend::Embedded
+            && found.messages.iter().any(|hit| (hit.message.room, hit.message.seq) == (room, head + 1));
+
+        let probe = json!({ "text": format!("claim your {BLOCKED_PHRASE} today") });
+        let probe_blocked = match send::<Value>(&member, Method::POST, &format!("/v1/rooms/{room}/messages"), &probe).await {
+            Ok(_) => false,
+            Err(Error::Problem(problem)) if problem.detail.starts_with("blocked by a moderation rule") => true,
+            Err(error) => return Err(error).context("the moderation probe failed"),
+        };
+        Ok(Evidence { indexed, search_hit, probe_blocked, pushes, webhooks })
+    }
+}

@@ -1,0 +1,39 @@
+//! Progress on standard error: one line per trial, and on a terminal also the current stage.
+
+use std::time::Instant;
+
+use indicatif::{ProgressBar, ProgressFinish};
+
+use super::report::Trial;
+use crate::run::News;
+
+pub struct Progress {
+    title: String,
+    started: Instant,
+    spinner: ProgressBar,
+}
+
+impl Progress {
+    pub fn start(title: String) -> Self {
+        Self { title, started: Instant::now(), spinner: ProgressBar::new_spinner().with_finish(ProgressFinish::AndClear) }
+    }
+
+    pub fn stage(&self, stage: &str) {
+        self.spinner.set_message(format!("{}: {stage}", self.title));
+    }
+
+    pub fn news(&self, news: &News) {
+        match news {
+            News::Preparing { what, done, all } => self.stage(&format!("{what}, {done} of {all}")),
+            News::Second(second) => self.stage(&format!("under load for {:.0} s", second.0.at_s)),
+            News::Converging => self.stage("verifying deliveries"),
+            _ => {}
+        }
+    }
+
+    pub fn finish(self, trial: &Trial) {
+        self.spinner.finish_and_clear();
+        let (title, elapsed_s) = (self.title, self.started.elapsed().as_secs());
+        eprintln!("{title}: p99 {:.1} ms, server CPU {:.0} % (took {elapsed_s} s)", trial.deliver_p99_ms, trial.server_cpu_percent);
+    }
+}

@@ -1,0 +1,118 @@
+//! Pure. The results of the realistic benchmark, as text and as JSON.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use serde::Serialize;
+
+use super::capacity::{self, Limit, P99_MS_MAX};
+use super::variant::{self, Evidence, Feature};
+
+#[derive(Debug, Serialize)]
+pub struct Report {
+    /// The largest number of users that passed a capacity trial. `None` if none passed.
+    pub users_per_core: Option<u32>,
+    /// `None` if there was no capacity trial.
+    pub limited_by: Option<Limit>,
+    /// Trials at one load. The first has no features and the last has all.
+    pub costs: Vec<Trial>,
+    /// Trials with all features, in the order in which they ran.
+    pub capacity: Vec<Trial>,
+    /// The server's non-default settings besides TLS and search, as `section.key=value`.
+    pub config: Vec<String>,
+    pub elapsed_s: f64,
+}
+
+/// One verified run of the workload.
+#[derive(Clone, Debug, Default, Serialize)]
+pub struct Trial {
+    pub features: Vec<Feature>,
+    /// Online users, each with one connection.
+    pub users: u32,
+    pub offline_users: u32,
+    pub rooms: u32,
+    /// The duration of the load, including the warm-up.
+    pub load_s: f64,
+    pub posts: u64,
+    pub deliveries: u64,
+    /// Achieved rates by action name.
+    pub per_second: BTreeMap<String, f64>,
+    pub deliver_p50_ms: f64,
+    pub deliver_p99_ms: f64,
+    /// Server CPU time from the start of the load until deferred work had finished.
+    pub cpu_us: u64,
+    /// `cpu_us` divided by `posts`, so it includes the typing, read markers and reconnects that accompany a post.
+    pub cpu_us_per_post: f64,
+    /// Server CPU use during the load, as a percentage of one core.
+    pub server_cpu_percent: f64,
+    /// The time from the end of the load until the last webhook event or push.
+    pub catch_up_s: f64,
+    pub generator_cpu_percent: f64,
+    pub generator_lag_p99_ms: f64,
+    pub generator_certified: bool,
+    pub evidence: Evidence,
+}
+
+impl Report {
+    fn write_costs(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Some(baseline) = self.costs.first() else { return Ok(()) };
+        let Trial { users, posts, deliveries, load_s, .. } = baseline;
+        writeln!(
+            f,
+            "Feature costs: {users} users, {posts} posts and {deliveries} deliveries in {load_s:.0} s; CPU includes deferred work"
+        )?;
+        writeln!(f, "{:14} {:>7} {:>12} {:>9} {:>8} {:>7}  checks", "features", "CPU ms", "µs per post", "added µs", "added %", "p99 ms")?;
+        for trial in &self.costs {
+            let Trial { cpu_us_per_post, deliver_p99_ms, .. } = trial;
+            let (name, cpu_ms, added) = (variant::name(&trial.features), trial.cpu_us / 1000, cpu_us_per_post - baseline.cpu_us_per_post);
+            let (percent, checks) = (added * 100.0 / baseline.cpu_us_per_post, checks(&trial.evidence));
+            let row =
+                format!("{name:14} {cpu_ms:>7} {cpu_us_per_post:>12.0} {added:>+9.0} {percent:>+8.0} {deliver_p99_ms:>7.1}  {checks}");
+            writeln!(f, "{}", row.trim_end())?;
+        }
+        Ok(())
+    }
+
+    fn write_capacity(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Some(limit) = self.limited_by else { return Ok(()) };
+        writeln!(f, "\nCapacity with all features")?;
+        writeln!(
+            f,
+            " users  posts/s  deliveries/s  p50 ms  p99 ms  server CPU %  generator CPU %  generator lag p99 ms  catch-up s  result"
+        )?;
+        for trial in &self.capacity {
+            let Trial { users, deliver_p50_ms: p50, deliver_p99_ms: p99, server_cpu_percent: server, catch_up_s, .. } = trial;
+            let (generator, lag) = (trial.generator_cpu_percent, trial.generator_lag_p99_ms);
+            let [posts, deliveries] = ["post", "deliver"].map(|action| trial.per_second.get(action).copied().unwrap_or(0.0));
+            let result = if Limit::of(trial).is_none() { "passed" } else { "failed" };
+            write!(f, "{users:>6} {posts:>8.0} {deliveries:>13.0} {p50:>7.1} {p99:>7.1} {server:>13.0} {generator:>16.0} {lag:>21.1}")?;
+            writeln!(f, " {catch_up_s:>11.1}  {result}")?;
+        }
+        match capacity::bounds(&self.capacity).0 {
+            Some(Trial { users, evidence, .. }) => {
+                writeln!(f, "\nUsers per core at delivery p99 under {P99_MS_MAX} ms: {users} ({})", checks(evidence))?;
+            }
+            None => writeln!(f, "\nNo capacity trial passed.")?,
+        }
+        writeln!(f, "Limited by {}", limit.describe())
+    }
+}
+
+impl fmt::Display for Report {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.write_costs(f)?;
+        self.write_capacity(f)?;
+        writeln!(f, "Every delivery was verified. The benchmark took {:.0} s.", self.elapsed_s)
+    }
+}
+
+fn checks(evidence: &Evidence) -> String {
+    let Evidence { indexed, search_hit, probe_blocked, pushes, webhooks } = *evidence;
+    let checks = [
+        search_hit.then(|| format!("{indexed} indexed, search hit")),
+        probe_blocked.then(|| "probe blocked".to_owned()),
+        (pushes > 0).then(|| format!("{pushes} pushes")),
+        (webhooks > 0).then(|| format!("{webhooks} webhook events")),
+    ];
+    checks.into_iter().flatten().collect::<Vec<_>>().join(", ")
+}

@@ -1,0 +1,101 @@
+//! Runs the workload once on a new node with a set of features, and measures it.
+
+use std::time::{Duration, Instant};
+
+use anyhow::{Result, anyhow, ensure};
+
+use super::dataset::Dataset;
+use super::features::Features;
+use super::progress::Progress;
+use super::receiver::Receiver;
+use super::report::Trial;
+use super::variant::{self, Feature};
+use super::{Options, server};
+use crate::client::{Target, Trust};
+use crate::report::{RunReport, Verdict, screen};
+use crate::run::{self, Connected, Prepared};
+use crate::scenario::Scenario;
+
+/// The server's default for `search.commit_ms`. A shorter load commits once, at its end.
+const COMMIT_MS: u64 = 15_000;
+
+/// Errors: a delivery was wrong, or a feature did not do its work.
+pub async fn run(dataset: &Dataset, enabled: &[Feature], options: &Options, progress: &Progress) -> Result<Trial> {
+    progress.stage("starting the server");
+    let folder = tempfile::tempdir()?;
+    dataset.copy_to(folder.path())?;
+    let commit_ms = COMMIT_MS.min(dataset.workload.scenario.lasts_us() / 1000);
+    let mut keys =
+        vec![("search", "index", enabled.contains(&Feature::Search).to_string()), ("search", "commit_ms", commit_ms.to_string())];
+    let trust = enabled.contains(&Feature::Tls).then(|| server::enable_tls(folder.path(), &mut keys)).transpose()?;
+    let receiver = Receiver::start().await?;
+    let node = server::start(options, folder.path(), keys).await?;
+    let tls = trust.as_ref().map(Trust::ready).transpose().map_err(anyhow::Error::msg)?;
+    let features = Features { enabled, dataset, node: &node, target: Target { tls, ..node.target() }, receiver: &receiver };
+    measure(&features, trust, options.drain, progress).await.map_err(|error| {
+        let (name, users, log) = (variant::name(enabled), dataset.online.len(), node.last_words());
+        let log = if log.trim().is_empty() { String::new() } else { format!("\nend of the node's log:\n{log}") };
+        anyhow!("the trial with {users} users and features `{name}` failed: {error:#}{log}")
+    })
+}
+
+async fn measure(features: &Features<'_>, trust: Option<Trust>, drain: Duration, progress: &Progress) -> Result<Trial> {
+    let Features { enabled, dataset, node, target, .. } = features;
+    let scenario = Scenario { tls: trust.is_some(), ..dataset.workload.scenario.clone() };
+    let options = run::Options { trust, ..run::Options::new("realistic", target.node) };
+    let prepared = Prepared::existing(dataset.online.clone(), dataset.rooms.clone(), &options);
+    let tell = |news| progress.news(&news);
+
+    progress.stage("enabling features");
+    features.enable().await?;
+    let connected = Connected::new(&scenario, &options, prepared, run::unix_us(), &tell).await?;
+    progress.stage("waiting for start-up work");
+    features.until_idle().await?;
+
+    let cpu_before_us = node.cpu_us()?;
+    let loaded = connected.load().await?;
+    let (load_cpu_us, load_ended) = (node.cpu_us()? - cpu_before_us, Instant::now());
+    progress.stage("waiting for deferred work");
+    features.until_delivered().await?;
+    let catch_up_s = load_ended.elapsed().as_secs_f64();
+    tokio::time::sleep(drain).await;
+    features.until_idle().await?;
+    let cpu_us = node.cpu_us()? - cpu_before_us;
+
+    let report = loaded.verify().await?;
+    ensure!(report.verdict == Verdict::Green, "delivery verification failed\n{}", screen::screen(&report));
+    let (acked, posts) = (report.integrity.acked, dataset.workload.posts);
+    ensure!(acked == posts, "the server accepted {acked} of {posts} posts");
+    let evidence = features.evidence().await?;
+    evidence.check(&features.expected())?;
+
+    let (deliver_p50_ms, deliver_p99_ms) = delivery_latency_ms(&report)?;
+    let load_us = scenario.lasts_us() as f64;
+    Ok(Trial {
+        features: enabled.to_vec(),
+        users: scenario.people.users,
+        offline_users: dataset.offline.len() as u32,
+        rooms: dataset.rooms.len() as u32,
+        load_s: dataset.workload.seconds(),
+        posts,
+        deliveries: report.integrity.delivered,
+        per_second: report.actions.iter().filter(|it| it.name != "connect").map(|it| (it.name.clone(), it.per_second)).collect(),
+        deliver_p50_ms,
+        deliver_p99_ms,
+        cpu_us,
+        cpu_us_per_post: cpu_us as f64 / posts as f64,
+        server_cpu_percent: load_cpu_us as f64 * 100.0 / load_us,
+        catch_up_s,
+        generator_cpu_percent: report.generator.cpu_percent,
+        generator_lag_p99_ms: report.generator.lag.as_ref().map_or(0.0, |lag| lag.p99_us as f64 / 1000.0),
+        generator_certified: report.generator.certified,
+        evidence,
+    })
+}
+
+/// The median and the 99th percentile, from the scheduled send time.
+fn delivery_latency_ms(report: &RunReport) -> Result<(f64, f64)> {
+    let latency = report.action("deliver").and_then(|action| action.from_intended.as_ref());
+    let latency = latency.ok_or_else(|| anyhow!("nothing was delivered in the measured phase; increase the users or the duration"))?;
+    Ok((latency.p50_us as f64 / 1000.0, latency.p99_us as f64 / 1000.0))
+}
