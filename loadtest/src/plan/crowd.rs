@@ -13,6 +13,9 @@ pub struct Crowd {
     /// Of each account: its rooms, rising.
     pub rooms_of: Vec<Vec<u32>>,
     nodes: u32,
+    accounts: u32,
+    /// `rooms_of` has an entry for one account in this many; 1 except in `for_worker`.
+    stride: u32,
 }
 
 #[derive(Clone, Debug)]
@@ -27,6 +30,12 @@ pub struct Room {
 
 impl Crowd {
     pub fn of(scenario: &Scenario) -> Self {
+        Self::for_worker(scenario, 0, 1)
+    }
+
+    /// Like `of`, but `rooms_of` must only be asked about this worker's users. The lists of a million accounts take 56 MB,
+    /// which is too much to repeat in each of 60 workers.
+    pub(crate) fn for_worker(scenario: &Scenario, worker: u32, workers: u32) -> Self {
         let (accounts, nodes) = (scenario.people.accounts(), scenario.people.nodes());
         let mut rooms = Vec::new();
         for (place, group) in scenario.rooms.iter().enumerate() {
@@ -39,15 +48,16 @@ impl Crowd {
                 rooms.push(Room { members, node, weight: group.weight / f64::from(rank).powf(group.zipf) });
             }
         }
-        let mut rooms_of = vec![Vec::new(); accounts as usize];
+        let mut rooms_of = vec![Vec::new(); accounts.div_ceil(workers) as usize];
         for (number, room) in rooms.iter().enumerate() {
-            room.members.iter().for_each(|account| rooms_of[*account as usize].push(number as u32));
+            let own = room.members.iter().filter(|account| *account % workers == worker);
+            own.for_each(|account| rooms_of[(account / workers) as usize].push(number as u32));
         }
-        Self { personas: personas(scenario), rooms, rooms_of, nodes }
+        Self { personas: personas(scenario), rooms, rooms_of, nodes, accounts, stride: workers }
     }
 
     pub fn accounts(&self) -> u32 {
-        self.rooms_of.len() as u32
+        self.accounts
     }
     /// That share nothing.
     pub fn nodes(&self) -> u32 {
@@ -60,8 +70,12 @@ impl Crowd {
     pub fn node(&self, account: u32) -> u32 {
         account % self.nodes.max(1)
     }
+    /// The accounts of a node, in ascending order.
+    pub(crate) fn accounts_on(&self, node: u32) -> Vec<u32> {
+        (node..self.accounts).step_by(self.nodes() as usize).collect()
+    }
     pub fn rooms_of(&self, user: u32) -> &[u32] {
-        &self.rooms_of[self.account(user) as usize]
+        &self.rooms_of[(self.account(user) / self.stride) as usize]
     }
     /// Users of one account stay with one worker.
     pub fn worker(&self, user: u32, workers: u32) -> u32 {

@@ -71,7 +71,15 @@ struct Person {
 
 impl Plan {
     pub fn of(scenario: &Scenario, worker: u32, workers: u32) -> Self {
-        let crowd = Crowd::of(scenario);
+        Self::with_crowd(scenario, Crowd::of(scenario), worker, workers)
+    }
+
+    /// The same plan in less memory: `crowd` knows the rooms of this worker's users only.
+    pub(crate) fn for_worker(scenario: &Scenario, worker: u32, workers: u32) -> Self {
+        Self::with_crowd(scenario, Crowd::for_worker(scenario, worker, workers), worker, workers)
+    }
+
+    fn with_crowd(scenario: &Scenario, crowd: Crowd, worker: u32, workers: u32) -> Self {
         let curve = LoadCurve::of(&scenario.phase);
         let personas: Vec<_> = scenario.persona.values().map(Habits::of).collect();
         let mut plan = Self { scenario: scenario.clone(), crowd, curve, personas, people: Vec::new(), next: BinaryHeap::new() };

@@ -117,3 +117,14 @@ fn devices_of_one_account_share_its_rooms_and_its_worker() {
     assert_eq!(crowd.rooms_of(3), crowd.rooms_of(53));
     assert_eq!(crowd.worker(3, 4), crowd.worker(53, 4));
 }
+
+#[test]
+fn a_worker_that_keeps_only_its_own_room_lists_has_the_same_plan() {
+    let scenario = scenario("");
+    for worker in 0..7 {
+        let (whole, part) = (Plan::of(&scenario, worker, 7), Plan::for_worker(&scenario, worker, 7));
+        assert_eq!(part.crowd().rooms_of.len(), whole.crowd().rooms_of.len().div_ceil(7));
+        assert!(whole.users().all(|user| part.crowd().rooms_of(user) == whole.crowd().rooms_of(user)));
+        assert_eq!(part.collect::<Vec<_>>(), whole.collect::<Vec<_>>());
+    }
+}

@@ -26,7 +26,7 @@ const PATIENCE: Duration = Duration::from_secs(60);
 
 /// The heads of the rooms that this worker's accounts made.
 pub async fn heads(job: &Job, shared: &Shared) -> Result<Vec<(u32, u64)>> {
-    let crowd = Crowd::of(&job.scenario);
+    let crowd = Crowd::for_worker(&job.scenario, job.worker, job.workers);
     let asking = (0..).zip(&crowd.rooms).filter(|(_, plan)| is_ours(job, plan)).map(|(room, plan)| {
         let (owner, target) = (plan.members[0], shared.places.of(&crowd, plan.members[0]));
         async move { anyhow::Ok((room, page(room, job.rooms[room as usize].1, 1, owner, target, job, shared).await?.head)) }
@@ -41,7 +41,7 @@ fn is_ours(job: &Job, room: &Room) -> bool {
 
 /// Reads the rooms of these users; returns which there were.
 pub async fn audit(job: &Job, users: &[u32], shared: &Shared) -> Result<BTreeSet<u32>> {
-    let crowd = Crowd::of(&job.scenario);
+    let crowd = Crowd::for_worker(&job.scenario, job.worker, job.workers);
     // One reader for each room.
     let mut rooms: HashMap<u32, u32> = HashMap::new();
     for user in users {

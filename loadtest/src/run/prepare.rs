@@ -1,8 +1,10 @@
 //! The people and rooms of a run, put on its nodes before its clock begins, and each worker's part of them.
 
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
+use futures_util::stream::{self, StreamExt, TryStreamExt};
 use schema::RoomId;
 
 use super::job::Job;
@@ -18,6 +20,9 @@ const CONNECTING_MAX: u32 = 256;
 
 /// Access tokens are good for ten minutes, and many people take some of them to connect: they are renewed after so long.
 const SIGNED_UP_MAX: Duration = Duration::from_secs(60);
+
+/// Independent nodes that are set up concurrently.
+const NODES_AT_A_TIME: usize = 4;
 
 pub struct Prepared {
     accounts: Vec<Person>,
@@ -40,24 +45,31 @@ pub async fn prepare(scenario: &Scenario, options: &Options, tell: Tell<'_>) -> 
     let prefix = format!("load-{:08x}-", rand::random::<u32>());
     let mut accounts = vec![None; crowd.accounts() as usize];
     let mut rooms = vec![(RoomId::default(), 0); crowd.rooms.len()];
-    let (mut signed_up, mut made, since) = (0, 0, Instant::now());
-    for (node, address) in (0..).zip(&options.addresses).take(crowd.nodes() as usize) {
-        let here: Vec<_> = (0..crowd.accounts()).filter(|account| crowd.node(*account) == node).collect();
-        let signing_up = |done| tell(News::Preparing { what: "signing up", done: signed_up + done, all: crowd.accounts() });
-        let started = options.nodes.get(node as usize).filter(|_| options.nodes.iter().all(Watched::is_breakable));
-        let people = match started {
-            Some(node) => node.enrol(&prefix, here.len() as u32, &signing_up).await?,
-            None => sign_up(open.node(*address), sources, &prefix, here.len() as u32, &signing_up).await?,
-        };
-        signed_up += here.len() as u32;
+    let (signed_up, made, since) = (AtomicU32::new(0), AtomicU32::new(0), Instant::now());
+    let progress = |what, count: &AtomicU32, all| tell(News::Preparing { what, done: count.fetch_add(1, Ordering::Relaxed) + 1, all });
+    let signing_up = |_| progress("signing up", &signed_up, crowd.accounts());
+    let making = |_| progress("creating rooms", &made, crowd.rooms.len() as u32);
+    let target = |node: u32| open.node(options.addresses[node as usize]);
+    let create_users = async |node: u32| {
+        let count = crowd.accounts_on(node).len() as u32;
+        match options.nodes.get(node as usize).filter(|_| options.nodes.iter().all(Watched::is_breakable)) {
+            Some(node) => node.enrol(&prefix, count, &signing_up).await,
+            None => sign_up(target(node), sources, &prefix, count, &signing_up).await,
+        }
+    };
+    let people: Vec<Vec<Person>> = stream::iter(0..crowd.nodes()).map(create_users).buffered(NODES_AT_A_TIME).try_collect().await?;
+    let create_rooms = async |node: u32| {
+        let here = crowd.accounts_on(node);
         let place = |account: &u32| here.binary_search(account).unwrap_or_default();
-        let rooms_here: Vec<_> = (0..).zip(&crowd.rooms).filter(|(_, room)| room.node == node).collect();
-        let members: Vec<Vec<_>> = rooms_here.iter().map(|(_, room)| room.members.iter().map(place).collect()).collect();
-        let making = |done| tell(News::Preparing { what: "creating rooms", done: made + done, all: crowd.rooms.len() as u32 });
-        let ids = make_rooms(open.node(*address), sources, &people, &members, &making).await?;
-        made += ids.len() as u32;
-        rooms_here.iter().zip(ids).for_each(|((number, _), room): (&(usize, _), _)| rooms[*number] = room);
-        here.into_iter().zip(people).for_each(|(account, person)| accounts[account as usize] = Some(person));
+        let numbers: Vec<_> = (0..crowd.rooms.len()).filter(|number| crowd.rooms[*number].node == node).collect();
+        let members: Vec<Vec<_>> = numbers.iter().map(|number| crowd.rooms[*number].members.iter().map(place).collect()).collect();
+        let ids = make_rooms(target(node), sources, &people[node as usize], &members, &making).await?;
+        anyhow::Ok(numbers.into_iter().zip(ids))
+    };
+    let created: Vec<_> = stream::iter(0..crowd.nodes()).map(create_rooms).buffered(NODES_AT_A_TIME).try_collect().await?;
+    created.into_iter().flatten().for_each(|(number, room)| rooms[number] = room);
+    for (node, people) in (0..).zip(people) {
+        crowd.accounts_on(node).into_iter().zip(people).for_each(|(account, person)| accounts[account as usize] = Some(person));
     }
     Ok(Prepared { accounts: accounts.into_iter().flatten().collect(), prefix, since, rooms, places, prose: false })
 }

@@ -62,7 +62,7 @@ fn format(scenario: &Scenario, user: u32) -> Format {
 
 impl Worker {
     fn new(job: Job, said: mpsc::Sender<Said>) -> Result<Self> {
-        let plan = Plan::of(&job.scenario, job.worker, job.workers);
+        let plan = Plan::for_worker(&job.scenario, job.worker, job.workers);
         let recorder = match &job.history {
             Some(folder) => Recorder::worker(folder, job.worker).context("cannot write the history")?,
             None => Recorder::nowhere(),
