@@ -6,7 +6,7 @@ use loadtest::history::{Clock, Recorder};
 use loadtest::people::{self, Person};
 use schema::rest::Landed;
 
-use super::nodes::{Group, Node, until};
+use super::nodes::{Group, Node, token, until};
 
 /// Of the rooms made in a test, one in three is on the node where nobody of it is.
 const ROOMS_MAX: usize = 100;
@@ -96,4 +96,25 @@ fn canaries_measure_every_pair_of_nodes_and_every_node_shows_all_of_them() {
         let top: serde_json::Value = serde_json::from_slice(&node.command(&["--json", "top", "--once"]).stdout).unwrap();
         assert!(numbers.iter().all(|number| top.to_string().contains(&format!("\"node\":{number},"))), "{top}");
     }
+}
+
+#[test]
+fn canaries_are_lost_to_a_node_that_cannot_answer_but_not_to_one_without_a_canary() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut group = Group::start(folder.path(), 0);
+    // The third node's responder spends its whole rate limit on registering.
+    for (every_ms, burst, per_minute) in [(1_000, 100, 600), (0, 100, 600), (3_600_000, 1, 1)] {
+        let token = group.nodes.first().map(token);
+        let node = group.add(token);
+        node.set("HUBBUB_CANARY_EVERY_MS", every_ms.to_string());
+        node.set("HUBBUB_LIMITS_USER_EVENTS_BURST", burst.to_string());
+        node.set("HUBBUB_LIMITS_USER_EVENTS_PER_MINUTE", per_minute.to_string());
+        node.start_and_wait();
+    }
+    let lost_to = |index: usize| {
+        let series = format!("hubbub_canary_lost_total{{to=\"{}\"}} ", group.nodes[index].number());
+        group.nodes[0].get("/metrics").lines().find_map(|line| line.strip_prefix(&series)?.parse::<u64>().ok())
+    };
+    until("a canary is lost", || lost_to(2).is_some_and(|lost| lost > 0));
+    assert_eq!(lost_to(1), Some(0));
 }

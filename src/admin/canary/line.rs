@@ -45,6 +45,21 @@ impl Line {
     pub async fn hear(&mut self) -> Option<ServerEvent> {
         self.heard.recv().await
     }
+
+    /// Discards events until `find` accepts one. Fails if the connection ends first.
+    pub async fn wait_for<T>(&mut self, find: impl Fn(ServerEvent) -> Option<T>) -> anyhow::Result<T> {
+        while let Some(event) = self.hear().await {
+            if let Some(found) = find(event) {
+                return Ok(found);
+            }
+        }
+        anyhow::bail!("the connection closed")
+    }
+
+    /// Sends a normal close frame, so that the node does not count a broken connection.
+    pub async fn close(mut self) {
+        _ = self.write.write_frame(Frame::close(1000, b"")).await;
+    }
 }
 
 async fn listen(mut read: WebSocketRead<OwnedReadHalf>, hear: mpsc::Sender<ServerEvent>) {

@@ -1,30 +1,36 @@
-//! A user that is on every node all the time and writes to itself: how long messages take from any node to any other, and whether they
-//! arrive, is known before anybody complains. It goes the whole way that people's messages go, from socket to socket, but for TLS.
+//! Measures delivery between nodes with synthetic clients. Probes take the same path as users' messages, from socket to socket, without TLS.
 //!
-//! What it costs: on each node a connection, and every `canary.every_ms` a message in the store and an unstored answer from each other node.
+//! Each node has a canary user and a room of its own. Per `canary.every_ms`, a node opens two short connections, stores two messages and
+//! sends two signals, whatever the cluster's size.
 
 mod core;
 mod line;
+mod probe;
+mod responder;
+mod schedule;
+mod series;
+mod shared_room;
 
-use std::collections::HashMap;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use ::cluster::{Member, Status};
-use actors::trace::now_us;
-use metrics::{Counter, Histogram, counter, histogram};
-use schema::client::{Create, Hello, Ping, Post, Signal};
-use schema::{ClientEvent, Cmid, DeviceId, EventBody, InstallationId, LoginId, RoomId, RoomKind, RoomSettings, ServerEvent, UserId};
+use anyhow::Context;
+use schema::client::{Create, Hello, Post, Signal};
+use schema::level::FeatureLevel;
+use schema::{ClientEvent, Cmid, DeviceId, InstallationId, LoginId, RoomId, RoomKind, RoomSettings, UserId};
 use sha2::{Digest, Sha256};
 use uuid::Uuid;
 
-use self::core::Core;
 use self::line::Line;
+use self::schedule::Peer;
 use crate::auth::{Auth, Identity};
 use crate::edge::Lots;
 
-/// Between two tries to be on the node, and two looks at what is lost.
+/// Interval between reconnects, and between pings.
 const AGAIN: Duration = Duration::from_secs(5);
+/// Well below the time after which a node that still uses the shared room counts a loss.
+const LEVEL_POLL: Duration = Duration::from_secs(1);
 const KIND: &str = "canary";
 
 pub struct Canary {
@@ -47,83 +53,57 @@ fn is_of_1970(id: Uuid) -> bool {
     id.as_bytes()[..6] == [0; 6]
 }
 
-/// Of one node it was said to.
-struct Seen {
-    seconds: Histogram,
-    lost: Counter,
-}
-
 impl Canary {
-    /// As long as the node runs. Where a node is alone nothing is said.
+    /// Runs for the life of the node. A single node sends nothing.
     pub async fn run(self) {
-        let mut core = Core::new(self.member.membership().status().node.0, now_us());
-        let mut seen: HashMap<u64, Seen> = HashMap::new();
-        loop {
-            if !self.others().is_empty()
-                && let Err(error) = self.sing(&mut core, &mut seen).await
-            {
-                tracing::debug!(%error, "canary reconnecting");
+        let upgraded = async {
+            while self.member.ring().feature_level() < FeatureLevel::WORKSPACES {
+                tokio::time::sleep(LEVEL_POLL).await;
             }
-            tokio::time::sleep(AGAIN).await;
+        };
+        tokio::select! {
+            biased;
+            () = upgraded => {}
+            () = self.run_shared_room() => {}
         }
+        tokio::join!(self.answer_probes(), self.probe_peers());
     }
 
-    /// Nodes that should hear of everything.
-    fn others(&self) -> Vec<u64> {
-        let status = self.member.membership().status();
-        let others = status.state.nodes.iter().filter(|(id, node)| **id != status.node && node.status == Status::Active);
-        others.map(|(id, _)| id.0).collect()
+    fn node(&self) -> u64 {
+        self.member.ring().node().0
     }
 
-    /// Until the connection ends.
-    async fn sing(&self, core: &mut Core, seen: &mut HashMap<u64, Seen>) -> anyhow::Result<()> {
-        let (user, room) = (UserId(self.id("user")), RoomId(self.id("room")));
-        let Some(lots) = self.lots.upgrade() else { return Ok(()) };
+    /// This node's incarnation, as its peers know it.
+    fn incarnation(&self) -> u64 {
+        self.member.membership().state().nodes.get(&self.member.ring().node()).map_or(0, |node| node.incarnation)
+    }
+
+    /// Sorted by ID, including this node.
+    fn active_nodes(&self) -> Vec<Peer> {
+        let state = self.member.membership().state();
+        let active = state.nodes.iter().filter(|(_, node)| node.status == Status::Active);
+        active.map(|(id, node)| Peer { node: id.0, incarnation: node.incarnation }).collect()
+    }
+
+    /// The other active nodes, sorted by ID. Empty while this node is not active, because it may reject connections then.
+    fn peers(&self) -> Vec<Peer> {
+        let (own, others): (Vec<_>, Vec<_>) = self.active_nodes().into_iter().partition(|peer| peer.node == self.node());
+        if own.is_empty() { Vec::new() } else { others }
+    }
+
+    /// Opens a connection to this node and sends `hello`.
+    async fn connect(&self, user: UserId) -> anyhow::Result<Line> {
+        let lots = self.lots.upgrade().context("the node is stopping")?;
         let mut line = Line::open(&lots).await?;
-        drop(lots);
         let identity = Identity { user, login: LoginId(Uuid::now_v7()), device: DeviceId(Uuid::now_v7()) };
         let hello = Hello { token: Some(self.auth.own_token(identity)?), ticket: None, device: identity.device, resume: Vec::new() };
         line.say(&ClientEvent::Hello(hello)).await?;
-        let (mut head, mut id) = (0, 0);
-        let mut posts = tokio::time::interval(self.every);
-        let mut looks = tokio::time::interval(AGAIN);
-        loop {
-            tokio::select! {
-                heard = line.hear() => {
-                    let Some(event) = heard else { return Ok(()) };
-                    match event {
-                        ServerEvent::Ready(ready) => match ready.rooms.iter().find(|state| state.room == room) {
-                            Some(state) => head = state.head,
-                            None => line.say(&create(room)).await?,
-                        },
-                        ServerEvent::Room(state) if state.room == room => head = head.max(state.head),
-                        ServerEvent::Event(event) if event.room == room => {
-                            head = head.max(event.seq);
-                            if let EventBody::Message(message) = &event.body && let Some(data) = core.heard(&message.text) {
-                                line.say(&ClientEvent::Signal(Signal { room, kind: KIND.into(), data })).await?;
-                            }
-                        }
-                        ServerEvent::Signal(signal) if signal.room == room && signal.kind == KIND => {
-                            if let Some((node, took_us)) = core.answered(&signal.data, now_us()) {
-                                of(seen, node).seconds.record(Duration::from_micros(took_us));
-                            }
-                        }
-                        ServerEvent::Draining {} => return Ok(()),
-                        _ => {}
-                    }
-                }
-                _ = posts.tick(), if head > 0 => {
-                    id += 1;
-                    let text = core.post(&self.others(), now_us());
-                    let post = Post { id, room, cmid: Cmid(Uuid::now_v7()), after: head, prev: None, text, reply: None, attachments: Vec::new(), thread: None, custom: None };
-                    line.say(&ClientEvent::Post(post)).await?;
-                }
-                _ = looks.tick() => {
-                    core.lost(&self.others(), now_us()).into_iter().for_each(|node| of(seen, node).lost.increment(1));
-                    line.say(&ClientEvent::Ping(Ping { id: 0 })).await?;
-                }
-            }
-        }
+        Ok(line)
+    }
+
+    /// The canary user and room of a node.
+    fn ids_of(&self, node: u64) -> (UserId, RoomId) {
+        (UserId(self.id(&format!("user {node}"))), RoomId(self.id(&format!("room {node}"))))
     }
 
     /// The same on all nodes of an installation, in the form that a client's own ids have; no account has it.
@@ -135,30 +115,17 @@ impl Canary {
     }
 }
 
-fn create(room: RoomId) -> ClientEvent {
-    let settings = RoomSettings { name: "canary".into(), ..RoomSettings::default() };
-    // Whichever node is first: the same request from another finds it done.
-    ClientEvent::Create(Create {
-        id: 1,
-        room,
-        cmid: Cmid(room.0),
-        after: 0,
-        prev: None,
-        kind: RoomKind::Group,
-        settings,
-        members: Vec::new(),
-    })
+/// The `cmid` is fixed, so a repeated request finds the room created.
+fn create(room: RoomId, name: String) -> ClientEvent {
+    let (cmid, settings) = (Cmid(room.0), RoomSettings { name, ..RoomSettings::default() });
+    ClientEvent::Create(Create { id: 1, room, cmid, after: 0, prev: None, kind: RoomKind::Group, settings, members: Vec::new() })
 }
 
-fn of(seen: &mut HashMap<u64, Seen>, node: u64) -> &Seen {
-    seen.entry(node).or_insert_with(|| {
-        let to = node.to_string();
-        Seen {
-            seconds: histogram!(
-                description: "Canary message latency between this node and another.",
-                "hubbub_canary_seconds", "to" => to.clone()
-            ),
-            lost: counter!(description: "Canary messages not answered within 10 s.", "hubbub_canary_lost_total", "to" => to),
-        }
-    })
+fn post(id: u32, room: RoomId, after: u64, text: String) -> ClientEvent {
+    let cmid = Cmid(Uuid::now_v7());
+    ClientEvent::Post(Post { id, room, cmid, after, prev: None, text, reply: None, attachments: Vec::new(), thread: None, custom: None })
+}
+
+fn reply(room: RoomId, data: String) -> ClientEvent {
+    ClientEvent::Signal(Signal { room, kind: KIND.into(), data })
 }

@@ -1,0 +1,81 @@
+//! Sends probes: connects as the target node's canary user, posts in its room and waits for its responder's signal.
+
+use std::time::Duration;
+
+use actors::trace::now_us;
+use futures_util::future::join_all;
+use schema::{ServerEvent, UserId};
+use tokio::time::{Instant, MissedTickBehavior, sleep, timeout};
+use uuid::Uuid;
+
+use super::core::LOST_US;
+use super::line::Line;
+use super::responder::room_name;
+use super::schedule::{Outcome, Peer, Schedule};
+use super::{AGAIN, Canary, KIND, post, series};
+
+const RECONNECT_AFTER: Duration = Duration::from_secs(1);
+
+impl Canary {
+    pub(super) async fn probe_peers(&self) {
+        let mut schedule = Schedule::new(self.node());
+        let mut rounds = tokio::time::interval_at(Instant::now() + AGAIN.min(self.every), self.every);
+        rounds.set_missed_tick_behavior(MissedTickBehavior::Skip);
+        loop {
+            rounds.tick().await;
+            // Numbered by the wall clock, so that nodes agree on the round whenever they started. Skew only makes the load less even.
+            let round = now_us() / self.every.as_micros() as u64;
+            let targets = schedule.targets(&self.peers(), round);
+            let outcomes = join_all(targets.iter().map(|peer| self.probe(*peer))).await;
+            let peers = self.peers();
+            for (peer, outcome) in targets.into_iter().zip(outcomes) {
+                let is_lost = schedule.record(peer, outcome, &peers);
+                series::lost(peer.node).increment(is_lost.into());
+                if let Outcome::Answered(round_trip) = outcome {
+                    series::latency(schedule.latency_label(peer, &peers)).record(round_trip);
+                }
+            }
+        }
+    }
+
+    async fn probe(&self, peer: Peer) -> Outcome {
+        let mut outcome = Outcome::NotConnected;
+        let attempts = async {
+            while let Err(error) = self.attempt(peer, &mut outcome).await {
+                tracing::debug!(%error, node = peer.node, "canary probe reconnecting");
+                sleep(RECONNECT_AFTER).await;
+            }
+        };
+        // After a timeout, `outcome` says how far the probe got.
+        _ = timeout(Duration::from_micros(LOST_US), attempts).await;
+        outcome
+    }
+
+    /// Fails if the connection ends before the outcome is final.
+    async fn attempt(&self, peer: Peer, outcome: &mut Outcome) -> anyhow::Result<()> {
+        let (user, room) = self.ids_of(peer.node);
+        let Some(mut line) = self.connect_or_skip(user).await else {
+            *outcome = Outcome::Skipped;
+            return Ok(());
+        };
+        let ready = line.wait_for(|event| if let ServerEvent::Ready(ready) = event { Some(ready) } else { None }).await?;
+        match ready.rooms.iter().find(|state| state.room == room && state.settings.name == room_name(peer.incarnation)) {
+            None => *outcome = Outcome::Skipped,
+            Some(state) => {
+                *outcome = Outcome::Unanswered;
+                let (nonce, sent_at) = (Uuid::now_v7().to_string(), Instant::now());
+                line.say(&post(1, room, state.head, nonce.clone())).await?;
+                let is_reply = |event| matches!(event, ServerEvent::Signal(signal) if signal.kind == KIND && signal.data == nonce);
+                line.wait_for(|event| is_reply(event).then_some(())).await?;
+                *outcome = Outcome::Answered(sent_at.elapsed());
+            }
+        }
+        line.close().await;
+        Ok(())
+    }
+
+    /// A local socket failure says nothing about the peer.
+    async fn connect_or_skip(&self, user: UserId) -> Option<Line> {
+        self.connect(user).await.inspect_err(|error| tracing::debug!(%error, "canary probe skipped")).ok()
+    }
+}

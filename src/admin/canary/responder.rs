@@ -1,0 +1,67 @@
+//! Answers probes: stays connected as this node's canary user and echoes each message of its room as a signal.
+//!
+//! The responder registers by naming its room after the node's incarnation. Other nodes probe only a registered responder, so a node that
+//! is starting, or whose canary is disabled, loses no probes.
+
+use anyhow::{Context, bail};
+use schema::client::{Ping, Settings};
+use schema::{ClientEvent, Cmid, EventBody, RoomSettings, ServerEvent};
+use uuid::Uuid;
+
+use super::{AGAIN, Canary, create, reply};
+
+pub fn room_name(incarnation: u64) -> String {
+    format!("canary {incarnation}")
+}
+
+impl Canary {
+    pub(super) async fn answer_probes(&self) {
+        loop {
+            if !self.peers().is_empty()
+                && let Err(error) = self.answer_until_disconnected().await
+            {
+                tracing::debug!(%error, "canary responder reconnecting");
+            }
+            tokio::time::sleep(AGAIN).await;
+        }
+    }
+
+    async fn answer_until_disconnected(&self) -> anyhow::Result<()> {
+        let ((user, room), incarnation) = (self.ids_of(self.node()), self.incarnation());
+        let name = room_name(incarnation);
+        let mut line = self.connect(user).await?;
+        let mut pings = tokio::time::interval(AGAIN);
+        loop {
+            let event = tokio::select! {
+                event = line.hear() => event.context("the connection closed")?,
+                _ = pings.tick() => {
+                    anyhow::ensure!(self.incarnation() == incarnation, "the node has a new incarnation");
+                    line.say(&ClientEvent::Ping(Ping { id: 0 })).await?;
+                    continue;
+                }
+            };
+            let state = match event {
+                ServerEvent::Ready(ready) => ready.rooms.into_iter().find(|state| state.room == room),
+                ServerEvent::Room(state) if state.room == room => Some(state),
+                ServerEvent::Event(event) if event.room == room => {
+                    if let EventBody::Message(message) = &event.body {
+                        line.say(&reply(room, message.text.clone())).await?;
+                    }
+                    continue;
+                }
+                ServerEvent::Error(refusal) if refusal.id != 0 => bail!("registration failed: {}", refusal.message),
+                ServerEvent::Draining {} => return Ok(()),
+                _ => continue,
+            };
+            match state {
+                None => line.say(&create(room, name.clone())).await?,
+                Some(state) if state.settings.name != name => {
+                    let settings = RoomSettings { name: name.clone(), ..RoomSettings::default() };
+                    let rename = Settings { id: 2, room, cmid: Cmid(Uuid::now_v7()), after: state.head, prev: None, settings };
+                    line.say(&ClientEvent::Settings(rename)).await?;
+                }
+                Some(_) => {}
+            }
+        }
+    }
+}
