@@ -26,6 +26,12 @@ pub trait Consumer: Send + Sync + 'static {
         true
     }
 
+    /// Whether a new event needs no work if all earlier events of its room are handled. Unlike `wants`, it may depend on what
+    /// `handle` did for those. It runs on the commit path too.
+    fn can_skip(&self, event: &Event) -> bool {
+        !self.wants(event)
+    }
+
     /// Returns the initial cursor, at most `head`, of a room that has events but no stored cursor. The default backfills all history.
     ///
     /// Such a room is older than the consumer, or was created shortly before its slot moved.

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use metrics::{counter, gauge, histogram};
+use metrics::{Histogram, counter, gauge, histogram};
 use parking_lot::Mutex;
 use schema::level::FeatureLevel;
 use schema::record::FeedCursor;
@@ -31,14 +31,20 @@ pub(super) struct Feed<C> {
     pub work_queued: Notify,
     pub scan_requested: Notify,
     started: Instant,
+    delivery_seconds: Histogram,
 }
 
 /// Delivers the events of this node's slots to the consumer until the future is dropped. Every node must run the same consumers.
 pub async fn run<C: Consumer>(host: Host, consumer: C, limits: Limits) {
     host.until_level(FeatureLevel::WORKSPACES).await;
     let backlog = Mutex::new(Backlog::new(host.slots(), limits.rooms));
-    let feed =
-        Arc::new(Feed { host, consumer, backlog, work_queued: Notify::new(), scan_requested: Notify::new(), started: Instant::now() });
+    let delivery_seconds = histogram!(
+        description: "Time from a commit until a feed consumer has processed it.",
+        "hubbub_feed_delivery_seconds",
+        "consumer" => consumer.name()
+    );
+    let (work_queued, scan_requested) = (Notify::new(), Notify::new());
+    let feed = Arc::new(Feed { host, consumer, backlog, work_queued, scan_requested, started: Instant::now(), delivery_seconds });
     // Listening starts before the first scan, so that no commit falls between the two.
     feed.host.listen(Arc::<Feed<C>>::downgrade(&feed));
     (0..feed.host.slots()).for_each(|slot| feed.opened(SlotId(slot)));
@@ -49,7 +55,7 @@ impl<C: Consumer> CommitListener for Feed<C> {
     fn committed(&self, slot: SlotId, events: &[Arc<Event>]) {
         let (now, mut backlog) = (self.now(), self.backlog.lock());
         for event in events {
-            if backlog.committed(slot, event.room, event.seq, self.consumer.wants(event), now) {
+            if backlog.committed(slot, event.room, event.seq, !self.consumer.can_skip(event), now) {
                 self.work_queued.notify_one();
             }
         }
@@ -100,8 +106,7 @@ impl<C: Consumer> Feed<C> {
         match catch_panic(self.deliver(work)).await {
             Ok(cursor) => {
                 let waited = self.backlog.lock().processed(work, cursor, self.now());
-                histogram!(description: "Time from a commit until a feed consumer has processed it.", "hubbub_feed_delivery_seconds", "consumer" => consumer)
-                    .record(Duration::from_millis(waited));
+                self.delivery_seconds.record(Duration::from_millis(waited));
             }
             Err(error) => {
                 tracing::warn!(consumer, room = %work.room, error = format!("{error:#}"), "feed consumer failed; retrying");

@@ -58,6 +58,11 @@ impl Consumer for Events {
         is_relevant && event.at >= self.since
     }
 
+    fn can_skip(&self, event: &Event) -> bool {
+        let is_ordinary = matches!(&event.body, EventBody::Message(message) if !may_notify(message, event.user, &[]));
+        is_ordinary && self.notifier.is_known_unwatched(event.room) || !self.wants(event)
+    }
+
     async fn bootstrap(&self, room: RoomId, head: u64) -> anyhow::Result<u64> {
         last_seq_before(&self.notifier.host, room, head, self.since).await
     }

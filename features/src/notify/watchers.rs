@@ -58,9 +58,18 @@ impl Watcher {
 }
 
 impl Notifier {
+    /// Whether the cache shows that the room has no watchers. It never reads the store.
+    pub(super) fn is_known_unwatched(&self, room: RoomId) -> bool {
+        self.cached_watchers(room).is_some_and(|cached| cached.watchers.get().is_some_and(|watchers| watchers.is_empty()))
+    }
+
+    fn cached_watchers(&self, room: RoomId) -> Option<Arc<Cached>> {
+        self.watchers.get(&room).filter(|cached| cached.created.elapsed() < CACHE_LIFETIME)
+    }
+
     pub(super) async fn watchers(&self, room: RoomId) -> Result<Arc<[Watcher]>, Error> {
         // The entry is inserted before it is loaded, so that an invalidation during the load discards the result.
-        let cached = self.watchers.get(&room).filter(|cached| cached.created.elapsed() < CACHE_LIFETIME).unwrap_or_else(|| {
+        let cached = self.cached_watchers(room).unwrap_or_else(|| {
             let cached = Arc::new(Cached { created: Instant::now(), watchers: OnceCell::new() });
             self.watchers.insert(room, cached.clone());
             cached

@@ -10,6 +10,7 @@ use schema::level::FeatureLevel;
 use schema::record::FeedCursor;
 use schema::{Cmid, ErrorCode, Event, RoomId, UserId};
 use store::{RecordsExt, SimStore};
+use tokio::sync::Semaphore;
 
 use crate::failover::Recorder;
 use crate::fixture::{Cluster, store, until};
@@ -80,4 +81,34 @@ fn new_commands_and_the_feed_wait_for_the_feature_level() {
     until("the feed catches up", || recorder.head(room) == 20);
     // The command now reaches the room, which is a group and so cannot be deleted.
     assert_eq!(delete(), ErrorCode::Forbidden);
+}
+
+/// Offers to skip every message, and is stuck on its first batch until the gate opens.
+struct Gated(Arc<Semaphore>, Recorder);
+
+impl Consumer for Gated {
+    fn name(&self) -> &'static str {
+        "gated"
+    }
+
+    fn can_skip(&self, event: &Event) -> bool {
+        event.body.is_message()
+    }
+
+    async fn handle(&self, room: RoomId, events: &[Arc<Event>]) -> anyhow::Result<()> {
+        let _permit = self.0.acquire().await?;
+        self.1.handle(room, events).await
+    }
+}
+
+#[test]
+fn an_event_is_not_skipped_while_an_earlier_one_is_unhandled() {
+    let cluster = Cluster::start(1, || store(Arc::<SimStore>::default()));
+    let (node, recorder, gate) = (&cluster.nodes[0], Recorder::default(), Arc::new(Semaphore::new(0)));
+    node.runtime.spawn(feed::run(node.host.clone(), Gated(gate.clone(), recorder.clone()), Limits::default()));
+    let room = cluster.create_room(1);
+    cluster.post(room);
+    gate.add_permits(1);
+    until("the message arrives", || recorder.head(room) == 2);
+    assert_eq!(recorder.events.lock()[&room], [1, 2]);
 }
