@@ -26,6 +26,8 @@ enum Class {
 
 fn classify(c: char) -> Class {
     match u32::from(c) {
+        0..=0x7F if c.is_ascii_alphanumeric() => Class::Letter,
+        0..=0x7F => Class::Separator,
         // Soft hyphen, Latin accents, Hebrew points, Arabic vowel signs and tatweel.
         0xAD | 0x300..=0x36F | 0x591..=0x5BD | 0x5BF | 0x5C1..=0x5C2 | 0x5C7 | 0x640 | 0x64B..=0x65F | 0x670 => Class::Accent,
         // Joiners, variation selectors and skin tones.

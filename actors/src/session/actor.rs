@@ -129,6 +129,7 @@ impl Actor for SessionActor {
         Ok(())
     }
 
+    // This future is part of every session's memory and is copied per message, so its large and rare branches are boxed.
     async fn handle(&self, myself: ActorRef<SessionMessage>, message: SessionMessage, state: &mut State) -> Result<(), ActorProcessingErr> {
         if !matches!(message, SessionMessage::Tick | SessionMessage::Park) {
             state.last_used = Instant::now();
@@ -159,7 +160,7 @@ impl Actor for SessionActor {
                 state.save().await;
                 let _ = answer.send(state.unsaved.is_empty());
             }
-            SessionMessage::Reload => state.reload(&myself).await,
+            SessionMessage::Reload => Box::pin(state.reload(&myself)).await,
             SessionMessage::Leave(left) => {
                 let _ = tokio::time::timeout(LEAVE_WITHIN, state.save()).await;
                 state.fall_asleep();
@@ -253,7 +254,7 @@ impl State {
         self.write().await;
     }
     async fn write(&mut self) {
-        if let Err(error) = self.unsaved.write(&*self.ctx.reader.records, self.user).await {
+        if let Err(error) = Box::pin(self.unsaved.write(&*self.ctx.reader.records, self.user)).await {
             tracing::warn!(%error, "failed to save read markers and drafts; retrying");
         }
     }
@@ -298,7 +299,7 @@ impl State {
                 let gone = seqs.into_iter().map(|seq| Write::delete(MentionRow::key_of(user, room, seq), seq)).collect();
                 ctx.reader.records.put_many(gone).await?;
             }
-            Effect::Enter { room, connections } => self.enter(room, connections).await,
+            Effect::Enter { room, connections } => Box::pin(self.enter(room, connections)).await,
             Effect::Exit { room, connections } => {
                 ctx.delivery.count(ctx.presence.exited(&ctx.subscribers, user, room));
                 let (here, abroad) = self.by_node(connections);
@@ -308,7 +309,7 @@ impl State {
                 }
             }
             Effect::Seen(status) => {
-                let last_seen = ctx.delivery.last_seen(user, status, Instant::now()).await;
+                let last_seen = Box::pin(ctx.delivery.last_seen(user, status, Instant::now())).await;
                 // Who has another home was counted off here, or is about to be.
                 let is_home = || ctx.router.is_home(user, self.grant);
                 ctx.delivery.count(ctx.presence.set(&ctx.subscribers, user, status, last_seen, is_home));

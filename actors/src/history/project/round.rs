@@ -18,7 +18,7 @@ use crate::telemetry::metrics::metrics;
 const PART_EVENTS: usize = 32;
 /// Rows that are written at once; and while nobody waits for them, so that no message waits for a burst.
 const WRITES_MAX: usize = 2_048;
-const CALM_WRITES_MAX: usize = 32;
+const CALM_WRITES_MAX: usize = 64;
 /// After each of those.
 const CALM_REST: Duration = Duration::from_millis(5);
 /// Rows of one store call: what the store lets in between people's messages.
@@ -39,7 +39,7 @@ impl Projector {
     }
 
     pub(super) async fn write_rows(&self, batches: &[Batch], calm: Calm) -> Result<(), Error> {
-        let (mut writes, mut heads) = (Vec::new(), Vec::new());
+        let (mut writes, mut heads, mut since_yield) = (Vec::new(), Vec::new(), 0);
         for (slot, _, events) in batches {
             for part in events.chunks(PART_EVENTS) {
                 let mut rows = project(*slot, part.iter().map(|e| &**e));
@@ -49,11 +49,16 @@ impl Projector {
                 let (of_heads, others): (Vec<Write>, Vec<Write>) = rows.into_iter().partition(|write| write.key.table == Table::RoomHeads);
                 heads.extend(of_heads);
                 writes.extend(others);
-                let at_once = if self.is_calm(calm) { CALM_WRITES_MAX } else { WRITES_MAX };
-                if writes.len() >= at_once {
+                since_yield += part.len();
+                // `is_calm` visits every slot, and a yield polls the I/O driver: neither is done for each small batch.
+                if writes.len() >= WRITES_MAX || writes.len() >= CALM_WRITES_MAX && self.is_calm(calm) {
                     self.write(std::mem::take(&mut writes), calm).await?;
+                } else if since_yield >= PART_EVENTS {
+                    tokio::task::yield_now().await;
+                } else {
+                    continue;
                 }
-                tokio::task::yield_now().await;
+                since_yield = 0;
             }
         }
         self.write(writes, calm).await?;

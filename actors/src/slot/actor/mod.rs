@@ -78,6 +78,7 @@ impl Actor for SlotActor {
         })
     }
 
+    // The runtime copies this future several times per message, so its large and rare branches are boxed.
     async fn handle(&self, myself: ActorRef<SlotMessage>, message: SlotMessage, state: &mut State) -> Result<(), ActorProcessingErr> {
         match message {
             SlotMessage::Step { activation, input } if activation == state.activation => state.step(&myself, *input).await,
@@ -101,11 +102,11 @@ impl Actor for SlotActor {
                 state.wake_wanted(&myself).await;
             }
             SlotMessage::WakeSession(user) if state.grant.is_none() => drop(state.ctx.sessions.directory.lost(user)),
-            SlotMessage::WakeSession(user) => state.wake_session(&myself, user).await,
+            SlotMessage::WakeSession(user) => Box::pin(state.wake_session(&myself, user)).await,
             SlotMessage::Projected(block) => state.step(&myself, Input::Projected { block }).await,
-            SlotMessage::Restart { activation } if activation == state.activation => state.restart(&myself).await,
+            SlotMessage::Restart { activation } if activation == state.activation => Box::pin(state.restart(&myself)).await,
             SlotMessage::Restart { .. } => {}
-            SlotMessage::Placed { before } => state.placed(&myself, before).await,
+            SlotMessage::Placed { before } => Box::pin(state.placed(&myself, before)).await,
             // Somebody else serves it by now.
             SlotMessage::WhenServing(answer) if state.grant.is_none() => drop(answer.send(Ok(()))),
             SlotMessage::WhenServing(answer) if state.core.is_serving() => drop(answer.send(Ok(()))),
@@ -158,7 +159,7 @@ impl State {
                 self.append(myself, append, reserved, pause);
             }
             Effect::Serving { watermark, tail } => {
-                self.serving(watermark, tail).await;
+                Box::pin(self.serving(watermark, tail)).await;
                 self.wake_wanted(myself).await;
             }
             Effect::Applied { block, events } => {

@@ -27,7 +27,7 @@ impl State {
         for room in ready {
             self.wanted.remove(&room);
             let arguments = (self.ctx.rooms.clone(), room, self.activation, myself.clone());
-            match Actor::spawn_linked(None, RoomActor, arguments, myself.get_cell()).await {
+            match Box::pin(Actor::spawn_linked(None, RoomActor, arguments, myself.get_cell())).await {
                 Ok((actor, _)) => {
                     self.rooms.insert(room, actor.get_cell());
                     self.rooms_by_actor.insert(actor.get_id(), room);
