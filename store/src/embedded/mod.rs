@@ -15,6 +15,7 @@ mod open;
 mod queue;
 mod read;
 mod readers;
+mod replies;
 mod wal;
 mod writer;
 

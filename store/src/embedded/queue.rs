@@ -4,14 +4,16 @@
 use std::sync::Arc;
 
 use parking_lot::{Condvar, Mutex};
+use tokio::runtime::Handle;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 
+use super::replies::Reply;
 use crate::Error;
 use crate::op::{Done, Op};
 
 pub struct Job {
     pub op: Op,
-    pub reply: oneshot::Sender<Result<Done, Error>>,
+    pub reply: Reply,
     _room: OwnedSemaphorePermit,
 }
 
@@ -30,6 +32,15 @@ struct Waiting {
     is_closed: bool,
 }
 
+/// Also notifies when the caller is cancelled.
+struct NotifyOnDrop<'a>(&'a Condvar);
+
+impl Drop for NotifyOnDrop<'_> {
+    fn drop(&mut self) {
+        self.0.notify_one();
+    }
+}
+
 /// Permits count KiB: a semaphore counts to 2^29 only, and small calls bound the queue's length by it too.
 const UNIT_BYTES: usize = 1024;
 
@@ -45,17 +56,21 @@ impl Queue {
         let units = u32::try_from(op.bytes().div_ceil(UNIT_BYTES)).unwrap_or(u32::MAX).clamp(1, self.units_max);
         let room = if op.is_plain() { &self.plain } else { &self.urgent };
         let room = room.clone().acquire_many_owned(units).await.map_err(|_| stopped())?;
-        let (reply, answer) = oneshot::channel();
+        let (sender, answer) = oneshot::channel();
+        let (reply, is_append) = (Reply { sender, runtime: Handle::try_current().ok() }, matches!(op, Op::Append(_)));
         {
             let mut waiting = self.waiting.lock();
             if waiting.is_closed {
                 return Err(stopped());
             }
             waiting.jobs.push(Job { op, reply, _room: room });
-            if waiting.jobs.len() == 1 {
-                self.ready.notify_one();
-            }
         }
+        let wake_writer = NotifyOnDrop(&self.ready);
+        if is_append {
+            // The other slots that are ready to append run first, and share this fsync.
+            tokio::task::yield_now().await;
+        }
+        drop(wake_writer);
         // The writer answers everything it took, unless it died: then nobody knows.
         answer.await.unwrap_or_else(|_| Err(Error::Unknown("the store stopped before responding".into())))
     }

@@ -29,6 +29,10 @@ pub fn scan(tables: &Tables, range: &Range) -> Result<Vec<Row>, Error> {
     if !fits(&Key { sort: Bytes::new(), ..range.partition.clone() }) {
         return Ok(Vec::new());
     }
+    // A point read uses the bloom filters, and opens no iterator on each table.
+    if range.limit > 0 && range.to.strip_suffix(&[0]) == Some(&range.from[..]) {
+        return Ok(get(tables, Key { sort: range.from.clone(), ..range.partition.clone() })?.into_iter().collect());
+    }
     let prefix = layout::partition_prefix(&range.partition);
     let start = [&prefix[..], &range.from].concat();
     let end = if range.to.is_empty() { layout::after_prefix(&prefix) } else { [&prefix[..], &range.to].concat() };

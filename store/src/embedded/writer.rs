@@ -11,7 +11,6 @@ use std::time::Instant;
 use fjall::{OwnedWriteBatch, PersistMode, Slice};
 use schema::SlotId;
 use schema::record::Key;
-use tokio::sync::oneshot;
 
 use super::OnFatal;
 use super::disk::{Disk, Room};
@@ -19,6 +18,7 @@ use super::layout::{self, StoredHead};
 use super::mark::Mark;
 use super::open::{Opened, Tables, storage};
 use super::queue::{Job, Queue};
+use super::replies::{self, Answer};
 use crate::cell::{self, Cell};
 use crate::clock::now_ms;
 use crate::ledger::Ledger;
@@ -47,8 +47,6 @@ pub struct Writer {
 const PLAIN_SHARE_BYTES: usize = 64 << 10;
 /// With much that is urgent comes more: an event's rows take more than the event, and the projections must keep pace.
 const PLAIN_PER_URGENT: usize = 2;
-
-type Answer = (oneshot::Sender<Result<Done, Error>>, Result<Done, Error>);
 
 /// What becomes one commit.
 struct Group {
@@ -118,10 +116,7 @@ impl Writer {
             self.admit(&mut group, job);
         }
         self.commit(group)?;
-        for (reply, answer) in self.answers.drain(..) {
-            // A caller that went away is told by the journal when it asks again.
-            let _ = reply.send(answer);
-        }
+        replies::send(std::mem::take(&mut self.answers));
         Ok(())
     }
 
