@@ -1,9 +1,10 @@
 //! What becomes of what connections say: who is it, what do they want, which part of the node answers.
 //!
-//! Called on a lot's thread, so nothing here waits: what takes time is a task. Every request with an id is answered once.
+//! Called on a lot's thread or under its lock, so nothing here waits: what takes time is a task. Every request with an id is answered once.
 
 use std::collections::{HashSet, VecDeque};
 use std::future::Future;
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -37,6 +38,9 @@ const READ_RETRY_MS: u32 = 1_000;
 /// Per user. Keystrokes and ICE candidates are far more frequent than posts.
 const RPCS_PER_MINUTE: u32 = 3_000;
 const RPC_BURST: u32 = 200;
+/// Batches of these sizes are dispatched from inside the runtime, which is then woken once instead of once per request. Larger ones stay
+/// on the I/O worker, so that admission control sees them even when the runtime is overloaded.
+const DEFERRED_BATCH: Range<usize> = 2..64;
 
 struct Upward {
     node: Node,
@@ -45,6 +49,8 @@ struct Upward {
     active: Active,
     outlets: Vec<Outlet>,
     runtime: Handle,
+    /// By I/O worker. Invariant: a queue is dispatched while it is locked, which keeps its order; unless it is empty, a task will do so.
+    pending: Vec<Mutex<VecDeque<Up>>>,
     greetings: Arc<Semaphore>,
     /// Connections whose greeting has not begun, and which are open.
     waiting: Mutex<HashSet<ConnectionId>>,
@@ -56,6 +62,7 @@ struct Upward {
 /// The way up for all lots of a node.
 pub fn upward(node: Node, gate: Arc<Gate>, auth: Auth, active: Active, outlets: Vec<Outlet>, runtime: Handle) -> UpFn {
     let upward = Arc::new(Upward {
+        pending: outlets.iter().map(|_| Mutex::default()).collect(),
         node,
         gate,
         auth,
@@ -71,15 +78,29 @@ pub fn upward(node: Node, gate: Arc<Gate>, auth: Auth, active: Active, outlets: 
     Arc::new(move |ups| {
         // A lot is a plain thread: what the node starts as a task must find the runtime.
         let _inside = upward.runtime.enter();
-        upward.take(ups);
+        upward.enqueue(ups);
     })
 }
 
 impl Upward {
+    fn enqueue(self: &Arc<Self>, ups: &mut VecDeque<Up>) {
+        let Some(lot) = ups.front().map(|up| usize::from(up.lot())) else { return };
+        let mut pending = self.pending[lot].lock();
+        let is_scheduled = !pending.is_empty();
+        pending.append(ups);
+        if !DEFERRED_BATCH.contains(&pending.len()) {
+            self.take(&mut pending);
+        } else if !is_scheduled {
+            drop(pending);
+            let this = self.clone();
+            self.runtime.spawn(async move { this.take(&mut this.pending[lot].lock()) });
+        }
+    }
+
     /// Ordered requests that stand together go to their rooms together, and a room submits them as one.
     fn take(self: &Arc<Self>, ups: &mut VecDeque<Up>) {
         let mut commands = Vec::new();
-        while let Some(up) = ups.pop_front() {
+        for up in ups.drain(..) {
             match sorted(up) {
                 Sorted::Ordered(command) => commands.push(command),
                 Sorted::Other(up) => {
@@ -130,7 +151,8 @@ impl Upward {
                 Ok(identity) => identity,
                 Err(code) => return this.turn_away(connection, Refusal::new(0, code)),
             };
-            match this.node.attach(Attach { user, device, login, connection, resume }).await {
+            // Boxed, because spawning copies the task's future several times.
+            match Box::pin(this.node.attach(Attach { user, device, login, connection, resume })).await {
                 Ok(()) => {
                     tracing::debug!(%user, "client authenticated");
                     this.active.saw([user]);

@@ -120,6 +120,7 @@ impl Config {
         ] {
             refuse(value == 0, key, "must be greater than 0, or no client could connect")?;
         }
+        refuse(limits.read_window_us > 50_000, "limits.read_window_us", "must be at most 50000 (50 ms)")?;
         let (soft, hard) = (limits.memory_soft_percent, limits.memory_hard_percent);
         refuse(soft < 10, "limits.memory_soft_percent", "must be at least 10, or no client could connect")?;
         refuse(soft >= hard || hard > 97, "limits.memory_hard_percent", "must be above limits.memory_soft_percent and at most 97")?;

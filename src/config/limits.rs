@@ -44,6 +44,10 @@ pub struct Limits {
     pub message_ms: u32,
     /// Bytes read from one connection before serving the next.
     pub read_bytes_per_turn_max: usize,
+    /// How long a busy I/O worker lets requests gather between reads, in microseconds. It saves CPU and adds up to this much latency.
+    ///
+    /// It applies only while about 500 or more connections of the worker send per second. 0 turns it off.
+    pub read_window_us: u32,
     /// Requests in flight per connection. At the limit, reading pauses (TCP backpressure).
     pub requests_in_flight_max: u8,
     /// Ordered requests and ephemeral events per user. Beyond it: `rate_limited` with a delay.
@@ -99,6 +103,7 @@ impl Default for Limits {
             fragments_max: 64,
             message_ms: 30_000,
             read_bytes_per_turn_max: 128 * 1024,
+            read_window_us: 2_000,
             requests_in_flight_max: 16,
             user_events_per_minute: 120,
             user_events_burst: 20,

@@ -12,7 +12,7 @@ use std::time::Instant;
 use actors::outlet::{Down, Outlet};
 use axum::http::HeaderMap;
 use bytes::Bytes;
-use mio::{Poll, Token, Waker};
+use mio::Poll;
 use parking_lot::Mutex;
 use schema::wire::Format;
 
@@ -21,11 +21,9 @@ use super::addresses::{Addresses, As, Place};
 use super::lot::Lot;
 use super::tls::Session;
 use super::users::Users;
+use super::wake::Wake;
 use crate::config::limits::Limits;
 use crate::telemetry::logs::RequestId;
-
-/// The waker's token; a connection's is its place in the slab.
-pub(super) const WAKE: Token = Token(usize::MAX);
 
 /// What lots do with a whole message.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -67,7 +65,7 @@ pub(super) struct Shared {
 
 pub(super) struct Inlet {
     pub arrivals: Mutex<Vec<Arrival>>,
-    waker: Waker,
+    pub sleep: Wake,
 }
 
 pub struct Prepared {
@@ -91,10 +89,9 @@ impl Lots {
         let mut prepared = Prepared { limits: limits.clone(), polls: Vec::new(), inlets: Vec::new(), outlets: Vec::new() };
         for lot in 0..count.max(1) {
             let poll = Poll::new()?;
-            let inlet = Arc::new(Inlet { arrivals: Mutex::default(), waker: Waker::new(poll.registry(), WAKE)? });
+            let inlet = Arc::new(Inlet { arrivals: Mutex::default(), sleep: Wake::new(&poll)? });
             let waker = inlet.clone();
-            // A wake can fail only when the poll is gone, and then nobody is left to be woken.
-            let wake = move || drop(waker.waker.wake());
+            let wake = move || waker.wake_after_ready_tasks();
             prepared.outlets.push(Outlet::new(lot, limits.lot_inbox_bytes_max, wake));
             prepared.polls.push(poll);
             prepared.inlets.push(inlet);
@@ -183,13 +180,21 @@ impl Prepared {
 }
 
 impl Inlet {
+    /// From a task, the wake-up waits for the runtime's other ready tasks, so that the worker finds the output of all of them.
+    fn wake_after_ready_tasks(self: &Arc<Self>) {
+        if tokio::task::try_id().is_none() {
+            return self.sleep.wake();
+        }
+        let inlet = self.clone();
+        tokio::spawn(async move {
+            tokio::task::yield_now().await;
+            inlet.sleep.wake();
+        });
+    }
+
     fn push(&self, arrival: Arrival) {
         self.arrivals.lock().push(arrival);
-        self.wake();
-    }
-    fn wake(&self) {
-        // As in `prepare`.
-        drop(self.waker.wake());
+        self.sleep.wake();
     }
 }
 
@@ -197,7 +202,7 @@ impl Drop for Lots {
     fn drop(&mut self) {
         self.shared.stopping.store(true, Ordering::Release);
         for inlet in &self.inlets {
-            inlet.wake();
+            inlet.sleep.wake();
         }
         for thread in self.threads.drain(..) {
             // A lot that panicked has said so; there is nothing to add here.

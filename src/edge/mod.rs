@@ -18,12 +18,14 @@ pub mod outbox;
 pub mod parser;
 mod peer;
 mod rate;
+mod read_window;
 mod refuse;
 mod rooms;
 mod slab;
 pub mod tls;
 mod tls_stream;
 mod users;
+mod wake;
 
 use std::collections::VecDeque;
 use std::net::IpAddr;
@@ -68,6 +70,16 @@ pub enum Up {
         connection: ConnectionId,
         user: Option<UserId>,
     },
+}
+
+impl Up {
+    /// The I/O worker that sent it.
+    pub(crate) fn lot(&self) -> u16 {
+        match self {
+            Self::Hello { connection, .. } | Self::Event { connection, .. } | Self::Closed { connection, .. } => connection.lot,
+            Self::Left { lot, .. } => *lot,
+        }
+    }
 }
 
 /// Takes all that a lot said since the last time, in order. Called on a lot's thread: does not block.

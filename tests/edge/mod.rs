@@ -8,6 +8,7 @@ mod hello;
 mod limits;
 mod many_rooms;
 mod properties;
+mod read_window;
 mod rooms;
 mod secure;
 mod slow;

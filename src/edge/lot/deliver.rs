@@ -7,6 +7,7 @@ use std::io::{self, IoSlice, Write};
 use bytes::Bytes;
 use schema::server::Behind;
 use schema::{CloseCode, ServerEvent};
+use socket2::SockRef;
 
 use super::Lot;
 use super::joined::{Joined, Kind};
@@ -235,7 +236,8 @@ fn transmit(entry: &mut Entry, slices: &[IoSlice<'_>]) -> io::Result<usize> {
     match slices {
         [] => Ok(0),
         [one] => socket.write(one),
-        many => socket.write_vectored(many),
+        // `sendmsg` skips the file layer that `writev` goes through.
+        many => SockRef::from(socket).send_vectored(many),
     }
 }
 

@@ -31,10 +31,12 @@ use mio::{Events, Interest, Poll, Token};
 use schema::{CloseCode, ConnectionId};
 
 use super::heartbeat::{Mark, Tick, Wheel};
-use super::lots::{Arrival, Inlet, Shared, Voice, WAKE};
+use super::lots::{Arrival, Inlet, Shared, Voice};
 use super::metrics::LotMetrics;
+use super::read_window::ReadWindow;
 use super::rooms::Rooms;
 use super::slab::{Card, Phase, Slab};
+use super::wake::WAKE;
 use super::{Up, outbox};
 use drain::Turns;
 use joined::Delivery;
@@ -50,6 +52,9 @@ pub(super) struct Lot {
     inlet: Arc<Inlet>,
     outlet: Outlet,
     poll: Poll,
+    read_window: ReadWindow,
+    /// Sockets are not polled before this time.
+    next_read: Option<Instant>,
     slab: Slab,
     rooms: Rooms,
     wheel: Wheel,
@@ -98,6 +103,8 @@ impl Lot {
     pub fn new(number: u16, shared: Arc<Shared>, inlet: Arc<Inlet>, poll: Poll) -> Self {
         let outlet = shared.outlets[usize::from(number)].clone();
         Self {
+            read_window: ReadWindow::new(shared.limits.read_window_us),
+            next_read: None,
             number,
             shared,
             inlet,
@@ -130,8 +137,7 @@ impl Lot {
     pub fn run(mut self) {
         let mut events = Events::with_capacity(EVENTS_MAX);
         while !self.shared.stopping.load(Ordering::Acquire) {
-            let timeout = self.may_sleep();
-            match self.poll.poll(&mut events, timeout) {
+            match self.wait(&mut events) {
                 Err(error) if error.kind() != std::io::ErrorKind::Interrupted => {
                     tracing::error!(lot = self.number, %error, "I/O worker failed to poll; closing its connections");
                     break;
@@ -145,6 +151,19 @@ impl Lot {
             }
         }
         self.drop_all();
+    }
+
+    /// Returns when there is work. During a read window that is only what actors send, and `events` is empty.
+    fn wait(&mut self, events: &mut Events) -> std::io::Result<()> {
+        let timeout = self.may_sleep();
+        if let Some(next_read) = self.next_read.filter(|at| Instant::now() < *at)
+            && (timeout == Some(Duration::ZERO) || self.inlet.sleep.pause(next_read))
+        {
+            events.clear();
+            return Ok(());
+        }
+        self.next_read = None;
+        self.inlet.sleep.poll(&mut self.poll, events, timeout)
     }
 
     fn turn(&mut self, events: &Events) {
@@ -167,6 +186,8 @@ impl Lot {
         for index in std::mem::take(&mut self.ready) {
             self.read(index);
         }
+        let next_read_us = self.read_window.next_read_us(begun.duration_since(self.shared.started).as_micros() as u64);
+        self.next_read = self.next_read.or(next_read_us.map(|us| self.shared.started + Duration::from_micros(us)));
         self.hand_up();
         self.inbox_unseen = !self.script.is_empty();
         if !self.inbox_unseen {

@@ -49,6 +49,7 @@ impl Lot {
     }
 
     fn event(&mut self, index: u32, event: ClientEvent) {
+        self.read_window.received(index);
         let manner = manner(&event);
         let id = manner.id.unwrap_or(0);
         match &event {

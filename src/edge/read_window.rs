@@ -1,0 +1,99 @@
+//! Pure. Decides when an I/O worker leaves its sockets unread for a moment, so that the next read finds several requests.
+//!
+//! Requests that are read together share every thread wake-up on their way, and one fsync. That pays only when many connections send
+//! independently: a few clients that each wait for their last response would only be slowed down.
+
+/// Senders are counted over this period.
+const PERIOD_US: u64 = 100_000;
+/// At this many per period, a window of 2 ms gathers about one more request.
+const SENDERS_MIN: u32 = 48;
+/// A read this large is cheap per request, and a pause would limit throughput.
+const FULL_BATCH: usize = 64;
+const WORD_BITS: usize = u64::BITS as usize;
+const WORDS: usize = 8;
+
+#[derive(Debug, Default)]
+pub struct ReadWindow {
+    window_us: u64,
+    period: u64,
+    /// A bit per connection that sent in this period. Connections may share a bit.
+    senders: [u64; WORDS],
+    previous_senders: u32,
+    messages: usize,
+}
+
+impl ReadWindow {
+    /// A window of 0 never pauses.
+    pub fn new(window_us: u32) -> Self {
+        Self { window_us: window_us.into(), ..Self::default() }
+    }
+
+    pub fn received(&mut self, connection: u32) {
+        let bit = connection as usize;
+        self.senders[bit / WORD_BITS % WORDS] |= 1 << (bit % WORD_BITS);
+        self.messages += 1;
+    }
+
+    /// Ends a read that began at `now_us`, and returns the earliest time of the next one if it should wait. That time is a multiple
+    /// of the window, so that workers with the same clock read together.
+    pub fn next_read_us(&mut self, now_us: u64) -> Option<u64> {
+        let period = now_us / PERIOD_US;
+        if period != self.period {
+            let senders = std::mem::take(&mut self.senders).iter().map(|word| word.count_ones()).sum();
+            self.previous_senders = if period == self.period + 1 { senders } else { 0 };
+            self.period = period;
+        }
+        let messages = std::mem::take(&mut self.messages);
+        let should_wait = self.window_us > 0 && self.previous_senders >= SENDERS_MIN && (1..FULL_BATCH).contains(&messages);
+        should_wait.then(|| (now_us / self.window_us + 1) * self.window_us)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// One message every 500 µs during the first period, from these many connections in turn.
+    fn after_a_period(window_us: u32, connections: u32) -> ReadWindow {
+        let mut window = ReadWindow::new(window_us);
+        for number in 0..200 {
+            window.received(number % connections);
+            assert_eq!(window.next_read_us(u64::from(number) * 500), None);
+        }
+        window
+    }
+
+    fn read(window: &mut ReadWindow, messages: u32, now_us: u64) -> Option<u64> {
+        (0..messages).for_each(|connection| window.received(connection));
+        window.next_read_us(now_us)
+    }
+
+    #[test]
+    fn many_senders_are_read_at_multiples_of_the_window() {
+        let mut window = after_a_period(2_000, 200);
+        assert_eq!(read(&mut window, 1, 100_300), Some(102_000));
+        assert_eq!(read(&mut window, 4, 102_050), Some(104_000));
+    }
+
+    #[test]
+    fn a_few_fast_senders_never_wait() {
+        assert_eq!(read(&mut after_a_period(2_000, 10), 1, 100_300), None);
+    }
+
+    #[test]
+    fn an_empty_or_a_full_read_is_not_followed_by_a_pause() {
+        let mut window = after_a_period(2_000, 200);
+        assert_eq!(read(&mut window, 0, 100_300), None);
+        assert_eq!(read(&mut window, 64, 100_400), None);
+    }
+
+    #[test]
+    fn pauses_end_when_the_traffic_does() {
+        assert_eq!(read(&mut after_a_period(2_000, 200), 1, 200_300), None);
+    }
+
+    #[test]
+    fn a_window_of_zero_turns_it_off() {
+        assert_eq!(read(&mut after_a_period(0, 200), 1, 100_300), None);
+    }
+}
