@@ -63,7 +63,7 @@ pub struct Options {
     #[arg(long, default_value_t = 5)]
     turns: usize,
     /// Duration of each round
-    #[arg(long, default_value_t = 1.0)]
+    #[arg(long, default_value_t = 2.0)]
     turn_seconds: f64,
     /// Exit with 99 if Hubbub's CPU per delivery in the `large-rooms` workload exceeds this multiple of a peer's
     #[arg(long)]
