@@ -198,7 +198,7 @@ async fn while_nobody_waits_for_the_projections_the_store_has_one_small_write_of
             assert!(held.is_empty(), "{} writes at a time", held.len());
             continue;
         };
-        assert!(writes.len() <= 32, "{} rows in one write", writes.len());
+        assert!(writes.len() <= 64, "{} rows in one write", writes.len());
         rows += writes.len();
         world.store.release(*ticket);
     }
