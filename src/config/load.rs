@@ -24,8 +24,18 @@ const FILE_BYTES_MAX: u64 = 1024 * 1024;
 pub enum Error {
     #[error("cannot read the configuration {0}: {1}")]
     Unreadable(String, String),
-    #[error("{place}: {problem}")]
+    #[error("{place}: {}", one_line(problem))]
     Wrong { place: String, problem: String },
+}
+
+/// A problem quotes the rejected value, which can be of any length. Its start names the problem and its end gives the remedy.
+fn one_line(problem: &str) -> String {
+    const CHARS_PER_END: usize = 200;
+    let mut chars: Vec<char> = problem.replace('\n', "\\n").chars().collect();
+    if chars.len() > 2 * CHARS_PER_END {
+        chars.splice(CHARS_PER_END..chars.len() - CHARS_PER_END, ['…']);
+    }
+    chars.into_iter().collect()
 }
 
 /// `file`: named by the operator, so it must exist; without one `hubbub.toml` in the working directory, if it is there.
@@ -260,6 +270,15 @@ mod tests {
         assert_eq!(refused, "hubbub.toml:2: listen.http: \"8080\" is not an IP address and port, such as \"127.0.0.1:8080\"");
         let refused = refusal("[node\n", &[]);
         assert!(refused.starts_with("hubbub.toml:1: "), "{refused}");
+    }
+
+    #[test]
+    fn a_long_or_multiline_value_is_shortened_in_the_error() {
+        let value = "é\\n".repeat(2_000);
+        for file in [format!("[log]\nlevel = \"{value}\""), format!("[edge]\norigins = [\"{value}\"]"), format!("[log]\n\"{value}\" = 1")] {
+            let refused = refusal(&file, &[]);
+            assert!(refused.len() < 1_000 && refused.contains('…') && !refused.contains('\n'), "{refused}");
+        }
     }
 
     #[test]
