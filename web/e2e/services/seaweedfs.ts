@@ -51,8 +51,10 @@ export class SeaweedFs {
     const server = new SeaweedFs(await Promise.all(PORT_FLAGS.map(freePort)));
     try {
       const isReady = async (): Promise<void> => {
-        // A write through the filer creates the bucket and its volumes.
-        expect((await fetch(`${server.bucketUrl}/README`, { method: 'PUT', body: 'Not a part.' })).status).toBe(201);
+        // A write through the filer creates the bucket and its volumes. It can outlast the filer's 10 s timeout,
+        // after which every listing on the same connection returns 404.
+        const write = { method: 'PUT', headers: { connection: 'close' }, body: 'Not a part.' };
+        expect((await fetch(`${server.bucketUrl}/README`, write)).status).toBe(201);
         expect((await fetch(server.env.HUBBUB_FILES_S3_ENDPOINT!)).status).toBe(403);
       };
       await vi.waitFor(isReady, { timeout: 120_000, interval: 250 });
