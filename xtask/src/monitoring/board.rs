@@ -45,6 +45,9 @@ pub struct Panel {
     pub bad_below: Option<f64>,
     /// The dashboard that says more.
     pub see: Option<String>,
+    /// The panel has a series but no value until the assistant is used.
+    #[serde(default, skip_serializing)]
+    pub needs_assistant: bool,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]

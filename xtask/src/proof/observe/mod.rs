@@ -100,7 +100,8 @@ fn ask(cluster: &Cluster, questions: &[Question]) -> Result<()> {
         for question in open {
             match cluster.prometheus.answers(&question.query)? {
                 Answer::Error(error) => bail!("{}: {error}\n{}", question.place, question.query),
-                Answer::Nothing => silent.push(question),
+                Answer::NoValue if question.needs_assistant => {}
+                Answer::NoValue | Answer::Nothing => silent.push(question),
                 Answer::Numbers => {}
             }
         }

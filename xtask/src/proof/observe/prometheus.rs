@@ -18,7 +18,9 @@ pub struct Prometheus {
 #[derive(Debug, PartialEq, Eq)]
 pub enum Answer {
     Numbers,
-    /// No series, or none with a number: a graph would say "no data".
+    /// Every series is NaN, like a quantile of an empty histogram.
+    NoValue,
+    /// No series.
     Nothing,
     Error(String),
 }
@@ -34,8 +36,11 @@ impl Prometheus {
             return Ok(Answer::Error(told["error"].as_str().unwrap_or("no reason given").to_owned()));
         }
         let result = told["data"]["result"].as_array().context("a result")?;
+        if result.is_empty() {
+            return Ok(Answer::Nothing);
+        }
         let numbers = result.iter().filter_map(|series| series["value"][1].as_str());
-        Ok(if numbers.into_iter().any(|number| number != "NaN") { Answer::Numbers } else { Answer::Nothing })
+        Ok(if numbers.into_iter().any(|number| number != "NaN") { Answer::Numbers } else { Answer::NoValue })
     }
 
     /// The values of one label in what a query finds.

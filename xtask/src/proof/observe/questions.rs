@@ -15,6 +15,8 @@ pub struct Question {
     pub query: String,
     /// Only nodes on a database have an answer.
     pub needs_database: bool,
+    /// The demo cluster has no model endpoint, so a series without a value is enough.
+    pub needs_assistant: bool,
 }
 
 pub fn all(monitoring: &Monitoring) -> Vec<Question> {
@@ -26,10 +28,11 @@ pub fn all(monitoring: &Monitoring) -> Vec<Question> {
                 place: format!("{name}, \"{}\"", panel.title),
                 query: promql::expand(query, RATE),
                 needs_database: row.needs_database,
+                needs_assistant: panel.needs_assistant,
             }));
         }
     }
-    let always = |place: String, query: String| Question { place, query, needs_database: false };
+    let always = |place: String, query: String| Question { place, query, needs_database: false, needs_assistant: false };
     questions.extend(monitoring.rules.recording().into_iter().map(|rule| always(format!("the rule {}", rule.name), rule.expr)));
     for rule in monitoring.rules.alerting() {
         // Whether it fires is another question.
