@@ -5,6 +5,7 @@
 //! (`subscribers/held.rs`).
 
 mod online;
+mod pacing;
 mod receipts;
 mod typing;
 
@@ -92,22 +93,35 @@ impl Relay {
         turns.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         loop {
             turns.tick().await;
-            let Some(ctx) = ctx.upgrade() else { return };
-            let table = ctx.ring.version();
-            for (room, event) in self.turn(ctx.router.elapsed_ms(), table, &|room| ctx.reader.owner(room).is_none()) {
-                match (ctx.reader.owner(room), event) {
-                    (None, event) => ctx.subscribers.tell(room, event, None),
-                    // It may have been ours when they were counted, and those of other nodes with them.
-                    (Some(_), ServerEvent::Online(_)) if ctx.ring.version() != table => self.count_soon(room),
-                    (Some(owner), ServerEvent::Online(online)) => _ = ctx.peers.say(owner, &Word::Online { room, count: online.count }),
-                    (Some(_), ServerEvent::Read(read)) => {
-                        read.marks.iter().for_each(|mark| ctx.receipt(room, mark.user, mark.seq, mark.delivered));
-                    }
-                    // It was ours a moment ago, and is kept nowhere.
-                    (Some(_), _) => {}
+            let Some(delivery) = ctx.upgrade() else { return };
+            let table = delivery.ring.version();
+            let events = self.turn(delivery.router.elapsed_ms(), table, &|room| delivery.reader.owner(room).is_none());
+            // A count is only valid for the current routing table, so it is not delayed.
+            let (counts, others): (Vec<_>, Vec<_>) = events.into_iter().partition(|(_, event)| matches!(event, ServerEvent::Online(_)));
+            counts.into_iter().for_each(|(room, event)| self.send(&delivery, table, room, event));
+            delivery.subscribers.turn();
+            drop(delivery);
+            pacing::spread(others, |(room, event)| {
+                if let Some(delivery) = ctx.upgrade() {
+                    self.send(&delivery, table, room, event);
                 }
+            })
+            .await;
+        }
+    }
+
+    /// `table` is the version of the routing table when the event was made.
+    fn send(&self, ctx: &Delivery, table: u64, room: RoomId, event: ServerEvent) {
+        match (ctx.reader.owner(room), event) {
+            (None, event) => ctx.subscribers.tell(room, event, None),
+            // It may have been ours when they were counted, and those of other nodes with them.
+            (Some(_), ServerEvent::Online(_)) if ctx.ring.version() != table => self.count_soon(room),
+            (Some(owner), ServerEvent::Online(online)) => _ = ctx.peers.say(owner, &Word::Online { room, count: online.count }),
+            (Some(_), ServerEvent::Read(read)) => {
+                read.marks.iter().for_each(|mark| ctx.receipt(room, mark.user, mark.seq, mark.delivered));
             }
-            ctx.subscribers.turn();
+            // It was ours a moment ago, and is kept nowhere.
+            (Some(_), _) => {}
         }
     }
 
