@@ -74,6 +74,17 @@ struct Visit {
     /// As `Unknown` until the first whole request, then as `Http`.
     place: Mutex<(As, Option<Place>)>,
     is_proxy: bool,
+    upgrade: Mutex<Option<Upgrade>>,
+}
+
+/// An accepted WebSocket request whose response may not be written yet.
+struct Upgrade {
+    socket: OnUpgrade,
+    address: IpAddr,
+    format: Format,
+    level: u8,
+    places: [Place; 2],
+    request: RequestId,
 }
 
 impl Door {
@@ -212,11 +223,17 @@ impl Door {
             .max_header_size(limits.head_bytes_max)
             .max_buf_size((limits.head_bytes_max * 2).max(8192));
         let is_proxy = self.is_proxy(peer.ip());
-        let visit = Arc::new(Visit { peer, secure, place: Mutex::new((As::Unknown, place)), is_proxy });
-        let door = self.clone();
-        let service = service_fn(move |request| door.clone().answer(request, visit.clone()));
+        let visit = Arc::new(Visit { peer, secure, place: Mutex::new((As::Unknown, place)), is_proxy, upgrade: Mutex::default() });
+        let (door, shared) = (self.clone(), visit.clone());
+        let service = service_fn(move |request| door.clone().answer(request, shared.clone()));
         // A request that breaks HTTP is answered by hyper and ends its connection; nothing is left to do.
         drop(builder.serve_connection(io, service).with_upgrades().await);
+        let upgrade = visit.upgrade.lock().take();
+        // The client may open another connection as soon as this one is parked.
+        drop(visit);
+        if let Some(upgrade) = upgrade {
+            self.park(upgrade).await;
+        }
     }
 
     async fn answer(self: Arc<Self>, mut request: Request<Incoming>, visit: Arc<Visit>) -> Result<Response<Body>, Infallible> {
@@ -240,7 +257,7 @@ impl Door {
         problem(ErrorCode::TooManyConnections, None, id)
     }
 
-    fn socket(self: Arc<Self>, mut request: Request<Incoming>, visit: &Visit, id: &RequestId) -> Response<Body> {
+    fn socket(&self, mut request: Request<Incoming>, visit: &Visit, id: &RequestId) -> Response<Body> {
         let on_upgrade = hyper::upgrade::on(&mut request);
         let (parts, _) = request.into_parts();
         let handshake = match Handshake::read(&parts, &self.origins) {
@@ -268,22 +285,16 @@ impl Door {
         let mut response = Response::new(Body::empty());
         *response.status_mut() = StatusCode::SWITCHING_PROTOCOLS;
         response.headers_mut().extend(handshake.headers().into_iter().map(|(name, value)| (Some(name), value)));
-        let (Handshake { format, level, .. }, id) = (handshake, id.clone());
-        tokio::spawn(async move { self.park(on_upgrade, address, (format, level), [counted, unknown], id).await });
+        let Handshake { format, level, .. } = handshake;
+        let upgrade = Upgrade { socket: on_upgrade, address, format, level, places: [counted, unknown], request: id.clone() };
+        *visit.upgrade.lock() = Some(upgrade);
         response
     }
 
-    /// Waits for the 101 to be out, then gives the bare socket to a lot.
-    async fn park(
-        self: Arc<Self>,
-        on_upgrade: OnUpgrade,
-        address: IpAddr,
-        (format, level): (Format, u8),
-        places: [Place; 2],
-        request: RequestId,
-    ) {
-        let within = Duration::from_millis(self.lots.limits().head_ms.into());
-        let Ok(Ok(upgraded)) = tokio::time::timeout(within, on_upgrade).await else { return };
+    /// Moves the socket to an I/O worker after hyper has finished with it. Does nothing if the 101 could not be written.
+    async fn park(&self, upgrade: Upgrade) {
+        let Upgrade { socket, address, format, level, places, request } = upgrade;
+        let Ok(upgraded) = socket.await else { return };
         let Some((socket, tls, read)) = bare(upgraded) else { return };
         let Ok(socket) = socket.into_std() else { return };
         self.metrics.handshakes.increment(1);

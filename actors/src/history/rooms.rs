@@ -3,7 +3,7 @@
 //! The room list is a projection and may lag by what its rooms' slots hold above their watermarks; so the tails are asked
 //! what they say about this user.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use cluster::{Kind, NodeId};
@@ -48,12 +48,18 @@ impl Reader {
             let owner = |slot: &SlotId| table.slots[usize::from(slot.0)].owner;
             let is_home = owner(&self.ring.slot(Kind::User, user.as_bytes())) == self.ring.node();
             let home_by = (is_told && is_home).then_some(table.version);
-            let mut silent: HashSet<NodeId> = unsaid.iter().map(owner).collect();
+            // There are far fewer nodes than slots, so a search costs less than hashing each owner.
+            let mut silent: Vec<NodeId> = Vec::new();
+            for node in unsaid.iter().map(owner) {
+                if !silent.contains(&node) {
+                    silent.push(node);
+                }
+            }
             let asked = silent.iter().map(async |node| (*node, timeout_at(deadline, self.memberships_at(*node, user, home_by)).await));
             let answers = join_all(asked).await;
             for (node, answer) in answers {
                 let Ok(Some((changes, served))) = answer else { continue };
-                silent.remove(&node);
+                silent.retain(|other| *other != node);
                 recent.extend(changes);
                 unsaid.retain(|slot| !served.as_ref().map_or(owner(slot) == node, |served| served.has(*slot)));
             }

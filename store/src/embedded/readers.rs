@@ -4,10 +4,10 @@
 use std::collections::VecDeque;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
-use std::thread::JoinHandle;
+use std::thread::{JoinHandle, Thread};
 use std::time::Instant;
 
-use parking_lot::{Condvar, Mutex};
+use parking_lot::Mutex;
 use tokio::sync::{Semaphore, oneshot};
 
 use super::open::Tables;
@@ -24,14 +24,21 @@ pub struct Readers {
 }
 
 struct Queue {
-    waiting: Mutex<(VecDeque<Read>, bool)>,
-    ready: Condvar,
+    state: Mutex<State>,
     room: Semaphore,
+}
+
+#[derive(Default)]
+struct State {
+    reads: VecDeque<Read>,
+    /// The last thread to become idle is woken first, because its caches are warm.
+    idle: Vec<Thread>,
+    is_closed: bool,
 }
 
 impl Readers {
     pub fn start(threads: usize, tables: &Tables, metrics: &Metrics) -> std::io::Result<Self> {
-        let queue = Arc::new(Queue { waiting: Mutex::default(), ready: Condvar::new(), room: Semaphore::new(QUEUE_MAX) });
+        let queue = Arc::new(Queue { state: Mutex::default(), room: Semaphore::new(QUEUE_MAX) });
         let spawn = |number| {
             let (queue, tables, metrics) = (queue.clone(), tables.clone(), metrics.clone());
             std::thread::Builder::new().name(format!("store-read-{number}")).spawn(move || queue.run(&tables, &metrics))
@@ -50,42 +57,53 @@ impl Readers {
             // Whoever asked may have gone: nobody is left to tell.
             let _ = reply.send(result);
         });
-        {
-            let mut waiting = self.queue.waiting.lock();
-            if waiting.1 {
+        let idle = {
+            let mut state = self.queue.state.lock();
+            if state.is_closed {
                 return Err(closed());
             }
-            waiting.0.push_back(run);
+            state.reads.push_back(run);
+            state.idle.pop()
+        };
+        if let Some(thread) = idle {
+            thread.unpark();
         }
-        self.queue.ready.notify_one();
         answer.await.unwrap_or_else(|_| Err(closed()))
     }
 }
 
 impl Queue {
     fn run(&self, tables: &Tables, metrics: &Metrics) {
-        loop {
-            let mut waiting = self.waiting.lock();
-            let read = loop {
-                match waiting.0.pop_front() {
-                    Some(read) => break read,
-                    None if waiting.1 => return,
-                    None => self.ready.wait(&mut waiting),
-                }
-            };
-            drop(waiting);
+        while let Some(read) = self.next() {
             let started = Instant::now();
             read(tables);
             metrics.read_seconds.record(started.elapsed());
+        }
+    }
+
+    /// Waits for a read. `None` once the queue is closed and empty.
+    fn next(&self) -> Option<Read> {
+        let this = std::thread::current();
+        loop {
+            let mut state = self.state.lock();
+            // A spurious wake-up leaves this thread in the list.
+            state.idle.retain(|thread| thread.id() != this.id());
+            let read = state.reads.pop_front();
+            if read.is_some() || state.is_closed {
+                return read;
+            }
+            state.idle.push(this.clone());
+            drop(state);
+            std::thread::park();
         }
     }
 }
 
 impl Drop for Readers {
     fn drop(&mut self) {
-        self.queue.waiting.lock().1 = true;
-        self.queue.ready.notify_all();
+        self.queue.state.lock().is_closed = true;
         for thread in self.threads.drain(..) {
+            thread.thread().unpark();
             // Reads catch their panics, so there is nothing to hear from the thread.
             let _ = thread.join();
         }
