@@ -34,7 +34,8 @@ async function expectConformance(filters: string[]) {
   const channel = await api.room(admin, 'channel', { name: 'general', workspace: room }, [member]);
   await api.post(admin, channel, 'hello');
   const { secret } = await api.ask<{ secret: string }>('POST', '/v1/admin/api-keys', admin, { name: 'test', scopes: SCOPES });
-  const env = { ...process.env, WORKSPACE: room, ROOM: channel, MEMBER: member.id, ACCESS: admin.access, API_KEY: secret };
+  const hooks = { SCHEMATHESIS_HOOKS: join(import.meta.dirname, 'schemathesis_hooks.py'), PYTHONDONTWRITEBYTECODE: '1' };
+  const env = { ...process.env, ...hooks, WORKSPACE: room, ROOM: channel, MEMBER: member.id, ACCESS: admin.access, API_KEY: secret };
   const config = join(import.meta.dirname, 'schemathesis.toml');
   const options = ['--config-file', config, 'run', DOCUMENT, '--url', node.url, ...filters];
   const failures = await run(program, options, { env, cwd: directory, timeout: 500_000, maxBuffer: 1 << 26 }).then(
