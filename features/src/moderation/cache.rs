@@ -10,6 +10,7 @@ use tokio::sync::broadcast::Receiver;
 use tokio::sync::broadcast::error::RecvError;
 use uuid::Uuid;
 
+use super::load_once::load_once;
 use crate::{Error, Host, now_ms};
 
 pub trait Source: Send + Sync + 'static {
@@ -60,15 +61,11 @@ impl<S: Source> Cache<S> {
         if let Some(value) = self.peek(key, now_ms()) {
             return Ok(value);
         }
-        // An eviction during the load removes the placeholder, so an outdated value is never inserted.
-        match self.entries.get_value_or_guard_async(&key).await {
-            Ok(entry) => Ok(entry.value.load_full()),
-            Err(placeholder) => {
-                let value = Arc::new(self.read(key).await?);
-                let _ = placeholder.insert(Arc::new(Entry { value: ArcSwap::new(value.clone()), loaded_at: AtomicU64::new(now_ms()) }));
-                Ok(value)
-            }
-        }
+        let load = async {
+            let value = ArcSwap::from_pointee(self.read(key).await?);
+            Ok::<_, Error>(Arc::new(Entry { value, loaded_at: AtomicU64::new(now_ms()) }))
+        };
+        Ok(load_once(&self.entries, key, load).await?.value.load_full())
     }
 
     /// Bypasses the cache.

@@ -9,6 +9,7 @@ mod cache;
 mod dry_run;
 mod enforce;
 mod flags;
+mod load_once;
 mod reports;
 mod restrictions;
 pub mod rules;
