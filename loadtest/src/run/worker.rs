@@ -28,6 +28,8 @@ use crate::scenario::{Codec, Scenario};
 const ENTRIES_MAX: usize = 400_000;
 /// With a crowd on few processors each connection takes its time; but one comes after the other.
 const CONNECT_AGAIN: Duration = Duration::from_secs(60);
+/// The audit starts after this time even if connections are still open.
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(300);
 
 struct Worker {
     job: Job,
@@ -238,8 +240,17 @@ impl Worker {
         self.second().await
     }
 
+    /// Closing a million connections can saturate the machine for longer than the audit retries a request.
+    async fn wait_until_closed(&self) {
+        let deadline = Instant::now() + CLOSE_TIMEOUT;
+        while self.shared.connections.get() > 0 && Instant::now() < deadline {
+            tokio::time::sleep(Duration::from_millis(10)).await;
+        }
+    }
+
     async fn finish(self, heads: &[u64]) -> Result<()> {
         let unknown = self.users.values().map(|user| user.end(&self.shared)).sum();
+        self.wait_until_closed().await;
         let rooms_audited = audit::audit(&self.job, &self.users.keys().copied().collect::<Vec<_>>(), &self.shared).await?;
         let recorder = std::mem::take(&mut *self.shared.recorder.borrow_mut());
         recorder.finish().context("cannot write the complete history")?;
