@@ -37,7 +37,7 @@ fn survives(target: &Target, input: &[u8], whence: impl FnOnce() -> String) {
 /// What was found once, the seeds as they are, and noise grown from them until the budget is spent.
 fn noise(name: &str) {
     let target = target(name);
-    for entry in std::fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fuzz/found").join(name)).into_iter().flatten() {
+    for entry in std::fs::read_dir(Path::new("tests/fuzz/found").join(name)).into_iter().flatten() {
         let file = entry.expect("a folder that can be read").path();
         survives(target, &std::fs::read(&file).expect("a file that can be read"), || file.display().to_string());
     }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
 
-use super::{ROOT, check, table};
+use super::{check, table};
 
 const INTRODUCTION: &str = "# Metrics reference
 
@@ -84,11 +84,11 @@ fn render(metrics: Metrics) -> String {
 
 #[test]
 fn the_page_is_current() {
-    let manifest: toml::Table = fs::read_to_string(Path::new(ROOT).join("Cargo.toml")).unwrap().parse().unwrap();
+    let manifest: toml::Table = fs::read_to_string("Cargo.toml").unwrap().parse().unwrap();
     let members = manifest["workspace"]["members"].as_array().unwrap().iter().filter_map(toml::Value::as_str);
     let mut metrics = Metrics::new();
     for member in members.chain(["."]) {
-        scan_directory(&Path::new(ROOT).join(member).join("src"), &mut metrics);
+        scan_directory(&Path::new(member).join("src"), &mut metrics);
     }
     check("metrics.md", &format!("{INTRODUCTION}{}", render(metrics)));
 }

@@ -14,7 +14,7 @@ use tempfile::TempDir;
 use uuid::Uuid;
 
 pub const BINARY: &str = env!("CARGO_BIN_EXE_hubbub");
-pub const RECORDED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/release/f27fe53");
+pub const RECORDED: &str = "tests/release/f27fe53";
 const PASSWORD: &str = "release fixture password";
 
 #[derive(Deserialize)]
@@ -38,7 +38,7 @@ impl Fixture {
     /// `name` is `embedded`, `backup` or `cql`.
     pub fn unpack(name: &str) -> Self {
         let directory = tempfile::tempdir().unwrap();
-        succeed(Command::new("tar").arg("-xzf").arg(format!("{RECORDED}/{name}.tar.gz")).current_dir(&directory));
+        succeed(Command::new("tar").arg("-xzf").arg(format!("{RECORDED}/{name}.tar.gz")).arg("-C").arg(directory.path()));
         let manifest = serde_json::from_slice(&std::fs::read(directory.path().join("manifest.json")).unwrap()).unwrap();
         let mut keys = process::unbounded_keys();
         keys.push(("auth", "refresh_days", "36500".into()));

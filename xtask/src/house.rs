@@ -22,13 +22,19 @@ impl Source {
     }
 }
 
-/// Makes the root of the workspace the current folder, so that every chore may use paths from there.
-pub fn enter() -> Result<()> {
+/// The workspace's root, found at run time: a shared target directory may hold a binary that was built in another checkout.
+pub fn root() -> Result<PathBuf> {
     let root = match std::env::var_os("CARGO_MANIFEST_DIR") {
         Some(folder) => PathBuf::from(folder).parent().map(Path::to_path_buf).unwrap_or_default(),
         None => std::env::current_dir()?,
     };
     ensure!(root.join("xtask").is_dir(), "there is no xtask in {}: run `cargo xtask` inside the project", root.display());
+    Ok(root)
+}
+
+/// Makes the root of the workspace the current folder, so that every chore may use paths from there.
+pub fn enter() -> Result<()> {
+    let root = root()?;
     std::env::set_current_dir(&root).with_context(|| format!("cannot enter {}", root.display()))
 }
 

@@ -26,7 +26,7 @@ fn frames() -> Vec<(&'static str, Frame)> {
 
 #[test]
 fn frames_of_the_first_version_are_read_and_written_as_ever() {
-    let folder = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/link/golden/1");
+    let folder = PathBuf::from("tests/link/golden/1");
     for (name, frame) in frames() {
         let (file, mut bytes) = (folder.join(format!("{name}.hex")), Vec::new());
         encode(&frame, &mut bytes);

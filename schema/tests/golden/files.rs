@@ -15,7 +15,7 @@ use super::positions;
 const HEX_PER_LINE: usize = 64;
 
 fn folder(kind: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("golden").join(kind)
+    Path::new("golden").join(kind)
 }
 
 /// Both formats of one sample.

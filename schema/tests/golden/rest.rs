@@ -118,7 +118,7 @@ fn every_body_has_a_golden_file() {
             }
             file.push(letter.to_ascii_lowercase());
         }
-        let path = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("golden/rest/{file}.json"));
+        let path = std::path::PathBuf::from(format!("golden/rest/{file}.json"));
         assert!(path.exists() || std::env::var_os("GOLDEN_WRITE").is_some(), "golden/rest/{file}.json is missing: give {body} a sample");
     }
 }

@@ -70,7 +70,7 @@ fn frames() -> Vec<(String, Frame)> {
 
 #[test]
 fn frames_of_the_first_version_are_read_and_written_as_ever() {
-    let folder = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/remote/golden/1");
+    let folder = PathBuf::from("tests/remote/golden/1");
     for (name, frame) in frames() {
         let (file, mut bytes) = (folder.join(format!("{name}.hex")), Vec::new());
         encode(&frame, &mut bytes);

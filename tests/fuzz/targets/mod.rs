@@ -18,7 +18,7 @@ mod transfer;
 mod webhook;
 mod wire;
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use super::mutate::Form;
 
@@ -73,7 +73,8 @@ fn golden(kind: &str, ending: &str) -> Vec<Vec<u8>> {
 }
 
 fn folder_of_golden(inside: &str, ending: &str) -> Vec<Vec<u8>> {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().map(|folder| folder.join(inside));
+    let current = std::env::current_dir().expect("a working directory");
+    let folder = current.ancestors().map(|folder| folder.join(inside));
     let folder = folder.into_iter().find(|folder| folder.is_dir()).expect("golden files of that kind");
     let entries = std::fs::read_dir(folder).expect("a folder of golden files");
     let mut files: Vec<PathBuf> = entries.map(|entry| entry.expect("readable").path()).collect();

@@ -18,11 +18,12 @@ mod types;
 mod typescript;
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
 
 use anyhow::{Context, Result, bail};
 
+use crate::house::root;
 use crate::monitoring::Monitoring;
 
 const PROTOCOL: &str = "docs/reference/protocol.md";
@@ -110,12 +111,6 @@ fn pretty(mut document: serde_json::Value) -> Result<String> {
     // The same order however serde_json was built.
     document.sort_all_objects();
     Ok(serde_json::to_string_pretty(&document)? + "\n")
-}
-
-/// The workspace's folder: the one above this crate's.
-fn root() -> Result<PathBuf> {
-    let here = Path::new(env!("CARGO_MANIFEST_DIR"));
-    here.parent().map(Path::to_path_buf).context("the folder of the workspace could not be found")
 }
 
 #[cfg(test)]

@@ -73,12 +73,12 @@ mod tests {
     use super::*;
 
     fn ours() -> Monitoring {
-        Monitoring::read(Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap()).unwrap()
+        Monitoring::read(&crate::house::root().unwrap()).unwrap()
     }
 
     #[test]
     fn every_alert_has_a_runbook_that_says_what_to_do() {
-        let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap();
+        let root = crate::house::root().unwrap();
         for rule in ours().rules.alerting() {
             let path = root.join(rules::runbook(&rule.name));
             let text = std::fs::read_to_string(&path).unwrap_or_default();
