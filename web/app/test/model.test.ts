@@ -9,6 +9,8 @@ import { pendingMarks, pendingPosts } from '../src/model/overlay';
 import { pinsOf } from '../src/model/pins';
 import { rowsOf, type Row } from '../src/model/rows';
 
+fc.configureGlobal({ seed: Number(process.env.FUZZ_SEED ?? 1) });
+
 const [ANN, BEN] = ['0190a000-0000-7000-8000-00000000000a', '0190a000-0000-7000-8000-00000000000b'];
 const NOON = new Date(2026, 4, 5, 12).getTime();
 const event = (seq: number, user: string, body: EventBody, at = NOON + seq * 1000): Event => ({ room: 'r', seq, ordinal: seq, at, user, cmid: `c${seq}`, body });

@@ -7,6 +7,8 @@ import { isPinned, standing } from '../src/marks';
 import type { Event } from '../src/types';
 import { journal, page } from './world';
 
+fc.configureGlobal({ seed: Number(process.env.FUZZ_SEED ?? 1) });
+
 const steps = fc.array(fc.record({ kind: fc.nat(9), who: fc.nat(4), what: fc.nat(50) }), { minLength: 1, maxLength: 120 });
 
 /** What a person sees of the events that are known. */
