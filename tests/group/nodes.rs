@@ -158,6 +158,19 @@ impl Group {
         group
     }
 
+    /// After `start`, slots are still moving to the newer nodes. Returns once every node sees the final placement.
+    pub fn wait_until_balanced(&self) {
+        for node in &self.nodes {
+            until("the slots are balanced", || {
+                let status = node.status();
+                let shares: Vec<u64> =
+                    status["nodes"].as_array().into_iter().flatten().filter_map(|entry| entry["slots"].as_u64()).collect();
+                let is_even = shares.iter().all(|share| shares.iter().all(|other| share.abs_diff(*other) <= 1));
+                status["moving"] == 0 && shares.len() == self.nodes.len() && is_even
+            });
+        }
+    }
+
     /// One more, which does not run yet.
     pub fn add(&mut self, token: Option<String>) -> &mut Node {
         let folder = self.folder.join(self.nodes.len().to_string());

@@ -26,6 +26,8 @@ fn said(node: &Node, arguments: &[&str]) -> String {
 async fn a_message_is_followed_from_its_sender_over_the_rooms_node_to_its_reader() {
     let folder = tempfile::tempdir().unwrap();
     let group = Group::start(folder.path(), 3);
+    // A message whose slot moves is sequenced on two nodes, and its trace shows both.
+    group.wait_until_balanced();
     let [first, second, third] = &group.nodes[..] else { panic!("three nodes") };
     let people = people::sign_up(Target::new(first.http), None, "person", 2, &|_| {}).await.unwrap();
     let follows = said(second, &["trace", "--user", &people[0].name]);
@@ -68,6 +70,7 @@ async fn a_message_is_followed_from_its_sender_over_the_rooms_node_to_its_reader
 async fn a_message_is_found_by_its_place_though_the_node_that_took_it_has_nobody_of_its_room() {
     let folder = tempfile::tempdir().unwrap();
     let group = Group::start(folder.path(), 3);
+    group.wait_until_balanced();
     let person = people::sign_up(Target::new(group.nodes[0].http), None, "person", 1, &|_| {}).await.unwrap().remove(0);
     assert!(said(&group.nodes[0], &["trace", "--user", &person.name]).starts_with("tracing on 3 nodes"));
     let author = connect(&group.nodes[0], &person).await;
