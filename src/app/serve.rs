@@ -21,6 +21,8 @@ const APART_MS: u64 = 5;
 pub async fn serve(config: &Config) -> anyhow::Result<()> {
     let mut terminate = signal(SignalKind::terminate())?;
     let mut interrupt = signal(SignalKind::interrupt())?;
+    // SIGHUP reloads the TLS certificate once the listener runs. Without a handler, an earlier one would kill the process.
+    let _hangup = signal(SignalKind::hangup())?;
     // It may wait for its group, or for its store, as long as these are away.
     let running = tokio::select! {
         started = start(config) => started?,

@@ -108,6 +108,21 @@ fn a_node_that_waits_for_its_group_ends_when_it_is_told_to() {
 }
 
 #[test]
+fn a_certificate_reload_signal_does_not_stop_a_node_that_is_starting() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut group = Group::start(folder.path(), 3);
+    group.nodes.iter_mut().for_each(nodes::Node::kill);
+    let node = &mut group.nodes[2];
+    let before = node.log().len();
+    node.start();
+    until("it waits", || node.log()[before..].contains("waiting for the cluster"));
+    node.signal(Signal::HUP);
+    node.signal(Signal::TERM);
+    let status = node.ended();
+    assert!(status.success(), "{status}\n{}", node.log());
+}
+
+#[test]
 fn nodes_that_begin_at_once_on_one_store_become_one_group_and_one_that_lost_its_disk_joins_it_as_a_new_one() {
     let folder = tempfile::tempdir().unwrap();
     let mut group = Group::start(folder.path(), 0);
