@@ -1,5 +1,8 @@
-//! Tests that measure process-wide state (the heap, metrics). Each one reruns itself in a process of its own.
+//! Tests that use process-wide state (the heap, metrics, the logger). Each one reruns itself in a process of its own.
 
+#[path = "../logs/catcher.rs"]
+#[allow(dead_code)]
+mod catcher;
 #[path = "../edge/certificate.rs"]
 mod certificate;
 #[path = "../edge/client.rs"]
@@ -7,6 +10,7 @@ mod certificate;
 mod client;
 mod edge_counts;
 mod idle_memory;
+mod panic_report;
 #[path = "../edge/secure.rs"]
 mod secure;
 #[path = "../edge/world.rs"]

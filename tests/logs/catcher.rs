@@ -49,6 +49,11 @@ impl Catcher {
     }
 }
 
+/// The stack frame that raised the event.
+pub fn met_in(event: &Value) -> &Value {
+    event["exception"]["values"][0]["stacktrace"]["frames"].as_array().unwrap().last().unwrap()
+}
+
 /// Head and body of one request, which is answered.
 fn take(mut stream: TcpStream) -> (String, String) {
     let mut reader = BufReader::new(stream.try_clone().unwrap());
