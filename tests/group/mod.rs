@@ -95,14 +95,21 @@ fn whoever_is_left_without_a_quorum_stays_ready_and_says_everywhere_that_there_i
     assert!(!log.contains("openraft"), "{log}");
 }
 
+/// Kills every node, restarts one, and returns it once the new process is waiting for the cluster.
+fn restart_without_quorum(group: &mut Group) -> &mut nodes::Node {
+    group.nodes.iter_mut().for_each(nodes::Node::kill);
+    let node = &mut group.nodes[2];
+    let before = node.log().len();
+    node.start();
+    until("it waits", || node.log()[before..].contains("waiting for the cluster"));
+    node
+}
+
 #[test]
 fn a_node_that_waits_for_its_group_ends_when_it_is_told_to() {
     let folder = tempfile::tempdir().unwrap();
     let mut group = Group::start(folder.path(), 3);
-    group.nodes.iter_mut().for_each(nodes::Node::kill);
-    let node = &mut group.nodes[2];
-    node.start();
-    until("it waits", || node.log().contains("waiting for the cluster"));
+    let node = restart_without_quorum(&mut group);
     node.signal(Signal::TERM);
     assert!(node.ended().success(), "{}", node.log());
 }
@@ -111,11 +118,7 @@ fn a_node_that_waits_for_its_group_ends_when_it_is_told_to() {
 fn a_certificate_reload_signal_does_not_stop_a_node_that_is_starting() {
     let folder = tempfile::tempdir().unwrap();
     let mut group = Group::start(folder.path(), 3);
-    group.nodes.iter_mut().for_each(nodes::Node::kill);
-    let node = &mut group.nodes[2];
-    let before = node.log().len();
-    node.start();
-    until("it waits", || node.log()[before..].contains("waiting for the cluster"));
+    let node = restart_without_quorum(&mut group);
     node.signal(Signal::HUP);
     node.signal(Signal::TERM);
     let status = node.ended();
