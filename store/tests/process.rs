@@ -8,6 +8,7 @@ use std::os::unix::process::ExitStatusExt;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use schema::SlotId;
@@ -29,12 +30,14 @@ const FILL_BLOCKS_MAX: u128 = 5_000;
 fn main() {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     match arguments.iter().map(String::as_str).collect::<Vec<_>>()[..] {
-        ["child-append", folder] => return child_append(folder.as_ref()),
+        ["child-append", folder] => return child_append(folder.as_ref(), Duration::ZERO),
+        ["child-scrub", folder] => return child_append(folder.as_ref(), Duration::from_millis(1)),
         ["child-fill", folder] => return child_fill(folder.as_ref()),
         ["check", folder, said] => return check_against(folder.as_ref(), said.as_ref()),
         _ => {}
     }
-    let tests: [(&str, fn()); 2] = [
+    let tests: [(&str, fn()); 3] = [
+        ("kills_during_scrubs_lose_nothing_acknowledged", kills_during_scrubs_lose_nothing_acknowledged),
         ("what_was_acknowledged_is_there_after_every_kill", what_was_acknowledged_is_there_after_every_kill),
         (
             "a_failing_disk_stops_the_process_and_loses_nothing_acknowledged",
@@ -71,8 +74,9 @@ fn say(slot: SlotId, number: u64, what: impl std::fmt::Display) {
     writeln!(std::io::stdout().lock(), "{} {number} {what}", slot.0).expect("the parent listens");
 }
 
-fn child_append(folder: &Path) {
+fn child_append(folder: &Path, scrub_interval: Duration) {
     let store = Arc::new(Embedded::open(folder, config()).expect("the store opens"));
+    store.schedule_scrubs(scrub_interval).expect("scrubs are scheduled");
     block_on(async {
         let owners: Vec<_> = (0..SLOTS).map(|slot| tokio::spawn(append_for_ever(store.clone(), SlotId(slot)))).collect();
         for owner in owners {
@@ -132,14 +136,19 @@ fn check_against(folder: &Path, said: &Path) {
 }
 
 /// Reads acknowledgements until the child has said `lines`, then kills it, then reads what it had still said.
-fn kill_after(mut child: Child, lines: usize, acked: &mut Acked) {
+fn kill_after(child: Child, lines: usize, acked: &mut Acked) {
+    kill_when(child, acked, |read| read == lines);
+}
+
+/// `is_time` is given the number of lines read so far.
+fn kill_when(mut child: Child, acked: &mut Acked, mut is_time: impl FnMut(usize) -> bool) {
     let mut said = BufReader::new(child.stdout.take().expect("it is piped")).lines();
     let mut take = |line: Option<std::io::Result<String>>| {
         let Some(Ok(line)) = line else { return false };
         hear(&line, acked);
         true
     };
-    for _ in 0..lines {
+    for _ in (0..).take_while(|read| !is_time(*read)) {
         assert!(take(said.next()), "the child ended by itself");
     }
     child.kill().expect("the child is killed");
@@ -168,6 +177,24 @@ fn what_was_acknowledged_is_there_after_every_kill() {
         block_on(check(&store, &acked));
     }
     assert!(acked.len() > KILLS * 300, "only {} blocks were acknowledged", acked.len());
+}
+
+/// The kills fall into the log padding, the log rotation, and the flushes and compactions after the old log is deleted.
+fn kills_during_scrubs_lose_nothing_acknowledged() {
+    let folder = tempfile::tempdir().expect("a folder is made");
+    let has_log = |id: usize| folder.path().join(format!("db/{id}.jnl")).exists();
+    let mut acked = Acked::new();
+    let mut kill = |is_time: &mut dyn FnMut(usize) -> bool| {
+        kill_when(start("child-scrub", folder.path()), &mut acked, is_time);
+        block_on(check(&Embedded::open(folder.path(), config()).expect("the store opens after a kill"), &acked));
+    };
+    kill(&mut |read| read == 300);
+    kill(&mut |_| has_log(1) || !has_log(0));
+    for lines_later in [0, 150, 600] {
+        let newest = (0..100).rfind(|id| has_log(*id)).expect("there is a log");
+        let mut deleted_at = None;
+        kill(&mut |read| !has_log(newest) && read >= *deleted_at.get_or_insert(read) + lines_later);
+    }
 }
 
 async fn watermark(store: &Embedded, slot: SlotId) -> u64 {

@@ -9,3 +9,4 @@ mod ephemeral;
 mod metrics;
 mod model;
 mod remote;
+mod scrub;

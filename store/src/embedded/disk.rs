@@ -28,7 +28,7 @@ pub struct Space {
 
 /// Opening needs a little room itself; the ballast may give it.
 const START_BYTES: u64 = 16 << 20;
-const BALLAST: &str = "ballast";
+pub const BALLAST: &str = "ballast";
 
 impl Space {
     pub fn new(free_of: FreeBytes, reserve_bytes: u64) -> Self {

@@ -21,6 +21,9 @@ const SLOT: u8 = 1;
 const SEGMENT: u8 = 2;
 const BLOCK: u8 = 3;
 
+/// Starts the keys of the deletions with which a scrub pads the log. They lie among the counters and never have a value.
+pub const PADDING_PREFIX: &[u8] = b"\0\xff\xff\xff\xff\xff\xff\xff";
+
 pub fn counter_key(name: &str) -> Vec<u8> {
     [&[0], name.as_bytes()].concat()
 }

@@ -16,6 +16,8 @@ mod queue;
 mod read;
 mod readers;
 mod replies;
+mod scan;
+mod scrub;
 mod wal;
 mod writer;
 
@@ -23,6 +25,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::thread::JoinHandle;
+use std::time::Duration;
 
 use bytes::Bytes;
 use parking_lot::Mutex;
@@ -35,6 +38,7 @@ pub use backup_keys::backup_partitions;
 pub use config::{EmbeddedConfig, OnFatal};
 pub use disk::{FreeBytes, free_bytes};
 pub use lock::Lock;
+pub use scan::{FileMatches, Matches, scan_words};
 
 use crate::metrics::{Metrics, Reads};
 use crate::op::Op;
@@ -55,6 +59,8 @@ pub struct Embedded {
     backups: Arc<Semaphore>,
     /// The one that runs, or ran last.
     backup: Mutex<Option<JoinHandle<()>>>,
+    scrubber: Arc<scrub::Scrubber>,
+    scrub_schedule: Mutex<Option<JoinHandle<()>>>,
     /// Last: the next process may come in when everything else has ended.
     _lock: lock::Lock,
 }
@@ -79,6 +85,7 @@ impl Embedded {
         let (work, on_fatal) = (queue.clone(), config.on_fatal);
         let writer =
             std::thread::Builder::new().name("store-write".into()).spawn(move || writer.run(&work, on_fatal)).map_err(no_thread)?;
+        let scrubber = Arc::new(scrub::Scrubber::new(tables.clone(), &folder, space.clone()));
         Ok(Self {
             folder,
             grant,
@@ -90,6 +97,8 @@ impl Embedded {
             space,
             backups: Arc::new(Semaphore::new(1)),
             backup: Mutex::default(),
+            scrubber,
+            scrub_schedule: Mutex::default(),
             _lock: lock,
         })
     }
@@ -103,10 +112,11 @@ impl Embedded {
         self.space.is_read_only.load(Ordering::Relaxed)
     }
 
-    /// Takes no more writes, and gives up a backup; what was taken is still written and answered.
+    /// Takes no more writes, and cancels a backup or scrub; what was taken is still written and answered.
     pub fn close(&self) {
         self.queue.close();
         self.space.is_closing.store(true, Ordering::Relaxed);
+        self.scrubber.wake();
     }
 
     /// Writes one moment of the data into `to`, a folder that is absent or empty, while everything goes on. One at a time;
@@ -126,6 +136,37 @@ impl Embedded {
         answer.await.unwrap_or_else(|_| Err(unusable("the backup is incomplete because of an internal error".into())))
     }
 
+    /// Removes from the store's files every row and journal block that was deleted, overwritten or trimmed before this call. Only
+    /// the keys of deleted stamped rows stay. Blocks until all tables are rewritten; reads and writes continue meanwhile.
+    ///
+    /// Errors: `ReadOnly` if the disk has no room for a second copy of the tables.
+    pub fn scrub(&self) -> Result<(), Error> {
+        self.scrubber.scrub()
+    }
+
+    /// Starts a background thread that scrubs once per `interval`, counted across restarts. Zero disables it. Only the first call
+    /// with an interval has an effect. May block for one fsync.
+    pub fn schedule_scrubs(&self, interval: Duration) -> Result<(), Error> {
+        let mut schedule = self.scrub_schedule.lock();
+        if interval.is_zero() || schedule.is_some() {
+            return Ok(());
+        }
+        self.scrubber.init_schedule()?;
+        let scrubber = self.scrubber.clone();
+        let thread = std::thread::Builder::new().name("store-scrub".into()).spawn(move || {
+            open::give_way();
+            scrubber.run_schedule(interval);
+        });
+        *schedule = Some(thread.map_err(|error| unusable(format!("cannot start a thread: {error}")))?);
+        Ok(())
+    }
+
+    /// Trims every slot's journal to its stored watermark, as a running node does by itself.
+    pub async fn trim_projected(&self) -> Result<(), Error> {
+        let watermarks = self.readers.read(read::watermarks).await?;
+        futures_util::future::try_join_all(watermarks.into_iter().map(|(slot, block)| self.trim(slot, block))).await.map(drop)
+    }
+
     /// Rows of all tables in an order of their own, deleted ones apart; those after `after`, at most `limit`.
     pub async fn rows(&self, after: Option<Key>, limit: usize) -> Result<Vec<Row>, Error> {
         self.readers.read(move |tables| read::rows(tables, after.as_ref(), limit)).await
@@ -140,7 +181,7 @@ impl Embedded {
 impl Drop for Embedded {
     fn drop(&mut self) {
         self.close();
-        for thread in self.writer.take().into_iter().chain(self.backup.get_mut().take()) {
+        for thread in self.writer.take().into_iter().chain(self.backup.get_mut().take()).chain(self.scrub_schedule.get_mut().take()) {
             if thread.join().is_err() {
                 tracing::error!("a store thread panicked");
             }

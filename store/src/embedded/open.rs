@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::fs::DirBuilder;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use fjall::{Database, Keyspace, KeyspaceCreateOptions, PersistMode};
 use schema::SlotId;
@@ -12,7 +13,7 @@ use schema::record::{LastGrant, Watermark};
 use schema::wire::from_msgpack;
 
 use super::layout;
-use super::{EmbeddedConfig, mark, wal};
+use super::{EmbeddedConfig, mark, scrub, wal};
 use crate::Error;
 use crate::ledger::{Ledger, Segment};
 
@@ -102,6 +103,7 @@ impl Tables {
             .max_journaling_size(256 << 20)
             // Blocks are compressed when they reach the tables; on the way in the processor is dearer than the disk.
             .journal_compression(fjall::CompressionType::None)
+            .with_compaction_filter_factories(Arc::new(scrub::cancel::filter_factory))
             .open()?;
         let options = || KeyspaceCreateOptions::default().max_memtable_size(memtable_bytes);
         let (journal, records) = (db.keyspace("journal", options)?, db.keyspace("records", options)?);
@@ -117,7 +119,7 @@ impl Tables {
 
 /// Threads that this one makes, and itself, get a third of what others get of a busy processor: nobody waits for them until
 /// they are far behind.
-fn give_way() {
+pub fn give_way() {
     const NICE: i32 = 5;
     if let Err(error) = rustix::process::nice(NICE) {
         tracing::warn!(%error, "cannot lower the priority of the store's background threads");

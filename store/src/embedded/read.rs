@@ -5,7 +5,7 @@ use std::ops::Bound;
 use bytes::Bytes;
 use fjall::Readable;
 use schema::SlotId;
-use schema::record::Key;
+use schema::record::{Key, Watermark};
 
 use super::layout;
 use super::open::{Tables, storage};
@@ -61,6 +61,17 @@ pub fn rows(tables: &Tables, after: Option<&Key>, limit: usize) -> Result<Vec<Ro
         let (key, value) = row.into_inner().map_err(|error| storage("reading all rows", error))?;
         let partition = layout::partition_of(&key)?;
         found.extend(layout::decode_row(&partition, &key, &value)?);
+    }
+    Ok(found)
+}
+
+/// The last projected block of every slot that has one.
+pub fn watermarks(tables: &Tables) -> Result<Vec<(SlotId, u64)>, Error> {
+    let mut found = Vec::new();
+    for row in tables.journal.prefix(layout::slots_prefix()) {
+        let key = row.key().map_err(|error| storage("reading the journals' heads", error))?;
+        let slot = layout::slot_of(&key).ok_or_else(|| Error::Corrupt("a journal has no slot".into()))?;
+        found.extend(get(tables, Watermark::key_of(slot))?.map(|row| (slot, row.stamp)));
     }
     Ok(found)
 }

@@ -67,13 +67,25 @@ fn damaged(path: &Path, why: String) -> Error {
     Error::Corrupt(format!("the log file {} is damaged: {why}; restore the last backup", path.display()))
 }
 
-fn log_files(database: &Path) -> Result<Vec<(u64, PathBuf)>, Error> {
+/// Deletes the copies that [`check`] saves. The caller must have opened the store, which proves that they hold no lost write.
+pub fn remove_saved_copies(database: &Path) -> Result<(), Error> {
+    numbered_files(database, ".cut")?.into_iter().try_for_each(|(_, path)| {
+        std::fs::remove_file(&path).map_err(|error| unusable(format!("cannot remove {}: {error}", path.display())))
+    })
+}
+
+/// Oldest first.
+pub fn log_files(database: &Path) -> Result<Vec<(u64, PathBuf)>, Error> {
+    numbered_files(database, ".jnl")
+}
+
+fn numbered_files(database: &Path, suffix: &str) -> Result<Vec<(u64, PathBuf)>, Error> {
     let entries = match std::fs::read_dir(database) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Vec::new()),
         entries => entries.and_then(Iterator::collect::<Result<Vec<_>, _>>),
     };
     let entries = entries.map_err(|error| unusable(format!("cannot read {}: {error}", database.display())))?;
-    let numbered = |path: PathBuf| Some((path.file_name()?.to_str()?.strip_suffix(".jnl")?.parse().ok()?, path));
+    let numbered = |path: PathBuf| Some((path.file_name()?.to_str()?.strip_suffix(suffix)?.parse().ok()?, path));
     let mut files: Vec<(u64, PathBuf)> = entries.into_iter().filter_map(|entry| numbered(entry.path())).collect();
     files.sort_unstable();
     Ok(files)

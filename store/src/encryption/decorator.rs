@@ -47,8 +47,12 @@ fn stays_plain(key: &Key) -> bool {
 }
 
 /// Binds a value to its row, so that it cannot be moved to another.
-fn row_context(key: &Key) -> Vec<u8> {
+pub(crate) fn row_context(key: &Key) -> Vec<u8> {
     [&[key.table as u8][..], &(key.partition.len() as u32).to_be_bytes(), &key.partition[..], &key.sort[..]].concat()
+}
+
+pub(crate) fn block_context(slot: SlotId) -> [u8; 2] {
+    slot.0.to_be_bytes()
 }
 
 // A defaulted method that is not forwarded would silently bypass the backend.
@@ -100,11 +104,11 @@ impl<S: Journal + ?Sized> Journal for Encrypted<S> {
         self.inner.fence(slot, epoch)
     }
     fn append(&self, append: Append) -> Answer<'_, Result<Appended, Error>> {
-        self.inner.append(Append { block: self.keys.encrypt(&append.slot.0.to_be_bytes(), &append.block), ..append })
+        self.inner.append(Append { block: self.keys.encrypt(&block_context(append.slot), &append.block), ..append })
     }
     fn read(&self, slot: SlotId, from: u64, limit: usize) -> Answer<'_, Result<Vec<StoredBlock>, Error>> {
         let blocks = self.inner.read(slot, from, limit);
-        let decrypt = move |StoredBlock { number, block }: StoredBlock| match self.keys.decrypt(&slot.0.to_be_bytes(), &block) {
+        let decrypt = move |StoredBlock { number, block }: StoredBlock| match self.keys.decrypt(&block_context(slot), &block) {
             Some(block) => Ok(StoredBlock { number, block }),
             None => Err(Error::Corrupt(format!("slot {}: cannot decrypt block {number}", slot.0))),
         };

@@ -32,7 +32,11 @@ pub async fn open(records: &dyn Records, master: Option<&MasterKey>) -> Result<O
         insist(|| records.store(&fresh, Expect::Absent)).await?;
     }
     let (keyring, _) = fetch(records).await?.ok_or_else(|| Error::Unusable(PLAIN.into()))?;
-    Ok(Some(Keys::new(&unwrap(&keyring, master)?)))
+    unlock(&keyring, master).map(Some)
+}
+
+pub(crate) fn unlock(keyring: &Keyring, master: &MasterKey) -> Result<Keys, Error> {
+    Ok(Keys::new(&unwrap(keyring, master)?))
 }
 
 /// Lets `new` open the store as well.

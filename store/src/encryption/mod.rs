@@ -8,3 +8,4 @@ mod tests;
 
 pub use cipher::{Keys, OVERHEAD};
 pub use decorator::Encrypted;
+pub(crate) use decorator::{block_context, row_context};
