@@ -78,6 +78,18 @@ pub async fn open(config: &Config) -> anyhow::Result<Opened> {
     }
 }
 
+/// Like [`open`], for a node that serves: an embedded store also gets its scheduled scrubs.
+pub(crate) async fn open_serving(config: &Config) -> anyhow::Result<Opened> {
+    if config.store.backend != Backend::Embedded {
+        return open(config).await;
+    }
+    make_private(&config.node.data_dir)?;
+    let store = open_embedded(config, &config.node.data_dir).await?;
+    let opened = over(store.clone(), config).await?;
+    store.schedule_scrubs(Duration::from_secs(config.store.scrub_interval_s))?;
+    Ok(opened)
+}
+
 /// In a Redis if one is named, else in this process. A node starts and works without that Redis; it says so.
 pub fn ephemeral(config: &Config, installation: InstallationId, health: &Health) -> anyhow::Result<Arc<dyn Ephemeral>> {
     let Some(settings) = config.redis.settings(installation) else { return Ok(Arc::new(Memory::new())) };

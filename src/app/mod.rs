@@ -107,7 +107,7 @@ pub async fn start(config: &Config) -> anyhow::Result<Running> {
     let socket = hold(config.listen.http, "listen.http")?;
     let http = socket.local_addr()?;
 
-    let Opened { journal, records, installation, slots, backup, check, findings, lock, keys } = data::open(config).await?;
+    let Opened { journal, records, installation, slots, backup, check, findings, lock, keys } = data::open_serving(config).await?;
     let level = store::level::read(&*records).await?;
     health.ready_while("store", check);
     findings.into_iter().for_each(|finding| health.note_while("database", move || Err(finding.clone())));

@@ -6,6 +6,7 @@ use std::io::{self, Write};
 use std::net::SocketAddr;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use anyhow::{Context, bail};
 use schema::ErrorCode;
@@ -53,6 +54,7 @@ pub async fn serve(config: &Config, options: Options) -> anyhow::Result<()> {
     }
     let listener = bind(options.listen, "--listen").await?;
     let store = data::open_embedded(config, &options.data_dir).await?;
+    store.schedule_scrubs(Duration::from_secs(config.store.scrub_interval_s))?;
     let secret = match &options.secret_file {
         Some(file) => Secret::read(file)?,
         None => own_secret(&options.data_dir.join("secret"))?,

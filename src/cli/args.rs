@@ -162,11 +162,14 @@ pub enum Command {
 
 #[derive(Subcommand)]
 pub enum StoreCommand {
-    /// Count where a word is stored unencrypted, to verify an erasure; needs disk space for a temporary backup
+    /// Count where words are stored, including in the embedded store's files, to verify an erasure; needs disk space for a temporary backup
     Scan {
         /// ASCII letters and digits; case is ignored
-        word: String,
+        #[arg(required = true, value_name = "WORD")]
+        words: Vec<String>,
     },
+    /// Remove deleted data from the files of a stopped embedded store or store process now
+    Scrub,
     /// Run a store process for nodes with store.backend = "remote", until SIGTERM or Ctrl-C
     Serve {
         /// Data directory; a single node's existing data directory also works

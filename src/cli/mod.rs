@@ -16,6 +16,7 @@ mod plan;
 mod reach;
 mod scan;
 mod schema;
+mod scrub;
 mod secret;
 mod show;
 mod sync;
@@ -79,6 +80,10 @@ async fn carry_out(cli: Cli) -> anyhow::Result<()> {
         return Ok(());
     }
     let mut loaded = config::load(cli.config.as_deref(), std::env::vars())?;
+    if matches!(cli.command, Command::Store { command: StoreCommand::Scrub }) {
+        // Closes every journal segment, so that the newest ones are trimmed too.
+        loaded.config.store.segment_ms = 0;
+    }
     // The conformance checks of `schema verify --deep` expect the default limits.
     if !matches!(cli.command, Command::Schema { .. }) {
         store::SegmentLimits { blocks: loaded.config.store.segment_blocks, age_ms: loaded.config.store.segment_ms }.install();
@@ -125,10 +130,14 @@ async fn carry_out(cli: Cli) -> anyhow::Result<()> {
             let deleted = erasure::delete_user(&way, user, yes, cli.json).await;
             return way.close().await.and(deleted);
         }
-        Command::Store { command: StoreCommand::Scan { word } } => {
+        Command::Store { command: StoreCommand::Scan { words } } => {
             let way = quiet_way(&loaded, Data::MustBeThere).await?;
-            let scanned = scan::scan(&way, &word, &loaded.config, cli.json).await;
+            let scanned = scan::scan(&way, &words, &loaded.config, cli.json).await;
             return way.close().await.and(scanned);
+        }
+        Command::Store { command: StoreCommand::Scrub } => {
+            logs::start(&loaded.config.log.quiet())?;
+            return Box::pin(scrub::scrub(&loaded.config, cli.json)).await;
         }
         Command::Apikey { command } => return api_keys::run(command, &loaded.config, cli.json).await,
         Command::Files { command } => return Box::pin(sync::run(command, cli.json)).await,

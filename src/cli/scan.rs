@@ -1,63 +1,89 @@
-//! `hubbub store scan`: counts where a word is readable without an encryption key, to verify an erasure or encryption at rest.
+//! `hubbub store scan`: counts where words are stored, to verify an erasure or encryption at rest.
 //!
-//! Stores compress their files, so searching those proves nothing. A backup holds the same rows and journal blocks uncompressed.
+//! A temporary backup shows the current data of any backend. The embedded store's files also show deleted data that awaits a scrub.
 
-use std::fs::File;
-use std::io::{self, Read};
+use std::collections::BTreeMap;
 use std::path::Path;
 
 use anyhow::{Context, ensure};
+use serde_json::json;
+use store::embedded::{Matches, scan_words};
 
 use super::reach::Way;
 use super::show;
 use crate::admin::Order;
+use crate::app::data;
 use crate::config::Config;
 
-const CHUNK_BYTES: u64 = 1 << 20;
-
-pub async fn scan(way: &Way, word: &str, config: &Config, json: bool) -> anyhow::Result<()> {
-    ensure!(
-        word.len() >= 4 && word.bytes().all(|byte| byte.is_ascii_alphanumeric()),
-        "the word must be at least 4 ASCII letters or digits"
-    );
-    let (word, data_dir) = (word.to_ascii_lowercase(), std::path::absolute(&config.node.data_dir)?);
+pub async fn scan(way: &Way, words: &[String], config: &Config, json: bool) -> anyhow::Result<()> {
+    let is_valid = |word: &String| word.len() >= 4 && word.bytes().all(|byte| byte.is_ascii_alphanumeric());
+    ensure!(words.iter().all(is_valid), "the word must be at least 4 ASCII letters or digits");
+    let data_dir = std::path::absolute(&config.node.data_dir)?;
     // A fixed name, so that the next scan removes the copy that an interrupted one left.
     let backup = data_dir.join("scan");
     let _ = std::fs::remove_dir_all(&backup);
-    let copied = copy_data(way, config, &backup).await;
-    let [records, journal, files] = ["records", "journal", "files"].map(|part| count(&backup.join(part), word.as_bytes()));
+    let found = search(way, words, config, &backup).await;
     let removed = std::fs::remove_dir_all(&backup);
-    copied?;
+    let found = found?;
     removed.with_context(|| format!("cannot remove {}", backup.display()))?;
-    let (records, journal, files) = (records?, journal?, files?);
-    let index = features::search::scan_index(&data_dir, None, &word);
-    show::print(&match json {
-        true => format!("{}\n", serde_json::json!({ "records": records, "journal": journal, "files": files, "index": index.ok() })),
-        false => {
-            let index = index.map_or_else(|error| format!("not readable: {error:#}"), |terms| terms.to_string());
-            format!("records  {records}\njournal  {journal}\nfiles    {files}\nindex    {index}\nencrypted data was not searched\n")
-        }
-    });
+    for (word, matches) in words.iter().zip(&found) {
+        let index = features::search::scan_index(&data_dir, None, &word.to_ascii_lowercase());
+        show::print(&match json {
+            true => as_json(word, matches, index.ok()),
+            false if words.len() == 1 => as_text(matches, index),
+            false => format!("word     {word}\n{}", as_text(matches, index)),
+        });
+    }
     Ok(())
 }
 
-async fn copy_data(way: &Way, config: &Config, to: &Path) -> anyhow::Result<()> {
-    way.ask(Order::Backup { to: to.to_owned() }).await?;
-    crate::app::file_transfer::add_remaining(config, to).await
+async fn search(way: &Way, words: &[String], config: &Config, backup: &Path) -> anyhow::Result<Vec<Matches>> {
+    way.ask(Order::Backup { to: backup.to_owned() }).await?;
+    crate::app::file_transfer::add_remaining(config, backup).await?;
+    // Whatever the backend: `hubbub store copy` leaves the old directory behind.
+    let store = Some(data::store_dir(&config.node.data_dir)).filter(|store| store.is_dir());
+    let (words, backup, master) = (words.to_vec(), backup.to_owned(), config.encryption.master_key()?);
+    Ok(tokio::task::spawn_blocking(move || scan_words(&words, &backup, store.as_deref(), master.as_ref())).await??)
 }
 
-/// Occurrences in a file, or in all files below a directory.
-fn count(path: &Path, word: &[u8]) -> io::Result<usize> {
-    if !path.try_exists()? {
-        return Ok(0);
+fn as_json(word: &str, matches: &Matches, index: Option<u64>) -> String {
+    let mut line = json!({
+        "word": word,
+        "records": matches.records,
+        "journal": matches.journal,
+        "files": matches.files,
+        "index": index,
+        "tables": matches.tables,
+        "deleted_keys": matches.deleted_keys,
+    });
+    if let Some(found) = matches.store_files {
+        let decrypted = if matches.is_encrypted { found.decrypted } else { Some(0) };
+        line["store"] = json!({ "plain": found.plain, "encrypted": decrypted });
     }
-    if path.is_dir() {
-        return std::fs::read_dir(path)?.map(|entry| count(&entry?.path(), word)).sum();
+    format!("{line}\n")
+}
+
+fn as_text(matches: &Matches, index: anyhow::Result<u64>) -> String {
+    let Matches { records, journal, files, .. } = matches;
+    let index = index.map_or_else(|error| format!("not readable: {error:#}"), |terms| terms.to_string());
+    let mut text = format!("records  {records}\njournal  {journal}\nfiles    {files}\nindex    {index}\n");
+    let mut exception = "";
+    if let Some(found) = matches.store_files {
+        let plain = found.plain;
+        text += &match found.decrypted {
+            Some(decrypted) => {
+                exception = ", except in the store's files";
+                format!("store    {plain} plain, {decrypted} encrypted\n")
+            }
+            None if matches.is_encrypted => format!("store    {plain} plain, unknown encrypted: set the store's encryption.key\n"),
+            None => format!("store    {plain}\n"),
+        };
     }
-    let (file, mut buffer, mut found) = (File::open(path)?, Vec::new(), 0);
-    while (&file).take(CHUNK_BYTES).read_to_end(&mut buffer)? > 0 {
-        found += buffer.windows(word.len()).filter(|window| window.eq_ignore_ascii_case(word)).count();
-        buffer.drain(..buffer.len().saturating_sub(word.len() - 1));
-    }
-    Ok(found)
+    text += &table_lines("table", &matches.tables);
+    text += &table_lines("deleted", &matches.deleted_keys);
+    format!("{text}encrypted data was not searched{exception}\n")
+}
+
+fn table_lines(label: &str, rows: &BTreeMap<&'static str, u64>) -> String {
+    rows.iter().map(|(table, count)| format!("{label:<9}{table} {count}\n")).collect()
 }

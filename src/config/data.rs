@@ -41,6 +41,8 @@ pub struct Store {
     pub segment_blocks: u64,
     /// Age at which a journal segment is closed. Deleted text stays in the journal for this long, plus up to three minutes.
     pub segment_ms: u64,
+    /// Interval between scrubs, which rewrite the files of the embedded store or store process without deleted data. 0: never.
+    pub scrub_interval_s: u64,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, clap::ValueEnum)]
@@ -97,6 +99,7 @@ impl Default for Store {
             call_ms: 5_000,
             segment_blocks: schema::limits::SEGMENT_BLOCKS_MAX,
             segment_ms: schema::limits::SEGMENT_MS_MAX,
+            scrub_interval_s: 24 * 3600,
         }
     }
 }
