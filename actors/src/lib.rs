@@ -2,7 +2,7 @@
 //! Knows nothing of sockets, of HTTP, of database drivers or of how nodes find each other.
 //!
 //! Imports point down this list: `node`, `remote`, `connect`, `slot`, `room`, `session`, `delivery`, `history`, `routing`, `journal`,
-//! `limits`, `config`, `telemetry`, `error`, `clock`.
+//! `limits`, `restrictions`, `config`, `telemetry`, `error`, `clock`.
 
 mod clock;
 pub mod config;
@@ -15,6 +15,7 @@ mod limits;
 pub mod node;
 pub mod peer;
 mod remote;
+pub mod restrictions;
 pub mod room;
 mod routing;
 pub mod session;

@@ -14,8 +14,8 @@ use schema::{Event, EventBody, SlotId, UserId};
 use store::{Range, RecordsExt, Write};
 use uuid::Uuid;
 
-use crate::host::CommitListener;
 use crate::personal::BoxFuture;
+use crate::platform::host::CommitListener;
 use crate::{Error, Host, now_ms};
 
 const DAY_MS: u64 = 86_400_000;

@@ -7,3 +7,8 @@ pub fn without_selectors(emoji: &str) -> impl Iterator<Item = char> {
 pub fn same(a: &str, b: &str) -> bool {
     without_selectors(a).eq(without_selectors(b))
 }
+
+/// Whether a reaction can spell words, as a custom emoji's name or any other text does.
+pub fn is_text(reaction: &str) -> bool {
+    reaction.chars().any(char::is_alphanumeric)
+}

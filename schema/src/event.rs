@@ -36,7 +36,7 @@ pub enum EventBody {
     Message(Message),
     /// The text of the message at `target` was replaced.
     Edit { target: u64, text: String },
-    /// The message at `target` was deleted. Moderators can give a `reason`.
+    /// The message at `target` was deleted. Only moderators can give a `reason`.
     Delete {
         target: u64,
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -58,7 +58,8 @@ pub enum EventBody {
     Settings(RoomSettings),
     /// The content of this event was permanently erased.
     Erased,
-    /// The channel was deleted from `workspace`. A removal of each member follows. Clients below level 3 receive `erased` instead.
+    /// The room was deleted. `workspace` is a channel's workspace, or else the room itself. A removal of each member follows.
+    /// Clients below level 3 receive `erased` instead.
     RoomDeleted { workspace: RoomId },
     /// End-to-end encryption was turned on, permanently. Requires level 3.
     EncryptionEnabled {},

@@ -10,6 +10,7 @@ pub mod content;
 pub mod cql;
 pub mod emoji;
 pub mod event;
+pub mod fate;
 pub mod fold;
 pub mod id;
 mod kind;

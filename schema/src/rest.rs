@@ -44,6 +44,7 @@ mod moderation;
 mod notify;
 mod previews;
 mod privacy;
+mod rules;
 mod search;
 mod workspaces;
 
@@ -60,6 +61,7 @@ pub use moderation::*;
 pub use notify::*;
 pub use previews::*;
 pub use privacy::*;
+pub use rules::*;
 pub use search::*;
 pub use workspaces::*;
 

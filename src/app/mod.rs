@@ -159,6 +159,7 @@ pub async fn start(config: &Config) -> anyhow::Result<Running> {
         keys,
         services: Default::default(),
         personal_data: Vec::new(),
+        room_data: Vec::new(),
     };
     wired.provide(moderation);
     wired.provide(engagement.clone());

@@ -2,18 +2,19 @@
 
 use futures_util::{StreamExt, TryStreamExt, stream};
 use schema::UserId;
-use schema::authz::{Action, Context, Principal, authorize};
+use schema::authz::{Action, Context, Facts, Principal, decide};
 use schema::record::{Credential, User};
 use schema::rest::{AdminUser, UpdateUser};
 
 use super::{Auth, Error, READS_IN_FLIGHT, UserQuery};
 
 impl Auth {
-    /// Reads the store, so a demotion takes effect at once on every node.
+    /// Whether the account is an enabled administrator; a request also needs `is_admin_session`. Reads the store, so a demotion takes
+    /// effect at once on every node.
     pub async fn may_administer(&self, user: UserId) -> Result<bool, Error> {
         let is_admin = self.user(user).await?.is_some_and(|user| user.admin) && !self.is_disabled(user).await?;
         let principal = if is_admin { Principal::Admin } else { Principal::User };
-        Ok(authorize(principal, Action::Administer, &Context::default()).is_ok())
+        Ok(decide(principal, Action::Administer, &Facts::of(Context::default())).is_ok())
     }
 
     pub async fn accounts(&self, query: UserQuery) -> Result<Vec<AdminUser>, Error> {

@@ -1,26 +1,64 @@
-//! Accounts that an operator closes: nobody signs in to one, and every device of it is signed out. What its user said and
-//! who they are stays; it can be opened again.
+//! Disabled accounts: nobody signs in to one, and all its credentials end. An administrator or a server ban disables it, and each
+//! can undo only their own decision.
 
+use features::platform::SERVER;
 use schema::UserId;
-use schema::record::Disabled;
-use store::Expect;
+use schema::record::{Disabled, DisabledCause, Extended, LastDisabled, ModerationItem, ModerationRow};
+use schema::rest::{Sanction, SanctionKind};
+use store::{Expect, RecordsExt};
 
 use super::{Auth, Error};
 
+pub(super) const DISABLED: Error = Error::Forbidden("this account is disabled; contact an administrator");
+
+type Row = Extended<Disabled, DisabledCause>;
+
 impl Auth {
-    /// Errors: `NoUser`.
+    /// Errors: `NoUser`, and those of `set_disabled_by_id`.
     pub async fn set_disabled(&self, name: &str, disabled: bool) -> Result<(), Error> {
         let user = self.user_named(name).await?.ok_or_else(|| Error::NoUser(name.to_owned()))?.id;
         self.set_disabled_by_id(user, disabled).await
     }
 
+    /// Errors: `Forbidden` if a deleted or banned account is to be enabled.
     pub async fn set_disabled_by_id(&self, user: UserId, disabled: bool) -> Result<(), Error> {
-        if !disabled {
-            self.check_not_erased(user).await?;
-            return Ok(self.records().delete(Disabled::key_of(user)).await?);
+        if disabled {
+            return self.disable(user, false).await;
         }
-        // First the word, then the devices: a log-in in between sees it when it is done.
-        self.put(&Disabled { user, since: self.now() }, Expect::Any).await?;
+        self.check_not_erased(user).await?;
+        if self.is_banned(user).await? {
+            return Err(Error::Forbidden("this account is banned; lift the ban to enable it"));
+        }
+        Ok(self.records().delete(Disabled::key_of(user)).await?)
+    }
+
+    /// Applies or lifts a server ban. Lifting it leaves an account disabled that was also disabled for another reason.
+    pub async fn set_banned(&self, user: UserId, is_banned: bool) -> Result<(), Error> {
+        if is_banned {
+            return self.disable(user, true).await;
+        }
+        let row = self.records().fetch::<Row>(Disabled::key_of(user)).await?;
+        if row.is_some_and(|(row, _)| row.extra.ban_only != Some(false)) && !self.is_erased(user).await? {
+            self.records().delete(Disabled::key_of(user)).await?;
+        }
+        Ok(())
+    }
+
+    pub async fn is_banned(&self, user: UserId) -> Result<bool, Error> {
+        let key = ModerationRow::sanction_key(SERVER, user, None);
+        let row = if self.is_upgraded() { self.records().fetch::<ModerationRow>(key).await? } else { None };
+        // A lifted ban has an end.
+        Ok(matches!(row.map(|(row, _)| row.item), Some(ModerationItem::Sanction(Sanction { kind: SanctionKind::Ban, until: None, .. }))))
+    }
+
+    /// The devices come last: a sign-in in between finds the account disabled when it checks again.
+    async fn disable(&self, user: UserId, by_ban: bool) -> Result<(), Error> {
+        self.put(&LastDisabled { user, at: self.next_epoch(user).await? }, Expect::Any).await?;
+        let disable = |row: Option<Row>| {
+            let ban_only = Some(by_ban && row.is_none_or(|row| row.extra.ban_only == Some(true)));
+            Ok(Extended { record: Disabled { user, since: self.now() }, extra: DisabledCause { ban_only } })
+        };
+        self.update(Disabled::key_of(user), disable).await?;
         self.log_out_all(user, None).await
     }
 
@@ -31,7 +69,7 @@ impl Auth {
     /// Errors: `Forbidden`.
     pub(super) async fn check_enabled(&self, user: UserId) -> Result<(), Error> {
         match self.is_disabled(user).await? {
-            true => Err(Error::Forbidden("this account is disabled; contact an administrator")),
+            true => Err(DISABLED),
             false => Ok(()),
         }
     }

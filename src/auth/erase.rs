@@ -1,9 +1,10 @@
 //! The account's part of an erasure. An anonymous `User` row remains, so that clients can still resolve the id in room history.
 
+use features::platform::rows;
 use features::privacy::Erasures;
 use schema::UserId;
 use schema::record::{
-    Credential, DirectoryEntry, ERASURE_STAMP, ErasureRow, FormerName, Login, PasswordReset, Record, User, UserSettings, Username,
+    Credential, DirectoryEntry, ERASURE_STAMP, ErasureRow, FormerName, Invite, Login, PasswordReset, Record, User, UserSettings, Username,
 };
 use schema::rest::{ErasureReceipt, ErasureRequester};
 use store::{Expect, Range, RecordsExt, Write};
@@ -36,7 +37,7 @@ impl Auth {
         Ok(receipt)
     }
 
-    /// Disables the account, signs it out, and removes its names, password and settings. Idempotent.
+    /// Disables the account, signs it out, and removes its names, password, settings and sign-up invitations. Idempotent.
     pub async fn anonymize(&self, id: UserId) -> Result<(), Error> {
         self.set_disabled_by_id(id, true).await?;
         let name = format!("deleted-{}", &id.0.simple().to_string()[20..]);
@@ -50,6 +51,7 @@ impl Auth {
         for key in [Credential::key_of(id), PasswordReset::key_of(id), UserSettings::key_of(id)] {
             self.records().delete(key).await?;
         }
+        rows::delete_where(self.records(), Invite::partition(), |invite: &Invite| invite.made_by == Some(id)).await?;
         let names = Range::all(FormerName { user: id, name: String::new() }.key(), 1);
         while let Some((former, _)) = self.records().list::<FormerName>(names.clone()).await?.pop() {
             self.release_name(&former.name).await?;
@@ -83,9 +85,13 @@ impl Auth {
         self.user_named(name).await?.map(drop).ok_or(Error::Again)
     }
 
+    pub(super) async fn is_erased(&self, user: UserId) -> Result<bool, Error> {
+        Ok(self.is_upgraded() && self.records().get(ErasureRow::key_of(user)).await?.is_some())
+    }
+
     /// Errors: `Forbidden`.
     pub(super) async fn check_not_erased(&self, user: UserId) -> Result<(), Error> {
-        match self.is_upgraded() && self.records().get(ErasureRow::key_of(user)).await?.is_some() {
+        match self.is_erased(user).await? {
             true => Err(Error::Forbidden("this account was deleted")),
             false => Ok(()),
         }

@@ -25,16 +25,18 @@ impl Auth {
         self.require_upgrade()?;
         check_password_hash(hash)?;
         self.user(user).await?.ok_or(Error::NotFound)?;
+        let changed_at = self.next_epoch(user).await?;
         let import = |stored: Option<Credential>| match stored {
             Some(stored) if stored.password_hash == hash || !is_bcrypt(&stored.password_hash) => Ok(stored),
-            _ => Ok(Credential { user, password_hash: hash.to_owned(), changed_at: self.now() }),
+            _ => Ok(Credential { user, password_hash: hash.to_owned(), changed_at }),
         };
         Ok(self.update(Credential::key_of(user), import).await?.password_hash == hash)
     }
 
     /// `password` must match the stored hash at `version`. A conflict means that the hash was already replaced.
     pub(super) async fn upgrade_hash(&self, user: UserId, password: &str, version: u64) -> Result<(), Error> {
-        match self.put_password(user, password, Expect::Version(version)).await {
+        // The password is the same, so the epoch stays.
+        match self.put_password(user, password, self.basis(user).await?.epoch, Expect::Version(version)).await {
             Err(Error::Again) => Ok(()),
             outcome => outcome,
         }

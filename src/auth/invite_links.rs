@@ -1,6 +1,9 @@
 //! Stores workspace invitation links and counts their uses. Callers check workspace permissions and add the members.
 
-use schema::record::{InviteLink, Record};
+use features::personal::{BoxFuture, RoomData};
+use features::platform::credentials::code_grant;
+use features::platform::rows;
+use schema::record::{Basis, Ceiling, Grant, Granted, InviteLink, Issuer, Record};
 use schema::rest::{CreateWorkspaceInvite, SignUp};
 use schema::{InviteId, Role, RoomId, UserId};
 use store::{Expect, Put, Range, RecordsExt};
@@ -22,6 +25,17 @@ pub fn is_link_code(code: &str) -> bool {
 impl Auth {
     /// Returns the link and its code. Errors: `Rule`.
     pub async fn create_link(&self, by: UserId, workspace: RoomId, request: CreateWorkspaceInvite) -> Result<(InviteLink, String), Error> {
+        self.create_link_within(Ceiling::Full, by, workspace, request).await
+    }
+
+    /// Like `create_link`. `ceiling` is that of the creator's session.
+    pub async fn create_link_within(
+        &self,
+        ceiling: Ceiling,
+        by: UserId,
+        workspace: RoomId,
+        request: CreateWorkspaceInvite,
+    ) -> Result<(InviteLink, String), Error> {
         let CreateWorkspaceInvite { uses, days, role, channels, note } = request;
         check_bounds(uses, days)?;
         let links = self.links(workspace).await?;
@@ -45,8 +59,9 @@ impl Auth {
             uses_max: uses,
             used_by: Vec::new(),
         };
-        match self.put(&link, Expect::Absent).await? {
-            Put::Done { .. } => Ok((link, code)),
+        let stored = Granted::with_grant(link, Grant { ceiling, ..code_grant(None, Issuer::User(self.basis(by).await?)) });
+        match self.put(&stored, Expect::Absent).await? {
+            Put::Done { .. } => Ok((stored.record, code)),
             Put::Conflict { .. } => Err(Error::Again),
         }
     }
@@ -81,16 +96,26 @@ impl Auth {
         if link.code_hash == code_hash { Ok(link) } else { Err(Error::NotFound) }
     }
 
+    /// Whether the creator is enabled, and has not changed their password since.
+    pub async fn is_link_valid(&self, link: &InviteLink) -> Result<bool, Error> {
+        self.is_valid(&self.link_grant(link).await?).await
+    }
+
+    async fn link_grant(&self, link: &InviteLink) -> Result<Grant, Error> {
+        let stored = self.records().fetch::<Granted<InviteLink>>(link.key()).await?.and_then(|(stored, _)| stored.extra.grant);
+        Ok(stored.unwrap_or(code_grant(None, Issuer::User(Basis { user: link.created_by, epoch: link.created_at }))))
+    }
+
     pub async fn delete_link(&self, link: &InviteLink) -> Result<(), Error> {
         Ok(self.records().delete(link.key()).await?)
     }
 
     /// Counts one use, at most once per user. Errors: `NotFound` if the link is revoked or used up.
     pub async fn use_link(&self, link: &InviteLink, user: UserId) -> Result<(), Error> {
-        let add_user = |stored: Option<InviteLink>| match stored {
-            Some(link) if link.used_by.contains(&user) => Ok(link),
-            Some(mut link) if !link.is_used_up() => {
-                link.used_by.push(user);
+        let add_user = |stored: Option<Granted<InviteLink>>| match stored {
+            Some(link) if link.record.used_by.contains(&user) => Ok(link),
+            Some(mut link) if !link.record.is_used_up() => {
+                link.record.used_by.push(user);
                 Ok(link)
             }
             _ => Err(Error::NotFound),
@@ -102,7 +127,9 @@ impl Auth {
     pub async fn link_allows_signup(&self, link: &InviteLink) -> Result<bool, Error> {
         match self.signup_policy() {
             SignUpPolicy::Open => Ok(true),
-            SignUpPolicy::Invite => self.may_administer(link.created_by).await,
+            SignUpPolicy::Invite => {
+                Ok(self.may_administer(link.created_by).await? && self.link_grant(link).await?.ceiling == Ceiling::Full)
+            }
             SignUpPolicy::Closed => Ok(false),
         }
     }
@@ -119,13 +146,33 @@ impl Auth {
         let new = NewUser { name: request.name, display: request.display, password: request.password, admin: false };
         let added = self.add_signed_up_user(new, || id).await;
         if added.is_err() && self.user(id).await?.is_none() {
-            self.update(link.key(), |stored: Option<InviteLink>| {
+            self.update(link.key(), |stored: Option<Granted<InviteLink>>| {
                 let mut link = stored.ok_or(Error::NotFound)?;
-                link.used_by.retain(|user| *user != id);
+                link.record.used_by.retain(|user| *user != id);
                 Ok(link)
             })
             .await?;
         }
         self.start_login(added?.id, origin).await
+    }
+}
+
+/// Removes the links of a deleted workspace or an erased user, with their notes.
+pub struct LinkData(pub Auth);
+
+impl LinkData {
+    async fn delete(&self, workspace: RoomId, creator: Option<UserId>) -> anyhow::Result<()> {
+        let matches = |link: &InviteLink| creator.is_none_or(|user| user == link.created_by);
+        Ok(rows::delete_where(self.0.records(), InviteLink::key_of(workspace, InviteId::default()), matches).await?)
+    }
+}
+
+impl RoomData for LinkData {
+    fn purge(&self, room: RoomId) -> BoxFuture<'_, anyhow::Result<()>> {
+        Box::pin(self.delete(room, None))
+    }
+
+    fn erase_author(&self, room: RoomId, user: UserId) -> BoxFuture<'_, anyhow::Result<()>> {
+        Box::pin(self.delete(room, Some(user)))
     }
 }

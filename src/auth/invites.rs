@@ -1,7 +1,9 @@
 //! Invitations to sign up: codes that so many people may use for so long. A code is shown once and kept as its hash; a
 //! wrong one, one that is over and one that is used up look and last the same.
 
-use schema::record::Invite;
+use features::platform::credentials::code_grant;
+use features::platform::rows;
+use schema::record::{Basis, Granted, Invite, Issuer};
 use schema::{InviteId, UserId, rest};
 use store::{Expect, Put, Range, RecordsExt};
 
@@ -13,8 +15,6 @@ const USES_MAX: u32 = 1_000;
 const DAYS_MAX: u32 = 365;
 pub(super) const DAY_MS: u64 = 24 * 3600 * 1000;
 const PREFIX: &str = "hi_";
-/// How often a write is tried again after another got in between.
-const TRIES: usize = 16;
 const REFUSED: Error = Error::Forbidden("sign-up requires a valid invitation; ask for a new one");
 
 impl Auth {
@@ -30,8 +30,13 @@ impl Auth {
         let (id, expires_at) = (id_of(&code_hash), created_at + u64::from(days) * DAY_MS);
         let note = clean_label(&note);
         let invite = Invite { id, code_hash, note, made_by: by, created_at, expires_at, uses: 0, uses_max: uses };
-        match self.put(&invite, Expect::Absent).await? {
-            Put::Done { .. } => Ok(rest::MadeInvite { code, invite: entry(invite) }),
+        let issuer = match by {
+            Some(admin) => Issuer::Admin(self.basis(admin).await?),
+            None => Issuer::Server,
+        };
+        let stored = Granted::with_grant(invite, code_grant(None, issuer));
+        match self.put(&stored, Expect::Absent).await? {
+            Put::Done { .. } => Ok(rest::MadeInvite { code, invite: entry(stored.record) }),
             Put::Conflict { .. } => Err(Error::Again),
         }
     }
@@ -53,40 +58,41 @@ impl Auth {
     pub(super) async fn use_invite(&self, code: Option<&str>) -> Result<InviteId, Error> {
         let code_hash = secret::hash(code.unwrap_or_default());
         let id = id_of(&code_hash);
-        for _ in 0..TRIES {
-            let found = self.records().fetch::<Invite>(Invite::key_of(id)).await?;
-            let (invite, version) = found.ok_or(REFUSED)?;
-            if invite.code_hash != code_hash || self.now() > invite.expires_at || invite.uses >= invite.uses_max {
+        let count_use = |stored: Option<Granted<Invite>>| async move {
+            let mut invite = stored.filter(|invite| invite.record.code_hash == code_hash).ok_or(REFUSED)?;
+            if !self.is_usable(&invite).await? {
                 return Err(REFUSED);
             }
-            let used = Invite { uses: invite.uses + 1, ..invite };
-            if let Put::Done { .. } = self.put(&used, Expect::Version(version)).await? {
-                return Ok(id);
-            }
-        }
-        Err(Error::Again)
+            invite.record.uses += 1;
+            Ok((Some(invite), id))
+        };
+        rows::transact(self.records(), Invite::key_of(id), count_use).await
     }
 
     /// A sign-up did not come about: the use may be had again. A crash before this costs a use.
     pub(super) async fn give_back_invite(&self, id: InviteId) -> Result<(), Error> {
-        for _ in 0..TRIES {
-            let Some((invite, version)) = self.records().fetch::<Invite>(Invite::key_of(id)).await? else { return Ok(()) };
-            let unused = Invite { uses: invite.uses.saturating_sub(1), ..invite };
-            if let Put::Done { .. } = self.put(&unused, Expect::Version(version)).await? {
-                break;
-            }
-        }
-        Ok(())
+        let return_use = |mut stored: Option<Granted<Invite>>| {
+            stored.iter_mut().for_each(|invite| invite.record.uses = invite.record.uses.saturating_sub(1));
+            std::future::ready(Ok((stored, ())))
+        };
+        rows::transact(self.records(), Invite::key_of(id), return_use).await
     }
 
-    /// Clears away those that are over.
+    pub(super) async fn is_usable(&self, stored: &Granted<Invite>) -> Result<bool, Error> {
+        let Invite { made_by, created_at, expires_at, uses, uses_max, .. } = stored.record;
+        let issuer = made_by.map_or(Issuer::Server, |user| Issuer::Admin(Basis { user, epoch: created_at }));
+        Ok(self.now() <= expires_at && uses < uses_max && self.is_valid(&stored.extra.grant.unwrap_or(code_grant(None, issuer))).await?)
+    }
+
+    /// Deletes those that can no longer be used.
     async fn living_invites(&self) -> Result<Vec<Invite>, Error> {
-        let now = self.now();
-        let rows = self.records().list::<Invite>(Range::all(Invite::partition(), 2 * INVITES_MAX)).await?;
-        let (living, over): (Vec<_>, Vec<_>) =
-            rows.into_iter().map(|(invite, _)| invite).partition(|invite| now <= invite.expires_at && invite.uses < invite.uses_max);
-        for invite in over {
-            self.records().delete(Invite::key_of(invite.id)).await?;
+        let mut living = Vec::new();
+        for (invite, _) in self.records().list::<Granted<Invite>>(Range::all(Invite::partition(), 2 * INVITES_MAX)).await? {
+            if self.is_usable(&invite).await? {
+                living.push(invite.record);
+            } else {
+                self.records().delete(Invite::key_of(invite.record.id)).await?;
+            }
         }
         Ok(living)
     }

@@ -2,13 +2,15 @@
 //!
 //! Such clients come back every few minutes. They reuse one login per device, so that they do not evict the user's other devices.
 
-use schema::record::Login;
+use schema::record::{Extended, Grant, Granted, Login};
 use schema::rest::Tokens;
 use schema::{LoginId, UserId};
-use store::{Expect, Put};
+use store::{Expect, Put, RecordsExt};
 use uuid::Uuid;
 
-use super::{ACCESS_S, Auth, Error, Identity, Origin};
+use super::grants::grant_of;
+use super::logins::logins_of;
+use super::{ACCESS_S, Auth, Delegation, Error, Identity, Origin};
 
 /// No token has this hash.
 pub(super) const NO_REFRESH_TOKEN: [u8; 32] = [0; 32];
@@ -18,42 +20,55 @@ const TOUCH_MS: u64 = 60_000;
 impl Auth {
     /// Errors: `NotFound`, `Forbidden` for a disabled account.
     pub async fn issue_access(&self, user: UserId, origin: Origin) -> Result<Tokens, Error> {
+        self.issue_access_by(Delegation::NONE, user, origin).await
+    }
+
+    /// Like `issue_access`, for a session with limited rights.
+    pub async fn issue_access_by(&self, delegation: Delegation, user: UserId, origin: Origin) -> Result<Tokens, Error> {
         self.user(user).await?.ok_or(Error::NotFound)?;
-        self.check_enabled(user).await?;
+        let grant = self.new_grant(user, delegation).await?;
         // Read before the login, so that the token cannot outlive a concurrent revocation.
         let now = self.now();
-        let login = match self.reuse_login(user, &origin).await? {
+        let login = match self.reuse_login(user, &origin, grant).await? {
             Some(login) => login,
-            None => self.add_issued_login(user, &origin).await?,
+            None => self.add_issued_login(user, &origin, grant).await?,
         };
         let access = self.sign(Identity { user, login, device: origin.device }, now)?;
         Ok(Tokens { user, login, access, expires_in_s: u32::try_from(ACCESS_S).unwrap_or(u32::MAX), refresh: None })
     }
 
-    async fn reuse_login(&self, user: UserId, origin: &Origin) -> Result<Option<LoginId>, Error> {
+    async fn reuse_login(&self, user: UserId, origin: &Origin, grant: Grant) -> Result<Option<LoginId>, Error> {
         let now = self.now();
-        let is_reusable = |login: &Login| login.device == origin.device && login.token_hash == NO_REFRESH_TOKEN && !login.revoked;
-        let Some((login, version)) = self.logins(user).await?.into_iter().find(|(login, _)| is_reusable(login)) else { return Ok(None) };
+        // A session from another issuer, or with other rights, is a different session.
+        let is_reusable = |session: &Granted<Login>| {
+            let (login, is_same) = (&session.record, Grant { proved_at: grant.proved_at, ..grant_of(session) } == grant);
+            login.device == origin.device && login.token_hash == NO_REFRESH_TOKEN && !login.revoked && is_same
+        };
+        let sessions = self.records().list::<Granted<Login>>(logins_of(user)).await?;
+        let Some((Extended { record: login, .. }, version)) = sessions.into_iter().find(|(session, _)| is_reusable(session)) else {
+            return Ok(None);
+        };
         let id = login.id;
         if now < login.last_used + TOUCH_MS {
             return Ok(Some(id));
         }
         let identity = Identity { user, login: id, device: origin.device };
         let touched = Login { created_at: login.created_at, ..self.new_login(identity, origin, NO_REFRESH_TOKEN) };
-        match self.put(&touched, Expect::Version(version)).await? {
+        match self.put(&Granted::with_grant(touched, grant), Expect::Version(version)).await? {
             Put::Done { .. } => Ok(Some(id)),
-            Put::Conflict { .. } => Ok(self.login(user, id).await?.filter(|(login, _)| !login.revoked).map(|_| id)),
+            Put::Conflict { .. } => Ok(self.login(user, id).await?.filter(|(session, _)| !session.record.revoked).map(|_| id)),
         }
     }
 
-    async fn add_issued_login(&self, user: UserId, origin: &Origin) -> Result<LoginId, Error> {
+    async fn add_issued_login(&self, user: UserId, origin: &Origin, grant: Grant) -> Result<LoginId, Error> {
         let _creating = self.0.creations.lock(user.as_bytes()[15]).await;
-        if let Some(login) = self.reuse_login(user, origin).await? {
+        if let Some(login) = self.reuse_login(user, origin, grant).await? {
             return Ok(login);
         }
         self.make_room(user).await?;
         let identity = Identity { user, login: LoginId(Uuid::now_v7()), device: origin.device };
-        if let Put::Conflict { .. } = self.put(&self.new_login(identity, origin, NO_REFRESH_TOKEN), Expect::Absent).await? {
+        let session = Granted::with_grant(self.new_login(identity, origin, NO_REFRESH_TOKEN), grant);
+        if let Put::Conflict { .. } = self.put(&session, Expect::Absent).await? {
             return Err(Error::Again);
         }
         // An administrator who disabled the account meanwhile has not seen this login.

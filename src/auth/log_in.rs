@@ -4,7 +4,7 @@
 use std::net::IpAddr;
 
 use schema::UserId;
-use schema::record::{Credential, User, Username};
+use schema::record::{Basis, Credential, Grant, User, Username};
 use store::{Expect, Put, RecordsExt};
 
 use super::metrics::metrics;
@@ -82,7 +82,10 @@ impl Auth {
             return Err(Error::WrongPassword);
         }
         self.give_back(self.0.accounts, &account).await;
-        self.put_password(user, new, version.map_or(Expect::Absent, Expect::Version)).await?;
+        // The caller's session moves to the new epoch first, so that a refresh in between does not end it.
+        let epoch = self.next_epoch(user).await?;
+        self.change_grant(identity, |grant| Grant { account: Some(Basis { user, epoch }), ..grant }).await?;
+        self.put_password(user, new, epoch, version.map_or(Expect::Absent, Expect::Version)).await?;
         self.log_out_all(user, Some(identity.login)).await
     }
 
@@ -90,7 +93,7 @@ impl Auth {
     pub async fn set_password(&self, name: &str, new: &str) -> Result<(), Error> {
         let user = self.user_named(name).await?.ok_or_else(|| Error::NoUser(name.to_owned()))?;
         name::check_password(&user.name, new)?;
-        self.put_password(user.id, new, Expect::Any).await?;
+        self.put_password(user.id, new, self.next_epoch(user.id).await?, Expect::Any).await?;
         self.log_out_all(user.id, None).await
     }
 
@@ -100,9 +103,10 @@ impl Auth {
         self.0.passwords.hash(&password).await
     }
 
-    pub(super) async fn put_password(&self, user: UserId, password: &str, expect: Expect) -> Result<(), Error> {
+    /// `changed_at` becomes part of the security epoch.
+    pub(super) async fn put_password(&self, user: UserId, password: &str, changed_at: u64, expect: Expect) -> Result<(), Error> {
         let password_hash = self.hash_password(password).await?;
-        let credential = Credential { user, password_hash, changed_at: self.now() };
+        let credential = Credential { user, password_hash, changed_at };
         match self.put(&credential, expect).await? {
             Put::Done { .. } => Ok(()),
             Put::Conflict { .. } => Err(Error::Again),

@@ -2,26 +2,29 @@
 //! parties have it, and one of them should not. But an answer may be lost on its way: for a short while, and until its
 //! successor is used, the same device gets the same successor again. So a family never has two valid tokens.
 
-use schema::record::{Login, Previous, Revocation};
+use schema::record::{Grant, Granted, Login, Previous, Revocation};
 use schema::{DeviceId, LoginId, UserId, rest};
 use store::{Expect, Put, Range, RecordsExt};
 
+use super::grants::grant_of;
 use super::metrics::metrics;
 use super::{Auth, Error, Identity, Origin, SignedIn, clean_label, refresh, secret, token};
 
 const DAY_MS: u64 = 24 * 3600 * 1000;
 /// Rows of one user: the living and those not yet cleared away.
 const ROWS_MAX: usize = 500;
-/// How often a write is tried again after another got in between.
-const TRIES: usize = 8;
+
+pub(super) fn logins_of(user: UserId) -> Range {
+    Range::all(Login::partition(user), ROWS_MAX)
+}
 
 impl Auth {
-    pub(super) async fn make_login(&self, identity: Identity, origin: &Origin) -> Result<SignedIn, Error> {
+    pub(super) async fn make_login(&self, identity: Identity, origin: &Origin, grant: Grant) -> Result<SignedIn, Error> {
         self.make_room(identity.user).await?;
         let refresh = refresh::write(refresh::Claim { user: identity.user, login: identity.login, rotation: 0 }, &secret::make()?);
-        let login = self.new_login(identity, origin, secret::hash(&refresh));
-        match self.put(&login, Expect::Absent).await? {
-            Put::Done { .. } => Ok(SignedIn { identity, access: self.sign(identity, login.created_at)?, refresh }),
+        let session = Granted::with_grant(self.new_login(identity, origin, secret::hash(&refresh)), grant);
+        match self.put(&session, Expect::Absent).await? {
+            Put::Done { .. } => Ok(SignedIn { identity, access: self.sign(identity, session.record.created_at)?, refresh }),
             Put::Conflict { .. } => Err(Error::Again),
         }
     }
@@ -48,8 +51,8 @@ impl Auth {
     /// The next token of the family. `device`: what the caller says it is. Errors: `Unauthenticated`, `LoginRevoked`.
     pub async fn refresh(&self, token: &str, origin: std::net::IpAddr, device: Option<DeviceId>) -> Result<SignedIn, Error> {
         let claim = refresh::read(token).ok_or(Error::Unauthenticated)?;
-        let (login, version) = self.login(claim.user, claim.login).await?.ok_or(Error::Unauthenticated)?;
-        let now = self.now();
+        let (session, version) = self.login(claim.user, claim.login).await?.ok_or(Error::Unauthenticated)?;
+        let (grant, login, now) = (grant_of(&session), session.record, self.now());
         if login.revoked {
             return Err(Error::LoginRevoked);
         }
@@ -60,14 +63,21 @@ impl Auth {
         if claim.rotation > login.rotation || secret::hash(token) != login.token_hash || now > login.expires_at {
             return Err(Error::Unauthenticated);
         }
+        if !self.is_valid(&grant).await? {
+            self.end_login(login.user, login.id).await?;
+            return Err(Error::LoginRevoked);
+        }
         let rotation = login.rotation + 1;
         let previous = Previous { token_hash: login.token_hash, salt: secret::salt()?, at: now };
         let next = refresh::write(refresh::Claim { rotation, ..claim }, &secret::derive(token, &previous.salt));
         let address = origin.to_canonical().to_string();
         let (token_hash, expires_at) = (secret::hash(&next), now + self.refresh_ms());
         let rotated = Login { rotation, token_hash, address, last_used: now, expires_at, previous: Some(previous), ..login };
+        let rotated = Granted::with_grant(rotated, grant);
         match self.put_rotated(&rotated, version).await? {
-            None => self.signed_in(&rotated, next),
+            None => self.signed_in(&rotated.record, next),
+            // Only the grant changed meanwhile.
+            Some(other) if other.rotation < rotation => Err(Error::Again),
             Some(other) => self.repeated(token, device, &other).await,
         }
     }
@@ -98,13 +108,13 @@ impl Auth {
     }
 
     /// `Some`: another rotation of the same token came first, and this is the login after it.
-    async fn put_rotated(&self, rotated: &Login, version: u64) -> Result<Option<Login>, Error> {
+    async fn put_rotated(&self, rotated: &Granted<Login>, version: u64) -> Result<Option<Login>, Error> {
         if let Put::Done { .. } = self.put(rotated, Expect::Version(version)).await? {
             return Ok(None);
         }
-        match self.login(rotated.user, rotated.id).await? {
-            Some((now, _)) if now.revoked => Err(Error::LoginRevoked),
-            Some((now, _)) => Ok(Some(now)),
+        match self.login(rotated.record.user, rotated.record.id).await? {
+            Some((now, _)) if now.record.revoked => Err(Error::LoginRevoked),
+            Some((now, _)) => Ok(Some(now.record)),
             None => Err(Error::Unauthenticated),
         }
     }
@@ -124,7 +134,9 @@ impl Auth {
     pub async fn log_out_by_refresh(&self, token: &str) -> Result<(), Error> {
         let Some(claim) = refresh::read(token) else { return Ok(()) };
         match self.login(claim.user, claim.login).await? {
-            Some((login, _)) if login.token_hash == secret::hash(token) => self.end_login(login.user, login.id).await.map(drop),
+            Some((session, _)) if session.record.token_hash == secret::hash(token) => {
+                self.end_login(claim.user, claim.login).await.map(drop)
+            }
             _ => Ok(()),
         }
     }
@@ -164,25 +176,24 @@ impl Auth {
 
     /// Whether it was there. From the answer on nothing of this login is served: its tokens are refused, its sockets told.
     pub(super) async fn end_login(&self, user: UserId, id: LoginId) -> Result<bool, Error> {
-        for _ in 0..TRIES {
-            let Some((login, version)) = self.login(user, id).await? else { return Ok(false) };
-            if !login.revoked {
-                let now = self.now();
-                let until = now + token::LAST_MS;
-                self.store_revocation(Revocation { login: id, user, until }).await?;
-                let ended = Login { revoked: true, ..login };
-                if let Put::Conflict { .. } = self.put(&ended, Expect::Version(version)).await? {
-                    continue;
-                }
-                self.revoke_until(id, until);
+        let until = self.now() + token::LAST_MS;
+        let revoke = |login: Option<Login>| async move {
+            let Some(login) = login else { return Ok((None, false)) };
+            if login.revoked {
+                return Ok((None, true));
             }
-            self.tell_revoked(user, id);
-            if let Some(hook) = self.0.on_signed_out.get() {
-                hook(user).await;
-            }
-            return Ok(true);
+            self.store_revocation(Revocation { login: id, user, until }).await?;
+            Ok::<_, Error>((Some(Login { revoked: true, ..login }), true))
+        };
+        if !features::platform::rows::transact(self.records(), Login::key_of(user, id), revoke).await? {
+            return Ok(false);
         }
-        Err(Error::Again)
+        self.revoke_until(id, until);
+        self.tell_revoked(user, id);
+        if let Some(hook) = self.0.on_signed_out.get() {
+            hook(user).await;
+        }
+        Ok(true)
     }
 
     /// Clears away what is over; signs out the longest unused device when there are as many as may be.
@@ -207,12 +218,12 @@ impl Auth {
         }
     }
 
-    pub(super) async fn login(&self, user: UserId, id: LoginId) -> Result<Option<(Login, u64)>, Error> {
-        Ok(self.records().fetch::<Login>(Login::key_of(user, id)).await?)
+    pub(super) async fn login(&self, user: UserId, id: LoginId) -> Result<Option<(Granted<Login>, u64)>, Error> {
+        Ok(self.records().fetch(Login::key_of(user, id)).await?)
     }
 
     pub(super) async fn logins(&self, user: UserId) -> Result<Vec<(Login, u64)>, Error> {
-        Ok(self.records().list::<Login>(Range::all(Login::partition(user), ROWS_MAX)).await?)
+        Ok(self.records().list(logins_of(user)).await?)
     }
 
     fn refresh_ms(&self) -> u64 {

@@ -3,14 +3,14 @@
 use std::net::IpAddr;
 
 use schema::UserId;
-use schema::record::{Credential, Invite};
+use schema::record::{Credential, Granted, Invite};
 use schema::rest::PasswordResetCode;
 use store::RecordsExt;
 use store::ephemeral::Budget;
 
 use super::{Auth, Error, invites, log_in, secret};
 
-const RESET_LIFETIME_MS: u64 = 3600 * 1000;
+pub(super) const RESET_LIFETIME_MS: u64 = 3600 * 1000;
 
 impl Auth {
     /// An account without a password gets none this way, so that e-mail cannot bypass its identity provider.
@@ -23,8 +23,10 @@ impl Auth {
     /// Whether the code of a sign-up invitation can still be used.
     pub async fn is_open_invite(&self, code: &str) -> Result<bool, Error> {
         let hash = secret::hash(code);
-        let found = self.records().fetch::<Invite>(Invite::key_of(invites::id_of(&hash))).await?;
-        Ok(found.is_some_and(|(invite, _)| invite.code_hash == hash && self.now() <= invite.expires_at && invite.uses < invite.uses_max))
+        match self.records().fetch::<Granted<Invite>>(Invite::key_of(invites::id_of(&hash))).await? {
+            Some((invite, _)) if invite.record.code_hash == hash => self.is_usable(&invite).await,
+            _ => Ok(false),
+        }
     }
 
     /// Counts one action against a rate limit. Errors: `Limited`.

@@ -11,6 +11,7 @@ mod disable;
 mod erase;
 mod error;
 mod external;
+mod grants;
 mod imported_hash;
 mod invite_links;
 mod invites;
@@ -46,6 +47,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use arc_swap::ArcSwap;
+use features::platform::attempts::SharedAttempts;
 use parking_lot::Mutex;
 use schema::level::FeatureLevel;
 use schema::{DeviceId, ErrorCode, LoginId, UserId};
@@ -57,8 +59,9 @@ pub use account_data::{DeviceData, ProfileData};
 pub use directory::{UserOrder, UserQuery};
 pub use error::Error;
 pub use external::ExternalUser;
+pub use grants::{Delegation, SERVER_API_LABEL};
 pub use imported_hash::check_password_hash;
-pub use invite_links::is_link_code;
+pub use invite_links::{LinkData, is_link_code};
 pub use name::{check_display, check_username, clean_label, is_treacherous};
 pub(crate) use people::profile as profile_of;
 pub use policy::SignInPolicy;
@@ -179,6 +182,7 @@ struct Inner {
     on_signed_out: OnceLock<OnSignedOut>,
     directory: directory::Directory,
     creations: rows::StripedLock,
+    shared_attempts: OnceLock<Arc<SharedAttempts>>,
     policy: OnceLock<SignInPolicy>,
     feature_level: OnceLock<Box<dyn Fn() -> FeatureLevel + Send + Sync>>,
 }
@@ -213,6 +217,7 @@ impl Auth {
             on_signed_out: OnceLock::new(),
             directory: directory::Directory::default(),
             creations: rows::StripedLock::default(),
+            shared_attempts: OnceLock::new(),
             policy: OnceLock::new(),
             feature_level: OnceLock::new(),
             records,
@@ -232,6 +237,11 @@ impl Auth {
 
     pub fn on_signed_out(&self, hook: OnSignedOut) {
         let _ = self.0.on_signed_out.set(hook);
+    }
+
+    /// Makes limits on attempts hold across a cluster whose `Ephemeral` is not shared. Only the first call has an effect.
+    pub fn share_attempts(&self, attempts: Arc<SharedAttempts>) {
+        let _ = self.0.shared_attempts.set(attempts);
     }
 
     /// Sets the source of the cluster's feature level, once. Without one, every node is assumed to run this release.
@@ -302,12 +312,23 @@ impl Auth {
 
     /// Counts an attempt. Errors: `Limited`; then it was not counted.
     async fn count(&self, budget: Budget, who: &[u8]) -> Result<(), Error> {
-        let counted = self.0.ephemeral.count(budget, secret::hash(who)).await?;
+        let counted = if let Some(shared) = self.0.shared_attempts.get()
+            && let Some(counted) = shared.count(budget, secret::hash(who)).await
+        {
+            counted
+        } else {
+            self.0.ephemeral.count(budget, secret::hash(who)).await?
+        };
         counted.map_err(|retry_after_ms| Error::Limited { retry_after_ms })
     }
 
     /// Takes back one that turned out to be fine. If nobody hears of it, it counts for an interval: no reason to fail.
     async fn give_back(&self, budget: Budget, who: &[u8]) {
+        if let Some(shared) = self.0.shared_attempts.get()
+            && shared.give_back(budget, secret::hash(who)).await.is_some()
+        {
+            return;
+        }
         let _ = self.0.ephemeral.give_back(budget, secret::hash(who)).await;
     }
 

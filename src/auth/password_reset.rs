@@ -1,7 +1,8 @@
 //! Single-use password reset codes, which an administrator issues and passes to the user.
 
+use features::platform::credentials::code_grant;
 use schema::UserId;
-use schema::record::{Credential, PasswordReset};
+use schema::record::{Basis, Credential, Grant, Granted, Issuer, PasswordReset};
 use schema::rest::{PasswordResetCode, PasswordResetDone};
 use store::{Expect, Put, RecordsExt};
 
@@ -11,8 +12,11 @@ const PREFIX: &str = "hp_";
 const LIFETIME_MS: u64 = 24 * 3600 * 1000;
 
 impl Auth {
-    /// Replaces any earlier code. `by` must be an administrator. Errors: `NotFound`.
+    /// Replaces any earlier code. `by` must be an administrator. Errors: `NotFound`, `Forbidden`.
     pub async fn create_password_reset(&self, by: UserId, user: UserId) -> Result<PasswordResetCode, Error> {
+        if by == user {
+            return Err(Error::Forbidden("you cannot reset your own password; change it, or ask another administrator"));
+        }
         self.issue_reset(by, user, LIFETIME_MS).await
     }
 
@@ -23,7 +27,10 @@ impl Auth {
         self.check_not_erased(user).await?;
         let (code, expires_at) = (secret::make_scoped(PREFIX, user.0)?, self.now() + lifetime_ms);
         let (code_hash, _) = self.bind_to_password(user, &code).await?;
-        if let Put::Conflict { .. } = self.put(&PasswordReset { user, code_hash, created_by: by, expires_at }, Expect::Any).await? {
+        let issuer = if by == UserId::SYSTEM { Issuer::Server } else { Issuer::Admin(self.basis(by).await?) };
+        let grant = code_grant(Some(self.basis(user).await?), issuer);
+        let reset = Granted::with_grant(PasswordReset { user, code_hash, created_by: by, expires_at }, grant);
+        if let Put::Conflict { .. } = self.put(&reset, Expect::Any).await? {
             return Err(Error::Again);
         }
         tracing::info!(%by, account = %user, "password reset issued");
@@ -35,17 +42,21 @@ impl Auth {
         self.check_passwords_allowed()?;
         let code = code.trim();
         let id = secret::scope_of(PREFIX, code).map(UserId).ok_or(Error::NotFound)?;
-        let (reset, _) = self.records().fetch::<PasswordReset>(PasswordReset::key_of(id)).await?.ok_or(Error::NotFound)?;
+        let (stored, _) = self.records().fetch::<Granted<PasswordReset>>(PasswordReset::key_of(id)).await?.ok_or(Error::NotFound)?;
         let (code_hash, unchanged) = self.bind_to_password(id, code).await?;
-        let is_authorized = reset.created_by == UserId::SYSTEM || self.may_administer(reset.created_by).await?;
-        if reset.code_hash != code_hash || self.now() > reset.expires_at || !is_authorized {
+        let reset = &stored.record;
+        if reset.code_hash != code_hash
+            || self.now() > reset.expires_at
+            || reset.created_by == id
+            || !self.is_valid(&grant_of(&stored)).await?
+        {
             return Err(Error::NotFound);
         }
         let user = self.user(id).await?.ok_or(Error::NotFound)?;
         name::check_password(&user.name, password)?;
         // Writing the password spends the code, so a failure after it cannot be retried. The second pass catches racing sign-ins.
         self.log_out_all(id, None).await?;
-        self.put_password(id, password, unchanged).await?;
+        self.put_password(id, password, self.next_epoch(id).await?, unchanged).await?;
         self.log_out_all(id, None).await?;
         Ok(PasswordResetDone { name: user.name })
     }
@@ -58,4 +69,12 @@ impl Auth {
         };
         Ok((secret::hash([secret::hash(code), secret::hash(current)].concat()), unchanged))
     }
+}
+
+fn grant_of(stored: &Granted<PasswordReset>) -> Grant {
+    let PasswordReset { user, created_by, expires_at, .. } = stored.record;
+    let is_mailed = created_by == UserId::SYSTEM;
+    let epoch = expires_at.saturating_sub(if is_mailed { super::mail::RESET_LIFETIME_MS } else { LIFETIME_MS });
+    let issuer = if is_mailed { Issuer::Server } else { Issuer::Admin(Basis { user: created_by, epoch }) };
+    stored.extra.grant.unwrap_or(code_grant(Some(Basis { user, epoch }), issuer))
 }

@@ -1,21 +1,27 @@
 //! Confirms that the account's owner, and not just a holder of its session, requests a sensitive action.
 
-use schema::record::Credential;
-use schema::rest::{AccountSecurity, Reauthentication};
+use schema::record::{Credential, Grant, Record};
+use schema::rest::{AccountSecurity, Reauthentication, ServerSettings};
 use schema::{ErrorCode, UserId};
 use store::RecordsExt;
 
-use super::issued::NO_REFRESH_TOKEN;
+use super::grants::grant_of;
 use super::{Auth, Error, Identity, name};
 
 const RECENT_MS: u64 = 5 * 60_000;
+/// How long one proof covers sensitive actions.
+const SENSITIVE_MS: u64 = 15 * 60_000;
 
 impl Auth {
     /// Password accounts need the password and any second factor. Other accounts need a recent sign-in.
     pub async fn reauthenticate(&self, who: Identity, proof: &Reauthentication) -> Result<(), Error> {
         let required = |detail: &str| Error::Refused(ErrorCode::ReauthenticationRequired, detail.to_owned());
         let Some(hash) = self.usable_password(who.user).await? else {
-            return if self.is_recent(who).await? { Ok(()) } else { Err(required("sign in again, then retry within 5 minutes")) };
+            return if self.is_recent(who, RECENT_MS).await? {
+                Ok(())
+            } else {
+                Err(required("sign in again, then retry within 5 minutes"))
+            };
         };
         let password = proof.password.as_deref().ok_or_else(|| required("`password` is required to confirm this action"))?;
         // By id, because the holder of a session can rename the account.
@@ -27,13 +33,32 @@ impl Auth {
         self.check_second_factor(who.user, proof.code.as_deref()).await
     }
 
+    /// Like `reauthenticate`, and records the proof in the session. Without a password there is nothing new to record.
+    pub async fn renew_proof(&self, who: Identity, proof: &Reauthentication) -> Result<(), Error> {
+        self.reauthenticate(who, proof).await?;
+        if self.usable_password(who.user).await?.is_none() {
+            return Ok(());
+        }
+        self.change_grant(who, |grant| Grant { proved_at: self.now(), ..grant }).await
+    }
+
+    /// Errors: `ReauthenticationRequired` if the server requires a recent sign-in for sensitive actions, and this one is older.
+    pub async fn check_sensitive(&self, who: Identity) -> Result<(), Error> {
+        let settings = self.records().fetch::<ServerSettings>(ServerSettings::default().key()).await?;
+        if settings.is_some_and(|(settings, _)| settings.require_recent_sign_in) && !self.is_recent(who, SENSITIVE_MS).await? {
+            let detail = "confirm your identity with `POST /v1/auth/reauthenticate`, or sign in again";
+            return Err(Error::Refused(ErrorCode::ReauthenticationRequired, detail.to_owned()));
+        }
+        Ok(())
+    }
+
     pub async fn account_security(&self, who: Identity) -> Result<AccountSecurity, Error> {
         let totp = self.enabled_totp(who.user).await?;
         Ok(AccountSecurity {
             password: self.usable_password(who.user).await?.is_some(),
             totp: totp.is_some(),
             recovery_codes: totp.map_or(0, |(totp, _)| totp.recovery_hashes.len() as u32),
-            recent_sign_in: self.is_recent(who).await?,
+            recent_sign_in: self.is_recent(who, RECENT_MS).await?,
             identities: self.identities(who.user).await?,
         })
     }
@@ -47,9 +72,8 @@ impl Auth {
     }
 
     /// A refresh proves nothing new, but a token from an issuer does.
-    async fn is_recent(&self, who: Identity) -> Result<bool, Error> {
-        let Some((login, _)) = self.login(who.user, who.login).await? else { return Ok(false) };
-        let authenticated_at = if login.token_hash == NO_REFRESH_TOKEN { login.last_used } else { login.created_at };
-        Ok(!login.revoked && self.now() <= authenticated_at + RECENT_MS)
+    async fn is_recent(&self, who: Identity, within_ms: u64) -> Result<bool, Error> {
+        let Some((session, _)) = self.login(who.user, who.login).await? else { return Ok(false) };
+        Ok(!session.record.revoked && self.now() <= grant_of(&session).proved_at + within_ms)
     }
 }

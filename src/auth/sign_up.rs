@@ -10,7 +10,7 @@ use uuid::Uuid;
 
 use super::claims::FIRST_USER;
 use super::metrics::metrics;
-use super::{Auth, Error, Identity, Origin, SignUpPolicy, SignedIn, name};
+use super::{Auth, Delegation, Error, Identity, Origin, SignUpPolicy, SignedIn, name};
 
 pub struct NewUser {
     pub name: String,
@@ -135,11 +135,14 @@ impl Auth {
 
     /// A login for a user without asking for the password: after sign-up, and for the command line.
     pub async fn start_login(&self, user: UserId, origin: Origin) -> Result<SignedIn, Error> {
-        if user == UserId::ASSISTANT {
-            return Err(Error::Forbidden("nobody can sign in as the assistant"));
-        }
+        self.start_login_by(Delegation::NONE, user, origin).await
+    }
+
+    /// Like `start_login`, for a session with limited rights.
+    pub async fn start_login_by(&self, delegation: Delegation, user: UserId, origin: Origin) -> Result<SignedIn, Error> {
+        let grant = self.new_grant(user, delegation).await?;
         let identity = Identity { user, login: schema::LoginId(Uuid::now_v7()), device: origin.device };
-        let signed_in = self.make_login(identity, &origin).await?;
+        let signed_in = self.make_login(identity, &origin, grant).await?;
         // Asked afterwards: whoever disabled the account since has not seen this login.
         if let Err(error) = self.check_enabled(user).await {
             self.end_login(user, identity.login).await?;

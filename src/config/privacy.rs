@@ -1,4 +1,4 @@
-//! Where the erasure ledger is kept.
+//! Where the erasure ledger is kept, and how long the audit log is.
 
 use std::path::{Path, PathBuf};
 
@@ -6,12 +6,14 @@ use features::privacy::Ledger;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// Account erasure.
+/// Account erasure and audit log retention.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Privacy {
     /// File that lists erased accounts, ideally on another disk. Empty means `erasures.jsonl` in `node.data_dir`.
     pub ledger: PathBuf,
+    /// Days after which audit entries are deleted. 0 keeps them forever.
+    pub audit_days: u32,
 }
 
 impl Privacy {

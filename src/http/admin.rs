@@ -1,12 +1,14 @@
-//! `/v1/admin/users`: account administration.
+//! `/v1/admin`: accounts and server settings.
 
 use axum::Json;
 use axum::extract::State;
+use features::moderation::Moderation;
 use schema::UserId;
-use schema::rest::{AdminUser, AdminUsers, PasswordResetCode, UpdateUser};
+use schema::rest::{AdminUser, AdminUsers, PasswordResetCode, ServerSettings, UpdateServerSettings, UpdateUser};
 use serde::Deserialize;
 
 use super::request::{Admin, Asked, At, Body, page_limit};
+use super::service::Service;
 use super::{Http, Problem};
 use crate::auth::{UserOrder, UserQuery};
 
@@ -48,4 +50,19 @@ pub async fn create_password_reset(
 ) -> Result<Json<PasswordResetCode>, Problem> {
     http.require_upgrade()?;
     Ok(Json(http.0.auth.create_password_reset(admin, user).await?))
+}
+
+pub async fn settings(_: Admin, Service(moderation): Service<Moderation>) -> Result<Json<ServerSettings>, Problem> {
+    Ok(Json(moderation.settings.server().await?))
+}
+
+pub async fn update_settings(
+    _: Admin,
+    Service(moderation): Service<Moderation>,
+    Body(update): Body<UpdateServerSettings>,
+) -> Result<Json<ServerSettings>, Problem> {
+    let settings = moderation.settings.update_server(update).await?;
+    super::moderation::audit::target("message_requests", settings.message_requests);
+    super::moderation::audit::target("require_recent_sign_in", settings.require_recent_sign_in);
+    Ok(Json(settings))
 }

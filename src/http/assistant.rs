@@ -27,13 +27,11 @@ pub async fn show(Caller(who): Caller, Service(assistant): Configured, At(room):
 }
 
 pub async fn update(
-    State(http): State<Http>,
     Caller(who): Caller,
     Service(assistant): Configured,
     At(room): At<RoomId>,
     Body(update): Body<UpdateRoomAssistant>,
 ) -> Result<Json<RoomAssistant>, Problem> {
-    http.admit(who.user)?;
     Ok(Json(assistant.update_room(who.user, room, update).await?))
 }
 

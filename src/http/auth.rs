@@ -8,7 +8,7 @@ use axum::extract::{FromRequestParts, State};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use schema::rest::{ChangePassword, PasswordLogIn, PasswordResetDone, Refresh, ResetPassword, SignUp, Ticket, Tokens};
+use schema::rest::{ChangePassword, PasswordLogIn, PasswordResetDone, Reauthentication, Refresh, ResetPassword, SignUp, Ticket, Tokens};
 use schema::{DeviceId, ErrorCode};
 
 use super::request::{Body, Caller, bearer};
@@ -111,6 +111,15 @@ pub async fn change_password(
     Body(body): Body<ChangePassword>,
 ) -> Result<StatusCode, Problem> {
     http.0.auth.change_password(who, &body.old, &body.new).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+pub async fn reauthenticate(
+    State(http): State<Http>,
+    Caller(who): Caller,
+    Body(proof): Body<Reauthentication>,
+) -> Result<StatusCode, Problem> {
+    http.0.auth.renew_proof(who, &proof).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 

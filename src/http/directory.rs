@@ -6,17 +6,19 @@ use schema::rest::DirectoryScope;
 use schema::{ErrorCode, RoomId, RoomKind, UserId};
 
 use super::{Http, Problem};
+use crate::auth::Identity;
 
 const MEMBERS_PAGE: usize = 1_000;
 
 /// `None` means all users. Errors: `not_found` if the caller is not in `workspace`.
-pub async fn visible_users(http: &Http, caller: UserId, workspace: Option<RoomId>) -> Result<Option<HashSet<UserId>>, Problem> {
+pub async fn visible_users(http: &Http, who: Identity, workspace: Option<RoomId>) -> Result<Option<HashSet<UserId>>, Problem> {
+    let caller = who.user;
     let mut users = HashSet::from([caller]);
     if let Some(workspace) = workspace {
         add_members(http, caller, workspace, &mut users).await?;
         return Ok(Some(users));
     }
-    if http.0.directory == DirectoryScope::All || http.0.auth.may_administer(caller).await? {
+    if http.0.directory == DirectoryScope::All || http.0.auth.is_admin_session(who).await? {
         return Ok(None);
     }
     for room in http.0.node.rooms(caller).await? {

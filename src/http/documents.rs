@@ -3,17 +3,16 @@
 use std::sync::Arc;
 
 use axum::Json;
-use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use schema::rest::{DocumentFields, DocumentInfo, DocumentList, DocumentState, DocumentText, DocumentVersions};
 use schema::{DocumentId, RoomId};
 
+use super::Problem;
 use super::json::Body;
 use super::request::{At, Caller};
 use super::service::Service;
-use super::{Http, Problem};
 
 type Documents = Service<Arc<features::documents::Documents>>;
 type Document = At<(RoomId, DocumentId)>;
@@ -24,13 +23,11 @@ pub async fn list(Caller(who): Caller, Service(documents): Documents, At(room): 
 }
 
 pub async fn create(
-    State(http): State<Http>,
     Caller(who): Caller,
     Service(documents): Documents,
     At(room): At<RoomId>,
     Body(fields): Body<DocumentFields>,
 ) -> Result<Json<DocumentInfo>, Problem> {
-    http.admit(who.user)?;
     Ok(Json(documents.create(who.user, room, fields).await?))
 }
 
@@ -39,24 +36,16 @@ pub async fn text(Caller(who): Caller, Service(documents): Documents, At((room, 
 }
 
 pub async fn update(
-    State(http): State<Http>,
     Caller(who): Caller,
     Service(documents): Documents,
     At((room, id)): Document,
     Body(fields): Body<DocumentFields>,
 ) -> Result<StatusCode, Problem> {
-    http.admit(who.user)?;
     documents.update(who.user, room, id, fields).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
-pub async fn delete(
-    State(http): State<Http>,
-    Caller(who): Caller,
-    Service(documents): Documents,
-    At((room, id)): Document,
-) -> Result<StatusCode, Problem> {
-    http.admit(who.user)?;
+pub async fn delete(Caller(who): Caller, Service(documents): Documents, At((room, id)): Document) -> Result<StatusCode, Problem> {
     documents.delete(who.user, room, id).await?;
     Ok(StatusCode::NO_CONTENT)
 }
@@ -81,12 +70,10 @@ pub async fn versions(
 }
 
 pub async fn save_version(
-    State(http): State<Http>,
     Caller(who): Caller,
     Service(documents): Documents,
     At((room, id)): Document,
 ) -> Result<Json<DocumentVersions>, Problem> {
-    http.admit(who.user)?;
     Ok(Json(documents.save_version(who.user, room, id).await?))
 }
 
@@ -98,13 +85,7 @@ pub async fn version(
     Ok(Json(documents.version(who.user, room, id, revision).await?))
 }
 
-pub async fn restore(
-    State(http): State<Http>,
-    Caller(who): Caller,
-    Service(documents): Documents,
-    At((room, id, revision)): Version,
-) -> Result<StatusCode, Problem> {
-    http.admit(who.user)?;
+pub async fn restore(Caller(who): Caller, Service(documents): Documents, At((room, id, revision)): Version) -> Result<StatusCode, Problem> {
     documents.restore(who.user, room, id, revision).await?;
     Ok(StatusCode::NO_CONTENT)
 }

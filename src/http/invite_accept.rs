@@ -5,6 +5,9 @@
 
 use axum::Json;
 use axum::extract::State;
+use features::Host;
+use features::moderation::{Blocks, waive_request};
+use schema::authz::Action;
 use schema::client::Act;
 use schema::record::InviteLink;
 use schema::rest::{AcceptedInvite, InviteCode, InvitePreview, SignUp};
@@ -33,9 +36,13 @@ pub async fn preview(State(http): State<Http>, Body(body): Body<InviteCode>) -> 
 }
 
 pub async fn accept(State(http): State<Http>, Caller(who): Caller, Body(body): Body<InviteCode>) -> Result<Json<AcceptedInvite>, Problem> {
-    http.admit(who.user)?;
     let (link, _) = resolve(&http, &body.code).await?;
     if link.used_by.contains(&who.user) || !is_member(&http, link.workspace, who.user).await? {
+        if let Ok(blocks) = http.service::<Blocks>()
+            && blocks.has_blocked(who.user, link.created_by).await?
+        {
+            return Err(Problem::new(ErrorCode::Forbidden, "you have blocked the creator of this link; unblock them to use it"));
+        }
         http.0.auth.use_link(&link, who.user).await.map_err(link_problem)?;
         join(&http, &link, who.user).await?;
     }
@@ -77,10 +84,16 @@ async fn resolve(http: &Http, code: &str) -> Result<(InviteLink, String), Proble
     if workspace.settings.archived {
         return Err(Problem::new(ErrorCode::Archived, "this workspace is archived"));
     }
-    Ok((link, workspace.settings.name.clone()))
+    // The reason concerns the link's creator, so the invited user does not learn it.
+    match http.permit(link.created_by, link.workspace, Action::Invite { role: link.role }).await {
+        Err(problem) if problem.code.is_temporary() => Err(problem),
+        Err(_) => Err(Problem::new(ErrorCode::NotFound, "this invitation link is suspended; ask another moderator for one")),
+        Ok(()) => Ok((link, workspace.settings.name.clone())),
+    }
 }
 
 async fn join(http: &Http, link: &InviteLink, user: UserId) -> Result<(), Problem> {
+    waive_request(&Host::new(http.0.node.clone()), user, link.workspace).await?;
     add_member(http, link, link.workspace, user, link.role).await?;
     if !is_member(http, link.workspace, user).await? {
         return Err(Problem::new(ErrorCode::Forbidden, "you have already used this link; ask for a new one to rejoin"));

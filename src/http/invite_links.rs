@@ -6,7 +6,7 @@ use actors::error::code_of;
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
-use schema::authz::{Action, Context, Principal, authorize};
+use schema::authz::{Action, Context, Facts, Principal, decide};
 use schema::record::InviteLink;
 use schema::rest::{CreateWorkspaceInvite, CreatedWorkspaceInvite, WorkspaceInvite, WorkspaceInvites};
 use schema::{ErrorCode, InviteId, Role, RoomId, RoomKind, UserId};
@@ -23,9 +23,8 @@ pub async fn create(
     Body(mut request): Body<CreateWorkspaceInvite>,
 ) -> Result<Json<CreatedWorkspaceInvite>, Problem> {
     require_manager(&http, who.user, workspace).await?;
-    http.admit(who.user)?;
     let role = request.role.unwrap_or(Role::Member);
-    http.0.node.authorize(who.user, workspace, Action::Invite { role }).await?;
+    http.permit(who.user, workspace, Action::Invite { role }).await?;
     if role == Role::Owner {
         return Err(Problem::new(ErrorCode::BadRequest, "a link cannot grant the role `owner`; promote the user after they join"));
     }
@@ -37,7 +36,8 @@ pub async fn create(
     for channel in &request.channels {
         check_channel(&http, who.user, workspace, *channel).await?;
     }
-    let (link, code) = http.0.auth.create_link(who.user, workspace, request).await?;
+    let ceiling = http.0.auth.session(who).await?.ceiling;
+    let (link, code) = http.0.auth.create_link_within(ceiling, who.user, workspace, request).await?;
     Ok(Json(CreatedWorkspaceInvite { code, invite: describe(&http, link).await? }))
 }
 
@@ -64,13 +64,13 @@ pub async fn revoke(
 }
 
 /// Whether the creator may still grant the link's role. If not, the link is deleted, so that a later promotion does not
-/// revive a link that moderators believe is gone. Archiving a workspace only suspends its links.
+/// revive a link that moderators believe is gone. Archiving the workspace, or a timeout, only suspends it.
 pub async fn retain_if_authorized(http: &Http, link: &InviteLink) -> Result<bool, Problem> {
     http.0.node.reader().read_barrier(link.workspace).await.map_err(code_of)?;
     let role = http.0.node.role(link.workspace, link.created_by).await?;
     let context = Context { kind: Some(RoomKind::Workspace), ..Context::member(role) };
-    let may_invite = authorize(Principal::User, Action::Invite { role: link.role }, &context).is_ok();
-    let is_valid = may_invite && !http.0.auth.is_disabled(link.created_by).await?;
+    let may_invite = decide(Principal::User, Action::Invite { role: link.role }, &Facts::of(context)).is_ok();
+    let is_valid = may_invite && http.0.auth.is_link_valid(link).await?;
     if !is_valid {
         http.0.auth.delete_link(link).await?;
     }

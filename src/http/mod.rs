@@ -25,6 +25,7 @@ mod invite_accept;
 mod invite_links;
 mod invites;
 mod json;
+mod limits;
 mod members;
 mod messages;
 mod moderation;
@@ -54,6 +55,7 @@ use axum::Router;
 use axum::http::{Extensions, HeaderMap, HeaderValue, header};
 use ipnet::IpNet;
 use metrics::{Gauge, gauge};
+use schema::authz::Action;
 use schema::client::{Act, Order};
 use schema::rest::DirectoryScope;
 use schema::{ErrorCode, RoomId, UserId};
@@ -98,6 +100,7 @@ struct Inner {
     auth: Auth,
     node: Node,
     admit: Admit,
+    rates: limits::Rates,
     config: Config,
     directory: DirectoryScope,
     origins: Origins,
@@ -123,8 +126,21 @@ impl Http {
         let pages = pages::Pages::new(config.web_dir.clone());
         // One that is no origin lets nobody in; the configuration was checked and has none.
         let origins = Origins::new(config.origins.iter().chain(&config.nodes).cloned()).unwrap_or_default();
-        let policy = OnceLock::new();
-        Self(Arc::new(Inner { auth, node, admit, config, directory, origins, policy, places, used, pages, services: OnceLock::new() }))
+        let (policy, rates) = (OnceLock::new(), limits::Rates::new(config.events_per_minute));
+        Self(Arc::new(Inner {
+            auth,
+            node,
+            admit,
+            rates,
+            config,
+            directory,
+            origins,
+            policy,
+            places,
+            used,
+            pages,
+            services: OnceLock::new(),
+        }))
     }
 
     /// Everything but the WebSocket. Requests carry a `Peer` extension.
@@ -151,7 +167,8 @@ impl Http {
             .merge(schema::with_transfer_routes!(mount));
         let guarded = axum::middleware::from_fn_with_state(self.clone(), guard::guard);
         let audited = axum::middleware::from_fn_with_state(self.clone(), moderation::audit::record);
-        api.layer(audited).fallback(pages::serve).layer(guarded).with_state(self.clone())
+        let limited = axum::middleware::from_fn_with_state(self.clone(), limits::enforce);
+        api.layer(audited).layer(limited).fallback(pages::serve).layer(guarded).with_state(self.clone())
     }
 
     /// The same rule as for sockets: no page at all, our own, or a configured one, exactly.
@@ -160,9 +177,13 @@ impl Http {
         self.0.origins.allow(headers.get_all(header::ORIGIN).iter().map(HeaderValue::as_bytes), host)
     }
 
-    /// Counts a request against the user's rate limit.
+    /// Counts a request against the user's event budget. The router does this for routes of the class `Event`.
     fn admit(&self, user: UserId) -> Result<(), Problem> {
         (self.0.admit)(user).map_err(|ms| Problem::from(ErrorCode::RateLimited).after_ms(ms))
+    }
+
+    async fn permit(&self, user: UserId, room: RoomId, action: Action) -> Result<(), Problem> {
+        Ok(self.0.node.permit(user, room, action).await?)
     }
 
     /// Reads a room without a permission check.
@@ -177,13 +198,12 @@ impl Http {
         Err(Problem::new(ErrorCode::Unavailable, "this feature becomes available once every node of the cluster is upgraded"))
     }
 
-    /// Has an ordered request done by its room. Errors: the room's, `rate_limited`, `unavailable`.
+    /// Has an ordered request done by its room. Errors: the room's, `unavailable`.
     async fn land(&self, who: Identity, room: RoomId, key: Key, after: Option<u64>, act: Act) -> Result<Done, Problem> {
-        self.admit(who.user)?;
         self.submit(who.user, room, key, after, act).await
     }
 
-    /// Like `land`, without counting against the user's rate limit.
+    /// Like `land`, on behalf of any user.
     async fn submit(&self, user: UserId, room: RoomId, key: Key, after: Option<u64>, act: Act) -> Result<Done, Problem> {
         let order = Order { id: 0, room, cmid: key.cmid(user, room, after), after: after.unwrap_or(0), prev: None };
         if let Some(parent) = key.parent {

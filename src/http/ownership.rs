@@ -3,11 +3,13 @@
 use axum::extract::State;
 use schema::authz::Action;
 use schema::client::Act;
-use schema::rest::TransferRoom;
-use schema::{ErrorCode, Role, RoomId};
+use schema::rest::{AssignOwner, TransferRoom};
+use schema::{ErrorCode, Role, RoomId, RoomKind, UserId};
 
-use super::request::{At, Body, Caller, Key};
+use super::request::{Admin, At, Body, Caller, Key};
 use super::{Done, Http, Problem};
+
+const MEMBERS_PAGE: usize = 1_000;
 
 /// Two events. If the second fails, the room has two owners and a retry completes the transfer.
 pub async fn transfer(
@@ -27,6 +29,36 @@ pub async fn transfer(
 
 pub async fn recover(State(http): State<Http>, Caller(who): Caller, At(room): At<RoomId>, key: Key) -> Result<Done, Problem> {
     http.land(who, room, key, None, Act::Role { user: who.user, role: Role::Owner }).await
+}
+
+/// Only an existing member qualifies, so that an administrator cannot use this to enter a workspace.
+pub async fn assign(
+    State(http): State<Http>,
+    _: Admin,
+    At(room): At<RoomId>,
+    key: Key,
+    Body(AssignOwner { user }): Body<AssignOwner>,
+) -> Result<Done, Problem> {
+    let (auth, reader) = (&http.0.auth, http.0.node.reader());
+    if http.view(room).await?.kind != RoomKind::Workspace {
+        return Err(ErrorCode::NotFound.into());
+    }
+    if http.0.node.role(room, user).await?.is_none() || auth.is_disabled(user).await? {
+        return Err(Problem::new(ErrorCode::BadRequest, "field `user`: the new owner must be an enabled member of the workspace"));
+    }
+    let mut after = None;
+    loop {
+        let page = reader.members(room, after, MEMBERS_PAGE).await?;
+        for (member, role) in &page {
+            if *role == Role::Owner && *member != user && !auth.is_disabled(*member).await? {
+                return Err(Problem::new(ErrorCode::Forbidden, "this workspace has an enabled owner, who can transfer it"));
+            }
+        }
+        let Some((last, _)) = page.get(MEMBERS_PAGE - 1) else { break };
+        after = Some(*last);
+    }
+    super::moderation::audit::target("user", user);
+    http.submit(UserId::SYSTEM, room, key, None, Act::Role { user, role: Role::Owner }).await
 }
 
 pub async fn delete(State(http): State<Http>, Caller(who): Caller, At(room): At<RoomId>, key: Key) -> Result<Done, Problem> {

@@ -25,7 +25,6 @@ pub async fn change_me(
     if body.name.is_some() || body.status_text.is_some() || body.hide_last_seen.is_some() {
         http.require_upgrade()?;
     }
-    http.admit(who.user)?;
     http.0.auth.update_profile(who.user, body).await?;
     me(State(http), Caller(who)).await
 }
@@ -45,7 +44,7 @@ pub async fn users(State(http): State<Http>, Caller(who): Caller, Asked(whom): A
         (Some(ids), None) => http.0.auth.profiles(&parse_ids(&ids)?).await?,
         (None, Some(text)) if text.trim().is_empty() && whom.workspace.is_none() => Vec::new(),
         (None, Some(text)) => {
-            let among = directory::visible_users(&http, who.user, whom.workspace).await?;
+            let among = directory::visible_users(&http, who, whom.workspace).await?;
             let limit = whom.limit.unwrap_or(FOUND_DEFAULT).min(limits::PAGE_MAX);
             let users = http.0.auth.search(UserQuery { text, among, order: UserOrder::Relevance, limit }).await?;
             users.into_iter().map(profile_of).collect()

@@ -25,6 +25,9 @@ impl FromRequestParts<Http> for Caller {
     type Rejection = Problem;
 
     async fn from_request_parts(parts: &mut Parts, http: &Http) -> Result<Self, Problem> {
+        if let Some(checked) = parts.extensions.get::<Identity>() {
+            return Ok(Self(*checked));
+        }
         let token = bearer(&parts.headers).ok_or(ErrorCode::Unauthenticated)?;
         if token.starts_with(features::server_api::KEY_PREFIX) {
             return Err(Problem::new(ErrorCode::Unauthenticated, "this route requires a user's access token, not an API key"));
@@ -41,7 +44,7 @@ impl FromRequestParts<Http> for Admin {
 
     async fn from_request_parts(parts: &mut Parts, http: &Http) -> Result<Self, Problem> {
         let Caller(who) = Caller::from_request_parts(parts, http).await?;
-        if !http.0.auth.may_administer(who.user).await? {
+        if !http.0.auth.is_admin_session(who).await? {
             return Err(Problem::new(ErrorCode::Forbidden, "administrator access is required"));
         }
         Ok(Self(who.user))

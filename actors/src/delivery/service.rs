@@ -112,7 +112,7 @@ impl Delivery {
         let Some(view) = self.subscribers.view(room) else { return };
         let ctx = self.clone();
         tokio::spawn(async move {
-            if matches!(ctx.reader.permits(room, &view, user, schema::authz::Action::Signal).await, Ok(true)) {
+            if ctx.reader.may_signal(user, room, &view).await {
                 then(&ctx);
             }
         });

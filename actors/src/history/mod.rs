@@ -13,8 +13,10 @@ mod marks;
 mod mentions;
 mod owner;
 mod page;
+mod permit;
 mod pins;
 pub mod project;
+mod redact;
 mod rooms;
 mod selected;
 mod view;
@@ -30,11 +32,12 @@ use store::{Journal, Range, Records, RecordsExt};
 
 use crate::config::PAGES_BYTES_MAX;
 use crate::journal::{Above, Commits, Memberships, Tail};
+use crate::restrictions::SourceSlot;
 use crate::routing::Peers;
 use kept::Kept;
-use owner::{By, Told};
 
 pub use owner::Sure;
+use owner::{By, Told};
 pub use page::{EncodedPage, PageQuery};
 pub use pins::Pinned;
 pub(crate) use rooms::{ROOMS_MAX, room_list, rooms_in};
@@ -57,6 +60,7 @@ pub struct Reader {
     kept: Arc<Kept>,
     commits: Arc<Commits>,
     mentions: Arc<mentions::MentionCache>,
+    pub(crate) restrictions: SourceSlot,
 }
 
 impl Reader {
@@ -67,6 +71,7 @@ impl Reader {
         Self {
             records,
             journal: None,
+            restrictions: SourceSlot::default(),
             ring,
             peers: Arc::default(),
             tails,

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use schema::authz::{Action, Context, Principal, authorize};
+use schema::authz::{Action, Context, Facts, Principal, decide};
 use schema::wire::Format;
 use schema::{ErrorCode, Event, RoomId, UserId, limits, rest};
 
@@ -63,13 +63,8 @@ impl Reader {
 
     /// Whether the user is in a room that one has a view of.
     pub(crate) async fn has_member(&self, room: RoomId, view: &View, user: UserId) -> Result<bool, store::Error> {
-        self.permits(room, view, user, Action::Read).await
-    }
-
-    /// Only for actions that every member may take: the cached role can be out of date, though the membership is not.
-    pub(crate) async fn permits(&self, room: RoomId, view: &View, user: UserId, action: Action) -> Result<bool, store::Error> {
         let role = self.kept.right(room, view, user, self.role(room, user)).await?;
-        Ok(authorize(Principal::of(user), action, &Context::member(role)).is_ok())
+        Ok(decide(Principal::of(user), Action::Read, &Facts::of(Context::member(role))).is_ok())
     }
 
     /// Which events this one gets. Errors: `not_found` if they may read none.

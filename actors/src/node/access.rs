@@ -2,7 +2,7 @@
 
 use std::sync::Weak;
 
-use schema::authz::{Action, Context, Principal, authorize};
+use schema::authz::Action;
 use schema::level::FeatureLevel;
 use schema::peer::RoomRpc;
 use schema::server::Refusal;
@@ -10,30 +10,35 @@ use schema::{ErrorCode, RoomId, UserId};
 
 use super::Node;
 use crate::delivery::rpc::RpcHandler;
-use crate::error::code_of;
 use crate::history::{Reader, View};
+use crate::restrictions::RestrictionSource;
 use crate::room::policy::Policy;
 
 impl Node {
-    /// Reads the room's context and applies the policy. Commands need no such call, because their room authorises them.
-    pub async fn authorize(&self, user: UserId, room: RoomId, action: Action) -> Result<(), ErrorCode> {
-        let context = self.context(user, room, action).await.map_err(code_of)?;
-        authorize(Principal::of(user), action, &context.ok_or(ErrorCode::NotFound)?)
+    /// Decides whether the user may perform the action in the room. Commands need no such call, because their room decides.
+    pub async fn permit(&self, user: UserId, room: RoomId, action: Action) -> Result<(), Refusal> {
+        self.reader().permit(user, room, action).await
     }
 
-    async fn context(&self, user: UserId, room: RoomId, action: Action) -> Result<Option<Context>, store::Error> {
-        let reader = self.reader();
-        let role = reader.role(room, user).await?;
-        if matches!(action, Action::Read | Action::Signal) {
-            return Ok(Some(Context::member(role)));
-        }
-        let Some(view) = reader.kept_view(room).await? else { return Ok(None) };
-        let mut context = Context::room(view.kind, &view.settings, role);
-        if let Some(workspace) = view.settings.workspace {
-            context.deleted = reader.is_deleted(room).await?;
-            context.workspace = Some(reader.workspace(workspace, user).await?.0);
-        }
-        Ok(Some(context))
+    /// Like [`Self::permit`], with the error code alone.
+    pub async fn authorize(&self, user: UserId, room: RoomId, action: Action) -> Result<(), ErrorCode> {
+        self.permit(user, room, action).await.map_err(|refusal| refusal.code)
+    }
+
+    /// Makes every permission decision consult the source for as long as it exists. Only the first call has an effect.
+    pub fn set_restriction_source(&self, source: Weak<dyn RestrictionSource>) {
+        self.reader().restrictions.set(source);
+        self.services.presence.set_source(self.reader().restrictions.clone());
+    }
+
+    /// Decides again which of this node's connections see the user's presence.
+    pub fn refresh_presence(&self, user: UserId) {
+        self.services.presence.refresh(&self.services.subscribers, user);
+    }
+
+    /// Has the room's online count sent again, if this node owns the room.
+    pub fn refresh_online_count(&self, room: RoomId) {
+        self.services.delivery.count_soon(room);
     }
 
     /// Makes this node's rooms consult the policy for as long as it exists. Only the first call has an effect.

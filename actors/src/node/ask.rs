@@ -8,6 +8,7 @@ use cluster::NodeId;
 use futures_util::future::join_all;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use schema::authz::Action;
+use schema::client::Status;
 use schema::peer::{Answer, Question};
 use schema::record::Receipt;
 use schema::server::{RoomState, UserStatus};
@@ -21,6 +22,7 @@ use crate::error::{Refused, code_of};
 use crate::history::EncodedPage;
 use crate::history::{PageQuery, Pinned, Sure, View};
 use crate::limits::shed::Class;
+use crate::restrictions::Concealed;
 
 /// Rooms of one list that are looked at together.
 const VIEWS_MAX: usize = 64;
@@ -218,7 +220,23 @@ impl Node {
     pub async fn presence_of(&self, user: UserId, users: &[UserId]) -> Result<Vec<UserStatus>, ErrorCode> {
         self.services.shed.check(Class::Presence).map_err(|refused| refused.code)?;
         let rooms = self.services.reader.rooms_of(user).await.map_err(code_of)?;
-        Ok(self.presence_among(user, rooms.into_keys().collect(), users).await)
+        let rooms: Vec<RoomId> = rooms.into_keys().collect();
+        let mut statuses = self.presence_among(user, rooms.clone(), users).await;
+        let Some(source) = self.reader().restrictions.get() else { return Ok(statuses) };
+        let is_visible = |seen: &UserStatus| seen.user != user && seen.status != Status::Offline;
+        let visible: Vec<UserId> = statuses.iter().filter(|seen| is_visible(seen)).map(|seen| seen.user).collect();
+        if let Some(load) = source.load_concealed(&visible) {
+            load.await?;
+        }
+        for seen in statuses.iter_mut().filter(|seen| is_visible(seen)) {
+            let shared = match source.concealed(seen.user, user) {
+                Some(Concealed::Rooms(hidden)) if !hidden.iter().any(|room| rooms.binary_search(room).is_ok()) => continue,
+                Some(Concealed::Rooms(hidden)) => rooms.iter().copied().filter(|room| !hidden.contains(room)).collect(),
+                Some(Concealed::Everything) | None => Vec::new(),
+            };
+            *seen = self.presence_among(user, shared, &[seen.user]).await.remove(0);
+        }
+        Ok(statuses)
     }
 
     /// The presence of `users`, in the same order, as `user` would see it as a member of `rooms`.

@@ -6,6 +6,7 @@ use schema::server::{Done, Refusal};
 use schema::{ClientEvent, ConnectionId, ErrorCode, RoomId, ServerEvent, UserId, limits};
 
 use super::Node;
+use crate::delivery::subscribers::Subscribers;
 use crate::error::{Refused, code_of};
 use crate::history::View;
 use crate::limits::RETRY_NODE_MS;
@@ -85,9 +86,25 @@ impl Node {
             return self.refuse(connection, id, ErrorCode::TooLong);
         }
         self.services.sessions.begin_homes();
-        let (users, changed) = self.services.presence.watch(connection, user, users, |user| self.services.sessions.may_come(user));
-        subscribers.send(connection, ServerEvent::Ok(Done { id, room: None, seq: None, ordinal: None, at: None }));
-        subscribers.send(connection, ServerEvent::Presence(schema::server::Presence { users }));
+        // The watch is registered at once, so that a later one replaces it. Only its answer waits for the load.
+        let load = self.reader().restrictions.get().and_then(|source| source.load_concealed(&users));
+        let may_come = |user| self.services.sessions.may_come(user);
+        let (users, changed) = self.services.presence.watch(connection, user, users, load.is_some(), may_come);
+        let answer = move |subscribers: &Subscribers, users| {
+            subscribers.send(connection, ServerEvent::Ok(Done { id, room: None, seq: None, ordinal: None, at: None }));
+            subscribers.send(connection, ServerEvent::Presence(schema::server::Presence { users }));
+        };
+        match load {
+            None => answer(subscribers, users),
+            Some(load) => {
+                let services = self.services.clone();
+                tokio::spawn(async move {
+                    // After a failure the users stay concealed until a later load succeeds.
+                    let _ = load.await;
+                    answer(&services.subscribers, services.presence.reveal(connection, user));
+                });
+            }
+        }
         self.services.delivery.watch(changed.begun);
         self.services.delivery.unwatch(changed.ended);
     }

@@ -11,7 +11,7 @@ use schema::{ErrorCode, Event, RoomId, UserId};
 use tokio::time::Instant;
 
 use super::core::{Ask, Core, Effect, Fact, Input, Need};
-use super::policy::{Candidate, Review, Ruling};
+use super::policy::{Gate, Review};
 use super::{learn, wake};
 use crate::clock::now_ms;
 use crate::error::code_of;
@@ -208,11 +208,10 @@ impl State {
         let (mut effects, mut admitted, mut answers, mut elsewhere) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
         let core = self.core.as_mut().expect("a room handles nothing before it has woken");
         let now_ms = now_ms();
-        let (policy, waiting) = (self.ctx.policy.get().and_then(Weak::upgrade), &mut self.answers);
-        let mut gate = |candidate: &Candidate<'_>, token: u64, retries: &[u64]| match &policy {
-            Some(policy) => apply_review(policy.review(candidate), token, retries, waiting, myself),
-            None => Ruling::Allow,
-        };
+        let (policy, source) = (self.ctx.policy.get().and_then(Weak::upgrade), self.ctx.reader.restrictions.get());
+        let waiting = &mut self.answers;
+        let mut apply = |review: Review, token: u64, retries: &[u64]| apply_review(review, token, retries, waiting, myself);
+        let mut gate = Gate { source: source.as_deref(), policy: policy.as_deref(), apply: &mut apply };
         inputs.into_iter().for_each(|input| core.handle_gated(input, now_ms, &mut gate, &mut effects));
         for effect in effects {
             match effect {
@@ -258,17 +257,15 @@ impl State {
 }
 
 /// Performs the parts of a review that the core cannot: attaching a denial's text to the answers, and running the policy's future.
-fn apply_review(review: Review, token: u64, retries: &[u64], waiting: &mut HashMap<u64, Waiting>, room: &ActorRef<RoomMessage>) -> Ruling {
+fn apply_review(review: Review, token: u64, retries: &[u64], waiting: &mut HashMap<u64, Waiting>, room: &ActorRef<RoomMessage>) {
     match review {
-        Review::Allow => Ruling::Allow,
-        Review::NeedRole => Ruling::NeedRole,
+        Review::Allow | Review::NeedRole => {}
         Review::Deny(denial) => {
             for token in retries.iter().copied().chain([token]) {
                 if let Some(request) = waiting.get_mut(&token) {
                     request.answering.explain(denial.clone());
                 }
             }
-            Ruling::Deny
         }
         Review::Wait(work) => {
             let room = room.clone();
@@ -276,7 +273,6 @@ fn apply_review(review: Review, token: u64, retries: &[u64], waiting: &mut HashM
                 let fact = work.await.map(|()| Fact::PolicyReady);
                 let _ = room.cast(RoomMessage::Learned { token, fact });
             });
-            Ruling::Wait
         }
     }
 }

@@ -11,13 +11,11 @@ use schema::peer::AwakeRoom;
 use schema::{Cmid, ErrorCode, Event, EventBody, RoomId, RoomKind, UserId};
 
 use super::exactly_once::{self, LookUp};
-use super::policy::{Candidate, DENIED, Gate, Ruling};
-use super::rules::{self, Verdict};
+use super::policy::{Candidate, DENIED, Gate, Policy, Review};
+use super::rules::{self, Rules, Verdict};
 use super::state::State;
 use crate::error::Refused;
-
-/// A policy whose data is invalidated as fast as it loads must not hold a request forever.
-const POLICY_WAITS_MAX: usize = 16;
+use crate::restrictions::LOADS_MAX;
 
 /// A request, with the shell's number for it.
 #[derive(Clone, Debug)]
@@ -45,6 +43,8 @@ pub enum Fact {
     Workspace { access: schema::authz::Workspace, is_workspace: bool },
     /// What the policy waited for has completed.
     PolicyReady,
+    /// Each reaction that the sender ever added to or removed from the message, and whether it is on.
+    Reactions(Vec<(String, bool)>),
 }
 
 pub type Facts = Vec<Fact>;
@@ -74,6 +74,10 @@ pub enum Need {
     Ours,
     Workspace {
         workspace: RoomId,
+        user: UserId,
+    },
+    Reactions {
+        target: u64,
         user: UserId,
     },
 }
@@ -173,7 +177,7 @@ impl Core {
     }
 
     pub fn handle(&mut self, input: Input, now_ms: u64, effects: &mut Vec<Effect>) {
-        self.handle_gated(input, now_ms, &mut |_, _, _| Ruling::Allow, effects);
+        self.handle_gated(input, now_ms, &mut Gate { source: None, policy: None, apply: &mut |_, _, _| {} }, effects);
     }
 
     /// Like `handle`, but admits only the events that `gate` allows.
@@ -232,8 +236,18 @@ impl Core {
     fn try_admit(&mut self, parked: Parked, now_ms: u64, gate: &mut Gate<'_>, effects: &mut Vec<Effect>) {
         let Parked { ask, facts, .. } = &parked;
         let is_ours = !self.is_among_others || facts.contains(&Fact::Ours);
-        let decision = match self.decide(ask, facts, now_ms) {
-            Decision::Admit(event) => self.review(&parked, event, !is_ours, gate),
+        let decision = match self.decide(ask, facts, now_ms, Rules { source: gate.source, is_final: is_ours }) {
+            Decision::Admit(event) => self.review(&parked, event, !is_ours, gate.policy),
+            decision => decision,
+        };
+        let decision = match decision {
+            Decision::Review(Review::Wait(_)) if facts.iter().filter(|fact| matches!(fact, Fact::PolicyReady)).count() >= LOADS_MAX => {
+                Decision::Done(Outcome::Refused(ErrorCode::Busy.into()))
+            }
+            Decision::Review(denial @ Review::Deny(_)) => {
+                (gate.apply)(denial, ask.token, &parked.again);
+                Decision::Done(Outcome::Refused(DENIED))
+            }
             decision => decision,
         };
         let decision = match decision {
@@ -247,7 +261,10 @@ impl Core {
                 effects.push(Effect::Learn { token: ask.token, need });
                 self.park(parked);
             }
-            Decision::AwaitPolicy => self.park(parked),
+            Decision::Review(wait) => {
+                (gate.apply)(wait, ask.token, &parked.again);
+                self.park(parked);
+            }
             Decision::Admit(event) => {
                 let (seq, outcome) = (event.seq, landed(&event));
                 self.state.take(event.clone(), self.applied);
@@ -262,22 +279,18 @@ impl Core {
         self.parked.entry(parked.ask.user).or_default().push_front(parked);
     }
 
-    fn review(&self, parked: &Parked, event: Arc<Event>, is_provisional: bool, gate: &mut Gate<'_>) -> Decision {
-        let Parked { ask, facts, again } = parked;
-        if facts.iter().filter(|fact| matches!(fact, Fact::PolicyReady)).count() > POLICY_WAITS_MAX {
-            return Decision::Done(Outcome::Refused(ErrorCode::Busy.into()));
-        }
+    fn review(&self, parked: &Parked, event: Arc<Event>, is_provisional: bool, policy: Option<&dyn Policy>) -> Decision {
+        let Some(policy) = policy else { return Decision::Admit(event) };
         let mut is_moderator = None;
         loop {
-            let ruling = gate(&Candidate { event: &event, room: &self.state, is_moderator, is_provisional }, ask.token, again);
-            match ruling {
-                Ruling::Allow => return Decision::Admit(event),
-                Ruling::Wait => return Decision::AwaitPolicy,
-                Ruling::NeedRole if is_moderator.is_none() => match rules::is_moderator(&self.state, ask.user, facts) {
+            match policy.review(&Candidate { event: &event, room: &self.state, is_moderator, is_provisional }) {
+                Review::Allow => return Decision::Admit(event),
+                Review::NeedRole if is_moderator.is_none() => match rules::is_moderator(&self.state, &parked.ask, &parked.facts) {
                     Ok(known) => is_moderator = Some(known),
                     Err(need) => return Decision::Need(need),
                 },
-                Ruling::Deny | Ruling::NeedRole => return Decision::Done(Outcome::Refused(DENIED)),
+                Review::NeedRole => return Decision::Done(Outcome::Refused(DENIED)),
+                review => return Decision::Review(review),
             }
         }
     }
@@ -294,7 +307,7 @@ impl Core {
         })
     }
 
-    fn decide(&self, ask: &Ask, facts: &Facts, now_ms: u64) -> Decision {
+    fn decide(&self, ask: &Ask, facts: &Facts, now_ms: u64, rules: Rules<'_>) -> Decision {
         // More than one when the room forgot more while history was searched; each went on where the one before ended.
         let searches = || {
             facts.iter().filter_map(|fact| match fact {
@@ -318,7 +331,7 @@ impl Core {
         {
             return Decision::Done(Outcome::Refused(ErrorCode::OutOfOrder.into()));
         }
-        match rules::judge(&self.state, ask, facts) {
+        match rules.judge(&self.state, ask, facts) {
             Err(Verdict::Refuse(Refused { code: ErrorCode::IdConflict, .. })) if self.opens_the_same(ask) => self.opened(),
             Err(Verdict::Refuse(refused)) => Decision::Done(Outcome::Refused(refused)),
             // The client knows of more than we hold: another room's head, or a lie. Judged first: a stranger who guesses
@@ -326,6 +339,7 @@ impl Core {
             _ if ask.order.after > self.state.head => Decision::Done(Outcome::Refused(Refused::bad(rules::AFTER_ABOVE))),
             Ok(body) => Decision::Admit(self.event(ask, body, now_ms)),
             Err(Verdict::Need(need)) => Decision::Need(need),
+            Err(Verdict::Review(review)) => Decision::Review(review),
         }
     }
 
@@ -378,8 +392,8 @@ impl Core {
 
 enum Decision {
     Admit(Arc<Event>),
-    /// The gate will supply [`Fact::PolicyReady`].
-    AwaitPolicy,
+    /// A denial, or a wait after which the gate supplies [`Fact::PolicyReady`].
+    Review(Review),
     /// Known as things are admitted now.
     Done(Outcome),
     /// Known once the event at this seq is applied.

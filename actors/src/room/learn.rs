@@ -47,6 +47,7 @@ pub async fn learn(reader: &Reader, room: RoomId, need: Need) -> Result<Fact, st
             let author = event.filter(|e| e.body.is_message()).map(|e| e.user);
             Ok(Fact::Target { seq, author })
         }
+        Need::Reactions { target, user } => Ok(Fact::Reactions(super::reactions::of_user(reader, room, target, user).await?)),
         Need::People { users } => {
             let known = try_join_all(users.iter().map(|user| reader.records.get(User::key_of(*user)))).await?.iter().all(Option::is_some);
             Ok(Fact::People { users, known })

@@ -7,6 +7,8 @@ use schema::{ErrorCode, Event};
 
 use super::state::State;
 use crate::error::Refused;
+pub use crate::restrictions::Explanation as Denial;
+use crate::restrictions::RestrictionSource;
 
 /// Stands for a [`Denial`] in the core's outcome.
 pub(super) const DENIED: Refused = Refused { code: ErrorCode::Forbidden, why: "refused by moderation" };
@@ -36,20 +38,10 @@ pub enum Review {
     Wait(BoxFuture<'static, Result<(), ErrorCode>>),
 }
 
-/// Sent as `forbidden`, which every released client decodes and does not retry.
-#[derive(Clone, Debug)]
-pub struct Denial {
-    pub message: String,
-    pub retry_after_ms: Option<u32>,
+/// What the core consults, and how it hands back what only the actor can do.
+pub(super) struct Gate<'a> {
+    pub source: Option<&'a dyn RestrictionSource>,
+    pub policy: Option<&'a dyn Policy>,
+    /// Attaches a denial to the answers of a request and of the retries that wait with it, or runs a future for the request.
+    pub apply: &'a mut dyn FnMut(Review, u64, &[u64]),
 }
-
-/// A [`Review`] without the parts that only the actor needs.
-pub(super) enum Ruling {
-    Allow,
-    Deny,
-    NeedRole,
-    Wait,
-}
-
-/// Receives the candidate, the token of its request, and the tokens of retries that wait for the same answer.
-pub(super) type Gate<'a> = dyn FnMut(&Candidate<'_>, u64, &[u64]) -> Ruling + 'a;

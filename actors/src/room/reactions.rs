@@ -1,17 +1,19 @@
 //! One reaction per emoji, however it is spelled. Keyboards and pickers disagree about variation selectors.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use schema::client::{Act, Order};
 use schema::emoji::{same, without_selectors};
 use schema::record::Annotation;
-use schema::{Cmid, Event, EventBody, RoomId};
+use schema::{Cmid, Event, EventBody, RoomId, UserId};
 use store::{Range, RecordsExt};
 use tokio::sync::oneshot;
 use uuid::Uuid;
 
 use super::reply::{Answering, Reply};
 use super::{Request, Rooms};
+use crate::history::Reader;
 
 /// Stored reactions of one user to one message that start with the same character.
 const SPELLINGS_MAX: usize = 1_000;
@@ -19,6 +21,22 @@ const SPELLINGS_MAX: usize = 1_000;
 /// The fully-qualified spelling (Unicode TS #51). `None` if the text is not an emoji.
 pub fn canonical_emoji(emoji: &str) -> Option<&'static str> {
     emojis::get(&without_selectors(emoji).collect::<String>()).map(emojis::Emoji::as_str)
+}
+
+/// Each reaction that the user has added to or removed from the message, and whether it is on.
+pub(super) async fn of_user(reader: &Reader, room: RoomId, target: u64, user: UserId) -> Result<Vec<(String, bool)>, store::Error> {
+    // The tail is read first, because projection moves events from it to the store.
+    let tail = reader.tail(room).await?;
+    let prefix = Annotation::key_of(room, target, &[b"r", user.as_bytes().as_slice()].concat());
+    let range = Range::all(prefix.clone(), SPELLINGS_MAX).to([&prefix.sort[..], &[u8::MAX]].concat()).from(prefix.sort);
+    let mut stored = reader.records.list::<Annotation>(range).await?;
+    stored.sort_by_key(|(Annotation(event), _)| event.seq);
+    let events = stored.iter().map(|(Annotation(event), _)| event).chain(tail.iter().map(|event| &**event));
+    let reactions = events.filter_map(|event| match &event.body {
+        EventBody::React { target: other, emoji, on } if *other == target && event.user == user => Some((emoji.clone(), *on)),
+        _ => None,
+    });
+    Ok(reactions.collect::<BTreeMap<_, _>>().into_iter().collect())
 }
 
 impl Rooms {

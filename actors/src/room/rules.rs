@@ -1,21 +1,25 @@
 //! Pure. Turns a command into an event or a refusal. `schema::authz` decides who may do what, and `validate` checks the fields.
 
-use schema::authz::{Action, Context, Principal, Workspace, authorize};
+use schema::authz::{self, Action, Context, Denial, Impact, Principal, Restrictions, Workspace};
 use schema::client::Act;
 use schema::event::{Member, Message};
 use schema::{ErrorCode, EventBody, Role, RoomId, RoomKind, RoomSettings, UserId, limits, mention};
 
 use super::core::{Ask, Fact, Facts, Need};
 use super::encryption;
+use super::policy::Review;
 use super::state::State;
 use super::validate::{self, limit, require};
 use crate::error::Refused;
+use crate::restrictions::{RestrictionSource, Subject};
 
 /// Why a request is not admitted as things stand.
 pub enum Verdict {
     Refuse(Refused),
     /// Something has to be known first.
     Need(Need),
+    /// A restriction refuses it, or the restrictions must be loaded first.
+    Review(Review),
 }
 
 impl From<Refused> for Verdict {
@@ -33,13 +37,23 @@ fn refuse<T>(why: impl Into<Refused>) -> Check<T> {
     Err(Verdict::Refuse(why.into()))
 }
 
-pub fn judge(state: &State, ask: &Ask, facts: &Facts) -> Check<EventBody> {
-    Request { state, facts, user: ask.user }.event(ask)
+/// What the rules consult besides the room.
+#[derive(Clone, Copy)]
+pub struct Rules<'a> {
+    pub source: Option<&'a dyn RestrictionSource>,
+    /// False if a refusal will be decided again, once the node has confirmed that it owns the room.
+    pub is_final: bool,
+}
+
+impl Rules<'_> {
+    pub fn judge(self, state: &State, ask: &Ask, facts: &Facts) -> Check<EventBody> {
+        Request { state, facts, ask, user: ask.user, rules: self }.event()
+    }
 }
 
 /// Errors: the fact that must be fetched first.
-pub fn is_moderator(state: &State, user: UserId, facts: &Facts) -> Result<bool, Need> {
-    match (Request { state, facts, user }).allow(Action::Moderate) {
+pub fn is_moderator(state: &State, ask: &Ask, facts: &Facts) -> Result<bool, Need> {
+    match (Request { state, facts, ask, user: ask.user, rules: Rules { source: None, is_final: false } }).allow(Action::ReviewModeration) {
         Err(Verdict::Need(need)) => Err(need),
         decision => Ok(decision.is_ok()),
     }
@@ -49,14 +63,16 @@ pub fn is_moderator(state: &State, user: UserId, facts: &Facts) -> Result<bool, 
 struct Request<'a> {
     state: &'a State,
     facts: &'a Facts,
+    ask: &'a Ask,
     user: UserId,
+    rules: Rules<'a>,
 }
 
 impl Request<'_> {
-    fn event(&self, ask: &Ask) -> Check<EventBody> {
-        let Self { state, facts, user: sender } = *self;
+    fn event(&self) -> Check<EventBody> {
+        let Self { state, facts, ask, user: sender, .. } = *self;
         match &ask.act {
-            Act::Create { kind, settings, members } => create(state, ask, facts, *kind, settings, members),
+            Act::Create { kind, settings, members } => self.create(*kind, settings, members),
             Act::Post { text, reply, origin } => {
                 self.post(Message { text: text.clone(), reply: *reply, origin: origin.clone(), ..Default::default() })
             }
@@ -82,7 +98,7 @@ impl Request<'_> {
                 Ok(encryption::enable(state, sender))
             }
             Act::AnnounceDevices { user } => {
-                self.allow(Action::Read)?;
+                self.allow(Action::AnnounceDevices)?;
                 Ok(encryption::announce(state, sender, *user)?)
             }
             Act::Delete { target, reason } => {
@@ -91,14 +107,11 @@ impl Request<'_> {
                 if message(state, facts, *target)? != sender {
                     self.allow(Action::DeleteMessage { own: false })?;
                 }
-                Ok(EventBody::Delete { target: *target, reason: reason.clone() })
+                // Released clients may send a reason with any deletion, so it is dropped instead of refused.
+                let keeps_reason = reason.is_some() && self.is_allowed(Action::GiveReason)?;
+                Ok(EventBody::Delete { target: *target, reason: reason.clone().filter(|_| keeps_reason) })
             }
-            Act::React { target, emoji, on } => {
-                self.allow(Action::React)?;
-                validate::emoji(emoji)?;
-                message(state, facts, *target)?;
-                Ok(EventBody::React { target: *target, emoji: emoji.clone(), on: *on })
-            }
+            Act::React { target, emoji, on } => self.react(*target, emoji, *on),
             Act::Pin { target, on } => {
                 self.allow(Action::Pin)?;
                 message(state, facts, *target)?;
@@ -107,7 +120,7 @@ impl Request<'_> {
             Act::Join => {
                 // For a member the event repeats the role, so that the response is an ordinary one.
                 let role = state.members.role(sender);
-                self.allow(if role.is_some() { Action::Read } else { Action::Join })?;
+                self.allow(if role.is_some() { Action::Signal } else { Action::Join })?;
                 Ok(member(state, sender, role.or(Some(Role::Member))))
             }
             Act::Leave => {
@@ -125,24 +138,60 @@ impl Request<'_> {
             Act::Settings { settings } => self.change_settings(settings),
             Act::DeleteRoom => {
                 self.allow(Action::DeleteRoom)?;
-                state.settings.workspace.map_or_else(|| refuse(ErrorCode::Forbidden), |workspace| Ok(EventBody::RoomDeleted { workspace }))
+                Ok(EventBody::RoomDeleted { workspace: state.settings.workspace.unwrap_or(ask.order.room) })
             }
         }
     }
 
     fn allow(&self, action: Action) -> Check<()> {
-        self.decide(action)?.or_else(refuse)
+        self.require(action, self.context()?, &[])
     }
 
-    /// The outer error is a fact that must be fetched first.
-    fn decide(&self, action: Action) -> Check<Result<(), ErrorCode>> {
-        let (state, principal) = (self.state, Principal::of(self.user));
-        let mut context =
-            Context { deleted: state.room_deleted, ..Context::room(self.kind()?, &state.settings, state.members.role(self.user)) };
-        if let Some(id) = state.settings.workspace.filter(|_| action.needs_workspace() && principal != Principal::System) {
-            context.workspace = Some(workspace(self.facts, id, self.user)?.0);
+    /// Errors: what must be fetched first.
+    fn is_allowed(&self, action: Action) -> Check<bool> {
+        Ok(self.decide(&self.subject(action, &[]), self.context()?)?.is_ok())
+    }
+
+    fn context(&self) -> Check<Context> {
+        let state = self.state;
+        Ok(Context { deleted: state.room_deleted, ..Context::room(self.kind()?, &state.settings, state.members.role(self.user)) })
+    }
+
+    fn subject<'a>(&self, action: Action, added: &'a [UserId]) -> Subject<'a> {
+        let (state, user, room) = (self.state, self.user, self.ask.order.room);
+        let workspace = match &self.ask.act {
+            Act::Create { settings, .. } => settings.workspace,
+            _ if state.kind == Some(RoomKind::Workspace) => Some(room),
+            _ => state.settings.workspace,
+        };
+        let is_direct = state.kind == Some(RoomKind::Direct);
+        let peer = if is_direct { state.members.iter().find_map(|(other, _)| authz::peer(user, other)) } else { None };
+        Subject { user, room, workspace, action, peer, added, cmid: Some(self.ask.order.cmid) }
+    }
+
+    fn require(&self, action: Action, context: Context, added: &[UserId]) -> Check<()> {
+        let subject = self.subject(action, added);
+        match (self.decide(&subject, context)?, self.rules.source) {
+            (Ok(()), _) => Ok(()),
+            (Err(denial), Some(source)) if denial.is_restriction() => {
+                Err(Verdict::Review(Review::Deny(source.explain(&subject, denial, self.rules.is_final))))
+            }
+            (Err(denial), _) => refuse(denial.code()),
         }
-        Ok(authorize(principal, action, &context))
+    }
+
+    /// The outer error is what must be fetched first.
+    fn decide(&self, subject: &Subject<'_>, room: Context) -> Check<Result<(), Denial>> {
+        let (principal, action) = (Principal::of(self.user), subject.action);
+        let restrictions = match self.rules.source.filter(|_| action.impact() > Impact::Private) {
+            Some(source) => source.restrictions(subject).map_err(|load| Verdict::Review(Review::Wait(load)))?,
+            None => Restrictions::default(),
+        };
+        let mut facts = authz::Facts { room, has_peer: subject.peer.is_some(), restrictions };
+        if let Some(id) = self.state.settings.workspace.filter(|_| facts.needs_workspace(action) && principal.is_user()) {
+            facts.room.workspace = Some(workspace(self.facts, id, self.user)?.0);
+        }
+        Ok(authz::decide(principal, action, &facts))
     }
 
     fn kind(&self) -> Check<RoomKind> {
@@ -175,7 +224,7 @@ impl Request<'_> {
 
     fn typed_text(&self, text: &str) -> Check<()> {
         validate::text(text)?;
-        if mention::mentions_all(text) && self.decide(Action::MentionAll)?.is_err() {
+        if mention::mentions_all(text) && !self.is_allowed(Action::MentionAll)? {
             return refuse(Refused {
                 code: ErrorCode::Forbidden,
                 why: "field `text`: your role does not allow @here or @channel in this room",
@@ -184,10 +233,32 @@ impl Request<'_> {
         Ok(())
     }
 
+    fn react(&self, target: u64, emoji: &str, on: bool) -> Check<EventBody> {
+        let mut context = self.context()?;
+        let is_text = schema::emoji::is_text(emoji);
+        // Removing a reaction that was never added would publish its text, so only an existing one is withdrawn.
+        let exists = !on && (is_text || context.role.is_none()) && self.reactions(target)?.contains(&(emoji.to_owned(), true));
+        // A former member can still withdraw a reaction.
+        context.role = context.role.or(exists.then_some(Role::Guest));
+        self.require(if on || is_text && !exists { Action::React } else { Action::RemoveReaction }, context, &[])?;
+        validate::emoji(emoji)?;
+        message(self.state, self.facts, target)?;
+        if is_text && !exists {
+            let others = self.reactions(target)?.iter().filter(|(other, _)| other != emoji && schema::emoji::is_text(other)).count();
+            limit(others + 1, limits::TEXT_REACTIONS_MAX, "field `emoji`: you have used too many custom reactions on this message")?;
+        }
+        Ok(EventBody::React { target, emoji: emoji.to_owned(), on })
+    }
+
+    fn reactions(&self, target: u64) -> Check<&[(String, bool)]> {
+        let known = self.facts.iter().find_map(|fact| if let Fact::Reactions(reactions) = fact { Some(&reactions[..]) } else { None });
+        known.ok_or(Verdict::Need(Need::Reactions { target, user: self.user }))
+    }
+
     /// A user who is already a member keeps their role.
     fn invite(&self, user: UserId, role: Role) -> Check<EventBody> {
-        self.allow(Action::Invite { role })?;
         let current = self.state.members.role(user);
+        self.require(Action::Invite { role }, self.context()?, current.is_none().then_some(user).as_slice())?;
         match (current, self.state.settings.workspace) {
             (Some(_), _) => {}
             (None, Some(workspace)) => in_workspace(self.facts, workspace, vec![user])?,
@@ -197,7 +268,7 @@ impl Request<'_> {
     }
 
     fn set_role(&self, user: UserId, to: Role) -> Check<EventBody> {
-        let recovers = user == self.user && to == Role::Owner && self.decide(Action::Recover)?.is_ok();
+        let recovers = user == self.user && to == Role::Owner && self.is_allowed(Action::Recover)?;
         match self.state.members.role(user) {
             _ if recovers => {}
             Some(from) => self.allow(Action::ChangeRole { from, to })?,
@@ -210,8 +281,9 @@ impl Request<'_> {
     }
 
     fn change_settings(&self, settings: &RoomSettings) -> Check<EventBody> {
-        self.allow(Action::ChangeSettings)?;
         let current = &self.state.settings;
+        let archives = settings.archived != current.archived || current.archived && settings == current;
+        self.allow(if archives { Action::Archive } else { Action::ChangeSettings })?;
         if settings.workspace != current.workspace {
             return refuse(Refused { code: ErrorCode::Forbidden, why: "field `settings.workspace`: must repeat the room's current value" });
         }
@@ -222,39 +294,41 @@ impl Request<'_> {
         validate::settings(self.kind()?, settings)?;
         Ok(EventBody::Settings(settings.clone()))
     }
-}
 
-fn create(state: &State, ask: &Ask, facts: &Facts, kind: RoomKind, settings: &RoomSettings, others: &[UserId]) -> Check<EventBody> {
-    // First, so that the answer is the same whether the two have opened theirs or not.
-    require(kind == RoomKind::Direct || !ask.order.room.is_direct(), "field `room`: this id is reserved for a direct room")?;
-    if state.kind.is_some() {
-        return refuse(ErrorCode::IdConflict);
-    }
-    limit(others.len(), limits::CREATE_MEMBERS_MAX, "field `members`: exceeds `create_members_max`")?;
-    validate::settings(kind, settings)?;
-    // A room that the server API creates without an owner has only the listed members.
-    let has_owner = ask.user != UserId::SYSTEM || kind == RoomKind::Direct;
-    let mut members = Vec::from_iter(has_owner.then_some(Member { user: ask.user, role: Role::Owner }));
-    for user in others {
-        if !members.iter().any(|m| m.user == *user) {
-            let role = if kind == RoomKind::Direct { Role::Owner } else { Role::Member };
-            members.push(Member { user: *user, role });
+    fn create(&self, kind: RoomKind, settings: &RoomSettings, others: &[UserId]) -> Check<EventBody> {
+        let Self { state, facts, ask, .. } = *self;
+        // First, so that the answer is the same whether the two have opened theirs or not.
+        require(kind == RoomKind::Direct || !ask.order.room.is_direct(), "field `room`: this id is reserved for a direct room")?;
+        if state.kind.is_some() {
+            return refuse(ErrorCode::IdConflict);
         }
+        limit(others.len(), limits::CREATE_MEMBERS_MAX, "field `members`: exceeds `create_members_max`")?;
+        validate::settings(kind, settings)?;
+        // A room that the server API creates without an owner has only the listed members.
+        let has_owner = ask.user != UserId::SYSTEM || kind == RoomKind::Direct;
+        let mut members = Vec::from_iter(has_owner.then_some(Member { user: ask.user, role: Role::Owner }));
+        for user in others {
+            if !members.iter().any(|m| m.user == *user) {
+                let role = if kind == RoomKind::Direct { Role::Owner } else { Role::Member };
+                members.push(Member { user: *user, role });
+            }
+        }
+        if kind == RoomKind::Direct {
+            require(members.len() <= 2, "field `members`: a direct room has one other member")?;
+            require(is_direct(ask.order.room, &members), "field `room`: the id of a direct room is derived from its two users")?;
+            require(settings.name.is_empty(), "field `settings.name`: a direct room has no name")?;
+        }
+        if let Some(id) = settings.workspace {
+            let (Workspace { role, archived }, is_workspace) = workspace(facts, id, ask.user)?;
+            self.require(Action::CreateChannel, Context { archived, ..Context::member(role) }, others)?;
+            require(is_workspace, "field `settings.workspace`: this room is not a workspace")?;
+            in_workspace(facts, id, members.iter().map(|member| member.user).collect())?;
+        } else {
+            self.require(Action::CreateRoom, Context::member(Some(Role::Owner)), others)?;
+            exist(facts, others, "field `members`: no such user")?;
+        }
+        Ok(EventBody::Created { kind, settings: settings.clone(), members })
     }
-    if kind == RoomKind::Direct {
-        require(members.len() <= 2, "field `members`: a direct room has one other member")?;
-        require(is_direct(ask.order.room, &members), "field `room`: the id of a direct room is derived from its two users")?;
-        require(settings.name.is_empty(), "field `settings.name`: a direct room has no name")?;
-    }
-    if let Some(id) = settings.workspace {
-        let (Workspace { role, archived }, is_workspace) = workspace(facts, id, ask.user)?;
-        authorize(Principal::of(ask.user), Action::CreateChannel, &Context { archived, ..Context::member(role) }).or_else(refuse)?;
-        require(is_workspace, "field `settings.workspace`: this room is not a workspace")?;
-        in_workspace(facts, id, members.iter().map(|member| member.user).collect())?;
-    } else {
-        exist(facts, others, "field `members`: no such user")?;
-    }
-    Ok(EventBody::Created { kind, settings: settings.clone(), members })
 }
 
 fn is_direct(room: RoomId, members: &[Member]) -> bool {

@@ -11,8 +11,9 @@ use store::records::decode;
 
 use super::prompt::{Context, Line};
 use super::{Assistant, keywords};
+use crate::Error;
+use crate::platform::current;
 use crate::threads::Threads;
-use crate::{Error, current};
 
 const SYSTEM_PROMPT: &str = "You are a helpful assistant in a team chat. Each user message starts with its author's name. \
     Answer the last message concisely, in its language. If you do not know something, say so.";

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
+use schema::UserId;
 use schema::rest::AssistantOutcome as Outcome;
-use schema::{RoomId, UserId};
 use sha2::{Digest, Sha256};
 use store::ephemeral::Budget;
 use tokio::time::{Instant, sleep, sleep_until, timeout};
@@ -40,7 +40,7 @@ impl Assistant {
         let outcome = tokio::select! {
             outcome = self.query_model(live, context, &mut generated) => outcome,
             () = live.stop.notified() => Outcome::Stopped,
-            () = self.until_abandoned(live.room) => Outcome::Interrupted,
+            () = self.until_abandoned(live) => Outcome::Interrupted,
         };
         if outcome == Outcome::Complete && generated.text.is_empty() {
             tracing::warn!("the model returned an empty answer");
@@ -49,11 +49,12 @@ impl Assistant {
         (generated, outcome)
     }
 
-    /// Returns when the room has moved to another node, or the assistant has been removed from it.
-    async fn until_abandoned(&self, room: RoomId) {
+    /// Returns when the room has moved to another node, or the assistant or the reader of a summary has been removed from it.
+    async fn until_abandoned(&self, live: &LiveAnswer) {
+        let members = [UserId::ASSISTANT, if live.is_private { live.asker } else { UserId::ASSISTANT }];
         loop {
             sleep(RECHECK_INTERVAL).await;
-            if !self.host.owns(room) || !self.is_member(room).await.unwrap_or(true) {
+            if !self.host.owns(live.room) || self.host.roles(live.room, &members).await.is_ok_and(|roles| roles.contains(&None)) {
                 return;
             }
         }

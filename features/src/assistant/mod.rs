@@ -21,7 +21,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use schema::UserId;
-use schema::record::Disabled;
 use schema::rest::AssistantInfo;
 use store::Ephemeral;
 use tokio::sync::Semaphore;
@@ -87,6 +86,6 @@ impl Assistant {
     }
 
     async fn is_disabled(&self) -> Result<bool, Error> {
-        Ok(self.host.records().get(Disabled::key_of(UserId::ASSISTANT)).await?.is_some())
+        Ok(self.host.is_disabled(UserId::ASSISTANT).await?)
     }
 }

@@ -2,16 +2,16 @@
 
 use schema::authz::Action;
 use schema::client::Act;
-use schema::record::AssistantRoom;
+use schema::record::{AssistantRoom, Authorship, Extended};
 use schema::rest::{AssistantState, RoomAssistant, UpdateRoomAssistant};
 use schema::{ErrorCode, Role, RoomId, RoomKind, UserId};
 use serde_json::{Value, json};
-use uuid::Uuid;
 
 use super::Assistant;
-use crate::integrations::{rows, validate};
-use crate::personal::{BoxFuture, PersonalData};
-use crate::{Error, Host, derive_cmid};
+use crate::integrations::validate;
+use crate::personal::{BoxFuture, PersonalData, RoomData};
+use crate::platform::rows;
+use crate::{Error, Host};
 
 const INSTRUCTIONS_CHARS_MAX: usize = 4_000;
 const CHANGED_SIGNAL: &str = "assistant.settings";
@@ -64,18 +64,19 @@ impl Assistant {
             }
             Some(true) | None => None,
         };
-        rows::update(&self.host, AssistantRoom::key_of(room), |stored: Option<AssistantRoom>| {
-            let stored = stored.unwrap_or_default();
-            let instructions = update.instructions.as_ref().map_or(stored.instructions, |text| text.trim().to_owned());
-            Ok(AssistantRoom { room, enabled_at: enabled_at.unwrap_or(stored.enabled_at), instructions })
-        })
-        .await?;
+        let change = |row: &mut Authored| {
+            row.record.enabled_at = enabled_at.unwrap_or(row.record.enabled_at);
+            if let Some(text) = update.instructions.as_deref().map(str::trim).filter(|text| *text != row.record.instructions) {
+                (row.record.instructions, row.extra.author) = (text.to_owned(), Some(user));
+            }
+        };
+        rows::edit(&self.host, empty(room), change).await?;
         self.host.signal_room(room, CHANGED_SIGNAL, "");
         self.room_settings(user, room).await
     }
 
     pub(super) async fn authorize_manager(&self, user: UserId, room: RoomId) -> Result<(), Error> {
-        self.moderation.authorize(user, room, if is_private_chat(room, user) { Action::Read } else { Action::ChangeSettings }).await
+        self.host.permit(user, room, Action::ManageAssistant).await
     }
 
     pub(super) async fn status(&self, room: RoomId) -> Result<Status, Error> {
@@ -124,27 +125,40 @@ impl Assistant {
     }
 
     async fn submit(&self, user: UserId, room: RoomId, act: Act) -> Result<u64, Error> {
-        let cmid = derive_cmid(&[Uuid::now_v7().as_bytes()]);
-        Ok(self.host.submit(user, room, cmid, act).await?.seq)
+        Ok(self.host.submit_new(user, room, act).await?.seq)
     }
 
     /// Any removal turns the assistant off, so that an ordinary member cannot turn it on again by inviting it.
     pub(super) async fn handle_removal(&self, room: RoomId, seq: u64) -> Result<(), Error> {
-        if self.host.is_deleted(room).await? {
-            return Ok(self.host.records().delete(AssistantRoom::key_of(room)).await?);
-        }
-        rows::update(&self.host, AssistantRoom::key_of(room), |stored: Option<AssistantRoom>| {
-            let stored = stored.unwrap_or_default();
-            Ok(AssistantRoom { room, enabled_at: stored.enabled_at.filter(|at| *at > seq), instructions: stored.instructions })
-        })
-        .await?;
+        rows::edit(&self.host, empty(room), |row| row.record.enabled_at = row.record.enabled_at.filter(|at| *at > seq)).await?;
         self.host.signal_room(room, CHANGED_SIGNAL, "");
         Ok(())
     }
 }
 
-/// The instructions of a user's direct room with the assistant.
+type Authored = Extended<AssistantRoom, Authorship>;
+
+fn empty(room: RoomId) -> Authored {
+    Extended { record: AssistantRoom { room, ..AssistantRoom::default() }, extra: Authorship::default() }
+}
+
+/// The instructions of a user's direct room with the assistant, and those that the user wrote for other rooms.
 pub struct PersonalInstructions(pub Host);
+
+impl RoomData for PersonalInstructions {
+    fn purge(&self, room: RoomId) -> BoxFuture<'_, anyhow::Result<()>> {
+        Box::pin(async move { Ok(self.0.records().delete(AssistantRoom::key_of(room)).await?) })
+    }
+
+    fn erase_author(&self, room: RoomId, user: UserId) -> BoxFuture<'_, anyhow::Result<()>> {
+        let clear = move |row: &mut Authored| {
+            if row.extra.author.take_if(|author| *author == user).is_some() {
+                row.record.instructions.clear();
+            }
+        };
+        Box::pin(async move { Ok(rows::edit(&self.0, empty(room), clear).await.map(drop)?) })
+    }
+}
 
 impl PersonalData for PersonalInstructions {
     fn name(&self) -> &'static str {

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
+use schema::authz::Action;
 use schema::rest::{
     AssistantAnswer, AssistantOutcome, AssistantState, CurrentMessage, SlashCommand, StartSummary, SummaryCoverage, SummaryScope,
 };
@@ -30,6 +31,7 @@ impl Assistant {
         room: RoomId,
         request: StartSummary,
     ) -> Result<AssistantAnswer, Error> {
+        self.host.permit(user, room, Action::UseAssistant).await?;
         let status = self.status(room).await?;
         status.require_supported()?;
         if status.state != AssistantState::On {

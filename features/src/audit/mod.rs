@@ -2,6 +2,7 @@
 //!
 //! Every entry is in the server's log. One that concerns a workspace or its channels is in that workspace's log too.
 
+mod expiry;
 mod query;
 mod rooms;
 
@@ -15,8 +16,8 @@ use store::Write;
 use uuid::Uuid;
 
 pub use self::query::Query;
-use crate::moderation::SERVER;
-use crate::retry::back_off;
+use crate::platform::SERVER;
+use crate::platform::retry::back_off;
 use crate::{Host, now_ms};
 
 const DAY_MS: u64 = 86_400_000;
@@ -50,8 +51,7 @@ impl Audit {
     }
 
     async fn write_with_retries(self, entry: AuditEntry) {
-        let room: Option<RoomId> =
-            ["scope", "workspace", "room"].iter().find_map(|name| entry.targets.get(*name)).and_then(|id| id.parse().ok());
+        let room = room_of(&entry);
         for attempt in 1..=ATTEMPTS {
             let Err(error) = self.write(room, std::slice::from_ref(&entry)).await else { return };
             if attempt == ATTEMPTS || !matches!(error, store::Error::Unknown(_)) {
@@ -62,12 +62,16 @@ impl Audit {
         }
     }
 
-    async fn write(&self, room: Option<RoomId>, entries: &[AuditEntry]) -> Result<(), store::Error> {
+    async fn workspace_of(&self, room: Option<RoomId>) -> Result<Option<RoomId>, store::Error> {
         let view = match room {
             Some(room) => self.host.room(room).await?,
             None => None,
         };
-        let workspace = view.and_then(|view| if view.kind == RoomKind::Workspace { room } else { view.settings.workspace });
+        Ok(view.and_then(|view| if view.kind == RoomKind::Workspace { room } else { view.settings.workspace }))
+    }
+
+    async fn write(&self, room: Option<RoomId>, entries: &[AuditEntry]) -> Result<(), store::Error> {
+        let workspace = self.workspace_of(room).await?;
         let (mut writes, mut days) = (Vec::new(), BTreeSet::new());
         for scope in workspace.into_iter().chain([SERVER]) {
             for entry in entries {
@@ -81,6 +85,10 @@ impl Audit {
         self.host.records().put_many(writes).await?;
         self.host.records().sync().await
     }
+}
+
+fn room_of(entry: &AuditEntry) -> Option<RoomId> {
+    ["scope", "workspace", "room"].iter().find_map(|name| entry.targets.get(*name))?.parse().ok()
 }
 
 fn entry(at: u64, unique: Uuid, actor: AuditActor, action: &str, targets: &[(&str, String)]) -> AuditEntry {

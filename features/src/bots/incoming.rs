@@ -9,7 +9,8 @@ use store::{Expect, RecordsExt};
 use uuid::Uuid;
 
 use super::Bots;
-use crate::integrations::{rows, secret, validate};
+use crate::integrations::{secret, validate};
+use crate::platform::rows;
 use crate::{Error, derive_cmid, now_ms};
 
 const WEBHOOKS_MAX: usize = 5_000;
@@ -54,7 +55,7 @@ impl Bots {
 
     async fn invite(&self, inviter: UserId, bot: UserId, room: RoomId) -> Result<(), Error> {
         let (host, cmid) = (&self.registry.host, derive_cmid(&[Uuid::now_v7().as_bytes()]));
-        host.authorize(inviter, room, Action::Invite { role: Role::Member }).await?;
+        host.permit(inviter, room, Action::Invite { role: Role::Member }).await?;
         let view = host.room(room).await?.ok_or(ErrorCode::NotFound)?;
         validate::require(view.kind != RoomKind::Workspace, "field `room`: a workspace has no messages; choose one of its channels")?;
         if let Some(workspace) = view.settings.workspace

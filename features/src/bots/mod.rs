@@ -9,8 +9,9 @@ use serde_json::Value;
 use store::{Expect, Records, RecordsExt};
 
 use crate::Error;
-use crate::integrations::{Registry, rows, validate};
+use crate::integrations::{Registry, validate};
 use crate::personal::{BoxFuture, PersonalData};
+use crate::platform::rows;
 
 const BOTS_MAX: usize = 1_000;
 

@@ -1,14 +1,13 @@
 //! Who may watch, speak and present.
 
 use schema::authz::Action;
-use schema::record::Disabled;
 use schema::rest::CallKind;
 use schema::{ErrorCode, RoomId, UserId};
 
 use super::Calls;
 use super::livekit::Seat;
 use crate::Error;
-use crate::host::View;
+use crate::platform::host::View;
 
 impl Calls {
     pub(super) async fn view(&self, room: RoomId) -> Result<View, Error> {
@@ -17,17 +16,13 @@ impl Calls {
 
     /// Applies at joining and throughout the call.
     pub(super) async fn check_access(&self, user: UserId, room: RoomId, kind: CallKind, seat: Seat) -> Result<(), Error> {
-        if self.host.records().get(Disabled::key_of(user)).await?.is_some() {
+        if self.host.is_disabled(user).await? {
             return Err(forbidden("this account is disabled"));
         }
         if seat == Seat::Viewer {
             return Ok(self.host.authorize(user, room, Action::Read).await?);
         }
-        // Presenting addresses the whole room, as `@channel` does.
-        if kind == CallKind::Stream {
-            self.host.authorize(user, room, Action::MentionAll).await?;
-        }
-        self.moderation.authorize(user, room, Action::Post).await
+        self.host.permit(user, room, if kind == CallKind::Stream { Action::PresentStream } else { Action::JoinCall }).await
     }
 }
 

@@ -9,7 +9,7 @@ use super::access::{forbidden, is_allowed};
 use super::livekit::{Identity, LiveKit, Seat};
 use super::room::RoomCall;
 use super::{Calls, roster};
-use crate::host::View;
+use crate::platform::host::View;
 use crate::{Error, now_ms};
 
 /// A larger group does not ring. Like a channel, it only shows that a call is running.
@@ -112,7 +112,7 @@ impl Calls {
         let mut callees = Vec::new();
         if view.kind != RoomKind::Channel && view.members as usize <= RINGING_MAX {
             for (user, _) in self.host.members(room, None, RINGING_MAX).await? {
-                if user != caller && !self.moderation.blocks.has_blocked(user, caller).await? {
+                if user != caller && !self.moderation.blocks.silences(user, caller, room).await? {
                     callees.push(user);
                 }
             }

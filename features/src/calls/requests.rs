@@ -90,7 +90,7 @@ impl Calls {
     async fn end(&self, current: &mut RoomCall, user: UserId, room: RoomId) -> Result<(), Error> {
         let Some(mut call) = current.call().cloned() else { return Ok(()) };
         if call.started_by != user {
-            self.host.authorize(user, room, Action::Moderate).await?;
+            self.host.permit(user, room, Action::EndCall).await?;
         }
         for participant in std::mem::take(&mut call.participants) {
             current.touch(participant.peer);

@@ -77,7 +77,7 @@ impl Commands {
     }
 
     pub async fn run(&self, name: &str, invocation: Invocation) -> Result<Reply, Error> {
-        self.registry.host.authorize(invocation.user, invocation.room, Action::Post).await?;
+        self.registry.host.permit(invocation.user, invocation.room, Action::RunCommand).await?;
         if invocation.text.len() > limits::TEXT_BYTES_MAX {
             return Err(Error::new(ErrorCode::TooLong, "field `text`: exceeds `text_bytes_max`"));
         }

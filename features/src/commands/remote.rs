@@ -11,7 +11,8 @@ use serde_json::json;
 use super::{Commands, Invocation, Reply};
 use crate::bots::Bots;
 use crate::integrations::endpoint::{self, Endpoint, Failure};
-use crate::integrations::{rows, secret, validate};
+use crate::integrations::{secret, validate};
+use crate::platform::rows;
 use crate::{Error, now_ms};
 
 const COMMANDS_MAX: usize = 200;

@@ -7,7 +7,6 @@ use schema::authz::Action;
 use schema::{ErrorCode, RoomId, UserId};
 use tokio::time::Instant;
 
-use crate::moderation::Moderation;
 use crate::{Error, Host};
 
 /// Any room event ends a grant at once. This bounds how late a sanction or a block takes effect.
@@ -16,25 +15,22 @@ const GRANTS_MAX: usize = 10_000;
 
 pub struct Access {
     host: Host,
-    moderation: Moderation,
     /// The room's head and the time at which a user was last allowed to edit, so that a keystroke needs no store read.
     grants: Cache<(RoomId, UserId), (u64, Instant)>,
 }
 
 impl Access {
-    pub fn new(host: Host, moderation: Moderation) -> Self {
-        Self { host, moderation, grants: Cache::new(GRANTS_MAX) }
+    pub fn new(host: Host) -> Self {
+        Self { host, grants: Cache::new(GRANTS_MAX) }
     }
 
     pub async fn check(&self, user: UserId, room: RoomId, action: Action) -> Result<(), Error> {
         if !self.host.is_upgraded() {
             return Err(Error::new(ErrorCode::Unavailable, "documents are available once every node is upgraded"));
         }
-        match action {
-            Action::Read => self.host.authorize(user, room, action).await?,
-            _ => self.moderation.authorize(user, room, action).await?,
-        }
-        if self.host.is_encrypted(room).await? {
+        self.host.permit(user, room, action).await?;
+        // Turning encryption on must not stop anyone from deleting an earlier document.
+        if !matches!(action, Action::DeleteDocument { .. }) && self.host.is_encrypted(room).await? {
             return Err(Error::new(ErrorCode::Forbidden, "documents are unavailable in end-to-end encrypted rooms"));
         }
         Ok(())
@@ -46,7 +42,7 @@ impl Access {
         if self.grants.get(&(room, user)).is_some_and(|(granted_head, at)| granted_head == head && at.elapsed() < GRANT_TTL) {
             return Ok(None);
         }
-        match self.check(user, room, Action::Post).await {
+        match self.check(user, room, Action::EditDocument).await {
             Ok(()) => {
                 self.grants.insert((room, user), (head, now));
                 Ok(None)

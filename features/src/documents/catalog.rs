@@ -4,11 +4,17 @@ use schema::record::{DocumentCatalog, DocumentEntry};
 use schema::rest::DocumentInfo;
 use schema::{DocumentId, ErrorCode, RoomId};
 
-use crate::integrations::rows;
+use crate::platform::quota::Quota;
+use crate::platform::rows;
 use crate::{Error, Host};
 
 const DOCUMENTS_MAX: usize = 500;
 const TITLE_CHARACTERS_MAX: usize = 200;
+
+/// A document counts against its creator's quota.
+pub fn quota() -> Quota {
+    Quota { name: "documents".to_owned(), max: 2_000, refusal: "documents; delete some first" }
+}
 
 pub async fn entries(host: &Host, room: RoomId) -> Result<Vec<DocumentEntry>, Error> {
     Ok(rows::get::<DocumentCatalog>(host, DocumentCatalog::key_of(room)).await?.unwrap_or_default().entries)

@@ -17,7 +17,7 @@ use tokio::time::Instant;
 
 use super::catalog;
 use super::storage::{Stored, blocking};
-use crate::integrations::rows;
+use crate::platform::rows;
 use crate::{Error, Host};
 
 const HITS_MAX: usize = 20;

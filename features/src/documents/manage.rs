@@ -14,7 +14,7 @@ use super::protocol::{Command, to_base64};
 use super::replica::Replica;
 use super::storage::{Stored, blocking, purge, snapshot_of, write};
 use super::{Documents, catalog, versions};
-use crate::integrations::rows;
+use crate::platform::rows;
 use crate::{Error, now_ms};
 
 const READS_AT_ONCE: usize = 32;
@@ -35,7 +35,7 @@ impl Documents {
 
     /// The catalog entry is written first and removed last, so that no content exists that deletion cannot find.
     pub async fn create(&self, user: UserId, room: RoomId, fields: DocumentFields) -> Result<DocumentInfo, Error> {
-        self.access.check(user, room, Action::Post).await?;
+        self.access.check(user, room, Action::EditDocument).await?;
         let (id, now, text) = (DocumentId(Uuid::now_v7()), now_ms(), normalize(&fields.text.unwrap_or_default()));
         let title = catalog::validate_title(&fields.title.unwrap_or_default())?;
         let entry = DocumentEntry { id, title, titled_by: user, created_by: user, created_at: now };
@@ -47,11 +47,15 @@ impl Documents {
             snapshot_of(id, &replica)
         })
         .await?;
-        catalog::update(&self.host, room, |entries| {
+        catalog::quota().claim(&self.host, user, id.0).await?;
+        let add = |entries: &mut Vec<DocumentEntry>| {
             entries.retain(|other| other.id != id);
             entries.push(entry.clone());
-        })
-        .await?;
+        };
+        if let Err(error) = catalog::update(&self.host, room, add).await {
+            catalog::quota().release(&self.host, user, id.0).await?;
+            return Err(error);
+        }
         // With `edited_since` at 0, the first edit saves the initial text as a version.
         write(&self.host, &DocumentLog { id, updated_at: now, editors, ..DocumentLog::default() }, Expect::Absent).await?;
         write(&self.host, &snapshot, Expect::Absent).await?;
@@ -60,7 +64,7 @@ impl Documents {
     }
 
     pub async fn update(&self, user: UserId, room: RoomId, id: DocumentId, fields: DocumentFields) -> Result<(), Error> {
-        self.entry(user, room, id, Action::Post).await?;
+        self.entry(user, room, id, Action::EditDocument).await?;
         let title = fields.title.as_deref().map(catalog::validate_title).transpose()?;
         if let Some(text) = fields.text {
             self.command(user, room, id, Command::Replace(normalize(&text))).await?;
@@ -77,13 +81,15 @@ impl Documents {
     }
 
     pub async fn delete(&self, user: UserId, room: RoomId, id: DocumentId) -> Result<(), Error> {
-        let own = self.entry(user, room, id, Action::Read).await?.created_by == user;
-        self.access.check(user, room, Action::DeleteMessage { own }).await?;
+        self.host.permit(user, room, Action::Read).await?;
+        let creator = catalog::entry(&self.host, room, id).await?.created_by;
+        self.access.check(user, room, Action::DeleteDocument { own: creator == user }).await?;
         match self.command(user, room, id, Command::Delete).await {
             // The document cannot be loaded, for example because an earlier deletion was interrupted.
             Err(error) if matches!(error.code, ErrorCode::NotFound | ErrorCode::Internal) => purge(&self.host, id).await?,
             other => other?,
         }
+        catalog::quota().release(&self.host, creator, id.0).await?;
         catalog::update(&self.host, room, |entries| entries.retain(|entry| entry.id != id)).await?;
         catalog::announce(&self.host, room);
         Ok(())
@@ -114,13 +120,13 @@ impl Documents {
     }
 
     pub async fn save_version(&self, user: UserId, room: RoomId, id: DocumentId) -> Result<DocumentVersions, Error> {
-        self.access.check(user, room, Action::Post).await?;
+        self.access.check(user, room, Action::EditDocument).await?;
         self.command(user, room, id, Command::SaveVersion).await?;
         Ok(DocumentVersions { versions: versions::list(&self.host, id).await? })
     }
 
     pub async fn restore(&self, user: UserId, room: RoomId, id: DocumentId, revision: u64) -> Result<(), Error> {
-        self.access.check(user, room, Action::Post).await?;
+        self.access.check(user, room, Action::EditDocument).await?;
         self.command(user, room, id, Command::Restore(revision)).await
     }
 

@@ -27,7 +27,6 @@ use self::actor::Job;
 use self::find::Finder;
 use self::protocol::{Command, Operation, Request};
 pub use self::replica::Replica;
-pub(crate) use self::storage::purge_room;
 pub use self::update::{TextUpdate, parse_state_vector};
 use crate::moderation::Moderation;
 use crate::{Caller, Error, Host, RoomService};
@@ -44,10 +43,11 @@ pub struct Documents {
 }
 
 impl Documents {
-    pub fn start(host: &Host, moderation: Moderation) -> Arc<Self> {
+    /// Moderation must be running, because the permission decision depends on it.
+    pub fn start(host: &Host, _: Moderation) -> Arc<Self> {
         let documents = Arc::new(Self {
             host: host.clone(),
-            access: Access::new(host.clone(), moderation),
+            access: Access::new(host.clone()),
             finder: Finder::new(host.clone()),
             mailboxes: Mutex::default(),
             budget: Arc::new(Semaphore::new(OPEN_KIB_MAX)),

@@ -1,12 +1,14 @@
 //! Exports and erases what one user wrote in a room's documents.
 
+use schema::record::DocumentCatalog;
 use schema::{DocumentId, ErrorCode, RoomId, UserId};
 use serde_json::{Value, json};
 
 use super::protocol::Command;
 use super::storage::{Stored, blocking};
-use super::{Documents, catalog};
+use super::{Documents, catalog, storage};
 use crate::Error;
+use crate::personal::{BoxFuture, RoomData};
 
 impl Documents {
     /// Omits the text and titles of others, because the user may have left the room.
@@ -50,5 +52,17 @@ impl Documents {
             Err(error) if error.code == ErrorCode::NotFound => Ok(None),
             Err(error) => Err(error),
         }
+    }
+}
+
+impl RoomData for Documents {
+    fn purge(&self, room: RoomId) -> BoxFuture<'_, anyhow::Result<()>> {
+        Box::pin(async move {
+            for entry in catalog::entries(&self.host, room).await? {
+                storage::purge(&self.host, entry.id).await?;
+                catalog::quota().release(&self.host, entry.created_by, entry.id.0).await?;
+            }
+            Ok(self.host.records().delete(DocumentCatalog::key_of(room)).await?)
+        })
     }
 }

@@ -6,8 +6,8 @@ use bytes::Bytes;
 use flate2::Compression;
 use flate2::read::DeflateDecoder;
 use flate2::write::DeflateEncoder;
-use schema::record::{DocumentCatalog, DocumentHistory, DocumentLog, DocumentSnapshot, DocumentVersionRow, Record};
-use schema::{DocumentId, ErrorCode, RoomId};
+use schema::record::{DocumentHistory, DocumentLog, DocumentSnapshot, DocumentVersionRow, Record};
+use schema::{DocumentId, ErrorCode};
 use store::{Expect, Put, Range, RecordsExt};
 use tokio::sync::Semaphore;
 
@@ -82,15 +82,6 @@ pub async fn purge(host: &Host, id: DocumentId) -> Result<(), store::Error> {
             records.delete(row.key).await?;
         }
     }
-}
-
-/// Removes the documents of a deleted room.
-pub async fn purge_room(host: &Host, room: RoomId) -> Result<(), store::Error> {
-    let Some((catalog, _)) = host.records().fetch::<DocumentCatalog>(DocumentCatalog::key_of(room)).await? else { return Ok(()) };
-    for entry in &catalog.entries {
-        purge(host, entry.id).await?;
-    }
-    host.records().delete(catalog.key()).await
 }
 
 pub fn deflate(bytes: &[u8]) -> Result<Bytes, Error> {

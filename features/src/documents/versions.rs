@@ -10,7 +10,7 @@ use store::{Expect, Range, RecordsExt};
 
 use super::replica::{Runs, internal};
 use super::storage::{VERSIONS_PAGE, blocking, deflate, inflate, write};
-use crate::integrations::rows;
+use crate::platform::rows;
 use crate::{Error, Host};
 
 /// Of each kind, so that automatic versions never displace manual ones.

@@ -7,8 +7,9 @@ use schema::{Cmid, RoomId, UserId};
 use uuid::Uuid;
 
 use super::log::Log;
-use super::{KeyServer, SIGNAL, rows};
+use super::{KeyServer, SIGNAL, batches};
 use crate::jobs::{Handler, Job};
+use crate::platform::rows;
 use crate::{Error, now_ms};
 
 /// When a job completes the work of a request that failed or whose node died.
@@ -20,7 +21,7 @@ fn empty(user: UserId) -> KeyAccount {
 
 impl KeyServer {
     pub(super) async fn account(&self, user: UserId) -> Result<KeyAccount, Error> {
-        Ok(rows::load(&self.host, empty(user)).await?.0)
+        Ok(rows::load(&self.host, empty(user)).await?)
     }
 
     /// On success, no encrypted room of the user accepts ciphertext for the previous devices.
@@ -37,9 +38,9 @@ impl KeyServer {
                 let (devices, identity) = (account.devices.clone(), account.identity.clone());
                 change(account)?;
                 account.revision += u64::from(devices != account.devices || identity != account.identity);
-                Ok(())
+                Ok::<_, Error>(())
             };
-            rows::update(&self.host, empty(user), revise).await?;
+            rows::modify(&self.host, empty(user), revise).await?;
             self.host.signal_user(user, SIGNAL, "");
         }
         self.settle(user).await
@@ -50,7 +51,7 @@ impl KeyServer {
         if announced < revision {
             let rooms = self.host.all_rooms_of(user).await?;
             let calls: Vec<_> = rooms.into_iter().map(|room| self.announce(user, room)).collect();
-            rows::in_batches(calls).await?;
+            batches::in_batches(calls).await?;
         }
         for id in &retired {
             self.delete_rows(user, *id).await?;
@@ -60,7 +61,7 @@ impl KeyServer {
             account.retired.retain(|id| !retired.contains(id));
             Ok(())
         };
-        rows::update(&self.host, empty(user), finish).await
+        rows::modify(&self.host, empty(user), finish).await
     }
 
     async fn announce(&self, user: UserId, room: RoomId) -> Result<(), Error> {

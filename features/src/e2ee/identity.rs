@@ -4,8 +4,9 @@ use schema::record::{KeyAccount, KeyIdentity, VerifiedUsers};
 use schema::rest::{PublicDevice, PutKeyIdentity, UploadSignature, UserKeys};
 use schema::{ErrorCode, UserId};
 
-use super::{KeyServer, SIGNAL, backup, check_count, rows, signed};
+use super::{KeyServer, SIGNAL, backup, batches, check_count, signed};
 use crate::Error;
+use crate::platform::rows;
 
 const QUERY_USERS_MAX: usize = 100;
 /// About 1,500 verified users.
@@ -15,9 +16,9 @@ impl KeyServer {
     /// Needs no shared room, because a member must be able to check the messages of one who has left.
     pub async fn query(&self, caller: UserId, users: Vec<UserId>) -> Result<Vec<UserKeys>, Error> {
         check_count("users", users.len(), QUERY_USERS_MAX)?;
-        let (verified, _) = rows::load(&self.host, VerifiedUsers { user: caller, signatures: Vec::new() }).await?;
+        let verified = rows::load(&self.host, VerifiedUsers { user: caller, signatures: Vec::new() }).await?;
         let calls: Vec<_> = users.into_iter().map(|user| self.live_account(user)).collect();
-        Ok(rows::in_batches(calls).await?.into_iter().map(|account| public_keys(account, &verified)).collect())
+        Ok(batches::in_batches(calls).await?.into_iter().map(|account| public_keys(account, &verified)).collect())
     }
 
     pub async fn put_identity(&self, user: UserId, request: PutKeyIdentity) -> Result<(), Error> {
@@ -67,7 +68,7 @@ impl KeyServer {
             let fits = verified.signatures.iter().map(|(_, text)| text.len()).sum::<usize>() <= VERIFIED_BYTES_MAX;
             if fits { Ok(()) } else { Err(Error::new(ErrorCode::QuotaExceeded, "you have verified the maximum number of users")) }
         };
-        rows::update(&self.host, VerifiedUsers { user: caller, signatures: Vec::new() }, change).await?;
+        rows::modify(&self.host, VerifiedUsers { user: caller, signatures: Vec::new() }, change).await?;
         self.host.signal_user(caller, SIGNAL, "");
         Ok(())
     }

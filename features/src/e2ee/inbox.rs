@@ -5,7 +5,7 @@ use schema::record::KeyLogId;
 use schema::rest::{DeviceAddress, DeviceInbox, DeviceMessage, SendToDevices, SentToDevices};
 
 use super::log::{Quota, check_entry};
-use super::{ADDRESSES_MAX, KeyServer, OwnDevice, SIGNAL, check_count, rows};
+use super::{ADDRESSES_MAX, KeyServer, OwnDevice, SIGNAL, batches, check_count};
 use crate::Error;
 
 /// One sender cannot fill an inbox and so keep out the keys of others.
@@ -21,7 +21,7 @@ impl KeyServer {
         let (known, unknown): (Vec<_>, Vec<_>) =
             messages.into_iter().partition(|message| reachable.contains(&(message.to.user, message.to.device)));
         let calls: Vec<_> = known.into_iter().map(|message| self.deliver(caller, &id, message)).collect();
-        let full = rows::in_batches(calls).await?.into_iter().flatten().collect();
+        let full = batches::in_batches(calls).await?.into_iter().flatten().collect();
         Ok(SentToDevices { unknown: unknown.into_iter().map(|message| message.to).collect(), full })
     }
 

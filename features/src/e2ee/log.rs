@@ -6,11 +6,12 @@
 use std::collections::BTreeMap;
 
 use schema::UserId;
-use schema::record::{KeyLog, KeyLogId, KeyLogSegment};
+use schema::record::{KeyLog, KeyLogId, KeyLogSegment, Record};
 use schema::rest::KeyLogEntry;
-use store::{Expect, Put, RecordsExt};
+use store::{Expect, RecordsExt};
 
-use super::{check_bytes, rows};
+use super::{batches, check_bytes};
+use crate::platform::rows;
 use crate::{Error, Host};
 
 const ENTRY_BYTES_MAX: usize = 32 << 10;
@@ -43,14 +44,14 @@ pub fn check_entry(request: &str, data: &str) -> Result<(), Error> {
 impl Log<'_> {
     /// Returns `false` if the entry exceeds the quota.
     pub async fn append(self, sender: UserId, request: &str, data: &str, quota: Quota) -> Result<bool, Error> {
-        let request = (sender, request.to_owned());
-        for _ in 0..rows::ATTEMPTS {
-            let (mut head, expect) = rows::load(self.host, self.empty()).await?;
-            if head.requests.contains(&request) {
-                return Ok(true);
+        let request = &(sender, request.to_owned());
+        let append = |stored: Option<_>| async move {
+            let mut head = stored.unwrap_or_else(|| self.empty());
+            if head.requests.contains(request) {
+                return Ok((None, true));
             }
             if !fits(&head, sender, weight(data), quota) {
-                return Ok(false);
+                return Ok((None, false));
             }
             if let Some(segment) = split_full_tail(&mut head) {
                 self.host.records().store(&segment, Expect::Any).await?;
@@ -58,17 +59,15 @@ impl Log<'_> {
             head.last += 1;
             head.tail.push(KeyLogEntry { seq: head.last, sender, data: data.to_owned() });
             head.requests.push(request.clone());
-            rows::keep_last(&mut head.requests, REQUESTS_REMEMBERED);
-            if let Put::Done { .. } = self.host.records().store(&head, expect).await? {
-                return Ok(true);
-            }
-        }
-        Err(rows::contended())
+            batches::keep_last(&mut head.requests, REQUESTS_REMEMBERED);
+            Ok::<_, Error>((Some(head), true))
+        };
+        rows::transact(self.host.records(), self.empty().key(), append).await
     }
 
     /// A page of the unacknowledged entries after the seq, and whether more follow.
     pub async fn read(self, after: u64) -> Result<(Vec<KeyLogEntry>, bool), Error> {
-        let (head, _) = rows::load(self.host, self.empty()).await?;
+        let head = rows::load(self.host, self.empty()).await?;
         let (after, mut entries, mut segments) = (after.max(head.acknowledged), Vec::new(), 0);
         for (last, _) in head.segments {
             if last <= after {
@@ -98,7 +97,7 @@ impl Log<'_> {
             head.tail.retain(|entry| entry.seq > seq);
             Ok(())
         };
-        rows::update(self.host, self.empty(), change).await
+        rows::modify(self.host, self.empty(), change).await
     }
 
     pub async fn delete(self) -> Result<(), Error> {
@@ -108,9 +107,9 @@ impl Log<'_> {
 
     /// Returns the last seq of the last deleted segment.
     async fn delete_segments(self, up_to: u64) -> Result<u64, Error> {
-        let (head, _) = rows::load(self.host, self.empty()).await?;
+        let head = rows::load(self.host, self.empty()).await?;
         let calls: Vec<_> = head.segments.iter().filter(|(last, _)| *last <= up_to).map(|(last, _)| self.delete_segment(*last)).collect();
-        Ok(rows::in_batches(calls).await?.pop().unwrap_or(0))
+        Ok(batches::in_batches(calls).await?.pop().unwrap_or(0))
     }
 
     async fn delete_segment(self, last: u64) -> Result<u64, Error> {

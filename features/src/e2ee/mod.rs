@@ -4,6 +4,7 @@
 
 mod account;
 mod backup;
+mod batches;
 mod devices;
 mod identity;
 mod inbox;
@@ -12,7 +13,6 @@ mod personal;
 mod pre_keys;
 mod recipients;
 pub(crate) mod revealed;
-mod rows;
 mod signed;
 
 use futures_util::FutureExt;

@@ -4,8 +4,9 @@ use schema::UserId;
 use schema::record::{KeyAccount, KeyLogId, RevealedTexts, VerifiedUsers};
 use serde_json::{Value, json};
 
-use super::{KeyServer, backup, rows};
+use super::{KeyServer, backup};
 use crate::personal::{BoxFuture, PersonalData};
+use crate::platform::rows;
 
 impl PersonalData for KeyServer {
     fn name(&self) -> &'static str {
@@ -18,7 +19,7 @@ impl PersonalData for KeyServer {
             if devices.is_empty() && identity.is_none() {
                 return Ok(Value::Null);
             }
-            let (verified, _) = rows::load(&self.host, VerifiedUsers { user, signatures: Vec::new() }).await?;
+            let verified = rows::load(&self.host, VerifiedUsers { user, signatures: Vec::new() }).await?;
             let verified: Vec<UserId> = verified.signatures.into_iter().map(|(user, _)| user).collect();
             Ok(json!({ "devices": devices, "identity": identity, "has_backup": backup.is_some(), "verified_users": verified }))
         })

@@ -4,8 +4,9 @@ use schema::record::PreKeys;
 use schema::rest::{ClaimKeys, ClaimedKey, PreKey, PreKeyCounts, UploadPreKeys};
 use schema::{DeviceId, ErrorCode, UserId};
 
-use super::{ADDRESSES_MAX, KeyServer, OwnDevice, check_bytes, check_count, rows};
+use super::{ADDRESSES_MAX, KeyServer, OwnDevice, batches, check_bytes, check_count};
 use crate::Error;
+use crate::platform::rows;
 
 const KEYS_MAX: usize = 200;
 const ID_BYTES_MAX: usize = 64;
@@ -22,23 +23,23 @@ impl KeyServer {
             check_bytes("id", id, ID_BYTES_MAX)?;
             check_bytes("key", key, KEY_BYTES_MAX)?;
         }
-        rows::update(&self.host, empty(own.user, own.device), |stored| add(stored, &request)).await
+        rows::modify(&self.host, empty(own.user, own.device), |stored| add(stored, &request)).await
     }
 
     pub async fn claim(&self, caller: UserId, request: ClaimKeys) -> Result<Vec<ClaimedKey>, Error> {
         check_count("devices", request.devices.len(), ADDRESSES_MAX)?;
         let devices = self.reachable(caller, request.room, &request.devices).await?;
         let calls: Vec<_> = devices.into_iter().map(|(user, device)| self.claim_one(user, device)).collect();
-        Ok(rows::in_batches(calls).await?.into_iter().flatten().collect())
+        Ok(batches::in_batches(calls).await?.into_iter().flatten().collect())
     }
 
     async fn claim_one(&self, user: UserId, device: DeviceId) -> Result<Option<ClaimedKey>, Error> {
-        let key = rows::update(&self.host, empty(user, device), |stored| Ok(take(stored))).await?;
+        let key = rows::modify(&self.host, empty(user, device), |stored| Ok::<_, Error>(take(stored))).await?;
         Ok(key.map(|key| ClaimedKey { user, device, key }))
     }
 
     pub(super) async fn pre_key_counts(&self, own: OwnDevice) -> Result<PreKeyCounts, Error> {
-        Ok(counts(&rows::load(&self.host, empty(own.user, own.device)).await?.0))
+        Ok(counts(&rows::load(&self.host, empty(own.user, own.device)).await?))
     }
 }
 
@@ -72,6 +73,6 @@ fn take(stored: &mut PreKeys) -> Option<PreKey> {
     }
     let key = stored.unclaimed.remove(0);
     stored.claimed.push(key.id.clone());
-    rows::keep_last(&mut stored.claimed, KEYS_MAX);
+    batches::keep_last(&mut stored.claimed, KEYS_MAX);
     Some(key)
 }

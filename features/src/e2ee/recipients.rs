@@ -6,7 +6,7 @@ use schema::authz::Action;
 use schema::rest::{DeviceAddress, RoomRecipients};
 use schema::{DeviceId, ErrorCode, RoomId, UserId};
 
-use super::{KeyServer, rows};
+use super::{KeyServer, batches};
 use crate::Error;
 
 const MEMBERS_PAGE: usize = 1_000;
@@ -48,7 +48,7 @@ impl KeyServer {
             .chain([caller])
             .map(|user| self.account(user))
             .collect();
-        let accounts = rows::in_batches(calls).await?;
+        let accounts = batches::in_batches(calls).await?;
         let devices = accounts.iter().flat_map(|account| account.devices.iter().map(move |device| (account.user, device.id)));
         Ok(devices.filter(|device| wanted.contains(device)).collect())
     }
@@ -63,7 +63,7 @@ impl KeyServer {
         }
         let own: BTreeSet<RoomId> = self.host.all_rooms_of(caller).await?.into_iter().collect();
         let calls: Vec<_> = users.iter().map(|user| self.is_in_any(*user, &own)).collect();
-        rows::in_batches(calls).await
+        batches::in_batches(calls).await
     }
 
     async fn is_in_any(&self, user: UserId, rooms: &BTreeSet<RoomId>) -> Result<bool, Error> {

@@ -4,7 +4,8 @@ use schema::record::{RevealedText, RevealedTexts};
 use schema::rest::{MessageReport, ReportContext};
 use schema::{UserId, limits};
 
-use super::{check_bytes, rows};
+use super::check_bytes;
+use crate::platform::rows;
 use crate::{Error, Host};
 
 /// Per author, with 64 bytes of overhead per text.
@@ -34,7 +35,7 @@ pub async fn add(host: &Host, report: &MessageReport, reporter: UserId, text: &s
         }
         Ok(())
     };
-    rows::update(host, empty(report), change).await
+    rows::modify(host, empty(report), change).await
 }
 
 pub async fn remove(host: &Host, report: &MessageReport) -> Result<(), Error> {
@@ -42,7 +43,7 @@ pub async fn remove(host: &Host, report: &MessageReport) -> Result<(), Error> {
         row.texts.retain(|each| each.report != report.id);
         Ok(())
     };
-    rows::update(host, empty(report), change).await
+    rows::modify(host, empty(report), change).await
 }
 
 /// Reduces the context to the reported message, with each distinct text that reporters revealed.
@@ -53,7 +54,7 @@ pub async fn restrict(host: &Host, mut context: ReportContext) -> Result<ReportC
         remove(host, &context.report).await?;
     }
     let mut texts: Vec<String> = Vec::new();
-    for each in rows::load(host, empty(&context.report)).await?.0.texts {
+    for each in rows::load(host, empty(&context.report)).await?.texts {
         if each.report == id && !texts.contains(&each.text) {
             texts.push(each.text);
         }

@@ -1,12 +1,12 @@
-//! A user's files in data exports and account erasure.
+//! Files in data exports, account erasure and room deletion.
 
-use schema::record::FileRecord;
-use schema::{FileId, UserId};
+use schema::record::{AssetScope, FileRecord};
+use schema::{FileId, RoomId, UserId};
 use serde_json::{Value, json};
 
 use super::{Files, is_archive};
 use crate::Error;
-use crate::personal::{BoxFuture, PersonalData};
+use crate::personal::{BoxFuture, PersonalData, RoomData};
 
 impl Files {
     /// The user's finished files and pictures, oldest first, without export archives.
@@ -35,6 +35,16 @@ impl PersonalData for Files {
                 self.release(user, id).await?;
             }
             Ok(())
+        })
+    }
+}
+
+impl RoomData for Files {
+    /// Attachments go with their messages, and the feed clears the folder.
+    fn purge(&self, room: RoomId) -> BoxFuture<'_, anyhow::Result<()>> {
+        Box::pin(async move {
+            self.remove_picture(AssetScope::RoomPicture(room)).await?;
+            Ok(self.remove_picture(AssetScope::Emoji(room)).await?)
         })
     }
 }

@@ -7,7 +7,7 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use media::storage::PartName;
 use schema::record::{FileRecord, FileState, Record};
 use schema::{ErrorCode, FileId};
-use store::{Expect, Put, RecordsExt};
+use store::RecordsExt;
 
 use super::{ByteStream, Files, storage_error};
 use crate::Error;
@@ -38,18 +38,7 @@ impl Files {
 
     /// Changes a row, which starts as `empty`, and returns it as it was before and after. `change` runs again after a conflict.
     pub(super) async fn modify<R: Record + Clone + PartialEq>(&self, empty: R, change: impl Fn(&mut R) + Send) -> Result<(R, R), Error> {
-        let records = self.0.host.records();
-        loop {
-            let (before, expect) = match records.fetch::<R>(empty.key()).await? {
-                Some((row, version)) => (row, Expect::Version(version)),
-                None => (empty.clone(), Expect::Absent),
-            };
-            let mut after = before.clone();
-            change(&mut after);
-            if after == before || matches!(records.store(&after, expect).await?, Put::Done { .. }) {
-                return Ok((before, after));
-            }
-        }
+        Ok(crate::platform::rows::edit(&self.0.host, empty, change).await?)
     }
 
     /// Returns the changed record, or `None` if the file is gone or being removed.

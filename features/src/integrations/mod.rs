@@ -2,7 +2,6 @@
 
 pub(crate) mod endpoint;
 mod registry;
-pub(crate) mod rows;
 pub(crate) mod secret;
 pub(crate) mod validate;
 

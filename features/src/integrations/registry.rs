@@ -9,7 +9,7 @@ use schema::record::{ApiKeyRecord, BeforeSendRecord, BotRecord, CommandRecord, W
 use schema::{IntegrationId, UserId};
 use tokio::sync::{Mutex, watch};
 
-use super::rows;
+use crate::platform::rows;
 use crate::{Error, Host};
 
 const TOPIC: &str = "integrations";

@@ -4,6 +4,8 @@ use lettre::message::header::{HeaderName, HeaderValue};
 use lettre::message::{Mailbox, MultiPart};
 use lettre::{Address, Message};
 
+use crate::platform::text::escape_html;
+
 pub struct Letter {
     pub subject: String,
     pub blocks: Vec<Block>,
@@ -45,14 +47,10 @@ impl Letter {
 
     fn html(&self) -> String {
         let paragraphs = self.blocks.iter().map(|block| match block {
-            Block::Text(text) => format!("<p dir=\"auto\">{}</p>\n", escape(text)),
-            Block::Link { label, url } => format!("<p dir=\"auto\"><a href=\"{}\">{}</a></p>\n", escape(url), escape(label)),
+            Block::Text(text) => format!("<p dir=\"auto\">{}</p>\n", escape_html(text)),
+            Block::Link { label, url } => format!("<p dir=\"auto\"><a href=\"{}\">{}</a></p>\n", escape_html(url), escape_html(label)),
         });
         let body: String = paragraphs.collect();
         format!("<!doctype html>\n<html lang=\"en\"><body style=\"font: 16px/1.5 sans-serif; max-width: 36em\">\n{body}</body></html>\n")
     }
-}
-
-fn escape(text: &str) -> String {
-    text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
 }

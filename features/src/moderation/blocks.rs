@@ -2,55 +2,115 @@
 
 use std::sync::Arc;
 
-use schema::record::{BlockList, User};
-use schema::{ErrorCode, UserId};
-use store::RecordsExt;
+use schema::record::{BlockList, HiddenMembers, Record, RequestList, RequestState, StoredRequest, User};
+use schema::{ErrorCode, RoomId, UserId};
+use store::Range;
+use store::records::decode;
 use uuid::Uuid;
 
-use super::cache::{Cache, Source};
-use super::update::update;
 use crate::personal::{BoxFuture, PersonalData};
+use crate::platform::cache::{Cache, Source};
+use crate::platform::rows;
 use crate::{Error, Host};
 
 const BLOCKED_MAX: usize = 5_000;
 
-struct Lists;
+/// What a user has decided about other users.
+#[derive(Default)]
+pub(super) struct Lists {
+    /// Sorted.
+    blocked: Vec<UserId>,
+    pub requests: Vec<StoredRequest>,
+}
 
-impl Source for Lists {
-    type Value = Vec<UserId>;
+impl Lists {
+    pub fn blocks(&self, other: UserId) -> bool {
+        self.blocked.binary_search(&other).is_ok()
+    }
+
+    pub fn state(&self, room: RoomId) -> Option<RequestState> {
+        self.requests.iter().find(|request| request.room == room).map(|request| request.state)
+    }
+
+    /// The rooms that the user may be in without having agreed to it.
+    pub fn unaccepted(&self) -> impl Iterator<Item = RoomId> {
+        let is_unaccepted = |request: &&StoredRequest| match request.state {
+            RequestState::Pending => true,
+            RequestState::Declined => request.room.is_direct(),
+            RequestState::Accepted => false,
+        };
+        self.requests.iter().filter(is_unaccepted).map(|request| request.room)
+    }
+}
+
+pub(super) struct ListSource;
+
+impl Source for ListSource {
+    type Value = Lists;
     const TOPIC: &'static str = "moderation.blocks";
     const CAPACITY: usize = 200_000;
     const RELOAD_AFTER_MS: u64 = 300_000;
 
-    async fn load(&self, host: &Host, user: Uuid) -> Result<Vec<UserId>, Error> {
-        let row = host.records().fetch::<BlockList>(BlockList::key_of(UserId(user))).await?;
-        Ok(row.map(|(list, _)| list.blocked).unwrap_or_default())
+    async fn load(&self, host: &Host, user: Uuid) -> Result<Lists, Error> {
+        let mut lists = Lists::default();
+        for row in host.records().scan(Range::all(BlockList::key_of(UserId(user)), 2)).await? {
+            if row.key.sort.is_empty() {
+                lists.blocked = decode::<BlockList>(&row)?.blocked;
+            } else {
+                lists.requests = decode::<RequestList>(&row)?.requests;
+            }
+        }
+        Ok(lists)
+    }
+
+    fn changed(&self, host: &Host, user: Uuid) {
+        host.refresh_presence(UserId(user));
+    }
+}
+
+/// Whether a room has a member whose presence its online count must not reveal.
+pub(super) struct HiddenSource;
+
+impl Source for HiddenSource {
+    type Value = bool;
+    const TOPIC: &'static str = "moderation.hidden";
+    const CAPACITY: usize = 200_000;
+    const RELOAD_AFTER_MS: u64 = 300_000;
+
+    async fn load(&self, host: &Host, room: Uuid) -> Result<bool, Error> {
+        Ok(!rows::load(host, HiddenMembers { room: RoomId(room), users: Vec::new() }).await?.users.is_empty())
+    }
+
+    fn changed(&self, host: &Host, room: Uuid) {
+        host.refresh_online_count(RoomId(room));
     }
 }
 
 #[derive(Clone)]
 pub struct Blocks {
-    host: Host,
-    cache: Arc<Cache<Lists>>,
+    pub(super) host: Host,
+    pub(super) lists: Arc<Cache<ListSource>>,
+    pub(super) hidden: Arc<Cache<HiddenSource>>,
 }
 
 impl Blocks {
     pub fn new(host: Host) -> Self {
-        Self { cache: Cache::new(host.clone(), Lists), host }
+        Self { lists: Cache::new(host.clone(), ListSource), hidden: Cache::new(host.clone(), HiddenSource), host }
     }
 
     /// Whether `user` has blocked `other`.
     pub async fn has_blocked(&self, user: UserId, other: UserId) -> Result<bool, Error> {
-        Ok(self.host.is_upgraded() && self.cache.get(user.0).await?.binary_search(&other).is_ok())
+        Ok(self.host.is_upgraded() && self.lists.get(user.0).await?.blocks(other))
     }
 
-    /// Like `has_blocked`, but `None` if the list is not in memory.
-    pub(super) fn peek(&self, user: UserId, other: UserId, now: u64) -> Option<bool> {
-        self.cache.peek(user.0, now).map(|blocked| blocked.binary_search(&other).is_ok())
+    /// Whether `author` must not notify or ring `user` from the room: the user has blocked the author, or not accepted the room.
+    pub async fn silences(&self, user: UserId, author: UserId, room: RoomId) -> Result<bool, Error> {
+        let lists = self.lists.get(user.0).await?;
+        Ok(lists.blocks(author) || lists.unaccepted().any(|other| other == room))
     }
 
     pub async fn list(&self, user: UserId) -> Result<Vec<UserId>, Error> {
-        self.cache.read(user.0).await
+        Ok(self.lists.read(user.0).await?.blocked)
     }
 
     pub async fn set(&self, user: UserId, other: UserId, is_blocked: bool) -> Result<(), Error> {
@@ -60,19 +120,37 @@ impl Blocks {
         if is_blocked && self.host.records().get(User::key_of(other)).await?.is_none() {
             return Err(Error::new(ErrorCode::NotFound, "no such user"));
         }
-        let change = |list: Option<BlockList>| async move {
-            let mut blocked = list.map(|list| list.blocked).unwrap_or_default();
-            blocked.retain(|id| *id != other);
-            blocked.extend(is_blocked.then_some(other));
-            blocked.sort_unstable();
-            if blocked.len() > BLOCKED_MAX {
+        let change = |list: &mut BlockList| {
+            list.blocked.retain(|id| *id != other);
+            list.blocked.extend(is_blocked.then_some(other));
+            list.blocked.sort_unstable();
+            if list.blocked.len() > BLOCKED_MAX {
                 return Err(Error::new(ErrorCode::BadRequest, format!("you can block at most {BLOCKED_MAX} users")));
             }
-            Ok(BlockList { user, blocked })
+            Ok(())
         };
-        update(&self.host, BlockList::key_of(user), change).await?;
-        self.cache.invalidate(user.0);
+        rows::modify(&self.host, BlockList { user, blocked: Vec::new() }, change).await?;
+        self.publish(user, &[RoomId::direct(user, other)]).await?;
         self.host.signal_user(user, "blocks", "");
+        Ok(())
+    }
+
+    /// Follows a change of the user's lists that concerns these rooms.
+    pub(super) async fn publish(&self, user: UserId, rooms: &[RoomId]) -> Result<(), Error> {
+        self.lists.invalidate(user.0);
+        let lists = self.lists.get(user.0).await?;
+        for &room in rooms {
+            let is_blocked = room.is_direct() && lists.blocked.iter().any(|other| RoomId::direct(user, *other) == room);
+            let is_hidden = is_blocked || lists.unaccepted().any(|other| other == room);
+            let mark = |row: &mut HiddenMembers| {
+                row.users.retain(|other| *other != user);
+                row.users.extend(is_hidden.then_some(user));
+            };
+            let (before, after) = rows::edit(&self.host, HiddenMembers { room, users: Vec::new() }, mark).await?;
+            if before != after {
+                self.hidden.invalidate(room.0);
+            }
+        }
         Ok(())
     }
 }
@@ -88,9 +166,10 @@ impl PersonalData for Blocks {
 
     fn erase(&self, user: UserId) -> BoxFuture<'_, anyhow::Result<()>> {
         Box::pin(async move {
+            let rooms: Vec<RoomId> = self.lists.read(user.0).await?.unaccepted().collect();
             self.host.records().delete(BlockList::key_of(user)).await?;
-            self.cache.invalidate(user.0);
-            Ok(())
+            self.host.records().delete(RequestList { user, requests: Vec::new() }.key()).await?;
+            Ok(self.publish(user, &rooms).await?)
         })
     }
 }

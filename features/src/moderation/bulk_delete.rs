@@ -1,13 +1,14 @@
 //! Deletes many messages of a room, as ordinary deletions by the moderator.
 
+use std::collections::HashSet;
+
 use futures_util::future::join_all;
 use schema::client::Act;
 use schema::rest::{BulkDelete, BulkDeleted};
 use schema::{ErrorCode, EventBody, RoomId, UserId};
-use uuid::Uuid;
 
 use super::Moderation;
-use crate::{Error, derive_cmid};
+use crate::Error;
 
 const DELETIONS_MAX: usize = 200;
 const SCANNED_MAX: u64 = 2_000;
@@ -18,7 +19,7 @@ impl Moderation {
         let BulkDelete { seqs, user, since, before, reason } = request;
         let (seqs, before) = match (user, seqs.len()) {
             (None, 1..=DELETIONS_MAX) if since.or(before).is_none() => (seqs, None),
-            (Some(user), 0) => self.messages_by(room, user, since.unwrap_or(0), before).await?,
+            (Some(user), 0) => self.clear_user(room, user, since.unwrap_or(0), before).await?,
             _ => {
                 let detail = format!("give either `seqs` with 1 to {DELETIONS_MAX} messages, or `user` with optional `since` and `before`");
                 return Err(Error::new(ErrorCode::BadRequest, detail));
@@ -28,8 +29,7 @@ impl Moderation {
         for chunk in seqs.chunks(IN_FLIGHT) {
             let mut deletions = Vec::new();
             for &target in chunk {
-                let cmid = derive_cmid(&[Uuid::new_v4().as_bytes()]);
-                deletions.push(self.host.submit(moderator, room, cmid, Act::Delete { target, reason: reason.clone() }));
+                deletions.push(self.host.submit_new(moderator, room, Act::Delete { target, reason: reason.clone() }));
             }
             for result in join_all(deletions).await {
                 match result {
@@ -42,10 +42,10 @@ impl Moderation {
         Ok(BulkDeleted { deleted, before })
     }
 
-    /// Returns the seqs, newest first, and where to continue.
-    async fn messages_by(&self, room: RoomId, user: UserId, since: u64, before: Option<u64>) -> Result<(Vec<u64>, Option<u64>), Error> {
+    /// Removes the user's reactions. Returns the seqs of their messages, newest first, and where to continue.
+    async fn clear_user(&self, room: RoomId, user: UserId, since: u64, before: Option<u64>) -> Result<(Vec<u64>, Option<u64>), Error> {
         let (events, older) = self.events_before(room, before, SCANNED_MAX).await?;
-        let mut seqs = Vec::new();
+        let (mut seqs, mut reactions) = (Vec::new(), HashSet::new());
         for event in events.iter().rev() {
             if event.at < since {
                 return Ok((seqs, None));
@@ -56,7 +56,18 @@ impl Moderation {
             {
                 seqs.push(event.seq);
             }
-            if seqs.len() == DELETIONS_MAX {
+            // Only the newest event of a reaction says whether it is on. A reaction can be removed only in its author's name.
+            if let EventBody::React { target, emoji, on } = &event.body
+                && event.user == user
+                && reactions.insert((target, emoji))
+                && *on
+                && let Err(rejected) =
+                    self.host.submit_new(user, room, Act::React { target: *target, emoji: emoji.clone(), on: false }).await
+                && rejected.0.code.is_temporary()
+            {
+                return Err(rejected.into());
+            }
+            if seqs.len() + reactions.len() >= DELETIONS_MAX {
                 return Ok((seqs, Some(event.seq)));
             }
         }

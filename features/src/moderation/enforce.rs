@@ -1,43 +1,47 @@
-//! The room policy: applies sanctions, blocks, posting limits and rules to each new event, in that order.
+//! The room policy: applies consent and content rules to each event that the permission decision has allowed.
 
 use std::sync::Arc;
 
-use futures_util::future::try_join_all;
 use parking_lot::Mutex;
 use quick_cache::sync::Cache;
-use schema::rest::{AuditActor, ModerationRule, PostingLimits, PutSanction, RuleAction, Sanction, SanctionKind};
-use schema::{Cmid, Event, EventBody, RoomId, RoomKind, UserId};
+use schema::record::RequestState;
+use schema::rest::{AuditActor, ModerationRule, PutSanction, RuleAction, SanctionKind};
+use schema::{Cmid, EventBody, RoomId, RoomKind, UserId};
 
+use super::admission::{Addition, Admission};
 use super::flags::{Flag, Flags};
-use super::restrictions::{ANNOUNCEMENT_ONLY, BLOCKED, BLOCKING, describe};
+use super::restrictions::limits;
 use super::rules::{History, Post};
 use super::scope::Scope;
 use super::{Blocks, SERVER, Settings};
 use crate::audit::Audit;
-use crate::host::moderation::{Candidate, Denial, Policy, Review};
+use crate::platform::host::access::{Candidate, Explanation, Load, Policy, Review};
 use crate::{Error, Host, now_ms};
 
 const SENDERS_TRACKED: usize = 50_000;
 
 /// An error ends the review with that result.
-type Check<T = ()> = Result<T, Review>;
-type Scopes = [Option<(RoomId, Arc<Scope>)>; 2];
+type Check = Result<(), Review>;
+/// The room's workspace, if any, and the server.
+pub type Scopes = [Option<(RoomId, Arc<Scope>)>; 2];
 
 pub struct Enforcer {
-    host: Host,
-    settings: Settings,
-    blocks: Blocks,
+    pub(super) host: Host,
+    pub(super) settings: Settings,
+    pub(super) blocks: Blocks,
+    admission: Arc<Admission>,
     audit: Audit,
     flags: Flags,
     /// The time and id of each user's last post in a channel with slow mode.
-    last_posts: Cache<(RoomId, UserId), (u64, Cmid)>,
+    pub(super) last_posts: Cache<(RoomId, UserId), (u64, Cmid)>,
     /// By scope and sender, where the scope has flood rules.
     histories: Cache<(RoomId, UserId), Arc<Mutex<History>>>,
 }
 
 impl Policy for Enforcer {
     fn review(&self, candidate: &Candidate<'_>) -> Review {
-        if is_exempt(candidate.event) || !self.host.is_upgraded() {
+        let is_imported = matches!(&candidate.event.body, EventBody::Message(message) if message.origin.is_some());
+        if is_imported || candidate.event.user == UserId::SYSTEM || !self.host.is_upgraded() {
             return Review::Allow;
         }
         // An event's own time can run ahead of the clock in a busy room.
@@ -45,95 +49,71 @@ impl Policy for Enforcer {
     }
 }
 
-/// The server's own events, imported history, and a user withdrawing.
-fn is_exempt(event: &Event) -> bool {
-    match &event.body {
-        _ if event.user == UserId::SYSTEM => true,
-        EventBody::Message(message) => message.origin.is_some(),
-        EventBody::React { on: false, .. } => true,
-        body => body.removed() == Some(event.user),
-    }
-}
-
 impl Enforcer {
     pub fn new(host: Host, settings: Settings, blocks: Blocks, audit: Audit, flags: Flags) -> Self {
-        Self { host, settings, blocks, audit, flags, last_posts: Cache::new(SENDERS_TRACKED), histories: Cache::new(SENDERS_TRACKED) }
+        let (admission, last_posts) = (Arc::new(Admission::new(blocks.clone())), Cache::new(SENDERS_TRACKED));
+        Self { host, settings, blocks, admission, audit, flags, last_posts, histories: Cache::new(SENDERS_TRACKED) }
     }
 
     fn check(&self, candidate: &Candidate<'_>, now: u64) -> Check {
         let Candidate { event, room, .. } = *candidate;
-        let workspace = match &event.body {
-            EventBody::Created { settings, .. } => settings.workspace,
-            _ if room.kind == Some(RoomKind::Workspace) => Some(event.room),
-            _ => room.settings.workspace,
-        };
-        let scopes: Scopes = [self.scope(workspace, now)?, self.scope(Some(SERVER), now)?];
-        for (_, scope) in scopes.iter().flatten().filter(|(_, scope)| !scope.sanctions.is_empty()) {
-            check_sanctions(candidate, scope, now)?;
-        }
-        self.check_blocks(candidate, now)?;
-        let limits = scopes[0].as_ref().and_then(|(_, scope)| scope.limits.get(&event.room)).filter(|_| event.body.is_message());
-        // The assistant only answers posts that have passed the limits themselves.
-        let limits = limits.filter(|_| event.user != UserId::ASSISTANT);
-        if let Some(limits) = limits {
-            self.check_limits(candidate, limits, now)?;
+        let scopes = self.scopes(room.settings.workspace, now).map_err(Review::Wait)?;
+        let needs_consent = scopes[1].as_ref().is_some_and(|(_, server)| server.message_requests);
+        let added = |workspace, users, creates_room| Addition { sender: event.user, room: event.room, workspace, users, creates_room };
+        match &event.body {
+            EventBody::Created { settings, members, .. } => {
+                let users = members.iter().map(|member| member.user).filter(|user| *user != event.user).collect();
+                self.admit(added(settings.workspace, users, true), needs_consent, now)?;
+            }
+            EventBody::Member { user, role: Some(_), .. } if *user != event.user && room.members.role(*user).is_none() => {
+                self.admit(added(room.settings.workspace, vec![*user], false), needs_consent, now)?;
+            }
+            EventBody::Member { user, role: None, .. } if *user == event.user && needs_consent => {
+                self.answer_request(event.room, event.user, RequestState::Declined, now)?;
+            }
+            _ => {}
         }
         if let Some(post) = Post::of(event, now) {
+            // A reply accepts a request, also from a client that knows nothing about requests.
+            if needs_consent || room.kind == Some(RoomKind::Direct) {
+                self.answer_request(event.room, event.user, RequestState::Accepted, now)?;
+            }
             self.check_rules(candidate, &post, &scopes)?;
         }
-        if limits.is_some() {
+        if event.body.is_message() && limits(&scopes, event.room, event.user).is_some() {
             self.last_posts.insert((event.room, event.user), (now, event.cmid));
         }
         Ok(())
     }
 
-    fn scope(&self, id: Option<RoomId>, now: u64) -> Check<Option<(RoomId, Arc<Scope>)>> {
-        let Some(id) = id else { return Ok(None) };
-        if let Some(scope) = self.settings.cache.peek(id.0, now) {
-            return Ok(Some((id, scope)));
-        }
-        let cache = self.settings.cache.clone();
-        Err(wait(async move { cache.get(id.0).await.map(drop) }))
+    pub(super) fn scopes(&self, workspace: Option<RoomId>, now: u64) -> Result<Scopes, Load> {
+        let scope = |id: RoomId| match self.settings.cache.peek(id.0, now) {
+            Some(scope) => Ok((id, scope)),
+            None => {
+                let cache = self.settings.cache.clone();
+                Err(load(async move { cache.get(id.0).await.map(drop) }))
+            }
+        };
+        Ok([workspace.map(scope).transpose()?, Some(scope(SERVER)?)])
     }
 
-    /// A block closes the direct room in both directions, and stops the blocked user from adding the other to a group.
-    fn check_blocks(&self, candidate: &Candidate<'_>, now: u64) -> Check {
-        let (room, sender) = (candidate.room, candidate.event.user);
-        let mut pairs: Vec<(UserId, UserId)> = match (&candidate.event.body, room.kind) {
-            (EventBody::Delete { .. }, _) => return Ok(()),
-            (_, Some(RoomKind::Direct)) => room.members.iter().flat_map(|(user, _)| [(sender, user), (user, sender)]).collect(),
-            (EventBody::Created { kind: RoomKind::Direct | RoomKind::Group, members, .. }, _) => {
-                members.iter().map(|member| (member.user, sender)).collect()
+    fn admit(&self, addition: Addition, needs_consent: bool, now: u64) -> Check {
+        match self.admission.take_verdict(&addition, now) {
+            Some(verdict) => verdict.map_err(|message| Review::Deny(Explanation { message: message.to_owned(), retry_after_ms: None })),
+            None => {
+                let admission = self.admission.clone();
+                Err(wait(async move { admission.screen(addition, needs_consent).await }))
             }
-            (EventBody::Member { user, .. }, Some(RoomKind::Group)) if room.members.role(*user).is_none() => vec![(*user, sender)],
-            _ => return Ok(()),
-        };
-        pairs.retain(|&(user, other)| user != other && self.blocks.peek(user, other, now) != Some(false));
-        let Some(&(user, other)) = pairs.first() else { return Ok(()) };
-        if self.blocks.peek(user, other, now) == Some(true) {
-            let message = if user == sender { BLOCKING } else { BLOCKED };
-            return Err(deny(candidate, "block", message.to_owned(), None));
+        }
+    }
+
+    /// Stores the answer first, if the room is one of the user's requests.
+    fn answer_request(&self, room: RoomId, user: UserId, answer: RequestState, now: u64) -> Check {
+        if self.lists_of(&[user], now).map_err(Review::Wait)?[0].state(room).is_none_or(|state| state == answer) {
+            return Ok(());
         }
         let blocks = self.blocks.clone();
-        Err(wait(async move {
-            let loads: Vec<_> = pairs.into_iter().map(|(user, other)| blocks.has_blocked(user, other)).collect();
-            try_join_all(loads).await.map(drop)
-        }))
-    }
-
-    fn check_limits(&self, candidate: &Candidate<'_>, limits: &PostingLimits, now: u64) -> Check {
-        let event = candidate.event;
-        // The same id means that the earlier attempt was admitted but never committed.
-        let last = self.last_posts.get(&(event.room, event.user)).filter(|(_, cmid)| *cmid != event.cmid);
-        let interval_ms = u64::from(limits.slow_mode_seconds) * 1000;
-        let wait_ms = last.map_or(0, |(at, _)| interval_ms.saturating_sub(now.saturating_sub(at)));
-        match candidate.is_moderator {
-            _ if !limits.announcement_only && wait_ms == 0 => Ok(()),
-            Some(true) => Ok(()),
-            None => Err(Review::NeedRole),
-            Some(false) if limits.announcement_only => Err(deny(candidate, "announcement_only", ANNOUNCEMENT_ONLY.to_owned(), None)),
-            Some(false) => Err(deny(candidate, "slow_mode", format!("slow mode is on: wait {} s", wait_ms.div_ceil(1000)), Some(wait_ms))),
-        }
+        Err(wait(async move { blocks.answer(user, room, answer).await }))
     }
 
     fn check_rules(&self, candidate: &Candidate<'_>, post: &Post<'_>, scopes: &Scopes) -> Check {
@@ -157,7 +137,10 @@ impl Enforcer {
                 return Err(self.time_out(scope, post.user, rule));
             }
             Some(&(_, rule)) if rule.action != RuleAction::Flag => {
-                return Err(deny(candidate, "rule", format!("blocked by a moderation rule: {}", reason_of(rule)), None));
+                super::telemetry::refused("rule").increment(u64::from(!candidate.is_provisional));
+                // Clients recognise the refusal by the text before the colon.
+                let message = format!("blocked by a moderation rule: {}", reason_of(rule));
+                return Err(Review::Deny(Explanation { message, retry_after_ms: None }));
             }
             _ => {}
         }
@@ -200,43 +183,14 @@ impl Enforcer {
     }
 }
 
-fn check_sanctions(candidate: &Candidate<'_>, scope: &Scope, now: u64) -> Check {
-    let event = candidate.event;
-    let added = match event.body {
-        EventBody::Member { user, role: Some(_), .. } if candidate.room.members.role(user).is_none() => Some(user),
-        _ => None,
-    };
-    let is_ban = |sanction: &Sanction| sanction.kind == SanctionKind::Ban;
-    // A timed-out user may still join a channel to read it.
-    if let Some(sanction) = scope.sanction(event.user, event.room, now).filter(|sanction| is_ban(sanction) || added != Some(event.user)) {
-        // Users keep the right to delete their own messages, and only a moderator can be deleting another's.
-        if let EventBody::Delete { target, .. } = event.body {
-            let is_own = candidate.room.recent(target).is_some_and(|message| message.user == event.user);
-            if is_own || !candidate.is_moderator.ok_or(Review::NeedRole)? {
-                return Ok(());
-            }
-        }
-        let cause = if is_ban(sanction) { "ban" } else { "timeout" };
-        return Err(deny(candidate, cause, describe(sanction), sanction.until.map(|until| until - now)));
-    }
-    if added.and_then(|user| scope.sanction(user, event.room, now)).is_some_and(is_ban) {
-        return Err(deny(candidate, "ban", "this account is banned here".to_owned(), None));
-    }
-    Ok(())
-}
-
 fn reason_of(rule: &ModerationRule) -> &str {
     if rule.reason.is_empty() { &rule.name } else { &rule.reason }
 }
 
-/// Clients recognise a denial by the part of `message` before the colon, so that part must not change.
-fn deny(candidate: &Candidate<'_>, cause: &'static str, message: String, retry_after_ms: Option<u64>) -> Review {
-    if !candidate.is_provisional {
-        super::telemetry::refused(cause).increment(1);
-    }
-    Review::Deny(Denial { message, retry_after_ms: retry_after_ms.map(|ms| u32::try_from(ms).unwrap_or(u32::MAX)) })
+pub fn load(work: impl Future<Output = Result<(), Error>> + Send + 'static) -> Load {
+    Box::pin(async move { work.await.map_err(|error| error.code) })
 }
 
 fn wait(work: impl Future<Output = Result<(), Error>> + Send + 'static) -> Review {
-    Review::Wait(Box::pin(async move { work.await.map_err(|error| error.code) }))
+    Review::Wait(load(work))
 }

@@ -7,7 +7,7 @@ use schema::{Cmid, ErrorCode, RoomId};
 use tokio::sync::mpsc;
 
 use super::Reports;
-use crate::retry::back_off;
+use crate::platform::retry::back_off;
 use crate::{Error, Host};
 
 const QUEUED_MAX: usize = 10_000;

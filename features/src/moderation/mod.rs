@@ -1,37 +1,39 @@
 //! Moderation: automatic rules, reports, sanctions, posting limits and user blocks.
 //!
-//! Settings belong to a *scope*: a workspace, or [`SERVER`]. Each node caches them, and `enforce` applies them inside the room.
-//! Callers check permissions.
+//! Settings belong to a *scope*: a workspace, or [`SERVER`]. Each node caches them. `restrictions` supplies them to the permission decision,
+//! and `enforce` applies content rules and consent inside the room. Callers check permissions.
 
+mod admission;
+mod alerts;
 mod blocks;
 mod bulk_delete;
-mod cache;
 mod dry_run;
 mod enforce;
+mod evidence;
 mod flags;
-mod load_once;
 mod reports;
+mod requests;
 mod restrictions;
 pub mod rules;
 mod scope;
 mod settings;
 mod streamed;
 mod telemetry;
-mod update;
 
 use std::sync::Arc;
 
-use schema::{ErrorCode, Event, RoomId};
+use schema::authz::Action;
+use schema::{ErrorCode, Event, RoomId, UserId};
 
 pub use self::blocks::Blocks;
 use self::enforce::Enforcer;
 pub use self::reports::Reports;
+pub use self::requests::waive_request;
 pub use self::settings::Settings;
 use crate::audit::Audit;
+pub use crate::platform::SERVER;
 use crate::{Error, Host};
 
-/// The scope that covers every room.
-pub const SERVER: RoomId = RoomId::from_bytes([0; 16]);
 const READ_EVENTS: u64 = 500;
 
 #[derive(Clone)]
@@ -51,7 +53,13 @@ impl Moderation {
         let flags = flags::start(host.clone(), reports.clone());
         let enforcer = Arc::new(Enforcer::new(host.clone(), settings.clone(), blocks.clone(), Audit::new(host.clone()), flags));
         host.set_policy(Arc::<Enforcer>::downgrade(&enforcer));
+        host.set_restriction_source(Arc::<Enforcer>::downgrade(&enforcer));
         Self { host: host.clone(), settings, reports, blocks, _enforcer: enforcer }
+    }
+
+    #[deprecated(since = "0.3.0", note = "use `Host::permit`")]
+    pub async fn authorize(&self, user: UserId, room: RoomId, action: Action) -> Result<(), Error> {
+        self.host.permit(user, room, action).await
     }
 
     /// Reads up to `count` events below `before`, or from the head. Also returns the next `before` if older events exist.

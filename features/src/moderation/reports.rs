@@ -1,4 +1,6 @@
-//! Report queues. A report holds ids only: its context is read from history, so deleted text disappears from it too.
+//! Report queues. A report holds ids, and its context is read from history. Only `evidence` copies text.
+
+use std::sync::Arc;
 
 use futures_util::future::try_join_all;
 use schema::client::Act;
@@ -9,8 +11,10 @@ use schema::{ErrorCode, Event, EventBody, RoomId, UserId};
 use store::RecordsExt;
 
 use super::SERVER;
-use super::update::update;
+use super::alerts::Alerts;
 use crate::e2ee::revealed;
+use crate::platform::quota::Quota;
+use crate::platform::rows;
 use crate::{Error, Host, derive_cmid, now_ms};
 
 /// Rules can fill only half of a queue, so that users can still report.
@@ -23,12 +27,13 @@ const CONTEXT_MESSAGES: usize = 3;
 
 #[derive(Clone)]
 pub struct Reports {
-    host: Host,
+    pub(super) host: Host,
+    pub(super) alerts: Arc<Alerts>,
 }
 
 impl Reports {
     pub(super) fn new(host: Host) -> Self {
-        Self { host }
+        Self { host, alerts: Arc::default() }
     }
 
     pub async fn create(&self, user: UserId, request: CreateReport) -> Result<ReportId, Error> {
@@ -62,6 +67,13 @@ impl Reports {
             return Err(Error::new(ErrorCode::Busy, "the report queue is full; retry after moderators have resolved reports"));
         }
         let id = ReportId(derive_cmid(&[b"report", scope.as_bytes(), room.as_bytes(), &seq.to_be_bytes()]).0);
+        if let Some(reporter) = reporter {
+            open_reports(scope).claim(&self.host, reporter.user, id.0).await?;
+        }
+        // An author's own report must not use up the stored versions.
+        if reporter.is_none_or(|reporter| reporter.user != author) {
+            self.keep_evidence(id, room, seq, author).await?;
+        }
         let change = |current: Option<MessageReport>| {
             let mut report = current.unwrap_or_else(|| MessageReport {
                 id,
@@ -81,10 +93,15 @@ impl Reports {
             report.reporters.truncate(REPORTERS_MAX);
             report.rules.retain(|rule| !rules.contains(rule));
             report.rules.extend_from_slice(rules);
-            std::future::ready(Ok(report))
+            Ok(report)
         };
-        update(&self.host, MessageReport::key_of(id), change).await?;
-        self.requeue(scope, id).await?;
+        let report = rows::update(&self.host, MessageReport::key_of(id), change).await?;
+        if let Some(omitted) = reporter.filter(|new| report.reporters.iter().all(|listed| listed.user != new.user)) {
+            open_reports(scope).release(&self.host, omitted.user, id.0).await?;
+        }
+        if self.requeue(scope, id).await? {
+            self.alert(scope, author);
+        }
         super::telemetry::reported(source).increment(1);
         Ok(id)
     }
@@ -127,13 +144,30 @@ impl Reports {
         if outcome == ReportOutcome::Deleted {
             self.delete_message(report, by).await?;
         }
-        let change = |current: Option<MessageReport>| async move {
+        let change = |current: Option<MessageReport>| {
             Ok(MessageReport { resolution: Some(ReportResolution { outcome, by, at: now_ms() }), ..current.ok_or(ErrorCode::NotFound)? })
         };
-        let resolved = update(&self.host, MessageReport::key_of(report.id), change).await?;
+        let resolved = rows::update(&self.host, MessageReport::key_of(report.id), change).await?;
         self.requeue(report.workspace.unwrap_or(SERVER), report.id).await?;
-        revealed::remove(&self.host, report).await?;
+        self.release(&resolved).await?;
         Ok(resolved)
+    }
+
+    /// Removes what only an open report needs.
+    pub(super) async fn release(&self, report: &MessageReport) -> Result<(), Error> {
+        self.discard_evidence(report).await?;
+        for reporter in &report.reporters {
+            open_reports(report.workspace.unwrap_or(SERVER)).release(&self.host, reporter.user, report.id.0).await?;
+        }
+        revealed::remove(&self.host, report).await
+    }
+
+    /// The report as `viewer` may see it: the accused never learns who reported them.
+    pub fn seen_by(viewer: UserId, mut report: MessageReport) -> MessageReport {
+        if report.author == viewer {
+            report.reporters.clear();
+        }
+        report
     }
 
     /// The system deletes the message where the queue's moderator has no right to, for example in a direct room.
@@ -150,25 +184,32 @@ impl Reports {
         Ok(())
     }
 
-    async fn queue(&self, scope: RoomId) -> Result<ReportQueue, Error> {
+    pub(super) async fn queue(&self, scope: RoomId) -> Result<ReportQueue, Error> {
         Ok(self.host.records().fetch::<ReportQueue>(ReportQueue::key_of(scope)).await?.map(|(queue, _)| queue).unwrap_or_default())
     }
 
     /// Moves the report to the list that matches its state. The state is read after the queue, so concurrent writers converge.
-    async fn requeue(&self, scope: RoomId, id: ReportId) -> Result<(), Error> {
+    /// Returns whether it moved.
+    async fn requeue(&self, scope: RoomId, id: ReportId) -> Result<bool, Error> {
         let change = |current: Option<ReportQueue>| async move {
             let is_open = self.get(id).await?.resolution.is_none();
             let ReportQueue { position, mut open, mut resolved, .. } = current.unwrap_or_default();
             let (into, out_of) = if is_open { (&mut open, &mut resolved) } else { (&mut resolved, &mut open) };
             out_of.retain(|(_, other)| *other != id);
-            if into.iter().all(|(_, other)| *other != id) {
+            let moves = into.iter().all(|(_, other)| *other != id);
+            if moves {
                 into.push((position + 1, id));
             }
             let excess = resolved.len().saturating_sub(RESOLVED_MAX);
-            Ok(ReportQueue { scope, position: position + 1, open, resolved: resolved.split_off(excess) })
+            Ok((Some(ReportQueue { scope, position: position + 1, open, resolved: resolved.split_off(excess) }), moves))
         };
-        update(&self.host, ReportQueue::key_of(scope), change).await.map(drop)
+        rows::transact(self.host.records(), ReportQueue::key_of(scope), change).await
     }
+}
+
+/// Keeps one user from filling a queue.
+fn open_reports(scope: RoomId) -> Quota {
+    Quota { name: format!("reports {scope}"), max: 100, refusal: "open reports here; wait until moderators have resolved some" }
 }
 
 fn context_message(event: &Event, changes: &[&Event]) -> Option<ContextMessage> {

@@ -1,40 +1,134 @@
-//! Applies sanctions and blocks to actions that are not room events, and so never reach the room's policy.
+//! Supplies sanctions, blocks and posting limits to the permission decision, from memory.
 
-use schema::authz::Action;
-use schema::rest::{Sanction, SanctionKind};
-use schema::{ErrorCode, RoomId, UserId};
+use std::sync::Arc;
 
-use super::Moderation;
-use crate::Error;
+use futures_util::future::try_join_all;
+use schema::authz::{Action, Block, Denial, PostingMode, Restrictions};
+use schema::record::RequestState;
+use schema::rest::{PostingLimits, Sanction, SanctionKind};
+use schema::{RoomId, UserId};
 
-pub(super) const BLOCKING: &str = "you have blocked this user";
-pub(super) const BLOCKED: &str = "this user does not accept your messages";
-pub(super) const ANNOUNCEMENT_ONLY: &str = "only moderators can post in this channel";
+use super::SERVER;
+use super::blocks::Lists;
+use super::enforce::{Enforcer, Scopes, load};
+use super::scope::ends_at;
+use crate::now_ms;
+use crate::platform::host::access::{Concealed, Explanation, Load, RestrictionSource, Subject};
 
-pub(super) fn describe(sanction: &Sanction) -> String {
-    let state = if sanction.kind == SanctionKind::Ban { "you are banned" } else { "you are timed out" };
-    if sanction.reason.is_empty() { state.to_owned() } else { format!("{state}: {}", sanction.reason) }
+const LOADS_AT_ONCE: usize = 32;
+
+impl RestrictionSource for Enforcer {
+    fn restrictions(&self, subject: &Subject<'_>) -> Result<Restrictions, Load> {
+        let is_system = subject.user == UserId::SYSTEM;
+        if is_system && subject.added.is_empty() || !self.host.is_upgraded() {
+            return Ok(Restrictions::default());
+        }
+        let now = now_ms();
+        let scopes = self.scopes(subject.workspace, now)?;
+        // A server ban disables the account, so a backend that lists it as a member gives it no access.
+        let mut banning = scopes.iter().flatten().filter(|(id, _)| !is_system || *id != SERVER);
+        let is_ban = |sanction: &Sanction| sanction.kind == SanctionKind::Ban;
+        let target_banned =
+            banning.any(|(_, scope)| subject.added.iter().any(|user| scope.sanction(*user, subject.room, now).is_some_and(is_ban)));
+        if is_system {
+            return Ok(Restrictions { target_banned, ..Restrictions::default() });
+        }
+        let posting = match limits(&scopes, subject.room, subject.user) {
+            Some(limits) if limits.announcement_only => PostingMode::AnnouncementOnly,
+            Some(limits) if self.wait_ms(subject, limits, now) > 0 => PostingMode::Waiting,
+            _ => PostingMode::Open,
+        };
+        let sanction = sanction(&scopes, subject, now).map(|sanction| sanction.kind);
+        Ok(Restrictions { sanction, block: self.block(subject, now)?, posting, target_banned })
+    }
+
+    fn explain(&self, subject: &Subject<'_>, denial: Denial, is_final: bool) -> Explanation {
+        let now = now_ms();
+        let scopes = self.scopes(subject.workspace, now).unwrap_or_default();
+        let (cause, detail, wait_ms) = match denial {
+            Denial::Sanctioned(kind) => {
+                let sanction = sanction(&scopes, subject, now);
+                let reason = sanction.map(|sanction| sanction.reason.clone()).unwrap_or_default();
+                (
+                    if kind == SanctionKind::Ban { "ban" } else { "timeout" },
+                    reason,
+                    sanction.and_then(|sanction| Some(sanction.until? - now)),
+                )
+            }
+            Denial::SlowMode => {
+                let wait_ms = limits(&scopes, subject.room, subject.user).map_or(0, |limits| self.wait_ms(subject, limits, now)).max(1);
+                ("slow_mode", format!("wait {} s", wait_ms.div_ceil(1000)), Some(wait_ms))
+            }
+            Denial::AnnouncementOnly => ("announcement_only", String::new(), None),
+            Denial::TargetBanned => ("ban", String::new(), None),
+            _ => ("block", String::new(), None),
+        };
+        // Only commands are counted, because features also ask in order to show what a user may do.
+        if is_final && subject.cmid.is_some() {
+            super::telemetry::refused(cause).increment(1);
+        }
+        let message = if detail.is_empty() { denial.message().to_owned() } else { format!("{}: {detail}", denial.message()) };
+        Explanation { message, retry_after_ms: wait_ms.map(|ms| u32::try_from(ms).unwrap_or(u32::MAX)) }
+    }
+
+    fn concealed(&self, user: UserId, viewer: UserId) -> Option<Concealed> {
+        if !self.host.is_upgraded() {
+            return Some(Concealed::Rooms(Vec::new()));
+        }
+        let lists = self.blocks.lists.peek_or_load(user.0)?;
+        Some(if lists.blocks(viewer) { Concealed::Everything } else { Concealed::Rooms(lists.unaccepted().collect()) })
+    }
+
+    fn load_concealed(&self, users: &[UserId]) -> Option<Load> {
+        self.host.is_upgraded().then(|| self.lists_of(users, now_ms()).err())?
+    }
+
+    fn hides_online_count(&self, room: RoomId) -> Option<bool> {
+        if !self.host.is_upgraded() || !self.settings.cache.peek_or_load(SERVER.0)?.message_requests {
+            return Some(false);
+        }
+        self.blocks.hidden.peek_or_load(room.0).map(|is_hidden| *is_hidden)
+    }
 }
 
-impl Moderation {
-    /// Authorises the action, and refuses it under a sanction or in a blocked direct room. `Post` also respects announcement-only mode.
-    pub async fn authorize(&self, user: UserId, room: RoomId, action: Action) -> Result<(), Error> {
-        let is_post = matches!(action, Action::Post);
-        self.host.authorize(user, room, action).await?;
-        let status = self.settings.posting_status(room, user).await?;
-        if let Some(sanction) = &status.sanction {
-            return Err(Error::new(ErrorCode::Forbidden, describe(sanction)));
-        }
-        if is_post && status.limits.announcement_only && !status.exempt {
-            return Err(Error::new(ErrorCode::Forbidden, ANNOUNCEMENT_ONLY));
-        }
-        let Some(peer) = self.host.room(room).await?.and_then(|view| view.peer(user)) else { return Ok(()) };
-        if self.blocks.has_blocked(user, peer).await? {
-            return Err(Error::new(ErrorCode::Forbidden, BLOCKING));
-        }
-        if self.blocks.has_blocked(peer, user).await? {
-            return Err(Error::new(ErrorCode::Forbidden, BLOCKED));
-        }
-        Ok(())
+impl Enforcer {
+    /// A block closes the direct room in both directions, and stops the blocked user from adding the other to any room.
+    fn block(&self, subject: &Subject<'_>, now: u64) -> Result<Option<Block>, Load> {
+        let Some(peer) = subject.peer else {
+            let is_blocked = self.lists_of(subject.added, now)?.iter().any(|lists| lists.blocks(subject.user));
+            return Ok(is_blocked.then_some(Block::ByTarget));
+        };
+        let lists = self.lists_of(&[subject.user, peer], now)?;
+        let is_refused = lists[1].blocks(subject.user) || lists[1].state(subject.room) == Some(RequestState::Declined);
+        Ok(if lists[0].blocks(peer) { Some(Block::ByPrincipal) } else { is_refused.then_some(Block::ByTarget) })
     }
+
+    /// The lists of each user, in the same order.
+    pub(super) fn lists_of(&self, users: &[UserId], now: u64) -> Result<Vec<Arc<Lists>>, Load> {
+        users.iter().map(|user| self.blocks.lists.peek(user.0, now)).collect::<Option<_>>().ok_or_else(|| {
+            let (cache, users) = (self.blocks.lists.clone(), users.to_vec());
+            load(async move {
+                for users in users.chunks(LOADS_AT_ONCE) {
+                    try_join_all(users.iter().map(|user| cache.get(user.0)).collect::<Vec<_>>()).await?;
+                }
+                Ok(())
+            })
+        })
+    }
+
+    fn wait_ms(&self, subject: &Subject<'_>, limits: &PostingLimits, now: u64) -> u64 {
+        // The same id means that the earlier attempt was admitted but never committed.
+        let last = self.last_posts.get(&(subject.room, subject.user)).filter(|(_, cmid)| Some(*cmid) != subject.cmid);
+        let interval_ms = u64::from(limits.slow_mode_seconds) * 1000;
+        last.filter(|_| subject.action == Action::Post).map_or(0, |(at, _)| interval_ms.saturating_sub(now.saturating_sub(at)))
+    }
+}
+
+/// The assistant only answers posts that have passed the limits themselves.
+pub(super) fn limits(scopes: &Scopes, room: RoomId, user: UserId) -> Option<&PostingLimits> {
+    scopes[0].as_ref()?.1.limits.get(&room).filter(|_| user != UserId::ASSISTANT)
+}
+
+fn sanction<'a>(scopes: &'a Scopes, subject: &Subject<'_>, now: u64) -> Option<&'a Sanction> {
+    scopes.iter().flatten().filter_map(|(_, scope)| scope.sanction(subject.user, subject.room, now)).max_by_key(|each| ends_at(each))
 }

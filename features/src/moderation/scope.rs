@@ -4,13 +4,15 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use schema::record::{ModerationItem, ModerationRow, Record};
-use schema::rest::{PostingLimits, Sanction};
+use schema::rest::{PostingLimits, Sanction, ServerSettings};
 use schema::{RoomId, UserId};
 use store::{Range, RecordsExt};
 use uuid::Uuid;
 
-use super::cache::Source;
+use super::SERVER;
 use super::rules::RuleSet;
+use crate::platform::cache::Source;
+use crate::platform::rows;
 use crate::{Error, Host, now_ms};
 
 const PAGE: usize = 500;
@@ -22,6 +24,8 @@ pub struct Scope {
     pub limits: HashMap<RoomId, PostingLimits>,
     /// By user and channel.
     pub sanctions: HashMap<(UserId, Option<RoomId>), Sanction>,
+    /// Set only in the server scope.
+    pub message_requests: bool,
 }
 
 impl Scope {
@@ -55,6 +59,7 @@ impl Source for Scopes {
 
     async fn load(&self, host: &Host, id: Uuid) -> Result<Scope, Error> {
         let (mut scope, mut next) = (Scope::default(), Some(Vec::new()));
+        scope.message_requests = id == SERVER.0 && rows::load(host, ServerSettings::default()).await?.message_requests;
         while let Some(from) = next {
             let rows = host.records().list::<ModerationRow>(Range::all(ModerationRow::rules_key(RoomId(id)), PAGE).from(from)).await?;
             next = rows.get(PAGE - 1).map(|(last, _)| [&last.key().sort[..], &[0]].concat());

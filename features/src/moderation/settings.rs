@@ -7,16 +7,18 @@ use schema::authz::Action;
 use schema::id::RuleId;
 use schema::limits::REASON_BYTES_MAX;
 use schema::record::{ModerationItem, ModerationRow};
-use schema::rest::{ModerationRule, PostingLimits, PostingStatus, PutSanction, Sanction, SanctionKind};
+use schema::rest::{
+    ModerationRule, PostingLimits, PostingStatus, PutSanction, Sanction, SanctionKind, ServerSettings, UpdateServerSettings,
+};
 use schema::{ErrorCode, RoomId, RoomKind, UserId};
 use store::{Expect, RecordsExt};
 use uuid::Uuid;
 
 use super::SERVER;
-use super::cache::Cache;
 use super::rules::{RuleSet, TIMEOUT_SECONDS_MAX};
 use super::scope::{Scopes, ends_at};
-use super::update::update;
+use crate::platform::cache::Cache;
+use crate::platform::rows;
 use crate::{Error, Host, now_ms};
 
 const SLOW_MODE_SECONDS_MAX: u32 = 6 * 3600;
@@ -32,6 +34,20 @@ pub struct Settings {
 impl Settings {
     pub(super) fn new(host: Host) -> Self {
         Self { cache: Cache::new(host.clone(), Scopes::default()), host }
+    }
+
+    pub async fn server(&self) -> Result<ServerSettings, Error> {
+        Ok(rows::load(&self.host, ServerSettings::default()).await?)
+    }
+
+    pub async fn update_server(&self, update: UpdateServerSettings) -> Result<ServerSettings, Error> {
+        let change = |settings: &mut ServerSettings| {
+            settings.message_requests = update.message_requests.unwrap_or(settings.message_requests);
+            settings.require_recent_sign_in = update.require_recent_sign_in.unwrap_or(settings.require_recent_sign_in);
+        };
+        let (_, settings) = rows::edit(&self.host, ServerSettings::default(), change).await?;
+        self.cache.invalidate(SERVER.0);
+        Ok(settings)
     }
 
     pub async fn rules(&self, scope: RoomId) -> Result<Vec<ModerationRule>, Error> {
@@ -53,22 +69,22 @@ impl Settings {
             }
             async move {
                 RuleSet::compile_in_background(rules.clone()).await?;
-                Ok(ModerationRow { scope, item: ModerationItem::Rules(rules) })
+                Ok::<_, Error>((Some(ModerationRow { scope, item: ModerationItem::Rules(rules) }), ()))
             }
         };
-        update(&self.host, ModerationRow::rules_key(scope), change).await?;
+        rows::transact(self.host.records(), ModerationRow::rules_key(scope), change).await?;
         self.cache.invalidate(scope.0);
         Ok(saved)
     }
 
     pub async fn delete_rule(&self, scope: RoomId, id: RuleId) -> Result<(), Error> {
-        let change = |row: Option<ModerationRow>| async move {
+        let change = |row: Option<ModerationRow>| {
             let mut rules = rules_of(row);
             let index = rules.iter().position(|rule| rule.id == Some(id)).ok_or(ErrorCode::NotFound)?;
             rules.remove(index);
             Ok(ModerationRow { scope, item: ModerationItem::Rules(rules) })
         };
-        update(&self.host, ModerationRow::rules_key(scope), change).await?;
+        rows::update(&self.host, ModerationRow::rules_key(scope), change).await?;
         self.cache.invalidate(scope.0);
         Ok(())
     }
@@ -105,13 +121,11 @@ impl Settings {
             return Err(invalid(format!("`reason` must have at most {REASON_BYTES_MAX} bytes")));
         }
         let sanction = Sanction { user, kind, channel, reason, by, at, until };
-        let change = |row: Option<ModerationRow>| {
-            std::future::ready(match active_sanction(row) {
-                Some(current) if current.kind > kind => Err(invalid("this user is banned; lift the ban first")),
-                _ => Ok(ModerationRow { scope, item: ModerationItem::Sanction(sanction.clone()) }),
-            })
+        let change = |row: Option<ModerationRow>| match active_sanction(row) {
+            Some(current) if current.kind > kind => Err(invalid("this user is banned; lift the ban first")),
+            _ => Ok(ModerationRow { scope, item: ModerationItem::Sanction(sanction.clone()) }),
         };
-        update(&self.host, ModerationRow::sanction_key(scope, user, channel), change).await?;
+        rows::update(&self.host, ModerationRow::sanction_key(scope, user, channel), change).await?;
         self.cache.invalidate(scope.0);
         self.host.signal_user(user, SIGNAL, "");
         Ok(sanction)
@@ -143,7 +157,7 @@ impl Settings {
             limits = limits.or(scope.limits.get(&room).cloned());
             sanctions.extend(scope.sanction(user, room, now_ms()).cloned());
         }
-        let exempt = limits.is_some() && self.host.authorize(user, room, Action::Moderate).await.is_ok();
+        let exempt = limits.is_some() && self.host.authorize(user, room, Action::ReviewModeration).await.is_ok();
         let limits = limits.unwrap_or(PostingLimits { slow_mode_seconds: 0, announcement_only: false });
         Ok(PostingStatus { limits, exempt, sanction: sanctions.into_iter().max_by_key(ends_at) })
     }

@@ -14,7 +14,7 @@ use tokio::sync::broadcast::error::RecvError;
 
 use super::decide::Subject;
 use super::{CACHE_ENTRIES, Notifier};
-use crate::host::CommitListener;
+use crate::platform::host::CommitListener;
 use crate::push::{Payload, PayloadKind, accepts_silent_push};
 use crate::{Error, Host, now_ms};
 

@@ -70,7 +70,7 @@ impl Consumer for Events {
     async fn handle(&self, room: RoomId, events: &[Arc<Event>]) -> anyhow::Result<()> {
         self.notifier.index_members(room, &joined(events)).await?;
         let has_posts = events.iter().any(|event| event.body.is_message());
-        let watchers = if has_posts { self.notifier.watchers(room).await? } else { Arc::default() };
+        let watchers = if has_posts { self.notifier.watchers.get(room.0).await? } else { Arc::default() };
         for chunk in triggers(events, &watchers).chunks(CONCURRENT_MESSAGES) {
             let work: Vec<_> = chunk.iter().map(|&(seq, trigger)| self.notify(room, seq, trigger, &watchers)).collect();
             try_join_all(work).await?;

@@ -12,6 +12,7 @@ use store::{RecordsExt, Write};
 use url::Url;
 
 use super::{Notifier, invalid, plan};
+use crate::platform::rows;
 use crate::push::{Payload, PayloadKind, encrypt};
 use crate::{Error, now_ms};
 
@@ -105,7 +106,7 @@ impl Notifier {
     async fn partition_devices(&self, user: UserId) -> Result<(Vec<PushDevice>, Vec<PushDevice>), Error> {
         let devices = self.account(user).await?.devices;
         let keys = devices.iter().map(|device| Login::key_of(user, device.login)).collect();
-        let logins: Vec<Login> = self.fetch_all::<Login>(keys).await?.into_iter().flatten().collect();
+        let logins: Vec<Login> = rows::get_all::<Login>(&self.host, keys).await?.into_iter().flatten().collect();
         Ok(devices.into_iter().partition(|device| is_live(device, &logins, now_ms())))
     }
 

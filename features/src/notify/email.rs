@@ -3,7 +3,7 @@
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use bytes::Bytes;
-use schema::record::{EmailOwner, PasswordReset, PendingEmail, User, VerifiedEmail};
+use schema::record::{Basis, EmailOwner, Issuer, PasswordReset, PendingEmail, User, VerifiedEmail};
 use schema::rest::EmailStatus;
 use schema::{ErrorCode, UserId};
 use sha2::{Digest, Sha256};
@@ -11,6 +11,7 @@ use store::{Expect, RecordsExt};
 
 use super::{Notifier, preferences};
 use crate::mail::{Block, Letter, Mailer, parse_address};
+use crate::platform::credentials;
 use crate::{Error, now_ms};
 
 const VERIFY_WITHIN_MS: u64 = 24 * 3600 * 1000;
@@ -27,13 +28,21 @@ impl Notifier {
     pub async fn email_status(&self, user: UserId) -> Result<EmailStatus, Error> {
         let account = self.account(user).await?;
         let pending = account.pending_email.filter(|pending| now_ms() < pending.expires_at);
+        let epoch = if pending.is_some() { credentials::basis(self.host.records(), user).await?.epoch } else { 0 };
+        let pending = pending.filter(|pending| issued_at(pending) >= epoch);
         Ok(EmailStatus { verified: account.email.map(|email| email.address), pending: pending.map(|pending| pending.address) })
     }
 
     /// The current address stays in use until the new one is verified.
     pub async fn send_verification(&self, user: &User, address: &str) -> Result<(), Error> {
-        let (address, code) = (parse_address(address)?.to_string(), new_code(user.id));
-        let pending = PendingEmail { address, code_hash: hash(&code), expires_at: now_ms() + VERIFY_WITHIN_MS };
+        self.send_verification_on(credentials::basis(self.host.records(), user.id).await?, user, address).await
+    }
+
+    /// Like `send_verification`. The link ends with `basis`, which the caller must read before it checks the user's password.
+    pub async fn send_verification_on(&self, basis: Basis, user: &User, address: &str) -> Result<(), Error> {
+        // Only the code's hash is stored, so its holder cannot change the epoch.
+        let (address, code) = (parse_address(address)?.to_string(), new_code(user.id, &basis.epoch.to_be_bytes()));
+        let pending = PendingEmail { address, code_hash: hash(&code), expires_at: now_ms().max(basis.epoch) + VERIFY_WITHIN_MS };
         let stored = self.update(user.id, |account| {
             account.pending_email = Some(pending.clone());
             Ok(())
@@ -48,11 +57,15 @@ impl Notifier {
         let pending = self.account(user).await?.pending_email;
         let pending =
             pending.filter(|pending| pending.code_hash == hash(code) && now_ms() < pending.expires_at).ok_or_else(unknown_code)?;
+        let basis = Basis { user, epoch: epoch_of(code).unwrap_or_else(|| issued_at(&pending)) };
+        if !credentials::is_valid(self.host.records(), &credentials::code_grant(Some(basis), Issuer::Server)).await? {
+            return Err(unknown_code());
+        }
         self.release_address(user).await?;
         self.host.records().store(&EmailOwner { address: pending.address.clone(), user }, Expect::Any).await?;
         let verified = self.update(user, |account| {
             let PendingEmail { address, .. } = account.pending_email.take_if(|current| *current == pending).ok_or_else(unknown_code)?;
-            account.email = Some(VerifiedEmail { address, unsubscribe_code: new_code(user) });
+            account.email = Some(VerifiedEmail { address, unsubscribe_code: new_code(user, &[]) });
             Ok(())
         });
         verified.await.map(drop)
@@ -91,9 +104,9 @@ impl Notifier {
     /// `workspace` is the name of the link's workspace, or `None` for a sign-up invitation.
     pub async fn send_invitation(&self, by: &User, address: &str, workspace: Option<&str>, code: &str) -> Result<(), Error> {
         let (place, page) = workspace.map_or(("Hubbub", "signup"), |name| (name, "join"));
-        let subject = format!("{} invited you to {place}", by.display);
         let text = format!("{} (@{}) invited you to join {place}.", by.display, by.name);
-        self.send_link(address, &subject, text, "Accept the invitation", &format!("/{page}#{code}")).await
+        // Any user can choose those names, so they stay out of the subject.
+        self.send_link(address, "You are invited to Hubbub", text, "Accept the invitation", &format!("/{page}#{code}")).await
     }
 
     /// Removes the verified address from the index, and cancels a reset link that was sent to it.
@@ -121,9 +134,18 @@ impl Notifier {
     }
 }
 
-/// The user's id and 160 random bits.
-fn new_code(user: UserId) -> String {
-    URL_SAFE_NO_PAD.encode([&user.as_bytes()[..], &rand::random::<[u8; 20]>()].concat())
+/// The user's id, 160 random bits, and the suffix.
+fn new_code(user: UserId, suffix: &[u8]) -> String {
+    URL_SAFE_NO_PAD.encode([&user.as_bytes()[..], &rand::random::<[u8; 20]>(), suffix].concat())
+}
+
+/// `None` for a code from release 0.2.0.
+fn epoch_of(code: &str) -> Option<u64> {
+    Some(u64::from_be_bytes(URL_SAFE_NO_PAD.decode(code).ok()?.get(36..)?.try_into().ok()?))
+}
+
+fn issued_at(pending: &PendingEmail) -> u64 {
+    pending.expires_at.saturating_sub(VERIFY_WITHIN_MS)
 }
 
 fn user_of(code: &str) -> Result<UserId, Error> {

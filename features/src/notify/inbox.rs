@@ -15,6 +15,8 @@ use super::{Notifier, expiry, invalid};
 use crate::{Error, now_ms};
 
 pub const SIGNAL: &str = "notify.activity";
+/// A row names a reaction with text by its seq, so that erasure need not find the row. No reaction contains a space.
+const BY_SEQ: &str = "seq ";
 /// Rows that one request examines.
 const ROWS_MAX: usize = 500;
 const CONCURRENT_ROWS: usize = 10;
@@ -96,23 +98,33 @@ impl Notifier {
         let Some((subject, _)) = self.message(row.room, row.seq).await? else { return Ok(None) };
         if subject.text.is_none()
             || self.access(&subject, &[row.user]).await? != [true]
-            || self.blocks.has_blocked(row.user, row.actor).await?
+            || self.blocks.silences(row.user, row.actor, row.room).await?
         {
             return Ok(None);
         }
-        let applies = match (&row.emoji, row.kind) {
+        let applies = match (&self.reaction(row).await?, row.kind) {
             (Some(emoji), _) => self.host.last_reaction(row.room, row.seq, row.actor, emoji).await?.is_some_and(|event| event.at == row.at),
             (None, ActivityKind::Mention) => subject.mentioned.contains(&row.user) || subject.mentions_channel || subject.mentions_here,
-            (None, _) => true,
+            (None, kind) => kind != ActivityKind::Reaction,
         };
         Ok(applies.then_some(subject))
+    }
+
+    /// `None` if the row is not about a reaction, or the reaction was redacted.
+    async fn reaction(&self, row: &InboxRow) -> Result<Option<String>, Error> {
+        let seq = row.emoji.as_deref().and_then(|emoji| emoji.strip_prefix(BY_SEQ)?.parse::<u64>().ok());
+        let Some(seq) = seq else { return Ok(row.emoji.clone()) };
+        Ok(match self.host.events(row.room, seq, seq).await?.first().map(|event| &event.body) {
+            Some(EventBody::React { emoji, .. }) => Some(emoji.clone()),
+            _ => None,
+        })
     }
 
     async fn item(&self, row: &InboxRow, read: u64) -> Result<Option<ActivityItem>, Error> {
         let Some(subject) = self.resolve(row).await? else { return Ok(None) };
         let preview = self.preview(&subject).await?.text;
         let unread = row.at > read && (row.kind == ActivityKind::Reaction || !self.has_read(&subject, row.user).await?);
-        let InboxRow { at, kind, room, seq, actor, emoji, user: _ } = row.clone();
+        let (InboxRow { at, kind, room, seq, actor, .. }, emoji) = (row.clone(), self.reaction(row).await?);
         Ok(Some(ActivityItem { kind, room, seq, actor, at, emoji, preview, unread }))
     }
 
@@ -125,9 +137,9 @@ impl Notifier {
             if user == event.user || !message.body.is_message() {
                 continue;
             }
+            let emoji = if schema::emoji::is_text(emoji) { format!("{BY_SEQ}{}", event.seq) } else { emoji.clone() };
             self.schedule_expiry(week).await?;
-            let row =
-                InboxRow { user, at, kind: ActivityKind::Reaction, room, seq: *target, actor: event.user, emoji: Some(emoji.clone()) };
+            let row = InboxRow { user, at, kind: ActivityKind::Reaction, room, seq: *target, actor: event.user, emoji: Some(emoji) };
             writes.extend([Write::put(&NotifiedUser { week, user }, 1), Write::put(&row, at)]);
             authors.push(user);
         }

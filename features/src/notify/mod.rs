@@ -33,7 +33,7 @@ use futures_util::FutureExt;
 use quick_cache::sync::Cache;
 use schema::level::FeatureLevel;
 use schema::record::VapidKey;
-use schema::{ErrorCode, RoomId, UserId};
+use schema::{ErrorCode, UserId};
 use store::{Expect, RecordsExt};
 use tokio::sync::OnceCell;
 use tokio::task::JoinSet;
@@ -41,6 +41,7 @@ use tokio::task::JoinSet;
 use crate::mail::Mailer;
 use crate::moderation::Blocks;
 use crate::outbound::Outbound;
+use crate::platform::cache;
 use crate::push::{Gateway, Mobile, WebPush};
 use crate::{Error, Host, feed, jobs, now_ms};
 
@@ -69,7 +70,7 @@ pub struct Notifier {
     mail_jobs: jobs::Queue,
     /// The gateway, and the time from which events notify. They need the stored VAPID key.
     ready: OnceCell<(Gateway, u64)>,
-    watchers: Cache<RoomId, Arc<watchers::Cached>>,
+    watchers: Arc<cache::Cache<watchers::Watchers>>,
     /// The digests that this node has scheduled, by user and interval.
     digests: Cache<(UserId, u64), ()>,
     /// The weeks whose expiry this node has scheduled.
@@ -81,11 +82,11 @@ impl Notifier {
         let notifier = Arc::new(Self {
             jobs: jobs::Queue::new(host.clone(), "notify"),
             mail_jobs: jobs::Queue::new(host.clone(), "mail"),
+            watchers: cache::Cache::new(host.clone(), watchers::Watchers),
             host,
             config,
             blocks,
             ready: OnceCell::new(),
-            watchers: Cache::new(CACHE_ENTRIES),
             digests: Cache::new(CACHE_ENTRIES),
             expiries: Cache::new(64),
         });
@@ -94,7 +95,6 @@ impl Notifier {
         }
         dispatch::register_metrics();
         tasks.spawn(notifier.clone().consume().boxed());
-        tasks.spawn(notifier.clone().follow_watcher_changes().boxed());
         tasks.spawn(clear::run(notifier.clone()).boxed());
         tasks.spawn(jobs::run(notifier.jobs.clone(), tasks::Runner(notifier.clone())).boxed());
         if notifier.config.mailer.is_some() {

@@ -6,8 +6,8 @@ use schema::record::{OutcomeRow, PushDevice};
 use schema::rest::{NotifyReason as Reason, PushDelivery, PushStatus};
 
 use super::decide::notifies;
+use crate::platform::retry::back_off;
 use crate::push::{Failure, SEND_TIME_MAX};
-use crate::retry::back_off;
 
 /// An active user who leaves within this time without reading the message is notified after all.
 pub const HOLD_MS: u64 = 120_000;

@@ -96,7 +96,7 @@ impl Notifier {
     async fn complete(&self, subject: &Subject, recipient: &mut Recipient) -> Result<(), Error> {
         let Recipient { account, situation, reports_attention, was_active } = recipient;
         let (user, now) = (situation.user, now_ms());
-        situation.blocks_author = self.blocks.has_blocked(user, subject.author).await?;
+        situation.blocks_author = self.blocks.silences(user, subject.author, subject.room).await?;
         if account.devices.is_empty() {
             return Ok(());
         }

@@ -1,14 +1,27 @@
-//! Pushes for calls. They are not retried, because a late ring is worse than none.
+//! Pushes for calls and reports. They are not retried: a late ring is worse than none, and a report waits in its queue.
 
 use futures_util::future::join_all;
 use schema::{RoomId, UserId};
 
-use super::Notifier;
 use super::decide::{Situation, decide};
+use super::{Notifier, quiet_hours};
 use crate::push::{Payload, PayloadKind, accepts_silent_push};
 use crate::{Error, now_ms};
 
 impl Notifier {
+    /// Tells moderators that a scope has a new report. The push has no names or text.
+    pub async fn push_report(&self, scope: RoomId, users: &[UserId]) -> Result<(), Error> {
+        let payload = Payload::new(PayloadKind::Report, scope, 0).with_preview("Hubbub", "A message was reported");
+        for account in self.accounts(users).await?.into_iter().flatten() {
+            let (preferences, now) = (&account.preferences, now_ms());
+            if now >= preferences.paused_until && !preferences.quiet_hours.as_ref().is_some_and(|hours| quiet_hours::contains(hours, now)) {
+                let (gateway, devices) = (self.gateway().await?, self.live_devices(account.user).await?);
+                join_all(devices.iter().map(|device| gateway.send(device, &payload)).collect::<Vec<_>>()).await;
+            }
+        }
+        Ok(())
+    }
+
     /// `seq` is the message that records the call's start. A call notifies like a mention, but also while the user is active.
     pub(crate) async fn push_call(&self, kind: PayloadKind, room: RoomId, seq: u64, caller: UserId, users: &[UserId]) -> Result<(), Error> {
         let Some((mut subject, _)) = self.message(room, seq).await? else { return Ok(()) };

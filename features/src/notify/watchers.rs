@@ -3,33 +3,22 @@
 //! A preference change indexes the user's rooms after storing the account, and a join reads the account after its commit. One of the
 //! two therefore sees the other.
 
-use std::sync::Arc;
-use std::time::Duration;
-
 use futures_util::future::try_join_all;
 use schema::content::Thread;
 use schema::record::{NotifyAccount, Record, RoomWatcher};
 use schema::rest::NotifyLevel;
 use schema::{RoomId, RoomKind, UserId};
 use store::{Error, Range, RecordsExt, Write};
-use tokio::sync::OnceCell;
-use tokio::sync::broadcast::error::RecvError;
-use tokio::time::Instant;
+use uuid::Uuid;
 
 use super::decide::{reaches_room, room_level};
 use super::{Notifier, after, keywords};
-use crate::now_ms;
+use crate::platform::cache::Source;
+use crate::platform::rows;
+use crate::{Host, now_ms};
 
-const TOPIC: &str = "notify.watchers";
-/// Bounds the effect of a lost invalidation.
-const CACHE_LIFETIME: Duration = Duration::from_secs(60);
 const PAGE: usize = 200;
 const CONCURRENT_ROOMS: usize = 32;
-
-pub struct Cached {
-    created: Instant,
-    watchers: OnceCell<Arc<[Watcher]>>,
-}
 
 pub struct Watcher {
     pub user: UserId,
@@ -57,34 +46,25 @@ impl Watcher {
     }
 }
 
-impl Notifier {
-    /// Whether the cache shows that the room has no watchers. It never reads the store.
-    pub(super) fn is_known_unwatched(&self, room: RoomId) -> bool {
-        self.cached_watchers(room).is_some_and(|cached| cached.watchers.get().is_some_and(|watchers| watchers.is_empty()))
-    }
+pub struct Watchers;
 
-    fn cached_watchers(&self, room: RoomId) -> Option<Arc<Cached>> {
-        self.watchers.get(&room).filter(|cached| cached.created.elapsed() < CACHE_LIFETIME)
-    }
+impl Source for Watchers {
+    type Value = Vec<Watcher>;
+    const TOPIC: &'static str = "notify.watchers";
+    const CAPACITY: usize = super::CACHE_ENTRIES;
+    const RELOAD_AFTER_MS: u64 = 60_000;
+    const SERVES_OLD: bool = false;
 
-    pub(super) async fn watchers(&self, room: RoomId) -> Result<Arc<[Watcher]>, Error> {
-        // The entry is inserted before it is loaded, so that an invalidation during the load discards the result.
-        let cached = self.cached_watchers(room).unwrap_or_else(|| {
-            let cached = Arc::new(Cached { created: Instant::now(), watchers: OnceCell::new() });
-            self.watchers.insert(room, cached.clone());
-            cached
-        });
-        cached.watchers.get_or_try_init(|| self.load_watchers(room)).await.cloned()
-    }
-
-    async fn load_watchers(&self, room: RoomId) -> Result<Arc<[Watcher]>, Error> {
+    async fn load(&self, host: &Host, room: Uuid) -> Result<Vec<Watcher>, crate::Error> {
+        let room = RoomId(room);
         let (mut watchers, mut range) = (Vec::new(), Range::all(RoomWatcher { room, user: UserId::default() }.key(), PAGE));
         loop {
-            let rows = self.host.records().list::<RoomWatcher>(range.clone()).await?;
+            let rows = host.records().list::<RoomWatcher>(range.clone()).await?;
             let users: Vec<UserId> = rows.iter().map(|(row, _)| row.user).collect();
             let Some(last) = users.last() else { break };
-            let Some(view) = self.host.room(room).await? else { break };
-            let (accounts, roles) = tokio::try_join!(self.accounts(&users), self.host.roles(room, &users))?;
+            let Some(view) = host.room(room).await? else { break };
+            let keys = users.iter().copied().map(NotifyAccount::key_of).collect();
+            let (accounts, roles) = tokio::try_join!(rows::get_all::<NotifyAccount>(host, keys), host.roles(room, &users))?;
             watchers
                 .extend(accounts.into_iter().zip(roles).filter_map(|(account, role)| Watcher::of(&role.and(account)?, room, view.kind)));
             if users.len() < PAGE {
@@ -92,7 +72,14 @@ impl Notifier {
             }
             range = range.from(after(last.as_bytes()));
         }
-        Ok(watchers.into())
+        Ok(watchers)
+    }
+}
+
+impl Notifier {
+    /// Whether the cache shows that the room has no watchers. It never reads the store.
+    pub(super) fn is_known_unwatched(&self, room: RoomId) -> bool {
+        self.watchers.peek(room.0, now_ms()).is_some_and(|watchers| watchers.is_empty())
     }
 
     /// Brings the index up to date after a change of the account that concerns one room, or all.
@@ -130,20 +117,8 @@ impl Notifier {
             .collect();
         if !writes.is_empty() {
             self.host.records().put_many(writes).await?;
-            self.watchers.remove(&room);
-            self.host.broadcast(TOPIC, room.to_string());
+            self.watchers.invalidate(room.0);
         }
         Ok(())
-    }
-
-    pub(super) async fn follow_watcher_changes(self: Arc<Self>) {
-        let mut changes = self.host.subscribe(TOPIC);
-        loop {
-            match changes.recv().await.map(|room| room.parse::<RoomId>()) {
-                Ok(Ok(room)) => _ = self.watchers.remove(&room),
-                Ok(Err(_)) | Err(RecvError::Lagged(_)) => self.watchers.clear(),
-                Err(RecvError::Closed) => return,
-            }
-        }
     }
 }

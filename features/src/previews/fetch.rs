@@ -12,7 +12,7 @@ use tokio::sync::Semaphore;
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 
-use crate::error::Error;
+use crate::Error;
 use crate::outbound::{Outbound, read_limited};
 
 /// For the page, and again for its image.

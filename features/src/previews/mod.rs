@@ -13,9 +13,9 @@ use store::Ephemeral;
 use store::ephemeral::Budget;
 use tokio::sync::Semaphore;
 
-use crate::error::Error;
-use crate::host::now_ms;
+use crate::Error;
 use crate::outbound::Outbound;
+use crate::platform::host::now_ms;
 
 const CACHE_ENTRIES: usize = 256;
 const CACHE_MS: u64 = 30 * 60 * 1000;

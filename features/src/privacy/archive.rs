@@ -1,4 +1,4 @@
-//! Builds a zip archive of any size on a blocking thread.
+//! Holds a zip archive of any size until its length is known.
 //!
 //! The archive goes to an unnamed temporary file, encrypted with a key that exists only in memory, so it leaves nothing on the disk.
 
@@ -6,87 +6,30 @@ use std::fs::File;
 use std::io::{self, BufWriter, Seek, Write};
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, bail};
+use anyhow::Context;
 use bytes::Bytes;
 use futures_util::{StreamExt, stream};
 use store::encryption::Keys;
 use tokio::io::AsyncReadExt;
 use tokio::sync::mpsc;
-use tokio::task::JoinHandle;
-use zip::write::SimpleFileOptions;
-use zip::{CompressionMethod, DateTime, ZipWriter};
 
 use crate::files::ByteStream;
 
 const CHUNK_BYTES: usize = 256 * 1024;
-/// Entries that may come near 4 GiB use ZIP64, which some tools cannot read.
-const ZIP64_FROM: u64 = 1 << 31;
 
-enum Part {
-    Entry { name: String, size_bound: u64 },
-    Data(Bytes),
+/// Returns the length and content of everything that was sent, once the sender is dropped.
+pub async fn spool(directory: PathBuf, chunks: mpsc::Receiver<io::Result<Bytes>>) -> anyhow::Result<(u64, ByteStream)> {
+    let Spool { file, keys, length } = tokio::task::spawn_blocking(move || write_all(&directory, chunks)).await??;
+    Ok((length, stream::try_unfold((tokio::fs::File::from_std(file), keys, length), read_chunk).boxed()))
 }
 
-pub struct Archive {
-    parts: mpsc::Sender<Part>,
-    writer: JoinHandle<anyhow::Result<Spool>>,
-}
-
-impl Archive {
-    pub fn new(directory: PathBuf) -> Self {
-        let (parts, received) = mpsc::channel(4);
-        Self { parts, writer: tokio::task::spawn_blocking(move || write_zip(&directory, received)) }
-    }
-
-    pub async fn start(&mut self, name: &str, size_bound: u64) -> anyhow::Result<()> {
-        self.send(Part::Entry { name: name.to_owned(), size_bound }).await
-    }
-
-    /// Appends to the entry that was started last.
-    pub async fn write(&mut self, data: Bytes) -> anyhow::Result<()> {
-        self.send(Part::Data(data)).await
-    }
-
-    pub async fn add_json(&mut self, name: &str, value: &serde_json::Value) -> anyhow::Result<()> {
-        let text = format!("{value:#}\n");
-        self.start(name, text.len() as u64).await?;
-        self.write(text.into()).await
-    }
-
-    /// The archive's length and content.
-    pub async fn finish(self) -> anyhow::Result<(u64, ByteStream)> {
-        drop(self.parts);
-        let Spool { file, keys, length } = self.writer.await??;
-        Ok((length, stream::try_unfold((tokio::fs::File::from_std(file), keys, length), read_chunk).boxed()))
-    }
-
-    async fn send(&mut self, part: Part) -> anyhow::Result<()> {
-        if self.parts.send(part).await.is_err() {
-            (&mut self.writer).await??;
-            bail!("the archive writer stopped");
-        }
-        Ok(())
-    }
-}
-
-fn write_zip(directory: &Path, mut parts: mpsc::Receiver<Part>) -> anyhow::Result<Spool> {
+fn write_all(directory: &Path, mut chunks: mpsc::Receiver<io::Result<Bytes>>) -> anyhow::Result<Spool> {
     let file = tempfile::tempfile_in(directory).with_context(|| format!("cannot create a temporary file in {}", directory.display()))?;
-    let spool = Spool { file, keys: Keys::new(&rand::random()), length: 0 };
-    let mut zip = ZipWriter::new_stream(BufWriter::with_capacity(CHUNK_BYTES, spool));
-    let now = jiff::Timestamp::now().to_zoned(jiff::tz::TimeZone::UTC);
-    let modified =
-        DateTime::from_date_and_time(now.year() as u16, now.month() as u8, now.day() as u8, now.hour() as u8, now.minute() as u8, 0);
-    let options = SimpleFileOptions::default()
-        .compression_method(CompressionMethod::Deflated)
-        .compression_level(Some(1))
-        .last_modified_time(modified.unwrap_or_default());
-    while let Some(part) = parts.blocking_recv() {
-        match part {
-            Part::Entry { name, size_bound } => zip.start_file(name, options.large_file(size_bound >= ZIP64_FROM))?,
-            Part::Data(data) => zip.write_all(&data)?,
-        }
+    let mut writer = BufWriter::with_capacity(CHUNK_BYTES, Spool { file, keys: Keys::new(&rand::random()), length: 0 });
+    while let Some(chunk) = chunks.blocking_recv() {
+        writer.write_all(&chunk?)?;
     }
-    let mut spool = zip.finish()?.into_inner().into_inner().map_err(|error| error.into_error())?;
+    let mut spool = writer.into_inner().map_err(|error| error.into_error())?;
     spool.file.rewind()?;
     Ok(spool)
 }

@@ -5,10 +5,11 @@ use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use schema::client::Act;
+use schema::fate::Removal;
 use schema::record::{AuthorSpan, Chosen, DraftRow, ErasureRow, ExportRow};
-use schema::rest::ErasureStage;
+use schema::rest::{ErasureStage, Landed};
 use schema::wire::from_msgpack;
-use schema::{EventBody, RoomId, UserId};
+use schema::{Event, EventBody, RoomId, UserId};
 use store::{Expect, Put, Range, RecordsExt, Write};
 use tokio::time::Instant;
 
@@ -16,14 +17,14 @@ use super::erasures::Task;
 use super::{Erasures, Ledger, LedgerEntry, index, leave};
 use crate::jobs::{self, Handler, Job};
 use crate::personal::{BoxFuture, PersonalData};
+use crate::platform::host::SESSION_STAMP_LEAD_MS;
+use crate::platform::quota;
 use crate::{Host, derive_cmid, now_ms};
 
 /// A large erasure yields to other jobs after this long.
 const TIME_SLICE: Duration = Duration::from_secs(10);
 /// The delay of the second pass: longer than an access token lives.
 const REPEAT_AFTER_MS: u64 = 15 * 60_000;
-/// Sessions stamp their rows with the time. Deleting with a later stamp also suppresses writes that are still in flight.
-const SESSION_STAMP_LEAD_MS: u64 = 86_400_000;
 const PAGE: usize = 500;
 
 /// The account store, which lives outside this crate.
@@ -89,15 +90,14 @@ impl Eraser {
                 row.stage = ErasureStage::Messages;
             }
             (ErasureStage::Messages, Some(span)) => {
-                let posts = self.erase_span(span).await?;
+                let posts = self.erase_span(span, row.finished_at.is_none()).await?;
                 row.messages += if row.finished_at.is_none() { posts } else { 0 };
                 row.cursor = Some((span.room, span.span));
             }
             // Workspaces come last: their cascade removes the user from channels without choosing a new owner.
             (ErasureStage::Rooms | ErasureStage::Workspaces, Some(span)) => {
                 leave::leave(host, span.room, row).await?;
-                let draft = Write::delete(DraftRow::key_of(user, span.room), now_ms() + SESSION_STAMP_LEAD_MS);
-                host.records().put_many(vec![draft]).await?;
+                host.delete_drafts(span.room, &[user]).await?;
                 row.cursor = Some((span.room, u64::MAX));
             }
             (ErasureStage::Messages, None) => row.stage = ErasureStage::Rooms,
@@ -109,22 +109,39 @@ impl Eraser {
     }
 
     /// Returns the number of posts in the span.
-    async fn erase_span(&self, span: AuthorSpan) -> anyhow::Result<u64> {
-        let (events, posts) = index::read(self.host(), span).await?;
-        let messages: Vec<u64> = events.iter().filter(|event| event.body.is_message()).map(|event| event.seq).collect();
-        self.host().delete_messages(span.room, &messages, None).await?;
+    async fn erase_span(&self, span: AuthorSpan, is_first_pass: bool) -> anyhow::Result<u64> {
+        let (host, AuthorSpan { user, room, .. }) = (self.host(), span);
+        let (mut events, posts) = index::read(host, span).await?;
+        let mut related = Vec::new();
         for event in &events {
-            let EventBody::React { target, emoji, on: true } = &event.body else { continue };
-            let cmid = derive_cmid(&[b"erase reaction", span.user.as_bytes(), &target.to_be_bytes(), emoji.as_bytes()]);
-            // Only its author can remove a reaction, so it stays, anonymous, where the user may no longer react.
-            let act = Act::React { target: *target, emoji: emoji.clone(), on: false };
-            if let Err(rejected) = self.host().submit(span.user, span.room, cmid, act).await
-                && rejected.0.code.is_temporary()
-            {
-                return Err(rejected.into());
+            match &event.body {
+                // Release 0.2.0 let authors give a reason for deleting their own message, and did not index it.
+                EventBody::Erased if is_first_pass => {
+                    related.extend(host.last_change(room, event.seq).await?.filter(|change| change.user == user).map(Arc::new));
+                }
+                EventBody::React { target, emoji, on: true } => related.extend(self.remove_reaction(event, *target, emoji).await?),
+                _ => {}
             }
         }
+        let messages: Vec<u64> = events.iter().filter(|event| event.body.is_message()).map(|event| event.seq).collect();
+        events.extend(related);
+        host.redact(&events, Removal::Erasure).await?;
+        host.delete_messages(room, &messages, None).await?;
         Ok(posts)
+    }
+
+    /// Returns the removal, which repeats the reaction's text. An archived room refuses it, and keeps an emoji anonymously.
+    async fn remove_reaction(&self, reaction: &Event, target: u64, emoji: &str) -> anyhow::Result<Option<Arc<Event>>> {
+        let Event { user, room, .. } = *reaction;
+        let cmid = derive_cmid(&[b"erase reaction", user.as_bytes(), &target.to_be_bytes(), emoji.as_bytes()]);
+        match self.host().submit(user, room, cmid, Act::React { target, emoji: emoji.to_owned(), on: false }).await {
+            Ok(Landed { seq, ordinal, at, .. }) => {
+                let body = EventBody::React { target, emoji: emoji.to_owned(), on: false };
+                Ok(Some(Arc::new(Event { room, seq, ordinal, at, user, cmid, body })))
+            }
+            Err(rejected) if rejected.0.code.is_temporary() => Err(rejected.into()),
+            Err(_) => Ok(None),
+        }
     }
 
     async fn finish(&self, row: &mut ErasureRow) -> anyhow::Result<()> {
@@ -139,6 +156,7 @@ impl Eraser {
             outcome = outcome.and(erased);
         }
         outcome?;
+        quota::erase(self.host(), user).await?;
         self.host().records().sync().await?;
         row.stage = ErasureStage::Done;
         if row.finished_at.is_none() {

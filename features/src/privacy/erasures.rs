@@ -15,7 +15,7 @@ const PAGE: usize = 500;
 
 /// Whether the user's erasure has been requested, finished or not.
 pub async fn is_erased(host: &Host, user: UserId) -> Result<bool, store::Error> {
-    Ok(host.is_upgraded() && host.records().get(ErasureRow::key_of(user)).await?.is_some())
+    host.is_erased(user).await
 }
 
 #[derive(Serialize, Deserialize)]

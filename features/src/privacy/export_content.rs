@@ -3,16 +3,15 @@
 use std::collections::{BTreeMap, HashMap};
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use futures_util::TryStreamExt;
 use schema::record::{AuthorSpan, DraftRow, FileRecord};
 use schema::{Event, EventBody, RoomId, UserId, limits};
 use serde_json::{Value, json};
 use store::RecordsExt;
 
-use super::archive::Archive;
 use super::index;
 use crate::Host;
 use crate::files::Files;
+use crate::platform::zip::ZipStream;
 
 const PAGE: usize = 1_000;
 
@@ -49,7 +48,7 @@ struct Annotations {
 }
 
 impl Content<'_> {
-    pub async fn write(&self, archive: &mut Archive) -> anyhow::Result<()> {
+    pub async fn write(&self, archive: &mut ZipStream) -> anyhow::Result<()> {
         let (spans, files) = (self.spans().await?, self.files.owned_by(self.user).await?);
         self.progress.total.store((spans.len() * 2 + files.len()) as u64, Ordering::Relaxed);
         let mut rooms: Vec<RoomId> = spans.iter().map(|span| span.room).collect();
@@ -58,13 +57,13 @@ impl Content<'_> {
         for room in rooms {
             described.extend(self.describe_room(room).await?);
         }
-        archive.add_json("rooms.json", &Value::Array(described)).await?;
+        add_json(archive, "rooms.json", &Value::Array(described)).await?;
         let Annotations { edits, reactions } = self.annotations(&spans).await?;
         let reactions: Value = reactions
             .into_iter()
             .map(|((room, seq, emoji), at)| json!({ "room": room, "seq": seq, "emoji": emoji, "at": time(at) }))
             .collect();
-        archive.add_json("reactions.json", &reactions).await?;
+        add_json(archive, "reactions.json", &reactions).await?;
         self.write_messages(archive, &spans, edits).await?;
         for file in &files {
             self.write_file(archive, file).await?;
@@ -119,12 +118,12 @@ impl Content<'_> {
     /// A JSON array with one message per line. Only one span's messages are in memory at a time.
     async fn write_messages(
         &self,
-        archive: &mut Archive,
+        archive: &mut ZipStream,
         spans: &[AuthorSpan],
         mut edits: HashMap<(RoomId, u64), Vec<String>>,
     ) -> anyhow::Result<()> {
-        archive.start("messages.json", spans.len() as u64 * AuthorSpan::EVENTS * limits::TEXT_BYTES_MAX as u64).await?;
-        archive.write("[".into()).await?;
+        archive.start("messages.json", spans.len() as u64 * AuthorSpan::EVENTS * limits::TEXT_BYTES_MAX as u64)?;
+        archive.write(b"[").await?;
         let mut separator = "";
         for span in spans {
             let mut text = String::new();
@@ -134,21 +133,21 @@ impl Content<'_> {
                     separator = ",";
                 }
             }
-            archive.write(text.into()).await?;
+            archive.write(text.as_bytes()).await?;
             self.progress.advance();
         }
-        archive.write("\n]\n".into()).await
+        archive.write(b"\n]\n").await
     }
 
-    async fn write_file(&self, archive: &mut Archive, file: &FileRecord) -> anyhow::Result<()> {
-        archive.start(&format!("files/{}/{}", file.id, file.name), file.size()).await?;
-        let mut content = self.files.read(file);
-        while let Some(chunk) = content.try_next().await? {
-            archive.write(chunk).await?;
-        }
+    async fn write_file(&self, archive: &mut ZipStream, file: &FileRecord) -> anyhow::Result<()> {
+        archive.add_file(&format!("files/{}/{}", file.id, file.name), file.size(), self.files.read(file)).await?;
         self.progress.advance();
         Ok(())
     }
+}
+
+pub async fn add_json(archive: &mut ZipStream, name: &str, value: &Value) -> anyhow::Result<()> {
+    archive.add_text(name, format!("{value:#}\n").as_bytes()).await
 }
 
 fn describe_message(event: &Event, mut edits: Vec<String>) -> Option<Value> {

@@ -12,16 +12,16 @@ use schema::rest::{DataExport, ExportState};
 use schema::wire::{from_msgpack, to_msgpack};
 use schema::{ErrorCode, FileId, UserId};
 use serde::{Deserialize, Serialize};
-use store::{Expect, Put, RecordsExt};
-use tokio::sync::{Semaphore, oneshot};
+use tokio::sync::{Semaphore, mpsc, oneshot};
 use tokio::time::timeout;
 
-use super::archive::Archive;
-use super::export_content::{Content, Progress};
-use super::{index, is_erased};
+use super::export_content::{Content, Progress, add_json};
+use super::{archive, index, is_erased};
 use crate::files::Files;
 use crate::jobs::{self, Handler, Job, Queue};
 use crate::personal::PersonalData;
+use crate::platform::rows;
+use crate::platform::zip::ZipStream;
 use crate::{Error, Host, now_ms};
 
 const KEEP_MS: u64 = 7 * 86_400_000;
@@ -62,7 +62,7 @@ impl Exports {
         if is_erased(&self.host, user).await? {
             return Err(ErrorCode::NotFound.into());
         }
-        let (previous, _) = self.load(user).await?;
+        let previous = self.load(user).await?;
         if previous.state != ExportState::Running {
             let request = Request { user, at: now_ms().max(previous.requested_at + 1) };
             self.queue.schedule(0, to_msgpack(&request)).await?;
@@ -72,7 +72,7 @@ impl Exports {
     }
 
     pub async fn status(&self, user: UserId) -> Result<DataExport, Error> {
-        let (ExportRow { state, percent, file, size, expires_at, .. }, _) = self.load(user).await?;
+        let ExportRow { state, percent, file, size, expires_at, .. } = self.load(user).await?;
         let status = DataExport { state, percent, size: None, expires_at: None, url: None };
         let Some(file) = file.filter(|_| state == ExportState::Ready) else { return Ok(status) };
         match self.files.download_url(file).await {
@@ -82,49 +82,51 @@ impl Exports {
         }
     }
 
-    async fn load(&self, user: UserId) -> Result<(ExportRow, Expect), store::Error> {
-        let none = ExportRow { user, requested_at: 0, state: ExportState::None, percent: 0, file: None, size: 0, expires_at: 0 };
-        let stored = self.host.records().fetch(ExportRow::key_of(user)).await?;
-        Ok(stored.map_or((none, Expect::Absent), |(row, version)| (row, Expect::Version(version))))
+    async fn load(&self, user: UserId) -> Result<ExportRow, store::Error> {
+        rows::load(&self.host, no_export(user)).await
     }
 
     /// Records the request unless a later one is recorded. The job calls it too, in case the requester stopped after scheduling.
     async fn begin(&self, request: Request) -> Result<ExportRow, store::Error> {
-        loop {
-            let (row, expect) = self.load(request.user).await?;
-            if row.requested_at >= request.at {
-                return Ok(row);
+        let begin = |row: &mut ExportRow| {
+            if row.requested_at < request.at {
+                (row.requested_at, row.state, row.percent) = (request.at, ExportState::Running, 0);
             }
-            let running = ExportRow { requested_at: request.at, state: ExportState::Running, percent: 0, ..row };
-            self.host.records().store(&running, expect).await?;
-        }
+        };
+        Ok(rows::edit(&self.host, no_export(request.user), begin).await?.1)
     }
 
     /// Returns false if the request is no longer the running one.
     async fn update(&self, request: Request, change: impl Fn(ExportRow) -> ExportRow) -> Result<bool, store::Error> {
-        loop {
-            let (row, expect) = self.load(request.user).await?;
-            if (row.requested_at, row.state) != (request.at, ExportState::Running) {
-                return Ok(false);
+        let apply = move |row: &mut ExportRow| {
+            let is_running = (row.requested_at, row.state) == (request.at, ExportState::Running);
+            if is_running {
+                *row = change(row.clone());
             }
-            if let Put::Done { .. } = self.host.records().store(&change(row), expect).await? {
-                return Ok(true);
-            }
-        }
+            Ok(is_running)
+        };
+        rows::modify(&self.host, no_export(request.user), apply).await
     }
 
     /// Returns the stored archive and its size.
     async fn build(&self, user: UserId, progress: &Progress, expires_at: u64) -> anyhow::Result<(FileId, u64)> {
         let _permit = self.permits.acquire().await?;
-        let mut archive = Archive::new(self.temporary_directory.clone());
-        for data in self.personal_data.iter() {
-            let value = data.export(user).await.with_context(|| format!("cannot export `{}`", data.name()))?;
-            if !value.is_null() {
-                archive.add_json(&format!("{}.json", data.name()), &value).await?;
+        let (sender, chunks) = mpsc::channel(4);
+        let write = async {
+            let mut zip = ZipStream::new(sender);
+            for data in self.personal_data.iter() {
+                let value = data.export(user).await.with_context(|| format!("cannot export `{}`", data.name()))?;
+                if !value.is_null() {
+                    add_json(&mut zip, &format!("{}.json", data.name()), &value).await?;
+                }
             }
-        }
-        Box::pin(Content { host: &self.host, files: &self.files, user, progress }.write(&mut archive)).await?;
-        let (size, content) = archive.finish().await?;
+            Content { host: &self.host, files: &self.files, user, progress }.write(&mut zip).await?;
+            zip.finish().await
+        };
+        let (written, spooled) = join(Box::pin(write), archive::spool(self.temporary_directory.clone(), chunks)).await;
+        // A full disk also stops the writer, so the spool's error is the cause.
+        let (size, content) = spooled?;
+        written?;
         Ok((self.files.store_archive(user, "hubbub-export.zip", size, content, expires_at).await?, size))
     }
 
@@ -145,6 +147,10 @@ impl Exports {
         };
         join(build, report).await.0
     }
+}
+
+fn no_export(user: UserId) -> ExportRow {
+    ExportRow { user, requested_at: 0, state: ExportState::None, percent: 0, file: None, size: 0, expires_at: 0 }
 }
 
 impl Handler for Exports {

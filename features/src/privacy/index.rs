@@ -92,6 +92,7 @@ fn spans_of(event: &Event) -> impl Iterator<Item = AuthorSpan> {
         EventBody::Message(_) | EventBody::Edit { .. } | EventBody::EncryptedEdit { .. } | EventBody::React { .. } | EventBody::Erased => {
             (Some(event.user), &[][..])
         }
+        EventBody::Delete { reason: Some(_), .. } => (Some(event.user), &[][..]),
         _ => (None, &[][..]),
     };
     let (room, span) = (event.room, (event.seq - 1) / AuthorSpan::EVENTS);
@@ -117,6 +118,16 @@ pub async fn spans(host: &Host, user: UserId, after: Option<(RoomId, u64)>, limi
         rows = host.records().list::<AuthorSpan>(Range::all(last.bucket_start().key(), 1).from(from)).await?;
     }
     Ok(rows.into_iter().map(|(span, _)| span).collect())
+}
+
+/// Every room that the user has been in.
+pub async fn rooms(host: &Host, user: UserId) -> Result<Vec<RoomId>, store::Error> {
+    let (mut rooms, mut after) = (Vec::new(), None);
+    while let Some(span) = spans(host, user, after, 1).await?.pop() {
+        rooms.push(span.room);
+        after = Some((span.room, u64::MAX));
+    }
+    Ok(rooms)
 }
 
 /// The user's events in a span, and how many of them were posts. An erased post is recognised by its ordinal.

@@ -1,37 +1,54 @@
-//! Removes an erased user from a room, after handing the room over if they were its only active owner.
+//! Removes an erased user from a room, and hands the room over or deletes it if the user was the last one who could.
 
 use std::cmp::Reverse;
 
 use schema::client::Act;
-use schema::record::{Disabled, ErasureRow};
+use schema::record::ErasureRow;
 use schema::rest::ErasureStage;
-use schema::{Cmid, Role, RoomId, RoomKind, UserId};
-use uuid::Uuid;
+use schema::{Role, RoomId, RoomKind, UserId};
 
-use crate::{Host, bots};
+use crate::Host;
 
 const PAGE: usize = 1_000;
 
 /// Does nothing if the room belongs to another stage. The members of a direct room never change.
 pub async fn leave(host: &Host, room: RoomId, erasure: &mut ErasureRow) -> anyhow::Result<()> {
-    let stage = match host.room(room).await?.map(|view| view.kind) {
-        None | Some(RoomKind::Direct) => return Ok(()),
-        Some(RoomKind::Group | RoomKind::Channel) => ErasureStage::Rooms,
-        Some(RoomKind::Workspace) => ErasureStage::Workspaces,
-    };
-    let user = erasure.user;
-    let Some(role) = host.roles(room, &[user]).await?.pop().flatten().filter(|_| stage == erasure.stage) else { return Ok(()) };
-    // A refusal fails the step, and the retry decides again from current state.
-    let submit = |act: Act| host.submit(UserId::SYSTEM, room, Cmid(Uuid::new_v8(Uuid::new_v4().into_bytes())), act);
-    if role == Role::Owner
-        && !host.is_deleted(room).await?
-        && let Some((successor, Role::Member | Role::Moderator)) = senior_member(host, room).await?
-    {
-        submit(Act::Role { user: successor, role: Role::Owner }).await?;
-        erasure.rooms_handed_over += 1;
+    let (user, Some(view)) = (erasure.user, host.room(room).await?) else { return Ok(()) };
+    let stage = if view.kind == RoomKind::Workspace { ErasureStage::Workspaces } else { ErasureStage::Rooms };
+    if stage != erasure.stage {
+        return Ok(());
     }
-    submit(Act::Kick { user }).await?;
-    erasure.rooms_left += 1;
+    if view.kind == RoomKind::Direct {
+        return if view.peer(user) == Some(UserId::ASSISTANT) { delete_answers(host, room, view.head).await } else { Ok(()) };
+    }
+    // A refusal fails the step, and the retry decides again from current state.
+    let (submit, is_deleted) = (|act: Act| host.submit_new(UserId::SYSTEM, room, act), host.is_deleted(room).await?);
+    if let Some(role) = host.roles(room, &[user]).await?.pop().flatten() {
+        if role == Role::Owner
+            && !is_deleted
+            && let Some((successor, Role::Member | Role::Moderator)) = senior_member(host, room).await?
+        {
+            submit(Act::Role { user: successor, role: Role::Owner }).await?;
+            erasure.rooms_handed_over += 1;
+        }
+        submit(Act::Kick { user }).await?;
+        erasure.rooms_left += 1;
+    }
+    // Nobody could ever read or delete such a room. A channel belongs to its workspace, and a room with a derived id to its backend.
+    let is_abandoned = !is_deleted && view.kind != RoomKind::Channel && room.is_of_client();
+    if is_abandoned && host.members(room, None, 2).await?.iter().all(|(member, _)| [user, UserId::ASSISTANT].contains(member)) {
+        submit(Act::DeleteRoom).await?;
+    }
+    Ok(())
+}
+
+/// The answers in a private chat with the assistant repeat what the user told it.
+async fn delete_answers(host: &Host, room: RoomId, head: u64) -> anyhow::Result<()> {
+    for from in (1..=head).step_by(PAGE) {
+        let events = host.events(room, from, head.min(from + PAGE as u64 - 1)).await?;
+        let answers: Vec<u64> = events.iter().filter(|event| event.body.is_message()).map(|event| event.seq).collect();
+        host.delete_messages(room, &answers, None).await?;
+    }
     Ok(())
 }
 
@@ -47,7 +64,7 @@ async fn senior_member(host: &Host, room: RoomId) -> Result<Option<(UserId, Role
     }
     members.sort_by_key(|(user, role)| (Reverse(*role), *user));
     for (user, role) in members {
-        if host.records().get(Disabled::key_of(user)).await?.is_none() && !bots::is_bot(host.records(), user).await? {
+        if !host.is_disabled(user).await? && !host.is_bot(user).await? {
             return Ok(Some((user, role)));
         }
     }

@@ -1,7 +1,7 @@
 //! A user's rights over their data: export and erasure. Both find the user's events through the author index.
 
 mod archive;
-mod documents;
+mod contributions;
 mod eraser;
 mod erasures;
 mod export_content;
@@ -10,7 +10,7 @@ mod index;
 mod leave;
 mod ledger;
 
-pub use documents::DocumentData;
+pub use contributions::{Contributions, DocumentData};
 pub use eraser::{Accounts, Eraser};
 pub use erasures::{Erasures, is_erased};
 pub use exports::Exports;

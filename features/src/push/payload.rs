@@ -19,6 +19,8 @@ pub enum PayloadKind {
     /// The user answered or declined on some device: stop ringing.
     CallHandled,
     CallMissed,
+    /// A workspace has a new report. The nil room stands for the server's queue.
+    Report,
 }
 
 impl PayloadKind {
@@ -70,6 +72,7 @@ impl Payload {
             PayloadKind::Test => "Notifications are working",
             PayloadKind::Call => "Incoming call",
             PayloadKind::CallMissed => "Missed call",
+            PayloadKind::Report => "A message was reported",
             PayloadKind::Message | PayloadKind::Clear | PayloadKind::CallHandled => "New message",
         };
         serde_json::json!({ "title": self.title.as_deref().unwrap_or("Hubbub"), "body": self.body.as_deref().unwrap_or(fallback) })

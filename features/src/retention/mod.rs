@@ -1,26 +1,28 @@
-//! Retention, disappearing messages, and the purge of deleted channels.
+//! Retention, disappearing messages, and the purge of deleted rooms.
 //!
 //! An expired message is removed with an ordinary `Delete` event. History therefore stays gapless, request ids stay known, and every
 //! client and feed consumer handles expiry as it handles any deletion.
 
 mod plan;
+mod purge;
 mod sweep;
 mod wake;
 
+pub use purge::Purger;
 use schema::authz::Action;
 use schema::record::RetentionRow;
 use schema::rest::{RetentionPolicy, UpdateRetention};
 use schema::wire::to_msgpack;
 use schema::{ErrorCode, RoomId, RoomKind, UserId};
 use serde::{Deserialize, Serialize};
-use store::{Expect, Put, RecordsExt};
+use store::{Expect, RecordsExt};
 pub(crate) use wake::Waker;
 
-use crate::host::View;
 use crate::jobs::{self, Queue};
+use crate::platform::host::View;
+use crate::platform::rows;
 use crate::{Error, Host, now_ms};
 
-const CONFLICT_RETRIES: usize = 8;
 /// The delay of the job that applies a policy if the node stops right after storing it.
 const FALLBACK_MS: u64 = 60_000;
 /// The signal that tells members to fetch the policy again.
@@ -67,8 +69,9 @@ impl Retention {
         if max_age_s.is_none() && disappear_after_s.is_none() {
             return self.policy(user, room).await;
         }
-        let action = if max_age_s.is_some() { Action::SetRetention } else { Action::DeleteMessage { own: false } };
-        self.host.authorize(user, room, action).await?;
+        // Either member of a direct room may end a maximum age that release 0.2.0 allowed.
+        let sets_age = max_age_s.is_some_and(|seconds| seconds > 0 || !room.is_direct());
+        self.host.permit(user, room, if sets_age { Action::SetRetention } else { Action::SetTimer }).await?;
         let view = self.host.room(room).await?.ok_or(ErrorCode::NotFound)?;
         let task = match view.kind {
             RoomKind::Workspace if disappear_after_s > Some(0) => {
@@ -78,22 +81,20 @@ impl Retention {
             _ => Task::Wake(room),
         };
         self.schedule(now_ms() + FALLBACK_MS, task).await?;
-        for _ in 0..CONFLICT_RETRIES {
-            let (mut row, expect) = self.load(room).await?;
+        let change = |row: &mut RetentionRow| {
             row.max_age_s = max_age_s.or(row.max_age_s).filter(|seconds| *seconds > 0);
-            if disappear_after_s.is_some_and(|seconds| !plan::set_timer(&mut row, seconds, view.head, view.ordinal)) {
+            if disappear_after_s.is_some_and(|seconds| !plan::set_timer(row, seconds, view.head, view.ordinal)) {
                 return Err(Error::new(
                     ErrorCode::Forbidden,
                     "too many earlier timers are still running; wait until their messages expire",
                 ));
             }
-            if let Put::Done { .. } = self.host.records().store(&row, expect).await? {
-                self.schedule(0, task).await?;
-                self.host.signal_room(room, POLICY_SIGNAL, "");
-                return self.describe(&row, &view).await;
-            }
-        }
-        Err(ErrorCode::Unavailable.into())
+            Ok(row.clone())
+        };
+        let row = rows::modify(&self.host, RetentionRow { room, ..RetentionRow::default() }, change).await?;
+        self.schedule(0, task).await?;
+        self.host.signal_room(room, POLICY_SIGNAL, "");
+        self.describe(&row, &view).await
     }
 
     async fn describe(&self, row: &RetentionRow, view: &View) -> Result<RetentionPolicy, Error> {

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use schema::fate::Removal;
 use schema::record::{ExpiredRange, MessageTimer, RetentionRow};
 use schema::{Event, EventBody};
 
@@ -51,12 +52,13 @@ pub fn advance(timer: &mut MessageTimer, events: &[Arc<Event>], now: u64) -> Ste
             _ => event.at,
         };
         let is_due = lifetime == 0 || sent_at + lifetime <= now;
-        if event.body.is_message() && !is_due {
+        let has_text = event.body.is_message() || event.redacted(Removal::Retention).is_some();
+        if has_text && !is_due {
             // A delay of 1% lets one sweep delete many messages.
             step.due = Some(sent_at + lifetime + (lifetime / 100).min(BATCH_DELAY_MS_MAX));
             break;
         }
-        if event.body.is_message() {
+        if has_text {
             step.expired =
                 Some(ExpiredRange { after: timer.after, after_ordinal: timer.after_ordinal, seq: event.seq, ordinal: event.ordinal });
         }

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use anyhow::Context;
 use schema::RoomId;
+use schema::fate::Removal;
 use schema::record::{Channel, EXPIRED_REASON, ExpiredRanges, MessageTimer, RetentionRow};
 use schema::wire::from_msgpack;
 use store::{Put, Range, RecordsExt, Write};
@@ -108,6 +109,15 @@ impl Retention {
         let events = self.host.events(room, from, to).await?;
         let targets: Vec<u64> = events.iter().filter(|event| event.body.is_message()).map(|event| event.seq).collect();
         self.host.delete_messages(room, &targets, Some(EXPIRED_REASON)).await?;
+        // Reactions and deletion reasons expire too, unless they belong to a message from before the timer.
+        let mut orphans = Vec::new();
+        for event in events.into_iter().filter(|event| event.redacted(Removal::Retention).is_some()) {
+            let target = event.body.target().unwrap_or(event.seq);
+            if !self.host.events(room, target, target).await?.iter().any(|event| event.body.is_message()) {
+                orphans.push(event);
+            }
+        }
+        self.host.redact(&orphans, Removal::Retention).await?;
         self.host.signal_room(room, EXPIRED_SIGNAL, serde_json::to_string(&row.expired)?);
         Ok(())
     }

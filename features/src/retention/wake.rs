@@ -44,7 +44,7 @@ impl Waker {
             let wakes = match &event.body {
                 EventBody::Created { settings, .. } => self.retention.workspace_max_age(settings.workspace).await?.is_some(),
                 EventBody::RoomDeleted { .. } => {
-                    crate::documents::purge_room(&self.retention.host, room).await?;
+                    super::purge::schedule(&self.retention.host, room, 1).await?;
                     true
                 }
                 // Every wake stores the row, also in a channel that only inherits its policy.

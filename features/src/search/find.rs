@@ -7,7 +7,8 @@ use search::{Lookup, Position, Query};
 
 use super::document::{document_of, position_of, text_of};
 use super::{Search, scan};
-use crate::{Error, current};
+use crate::Error;
+use crate::platform::current;
 
 /// After verifying this many candidates, a request returns a short page with a cursor.
 const CANDIDATES_MAX: usize = 1_000;

@@ -9,8 +9,8 @@ use tokio::time::{sleep, timeout};
 
 use super::Search;
 use super::document::document_of;
-use crate::current::message_of;
 use crate::feed::{self, Consumer};
+use crate::platform::current::message_of;
 
 const CHECK_EVERY: Duration = Duration::from_secs(5);
 /// Soon after start-up, so that frequent restarts cannot postpone it forever.

@@ -10,7 +10,7 @@ use search::{Lookup, Position};
 
 use super::document::document_of;
 use crate::Host;
-use crate::current::{edits, message_of};
+use crate::platform::current::{edits, message_of};
 
 const ROOMS_MAX: usize = 50;
 /// Shared between the rooms.

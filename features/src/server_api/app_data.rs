@@ -9,8 +9,8 @@ use schema::{RoomId, UserId};
 use serde_json::Value;
 use uuid::{Builder, Version};
 
-use crate::integrations::rows;
-use crate::personal::{BoxFuture, PersonalData};
+use crate::personal::{BoxFuture, PersonalData, RoomData};
+use crate::platform::rows;
 use crate::{Error, Host, derive_cmid};
 
 const CACHED_IDS: usize = 10_000;
@@ -86,5 +86,13 @@ impl PersonalData for AppData {
 
     fn erase(&self, user: UserId) -> BoxFuture<'_, anyhow::Result<()>> {
         Box::pin(async move { Ok(self.host.records().delete(UserAppData::key_of(user)).await?) })
+    }
+}
+
+impl RoomData for AppData {
+    /// The external id stays, so that webhooks can name the deleted room.
+    fn purge(&self, room: RoomId) -> BoxFuture<'_, anyhow::Result<()>> {
+        let empty = RoomAppData { room, ..RoomAppData::default() };
+        Box::pin(async move { Ok(rows::edit(&self.host, empty, |data| data.custom = None).await.map(drop)?) })
     }
 }

@@ -7,7 +7,8 @@ use schema::rest::{ApiKey, CreateApiKey, CreatedApiKey};
 use schema::{ErrorCode, IntegrationId};
 use store::{Expect, RecordsExt};
 
-use crate::integrations::{Registry, rows, secret, validate};
+use crate::integrations::{Registry, secret, validate};
+use crate::platform::rows;
 use crate::{Error, now_ms};
 
 /// Tells a key from an access token, and lets secret scanners find a leaked one.

@@ -25,7 +25,7 @@ impl ServerRooms {
 
     pub async fn get(&self, room: RoomId) -> Result<ServerRoom, Error> {
         let view = self.host.room(room).await?.ok_or(ErrorCode::NotFound)?;
-        if view.kind == RoomKind::Channel && self.host.is_deleted(room).await? {
+        if self.host.is_deleted(room).await? {
             return Err(Error::new(ErrorCode::NotFound, "this room was deleted, and its id cannot be used again"));
         }
         let data = self.data.room(room).await?;
@@ -58,6 +58,8 @@ impl ServerRooms {
             }
             self.host.read_barrier(room).await?;
         }
+        // A deleted room must not get its data back.
+        self.get(room).await?;
         // Also for an existing room, so that a retry completes an interrupted request.
         self.data.initialize_room(&external_id, Some(custom.unwrap_or_default())).await?;
         Ok(ServerRoom { created, ..self.get(room).await? })

@@ -10,7 +10,8 @@ use store::{Range, RecordsExt};
 
 use super::markers::is_followed;
 use super::{Threads, read_seq, rows};
-use crate::{Error, current};
+use crate::Error;
+use crate::platform::current;
 
 const UNREAD_MAX: u64 = 100;
 const THREADS_AT_ONCE: usize = 16;

@@ -6,7 +6,8 @@ use schema::rest::SavedMessages;
 use schema::{ErrorCode, RoomId, UserId};
 
 use super::{Threads, rows};
-use crate::{Error, current, now_ms};
+use crate::platform::current;
+use crate::{Error, now_ms};
 
 const SAVED_MAX: usize = 5_000;
 /// How many of the oldest entries a full list checks for messages that are gone.

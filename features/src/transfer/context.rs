@@ -7,8 +7,8 @@ use schema::UserId;
 use schema::record::User;
 
 use crate::files::Files;
-use crate::host::Host;
 use crate::outbound::Outbound;
+use crate::platform::host::Host;
 
 pub struct Context {
     pub host: Host,

@@ -8,19 +8,22 @@ pub mod read;
 mod report;
 
 use std::io;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
 use bytes::Bytes;
+use parking_lot::Mutex;
 use schema::{ErrorCode, RoomId, UserId};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 
-use crate::error::Error;
+use crate::Error;
 pub use context::{Accounts, Context};
 pub use import::Input;
 pub use report::{Options, Report};
 
-/// Imports and exports that one node runs at a time, each.
-const RUNNING_MAX: usize = 2;
+/// What one node runs at a time. A stalled download holds its export for up to a minute.
+const IMPORTS_MAX: usize = 2;
+const EXPORTS_MAX: usize = 16;
+const EXPORTS_PER_USER_MAX: usize = 2;
 
 /// What a running import or export produces. It ends with an error if the result is incomplete.
 pub type Output = mpsc::Receiver<io::Result<Bytes>>;
@@ -30,11 +33,14 @@ pub struct Transfers {
     context: Arc<Context>,
     imports: Arc<Semaphore>,
     exports: Arc<Semaphore>,
+    /// One entry per running export, which ends with it. The operator counts as one user.
+    readers: Arc<Mutex<Vec<Weak<Option<UserId>>>>>,
 }
 
 impl Transfers {
     pub fn new(context: Context) -> Self {
-        Self { context: Arc::new(context), imports: Arc::new(Semaphore::new(RUNNING_MAX)), exports: Arc::new(Semaphore::new(RUNNING_MAX)) }
+        let (imports, exports) = (Arc::new(Semaphore::new(IMPORTS_MAX)), Arc::new(Semaphore::new(EXPORTS_MAX)));
+        Self { context: Arc::new(context), imports, exports, readers: Arc::default() }
     }
 
     pub fn context(&self) -> &Context {
@@ -55,7 +61,8 @@ impl Transfers {
     /// Outputs a zip of the room, or of a workspace and its channels, limited to what `reader` may read.
     pub async fn export(&self, room: RoomId, reader: Option<UserId>) -> Result<Output, Error> {
         let rooms = export::rooms(&self.context.host, room, reader).await?;
-        let (permit, context, (sender, output)) = (self.admit(&self.exports)?, self.context.clone(), mpsc::channel(2));
+        let permit = (self.admit_reader(reader)?, self.admit(&self.exports)?);
+        let (context, (sender, output)) = (self.context.clone(), mpsc::channel(2));
         crate::task::spawn(async move {
             let result = export::run(&context, rooms, reader, sender.clone()).await;
             drop(permit);
@@ -64,6 +71,17 @@ impl Transfers {
             }
         });
         Ok(output)
+    }
+
+    fn admit_reader(&self, reader: Option<UserId>) -> Result<Arc<Option<UserId>>, Error> {
+        let mut readers = self.readers.lock();
+        readers.retain(|other| other.strong_count() > 0);
+        if readers.iter().filter_map(Weak::upgrade).filter(|other| **other == reader).count() >= EXPORTS_PER_USER_MAX {
+            return Err(Error::new(ErrorCode::Busy, "your other exports are still running; retry later"));
+        }
+        let entry = Arc::new(reader);
+        readers.push(Arc::downgrade(&entry));
+        Ok(entry)
     }
 
     fn admit(&self, running: &Arc<Semaphore>) -> Result<OwnedSemaphorePermit, Error> {

@@ -13,8 +13,9 @@ use serde::Deserialize;
 use serde_json::json;
 
 use crate::integrations::endpoint::{self, Endpoint, Failure};
-use crate::integrations::{Registry, rows, secret, validate};
+use crate::integrations::{Registry, secret, validate};
 use crate::outbound::Outbound;
+use crate::platform::rows;
 use crate::server_api::AppData;
 use crate::{Error, now_ms};
 

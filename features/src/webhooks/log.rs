@@ -8,7 +8,8 @@ use schema::IntegrationId;
 use schema::record::WebhookLog;
 use schema::rest::WebhookDelivery;
 
-use crate::integrations::{Registry, rows};
+use crate::integrations::Registry;
+use crate::platform::rows;
 
 /// Successes and failures are counted apart, so that a busy webhook's failures stay visible.
 const KEPT_PER_OUTCOME: usize = 100;

@@ -7,7 +7,8 @@ use store::{Expect, RecordsExt};
 use uuid::Uuid;
 
 use super::Webhooks;
-use crate::integrations::{rows, secret, validate};
+use crate::integrations::{secret, validate};
+use crate::platform::rows;
 use crate::{Error, now_ms};
 
 const WEBHOOKS_MAX: usize = 64;

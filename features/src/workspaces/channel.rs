@@ -5,8 +5,7 @@ use std::sync::Arc;
 
 use futures_util::future::join_all;
 use schema::client::Act;
-use schema::{Cmid, ErrorCode, Event, EventBody, RoomId, RoomKind, RoomSettings, UserId};
-use uuid::Uuid;
+use schema::{ErrorCode, Event, EventBody, RoomId, RoomKind, RoomSettings, UserId};
 
 use crate::{Host, Rejected};
 
@@ -65,6 +64,9 @@ pub struct Reconciler<'a> {
 
 impl Reconciler<'_> {
     pub async fn run(&self, check: &Check) -> anyhow::Result<Changes> {
+        if check.all_members && self.host.is_deleted(self.workspace).await? {
+            self.submit(Act::DeleteRoom).await?;
+        }
         let mut removed = if check.all_members { self.check_all_members().await? } else { 0 };
         for users in check.users.chunks(PAGE) {
             let members = self.filter(users, self.channel, true).await?;
@@ -73,7 +75,7 @@ impl Reconciler<'_> {
         Ok(Changes { removed, archive_changes: usize::from(check.archive && self.follow_archive().await?) })
     }
 
-    async fn check_all_members(&self) -> anyhow::Result<usize> {
+    pub async fn check_all_members(&self) -> anyhow::Result<usize> {
         let (is_deleted, mut after, mut removed) = (self.host.is_deleted(self.channel).await?, None, 0);
         loop {
             let members: Vec<UserId> = self.host.members(self.channel, after, PAGE).await?.into_iter().map(|(user, _)| user).collect();
@@ -122,8 +124,7 @@ impl Reconciler<'_> {
 
     /// Returns false if the member or the channel is already gone.
     async fn submit(&self, act: Act) -> Result<bool, Rejected> {
-        let cmid = Cmid(Uuid::new_v8(Uuid::new_v4().into_bytes()));
-        match self.host.submit(UserId::SYSTEM, self.channel, cmid, act).await {
+        match self.host.submit_new(UserId::SYSTEM, self.channel, act).await {
             Ok(_) => Ok(true),
             Err(Rejected(refusal)) if refusal.code == ErrorCode::NotFound => Ok(false),
             Err(rejected) => Err(rejected),

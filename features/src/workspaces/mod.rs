@@ -1,7 +1,7 @@
 //! The workspace cascade: keeps each channel consistent with its workspace.
 //!
-//! A channel's members must belong to its workspace, an archived workspace's channels are archived, and a deleted channel has no
-//! members. An event only says what to check. Every change is decided from current state, so replaying an event is harmless.
+//! A channel's members must belong to its workspace, an archived or deleted workspace's channels are archived or deleted, and a deleted
+//! room has no members. An event only says what to check. Every change is decided from current state, so replaying an event is harmless.
 
 mod channel;
 
@@ -64,7 +64,11 @@ impl Cascade {
         let check = events.map_or_else(Check::everything, |events| Check::after(view.kind, events));
         match (view.kind, view.settings.workspace) {
             _ if check.is_empty() => Ok(Changes::default()),
-            (RoomKind::Workspace, _) => self.reconcile_workspace(room, &check).await,
+            (RoomKind::Workspace, _) => {
+                let changes = self.reconcile_workspace(room, &check).await?;
+                Ok([changes, self.empty_if_deleted(room, &check).await?].into_iter().sum())
+            }
+            (RoomKind::Group, _) => self.empty_if_deleted(room, &check).await,
             (_, Some(workspace)) => {
                 if check.all_members {
                     self.register(workspace, room).await?;
@@ -74,6 +78,14 @@ impl Cascade {
             }
             _ => Ok(Changes::default()),
         }
+    }
+
+    async fn empty_if_deleted(&self, room: RoomId, check: &Check) -> anyhow::Result<Changes> {
+        if !check.all_members || !self.host.is_deleted(room).await? {
+            return Ok(Changes::default());
+        }
+        let removed = Reconciler { host: &self.host, workspace: room, channel: room }.check_all_members().await?;
+        Ok(Changes { removed, archive_changes: 0 })
     }
 
     /// Writes a new channel's row ahead of the projection, and before the workspace is read. A concurrent removal from the workspace

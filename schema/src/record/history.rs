@@ -1,8 +1,10 @@
 //! Projections of the journal that hold what was said.
 
 use serde::{Deserialize, Serialize};
+use sha2::{Digest, Sha256};
 
 use super::{Key, Record, Table};
+use crate::EventBody;
 use crate::event::Event;
 use crate::id::{RoomId, UserId};
 use crate::limits::HISTORY_BUCKET;
@@ -46,6 +48,12 @@ impl Annotation {
     pub fn pin_key_of(room: RoomId, target: u64) -> Key {
         Key { sort: target.to_be_bytes().to_vec().into(), ..Self::pins(room) }
     }
+    /// The key of a reaction with text, because a deleted row keeps its key. Release 0.2.0 used [`Self::key_of`]; readers take the
+    /// newer of the two rows. `what` starts with `r` and the user's id, which stay readable for scans.
+    pub fn hashed_key_of(room: RoomId, target: u64, what: &[u8]) -> Key {
+        let hash = Sha256::new_with_prefix(room.as_bytes()).chain_update(what).finalize();
+        Self::key_of(room, target, &[&what[..what.len().min(17)], &[1], &hash[..16]].concat())
+    }
     pub fn key_of(room: RoomId, target: u64, what: &[u8]) -> Key {
         Key { sort: [&target.to_be_bytes()[..], what].concat().into(), ..Self::partition(room, target) }
     }
@@ -57,7 +65,10 @@ impl Record for Annotation {
     /// Panics: on an event without a target; only events about a message are annotations.
     fn key(&self) -> Key {
         let (target, what) = self.0.annotation_key().expect("an annotation refers to a message");
-        Self::key_of(self.0.room, target, &what)
+        match &self.0.body {
+            EventBody::React { emoji, .. } if crate::emoji::is_text(emoji) => Self::hashed_key_of(self.0.room, target, &what),
+            _ => Self::key_of(self.0.room, target, &what),
+        }
     }
 }
 

@@ -209,7 +209,7 @@ impl Record for SettingsRow {
     }
 }
 
-/// Marks a deleted channel. It shares the partition of the `RoomRow`, so that one read finds both.
+/// Marks a deleted room. It shares the partition of the `RoomRow`, so that one read finds both.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RoomTombstone {
     pub room: RoomId,

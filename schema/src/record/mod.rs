@@ -1,7 +1,7 @@
 //! What is stored, besides the journal: typed records, each with a table, a partition and a sort key.
 //!
-//! A new kind of thing is a struct here, a line in `tables!` and a golden example. Values are named MessagePack: fields are only
-//! added, with a default; readers ignore what they do not know.
+//! A new kind of thing is a struct here, a line in `tables!`, its [fate](crate::fate) and a golden example.
+//! Values are named MessagePack: fields are only added, with a default; readers ignore what they do not know.
 
 /// Overrides the default [`Record::encode_row`] and [`Record::decode_row`], which are generic and so are compiled again in each crate that
 /// uses the record.
@@ -23,9 +23,11 @@ mod assistant;
 mod calls;
 mod documents;
 mod e2ee;
+mod extended;
 mod feature;
 mod files;
 mod folder;
+mod grant;
 mod history;
 mod identity;
 mod import;
@@ -38,6 +40,7 @@ mod node;
 mod notify;
 mod privacy;
 mod profile;
+mod rules;
 mod search;
 mod session;
 
@@ -51,9 +54,11 @@ pub use assistant::AssistantRoom;
 pub use calls::*;
 pub use documents::*;
 pub use e2ee::*;
+pub use extended::Extended;
 pub use feature::{FeedCursor, JobCursor, JobRow, StoredLevel};
 pub use files::*;
 pub use folder::*;
+pub use grant::*;
 pub use history::{Annotation, HistoryRow, RequestKey};
 pub use identity::*;
 pub use import::MappedAuthor;
@@ -66,6 +71,7 @@ pub use node::{ActiveDay, BackupHold, GroupInvite, ImportCursor, Installation, L
 pub use notify::*;
 pub use privacy::*;
 pub use profile::{DirectoryBackfill, DirectoryEntry, DirectoryVersion, PasswordReset, UserSettings};
+pub use rules::*;
 pub use search::*;
 pub use session::{Chosen, DraftRow, Marker, MentionRow, Receipt};
 

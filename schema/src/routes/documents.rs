@@ -1,6 +1,6 @@
 //! Routes for shared documents.
 
-use super::{CURSOR, Route, operation, optional};
+use super::{CURSOR, Rate, Route, operation, optional};
 use crate::ErrorCode::*;
 use crate::rest::*;
 
@@ -10,37 +10,39 @@ pub const TAGS: &[(&str, &str)] = &[("documents", "Shared Markdown documents. Li
 #[macro_export]
 macro_rules! with_documents_routes {
     ($callback:ident) => { $callback! {
-        get "/v1/rooms/{room}/documents" => documents::list, operation("documents", "documents", "List a room's documents")
+        get "/v1/rooms/{room}/documents" => documents::list, operation("documents", "documents", Rate::Read, "List a room's documents")
             .response::<DocumentList>().errors(&[Forbidden, NotFound]);
-        post "/v1/rooms/{room}/documents" => documents::create, operation("createDocument", "documents", "Create a document")
+        post "/v1/rooms/{room}/documents" => documents::create, operation("createDocument", "documents", Rate::Event, "Create a document")
             .request::<DocumentFields>().response::<DocumentInfo>().errors(&[Forbidden, NotFound, Archived, ReadOnly]);
-        get "/v1/rooms/{room}/documents/{document}" => documents::text, operation("documentText", "documents", "Get a document's text")
+        get "/v1/rooms/{room}/documents/{document}" => documents::text,
+            operation("documentText", "documents", Rate::Read, "Get a document's text")
             .response::<DocumentText>().errors(&[Forbidden, NotFound]);
         patch "/v1/rooms/{room}/documents/{document}" => documents::update,
-            operation("updateDocument", "documents", "Rename a document or replace its text")
+            operation("updateDocument", "documents", Rate::Event, "Rename a document or replace its text")
             .request::<DocumentFields>().errors(&[Forbidden, NotFound, Archived, ReadOnly]);
         delete "/v1/rooms/{room}/documents/{document}" => documents::delete,
-            operation("deleteDocument", "documents", "Delete a document and its versions")
+            operation("deleteDocument", "documents", Rate::Event, "Delete a document and its versions")
             .audited().errors(&[Forbidden, NotFound, Archived, ReadOnly]).description("For the document's creator and for moderators.");
         get "/v1/rooms/{room}/documents/{document}/export" => documents::export,
-            operation("exportDocument", "documents", "Download a document")
+            operation("exportDocument", "documents", Rate::Read, "Download a document")
             .raw().errors(&[Forbidden, NotFound]).description("The response is a `text/markdown` attachment.");
         get "/v1/rooms/{room}/documents/{document}/state" => documents::state,
-            operation("documentState", "documents", "Get a document's Yjs state")
+            operation("documentState", "documents", Rate::Read, "Get a document's Yjs state")
             .response::<DocumentState>().errors(&[Forbidden, NotFound]);
         get "/v1/rooms/{room}/documents/{document}/versions" => documents::versions,
-            operation("documentVersions", "documents", "List a document's versions")
+            operation("documentVersions", "documents", Rate::Read, "List a document's versions")
             .response::<DocumentVersions>().errors(&[Forbidden, NotFound]);
         post "/v1/rooms/{room}/documents/{document}/versions" => documents::save_version,
-            operation("saveDocumentVersion", "documents", "Save the current text as a version")
+            operation("saveDocumentVersion", "documents", Rate::Event, "Save the current text as a version")
             .response::<DocumentVersions>().errors(&[Forbidden, NotFound, Archived, ReadOnly]);
         get "/v1/rooms/{room}/documents/{document}/versions/{revision}" => documents::version,
-            operation("documentVersion", "documents", "Get a version's text")
+            operation("documentVersion", "documents", Rate::Read, "Get a version's text")
             .response::<DocumentText>().errors(&[Forbidden, NotFound]);
         post "/v1/rooms/{room}/documents/{document}/versions/{revision}/restore" => documents::restore,
-            operation("restoreDocument", "documents", "Restore a version")
+            operation("restoreDocument", "documents", Rate::Event, "Restore a version")
             .errors(&[Forbidden, NotFound, Archived, TooLong, ReadOnly]).description("The current text is saved as a version first.");
-        get "/v1/search/documents" => search::documents::search, operation("searchDocuments", "documents", "Search the documents in your rooms")
+        get "/v1/search/documents" => search::documents::search,
+            operation("searchDocuments", "documents", Rate::Search, "Search the documents in your rooms")
             .query(&[
                 optional("q", "string", "As for `/v1/search`. `from:` matches the creator, and dates match the last change."),
                 optional("tz", "string", "The IANA time zone of dates in `q`. The default is UTC."),

@@ -1,6 +1,6 @@
 //! Routes for external identities and second factors.
 
-use super::{Route, operation};
+use super::{Rate, Route, operation};
 use crate::ErrorCode::{self, *};
 use crate::rest::*;
 
@@ -14,39 +14,45 @@ const TOKEN_ERRORS: &[ErrorCode] = &[Unauthenticated, TokenExpired, Forbidden, R
 macro_rules! with_identity_routes {
     ($callback:ident) => {
         $callback! {
-            post "/v1/auth/exchange" => identity::jwt::exchange, operation("exchangeToken", "sign-in", "Exchange your own JWT")
+            post "/v1/auth/exchange" => identity::jwt::exchange, operation("exchangeToken", "sign-in", Rate::Public, "Exchange your own JWT")
                 .public().request::<ExchangeToken>().response::<Tokens>().errors(TOKEN_ERRORS)
                 .description("Creates the user on first sight of the pair (`iss`, `sub`). There is no refresh token: exchange a new JWT \
 when the access token expires.");
-            get "/.well-known/jwks.json" => identity::jwt::public_keys, operation("publicKeys", "sign-in", "Get the access token keys")
+            get "/.well-known/jwks.json" => identity::jwt::public_keys,
+            operation("publicKeys", "sign-in", Rate::Public, "Get the access token keys")
                 .public().response::<JsonWebKeySet>();
-            post "/v1/auth/oidc/start" => identity::oidc::start, operation("startOidc", "sign-in", "Start single sign-on")
+            post "/v1/auth/oidc/start" => identity::oidc::start, operation("startOidc", "sign-in", Rate::Public, "Start single sign-on")
                 .public().request::<StartOidc>().response::<OidcFlow>().errors(&[Forbidden]);
-            post "/v1/auth/oidc/finish" => identity::oidc::finish, operation("finishOidc", "sign-in", "Finish single sign-on")
+            post "/v1/auth/oidc/finish" => identity::oidc::finish, operation("finishOidc", "sign-in", Rate::Public, "Finish single sign-on")
                 .public().headers(&["HubbubClient"]).request::<FinishOidc>().response::<Tokens>().errors(TOKEN_ERRORS);
 
-            get "/v1/me/security" => identity::security, operation("accountSecurity", "security", "Get your sign-in methods")
+            get "/v1/me/security" => identity::security, operation("accountSecurity", "security", Rate::Read, "Get your sign-in methods")
                 .response::<AccountSecurity>();
-            post "/v1/me/oidc/start" => identity::oidc::start_link, operation("startOidcLink", "security", "Start linking single sign-on")
+            post "/v1/me/oidc/start" => identity::oidc::start_link,
+            operation("startOidcLink", "security", Rate::Write, "Start linking single sign-on")
                 .request::<StartOidcLink>().response::<OidcFlow>().errors(PROOF_ERRORS);
-            post "/v1/me/oidc/finish" => identity::oidc::finish_link, operation("linkOidc", "security", "Finish linking single sign-on")
+            post "/v1/me/oidc/finish" => identity::oidc::finish_link,
+            operation("linkOidc", "security", Rate::Event, "Finish linking single sign-on")
                 .audited().request::<OidcGrant>().errors(TOKEN_ERRORS);
-            post "/v1/me/oidc/unlink" => identity::oidc::unlink, operation("unlinkOidc", "security", "Unlink single sign-on")
+            post "/v1/me/oidc/unlink" => identity::oidc::unlink, operation("unlinkOidc", "security", Rate::Event, "Unlink single sign-on")
                 .audited().request::<Reauthentication>().errors(PROOF_ERRORS)
                 .description("The account must be able to sign in with a password.");
-            post "/v1/me/totp" => identity::totp::begin, operation("beginTotp", "security", "Generate a TOTP secret")
+            post "/v1/me/totp" => identity::totp::begin, operation("beginTotp", "security", Rate::Write, "Generate a TOTP secret")
                 .request::<Reauthentication>().response::<TotpEnrollment>().errors(PROOF_ERRORS)
                 .description("The secret takes effect once you confirm a code.");
-            post "/v1/me/totp/confirm" => identity::totp::confirm, operation("enableTotp", "security", "Enable two-factor authentication")
+            post "/v1/me/totp/confirm" => identity::totp::confirm,
+            operation("enableTotp", "security", Rate::Event, "Enable two-factor authentication")
                 .audited().request::<ConfirmTotp>().response::<RecoveryCodes>().errors(&[WrongCode, Forbidden, ReadOnly])
                 .description("Signs out all other devices.");
             post "/v1/me/totp/recovery-codes" => identity::totp::renew_recovery_codes,
-                operation("renewRecoveryCodes", "security", "Replace your recovery codes")
+                operation("renewRecoveryCodes", "security", Rate::Write, "Replace your recovery codes")
                 .request::<Reauthentication>().response::<RecoveryCodes>().errors(PROOF_ERRORS);
-            post "/v1/me/totp/disable" => identity::totp::disable, operation("disableTotp", "security", "Disable two-factor authentication")
+            post "/v1/me/totp/disable" => identity::totp::disable,
+            operation("disableTotp", "security", Rate::Write, "Disable two-factor authentication")
                 .audited().request::<Reauthentication>().errors(PROOF_ERRORS);
-            delete "/v1/admin/users/{user}/totp" => identity::totp::reset, operation("resetTotp", "admin", "Remove a user's second factor")
-                .audited().errors(&[Forbidden, NotFound, ReadOnly])
+            delete "/v1/admin/users/{user}/totp" => identity::totp::reset,
+            operation("resetTotp", "admin", Rate::Admin, "Remove a user's second factor")
+                .sensitive().audited().errors(&[Forbidden, NotFound, ReadOnly])
                 .description("Administrators cannot remove their own this way.");
         }
     };

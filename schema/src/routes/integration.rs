@@ -1,6 +1,6 @@
 //! Routes for the server API, webhooks and bots.
 
-use super::{CURSOR, LIMIT, Parameter, Route, operation, optional};
+use super::{CURSOR, LIMIT, Parameter, Rate, Route, operation, optional};
 use crate::ErrorCode::*;
 use crate::rest::*;
 
@@ -17,159 +17,159 @@ const AFTER: Parameter = optional("after", "integer", "Return the events after t
 macro_rules! with_integration_routes {
     ($callback:ident) => { $callback! {
         get "/v1/admin/api-keys" => integration::api_keys::list,
-            operation("apiKeys", "admin", "List API keys")
+            operation("apiKeys", "admin", Rate::Read, "List API keys")
             .response::<ApiKeys>().errors(&[Forbidden])
             .description("Requires an administrator.");
         post "/v1/admin/api-keys" => integration::api_keys::create,
-            operation("createApiKey", "admin", "Create an API key")
-            .audited().request::<CreateApiKey>().response::<CreatedApiKey>().errors(&[Forbidden, ReadOnly])
+            operation("createApiKey", "admin", Rate::Admin, "Create an API key")
+            .sensitive().audited().request::<CreateApiKey>().response::<CreatedApiKey>().errors(&[Forbidden, ReadOnly])
             .description("Requires an administrator.");
         delete "/v1/admin/api-keys/{key}" => integration::api_keys::revoke,
-            operation("revokeApiKey", "admin", "Revoke an API key")
+            operation("revokeApiKey", "admin", Rate::Admin, "Revoke an API key")
             .audited().errors(&[Forbidden, NotFound, ReadOnly])
             .description("Requires an administrator.");
 
         post "/v1/server/users" => integration::users::upsert,
-            operation("upsertUser", "server", "Create or update a user by your own id")
+            operation("upsertUser", "server", Rate::ApiKey, "Create or update a user by your own id")
             .request::<UpsertUser>().response::<ServerUser>().errors(&[Forbidden, NotFound, ReadOnly, NameTaken])
             .description("Requires an API key with the `users` scope.");
         get "/v1/server/users/{user}" => integration::users::show,
-            operation("serverUser", "server", "Get a user")
+            operation("serverUser", "server", Rate::ApiKey, "Get a user")
             .response::<ServerUser>().errors(&[Forbidden, NotFound])
             .description("Requires an API key with the `users` scope.");
         put "/v1/server/users/{user}/custom" => integration::users::set_custom,
-            operation("setUserCustom", "server", "Replace a user's custom data")
+            operation("setUserCustom", "server", Rate::ApiKey, "Replace a user's custom data")
             .request::<CustomData>().errors(&[Forbidden, NotFound, ReadOnly])
             .description("Requires an API key with the `users` scope.");
         post "/v1/server/users/{user}/tokens" => integration::users::issue_token,
-            operation("issueToken", "server", "Issue a user's tokens")
+            operation("issueToken", "server", Rate::ApiKey, "Issue a user's tokens")
             .request::<IssueToken>().response::<Tokens>().errors(&[Forbidden, NotFound, ReadOnly])
             .description("Requires an API key with the `tokens` scope. Refused for administrators.");
         post "/v1/server/users/{user}/disconnect" => integration::users::disconnect,
-            operation("disconnectUser", "server", "Sign a user out on all devices")
+            operation("disconnectUser", "server", Rate::ApiKey, "Sign a user out on all devices")
             .audited().errors(&[Forbidden, NotFound, ReadOnly])
             .description("Requires an API key with the `users` scope. The user's WebSockets close with code 4102.");
         post "/v1/server/rooms" => integration::rooms::ensure,
-            operation("ensureRoom", "server", "Get or create a room by your own id")
+            operation("ensureRoom", "server", Rate::ApiKey, "Get or create a room by your own id")
             .request::<EnsureRoom>().response::<ServerRoom>().errors(&[Forbidden, NotFound, ReadOnly, Archived, NameTaken, IdConflict])
             .description("Requires an API key with the `rooms` scope.");
         get "/v1/server/rooms/{room}" => integration::rooms::show,
-            operation("serverRoom", "server", "Get a room")
+            operation("serverRoom", "server", Rate::ApiKey, "Get a room")
             .response::<ServerRoom>().errors(&[Forbidden, NotFound])
             .description("Requires an API key with the `rooms` scope.");
         put "/v1/server/rooms/{room}/custom" => integration::rooms::set_custom,
-            operation("setRoomCustom", "server", "Replace a room's custom data")
+            operation("setRoomCustom", "server", Rate::ApiKey, "Replace a room's custom data")
             .request::<CustomData>().errors(&[Forbidden, NotFound, ReadOnly])
             .description("Requires an API key with the `rooms` scope.");
         get "/v1/server/rooms/{room}/members" => integration::rooms::members,
-            operation("serverMembers", "server", "List members")
+            operation("serverMembers", "server", Rate::ApiKey, "List members")
             .query(&[CURSOR, LIMIT]).response::<Members>().errors(&[Forbidden, NotFound])
             .description("Requires an API key with the `rooms` scope.");
         post "/v1/server/rooms/{room}/members" => integration::rooms::change_members,
-            operation("changeMembers", "server", "Add and remove members")
+            operation("changeMembers", "server", Rate::ApiKey, "Add and remove members")
             .audited().request::<ChangeMembers>().response::<BatchResults>().errors(&[Forbidden, NotFound])
             .description("Requires an API key with the `rooms` scope. The results list the additions, then the removals.");
         get "/v1/server/rooms/{room}/messages" => integration::messages::history,
-            operation("serverHistory", "server", "Read history, oldest first")
+            operation("serverHistory", "server", Rate::ApiKey, "Read history, oldest first")
             .query(&[AFTER, LIMIT]).response::<Page>().errors(&[Forbidden, NotFound])
             .description("Requires an API key with the `messages` scope.");
         delete "/v1/server/rooms/{room}/messages/{seq}" => integration::messages::delete,
-            operation("serverDelete", "server", "Delete a message")
+            operation("serverDelete", "server", Rate::ApiKey, "Delete a message")
             .ordered().audited()
             .description("Requires an API key with the `messages` scope.");
         post "/v1/server/messages" => integration::messages::post,
-            operation("serverPost", "server", "Post as a user or bot")
+            operation("serverPost", "server", Rate::ApiKey, "Post as a user or bot")
             .ordered().request::<ServerMessage>()
             .description("Requires an API key with the `messages` scope.");
         post "/v1/server/messages/batch" => integration::messages::post_batch,
-            operation("postBatch", "server", "Post up to 1,000 messages")
+            operation("postBatch", "server", Rate::ApiKey, "Post up to 1,000 messages")
             .headers(&["Idempotency-Key"]).request::<MessageBatch>().response::<BatchResults>().errors(&[Forbidden])
             .description("Requires an API key with the `messages` scope. Each room's messages are stored in the order given. Each \
                 message succeeds or fails on its own.");
         get "/v1/users/{user}/custom" => integration::users::custom,
-            operation("userCustom", "people", "Get a user's custom data")
+            operation("userCustom", "people", Rate::Read, "Get a user's custom data")
             .response::<CustomData>().errors(&[NotFound]);
         get "/v1/rooms/{room}/custom" => integration::rooms::custom,
-            operation("roomCustom", "rooms", "Get a room's custom data")
+            operation("roomCustom", "rooms", Rate::Read, "Get a room's custom data")
             .response::<CustomData>().errors(&[NotFound]);
 
         get "/v1/webhooks" => integration::webhooks::list,
-            operation("webhooks", "webhooks", "List webhooks and the before-send hook")
+            operation("webhooks", "webhooks", Rate::Read, "List webhooks and the before-send hook")
             .response::<Webhooks>().errors(&[Forbidden]);
         post "/v1/webhooks" => integration::webhooks::create,
-            operation("createWebhook", "webhooks", "Create a webhook")
-            .audited().request::<CreateWebhook>().response::<CreatedWebhook>().errors(&[Forbidden, ReadOnly]);
+            operation("createWebhook", "webhooks", Rate::Admin, "Create a webhook")
+            .sensitive().audited().request::<CreateWebhook>().response::<CreatedWebhook>().errors(&[Forbidden, ReadOnly]);
         patch "/v1/webhooks/{webhook}" => integration::webhooks::update,
-            operation("updateWebhook", "webhooks", "Change, pause or resume a webhook")
-            .audited().request::<UpdateWebhook>().response::<Webhook>().errors(&[Forbidden, NotFound, ReadOnly]);
+            operation("updateWebhook", "webhooks", Rate::Admin, "Change, pause or resume a webhook")
+            .sensitive().audited().request::<UpdateWebhook>().response::<Webhook>().errors(&[Forbidden, NotFound, ReadOnly]);
         delete "/v1/webhooks/{webhook}" => integration::webhooks::delete,
-            operation("deleteWebhook", "webhooks", "Delete a webhook")
+            operation("deleteWebhook", "webhooks", Rate::Admin, "Delete a webhook")
             .audited().errors(&[Forbidden, NotFound, ReadOnly]);
         post "/v1/webhooks/{webhook}/secret" => integration::webhooks::rotate,
-            operation("rotateWebhookSecret", "webhooks", "Rotate the signing secret")
-            .audited().response::<SigningSecret>().errors(&[Forbidden, NotFound, ReadOnly])
+            operation("rotateWebhookSecret", "webhooks", Rate::Admin, "Rotate the signing secret")
+            .sensitive().audited().response::<SigningSecret>().errors(&[Forbidden, NotFound, ReadOnly])
             .description("Requests carry signatures of both secrets for 24 hours.");
         get "/v1/webhooks/{webhook}/deliveries" => integration::webhooks::deliveries,
-            operation("webhookDeliveries", "webhooks", "Read the delivery log")
+            operation("webhookDeliveries", "webhooks", Rate::Read, "Read the delivery log")
             .response::<WebhookDeliveries>().errors(&[Forbidden, NotFound]);
         post "/v1/webhooks/{webhook}/replay" => integration::webhooks::replay,
-            operation("replayWebhook", "webhooks", "Send a room's events again")
-            .audited().request::<ReplayWebhook>().errors(&[Forbidden, NotFound, ReadOnly])
+            operation("replayWebhook", "webhooks", Rate::Admin, "Send a room's events again")
+            .sensitive().audited().request::<ReplayWebhook>().errors(&[Forbidden, NotFound, ReadOnly])
             .description("The replay runs in the background and survives restarts.");
         put "/v1/webhooks/before-send" => integration::webhooks::set_before_send,
-            operation("setBeforeSendHook", "webhooks", "Set the before-send hook")
-            .audited().request::<SetBeforeSendHook>().response::<SigningSecret>().errors(&[Forbidden, ReadOnly])
+            operation("setBeforeSendHook", "webhooks", Rate::Admin, "Set the before-send hook")
+            .sensitive().audited().request::<SetBeforeSendHook>().response::<SigningSecret>().errors(&[Forbidden, ReadOnly])
             .description("An existing hook keeps its secret.");
         delete "/v1/webhooks/before-send" => integration::webhooks::delete_before_send,
-            operation("deleteBeforeSendHook", "webhooks", "Remove the before-send hook")
+            operation("deleteBeforeSendHook", "webhooks", Rate::Admin, "Remove the before-send hook")
             .audited().errors(&[Forbidden, ReadOnly]);
 
         get "/v1/bots" => integration::bots::list,
-            operation("bots", "bots", "List bot accounts")
+            operation("bots", "bots", Rate::Read, "List bot accounts")
             .response::<Bots>().errors(&[Forbidden])
             .description("Open to every signed-in user.");
         post "/v1/bots" => integration::bots::create,
-            operation("createBot", "bots", "Create a bot account")
+            operation("createBot", "bots", Rate::Admin, "Create a bot account")
             .audited().request::<CreateBot>().response::<Bot>().errors(&[Forbidden, NameTaken, ReadOnly]);
         delete "/v1/bots/{user}" => integration::bots::delete,
-            operation("deleteBot", "bots", "Delete a bot")
+            operation("deleteBot", "bots", Rate::Admin, "Delete a bot")
             .audited().errors(&[Forbidden, NotFound, ReadOnly])
             .description("Disables the account and deletes its incoming webhooks and commands. Its messages stay.");
         post "/v1/bots/{user}/tokens" => integration::bots::issue_token,
-            operation("issueBotToken", "bots", "Issue a bot's tokens")
-            .audited().request::<IssueToken>().response::<Tokens>().errors(&[Forbidden, NotFound, ReadOnly]);
+            operation("issueBotToken", "bots", Rate::Admin, "Issue a bot's tokens")
+            .sensitive().audited().request::<IssueToken>().response::<Tokens>().errors(&[Forbidden, NotFound, ReadOnly]);
         get "/v1/incoming-webhooks" => integration::incoming::list,
-            operation("incomingWebhooks", "bots", "List incoming webhooks")
+            operation("incomingWebhooks", "bots", Rate::Read, "List incoming webhooks")
             .response::<IncomingWebhooks>().errors(&[Forbidden]);
         post "/v1/incoming-webhooks" => integration::incoming::create,
-            operation("createIncomingWebhook", "bots", "Create an incoming webhook")
+            operation("createIncomingWebhook", "bots", Rate::Admin, "Create an incoming webhook")
             .audited().request::<CreateIncomingWebhook>().response::<CreatedIncomingWebhook>().errors(&[Forbidden, NotFound, ReadOnly, Archived])
             .description("Adds the bot to the room if needed. For that, an administrator must be allowed to invite it, and a key needs \
                 the `rooms` scope.");
         delete "/v1/incoming-webhooks/{webhook}" => integration::incoming::delete,
-            operation("deleteIncomingWebhook", "bots", "Delete an incoming webhook")
+            operation("deleteIncomingWebhook", "bots", Rate::Admin, "Delete an incoming webhook")
             .audited().errors(&[Forbidden, NotFound, ReadOnly]);
         post "/v1/hooks/{secret}" => integration::incoming::receive,
-            operation("postToIncomingWebhook", "bots", "Post through an incoming webhook")
+            operation("postToIncomingWebhook", "bots", Rate::Public, "Post through an incoming webhook")
             .public().raw().headers(&["Idempotency-Key"]).errors(&[Forbidden, NotFound, ReadOnly, Archived, IdConflict, TooLong])
             .description("Accepts Slack's JSON payload with `text`, as the body or as the form field `payload`. Returns the text `ok`.");
         get "/v1/commands" => integration::commands::list,
-            operation("slashCommands", "bots", "List slash commands")
+            operation("slashCommands", "bots", Rate::Read, "List slash commands")
             .response::<SlashCommands>()
             .description("Open to every signed-in user.");
         post "/v1/rooms/{room}/commands" => integration::commands::run,
-            operation("runSlashCommand", "bots", "Run a slash command")
+            operation("runSlashCommand", "bots", Rate::Event, "Run a slash command")
             .headers(&["Idempotency-Key"]).request::<RunSlashCommand>().response::<SlashCommandResult>().errors(&[Forbidden, NotFound, ReadOnly, Archived, IdConflict])
             .description("Open to users who may post in the room.");
         get "/v1/admin/commands" => integration::commands::list_remote,
-            operation("remoteCommands", "bots", "List slash command endpoints")
+            operation("remoteCommands", "bots", Rate::Read, "List slash command endpoints")
             .response::<RemoteCommands>().errors(&[Forbidden]);
         put "/v1/admin/commands/{command}" => integration::commands::set,
-            operation("setSlashCommand", "bots", "Create or replace a slash command")
-            .audited().request::<SetSlashCommand>().response::<SigningSecret>().errors(&[Forbidden, NotFound, ReadOnly, NameTaken])
+            operation("setSlashCommand", "bots", Rate::Admin, "Create or replace a slash command")
+            .sensitive().audited().request::<SetSlashCommand>().response::<SigningSecret>().errors(&[Forbidden, NotFound, ReadOnly, NameTaken])
             .description("An existing command keeps its secret.");
         delete "/v1/admin/commands/{command}" => integration::commands::delete,
-            operation("deleteSlashCommand", "bots", "Delete a slash command")
+            operation("deleteSlashCommand", "bots", Rate::Admin, "Delete a slash command")
             .audited().errors(&[Forbidden, NotFound, ReadOnly]);
     } };
 }

@@ -19,6 +19,7 @@ mod moderation;
 mod notify;
 mod previews;
 mod privacy;
+mod rate;
 mod search;
 mod table;
 mod transfer;
@@ -26,6 +27,7 @@ mod transfer;
 use std::sync::LazyLock;
 
 pub use body::{Body, BodyType};
+pub use rate::Rate;
 pub use table::ROUTES as CORE_ROUTES;
 
 use crate::ErrorCode::{self, *};
@@ -104,6 +106,9 @@ pub struct Route {
     pub raw: bool,
     /// Whether calls are recorded in the audit log.
     pub audited: bool,
+    pub rate: Rate,
+    /// Whether a user needs a recent sign-in, if the server requires that.
+    pub sensitive: bool,
     errors: &'static [ErrorCode],
 }
 
@@ -126,7 +131,7 @@ const fn required(name: &'static str, kind: &'static str, description: &'static 
 }
 
 /// Starts a declaration; the table fills in the method and path.
-const fn operation(name: &'static str, tag: &'static str, summary: &'static str) -> Route {
+const fn operation(name: &'static str, tag: &'static str, rate: Rate, summary: &'static str) -> Route {
     Route {
         method: "",
         path: "",
@@ -143,6 +148,8 @@ const fn operation(name: &'static str, tag: &'static str, summary: &'static str)
         response: None,
         raw: false,
         audited: false,
+        rate,
+        sensitive: false,
         errors: &[],
     }
 }
@@ -157,6 +164,9 @@ impl Route {
         }
         if self.authenticated {
             codes.extend([Unauthenticated, TokenExpired, LoginRevoked]);
+        }
+        if self.sensitive {
+            codes.push(ReauthenticationRequired);
         }
         if self.ordered {
             codes.extend([Forbidden, NotFound, Archived, IdConflict, ExpiredId, ReadOnly]);
@@ -176,6 +186,10 @@ impl Route {
     const fn audited(self) -> Self {
         Self { audited: true, ..self }
     }
+    const fn sensitive(self) -> Self {
+        Self { sensitive: true, ..self }
+    }
+
     const fn merge_patch(self) -> Self {
         Self { merge_patch: true, ..self }
     }
@@ -204,6 +218,15 @@ mod tests {
     use std::collections::HashSet;
 
     use super::*;
+
+    #[test]
+    fn each_rate_class_matches_how_the_route_identifies_its_caller() {
+        for route in ROUTES.iter() {
+            assert_eq!(route.rate == Rate::Public, !route.authenticated, "{}", route.name);
+            assert_eq!(route.rate == Rate::ApiKey, route.path.starts_with("/v1/server/"), "{}", route.name);
+            assert!(!route.audited || !matches!(route.rate, Rate::Read | Rate::Write), "{} can flood the audit log", route.name);
+        }
+    }
 
     #[test]
     fn every_route_has_a_unique_name_and_a_declared_tag() {

@@ -1,6 +1,6 @@
 //! Routes for data export, erasure and retention.
 
-use super::{Route, operation, optional};
+use super::{Rate, Route, operation, optional};
 use crate::ErrorCode::*;
 use crate::rest::*;
 
@@ -10,40 +10,43 @@ pub const TAGS: &[(&str, &str)] = &[("privacy", "Data export, account erasure an
 #[macro_export]
 macro_rules! with_privacy_routes {
     ($callback:ident) => { $callback! {
-        post "/v1/me/export" => privacy::export::start_own, operation("startExport", "privacy", "Start an export of your data")
-            .response::<DataExport>().errors(&[NotFound])
+        post "/v1/me/export" => privacy::export::start_own,
+            operation("startExport", "privacy", Rate::Archive, "Start an export of your data")
+            .sensitive().response::<DataExport>().errors(&[NotFound])
             .description("Replaces your previous archive. While an export is running, returns that export.");
-        get "/v1/me/export" => privacy::export::show_own, operation("exportStatus", "privacy", "Get your latest export")
+        get "/v1/me/export" => privacy::export::show_own, operation("exportStatus", "privacy", Rate::Read, "Get your latest export")
             .response::<DataExport>();
         post "/v1/server/users/{user}/export" => privacy::export::start_for_user,
-            operation("serverStartExport", "server", "Start an export of a user's data")
+            operation("serverStartExport", "server", Rate::ApiKey, "Start an export of a user's data")
             .audited().response::<DataExport>().errors(&[Forbidden, NotFound]).description("Requires the `privacy` scope.");
         get "/v1/server/users/{user}/export" => privacy::export::show_for_user,
-            operation("serverExportStatus", "server", "Get a user's latest export")
+            operation("serverExportStatus", "server", Rate::ApiKey, "Get a user's latest export")
             .response::<DataExport>().errors(&[Forbidden, NotFound]).description("Requires the `privacy` scope.");
 
-        delete "/v1/me" => privacy::erasure::erase_own, operation("deleteMe", "privacy", "Delete your account")
+        delete "/v1/me" => privacy::erasure::erase_own, operation("deleteMe", "privacy", Rate::Write, "Delete your account")
             .request::<Reauthentication>().response::<ErasureReceipt>()
             .errors(&[Forbidden, NotFound, WrongPassword, TotpRequired, WrongCode, ReauthenticationRequired])
             .description("Signs out every device and starts the erasure, which cannot be undone. The last administrator is refused.");
-        delete "/v1/admin/users/{user}" => privacy::erasure::erase_as_admin, operation("deleteUser", "privacy", "Delete a user's account")
-            .audited().response::<ErasureReceipt>().errors(&[Forbidden, NotFound])
+        delete "/v1/admin/users/{user}" => privacy::erasure::erase_as_admin,
+            operation("deleteUser", "privacy", Rate::Admin, "Delete a user's account")
+            .sensitive().audited().response::<ErasureReceipt>().errors(&[Forbidden, NotFound])
             .description("Administrators only. A repeated request returns the same receipt.");
         delete "/v1/server/users/{user}" => privacy::erasure::erase_with_key,
-            operation("serverDeleteUser", "server", "Delete a user's account")
+            operation("serverDeleteUser", "server", Rate::ApiKey, "Delete a user's account")
             .audited().response::<ErasureReceipt>().errors(&[Forbidden, NotFound])
             .description("Requires the `privacy` scope. Administrators are refused. A repeated request returns the same receipt.");
-        get "/v1/erasures/{receipt}" => privacy::erasure::show, operation("erasureReceipt", "privacy", "Get an erasure's progress or receipt")
+        get "/v1/erasures/{receipt}" => privacy::erasure::show,
+            operation("erasureReceipt", "privacy", Rate::Public, "Get an erasure's progress or receipt")
             .public().response::<ErasureReceipt>().errors(&[NotFound]);
-        get "/v1/admin/erasures" => privacy::erasure::list, operation("erasures", "privacy", "List erasures")
+        get "/v1/admin/erasures" => privacy::erasure::list, operation("erasures", "privacy", Rate::Read, "List erasures")
             .query(&[optional("cursor", "string", "The `cursor` of the previous page."), optional("limit", "integer", "The page size.")])
             .response::<ErasureReceipts>().errors(&[Forbidden]).description("Administrators only.");
 
         get "/v1/rooms/{room}/retention" => privacy::retention::show,
-            operation("retention", "privacy", "Get the retention policy of a room or workspace")
+            operation("retention", "privacy", Rate::Read, "Get the retention policy of a room or workspace")
             .response::<RetentionPolicy>().errors(&[NotFound]);
         patch "/v1/rooms/{room}/retention" => privacy::retention::update,
-            operation("updateRetention", "privacy", "Change the retention policy of a room or workspace")
+            operation("updateRetention", "privacy", Rate::Event, "Change the retention policy of a room or workspace")
             .audited().request::<UpdateRetention>().response::<RetentionPolicy>().errors(&[Forbidden, NotFound, Archived])
             .description("Owners set the maximum age, and moderators the timer. In a direct room, both members can set either.");
     } };

@@ -1,6 +1,6 @@
 //! Routes for search, threads and saved messages.
 
-use super::{CURSOR, LIMIT, Route, operation, optional, required};
+use super::{CURSOR, LIMIT, Rate, Route, operation, optional, required};
 use crate::ErrorCode::*;
 use crate::rest::*;
 
@@ -10,7 +10,8 @@ pub const TAGS: &[(&str, &str)] = &[("search", "Search in messages, files, users
 #[macro_export]
 macro_rules! with_search_routes {
     ($callback:ident) => { $callback! {
-        get "/v1/search" => search::query::search, operation("search", "search", "Search messages, file names, users and rooms")
+        get "/v1/search" => search::query::search,
+            operation("search", "search", Rate::Search, "Search messages, file names, users and rooms")
             .query(&[
                 optional("q", "string", "Words, `\"phrases\"`, `prefix*` and the filters `from:`, `in:`, `has:`, `before:`, `after:` and `on:`."),
                 optional("type", "string", "`all` (the default), `messages`, `files`, `users` or `rooms`."),
@@ -20,33 +21,42 @@ macro_rules! with_search_routes {
             ])
             .response::<SearchResults>()
             .description("Finds messages in your own rooms. Users and rooms are on the first page only. No query is a syntax error.");
-        get "/v1/admin/search" => search::index::status, operation("searchStatus", "search", "Get the state of the search index")
+        get "/v1/admin/search" => search::index::status,
+            operation("searchStatus", "search", Rate::Read, "Get the state of the search index")
             .response::<SearchStatus>().errors(&[Forbidden]);
-        post "/v1/admin/search/rebuild" => search::index::rebuild, operation("rebuildSearch", "search", "Rebuild the search index")
+        post "/v1/admin/search/rebuild" => search::index::rebuild,
+            operation("rebuildSearch", "search", Rate::Admin, "Rebuild the search index")
             .audited().errors(&[Forbidden]).description("Deletes the index and fills it from history in the background.");
 
-        get "/v1/rooms/{room}/threads" => search::threads::summaries, operation("threadSummaries", "threads", "List the threads in a seq range")
+        get "/v1/rooms/{room}/threads" => search::threads::summaries,
+            operation("threadSummaries", "threads", Rate::Read, "List the threads in a seq range")
             .query(&[required("from", "integer", "The first root seq."), required("to", "integer", "The last root seq: at most `from` + 4095.")])
             .response::<ThreadSummaries>().errors(&[NotFound]);
-        get "/v1/rooms/{room}/threads/{seq}" => search::threads::page, operation("thread", "threads", "Read a thread")
+        get "/v1/rooms/{room}/threads/{seq}" => search::threads::page, operation("thread", "threads", Rate::Read, "Read a thread")
             .query(&[CURSOR, LIMIT]).response::<ThreadPage>().errors(&[NotFound])
             .description("The first page has the newest replies. To reply, post a message with `thread`.");
-        put "/v1/rooms/{room}/threads/{seq}/follow" => search::threads::follow, operation("followThread", "threads", "Follow a thread")
+        put "/v1/rooms/{room}/threads/{seq}/follow" => search::threads::follow,
+            operation("followThread", "threads", Rate::Event, "Follow a thread")
             .errors(&[NotFound, TooLong]);
-        delete "/v1/rooms/{room}/threads/{seq}/follow" => search::threads::unfollow, operation("unfollowThread", "threads", "Unfollow a thread")
+        delete "/v1/rooms/{room}/threads/{seq}/follow" => search::threads::unfollow,
+            operation("unfollowThread", "threads", Rate::Event, "Unfollow a thread")
             .errors(&[NotFound]);
-        put "/v1/rooms/{room}/threads/{seq}/read" => search::threads::read, operation("readThread", "threads", "Advance a thread's read marker")
+        put "/v1/rooms/{room}/threads/{seq}/read" => search::threads::read,
+            operation("readThread", "threads", Rate::Write, "Advance a thread's read marker")
             .request::<ReadThread>().errors(&[NotFound]);
-        get "/v1/me/threads" => search::threads::followed, operation("followedThreads", "threads", "List the threads you follow")
+        get "/v1/me/threads" => search::threads::followed,
+            operation("followedThreads", "threads", Rate::Read, "List the threads you follow")
             .query(&[optional("unread", "boolean", "List only threads with unread replies."), CURSOR, LIMIT]).response::<FollowedThreads>();
 
-        get "/v1/me/saved" => search::saved::list, operation("savedMessages", "threads", "List your saved messages")
+        get "/v1/me/saved" => search::saved::list, operation("savedMessages", "threads", Rate::Read, "List your saved messages")
             .query(&[CURSOR, LIMIT]).response::<SavedMessages>();
-        get "/v1/me/saved/{room}" => search::saved::in_room, operation("savedInRoom", "threads", "List the seqs you saved in a room")
+        get "/v1/me/saved/{room}" => search::saved::in_room,
+            operation("savedInRoom", "threads", Rate::Read, "List the seqs you saved in a room")
             .response::<SavedInRoom>();
-        put "/v1/me/saved/{room}/{seq}" => search::saved::save, operation("saveMessage", "threads", "Save a message")
+        put "/v1/me/saved/{room}/{seq}" => search::saved::save, operation("saveMessage", "threads", Rate::Event, "Save a message")
             .errors(&[NotFound, TooLong]);
-        delete "/v1/me/saved/{room}/{seq}" => search::saved::remove, operation("unsaveMessage", "threads", "Remove a saved message");
+        delete "/v1/me/saved/{room}/{seq}" => search::saved::remove,
+            operation("unsaveMessage", "threads", Rate::Event, "Remove a saved message");
     } };
 }
 

@@ -1,6 +1,6 @@
 //! Routes for importing and exporting history.
 
-use super::{Route, operation, optional};
+use super::{Rate, Route, operation, optional};
 use crate::ErrorCode::*;
 
 pub const TAGS: &[(&str, &str)] = &[("transfer", "Import and export of history.")];
@@ -8,25 +8,28 @@ pub const TAGS: &[(&str, &str)] = &[("transfer", "Import and export of history."
 /// Like [`with_routes`](crate::with_routes).
 #[macro_export]
 macro_rules! with_transfer_routes {
-    ($callback:ident) => { $callback! {
-        post "/v1/admin/imports" => transfer::import, operation("importHistory", "transfer", "Import an export file")
-            .raw().audited().errors(&[Forbidden, TooLong, ReadOnly])
-            .query(&[
-                optional("workspace", "string", "Workspace name, instead of the one in the export."),
-                optional("room", "string", "Channel name, for JSON Lines."),
-                optional("owner", "string", "Username of the workspace's owner. By default, the caller."),
-                optional("map", "string", "`author=username` pairs, one per line."),
-                optional("dry_run", "boolean", "Count only; write nothing."),
-                optional("fetch_files", "boolean", "Download files that the export only links to."),
-                optional("private", "boolean", "Make all new channels private."),
-                optional("skip_bad", "boolean", "Skip invalid entries instead of stopping."),
-            ])
-            .description("The body is the file. The response is one JSON progress report per line; the last has `done`, and `error` \
-                if the import stopped. See `docs/import.md`.");
-        get "/v1/rooms/{room}/archive" => transfer::export, operation("exportArchive", "transfer", "Download a room or workspace as a zip")
-            .raw().audited().errors(&[NotFound])
-            .description("A workspace's archive contains the channels that the caller is a member of.");
-    } };
+    ($callback:ident) => {
+        $callback! {
+            post "/v1/admin/imports" => transfer::import, operation("importHistory", "transfer", Rate::Admin, "Import an export file")
+                .sensitive().raw().audited().errors(&[Forbidden, TooLong, ReadOnly])
+                .query(&[
+                    optional("workspace", "string", "Workspace name, instead of the one in the export."),
+                    optional("room", "string", "Channel name, for JSON Lines."),
+                    optional("owner", "string", "Username of the workspace's owner. By default, the caller."),
+                    optional("map", "string", "`author=username` pairs, one per line."),
+                    optional("dry_run", "boolean", "Count only; write nothing."),
+                    optional("fetch_files", "boolean", "Download files that the export only links to."),
+                    optional("private", "boolean", "Make all new channels private."),
+                    optional("skip_bad", "boolean", "Skip invalid entries instead of stopping."),
+                ])
+                .description("The body is the file. The response is one JSON progress report per line; the last has `done`, and `error` \
+    if the import stopped. See `docs/import.md`.");
+            get "/v1/rooms/{room}/archive" => transfer::export,
+                operation("exportArchive", "transfer", Rate::Archive, "Download a room or workspace as a zip")
+                .raw().audited().errors(&[NotFound])
+                .description("A workspace's archive contains the channels that the caller is a member of.");
+        }
+    };
 }
 
 with_transfer_routes!(describe);

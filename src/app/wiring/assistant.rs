@@ -20,6 +20,7 @@ const ACCOUNT_RETRY: Duration = Duration::from_secs(1);
 pub fn start(cx: &mut Wiring<'_>) -> anyhow::Result<()> {
     register_metrics();
     cx.personal_data.push(Arc::new(PersonalInstructions(cx.host.clone())));
+    cx.room_data.push(Arc::new(PersonalInstructions(cx.host.clone())));
     let config = cx.config.assistant.clone();
     let Some(url) = config.endpoint() else { return Ok(()) };
     let timeout = Duration::from_millis(config.timeout_ms.into());

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::http::Extensions;
 use features::Host;
 use features::outbound::Outbound;
-use features::personal::PersonalData;
+use features::personal::{PersonalData, RoomData};
 use sha2::{Digest, Sha256};
 use store::Ephemeral;
 use store::encryption::Keys;
@@ -26,6 +26,7 @@ pub struct Wiring<'a> {
     pub tasks: JoinSet<()>,
     pub services: Extensions,
     pub personal_data: Vec<Arc<dyn PersonalData>>,
+    pub room_data: Vec<Arc<dyn RoomData>>,
 }
 
 impl Wiring<'_> {

@@ -12,6 +12,7 @@ pub async fn start(cx: &mut Wiring<'_>) -> anyhow::Result<()> {
     let settings = settings(cx.config, cx.data_key("files"), cx.secret("file links")).await?;
     let files = Files::start(cx.host.clone(), settings, &mut cx.tasks);
     cx.personal_data.push(Arc::new(files.clone()));
+    cx.room_data.push(Arc::new(files.clone()));
     cx.provide(files);
     Ok(())
 }

@@ -3,13 +3,14 @@
 use std::sync::Arc;
 
 use features::personal::{BoxFuture, PersonalData};
+use features::platform::attempts::SharedAttempts;
 use schema::UserId;
 use schema::rest::SingleSignOn;
 use serde_json::{Value, json};
 
 use super::context::Wiring;
 use crate::auth::issuer::{JwtIssuers, OidcProvider};
-use crate::auth::{Auth, SignInPolicy};
+use crate::auth::{Auth, LinkData, SignInPolicy};
 
 pub async fn start(cx: &mut Wiring<'_>) -> anyhow::Result<()> {
     let (config, client) = (cx.config, cx.outbound.trusted().clone());
@@ -22,6 +23,10 @@ pub async fn start(cx: &mut Wiring<'_>) -> anyhow::Result<()> {
     cx.provide(Arc::new(JwtIssuers::new(&config.jwt, &client)));
     cx.auth.set_policy(SignInPolicy { has_jwt_issuer: !config.jwt.all().is_empty(), sso });
     cx.personal_data.push(Arc::new(SignInData(cx.auth.clone())));
+    cx.room_data.push(Arc::new(LinkData(cx.auth.clone())));
+    if !config.cluster.listen.is_empty() && config.redis.url.is_empty() {
+        cx.auth.share_attempts(SharedAttempts::start(cx.host.clone(), cx.ephemeral.clone()));
+    }
     Ok(())
 }
 

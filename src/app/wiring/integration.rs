@@ -25,6 +25,7 @@ pub async fn start(cx: &mut Wiring<'_>) -> anyhow::Result<()> {
 
     let data = AppData::new(cx.host.clone());
     cx.personal_data.push(Arc::new(data.clone()));
+    cx.room_data.push(Arc::new(data.clone()));
     cx.provide(Arc::new(ServerApi {
         host: cx.host.clone(),
         keys: ApiKeys::new(registry.clone()),

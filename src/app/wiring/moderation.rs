@@ -13,12 +13,16 @@ use super::context::Wiring;
 
 /// `Moderation` and `Engagement` already exist, because they must see the node's first event.
 pub async fn start(cx: &mut Wiring<'_>) -> anyhow::Result<()> {
-    let blocks = cx.get::<Moderation>().context("moderation is not running")?.blocks;
-    cx.personal_data.push(Arc::new(blocks.clone()));
-    cx.provide(blocks);
+    let moderation = cx.get::<Moderation>().context("moderation is not running")?;
+    cx.personal_data.push(Arc::new(moderation.blocks.clone()));
+    cx.provide(moderation.blocks.clone());
+    cx.room_data.push(Arc::new(moderation));
 
     let audit = Audit::new(cx.host.clone());
     cx.tasks.spawn(feed::run(cx.host.clone(), audit.clone(), feed::Limits { concurrency: 4, ..feed::Limits::default() }).boxed());
+    if cx.config.privacy.audit_days > 0 {
+        cx.tasks.spawn(audit.clone().expire(cx.config.privacy.audit_days).boxed());
+    }
     cx.provide(audit);
 
     let engagement = cx.get::<Arc<Engagement>>().context("engagement is not counted")?;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use anyhow::Context;
 use features::mail::Mailer;
-use features::moderation::Blocks;
+use features::moderation::Moderation;
 use features::notify::{Config, Notifier};
 use features::push::{Apns, ApnsConfig, Fcm, Mobile};
 
@@ -31,8 +31,13 @@ pub async fn start(cx: &mut Wiring<'_>) -> anyhow::Result<()> {
         public_url: public_url.to_owned(),
         digest_interval_ms: u64::from(mail.digest_interval_s) * 1000,
     };
-    let blocks = cx.get::<Blocks>().context("moderation must start before notifications")?;
-    let notifier = Notifier::start(cx.host.clone(), blocks, config, &mut cx.tasks);
+    let moderation = cx.get::<Moderation>().context("moderation must start before notifications")?;
+    let notifier = Notifier::start(cx.host.clone(), moderation.blocks.clone(), config, &mut cx.tasks);
+    let pusher = notifier.clone();
+    moderation.reports.on_alert(Box::new(move |scope, users| {
+        let notifier = pusher.clone();
+        Box::pin(async move { notifier.push_report(scope, &users).await })
+    }));
     cx.personal_data.push(notifier.clone());
     cx.provide(notifier);
     Ok(())

@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 use anyhow::Context;
 use features::feed;
 use features::files::Files;
-use features::privacy::{Eraser, Erasures, Exports, Indexer, Ledger};
-use features::retention::Retention;
+use features::privacy::{Contributions, Eraser, Erasures, Exports, Indexer, Ledger};
+use features::retention::{Purger, Retention};
 use futures_util::FutureExt;
 use schema::rest::ErasureStage;
 
@@ -26,6 +26,7 @@ pub async fn start(cx: &mut Wiring<'_>) -> anyhow::Result<()> {
 
     let accounts = Arc::new(ProfileData(cx.auth.clone()));
     let mut personal_data = cx.personal_data.clone();
+    personal_data.push(Arc::new(Contributions { host: host.clone(), room_data: cx.room_data.clone() }));
     personal_data.push(accounts.clone());
     personal_data.push(Arc::new(DeviceData(cx.auth.clone())));
     let files = cx.get::<Files>().context("file storage must start before data export")?;
@@ -34,6 +35,7 @@ pub async fn start(cx: &mut Wiring<'_>) -> anyhow::Result<()> {
 
     cx.tasks.spawn(feed::run(host.clone(), Indexer::new(host.clone(), retention.clone()), feed::Limits::default()).boxed());
     cx.tasks.spawn(retention.clone().work().boxed());
+    cx.tasks.spawn(Purger { host: host.clone(), room_data: cx.room_data.clone() }.work().boxed());
     cx.tasks.spawn(exports.clone().work().boxed());
     cx.tasks.spawn(Eraser { erasures: erasures.clone(), accounts, personal_data, ledger: ledger.clone() }.work().boxed());
     if host.is_upgraded() && !ledger.read().await?.is_empty() {

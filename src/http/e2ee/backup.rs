@@ -1,15 +1,14 @@
 //! The caller's encrypted key backup.
 
 use axum::Json;
-use axum::extract::State;
 use axum::http::StatusCode;
 use features::e2ee::KeyServer;
 use schema::rest::{AppendKeyBackup, CreateKeyBackup, CurrentKeyBackup, KeyBackup, KeyBackupPage};
 use serde::Deserialize;
 
+use crate::http::Problem;
 use crate::http::request::{Asked, At, Body, Caller};
 use crate::http::service::Service;
-use crate::http::{Http, Problem};
 
 #[derive(Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
@@ -22,12 +21,10 @@ pub async fn show(Caller(who): Caller, Service(keys): Service<KeyServer>) -> Res
 }
 
 pub async fn create(
-    State(http): State<Http>,
     Caller(who): Caller,
     Service(keys): Service<KeyServer>,
     Body(body): Body<CreateKeyBackup>,
 ) -> Result<Json<KeyBackup>, Problem> {
-    http.admit(who.user)?;
     Ok(Json(keys.create_backup(who.user, body).await?))
 }
 

@@ -1,29 +1,26 @@
 //! The caller's own devices: their keys and inboxes.
 
 use axum::Json;
-use axum::extract::State;
 use axum::http::StatusCode;
 use features::e2ee::{KeyServer, OwnDevice};
 use schema::DeviceId;
 use schema::rest::{AcknowledgeInbox, DeviceInbox, PreKeyCounts, RegisterKeyDevice, UploadPreKeys};
 
 use crate::auth::Identity;
+use crate::http::Problem;
 use crate::http::request::{At, Body, Caller};
 use crate::http::service::Service;
-use crate::http::{Http, Problem};
 
 fn own(who: Identity, device: DeviceId) -> OwnDevice {
     OwnDevice { user: who.user, login: who.login, device }
 }
 
 pub async fn register(
-    State(http): State<Http>,
     Caller(who): Caller,
     Service(keys): Service<KeyServer>,
     At(device): At<DeviceId>,
     Body(body): Body<RegisterKeyDevice>,
 ) -> Result<StatusCode, Problem> {
-    http.admit(who.user)?;
     keys.register(own(who, device), body).await?;
     Ok(StatusCode::NO_CONTENT)
 }

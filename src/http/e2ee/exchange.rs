@@ -1,14 +1,13 @@
 //! What users exchange: public keys, signatures and to-device messages.
 
 use axum::Json;
-use axum::extract::State;
 use axum::http::StatusCode;
 use features::e2ee::KeyServer;
 use schema::rest::{ClaimKeys, ClaimedKeys, PutKeyIdentity, QueriedKeys, QueryKeys, SendToDevices, SentToDevices, UploadSignature};
 
+use crate::http::Problem;
 use crate::http::request::{Body, Caller};
 use crate::http::service::Service;
-use crate::http::{Http, Problem};
 
 pub async fn query(
     Caller(who): Caller,
@@ -19,12 +18,10 @@ pub async fn query(
 }
 
 pub async fn claim(
-    State(http): State<Http>,
     Caller(who): Caller,
     Service(keys): Service<KeyServer>,
     Body(body): Body<ClaimKeys>,
 ) -> Result<Json<ClaimedKeys>, Problem> {
-    http.admit(who.user)?;
     Ok(Json(ClaimedKeys { keys: keys.claim(who.user, body).await? }))
 }
 
@@ -37,23 +34,19 @@ pub async fn send(
 }
 
 pub async fn put_identity(
-    State(http): State<Http>,
     Caller(who): Caller,
     Service(keys): Service<KeyServer>,
     Body(body): Body<PutKeyIdentity>,
 ) -> Result<StatusCode, Problem> {
-    http.admit(who.user)?;
     keys.put_identity(who.user, body).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
 pub async fn sign(
-    State(http): State<Http>,
     Caller(who): Caller,
     Service(keys): Service<KeyServer>,
     Body(body): Body<UploadSignature>,
 ) -> Result<StatusCode, Problem> {
-    http.admit(who.user)?;
     keys.add_signature(who.user, body).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -6,7 +6,6 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use features::files::Files;
-use features::moderation::Moderation;
 use futures_util::future::try_join_all;
 use schema::authz::Action;
 use schema::record::AssetScope;
@@ -63,13 +62,7 @@ async fn look_up<T: FromStr + Copy>(files: &Files, list: &str, scope: fn(T) -> A
     Ok(found)
 }
 
-pub async fn set_own(
-    State(http): State<Http>,
-    Caller(who): Caller,
-    Service(files): Service<Files>,
-    body: FileBody,
-) -> Result<StatusCode, Problem> {
-    http.admit(who.user)?;
+pub async fn set_own(Caller(who): Caller, Service(files): Service<Files>, body: FileBody) -> Result<StatusCode, Problem> {
     files.set_picture(who.user, AssetScope::UserPicture(who.user), body.length, body.content).await?;
     Ok(StatusCode::NO_CONTENT)
 }
@@ -86,7 +79,7 @@ pub async fn set_room(
     At(room): At<RoomId>,
     body: FileBody,
 ) -> Result<StatusCode, Problem> {
-    manage(&http, who.user, room).await?;
+    http.permit(who.user, room, Action::SetPicture).await?;
     files.set_picture(who.user, AssetScope::RoomPicture(room), body.length, body.content).await?;
     Ok(StatusCode::NO_CONTENT)
 }
@@ -97,7 +90,7 @@ pub async fn remove_room(
     Service(files): Service<Files>,
     At(room): At<RoomId>,
 ) -> Result<StatusCode, Problem> {
-    manage(&http, who.user, room).await?;
+    http.permit(who.user, room, Action::SetPicture).await?;
     files.remove_picture(AssetScope::RoomPicture(room)).await?;
     Ok(StatusCode::NO_CONTENT)
 }
@@ -127,7 +120,7 @@ pub async fn add_emoji(
     Asked(query): Asked<EmojiQuery>,
     body: FileBody,
 ) -> Result<Json<CustomEmoji>, Problem> {
-    manage(&http, who.user, workspace).await?;
+    http.permit(who.user, workspace, Action::ManageEmoji).await?;
     if http.view(workspace).await?.kind != RoomKind::Workspace {
         return Err(ErrorCode::NotFound.into());
     }
@@ -140,12 +133,7 @@ pub async fn remove_emoji(
     Service(files): Service<Files>,
     At((workspace, file)): At<(RoomId, FileId)>,
 ) -> Result<StatusCode, Problem> {
-    manage(&http, who.user, workspace).await?;
+    http.permit(who.user, workspace, Action::ManageEmoji).await?;
     files.remove_asset(AssetScope::Emoji(workspace), file).await?;
     Ok(StatusCode::NO_CONTENT)
-}
-
-async fn manage(http: &Http, user: UserId, room: RoomId) -> Result<(), Problem> {
-    http.admit(user)?;
-    Ok(http.service::<Moderation>()?.authorize(user, room, Action::ChangeSettings).await?)
 }

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::State;
+use schema::record::Ceiling;
 use schema::rest::{DeviceToken, Reauthentication};
 use schema::{DeviceId, ErrorCode};
 
@@ -19,7 +20,6 @@ pub async fn create(
     Body(proof): Body<Reauthentication>,
 ) -> Result<Json<DeviceToken>, Problem> {
     http.require_upgrade()?;
-    http.admit(who.user)?;
     let security = http.0.auth.account_security(who).await?;
     let provider = http.service::<Arc<OidcProvider>>().ok();
     let has_sso = provider.is_some_and(|provider| security.identities.iter().any(|identity| provider.is_issuer(&identity.issuer)));
@@ -27,6 +27,7 @@ pub async fn create(
     if !security.password && !has_sso {
         return Err(Problem::new(ErrorCode::Forbidden, "this account has no password or single sign-on; sync with an access token"));
     }
+    http.0.auth.require_ceiling(who, Ceiling::Full).await?;
     http.0.auth.reauthenticate(who, &proof).await?;
     let signed_in = http.0.auth.start_login(who.user, way.origin(DeviceId::default(), "File sync".to_owned())).await?;
     Ok(Json(DeviceToken { refresh: signed_in.refresh }))

@@ -4,7 +4,6 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use features::files::Files;
-use features::moderation::Moderation;
 use schema::authz::Action;
 use schema::rest::{AddFileVersion, FileVersion, FileVersions, FolderPage, FolderStatus};
 use schema::{RoomId, UserId};
@@ -40,8 +39,7 @@ pub struct PurgeQuery {
 /// Members who may post in a room may change its folder.
 pub(super) async fn admit_write(http: &Http, user: UserId, room: RoomId) -> Result<(), Problem> {
     http.0.auth.spend(WRITES_PER_USER, user.as_bytes()).await?;
-    let moderation = http.service::<Moderation>()?;
-    Ok(moderation.authorize(user, room, Action::Post).await?)
+    http.permit(user, room, Action::WriteFolder).await
 }
 
 pub async fn list(
@@ -94,9 +92,7 @@ pub async fn purge(
     At(room): At<RoomId>,
     Asked(query): Asked<PurgeQuery>,
 ) -> Result<StatusCode, Problem> {
-    http.0.auth.spend(WRITES_PER_USER, who.user.as_bytes()).await?;
-    let moderation = http.service::<Moderation>()?;
-    moderation.authorize(who.user, room, Action::Read).await?;
+    http.permit(who.user, room, Action::Read).await?;
     files.purge_versions(who.user, room, &query.path, query.version).await?;
     Ok(StatusCode::NO_CONTENT)
 }

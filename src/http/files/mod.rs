@@ -36,7 +36,7 @@ async fn admit_upload(http: &Http, files: &Files, user: UserId, room: RoomId, ex
         return Ok(Destination::Folder(room));
     }
     http.admit(user)?;
-    http.0.node.authorize(user, room, Action::Post).await?;
+    http.permit(user, room, Action::Upload).await?;
     Ok(Destination::Room(room))
 }
 

@@ -7,6 +7,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
 use schema::ErrorCode;
+use schema::record::Ceiling;
 use schema::rest::{FinishOidc, LinkedIdentity, OidcFlow, OidcGrant, Reauthentication, StartOidc, StartOidcLink};
 
 use crate::auth::issuer::OidcProvider;
@@ -40,12 +41,12 @@ pub async fn finish(State(http): State<Http>, way: Way, Body(body): Body<FinishO
 
 pub async fn start_link(State(http): State<Http>, Caller(who): Caller, Body(body): Body<StartOidcLink>) -> Result<Json<OidcFlow>, Problem> {
     let flow = provider(&http)?.start(&body.redirect_uri, true, Some(who.login)).await?;
+    http.0.auth.require_ceiling(who, Ceiling::Full).await?;
     http.0.auth.reauthenticate(who, &body.proof).await?;
     Ok(Json(flow))
 }
 
 pub async fn finish_link(State(http): State<Http>, Caller(who): Caller, Body(grant): Body<OidcGrant>) -> Result<StatusCode, Problem> {
-    http.admit(who.user)?;
     let external = provider(&http)?.finish(&grant, Some(who.login)).await?;
     http.0.auth.link_identity(who.user, &LinkedIdentity { issuer: external.issuer, subject: external.subject }).await?;
     Ok(StatusCode::NO_CONTENT)

@@ -6,11 +6,13 @@ use axum::extract::FromRequestParts;
 use axum::http::HeaderMap;
 use axum::http::request::Parts;
 use features::server_api::KEY_PREFIX;
-use schema::record::ApiKeyRecord;
+use schema::authz::{Action, Context, Facts, Principal, decide};
+use schema::record::{ApiKeyRecord, Ceiling, Issuer};
 use schema::rest::{ApiScope, AuditActor};
 use schema::{ErrorCode, UserId};
 
 use super::ServerApi;
+use crate::auth::Delegation;
 use crate::http::moderation::audit;
 use crate::http::request::{Admin, bearer};
 use crate::http::{Http, Problem};
@@ -61,6 +63,12 @@ impl ServerKey {
     pub fn require(&self, scope: ApiScope) -> Result<(), Problem> {
         require(&self.0, scope)
     }
+
+    /// The sessions that a key opens end with it, and may delete their account only if the key may.
+    pub fn delegation(&self) -> Delegation {
+        let ceiling = if self.0.scopes.contains(&ApiScope::Privacy) { Ceiling::Erase } else { Ceiling::Chat };
+        Delegation { issuer: Issuer::ApiKey(self.0.id), ceiling }
+    }
 }
 
 impl Operator {
@@ -69,6 +77,14 @@ impl Operator {
         match self {
             Self::Admin(_) => Ok(()),
             Self::Key(key) => require(key, scope),
+        }
+    }
+
+    /// A bot's sessions outlast the administrator who opened them.
+    pub fn delegation(&self) -> Delegation {
+        match self {
+            Self::Admin(_) => Delegation { issuer: Issuer::Server, ceiling: Ceiling::Chat },
+            Self::Key(key) => ServerKey(key.clone()).delegation(),
         }
     }
 
@@ -86,4 +102,10 @@ fn require(key: &ApiKeyRecord, scope: ApiScope) -> Result<(), Problem> {
         return Ok(());
     }
     Err(Problem::new(ErrorCode::Forbidden, format!("this API key lacks the `{}` scope", scope.name())))
+}
+
+/// An administrator's credentials could create a key with every scope, and disabling the account could lock administrators out.
+pub fn refuse_admin(is_admin: bool) -> Result<(), Problem> {
+    decide(Principal::ApiKey, Action::ManageAccount { is_admin }, &Facts::of(Context::default()))
+        .map_err(|_| Problem::new(ErrorCode::Forbidden, "the server API cannot manage an administrator's account; demote it first"))
 }

@@ -60,5 +60,5 @@ pub async fn issue_token(
 ) -> Result<Json<Tokens>, Problem> {
     operator.require(ApiScope::Bots)?;
     bots.require(bot).await?;
-    users::tokens(&http, bot, body).await.map(Json)
+    users::tokens(&http, operator.delegation(), bot, body).await.map(Json)
 }

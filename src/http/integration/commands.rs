@@ -4,7 +4,6 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use features::commands::{Commands, Invocation, Reply};
-use features::moderation::Moderation;
 use schema::authz::Action;
 use schema::client::Act;
 use schema::event::Message;
@@ -28,9 +27,8 @@ pub async fn run(
     key: Key,
     Body(body): Body<RunSlashCommand>,
 ) -> Result<Json<SlashCommandResult>, Problem> {
-    http.admit(who.user)?;
     // A bot's response could otherwise speak for a muted user.
-    http.service::<Moderation>()?.authorize(who.user, room, Action::Post).await?;
+    http.permit(who.user, room, Action::RunCommand).await?;
     if http.view(room).await?.encrypted_since.is_some() {
         return Err(Problem::new(ErrorCode::Forbidden, "slash commands are off in end-to-end encrypted rooms"));
     }

@@ -17,7 +17,7 @@ use features::server_api::{ApiKeys, AppData, ServerRooms};
 use store::Ephemeral;
 use store::ephemeral::Budget;
 
-pub use access::{Operator, ServerKey};
+pub use access::{Operator, ServerKey, refuse_admin};
 
 /// What the handlers of the server API use.
 pub struct ServerApi {

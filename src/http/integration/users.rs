@@ -10,8 +10,8 @@ use schema::rest::{ApiScope, CustomData, IssueToken, ServerUser, Tokens, UpsertU
 use schema::{DeviceId, ErrorCode, UserId};
 use uuid::Uuid;
 
-use super::{Api, ServerApi, ServerKey};
-use crate::auth::{ACCESS_S, ExternalUser, Origin, check_password_hash};
+use super::{Api, ServerApi, ServerKey, refuse_admin};
+use crate::auth::{ACCESS_S, Delegation, ExternalUser, Origin, SERVER_API_LABEL, check_password_hash};
 use crate::http::request::{At, Body, Caller};
 use crate::http::service::Service;
 use crate::http::{Http, Problem};
@@ -32,16 +32,18 @@ pub async fn upsert(
     }
     if let Some(user) = auth.external_user(&issuer, &external_id).await? {
         refuse_erased(&api, user.id).await?;
-        if password_hash.is_some() {
-            refuse_admin(&user)?;
+        let changes_state = disabled == Some(!auth.is_disabled(user.id).await?);
+        if password_hash.is_some() || changes_state {
+            refuse_admin(user.admin)?;
         }
     }
     let (user, created) = auth.upsert_external(ExternalUser { issuer, subject: external_id.clone(), name, display }).await?;
     if let Some(hash) = password_hash {
         auth.import_password_hash(user.id, &hash).await?;
     }
+    // A backend that repeats `disabled: false` must not undo a ban. The response shows the account as disabled.
     if let Some(disabled) = disabled
-        && (disabled || auth.is_disabled(user.id).await?)
+        && (disabled || auth.is_disabled(user.id).await? && !auth.is_banned(user.id).await?)
     {
         auth.set_disabled_by_id(user.id, disabled).await?;
     }
@@ -84,24 +86,25 @@ pub async fn issue_token(
     Body(body): Body<IssueToken>,
 ) -> Result<Json<Tokens>, Problem> {
     key.require(ApiScope::Tokens)?;
-    tokens(&http, user, body).await.map(Json)
+    tokens(&http, key.delegation(), user, body).await.map(Json)
 }
 
 pub async fn disconnect(State(http): State<Http>, key: ServerKey, At(user): At<UserId>) -> Result<StatusCode, Problem> {
     key.require(ApiScope::Users)?;
-    find(&http, user).await?;
+    refuse_admin(find(&http, user).await?.admin)?;
     http.0.auth.log_out_all(user, None).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
-pub(super) async fn tokens(http: &Http, user: UserId, request: IssueToken) -> Result<Tokens, Problem> {
-    refuse_admin(&find(http, user).await?)?;
+pub(super) async fn tokens(http: &Http, delegation: Delegation, user: UserId, request: IssueToken) -> Result<Tokens, Problem> {
+    refuse_admin(find(http, user).await?.admin)?;
     // Users see this in their device list, where the backend's address would mislead.
-    let origin = |device| Origin { address: Ipv4Addr::UNSPECIFIED.into(), device, label: "Server API".to_owned() };
+    let origin = |device| Origin { address: Ipv4Addr::UNSPECIFIED.into(), device, label: SERVER_API_LABEL.to_owned() };
     if !request.refresh {
-        return Ok(http.0.auth.issue_access(user, origin(request.device.unwrap_or_default())).await?);
+        return Ok(http.0.auth.issue_access_by(delegation, user, origin(request.device.unwrap_or_default())).await?);
     }
-    let signed_in = http.0.auth.start_login(user, origin(request.device.unwrap_or_else(|| DeviceId(Uuid::now_v7())))).await?;
+    let signed_in =
+        http.0.auth.start_login_by(delegation, user, origin(request.device.unwrap_or_else(|| DeviceId(Uuid::now_v7())))).await?;
     Ok(Tokens {
         user,
         login: signed_in.identity.login,
@@ -113,14 +116,6 @@ pub(super) async fn tokens(http: &Http, user: UserId, request: IssueToken) -> Re
 
 pub(super) async fn find(http: &Http, user: UserId) -> Result<User, Problem> {
     http.0.auth.user(user).await?.ok_or_else(|| Problem::new(ErrorCode::NotFound, "no user has this id"))
-}
-
-/// An administrator's credentials could create a key with every scope.
-fn refuse_admin(user: &User) -> Result<(), Problem> {
-    if user.admin {
-        return Err(Problem::new(ErrorCode::Forbidden, "the server API does not issue credentials for administrators"));
-    }
-    Ok(())
 }
 
 async fn refuse_erased(api: &ServerApi, user: UserId) -> Result<(), Problem> {

@@ -2,11 +2,13 @@
 
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
-use features::moderation::{Moderation, SERVER};
-use schema::authz::Action;
+use features::moderation::SERVER;
+use features::server_api::KEY_PREFIX;
+use schema::authz::{Action, Context, Facts, Principal, decide};
 use schema::rest::ApiScope;
 use schema::{ErrorCode, RoomId, RoomKind, UserId};
 
+use crate::auth::Identity;
 use crate::http::integration::ServerKey;
 use crate::http::request::{Caller, bearer};
 use crate::http::{Http, Problem};
@@ -15,56 +17,55 @@ use crate::http::{Http, Problem};
 #[derive(Clone, Copy)]
 pub struct Moderator {
     pub user: UserId,
-    /// Whether a timeout refuses the request. A timed-out moderator can still read.
-    pub is_write: bool,
+    /// `None` for an API key.
+    session: Option<Identity>,
+}
+
+impl From<Identity> for Moderator {
+    fn from(who: Identity) -> Self {
+        Self { user: who.user, session: Some(who) }
+    }
 }
 
 impl FromRequestParts<Http> for Moderator {
     type Rejection = Problem;
 
     async fn from_request_parts(parts: &mut Parts, http: &Http) -> Result<Self, Problem> {
-        let is_write = !parts.method.is_safe();
-        if bearer(&parts.headers).is_some_and(|token| token.starts_with("hbk_")) {
+        if bearer(&parts.headers).is_some_and(|token| token.starts_with(KEY_PREFIX)) {
             ServerKey::from_request_parts(parts, http).await?.require(ApiScope::Moderation)?;
-            return Ok(Self { user: UserId::SYSTEM, is_write });
+            return Ok(Self { user: UserId::SYSTEM, session: None });
         }
-        let Caller(who) = Caller::from_request_parts(parts, http).await?;
-        if is_write {
-            http.admit(who.user)?;
-        }
-        Ok(Self { user: who.user, is_write })
+        Ok(Caller::from_request_parts(parts, http).await?.0.into())
     }
 }
 
 impl Moderator {
-    /// Checks the right to moderate a room, or the server.
-    pub async fn check(self, http: &Http, target: RoomId) -> Result<(), Problem> {
+    /// Decides the action in a room. On the server, every moderation action is `ModerateServer`.
+    pub async fn check(self, http: &Http, target: RoomId, action: Action) -> Result<(), Problem> {
         if target != SERVER {
-            http.0.node.authorize(self.user, target, Action::Moderate).await?;
-            let settings = http.service::<Moderation>()?.settings;
-            if self.is_write && settings.posting_status(target, self.user).await?.sanction.is_some() {
-                return Err(Problem::new(ErrorCode::Forbidden, "you are timed out"));
-            }
-            return Ok(());
+            return http.permit(self.user, target, action).await;
         }
-        if self.user == UserId::SYSTEM || http.0.auth.may_administer(self.user).await? {
-            return Ok(());
-        }
-        Err(Problem::new(ErrorCode::Forbidden, "administrator access is required"))
+        let principal = match self.session {
+            None => Principal::ApiKey,
+            Some(who) if http.0.auth.is_admin_session(who).await? => Principal::Admin,
+            Some(_) => Principal::User,
+        };
+        decide(principal, Action::ModerateServer, &Facts::of(Context::default()))
+            .map_err(|_| Problem::new(ErrorCode::Forbidden, "administrator access is required"))
     }
 
-    /// Authorises a `scope` parameter that names the server or a workspace.
-    pub async fn scope(self, http: &Http, name: &str) -> Result<RoomId, Problem> {
-        match self.scope_or_channel(http, name).await? {
+    /// Decides the action for a `scope` parameter that names the server or a workspace.
+    pub async fn scope(self, http: &Http, name: &str, action: Action) -> Result<RoomId, Problem> {
+        match self.scope_or_channel(http, name, action).await? {
             (scope, None) => Ok(scope),
             (_, Some(_)) => Err(invalid_scope()),
         }
     }
 
     /// Like `scope`, but also accepts a channel and returns it with its workspace.
-    pub async fn scope_or_channel(self, http: &Http, name: &str) -> Result<(RoomId, Option<RoomId>), Problem> {
+    pub async fn scope_or_channel(self, http: &Http, name: &str, action: Action) -> Result<(RoomId, Option<RoomId>), Problem> {
         let target = if name == "server" { SERVER } else { name.parse::<RoomId>().map_err(|_| invalid_scope())? };
-        self.check(http, target).await?;
+        self.check(http, target, action).await?;
         if target == SERVER {
             return Ok((SERVER, None));
         }

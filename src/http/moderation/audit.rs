@@ -3,17 +3,20 @@
 use std::sync::Arc;
 
 use axum::Json;
-use axum::extract::{MatchedPath, Request, State};
+use axum::extract::{Request, State};
 use axum::middleware::Next;
 use axum::response::Response;
 use features::audit::{Audit, Query};
 use parking_lot::Mutex;
+use schema::authz::Action;
 use schema::rest::{AuditActor, AuditEntries};
-use schema::routes::{ROUTES, Route};
+use schema::routes::Route;
 use serde::Deserialize;
 
 use super::access::Moderator;
-use crate::http::request::{Asked, At, bearer, page_limit};
+use crate::auth::Identity;
+use crate::http::limits::route_of;
+use crate::http::request::{Asked, At, page_limit};
 use crate::http::service::Service;
 use crate::http::{Http, Problem};
 
@@ -73,11 +76,10 @@ pub async fn record(State(http): State<Http>, request: Request, next: Next) -> R
 }
 
 fn recorder(http: &Http, request: &Request) -> Option<Recorder> {
-    let (path, method) = (request.extensions().get::<MatchedPath>()?.as_str(), request.method().as_str());
-    let route = ROUTES.iter().find(|route| route.audited && route.path == path && route.method.eq_ignore_ascii_case(method))?;
+    let route = route_of(request).filter(|route| route.audited)?;
     let segments = route.path.split('/').zip(request.uri().path().split('/'));
     let targets = segments.filter_map(|(name, value)| Some((name.strip_prefix('{')?.strip_suffix('}')?, canonical(value)))).collect();
-    let actor = bearer(request.headers()).and_then(|token| http.0.auth.check(token).ok()).map(|who| AuditActor::User(who.user));
+    let actor = request.extensions().get::<Identity>().map(|who| AuditActor::User(who.user));
     Some(Recorder { audit: http.service::<Audit>().ok()?, route, call: Arc::new(Mutex::new(Call { actor, targets })) })
 }
 
@@ -103,7 +105,7 @@ pub async fn list(
     At(scope): At<String>,
     Asked(filter): Asked<Filter>,
 ) -> Result<Json<AuditEntries>, Problem> {
-    let scope = who.scope(&http, &scope).await?;
+    let scope = who.scope(&http, &scope, Action::ReviewModeration).await?;
     let Filter { action, involving, cursor, limit } = filter;
     Ok(Json(audit.list(scope, Query { action, involving, cursor, limit: page_limit(limit)? }).await?))
 }

@@ -24,7 +24,6 @@ pub async fn unblock(State(http): State<Http>, Caller(who): Caller, At(other): A
 }
 
 async fn set(http: &Http, user: UserId, other: UserId, is_blocked: bool) -> Result<StatusCode, Problem> {
-    http.admit(user)?;
     http.service::<Blocks>()?.set(user, other, is_blocked).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -5,6 +5,7 @@ pub mod audit;
 pub mod blocks;
 pub mod engagement;
 pub mod reports;
+pub mod requests;
 pub mod rooms;
 pub mod rules;
 pub mod sanctions;

@@ -21,7 +21,7 @@ pub async fn posting(
     At(room): At<RoomId>,
 ) -> Result<Json<PostingStatus>, Problem> {
     if http.0.node.authorize(who.user, room, Action::Read).await.is_err() {
-        http.0.node.authorize(who.user, room, Action::Moderate).await?;
+        http.0.node.authorize(who.user, room, Action::ReviewModeration).await?;
     }
     Ok(Json(moderation.settings.posting_status(room, who.user).await?))
 }
@@ -33,7 +33,7 @@ pub async fn set_posting(
     At(room): At<RoomId>,
     Body(limits): Body<PostingLimits>,
 ) -> Result<StatusCode, Problem> {
-    who.check(&http, room).await?;
+    who.check(&http, room, Action::Moderate).await?;
     audit::target("slow_mode_seconds", limits.slow_mode_seconds);
     audit::target("announcement_only", limits.announcement_only);
     moderation.settings.set_limits(room, limits).await?;
@@ -47,7 +47,7 @@ pub async fn bulk_delete(
     At(room): At<RoomId>,
     Body(body): Body<BulkDelete>,
 ) -> Result<Json<BulkDeleted>, Problem> {
-    who.check(&http, room).await?;
+    who.check(&http, room, Action::BulkDelete).await?;
     if let Some(user) = body.user {
         audit::target("user", user);
     }

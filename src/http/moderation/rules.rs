@@ -24,7 +24,7 @@ pub async fn list(
     Service(moderation): Service<Moderation>,
     At(scope): At<String>,
 ) -> Result<Json<ModerationRules>, Problem> {
-    let scope = who.scope(&http, &scope).await?;
+    let scope = who.scope(&http, &scope, Action::ReviewModeration).await?;
     Ok(Json(ModerationRules { rules: moderation.settings.rules(scope).await? }))
 }
 
@@ -35,7 +35,7 @@ pub async fn save(
     At(scope): At<String>,
     Body(body): Body<ModerationRules>,
 ) -> Result<Json<ModerationRules>, Problem> {
-    let scope = who.scope(&http, &scope).await?;
+    let scope = who.scope(&http, &scope, Action::Moderate).await?;
     let rules = moderation.settings.save_rules(scope, body.rules).await?;
     audit::target("rule", rules.iter().filter_map(|rule| rule.id).map(|id| id.to_string()).collect::<Vec<_>>().join(","));
     Ok(Json(ModerationRules { rules }))
@@ -47,7 +47,7 @@ pub async fn delete(
     Service(moderation): Service<Moderation>,
     At((scope, rule)): At<(String, RuleId)>,
 ) -> Result<StatusCode, Problem> {
-    let scope = who.scope(&http, &scope).await?;
+    let scope = who.scope(&http, &scope, Action::Moderate).await?;
     moderation.settings.delete_rule(scope, rule).await?;
     Ok(StatusCode::NO_CONTENT)
 }
@@ -60,10 +60,9 @@ pub async fn dry_run(
     At(scope): At<String>,
     Body(body): Body<DryRunRules>,
 ) -> Result<Json<DryRunResult>, Problem> {
-    http.admit(who.user)?;
-    let scope = Moderator { user: who.user, is_write: false }.scope(&http, &scope).await?;
+    let scope = Moderator::from(who).scope(&http, &scope, Action::ReviewModeration).await?;
     if http.0.node.authorize(who.user, body.room, Action::Read).await.is_err() {
-        http.0.node.authorize(who.user, body.room, Action::Moderate).await?;
+        http.0.node.authorize(who.user, body.room, Action::ReviewModeration).await?;
     }
     Ok(Json(moderation.dry_run(scope, body).await?))
 }

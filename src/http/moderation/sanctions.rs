@@ -4,7 +4,7 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use features::moderation::{Moderation, SERVER};
-use schema::authz::Action;
+use schema::authz::{Action, Denial};
 use schema::client::Act;
 use schema::rest::{PutSanction, Sanction, SanctionKind, Sanctions};
 use schema::{ErrorCode, Role, RoomId, UserId};
@@ -22,7 +22,7 @@ pub async fn list(
     Service(moderation): Service<Moderation>,
     At(scope): At<String>,
 ) -> Result<Json<Sanctions>, Problem> {
-    let (scope, channel) = who.scope_or_channel(&http, &scope).await?;
+    let (scope, channel) = who.scope_or_channel(&http, &scope, Action::ReviewModeration).await?;
     let mut sanctions = moderation.settings.sanctions(scope).await?;
     sanctions.retain(|sanction| channel.is_none() || sanction.channel == channel);
     Ok(Json(Sanctions { sanctions }))
@@ -36,7 +36,7 @@ pub async fn put(
     At((scope, user)): At<(String, UserId)>,
     Body(body): Body<PutSanction>,
 ) -> Result<Json<Sanction>, Problem> {
-    let (scope, channel) = who.scope_or_channel(&http, &scope).await?;
+    let (scope, channel) = who.scope_or_channel(&http, &scope, Action::ReviewModeration).await?;
     check_rank(&http, who, scope, channel, user).await?;
     audit::target("kind", format!("{:?}", body.kind).to_lowercase());
     if let Some(seconds) = body.seconds {
@@ -45,7 +45,7 @@ pub async fn put(
     let sanction = moderation.settings.impose(scope, channel, user, who.user, body).await?;
     match sanction.kind {
         SanctionKind::Timeout => {}
-        SanctionKind::Ban if scope == SERVER => http.0.auth.set_disabled_by_id(user, true).await?,
+        SanctionKind::Ban if scope == SERVER => http.0.auth.set_banned(user, true).await?,
         SanctionKind::Ban => {
             let key = Key::internal(Uuid::now_v7().to_string());
             if let Err(problem) = http.submit(who.user, channel.unwrap_or(scope), key, None, Act::Kick { user }).await
@@ -64,41 +64,35 @@ pub async fn lift(
     Service(moderation): Service<Moderation>,
     At((scope, user)): At<(String, UserId)>,
 ) -> Result<StatusCode, Problem> {
-    let who = Moderator { is_write: user != who.user, ..who };
-    let (scope, channel) = who.scope_or_channel(&http, &scope).await?;
+    let (scope, channel) = who.scope_or_channel(&http, &scope, Action::ReviewModeration).await?;
     let sanction = moderation.settings.sanction(scope, channel, user).await?.ok_or(ErrorCode::NotFound)?;
     // A rule can time out an owner or an administrator, whom nobody outranks.
     if user == who.user && sanction.by != UserId::SYSTEM {
         return Err(Problem::new(ErrorCode::Forbidden, "you cannot lift your own sanction"));
     }
-    let host = features::Host::new(http.0.node.clone());
-    if scope == SERVER
-        && sanction.kind == SanctionKind::Ban
-        && !features::privacy::is_erased(&host, user).await.map_err(features::Error::from)?
-    {
-        http.0.auth.set_disabled_by_id(user, false).await?;
+    if user != who.user {
+        let room = channel.unwrap_or(scope);
+        let target = if scope == SERVER { None } else { http.0.node.role(room, user).await? };
+        who.check(&http, room, Action::LiftSanction { target: target.unwrap_or(Role::Guest) }).await?;
+    }
+    if scope == SERVER && sanction.kind == SanctionKind::Ban {
+        http.0.auth.set_banned(user, false).await?;
     }
     moderation.settings.lift(scope, sanction).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// A moderator may sanction those whom they could remove, but never a workspace's owner, nor its moderators in one channel.
 async fn check_rank(http: &Http, who: Moderator, scope: RoomId, channel: Option<RoomId>, user: UserId) -> Result<(), Problem> {
     let (node, room) = (&http.0.node, channel.unwrap_or(scope));
+    let protected = || Problem::new(ErrorCode::Forbidden, "this user's role protects them from timeouts and bans; change the role first");
     let account = http.0.auth.user(user).await?.ok_or_else(|| Problem::new(ErrorCode::NotFound, "no such user"))?;
-    let is_protected = if scope == SERVER {
-        account.admin
-    } else {
-        let target = node.role(room, user).await?.unwrap_or(Role::Guest);
-        node.authorize(who.user, room, Action::Remove { target }).await?;
-        let protected = if channel.is_some() { Action::Moderate } else { Action::ChangeRole { from: Role::Owner, to: Role::Owner } };
-        match node.authorize(user, scope, protected).await {
-            Err(code) if code.is_temporary() => return Err(code.into()),
-            decision => decision.is_ok(),
-        }
-    };
-    if is_protected {
-        return Err(Problem::new(ErrorCode::Forbidden, "this user's role protects them from timeouts and bans; change the role first"));
+    if scope == SERVER {
+        return if account.admin { Err(protected()) } else { Ok(()) };
     }
-    Ok(())
+    let (target, in_workspace) =
+        (node.role(room, user).await?.unwrap_or(Role::Guest), node.role(scope, user).await?.unwrap_or(Role::Guest));
+    match who.check(http, room, Action::Sanction { target, in_workspace }).await {
+        Err(problem) if problem.detail == Denial::Role.message() => Err(protected()),
+        decision => decision,
+    }
 }

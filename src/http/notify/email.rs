@@ -18,6 +18,8 @@ use crate::http::service::Service;
 use crate::http::{Http, Peer, Problem};
 
 const PER_SENDER: Budget = Budget { name: "mail_sender", burst: 100, interval_ms: 600_000 };
+const PER_NEW_SENDER: Budget = Budget { name: "mail_new_sender", burst: 25, interval_ms: 3_600_000 };
+const NEW_ACCOUNT_MS: u64 = 86_400_000;
 const PER_RECIPIENT: Budget = Budget { name: "mail_recipient", burst: 10, interval_ms: 600_000 };
 const RESETS_PER_ACCOUNT: Budget = Budget { name: "reset_account", burst: 3, interval_ms: 600_000 };
 const RESETS_PER_CLIENT: Budget = Budget { name: "reset_client", burst: 30, interval_ms: 60_000 };
@@ -35,11 +37,12 @@ pub async fn set(
     notifier.mailer()?;
     let (auth, address) = (&http.0.auth, parse_address(&request.address)?.to_string());
     // The address can reset the password, so an access token alone must not change it.
+    let basis = auth.basis(who.user).await?;
     auth.reauthenticate(who, &request.proof).await?;
     auth.spend(PER_SENDER, who.user.as_bytes()).await?;
     auth.spend(PER_RECIPIENT, address.to_lowercase().as_bytes()).await?;
     let user = auth.user(who.user).await?.ok_or(ErrorCode::Forbidden)?;
-    notifier.send_verification(&user, &address).await?;
+    notifier.send_verification_on(basis, &user, &address).await?;
     Ok(Json(notifier.email_status(who.user).await?))
 }
 
@@ -93,7 +96,7 @@ pub async fn invite(
 ) -> Result<StatusCode, Problem> {
     notifier.mailer()?;
     let (auth, code, address) = (&http.0.auth, request.code.trim(), parse_address(&request.address)?.to_string());
-    let is_admin = auth.may_administer(who.user).await?;
+    let is_admin = auth.is_admin_session(who).await?;
     let (is_allowed, workspace) = if is_link_code(code) {
         let link = auth.link_by_code(code).await?;
         let is_allowed = link.created_by == who.user && !link.is_used_up() && retain_if_authorized(&http, &link).await?;
@@ -103,7 +106,8 @@ pub async fn invite(
     };
     let inviter = auth.user(who.user).await?.filter(|_| is_allowed).ok_or(ErrorCode::NotFound)?;
     if !is_admin {
-        auth.spend(PER_SENDER, who.user.as_bytes()).await?;
+        let is_new = features::now_ms() < inviter.created_at + NEW_ACCOUNT_MS;
+        auth.spend(if is_new { PER_NEW_SENDER } else { PER_SENDER }, who.user.as_bytes()).await?;
     }
     auth.spend(PER_RECIPIENT, address.to_lowercase().as_bytes()).await?;
     notifier.send_invitation(&inviter, &address, workspace.as_deref(), code).await?;

@@ -16,12 +16,10 @@ pub async fn get(Caller(who): Caller, Service(notifier): Notifications) -> Resul
 }
 
 pub async fn update(
-    State(http): State<Http>,
     Caller(who): Caller,
     Service(notifier): Notifications,
     Body(update): Body<UpdateNotifyPreferences>,
 ) -> Result<Json<NotifyPreferences>, Problem> {
-    http.admit(who.user)?;
     Ok(Json(notifier.update_preferences(who.user, update).await?))
 }
 
@@ -32,7 +30,6 @@ pub async fn update_room(
     At(room): At<RoomId>,
     Body(update): Body<UpdateRoomPreference>,
 ) -> Result<Json<NotifyPreferences>, Problem> {
-    http.admit(who.user)?;
     http.0.node.authorize(who.user, room, Action::Read).await?;
     Ok(Json(notifier.update_room(who.user, room, update).await?))
 }
@@ -44,7 +41,6 @@ pub async fn set_thread(
     At((room, root)): At<(RoomId, u64)>,
     Body(request): Body<SetThreadLevel>,
 ) -> Result<Json<NotifyPreferences>, Problem> {
-    http.admit(who.user)?;
     http.0.node.authorize(who.user, room, Action::Read).await?;
     Ok(Json(notifier.set_thread_level(who.user, room, root, request.level).await?))
 }

@@ -27,12 +27,10 @@ pub async fn list(Caller(who): Caller, Service(notifier): Notifications) -> Resu
 }
 
 pub async fn subscribe(
-    State(http): State<Http>,
     Caller(who): Caller,
     Service(notifier): Notifications,
     Body(request): Body<CreatePushSubscription>,
 ) -> Result<Json<PushSubscriptionInfo>, Problem> {
-    http.admit(who.user)?;
     Ok(Json(notifier.subscribe(who.user, who.login, request).await?))
 }
 
@@ -75,7 +73,7 @@ pub async fn explain(
     let user = recipient.user.unwrap_or(who.user);
     if user == who.user {
         http.0.node.authorize(user, room, Action::Read).await?;
-    } else if !http.0.auth.may_administer(who.user).await? {
+    } else if !http.0.auth.is_admin_session(who).await? {
         return Err(Problem::new(ErrorCode::Forbidden, "only an administrator can ask about another user"));
     }
     Ok(Json(notifier.explain(user, room, seq).await?))

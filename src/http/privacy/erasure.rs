@@ -3,10 +3,11 @@
 use axum::Json;
 use axum::extract::State;
 use features::privacy::Erasures;
+use schema::record::Ceiling;
 use schema::rest::{ApiScope, ErasureReceipt, ErasureReceipts, ErasureRequester, Reauthentication};
 use schema::{ErrorCode, UserId};
 
-use crate::http::integration::ServerKey;
+use crate::http::integration::{ServerKey, refuse_admin};
 use crate::http::request::{Admin, Asked, At, Body, Caller, List, cursor};
 use crate::http::service::Service;
 use crate::http::{Http, Problem};
@@ -19,6 +20,7 @@ pub async fn erase_own(
     Service(erasures): Service<Erasures>,
     Body(proof): Body<Reauthentication>,
 ) -> Response {
+    http.0.auth.require_ceiling(who, Ceiling::Erase).await?;
     http.0.auth.reauthenticate(who, &proof).await?;
     if http.0.auth.is_last_administrator(who.user).await? {
         return Err(Problem::new(ErrorCode::Forbidden, "you are the only administrator; make another user an administrator first"));
@@ -45,9 +47,7 @@ pub async fn erase_with_key(
     At(user): At<UserId>,
 ) -> Response {
     key.require(ApiScope::Privacy)?;
-    if http.0.auth.profile(user).await?.admin {
-        return Err(Problem::new(ErrorCode::Forbidden, "an API key cannot delete an administrator; demote the account first"));
-    }
+    refuse_admin(http.0.auth.profile(user).await?.admin)?;
     Ok(Json(http.0.auth.request_erasure(&erasures, user, ErasureRequester::ApiKey).await?))
 }
 

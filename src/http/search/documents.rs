@@ -31,7 +31,7 @@ pub async fn search(
     Asked(Parameters { q, tz, cursor }): Asked<Parameters>,
 ) -> Result<Json<DocumentHits>, Problem> {
     let cursor = parse_cursor(&cursor, |text| text.parse().ok().map(DocumentId))?;
-    let (query, names) = (Query::parse(&q, &tz, features::now_ms()), Names::of(&http, who.user).await?);
+    let (query, names) = (Query::parse(&q, &tz, features::now_ms()), Names::of(&http, who).await?);
     let creators = names.users(&query.from).await?;
     let rooms: Vec<RoomId> = names.rooms(&query.rooms).await?.iter().map(|state| state.room).collect();
     Ok(Json(documents.finder.find(who.user, query, &creators, &rooms, cursor).await?))

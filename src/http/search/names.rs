@@ -5,7 +5,7 @@ use schema::rest::{Profile, SearchRoom};
 use schema::server::RoomState;
 use schema::{ErrorCode, RoomId, RoomKind, UserId, limits};
 
-use crate::auth::{UserOrder, UserQuery, check_username, profile_of};
+use crate::auth::{Identity, UserOrder, UserQuery, check_username, profile_of};
 use crate::http::{Http, Problem, directory};
 
 /// Users that one display name in a filter can stand for.
@@ -16,13 +16,13 @@ const TEXT_BYTES_MAX: usize = 256;
 /// Names as one caller sees them.
 pub struct Names<'a> {
     http: &'a Http,
-    caller: UserId,
+    caller: Identity,
     own_rooms: Vec<RoomState>,
 }
 
 impl<'a> Names<'a> {
-    pub async fn of(http: &'a Http, caller: UserId) -> Result<Self, Problem> {
-        Ok(Self { http, caller, own_rooms: http.0.node.rooms(caller).await? })
+    pub async fn of(http: &'a Http, caller: Identity) -> Result<Self, Problem> {
+        Ok(Self { http, caller, own_rooms: http.0.node.rooms(caller.user).await? })
     }
 
     pub async fn find_users(&self, text: &str, limit: usize) -> Result<Vec<Profile>, Problem> {
@@ -59,7 +59,7 @@ impl<'a> Names<'a> {
     async fn joinable(&self, workspace: RoomId) -> Result<Vec<SearchRoom>, Problem> {
         let (mut rooms, mut after) = (Vec::new(), None);
         loop {
-            let page = match self.http.0.node.channels(self.caller, workspace, after, limits::PAGE_MAX).await {
+            let page = match self.http.0.node.channels(self.caller.user, workspace, after, limits::PAGE_MAX).await {
                 Err(ErrorCode::NotFound | ErrorCode::Forbidden) => Vec::new(),
                 page => page?,
             };
@@ -77,7 +77,7 @@ impl<'a> Names<'a> {
     async fn exact_user(&self, name: &str) -> Result<Option<UserId>, Problem> {
         let name = name.trim_matches(['<', '@', '>']);
         if name.eq_ignore_ascii_case("me") {
-            return Ok(Some(self.caller));
+            return Ok(Some(self.caller.user));
         }
         if check_username(name).is_err() {
             return Ok(name.parse().ok());

@@ -52,7 +52,7 @@ pub async fn search(
     if query.words.is_empty() && !query.has_filters() {
         return Ok(Json(results));
     }
-    let names = Names::of(&http, who.user).await?;
+    let names = Names::of(&http, who).await?;
     if cursor.is_none() && !query.has_filters() {
         let text = query.words.join(" ");
         if matches!(kind, Kind::All | Kind::Users) {

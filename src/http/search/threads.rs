@@ -1,7 +1,6 @@
 //! `/v1/rooms/{room}/threads` and `/v1/me/threads`.
 
 use axum::Json;
-use axum::extract::State;
 use axum::http::StatusCode;
 use features::threads::Threads;
 use schema::RoomId;
@@ -9,9 +8,9 @@ use schema::rest::{FollowedThreads, ReadThread, ThreadPage, ThreadSummaries};
 use serde::Deserialize;
 
 use super::numeric_cursor;
+use crate::http::Problem;
 use crate::http::request::{Asked, At, Body, Caller, List, page_limit};
 use crate::http::service::Service;
-use crate::http::{Http, Problem};
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -39,23 +38,19 @@ pub async fn page(
 }
 
 pub async fn follow(
-    State(http): State<Http>,
     Caller(who): Caller,
     Service(threads): Service<Threads>,
     At((room, root)): At<(RoomId, u64)>,
 ) -> Result<StatusCode, Problem> {
-    http.admit(who.user)?;
     threads.follow(who.user, room, root).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
 pub async fn unfollow(
-    State(http): State<Http>,
     Caller(who): Caller,
     Service(threads): Service<Threads>,
     At((room, root)): At<(RoomId, u64)>,
 ) -> Result<StatusCode, Problem> {
-    http.admit(who.user)?;
     threads.unfollow(who.user, room, root).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -9,6 +9,7 @@ mod folder;
 mod http;
 mod image;
 mod link;
+mod markdown;
 mod member;
 mod mention;
 mod remote;
@@ -42,6 +43,7 @@ pub const ALL: &[Target] = &[
     wire::PEER,
     wire::REST,
     mention::MENTION,
+    markdown::MARKDOWN,
     search::QUERY,
     documents::UPDATE,
     image::IMAGE,

@@ -1,11 +1,13 @@
-//! Refuses import cycles between the top-level modules of the server and of the actors crate. Tests may import anything.
+//! Refuses import cycles between the top-level modules of the server, `actors` and `features`. Tests may import anything.
+//!
+//! Every feature imports `platform`, so this also keeps `platform` from importing a feature.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use super::{Finding, code_lines};
 use crate::house::Source;
 
-const ROOTS: &[&str] = &["actors/src/", "src/"];
+const ROOTS: &[&str] = &["actors/src/", "features/src/", "src/"];
 
 /// For each module, the modules it imports, with the first place where it does.
 type Graph<'a> = BTreeMap<String, BTreeMap<String, (&'a Source, usize)>>;

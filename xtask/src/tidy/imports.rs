@@ -33,7 +33,7 @@ const TABLE: &[Row] = &[
         only: &[],
     },
     // The first matching row applies: only `host/` may reach into the core.
-    Row { folder: "features/src/host/", may: &[], must_not: &["ractor"], only: &[] },
+    Row { folder: "features/src/platform/host/", may: &[], must_not: &["ractor"], only: &[] },
     Row { folder: "features/src/", may: &[], must_not: &["actors", "ractor"], only: &[] },
     Row { folder: "features/", may: &["schema", "store", "actors", "media", "search"], must_not: DRIVERS, only: &[] },
     Row { folder: "media/", may: &[], must_not: DRIVERS, only: &[] },

@@ -13,6 +13,7 @@ use schema::{ConnectionId, RoomId, UserId};
 
 use crate::delivery::acquaintance::{Numbers, Rooms, meet};
 use crate::delivery::subscribers::Subscribers;
+use crate::restrictions::SourceSlot;
 use crate::routing::directory::let_go;
 pub use attachment::{Attachment, Heard};
 use gone::Gone;
@@ -34,6 +35,7 @@ struct Inner {
     numbers: Numbers,
     /// Of those whose home is here.
     gone: Gone,
+    source: SourceSlot,
 }
 
 /// Rooms that have one more who is here (`true`), or one less.
@@ -256,9 +258,6 @@ impl Inner {
     fn rooms(&self, user: &UserId) -> &[u32] {
         self.users.get(user).map(|seen| &seen.rooms[..]).unwrap_or_default()
     }
-    fn sees(&self, user: UserId, watched: &UserId) -> bool {
-        user == *watched || meet(self.rooms(&user), self.rooms(watched))
-    }
     fn seen(&self, user: UserId, is_seen: bool) -> UserStatus {
         let status = self.status(user);
         UserStatus { user, status: if is_seen { status } else { Status::Offline }, last_seen: None }
@@ -302,6 +301,7 @@ impl Inner {
 
 pub mod abroad;
 mod attachment;
+mod conceal;
 mod gone;
 mod kept;
 mod packed;
@@ -351,7 +351,7 @@ mod tests {
         presence.attached(USER, attachment(1));
         presence.rooms(&subscribers, USER, [room]);
         assert_eq!(presence.came(&subscribers, USER, attachment(1).connection, Status::Online, || true), [(room, true)]);
-        presence.watch(attachment(2).connection, UserId::from_bytes([3; 16]), vec![USER], |_| false);
+        presence.watch(attachment(2).connection, UserId::from_bytes([3; 16]), vec![USER], false, |_| false);
         presence.detached(USER, attachment(1).connection);
         presence.went(USER, 1_000);
         assert_eq!(presence.leave_home(|_| true, |_| true), [(room, false)]);

@@ -16,22 +16,23 @@ pub struct Changed {
 }
 
 pub(super) struct Watcher {
-    connection: ConnectionId,
+    pub(super) connection: ConnectionId,
     user: UserId,
     /// They share a room with whom they watch.
-    sees: bool,
+    pub(super) sees: bool,
     /// How that one is; who is not to know it has nothing more to hear.
-    told: bool,
+    pub(super) told: bool,
 }
 
 impl Presence {
     /// From here on the user's connection hears of these, and of no others; the answer is how they are now. Of who `may_come` yet, or has another
-    /// home that was not asked, it hears when that is known.
+    /// home that was not asked, it hears when that is known. If `is_deferred`, it sees nobody until `reveal` is called.
     pub fn watch(
         &self,
         connection: ConnectionId,
         user: UserId,
         users: Vec<UserId>,
+        is_deferred: bool,
         may_come: impl Fn(UserId) -> bool,
     ) -> (Vec<UserStatus>, Changed) {
         let mut inner = self.0.lock();
@@ -39,7 +40,7 @@ impl Presence {
         let mut begun = Vec::new();
         let users: Vec<UserId> = users.into_iter().collect::<HashSet<_>>().into_iter().collect();
         for watched in &users {
-            let sees = inner.sees(user, watched);
+            let sees = !is_deferred && inner.sees(user, watched, false);
             let watchers = inner.watchers.entry(*watched).or_default();
             let is_first = watchers.is_empty() && !ended.contains(watched);
             ended.retain(|gone| gone != watched);
@@ -56,7 +57,7 @@ impl Presence {
         for user in &untold {
             inner.watchers.get_mut(user).and_then(|watchers| watchers.last_mut()).into_iter().for_each(|watcher| watcher.told = false);
         }
-        let now = told.iter().map(|watched| inner.seen(*watched, inner.sees(user, watched))).collect();
+        let now = told.iter().map(|watched| inner.seen(*watched, !is_deferred && inner.sees(user, watched, false))).collect();
         inner.watched.insert(connection, users);
         (now, Changed { begun, ended })
     }
@@ -103,7 +104,7 @@ impl Inner {
         for watched in watched {
             let Some(mut watchers) = self.watchers.remove(&watched) else { continue };
             for watcher in watchers.iter_mut().filter(|watcher| watcher.user == user || watched == user) {
-                let sees = self.sees(watcher.user, &watched);
+                let sees = self.sees(watcher.user, &watched, watcher.sees);
                 if std::mem::replace(&mut watcher.sees, sees) != sees && self.status(watched) != Status::Offline {
                     let users = vec![self.seen(watched, sees)];
                     subscribers.send(watcher.connection, ServerEvent::Presence(Told { users }));

@@ -25,6 +25,8 @@ use typing::Typing;
 
 /// How often what gathered is sent.
 pub const TURN: Duration = Duration::from_millis(250);
+/// From this online count on, one member's presence cannot be told from it.
+const ANONYMOUS_COUNT: u32 = 10;
 /// Turns from one look at what is too old to the next.
 const FORGETS_EVERY: usize = 8;
 
@@ -113,6 +115,15 @@ impl Relay {
     /// `table` is the version of the routing table when the event was made.
     fn send(&self, ctx: &Delivery, table: u64, room: RoomId, event: ServerEvent) {
         match (ctx.reader.owner(room), event) {
+            (None, ServerEvent::Online(online)) if online.count < ANONYMOUS_COUNT => {
+                match ctx.reader.restrictions.get().map_or(Some(false), |source| source.hides_online_count(room)) {
+                    Some(is_hidden) => {
+                        let count = if is_hidden { 0 } else { online.count };
+                        ctx.subscribers.tell(room, ServerEvent::Online(schema::server::Online { room, count }), None);
+                    }
+                    None => self.count_soon(room),
+                }
+            }
             (None, event) => ctx.subscribers.tell(room, event, None),
             // It may have been ours when they were counted, and those of other nodes with them.
             (Some(_), ServerEvent::Online(_)) if ctx.ring.version() != table => self.count_soon(room),

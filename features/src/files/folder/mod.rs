@@ -89,7 +89,7 @@ impl Files {
         }
         earlier.retain(|version| only.is_none_or(|id| id == version.id));
         let own = earlier.iter().all(|version| version.user == user || version.file.is_none());
-        self.0.host.authorize(user, room, Action::DeleteMessage { own }).await?;
+        self.0.host.permit(user, room, Action::PurgeVersions { own }).await?;
         let ids: Vec<u64> = earlier.iter().map(|version| version.id).collect();
         let purge = |shard: &mut FolderShard| history::remove(shard, |version| ids.contains(&version.id));
         let (_, shard) = self.change_shard(room, shard_of(room, &latest.path), purge).await?;

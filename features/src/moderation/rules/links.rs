@@ -3,11 +3,11 @@
 use std::collections::{BTreeSet, HashMap};
 
 use linkify::{LinkFinder, LinkKind};
-use pulldown_cmark::{Event, Parser, Tag};
 use schema::rest::{ModerationRule, RuleKind};
 use url::Url;
 
 use super::validate::{invalid, values};
+use crate::platform::text as markdown;
 
 #[derive(Default)]
 pub struct Links {
@@ -65,15 +65,22 @@ fn hosts(text: &str) -> BTreeSet<(String, bool)> {
         let authority = rest.split(|c: char| !c.is_alphanumeric() && !".-_%@:。".contains(c)).next().unwrap_or_default();
         add(parse(authority.trim_end_matches('_')), true);
     }
-    // A Markdown destination can hide its host behind escapes and entities.
-    if text.contains("](") || text.contains("]:") {
-        for event in Parser::new(text) {
-            if let Event::Start(Tag::Link { dest_url, .. } | Tag::Image { dest_url, .. }) = event {
-                add(dest_url.strip_prefix("//").map_or_else(|| Url::parse(&dest_url).ok(), parse), true);
-            }
-        }
+    for url in markdown::links(&markdown::parse(text, false)) {
+        add(Url::parse(url).ok(), true);
+        add(decode_references(url).and_then(|decoded| Url::parse(&decoded).ok()), true);
     }
     found
+}
+
+/// Decodes numeric character references, as a client that renders CommonMark would. `None` if there are none.
+fn decode_references(url: &str) -> Option<String> {
+    let decode = |part: &str| {
+        let (number, rest) = part.split_once(';')?;
+        let code = number.strip_prefix(['x', 'X']).map_or_else(|| number.parse(), |hex| u32::from_str_radix(hex, 16));
+        Some(format!("{}{rest}", char::from_u32(code.ok()?)?))
+    };
+    let (start, rest) = url.split_once("&#")?;
+    Some(rest.split("&#").fold(start.to_owned(), |url, part| url + &decode(part).unwrap_or_else(|| format!("&#{part}"))))
 }
 
 fn parse(address: &str) -> Option<Url> {
@@ -82,4 +89,24 @@ fn parse(address: &str) -> Option<Url> {
 
 fn host(url: Url) -> Option<String> {
     url.host_str().map(|host| host.trim_end_matches('.').to_owned()).filter(|host| !host.is_empty())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_host_of_every_clickable_link_is_found() {
+        for text in [
+            "||[a](https://\\spam.example)||",
+            "    <https://good.example!@spam.example>",
+            "https://good.example;@spam.example",
+            "[a](https://spam&#46;ex&#x61;mple)",
+        ] {
+            assert!(hosts(text).contains(&("spam.example".into(), true)), "{text}");
+        }
+        for text in ["**https://good.example**, ok", "[a](https://good.example/a)", "main.rs ben@other.example"] {
+            assert!(hosts(text).iter().all(|(host, is_link)| host == "good.example" || !is_link), "{text}");
+        }
+    }
 }

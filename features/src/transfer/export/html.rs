@@ -1,14 +1,11 @@
 //! Pure. The readable pages of an archive. They run no script and load nothing from the network.
 
 use std::collections::BTreeMap;
-use std::sync::LazyLock;
 
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
-use pulldown_cmark::{Event, LinkType, Options, Parser, Tag, TagEnd};
-use regex::{Captures, Regex};
 
+use crate::platform::text::{self, escape_html as escape};
 use crate::transfer::model::{Author, File, Message};
-use crate::transfer::read::markup;
 
 /// The events of one page, so that a seq names its page.
 pub const PAGE_EVENTS: u64 = 1_000;
@@ -16,7 +13,9 @@ pub const PAGE_EVENTS: u64 = 1_000;
 const HEAD: &str = "<!doctype html><meta charset=\"utf-8\"><meta name=\"viewport\" content=\"width=device-width\">\
     <meta http-equiv=\"Content-Security-Policy\" content=\"default-src 'none'; img-src 'self' file:; style-src 'unsafe-inline'\">\
     <style>:root{color-scheme:light dark}body{font:16px/1.5 system-ui,sans-serif;max-width:48rem;margin:2rem auto;padding:0 1rem}\
-    article{padding:.5rem 0;border-top:1px solid #8884;overflow-wrap:anywhere}p{margin:.2rem 0}small{opacity:.75}\
+    article{padding:.5rem 0;border-top:1px solid #8884;overflow-wrap:anywhere}p{margin:.2rem 0;white-space:pre-wrap}small{opacity:.75}\
+    td{padding:0 .5rem}tr:first-child{font-weight:bold}\
+    .spoiler:not(:focus-within){background:#888;color:transparent}.spoiler:not(:focus-within) *{visibility:hidden}\
     pre{overflow:auto}img{display:block;max-width:100%;max-height:20rem}</style>";
 
 pub type Authors = BTreeMap<String, Author>;
@@ -51,7 +50,7 @@ fn article(message: &Message, authors: &Authors) -> String {
         escape(display(authors, &message.author)),
         parent.unwrap_or_default(),
         if message.pinned { " · pinned" } else { "" },
-        markdown(message, authors),
+        text::html(&text::parse(&message.text, message.unconverted), &|user| display(authors, user).to_owned()),
         message.files.iter().map(file).collect::<String>(),
         escape(&reactions.join(", ")),
     )
@@ -66,34 +65,18 @@ fn file(file: &File) -> String {
     format!("<p><a href=\"{url}\" download>{image}{name}</a></p>")
 }
 
-fn markdown(message: &Message, authors: &Authors) -> String {
-    static TOKENS: LazyLock<Regex> = LazyLock::new(|| Regex::new(r"<@([\w-]+)>|<#[\w-]+\|([^<>]*)>|```").expect("a valid pattern"));
-    let text = if message.unconverted { markup::slack(&message.text, &|_| None) } else { message.text.clone() };
-    let text = TOKENS.replace_all(&text, |token: &Captures| match (token.get(1), token.get(2)) {
-        (Some(user), _) => format!("@{}", display(authors, user.as_str())),
-        (_, Some(channel)) => format!("#{}", channel.as_str()),
-        // CommonMark would drop code that shares a line with its fence.
-        _ => "\n```\n".to_owned(),
-    });
-    let events = Parser::new_ext(&text, Options::ENABLE_STRIKETHROUGH | Options::ENABLE_TABLES).map(|event| match event {
-        Event::Html(text) | Event::InlineHtml(text) => Event::Text(text),
-        Event::SoftBreak => Event::HardBreak,
-        Event::Start(Tag::Link { dest_url, title, id, .. } | Tag::Image { dest_url, title, id, .. }) => {
-            let is_safe = ["http://", "https://", "mailto:"].iter().any(|scheme| dest_url.starts_with(scheme));
-            Event::Start(Tag::Link { link_type: LinkType::Inline, dest_url: if is_safe { dest_url } else { "#".into() }, title, id })
-        }
-        Event::End(TagEnd::Image) => Event::End(TagEnd::Link),
-        event => event,
-    });
-    let mut html = String::new();
-    pulldown_cmark::html::push_html(&mut html, events);
-    html
-}
-
 pub fn display<'a>(authors: &'a Authors, key: &'a str) -> &'a str {
     authors.get(key).map_or(key, |author| &author.display)
 }
 
-fn escape(text: &str) -> String {
-    text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn messages_are_rendered_in_the_dialect_of_their_source() {
+        let render = |text: &str, unconverted| article(&Message { text: text.into(), unconverted, ..Message::default() }, &Authors::new());
+        assert!(render("*a* 2*3*4\n\n[TODO]: <b>", false).contains("<p><em>a</em> 2*3*4</p><p>[TODO]: &lt;b&gt;</p>"));
+        assert!(render("*a* &lt;b&gt;", true).contains("<p><strong>a</strong> &lt;b&gt;</p>"));
+    }
 }

@@ -1,7 +1,6 @@
 //! Writes rooms as an archive: their current messages as items and as HTML, and their files.
 
 mod html;
-mod stream;
 
 use std::collections::HashSet;
 
@@ -15,17 +14,17 @@ use store::RecordsExt;
 
 use super::context::Context;
 use super::model::{ARCHIVE_VERSION, Author, File, Item, MANIFEST, Message, Room};
-use crate::error::Error;
-use crate::host::{Host, View};
+use crate::Error;
+use crate::platform::host::{Host, View};
+use crate::platform::zip::{Sender, ZipStream};
 use html::PAGE_EVENTS;
-use stream::{Sender, ZipStream};
 
 const MEMBERS_PAGE: usize = 500;
 
 /// The room, followed by its channels if it is a workspace.
 pub async fn rooms(host: &Host, room: RoomId, reader: Option<UserId>) -> Result<Vec<RoomId>, Error> {
     if let Some(reader) = reader {
-        host.authorize(reader, room, Action::Read).await?;
+        host.authorize(reader, room, Action::Export).await?;
     }
     let mut rooms = vec![room];
     if host.room(room).await?.ok_or(ErrorCode::NotFound)?.kind == RoomKind::Workspace {
@@ -93,7 +92,7 @@ impl Archive<'_> {
         let (folder, pages, mut opening) = (format!("rooms/{id}"), head.div_ceil(PAGE_EVENTS), Some(Item::Room(room)));
         for page in 0..pages {
             if let Some(reader) = self.reader {
-                self.cx.host.authorize(reader, id, Action::Read).await.map_err(Error::from)?;
+                self.cx.host.authorize(reader, id, Action::Export).await.map_err(Error::from)?;
             }
             let messages = self.messages(id, page * PAGE_EVENTS + 1, head.min((page + 1) * PAGE_EVENTS)).await?;
             let (name, html) = (format!("{folder}/{}", html::page_name(page)), html::page(&title, page, pages, &messages, &self.authors));

@@ -8,7 +8,6 @@ use schema::record::{MappedAuthor, User};
 use store::{Expect, RecordsExt};
 
 use super::ids;
-use crate::privacy::is_erased;
 use crate::transfer::context::Context;
 use crate::transfer::model::Author;
 use crate::transfer::report::{AuthorReport, Options};
@@ -66,7 +65,7 @@ impl<'a> Authors<'a> {
         let author = self.declared.get(key).cloned().unwrap_or_else(|| Author { key: key.into(), name: key.into(), ..Author::default() });
         let (id, is_mapped) = self.choose(&author).await?;
         let account = self.ensure(id, &author).await?;
-        let user = (!is_erased(&self.cx.host, id).await?).then_some(id);
+        let user = (!self.cx.host.is_erased(id).await?).then_some(id);
         let placeholder = !is_mapped && user.is_some() && self.cx.accounts.is_unclaimed(id).await?;
         self.reports.push(AuthorReport {
             key: author.key,

@@ -12,7 +12,7 @@ use tokio_util::io::ReaderStream;
 
 use super::ids;
 use super::run::Run;
-use crate::error::Error;
+use crate::Error;
 use crate::transfer::model::{File, Message};
 
 const DOWNLOAD_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(600);

@@ -3,7 +3,7 @@
 use schema::{Cmid, RoomId, UserId};
 use uuid::Uuid;
 
-use crate::cmid::derive_cmid;
+use crate::derive_cmid;
 
 fn hash(parts: &[&[u8]]) -> Uuid {
     uuid::Builder::from_random_bytes(*derive_cmid(parts).as_bytes()).into_uuid()

@@ -5,7 +5,7 @@ use std::collections::{HashMap, HashSet, VecDeque};
 use schema::{Cmid, Event, EventBody, UserId};
 
 use super::ids;
-use crate::cmid::derive_cmid;
+use crate::derive_cmid;
 use crate::transfer::model::Message;
 
 #[derive(Default)]

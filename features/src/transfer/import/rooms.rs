@@ -98,6 +98,9 @@ impl Run<'_> {
         let public = workspace.is_some() && room.public && !self.options.private;
         let (name, topic) = (label(&name, NAME_BYTES_MAX), label(&room.topic, TOPIC_BYTES_MAX));
         let settings = RoomSettings { name, topic, workspace, public, archived: false };
+        for user in members.iter().filter(|_| !self.options.dry_run) {
+            crate::moderation::waive_request(&self.cx.host, *user, target.id).await?;
+        }
         let created = target.change(creator, Act::Create { kind: room.kind, settings, members }).await;
         // A concurrent import may have created it first.
         if target.head == 0 {

@@ -7,11 +7,11 @@ use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
 
 use schema::client::{Act, Order};
-use schema::{Cmid, Event, EventBody, Role, RoomId, UserId};
+use schema::{Cmid, ErrorCode, Event, EventBody, Role, RoomId, UserId};
 use uuid::Uuid;
 
 use super::released::Released;
-use crate::host::{Host, Rejected};
+use crate::platform::host::{Host, Rejected};
 
 /// Commands in flight. The room always remembers this many events, so it detects a duplicate without reading history.
 pub const BATCH: usize = 128;
@@ -65,14 +65,22 @@ impl Target {
 
     /// Adds those who have never been members, so that a rerun does not undo a removal.
     pub async fn add_members(&mut self, members: &[(UserId, Role)]) -> anyhow::Result<()> {
-        let mut commands = Vec::new();
+        let (mut commands, mut added) = (Vec::new(), Vec::new());
         for &(user, role) in members {
             self.members.entry(user).or_insert_with(|| {
+                added.push(user);
                 commands.push((UserId::SYSTEM, Cmid(Uuid::now_v7()), Act::Role { user, role }));
                 Some(role)
             });
         }
-        self.submit(commands).await?.into_iter().try_for_each(|result| Ok(result?))
+        for (user, result) in added.into_iter().zip(self.submit(commands).await?) {
+            match result {
+                // The user is banned.
+                Err(Rejected(refusal)) if refusal.code == ErrorCode::Forbidden => _ = self.members.insert(user, None),
+                result => result?,
+            }
+        }
+        Ok(())
     }
 
     /// Returns each command's result. Posts keep their order. Temporary refusals are retried for a minute.

@@ -1,5 +1,7 @@
 //! Pure. Converts each source's markup to the dialect of `docs/markdown.md`.
 
+pub use crate::platform::text::unescape_slack as slack_unescape;
+
 use std::sync::LazyLock;
 
 use regex::{Captures, Regex};
@@ -14,10 +16,6 @@ fn pattern(alternatives: &str) -> Regex {
 /// `channel` returns the name of a channel id.
 pub fn slack(text: &str, channel: &dyn Fn(&str) -> Option<String>) -> String {
     slack_unescape(&slack_spans(text, channel))
-}
-
-pub fn slack_unescape(text: &str) -> String {
-    text.replace("&lt;", "<").replace("&gt;", ">").replace("&amp;", "&")
 }
 
 fn slack_spans(text: &str, channel: &dyn Fn(&str) -> Option<String>) -> String {

@@ -1,0 +1,55 @@
+//! Decides who sees a user's presence: those who share a room with the user, unless the user conceals it from them.
+
+use schema::server::UserStatus;
+use schema::{ConnectionId, UserId};
+
+use super::{Inner, Presence};
+use crate::delivery::acquaintance::meet;
+use crate::delivery::subscribers::Subscribers;
+use crate::restrictions::{Concealed, SourceSlot};
+
+impl Presence {
+    pub(crate) fn set_source(&self, source: SourceSlot) {
+        self.0.lock().source = source;
+    }
+
+    pub(crate) fn refresh(&self, subscribers: &Subscribers, user: UserId) {
+        self.0.lock().look_again(subscribers, user);
+    }
+
+    /// Completes a deferred watch, and returns the known statuses of the users whom the connection watches.
+    pub(crate) fn reveal(&self, connection: ConnectionId, viewer: UserId) -> Vec<UserStatus> {
+        let mut inner = self.0.lock();
+        let mut statuses = Vec::new();
+        for user in &inner.watched.get(&connection).cloned().unwrap_or_default() {
+            let sees = inner.sees(viewer, user, false);
+            let Some(watcher) = inner.watchers.get_mut(user).into_iter().flatten().find(|each| each.connection == connection) else {
+                continue;
+            };
+            watcher.sees = sees;
+            if watcher.told {
+                statuses.push(inner.seen(*user, sees));
+            }
+        }
+        statuses
+    }
+}
+
+impl Inner {
+    /// `previous` is the answer while the user's concealment is not in memory.
+    pub(super) fn sees(&self, viewer: UserId, user: &UserId, previous: bool) -> bool {
+        let (own, theirs) = (self.rooms(&viewer), self.rooms(user));
+        if viewer == *user || !meet(own, theirs) {
+            return viewer == *user;
+        }
+        let Some(source) = self.source.get() else { return true };
+        match source.concealed(*user, viewer) {
+            None => previous,
+            Some(Concealed::Everything) => false,
+            Some(Concealed::Rooms(rooms)) => {
+                let hidden = self.numbers.known(rooms);
+                hidden.is_empty() || theirs.iter().any(|room| hidden.binary_search(room).is_err() && own.binary_search(room).is_ok())
+            }
+        }
+    }
+}

@@ -1,0 +1,38 @@
+//! Removes the text of events other than messages from the projections. Messages are removed by deleting them.
+
+use schema::record::{Annotation, ERASURE_STAMP, HistoryRow, Record, SettingsRow};
+use schema::{Event, EventBody};
+use store::Write;
+
+use super::Reader;
+
+impl Reader {
+    /// Stores the second event of each pair in place of the first. The writes win over any later projection of the original.
+    pub async fn redact(&self, replacements: Vec<(&Event, Event)>) -> Result<(), store::Error> {
+        let mut writes = Vec::new();
+        for (original, redacted) in replacements {
+            let stamp = ERASURE_STAMP + original.seq;
+            match (&original.body, &redacted.body) {
+                (EventBody::React { .. }, _) => {
+                    writes.push(Write::delete(Annotation(original.clone()).key(), stamp));
+                    // Deleting the key of release 0.2.0 stores its text, so that is done only if the row exists.
+                    if let Some((target, what)) = original.annotation_key() {
+                        let row = self.records.get(Annotation::key_of(original.room, target, &what)).await?;
+                        writes.extend(row.map(|row| Write::delete(row.key, stamp)));
+                    }
+                }
+                (_, EventBody::Delete { .. }) => writes.push(Write::put(&Annotation(redacted.clone()), stamp)),
+                (_, EventBody::Created { settings, .. } | EventBody::Settings(settings)) => {
+                    writes.push(Write::put(&SettingsRow { room: original.room, settings: settings.clone() }, stamp));
+                }
+                _ => {}
+            }
+            writes.push(Write::put(&HistoryRow(redacted), stamp));
+        }
+        if writes.is_empty() {
+            return Ok(());
+        }
+        self.records.put_many(writes).await?;
+        self.records.sync().await
+    }
+}

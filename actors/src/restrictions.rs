@@ -1,0 +1,75 @@
+//! Lets a feature supply what a permission decision needs besides roles, and hide a user's presence.
+
+use std::sync::{Arc, OnceLock, Weak};
+
+use futures_util::future::BoxFuture;
+use schema::authz::{Action, Denial, Restrictions};
+use schema::{Cmid, ErrorCode, RoomId, UserId};
+
+/// Brings data into memory. The caller asks again when it completes.
+pub type Load = BoxFuture<'static, Result<(), ErrorCode>>;
+
+/// Data that is invalidated as fast as it loads must not hold a request forever.
+pub(crate) const LOADS_MAX: usize = 16;
+
+/// An action that is about to be decided.
+#[derive(Clone, Copy, Debug)]
+pub struct Subject<'a> {
+    pub user: UserId,
+    pub room: RoomId,
+    /// The room's workspace, or the room itself if it is one.
+    pub workspace: Option<RoomId>,
+    pub action: Action,
+    /// The other user of a direct room.
+    pub peer: Option<UserId>,
+    /// The users whom the action adds to the room.
+    pub added: &'a [UserId],
+    /// The id of the command, if the action is one.
+    pub cmid: Option<Cmid>,
+}
+
+/// Sent as `forbidden`, which every released client decodes and does not retry.
+#[derive(Clone, Debug)]
+pub struct Explanation {
+    pub message: String,
+    pub retry_after_ms: Option<u32>,
+}
+
+/// How much of a user's presence a viewer may not see.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Concealed {
+    Everything,
+    /// Sharing only these rooms does not reveal it. Usually empty.
+    Rooms(Vec<RoomId>),
+}
+
+/// Runs in room actors and under the presence lock, so no method may block.
+pub trait RestrictionSource: Send + Sync {
+    fn restrictions(&self, subject: &Subject<'_>) -> Result<Restrictions, Load>;
+
+    /// Describes a denial that a restriction caused. `is_final` is false if the same request will be decided again.
+    fn explain(&self, subject: &Subject<'_>, denial: Denial, is_final: bool) -> Explanation;
+
+    /// `None` if it is not in memory. The source then loads it and calls `Node::refresh_presence`, as it does after every change.
+    fn concealed(&self, user: UserId, viewer: UserId) -> Option<Concealed>;
+
+    /// `None` if [`Self::concealed`] can already answer for all these users.
+    fn load_concealed(&self, users: &[UserId]) -> Option<Load>;
+
+    /// Whether the room's online count would reveal a concealed member. `None` until it is loaded; the caller asks again later.
+    fn hides_online_count(&self, room: RoomId) -> Option<bool>;
+}
+
+/// The node's source, shared by its services. It is weak, because the source holds the node.
+#[derive(Clone, Default)]
+pub(crate) struct SourceSlot(Arc<OnceLock<Weak<dyn RestrictionSource>>>);
+
+impl SourceSlot {
+    pub fn set(&self, source: Weak<dyn RestrictionSource>) {
+        let _ = self.0.set(source);
+    }
+
+    pub fn get(&self) -> Option<Arc<dyn RestrictionSource>> {
+        self.0.get()?.upgrade()
+    }
+}

@@ -1,0 +1,154 @@
+//! Checks the users whom another user adds to a room: their room list must have space, and a stranger's room becomes a request.
+
+use futures_util::future::try_join_all;
+use quick_cache::sync::Cache;
+use schema::record::{RequestState, StoredRequest};
+use schema::{RoomId, RoomKind, UserId};
+
+use super::Blocks;
+use super::blocks::Lists;
+use crate::{Error, now_ms};
+
+/// The length of a user's room list.
+const ROOMS_MAX: usize = 10_000;
+/// Other users cannot fill the list, so none of them can push a room off it.
+const ADDED_ROOMS_MAX: usize = 9_000;
+/// A node counts a user's rooms again after admitting this fraction of the free space.
+const RECOUNT_DIVISOR: usize = 128;
+/// How long a verdict or a full list is remembered.
+const REMEMBER_MS: u64 = 10_000;
+const CACHED: usize = 100_000;
+const USERS_AT_ONCE: usize = 16;
+
+#[derive(Clone, PartialEq, Eq, Hash)]
+pub struct Addition {
+    pub sender: UserId,
+    pub room: RoomId,
+    pub workspace: Option<RoomId>,
+    /// Without the sender.
+    pub users: Vec<UserId>,
+    pub creates_room: bool,
+}
+
+/// The error is the text of the refusal.
+pub type Verdict = Result<(), &'static str>;
+
+#[derive(Clone, Copy)]
+enum Space {
+    /// The additions that need no new count.
+    Free(usize),
+    FullAt(u64),
+}
+
+pub struct Admission {
+    blocks: Blocks,
+    verdicts: Cache<Addition, (Verdict, u64)>,
+    space: Cache<(UserId, usize), Space>,
+}
+
+impl Admission {
+    pub fn new(blocks: Blocks) -> Self {
+        Self { blocks, verdicts: Cache::new(CACHED), space: Cache::new(CACHED) }
+    }
+
+    /// The result of [`Self::screen`]. Each can be taken once.
+    pub fn take_verdict(&self, addition: &Addition, now: u64) -> Option<Verdict> {
+        let (_, (verdict, at)) = self.verdicts.remove(addition)?;
+        (now < at + REMEMBER_MS).then_some(verdict)
+    }
+
+    /// Stores the requests before the room admits the addition, so that nothing notifies or reveals the users in between.
+    pub async fn screen(&self, addition: Addition, needs_consent: bool) -> Result<(), Error> {
+        let verdict = self.decide(&addition, needs_consent).await?;
+        self.verdicts.insert(addition, (verdict, now_ms()));
+        Ok(())
+    }
+
+    async fn decide(&self, addition: &Addition, needs_consent: bool) -> Result<Verdict, Error> {
+        let (host, Addition { sender, room, workspace, .. }) = (&self.blocks.host, addition);
+        // Rooms of the server API and of imports have derived ids.
+        let is_managed = !room.is_of_client() && !room.is_direct();
+        if addition.creates_room && !is_managed && !self.has_space(*sender, ROOMS_MAX).await? {
+            return Ok(Err("you are in too many rooms; leave some first"));
+        }
+        let needs_consent = needs_consent && !is_managed && !addition.users.is_empty() && !host.is_bot(*sender).await?;
+        let senders_rooms = if needs_consent { host.joined_rooms(*sender).await? } else { Vec::new() };
+        let mut strangers = Vec::new();
+        for users in addition.users.chunks(USERS_AT_ONCE) {
+            let checks: Vec<_> =
+                users.iter().map(|user| self.check(addition, *user, needs_consent.then_some(&senders_rooms[..]))).collect();
+            for (user, outcome) in users.iter().zip(try_join_all(checks).await?) {
+                match outcome {
+                    Ok(is_request) => strangers.extend(is_request.then_some(*user)),
+                    Err(refusal) => return Ok(Err(refusal)),
+                }
+            }
+        }
+        let request = StoredRequest { room: *room, workspace: *workspace, from: *sender, at: now_ms(), state: RequestState::Pending };
+        for users in strangers.chunks(USERS_AT_ONCE) {
+            let writes: Vec<_> = users.iter().map(|user| self.blocks.add_request(*user, request)).collect();
+            if try_join_all(writes).await?.contains(&false) {
+                return Ok(Err("this user has too many unanswered requests"));
+            }
+        }
+        Ok(Ok(()))
+    }
+
+    /// Returns whether the addition is a request. `senders_rooms` is `None` if it cannot be one.
+    async fn check(
+        &self,
+        addition: &Addition,
+        user: UserId,
+        senders_rooms: Option<&[RoomId]>,
+    ) -> Result<Result<bool, &'static str>, Error> {
+        if !self.has_space(user, ADDED_ROOMS_MAX).await? {
+            return Ok(Err("this user is in too many rooms to be added to another"));
+        }
+        let Some(senders_rooms) = senders_rooms else { return Ok(Ok(false)) };
+        let lists = self.blocks.lists.read(user.0).await?;
+        let state = lists.state(addition.room);
+        let is_known = state == Some(RequestState::Accepted)
+            || addition.workspace.is_some_and(|workspace| has_accepted(&lists, workspace))
+            || self.blocks.host.is_bot(user).await?
+            || self.shares_workspace(user, &lists, senders_rooms).await?;
+        Ok(match state {
+            Some(RequestState::Declined) if !is_known => Err("this user has left the room and cannot be added again"),
+            _ => Ok(!is_known),
+        })
+    }
+
+    /// `senders_rooms` is sorted.
+    async fn shares_workspace(&self, user: UserId, lists: &Lists, senders_rooms: &[RoomId]) -> Result<bool, Error> {
+        let host = &self.blocks.host;
+        for room in host.joined_rooms(user).await? {
+            let is_shared = !room.is_direct() && senders_rooms.binary_search(&room).is_ok();
+            let view = if is_shared { host.cached_room(room).await? } else { None };
+            let workspace = view.and_then(|view| if view.kind == RoomKind::Workspace { Some(room) } else { view.settings.workspace });
+            if workspace.is_some_and(|workspace| has_accepted(lists, workspace)) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Bots are exempt, because one may talk to every user.
+    async fn has_space(&self, user: UserId, limit: usize) -> Result<bool, Error> {
+        let host = &self.blocks.host;
+        let space = match self.space.get(&(user, limit)) {
+            Some(Space::Free(free @ 1..)) => Space::Free(free - 1),
+            Some(Space::FullAt(at)) if now_ms() < at + REMEMBER_MS => Space::FullAt(at),
+            _ => match limit - host.count_rooms(user, limit).await? {
+                0 if host.is_bot(user).await? => Space::Free(limit),
+                0 => Space::FullAt(now_ms()),
+                free => Space::Free(free / RECOUNT_DIVISOR),
+            },
+        };
+        self.space.insert((user, limit), space);
+        Ok(matches!(space, Space::Free(_)))
+    }
+}
+
+/// The user must be a member of the workspace. One who declined it and is a member again was added by a colleague or an API key.
+fn has_accepted(lists: &Lists, workspace: RoomId) -> bool {
+    lists.state(workspace) != Some(RequestState::Pending)
+}

@@ -1,0 +1,99 @@
+//! Tells moderators about new reports. Best effort: the queue is the record.
+
+use std::sync::{Arc, OnceLock};
+
+use quick_cache::sync::Cache;
+use schema::record::{ReportWatchers, User};
+use schema::{Role, RoomId, UserId};
+
+use super::{Reports, SERVER};
+use crate::platform::lifecycle::BoxFuture;
+use crate::platform::rows;
+use crate::{Error, now_ms};
+
+/// Its data is the scope: `server`, or a workspace id.
+const SIGNAL: &str = "reports";
+/// A scope's moderators are listed, and get a push, at most this often per node.
+const PUSH_EVERY_MS: u64 = 60_000;
+const WATCHERS_MAX: usize = 200;
+const MEMBERS_PAGE: usize = 1_000;
+
+type Push = Box<dyn Fn(RoomId, Vec<UserId>) -> BoxFuture<'static, Result<(), Error>> + Send + Sync>;
+
+pub struct Alerts {
+    push: OnceLock<Push>,
+    /// Each scope's moderators, and when they were listed.
+    moderators: Cache<RoomId, (Arc<[UserId]>, u64)>,
+}
+
+impl Default for Alerts {
+    fn default() -> Self {
+        Self { push: OnceLock::new(), moderators: Cache::new(1_000) }
+    }
+}
+
+impl Reports {
+    /// Sets how a scope's moderators get a push notification. Only the first call has an effect.
+    pub fn on_alert(&self, push: Push) {
+        let _ = self.alerts.push.set(push);
+    }
+
+    /// Subscribes an administrator to the server's queue. The server has no index of its administrators.
+    pub async fn watch_server_queue(&self, admin: UserId) -> Result<(), Error> {
+        let add = |row: &mut ReportWatchers| {
+            if !row.users.contains(&admin) {
+                row.users.insert(0, admin);
+                row.users.truncate(WATCHERS_MAX);
+            }
+        };
+        let (before, after) = rows::edit(&self.host, ReportWatchers::default(), add).await?;
+        if before != after {
+            self.alerts.moderators.remove(&SERVER);
+        }
+        Ok(())
+    }
+
+    pub(super) fn alert(&self, scope: RoomId, accused: UserId) {
+        let reports = self.clone();
+        crate::task::spawn(async move {
+            if let Err(error) = reports.send_alert(scope, accused).await {
+                tracing::warn!(%scope, %error, "cannot alert moderators to a report");
+            }
+        });
+    }
+
+    async fn send_alert(&self, scope: RoomId, accused: UserId) -> Result<(), Error> {
+        let cached = self.alerts.moderators.get(&scope).filter(|(_, at)| now_ms() < at + PUSH_EVERY_MS);
+        let is_due = cached.is_none();
+        let moderators = match cached {
+            Some((moderators, _)) => moderators,
+            None => self.moderators(scope).await?.into(),
+        };
+        let recipients: Vec<UserId> = moderators.iter().copied().filter(|user| *user != accused).collect();
+        let name = if scope == SERVER { "server".to_owned() } else { scope.to_string() };
+        recipients.iter().for_each(|user| self.host.signal_user(*user, SIGNAL, &name));
+        if is_due {
+            self.alerts.moderators.insert(scope, (moderators, now_ms()));
+        }
+        match self.alerts.push.get().filter(|_| is_due) {
+            Some(push) => push(scope, recipients).await,
+            None => Ok(()),
+        }
+    }
+
+    async fn moderators(&self, scope: RoomId) -> Result<Vec<UserId>, Error> {
+        let (mut found, mut after) = (Vec::new(), None);
+        if scope == SERVER {
+            for user in rows::load(&self.host, ReportWatchers::default()).await?.users {
+                found.extend(rows::get::<User>(&self.host, User::key_of(user)).await?.filter(|user| user.admin).map(|user| user.id));
+            }
+            return Ok(found);
+        }
+        loop {
+            let page = self.host.members(scope, after, MEMBERS_PAGE).await?;
+            found.extend(page.iter().filter(|(_, role)| *role >= Role::Moderator).map(|(user, _)| *user));
+            let Some((last, _)) = page.get(MEMBERS_PAGE - 1) else { return Ok(found) };
+            after = Some(*last);
+        }
+    }
+}

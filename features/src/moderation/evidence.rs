@@ -1,0 +1,70 @@
+//! The text of reported messages, and what moderation removes with a room or an account.
+
+use schema::id::ReportId;
+use schema::record::{HiddenMembers, ModerationRow, Record, ReportEvidence, ReportQueue};
+use schema::rest::MessageReport;
+use schema::{RoomId, UserId};
+
+use super::{Moderation, Reports};
+use crate::Error;
+use crate::platform::lifecycle::{BoxFuture, RoomData};
+use crate::platform::{current, rows};
+
+const VERSIONS_MAX: usize = 10;
+
+fn empty(report: ReportId, room: RoomId, seq: u64, author: UserId) -> ReportEvidence {
+    ReportEvidence { room, seq, report, author, texts: Vec::new() }
+}
+
+fn empty_for(report: &MessageReport) -> ReportEvidence {
+    empty(report.id, report.room, report.seq, report.author)
+}
+
+impl Reports {
+    /// The distinct texts that the message had when it was reported. Empty once the report is resolved.
+    pub async fn evidence(&self, report: &MessageReport) -> Result<Vec<String>, Error> {
+        Ok(rows::load(&self.host, empty_for(report)).await?.texts)
+    }
+
+    pub(super) async fn keep_evidence(&self, report: ReportId, room: RoomId, seq: u64, author: UserId) -> Result<(), Error> {
+        let (events, marks) = self.host.messages_at(room, &[seq]).await?;
+        let message = events.first().and_then(|event| current::message_of(event, current::edits(&marks).get(&seq).copied()));
+        let Some(message) = message.filter(|message| message.text != schema::ciphertext::PLACEHOLDER) else { return Ok(()) };
+        let add = |row: &mut ReportEvidence| {
+            if row.texts.len() < VERSIONS_MAX && !row.texts.contains(&message.text) {
+                row.texts.push(message.text.clone());
+            }
+        };
+        rows::edit(&self.host, empty(report, room, seq, author), add).await?;
+        Ok(())
+    }
+
+    pub(super) async fn discard_evidence(&self, report: &MessageReport) -> Result<(), store::Error> {
+        self.host.records().delete(empty_for(report).key()).await
+    }
+
+    async fn delete_evidence(&self, room: RoomId, author: Option<UserId>) -> Result<(), store::Error> {
+        let matches = |row: &ReportEvidence| author.is_none_or(|author| author == row.author);
+        rows::delete_where(self.host.records(), ReportEvidence { room, ..ReportEvidence::default() }.key(), matches).await
+    }
+}
+
+impl RoomData for Moderation {
+    /// A workspace takes its rules, sanctions and report queue with it.
+    fn purge(&self, room: RoomId) -> BoxFuture<'_, anyhow::Result<()>> {
+        Box::pin(async move {
+            let records = self.host.records();
+            self.reports.delete_evidence(room, None).await?;
+            for (_, id) in self.reports.queue(room).await?.open {
+                self.reports.release(&self.reports.get(id).await?).await?;
+            }
+            records.delete(ReportQueue::key_of(room)).await?;
+            records.delete(HiddenMembers { room, users: Vec::new() }.key()).await?;
+            Ok(rows::delete_where(records, ModerationRow::rules_key(room), |_: &ModerationRow| true).await?)
+        })
+    }
+
+    fn erase_author(&self, room: RoomId, user: UserId) -> BoxFuture<'_, anyhow::Result<()>> {
+        Box::pin(async move { Ok(self.reports.delete_evidence(room, Some(user)).await?) })
+    }
+}

@@ -1,0 +1,119 @@
+//! A per-node cache of stored settings, which a room can read without waiting.
+//!
+//! A change evicts its key on every node. In case that notice is lost, an old entry is reloaded in the background when it is used.
+
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Weak};
+
+use arc_swap::ArcSwap;
+use tokio::sync::broadcast::Receiver;
+use tokio::sync::broadcast::error::RecvError;
+use uuid::Uuid;
+
+use super::load_once::load_once;
+use crate::{Error, Host, now_ms};
+
+pub trait Source: Send + Sync + 'static {
+    type Value: Send + Sync + 'static;
+    const TOPIC: &'static str;
+    const CAPACITY: usize;
+    const RELOAD_AFTER_MS: u64;
+    /// Whether an old entry is used while it is reloaded. Otherwise it counts as missing.
+    const SERVES_OLD: bool = true;
+
+    fn load(&self, host: &Host, key: Uuid) -> impl Future<Output = Result<Self::Value, Error>> + Send;
+
+    /// Runs on every node after a change has evicted the key, and after [`Cache::peek_or_load`] has loaded it.
+    fn changed(&self, _host: &Host, _key: Uuid) {}
+}
+
+struct Entry<V> {
+    value: ArcSwap<V>,
+    loaded_at: AtomicU64,
+}
+
+pub struct Cache<S: Source> {
+    host: Host,
+    source: S,
+    entries: quick_cache::sync::Cache<Uuid, Arc<Entry<S::Value>>>,
+}
+
+impl<S: Source> Cache<S> {
+    pub fn new(host: Host, source: S) -> Arc<Self> {
+        let changes = host.subscribe(S::TOPIC);
+        let cache = Arc::new(Self { host, source, entries: quick_cache::sync::Cache::new(S::CAPACITY) });
+        crate::task::spawn(Self::evict_changed(Arc::downgrade(&cache), changes));
+        cache
+    }
+
+    /// `None` until [`Cache::get`] has loaded the key.
+    pub fn peek(self: &Arc<Self>, key: Uuid, now: u64) -> Option<Arc<S::Value>> {
+        let entry = self.entries.get(&key)?;
+        let (value, loaded_at) = (entry.value.load_full(), entry.loaded_at.load(Ordering::Relaxed));
+        let is_old = now.abs_diff(loaded_at) > S::RELOAD_AFTER_MS;
+        if is_old && !S::SERVES_OLD {
+            self.entries.remove(&key);
+            return None;
+        }
+        if is_old && entry.loaded_at.swap(now, Ordering::Relaxed) == loaded_at {
+            let cache = self.clone();
+            crate::task::spawn(async move {
+                match cache.source.load(&cache.host, key).await {
+                    Ok(value) => entry.value.store(Arc::new(value)),
+                    Err(error) => tracing::warn!(%error, cache = S::TOPIC, "cannot reload a cache entry; using the old one"),
+                }
+            });
+        }
+        Some(value)
+    }
+
+    /// Like `peek`, but a miss starts a load in the background.
+    pub fn peek_or_load(self: &Arc<Self>, key: Uuid) -> Option<Arc<S::Value>> {
+        let value = self.peek(key, now_ms());
+        if value.is_none() {
+            let cache = self.clone();
+            crate::task::spawn(async move {
+                if cache.get(key).await.is_ok() {
+                    cache.source.changed(&cache.host, key);
+                }
+            });
+        }
+        value
+    }
+
+    pub async fn get(self: &Arc<Self>, key: Uuid) -> Result<Arc<S::Value>, Error> {
+        if let Some(value) = self.peek(key, now_ms()) {
+            return Ok(value);
+        }
+        let load = async {
+            let value = ArcSwap::from_pointee(self.read(key).await?);
+            Ok::<_, Error>(Arc::new(Entry { value, loaded_at: AtomicU64::new(now_ms()) }))
+        };
+        Ok(load_once(&self.entries, key, load).await?.value.load_full())
+    }
+
+    /// Bypasses the cache.
+    pub async fn read(&self, key: Uuid) -> Result<S::Value, Error> {
+        self.source.load(&self.host, key).await
+    }
+
+    pub fn invalidate(&self, key: Uuid) {
+        self.entries.remove(&key);
+        self.host.broadcast(S::TOPIC, key.to_string());
+    }
+
+    async fn evict_changed(cache: Weak<Self>, mut changes: Receiver<String>) {
+        loop {
+            let change = changes.recv().await;
+            let Some(cache) = cache.upgrade() else { return };
+            match change.map(|key| Uuid::try_parse(&key)) {
+                Ok(Ok(key)) => {
+                    cache.entries.remove(&key);
+                    cache.source.changed(&cache.host, key);
+                }
+                Ok(Err(_)) | Err(RecvError::Lagged(_)) => cache.entries.clear(),
+                Err(RecvError::Closed) => return,
+            }
+        }
+    }
+}

@@ -1,0 +1,75 @@
+//! Resolves references to messages against current membership and current text.
+
+use std::collections::HashMap;
+
+use futures_util::future::try_join_all;
+use schema::authz::Action;
+use schema::rest::CurrentMessage;
+use schema::{ErrorCode, Event, EventBody, RoomId, UserId};
+
+use crate::{Error, Host};
+
+const ROOMS_AT_ONCE: usize = 16;
+
+/// `None` unless the event is a message. `edit` is its latest text, if it was edited.
+pub fn message_of(event: &Event, edit: Option<&str>) -> Option<CurrentMessage> {
+    let EventBody::Message(message) = &event.body else { return None };
+    let text = match edit {
+        Some(text) => text.to_owned(),
+        None if message.origin.is_some() => super::text::unescape_slack(&message.text),
+        None => message.text.clone(),
+    };
+    Some(CurrentMessage {
+        room: event.room,
+        seq: event.seq,
+        user: event.user,
+        at: message.origin.as_ref().map_or(event.at, |origin| origin.at),
+        text,
+        attachments: message.attachments.clone(),
+        thread: message.thread,
+    })
+}
+
+/// The latest text of each message that `events` edit.
+pub fn edits<'a>(events: impl IntoIterator<Item = &'a Event>) -> HashMap<u64, &'a str> {
+    let edits = events.into_iter().filter_map(|event| match &event.body {
+        EventBody::Edit { target, text } => Some((*target, text.as_str())),
+        EventBody::EncryptedEdit { target, .. } => Some((*target, schema::ciphertext::PLACEHOLDER)),
+        _ => None,
+    });
+    edits.collect()
+}
+
+pub async fn may_read(host: &Host, user: UserId, room: RoomId) -> Result<bool, Error> {
+    match host.authorize(user, room, Action::Read).await {
+        Ok(()) => Ok(true),
+        Err(ErrorCode::NotFound | ErrorCode::Forbidden) => Ok(false),
+        Err(code) => Err(code.into()),
+    }
+}
+
+/// The referenced messages that exist and that the user may read, in the given order.
+pub async fn visible(host: &Host, user: UserId, references: &[(RoomId, u64)]) -> Result<Vec<CurrentMessage>, Error> {
+    let mut by_room: HashMap<RoomId, Vec<u64>> = HashMap::new();
+    for (room, seq) in references {
+        by_room.entry(*room).or_default().push(*seq);
+    }
+    let rooms: Vec<(RoomId, Vec<u64>)> = by_room.into_iter().collect();
+    let mut found = HashMap::new();
+    for chunk in rooms.chunks(ROOMS_AT_ONCE) {
+        let reads: Vec<_> = chunk.iter().map(|(room, seqs)| visible_in(host, user, *room, seqs)).collect();
+        let messages = try_join_all(reads).await?;
+        found.extend(messages.into_iter().flatten().map(|message| ((message.room, message.seq), message)));
+    }
+    Ok(references.iter().filter_map(|reference| found.remove(reference)).collect())
+}
+
+async fn visible_in(host: &Host, user: UserId, room: RoomId, seqs: &[u64]) -> Result<Vec<CurrentMessage>, Error> {
+    let (events, marks) = host.messages_at(room, seqs).await?;
+    // After the read, so that nothing written since a removal is returned.
+    if !may_read(host, user, room).await? {
+        return Ok(Vec::new());
+    }
+    let edits = edits(&marks);
+    Ok(events.iter().filter_map(|event| message_of(event, edits.get(&event.seq).copied())).collect())
+}

@@ -1,0 +1,39 @@
+//! The permission decision, and the hooks through which moderation takes part in it.
+
+use std::sync::Weak;
+
+pub(crate) use actors::restrictions::{Concealed, Explanation, Load, RestrictionSource, Subject};
+pub(crate) use actors::room::policy::{Candidate, Policy, Review};
+use schema::authz::Action;
+use schema::{ErrorCode, RoomId, UserId};
+
+use super::Host;
+use crate::Error;
+
+impl Host {
+    pub(crate) fn set_policy(&self, policy: Weak<dyn Policy>) {
+        self.node.set_policy(policy);
+    }
+
+    /// Decides whether the user may perform the action in the room, given roles, sanctions, blocks and posting limits.
+    pub async fn permit(&self, user: UserId, room: RoomId, action: Action) -> Result<(), Error> {
+        self.node.permit(user, room, action).await.map_err(|refusal| Error::new(refusal.code, refusal.message))
+    }
+
+    /// Like [`Self::permit`], with the error code alone.
+    pub async fn authorize(&self, user: UserId, room: RoomId, action: Action) -> Result<(), ErrorCode> {
+        self.node.authorize(user, room, action).await
+    }
+
+    pub(crate) fn set_restriction_source(&self, source: Weak<dyn RestrictionSource>) {
+        self.node.set_restriction_source(source);
+    }
+
+    pub(crate) fn refresh_presence(&self, user: UserId) {
+        self.node.refresh_presence(user);
+    }
+
+    pub(crate) fn refresh_online_count(&self, room: RoomId) {
+        self.node.refresh_online_count(room);
+    }
+}

@@ -1,0 +1,54 @@
+//! Slots, their feed cursors, and the feature level.
+
+use std::sync::Weak;
+use std::time::Duration;
+
+use schema::level::FeatureLevel;
+use schema::record::FeedCursor;
+use schema::{RoomId, SlotId};
+use store::{Error, RecordsExt};
+
+use super::{CommitListener, Host};
+
+const LEVEL_POLL: Duration = Duration::from_millis(100);
+
+impl Host {
+    /// Whether every node of the cluster supports this build's features.
+    pub fn is_upgraded(&self) -> bool {
+        self.node.feature_level() >= FeatureLevel::CURRENT
+    }
+
+    /// Waits until every node of the cluster supports the level.
+    pub async fn until_level(&self, level: FeatureLevel) {
+        while self.node.feature_level() < level {
+            tokio::time::sleep(LEVEL_POLL).await;
+        }
+    }
+
+    /// Whether the slot table assigns the room to this node.
+    pub fn owns(&self, room: RoomId) -> bool {
+        self.node.reader().owner(room).is_none()
+    }
+
+    pub(crate) fn slots(&self) -> u16 {
+        self.node.reader().slots()
+    }
+
+    pub(crate) fn serves(&self, slot: SlotId) -> bool {
+        self.node.reader().is_serving(slot)
+    }
+
+    /// The heads of the slot's rooms that have events not yet in history. `None` if this node does not serve the slot.
+    pub(crate) fn unprojected_heads(&self, slot: SlotId) -> Option<Vec<(RoomId, u64)>> {
+        self.node.reader().unprojected_heads(slot)
+    }
+
+    pub(crate) fn listen(&self, listener: Weak<dyn CommitListener>) {
+        self.node.reader().commits().subscribe(listener);
+    }
+
+    pub(crate) async fn stored_cursor(&self, consumer: &str, room: RoomId) -> Result<u64, Error> {
+        let key = FeedCursor::key_of(consumer, self.node.reader().slot(room), room);
+        Ok(self.records().fetch::<FeedCursor>(key).await?.map_or(0, |(cursor, _)| cursor.seq))
+    }
+}

@@ -1,0 +1,78 @@
+//! Submits commands to rooms.
+
+use actors::{Command, Reply};
+use anyhow::{Context, ensure};
+use schema::client::{Act, Order};
+use schema::rest::Landed;
+use schema::server::Refusal;
+use schema::{Cmid, ErrorCode, RoomId, UserId};
+use tokio::sync::oneshot;
+use uuid::Uuid;
+
+use super::{Host, Rejected};
+
+/// Deletions in flight. It leaves most of the room's queue to its members.
+const BATCH: usize = 32;
+
+impl Host {
+    /// Submits a command as `user`. `cmid` must be a UUIDv8; commands with the same one take effect once.
+    pub async fn submit(&self, user: UserId, room: RoomId, cmid: Cmid, act: Act) -> Result<Landed, Rejected> {
+        let (reply, response) = oneshot::channel();
+        let order = Order { id: 0, room, cmid, after: 0, prev: None };
+        self.node.command(Command { user, order, act, reply: Reply::Once(reply) });
+        response.await.unwrap_or_else(|_| Err(Refusal::new(0, ErrorCode::Unavailable))).map_err(Rejected)
+    }
+
+    /// The commands reach their room in order and share journal writes. Returns one result for each.
+    pub(crate) async fn submit_ordered(&self, commands: Vec<(UserId, Order, Act)>) -> Vec<Result<Landed, Refusal>> {
+        let mut responses = Vec::with_capacity(commands.len());
+        self.node.commands(commands.into_iter().map(|(user, order, act)| {
+            let (reply, response) = oneshot::channel();
+            responses.push(response);
+            Command { user, order, act, reply: Reply::Once(reply) }
+        }));
+        let mut results = Vec::with_capacity(responses.len());
+        for response in responses {
+            results.push(response.await.unwrap_or_else(|_| Err(Refusal::new(0, ErrorCode::Unavailable))));
+        }
+        results
+    }
+
+    /// On success none of the targets is a message any more. It can be repeated, because a room refuses a second deletion.
+    ///
+    /// Unlike `submit`, it therefore needs no stored request key per message.
+    pub async fn delete_messages(&self, room: RoomId, targets: &[u64], reason: Option<&str>) -> anyhow::Result<()> {
+        if targets.is_empty() {
+            return Ok(());
+        }
+        let mut after = self.room(room).await?.context("the room does not exist")?.head;
+        for batch in targets.chunks(BATCH) {
+            let (mut commands, mut responses) = (Vec::new(), Vec::new());
+            for &target in batch {
+                let (reply, response) = oneshot::channel();
+                let order = Order { id: 0, room, cmid: Cmid(Uuid::now_v7()), after, prev: None };
+                let act = Act::Delete { target, reason: reason.map(str::to_owned) };
+                commands.push(Command { user: UserId::SYSTEM, order, act, reply: Reply::Once(reply) });
+                responses.push((target, response));
+            }
+            self.node.commands(commands);
+            for (target, response) in responses {
+                match response.await.context("the room stopped before it answered")? {
+                    Ok(landed) => after = after.max(landed.seq),
+                    // A busy room gives the same answer if `after` is far behind its head.
+                    Err(refusal) if refusal.code == ErrorCode::NotFound => {
+                        let remains = self.events(room, target, target).await?.iter().any(|event| event.body.is_message());
+                        ensure!(!remains, "room {room} did not accept the deletion of message {target}");
+                    }
+                    Err(refusal) => return Err(Rejected(refusal).into()),
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Submits a command under a new id. Use it where repeating the command is harmless.
+    pub(crate) async fn submit_new(&self, user: UserId, room: RoomId, act: Act) -> Result<Landed, Rejected> {
+        self.submit(user, room, Cmid(Uuid::new_v8(Uuid::new_v4().into_bytes())), act).await
+    }
+}

@@ -1,0 +1,66 @@
+//! Reads and redacts the events of rooms.
+
+use std::sync::Arc;
+
+use schema::fate::Removal;
+use schema::record::{Annotation, RequestKey};
+use schema::rest::Page;
+use schema::{Cmid, Event, RoomId, UserId};
+use store::records::decode;
+use store::{Error, Range};
+
+use super::Host;
+
+impl Host {
+    /// The committed events `from..=to`. Deleted messages are erased.
+    pub async fn events(&self, room: RoomId, from: u64, to: u64) -> Result<Vec<Arc<Event>>, Error> {
+        self.node.reader().events(room, from, to).await
+    }
+
+    /// The events `from..=to` with their latest edits. A page of large messages ends early.
+    pub(crate) async fn page_between(&self, room: RoomId, from: u64, to: u64) -> Result<Option<Page>, store::Error> {
+        self.node.reader().page_after(room, from - 1, to + 1 - from).await
+    }
+
+    /// The undeleted messages among `seqs`, and their latest edits, reactions and pins. Other seqs are skipped.
+    pub async fn messages_at(&self, room: RoomId, seqs: &[u64]) -> Result<(Vec<Event>, Vec<Event>), store::Error> {
+        self.node.reader().messages_at(room, seqs).await
+    }
+
+    /// Whether the command with this UUIDv8 has taken effect. The tail is read first, because projection moves events from it to the store.
+    pub(crate) async fn has_committed(&self, user: UserId, room: RoomId, cmid: Cmid) -> Result<bool, store::Error> {
+        let tail = self.node.reader().tail(room).await?;
+        let is_recent = tail.iter().any(|event| event.cmid == cmid && event.user == user);
+        Ok(is_recent || self.records().get(RequestKey::key_of(room, user, cmid)).await?.is_some())
+    }
+
+    /// The message's deletion or latest edit.
+    pub(crate) async fn last_change(&self, room: RoomId, seq: u64) -> Result<Option<Event>, Error> {
+        self.last_annotation(room, seq, vec![b"d".to_vec(), b"e".to_vec()]).await
+    }
+
+    /// The event that last added or removed the reaction.
+    pub(crate) async fn last_reaction(&self, room: RoomId, seq: u64, user: UserId, emoji: &str) -> Result<Option<Event>, Error> {
+        self.last_annotation(room, seq, vec![[b"r", user.as_bytes().as_slice(), emoji.as_bytes()].concat()]).await
+    }
+
+    /// `kinds` are keys of `Event::annotation_key`. The tail is read first, because projection moves events from it to the store.
+    async fn last_annotation(&self, room: RoomId, seq: u64, kinds: Vec<Vec<u8>>) -> Result<Option<Event>, Error> {
+        let tail = self.node.reader().tail(room).await?;
+        let recent = tail.iter().rfind(|event| event.annotation_key().is_some_and(|(target, kind)| target == seq && kinds.contains(&kind)));
+        if let Some(event) = recent {
+            return Ok(Some(Event::clone(event)));
+        }
+        let hashed = kinds.iter().filter(|kind| kind.starts_with(b"r")).map(|kind| Annotation::hashed_key_of(room, seq, kind));
+        let ranges = kinds.iter().map(|kind| Annotation::key_of(room, seq, kind)).chain(hashed).map(Range::one).collect();
+        let rows = self.records().scan_all(ranges).await?;
+        let stored = rows.iter().flatten().map(decode::<Annotation>).collect::<Result<Vec<_>, _>>()?;
+        Ok(stored.into_iter().map(|annotation| annotation.0).max_by_key(|event| event.seq))
+    }
+
+    /// Removes the text that these events hold outside messages, as `Event::redacted` declares.
+    pub(crate) async fn redact(&self, events: &[Arc<Event>], removal: Removal) -> Result<(), Error> {
+        let replacements = events.iter().filter_map(|event| Some((&**event, event.redacted(removal)?))).collect();
+        self.node.reader().redact(replacements).await
+    }
+}

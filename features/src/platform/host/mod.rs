@@ -1,0 +1,50 @@
+//! The interface between features and the core. Only this folder may name `actors`.
+
+pub(crate) mod access;
+mod cluster;
+mod commands;
+mod errors;
+mod history;
+mod notices;
+mod rooms;
+mod rpc;
+mod users;
+
+use std::fmt;
+
+use actors::Node;
+pub(crate) use actors::error::code_of;
+pub use actors::now_ms;
+pub(crate) use actors::{CommitListener, View};
+pub use rpc::{Caller, RoomService};
+use schema::server::Refusal;
+use store::Records;
+pub(crate) use users::SESSION_STAMP_LEAD_MS;
+
+/// A node as features see it. Reads and commands work for rooms on any node, and reads check no permission.
+#[derive(Clone)]
+pub struct Host {
+    node: Node,
+}
+
+/// A room's refusal of a command.
+#[derive(Debug)]
+pub struct Rejected(pub Refusal);
+
+impl fmt::Display for Rejected {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}: {}", self.0.code.text(), self.0.message)
+    }
+}
+
+impl std::error::Error for Rejected {}
+
+impl Host {
+    pub fn new(node: Node) -> Self {
+        Self { node }
+    }
+
+    pub fn records(&self) -> &dyn Records {
+        &*self.node.reader().records
+    }
+}

@@ -1,0 +1,63 @@
+//! Reads rooms and their members.
+
+use schema::{ErrorCode, Role, RoomId, UserId};
+use store::Error;
+
+use super::{Host, View};
+
+const CHANNELS_PAGE: usize = 200;
+
+impl Host {
+    /// Reads that follow include everything committed to the room before this call. Without it, they can be up to three seconds
+    /// old during a network partition.
+    pub async fn read_barrier(&self, room: RoomId) -> Result<(), Error> {
+        self.node.reader().read_barrier(room).await
+    }
+
+    pub async fn room(&self, room: RoomId) -> Result<Option<View>, Error> {
+        self.node.reader().view(room).await
+    }
+
+    /// Like `room`, but cheap enough for every request: the owner answers from memory while the room has no new event.
+    pub async fn cached_room(&self, room: RoomId) -> Result<Option<View>, store::Error> {
+        self.node.cached_view(room).await
+    }
+
+    pub async fn is_deleted(&self, room: RoomId) -> Result<bool, Error> {
+        self.node.reader().is_deleted(room).await
+    }
+
+    /// `false` for a room that does not exist. Once `true`, it stays so.
+    pub async fn is_encrypted(&self, room: RoomId) -> Result<bool, store::Error> {
+        Ok(self.room(room).await?.is_some_and(|view| view.encrypted_since.is_some()))
+    }
+
+    /// The author of the room's current settings.
+    pub async fn settings_author(&self, room: RoomId) -> Result<Option<UserId>, Error> {
+        self.node.reader().settings_author(room).await
+    }
+
+    /// The role of each user, in the same order.
+    pub async fn roles(&self, room: RoomId, users: &[UserId]) -> Result<Vec<Option<Role>>, Error> {
+        self.node.reader().roles(room, users).await
+    }
+
+    /// A page of members, ordered by id.
+    pub async fn members(&self, room: RoomId, after: Option<UserId>, limit: usize) -> Result<Vec<(UserId, Role)>, Error> {
+        self.node.reader().members(room, after, limit).await
+    }
+
+    /// The channels that `member` has joined, or all of them.
+    pub(crate) async fn channels_of(&self, workspace: RoomId, member: Option<UserId>) -> Result<Vec<RoomId>, ErrorCode> {
+        let (mut channels, mut after) = (Vec::new(), None);
+        loop {
+            let page = match member {
+                Some(user) => self.node.channels(user, workspace, after, CHANNELS_PAGE).await?,
+                None => self.node.all_channels(UserId::SYSTEM, workspace, after, CHANNELS_PAGE).await?,
+            };
+            let Some(last) = page.last() else { return Ok(channels) };
+            after = Some(last.room);
+            channels.extend(page.iter().filter(|entry| entry.joined || member.is_none()).map(|entry| entry.room));
+        }
+    }
+}

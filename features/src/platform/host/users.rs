@@ -1,0 +1,60 @@
+//! Reads users' accounts, rooms, presence and read markers.
+
+use schema::client::Status;
+use schema::record::{BotRecord, Disabled, DraftRow, ErasureRow, RoomListEntry};
+use schema::{RoomId, UserId};
+use store::{Error, Range, Write};
+
+use super::{Host, now_ms};
+
+/// Sessions stamp their rows with the time. Deleting with a later stamp also suppresses writes that are still in flight.
+pub(crate) const SESSION_STAMP_LEAD_MS: u64 = 86_400_000;
+
+impl Host {
+    pub(crate) async fn joined_rooms(&self, user: UserId) -> Result<Vec<RoomId>, Error> {
+        Ok(self.node.reader().rooms_of(user).await?.into_keys().collect())
+    }
+
+    /// Unlike `joined_rooms`, it fails during a takeover instead of leaving out a room.
+    pub(crate) async fn all_rooms_of(&self, user: UserId) -> Result<Vec<RoomId>, store::Error> {
+        self.node.reader().all_rooms_of(user).await
+    }
+
+    /// Each user's presence as the room's members see it, in the same order.
+    pub(crate) async fn presence_in(&self, room: RoomId, users: &[UserId]) -> Vec<Status> {
+        self.node.presence_among(UserId::SYSTEM, vec![room], users).await.into_iter().map(|seen| seen.status).collect()
+    }
+
+    /// The read marker in the user's session, which this call wakes. `None` if the session does not answer or the user is no member.
+    pub(crate) async fn session_read_seq(&self, user: UserId, room: RoomId) -> Option<u64> {
+        Box::pin(self.node.room(user, room)).await.ok().map(|state| state.read_seq)
+    }
+
+    /// Best effort: a failure leaves the room unread.
+    pub(crate) async fn mark_read(&self, user: UserId, room: RoomId, seq: u64, ordinal: u64) {
+        let _ = self.node.read(user, room, seq, ordinal).await;
+    }
+
+    /// The number of the user's rooms, up to `limit`. It omits the last few seconds.
+    pub(crate) async fn count_rooms(&self, user: UserId, limit: usize) -> Result<usize, Error> {
+        Ok(self.records().scan(Range::all(RoomListEntry::key_of(user, RoomId::default()), limit)).await?.len())
+    }
+
+    pub(crate) async fn delete_drafts(&self, room: RoomId, users: &[UserId]) -> Result<(), Error> {
+        let stamp = now_ms() + SESSION_STAMP_LEAD_MS;
+        self.records().put_many(users.iter().map(|user| Write::delete(DraftRow::key_of(*user, room), stamp)).collect()).await
+    }
+
+    pub(crate) async fn is_disabled(&self, user: UserId) -> Result<bool, Error> {
+        Ok(self.records().get(Disabled::key_of(user)).await?.is_some())
+    }
+
+    pub(crate) async fn is_bot(&self, user: UserId) -> Result<bool, Error> {
+        Ok(self.records().get(BotRecord::key_of(&user)).await?.is_some())
+    }
+
+    /// Whether the user's erasure has been requested, finished or not.
+    pub(crate) async fn is_erased(&self, user: UserId) -> Result<bool, Error> {
+        Ok(self.is_upgraded() && self.records().get(ErasureRow::key_of(user)).await?.is_some())
+    }
+}

@@ -1,0 +1,25 @@
+//! What every feature builds on. Nothing here imports a feature.
+
+pub mod attempts;
+pub(crate) mod cache;
+pub(crate) mod cmid;
+pub mod credentials;
+pub(crate) mod current;
+pub(crate) mod error;
+pub mod feed;
+pub(crate) mod host;
+pub mod jobs;
+pub mod lifecycle;
+mod load_once;
+pub mod outbound;
+pub(crate) mod quota;
+pub(crate) mod retry;
+pub mod rows;
+pub mod task;
+pub mod text;
+pub(crate) mod zip;
+
+use schema::RoomId;
+
+/// The scope that covers every room, for moderation and the audit log.
+pub const SERVER: RoomId = RoomId::from_bytes([0; 16]);

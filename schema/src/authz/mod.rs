@@ -1,0 +1,159 @@
+//! Pure. The permission decision. Callers collect [`Facts`]; only [`decide`] compares roles and applies restrictions.
+
+mod action;
+mod facts;
+
+pub use action::{Action, Impact};
+pub use facts::{Block, Context, Facts, PostingMode, Principal, Restrictions, Workspace, peer};
+
+use crate::rest::SanctionKind;
+use crate::{ErrorCode, Role, RoomKind};
+
+/// Why an action is refused.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Denial {
+    /// The principal may not know that the room exists.
+    NotFound,
+    Archived,
+    Role,
+    Sanctioned(SanctionKind),
+    Blocked(Block),
+    TargetBanned,
+    AnnouncementOnly,
+    SlowMode,
+}
+
+impl Denial {
+    pub fn code(self) -> ErrorCode {
+        match self {
+            Self::NotFound => ErrorCode::NotFound,
+            Self::Archived => ErrorCode::Archived,
+            _ => ErrorCode::Forbidden,
+        }
+    }
+
+    /// Whether one of the [`Restrictions`] is the cause.
+    pub fn is_restriction(self) -> bool {
+        !matches!(self, Self::NotFound | Self::Archived | Self::Role)
+    }
+
+    /// Clients recognise a denial by this text, so it must not change. Details may follow after a colon.
+    pub fn message(self) -> &'static str {
+        match self {
+            Self::NotFound | Self::Archived | Self::Role => self.code().sentence(),
+            Self::Sanctioned(SanctionKind::Ban) => "you are banned",
+            Self::Sanctioned(SanctionKind::Timeout) => "you are timed out",
+            Self::Blocked(Block::ByPrincipal) => "you have blocked this user",
+            Self::Blocked(Block::ByTarget) => "this user does not accept your messages",
+            Self::TargetBanned => "this account is banned here",
+            Self::AnnouncementOnly => "only moderators can post in this channel",
+            Self::SlowMode => "slow mode is on",
+        }
+    }
+}
+
+/// Decides whether the principal may perform the action. Roles come first, so a non-member learns nothing about restrictions.
+pub fn decide(principal: Principal, action: Action, facts: &Facts) -> Result<(), Denial> {
+    let room = &facts.room;
+    match action {
+        Action::Administer => return require(matches!(principal, Principal::Admin | Principal::System)),
+        Action::ModerateServer => return require(principal != Principal::User),
+        Action::ManageAccount { is_admin } => {
+            return require(principal != Principal::User && !(is_admin && principal == Principal::ApiKey));
+        }
+        // Erasure and retention must reach archived and deleted rooms.
+        Action::DeleteMessage { .. } | Action::GiveReason if !principal.is_user() => return Ok(()),
+        _ => {}
+    }
+    if room.deleted && !matches!(action, Action::Leave | Action::Remove { .. }) {
+        return Err(Denial::NotFound);
+    }
+
+    let is_manager = !principal.is_user() || manages_channel(action, room);
+    let role = if is_manager { Role::Owner } else { effective_role(action, room).ok_or(Denial::NotFound)? };
+    let workspace_archived = room.workspace.is_some_and(|workspace| workspace.archived);
+    if (room.archived || workspace_archived) && !action.allowed_when_archived() || workspace_archived && action == Action::Archive {
+        return Err(Denial::Archived);
+    }
+    require(role_allows(action, role, is_manager, facts.has_peer && principal.is_user(), room.kind))?;
+
+    let Restrictions { sanction, block, target_banned, .. } = facts.restrictions;
+    if target_banned && matches!(action, Action::Invite { .. }) {
+        return Err(Denial::TargetBanned);
+    }
+    let impact = if principal.is_user() { action.impact() } else { Impact::Private };
+    match (sanction, block) {
+        (Some(kind @ SanctionKind::Ban), _) if impact >= Impact::Entry => Err(Denial::Sanctioned(kind)),
+        (Some(kind), _) if impact >= Impact::Visible => Err(Denial::Sanctioned(kind)),
+        (_, Some(block)) if impact >= Impact::Visible => Err(Denial::Blocked(block)),
+        _ if !facts.reserves(action) || role >= Role::Moderator || manages_channel(Action::Moderate, room) => Ok(()),
+        _ if facts.restrictions.posting == PostingMode::Waiting => Err(Denial::SlowMode),
+        _ => Err(Denial::AnnouncementOnly),
+    }
+}
+
+/// Decides by roles alone.
+#[deprecated(since = "0.3.0", note = "it ignores sanctions, blocks and posting limits; use `decide`, or `permit` on `Node` or `Host`")]
+pub fn authorize(principal: Principal, action: Action, context: &Context) -> Result<(), ErrorCode> {
+    let facts = Facts { has_peer: context.kind == Some(RoomKind::Direct), ..Facts::of(*context) };
+    decide(principal, action, &facts).map_err(Denial::code)
+}
+
+fn role_allows(action: Action, role: Role, is_manager: bool, has_peer: bool, kind: Option<RoomKind>) -> bool {
+    use Action::*;
+    let is = |other| kind == Some(other);
+    // Both members of a direct room are stored as owners, but neither moderates the other.
+    let (is_member, is_moderator, is_owner) =
+        (role >= Role::Member, role >= Role::Moderator && !has_peer, role == Role::Owner && !has_peer);
+    let outranks = |other| is_owner || is_moderator && role > other;
+    match action {
+        Read | Export | Report | Signal | AnnounceDevices | React | RemoveReaction | UseAssistant | Join | CreateRoom => true,
+        Post | Upload | RunCommand | EditDocument | WriteFolder | JoinCall => !is(RoomKind::Workspace),
+        MentionAll | PresentStream if is(RoomKind::Channel) => is_moderator,
+        MentionAll | PresentStream | Pin | BrowseChannels | CreateChannel => is_member,
+        EditMessage { own } => own,
+        DeleteMessage { own } | DeleteDocument { own } | PurgeVersions { own } => own || is_moderator,
+        GiveReason | ManageAssistant => is_moderator,
+        SetRetention => is_owner,
+        SetTimer => role >= Role::Moderator,
+        EnableEncryption => role >= Role::Moderator && (is(RoomKind::Direct) || is(RoomKind::Group)),
+        // The two members of a direct room and its settings never change.
+        _ if is(RoomKind::Direct) => false,
+        Leave => true,
+        Invite { role: granted } => outranks(granted) || is_member && granted <= Role::Member && !is(RoomKind::Workspace),
+        Remove { target } => is_manager || is_moderator && role > target,
+        ChangeRole { from, to } => outranks(from) && outranks(to),
+        ChangeSettings | Archive | SetPicture | ManageEmoji | ManageInvites | ListAllChannels => is_moderator,
+        ReviewModeration | Moderate | BulkDelete | EndCall => is_moderator,
+        Sanction { target, in_workspace } => {
+            let is_protected = in_workspace >= if is(RoomKind::Channel) { Role::Moderator } else { Role::Owner };
+            !is_protected && (is_manager || is_moderator && role > target)
+        }
+        LiftSanction { target } => outranks(target),
+        // Nobody outranks an owner, so an owner must be able to close a report about their own message.
+        ResolveReport { own } => is_owner || is_moderator && !own,
+        Recover => is_manager,
+        DeleteRoom => is_owner,
+        Administer | ModerateServer | ManageAccount { .. } => false,
+    }
+}
+
+/// Workspace owners and moderators manage public channels without joining them. They can only recover or delete private ones.
+fn manages_channel(action: Action, room: &Context) -> bool {
+    let is_workspace_moderator = room.workspace.is_some_and(|workspace| workspace.role >= Some(Role::Moderator));
+    is_workspace_moderator && action.needs_workspace() && (room.public || matches!(action, Action::Recover | Action::DeleteRoom))
+}
+
+/// The room role, limited by the workspace role where that is known.
+fn effective_role(action: Action, room: &Context) -> Option<Role> {
+    match room.workspace.map(|workspace| workspace.role) {
+        Some(None) => None,
+        Some(Some(Role::Guest)) => room.role.and(Some(Role::Guest)),
+        Some(Some(_)) if action == Action::Join && room.public => Some(Role::Member),
+        Some(Some(_)) | None => room.role,
+    }
+}
+
+fn require(is_allowed: bool) -> Result<(), Denial> {
+    if is_allowed { Ok(()) } else { Err(Denial::Role) }
+}

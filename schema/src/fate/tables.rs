@@ -1,0 +1,96 @@
+//! The fate of each table.
+
+use super::Fate::{IdsRemain, Keeps, Removed, Unrelated};
+use super::{Fate, TableFate};
+use crate::record::Table;
+
+const EVENTS: &str = "The event rate limit, and retention";
+const MEMBERSHIPS: &str = "10,000 rooms per user";
+const FIXED: &str = "A fixed number of rows";
+const ADMINS: &str = "Administrators and API keys only";
+const FILES: &str = "`files.user_bytes_max`";
+
+/// The fates are those of erasure, room deletion and retention.
+const fn text([erasure, room_deletion, retention]: [Fate; 3], export: Option<&'static str>, limit: &'static str) -> TableFate {
+    TableFate { holds_text: true, erasure, room_deletion, retention, export, limit }
+}
+
+const fn ids(fates: [Fate; 3], export: Option<&'static str>, limit: &'static str) -> TableFate {
+    TableFate { holds_text: false, ..text(fates, export, limit) }
+}
+
+const USER: [Fate; 3] = [Removed, Unrelated, Unrelated];
+const USER_IN_ROOM: [Fate; 3] = [Removed, Removed, Unrelated];
+const CONTENT: [Fate; 3] = [Removed; 3];
+const POSITIONS: [Fate; 3] = [IdsRemain; 3];
+const REVEALED: Fate = Keeps("text revealed in a report, until a moderator opens or resolves it");
+const ROOM_NAME: Fate = Keeps("the room's name and topic");
+
+impl Table {
+    pub const fn fate(self) -> TableFate {
+        use Table::*;
+        match self {
+            History => text([ROOM_NAME, Removed, ROOM_NAME], Some("messages.json"), EVENTS),
+            Annotations => text(CONTENT, Some("reactions.json"), EVENTS),
+            RoomSettings | Channels => text([ROOM_NAME, Removed, Unrelated], Some("rooms.json"), MEMBERSHIPS),
+            Members | RoomList => ids([Keeps("the membership of direct rooms"), Removed, Unrelated], Some("rooms.json"), MEMBERSHIPS),
+            Rooms | RoomHeads | RoomSizes | Removals | FeedCursors | Retention | Calls => {
+                ids([IdsRemain, IdsRemain, Unrelated], None, EVENTS)
+            }
+            Mentions | RequestKeys | AuthorSpans | Threads | ThreadReplies => ids(POSITIONS, None, EVENTS),
+            Markers | Receipts | NotifyWatchers => ids(POSITIONS, None, MEMBERSHIPS),
+            Drafts => text(USER_IN_ROOM, Some("rooms.json"), "One per room"),
+            Statuses | NotifyAttention => ids(USER, None, FIXED),
+
+            Users | Usernames | UserSearch | UserSettings => text(USER, Some("profile.json"), FIXED),
+            FormerNames => text(USER, None, "One rename a minute"),
+            Credentials | PasswordResets => ids(USER, None, FIXED),
+            TotpFactors => ids(USER, Some("sign_in.json"), FIXED),
+            ExternalIdentities => ids(USER, Some("sign_in.json"), "16 per user"),
+            ManagedAccounts => text(USER, Some("sign_in.json"), "16 per user"),
+            Logins => text(USER, Some("devices.json"), "`auth.logins_per_user_max`"),
+            Revocations => ids([IdsRemain, Unrelated, Unrelated], None, "Deleted after ten minutes"),
+            DisabledUsers | Erasures | MappedAuthors => ids([IdsRemain, Unrelated, Unrelated], None, FIXED),
+            Exports => ids(USER, None, FIXED),
+            Invites => text(USER, None, ADMINS),
+            WorkspaceInvites => text(USER_IN_ROOM, None, "500 per workspace"),
+
+            Moderation => text([Keeps("rules and the reasons of sanctions"), Removed, Unrelated], None, EVENTS),
+            BlockLists => ids([Removed, IdsRemain, Unrelated], Some("blocks.json"), "5,000 blocks and 2,000 requests per user"),
+            Reports => {
+                text([Removed, Removed, Keeps("reported text, until the report is resolved")], None, "100 open reports per user and queue")
+            }
+            ReportQueues => ids([IdsRemain, Removed, IdsRemain], None, "100 open reports per user and queue"),
+            AuditLog | AuditDays => ids([IdsRemain, IdsRemain, Unrelated], None, "The rate classes, and `privacy.audit_days`"),
+
+            Integrations => text([Keeps("the names and URLs of keys, webhooks and commands"), IdsRemain, Unrelated], None, ADMINS),
+            WebhookLogs => ids(POSITIONS, None, ADMINS),
+            AppData => text([Removed, Keeps("the room's external id"), Unrelated], Some("custom_data.json"), ADMINS),
+
+            Files => text(CONTENT, Some("files.json"), FILES),
+            OwnedFiles => ids(CONTENT, None, FILES),
+            RoomFiles => ids(CONTENT, None, FILES),
+            Assets => text(USER_IN_ROOM, Some("files.json"), FILES),
+            Folders => text([Keeps("paths that other users also wrote to"), Removed, Unrelated], None, FILES),
+            DocumentCatalogs | DocumentLogs | DocumentSnapshots | DocumentVersions => {
+                text(USER_IN_ROOM, Some("documents.json"), "2,000 documents per user, 500 per room")
+            }
+            AssistantRooms => text(USER_IN_ROOM, Some("assistant.json"), "One per room"),
+
+            ThreadFollowers => ids([Removed, IdsRemain, IdsRemain], Some("threads.json"), EVENTS),
+            FollowedThreads | SavedMessages => ids([Removed, IdsRemain, IdsRemain], Some("threads.json"), "One bounded row per user"),
+            NotifyAccounts | NotifyState => text([Removed, IdsRemain, Unrelated], Some("notifications.json"), "One bounded row per user"),
+            NotifyInbox => ids([Removed, IdsRemain, IdsRemain], Some("notifications.json"), "Entries expire"),
+            NotifyOutcomes | NotifyExpiry => ids(POSITIONS, None, "Entries expire"),
+            KeyAccounts => text([Removed, REVEALED, REVEALED], Some("encryption_keys.json"), "Bounded rows per user"),
+            PreKeys | KeyLogs | KeyLogSegments => ids(USER, None, "A quota per device and backup"),
+
+            Jobs | JobCursors => ids([Unrelated; 3], None, "Deleted when they have run"),
+            Watermarks | SigningKeys | Installations | ImportCursors | Grants | ActiveUsers | Engagement => {
+                ids([Unrelated; 3], None, FIXED)
+            }
+            // No release writes this table.
+            ChannelNames => ids([Unrelated; 3], None, FIXED),
+        }
+    }
+}

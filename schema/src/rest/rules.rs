@@ -1,0 +1,58 @@
+//! Request and response bodies for server settings, message requests and workspace recovery.
+
+use serde::{Deserialize, Serialize};
+
+use super::ReportContext;
+use crate::{RoomId, UserId};
+
+/// Settings that administrators change at run time. First-run setup in the web client turns both on.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "generate", derive(schemars::JsonSchema))]
+pub struct ServerSettings {
+    /// Whether a room from a user who shares no workspace with you is a request that you can accept or decline.
+    pub message_requests: bool,
+    /// Whether sensitive actions need a sign-in or re-authentication within the last 15 minutes.
+    pub require_recent_sign_in: bool,
+}
+
+asked! {
+    /// Omitted fields keep their value.
+    UpdateServerSettings {
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        message_requests: Option<bool>,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        require_recent_sign_in: Option<bool>,
+    }
+    /// `POST /v1/admin/workspaces/{room}/owner`
+    AssignOwner {
+        /// An enabled member of the workspace.
+        user: UserId,
+    }
+}
+
+told! {
+    /// A room that a stranger added you to.
+    RoomRequest {
+        room: RoomId,
+        from: UserId,
+        /// Unix time in milliseconds.
+        at: u64,
+        /// Whether you declined it. A declined direct room stays in your room list, and clients should hide it.
+        declined: bool,
+    }
+    /// `GET /v1/me/requests`
+    RoomRequests {
+        requests: Vec<RoomRequest>,
+    }
+}
+
+/// A report with the messages around it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "generate", derive(schemars::JsonSchema), schemars(rename = "ReportContext"))]
+pub struct ReportDetails {
+    #[serde(flatten)]
+    pub context: ReportContext,
+    /// The message's text each time it was reported, without repeats. It outlasts edits and deletion, until the report is resolved.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub reported: Vec<String>,
+}
