@@ -117,6 +117,12 @@ export interface AppendKeyBackup {
   data: string;
 }
 
+/** `POST /v1/admin/workspaces/{room}/owner` */
+export interface AssignOwner {
+  /** An enabled member of the workspace. */
+  user: UserId;
+}
+
 /** An answer that is being generated, or a private summary. It is also the data of the `assistant` signal. */
 export interface AssistantAnswer {
   /** An answer that restarts on another node gets a new id. */
@@ -1084,7 +1090,7 @@ export type EventBody =
       target: number;
       text: string;
     } }
-  /** The message at `target` was deleted. Moderators can give a `reason`. */
+  /** The message at `target` was deleted. Only moderators can give a `reason`. */
   | { delete: {
       target: number;
       reason?: string;
@@ -1114,7 +1120,10 @@ export type EventBody =
   | { settings: RoomSettings }
   /** The content of this event was permanently erased. */
   | "erased"
-  /** The channel was deleted from `workspace`. A removal of each member follows. Clients below level 3 receive `erased` instead. */
+  /**
+   * The room was deleted. `workspace` is a channel's workspace, or else the room itself. A removal of each member follows.
+   * Clients below level 3 receive `erased` instead.
+   */
   | { room_deleted: {
       workspace: RoomId;
     } }
@@ -2009,11 +2018,13 @@ export interface ReportAttention {
 /** Why a user reports a message. */
 export type ReportCategory = "spam" | "harassment" | "inappropriate" | "other";
 
-/** A report with the conversation around it, read from current history. Deleted messages are left out. */
+/** A report with the messages around it. */
 export interface ReportContext {
   report: MessageReport;
   room_name: string;
   messages: ContextMessage[];
+  /** The message's text each time it was reported, without repeats. It outlasts edits and deletion, until the report is resolved. */
+  reported?: string[];
   /** Whether the message is encrypted and its `text` comes from the reporters. The server cannot check that text. */
   revealed?: boolean;
 }
@@ -2097,6 +2108,21 @@ export interface RoomPreference {
 export interface RoomRecipients {
   recipients_at: number;
   users: UserId[];
+}
+
+/** A room that a stranger added you to. */
+export interface RoomRequest {
+  room: RoomId;
+  from: UserId;
+  /** Unix time in milliseconds. */
+  at: number;
+  /** Whether you declined it. A declined direct room stays in your room list, and clients should hide it. */
+  declined: boolean;
+}
+
+/** `GET /v1/me/requests` */
+export interface RoomRequests {
+  requests: RoomRequest[];
 }
 
 export interface RoomSettings {
@@ -2392,6 +2418,14 @@ export interface ServerRoom {
   /** Whether this request created the room. */
   created: boolean;
   external_id?: string;
+}
+
+/** Settings that administrators change at run time. First-run setup in the web client turns both on. */
+export interface ServerSettings {
+  /** Whether a room from a user who shares no workspace with you is a request that you can accept or decline. */
+  message_requests: boolean;
+  /** Whether sensitive actions need a sign-in or re-authentication within the last 15 minutes. */
+  require_recent_sign_in: boolean;
 }
 
 /** Ephemeral data from another member. */
@@ -2693,6 +2727,12 @@ export interface UpdateRoomPreference {
   favourite?: boolean;
   level?: NotifyLevel;
   muted?: boolean;
+}
+
+/** Omitted fields keep their value. */
+export interface UpdateServerSettings {
+  message_requests?: boolean;
+  require_recent_sign_in?: boolean;
 }
 
 /** `PATCH /v1/admin/users/{user}`: omitted fields stay unchanged. */
