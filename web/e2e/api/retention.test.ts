@@ -25,7 +25,8 @@ test('a blocked or timed-out user cannot change retention or pictures, and chang
   const [direct, group] = [await api.room(cy, 'direct', {}, [ann]), await api.room(cy, 'group', {}, [ann])];
   await set(group, { max_age_s: 86_400 }, cy);
   await api.ask('PUT', `/v1/me/blocks/${cy.id}`, ann);
-  await expect(set(direct, { max_age_s: 1 }, cy)).rejects.toThrow('does not accept your messages');
+  await expect(set(direct, { max_age_s: 1 }, cy)).rejects.toThrow('your role does not allow');
+  await expect(set(direct, { disappear_after_s: 1 }, cy)).rejects.toThrow('does not accept your messages');
   await api.ask('PUT', `/v1/moderation/server/sanctions/${cy.id}`, admin, { kind: 'timeout', seconds: 600 });
   await expect(set(group, { max_age_s: 1 }, cy)).rejects.toThrow('you are timed out');
   await expect(api.ask('DELETE', `/v1/rooms/${group}/picture`, cy)).rejects.toThrow('you are timed out');

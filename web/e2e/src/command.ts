@@ -6,7 +6,8 @@ import { promisify } from 'node:util';
 import type { HubbubNode } from './node';
 import { program } from './program';
 
-export async function runCommand(node: HubbubNode, words: string[]): Promise<void> {
+/** Returns the standard output. */
+export async function runCommand(node: HubbubNode, words: string[]): Promise<string> {
   const env = { ...process.env, ...node.env };
-  await promisify(execFile)(program(), [...words, '--config', join(node.directory, 'hubbub.toml')], { env });
+  return (await promisify(execFile)(program(), [...words, '--config', join(node.directory, 'hubbub.toml')], { env })).stdout;
 }
