@@ -1,16 +1,29 @@
 // The service worker's notifications: one per room, showing its newest message. The build appends this file to sw.js.
 
-/** @typedef {{ type: 'message' | 'clear' | 'test' | 'call' | 'call_handled' | 'call_missed', room: string, seq: number, title?: string, body?: string }} Push */
+/** @typedef {{ type: 'message' | 'clear' | 'test' | 'call' | 'call_handled' | 'call_missed' | 'report', room: string, seq: number, title?: string, body?: string }} Push */
 
 const FALLBACK_TEXT = {
-  en: { message: 'New message', test: 'Notifications are working', call: 'Incoming call', call_missed: 'Missed call' },
-  de: { message: 'Neue Nachricht', test: 'Benachrichtigungen funktionieren', call: 'Eingehender Anruf', call_missed: 'Verpasster Anruf' },
-  ar: { message: 'رسالة جديدة', test: 'الإشعارات تعمل', call: 'مكالمة واردة', call_missed: 'مكالمة فائتة' },
+  en: {
+    message: 'New message',
+    test: 'Notifications are working',
+    call: 'Incoming call',
+    call_missed: 'Missed call',
+    report: 'A message was reported',
+  },
+  de: {
+    message: 'Neue Nachricht',
+    test: 'Benachrichtigungen funktionieren',
+    call: 'Eingehender Anruf',
+    call_missed: 'Verpasster Anruf',
+    report: 'Eine Nachricht wurde gemeldet',
+  },
+  ar: { message: 'رسالة جديدة', test: 'الإشعارات تعمل', call: 'مكالمة واردة', call_missed: 'مكالمة فائتة', report: 'تم الإبلاغ عن رسالة' },
 };
 
 /** @type {(push: Push) => string} */
 const fallbackText = ({ type }) => (FALLBACK_TEXT[navigator.language.slice(0, 2)] ?? FALLBACK_TEXT.en)[type];
 
+const SERVER_SCOPE = '00000000-0000-0000-0000-000000000000';
 const OTHER_PAGES = /^(v1|docs|email|join|oidc|reset|setup)|^[^/?]*\./;
 
 // Each push reads the notification that the previous one showed, so they are handled one at a time.
@@ -22,14 +35,15 @@ self.addEventListener('push', (event) => {
 });
 
 self.addEventListener('notificationclick', (event) => {
-  const { room, seq } = event.notification.data;
+  const { room, seq, path } = event.notification.data;
   event.notification.close();
-  event.waitUntil(openMessage(seq ? `r/${room}/${seq}` : ''));
+  event.waitUntil(openMessage(path ?? (seq ? `r/${room}/${seq}` : '')));
 });
 
 /** @type {(push: Push) => Promise<void>} */
 async function showPush(push) {
   if (push.type.startsWith('call')) return showCall(push);
+  if (push.type === 'report') return showReport(push);
   const [shown] = await self.registration.getNotifications({ tag: push.room });
   if (push.type === 'clear') {
     if (shown && shown.data.seq <= push.seq) shown.close();
@@ -62,6 +76,17 @@ async function showCall(push) {
     renotify: isRinging,
     requireInteraction: isRinging,
     data: push,
+  });
+}
+
+/** One notification per queue. It has no `seq`, so reading a room does not close it. @type {(push: Push) => Promise<void>} */
+function showReport(push) {
+  return self.registration.showNotification('Hubbub', {
+    body: fallbackText(push),
+    icon: 'icon.svg',
+    tag: `report:${push.room}`,
+    renotify: true,
+    data: { path: push.room === SERVER_SCOPE ? 'admin/moderation' : `workspace/${push.room}/moderation` },
   });
 }
 

@@ -5,6 +5,7 @@ import { Route, Router, Switch } from 'wouter';
 import { useLocationProperty } from 'wouter/use-browser-location';
 import { CallLayer } from './calls/lazy';
 import { Toast } from './components/Toast';
+import { RecentSignInPrompt } from './identity/RecentSignInPrompt';
 import { basePath } from './model/base';
 import { encryptedRooms, KEY_STORE_ITEM } from './model/encryption';
 import type { Engine } from './model/engine';
@@ -50,6 +51,7 @@ export function App({ engine }: { engine: Engine }) {
             </Suspense>
             {hasKeys && <Suspense><EncryptionRoot /></Suspense>}
             <Suspense>{phase === 'in' && <CallLayer />}</Suspense>
+            {phase === 'in' && <RecentSignInPrompt />}
           </Router>
         )}
         <Toast />

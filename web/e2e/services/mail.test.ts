@@ -59,7 +59,8 @@ test('only its creator can mail an invitation, and names stay text', async () =>
   await expect(notificationsOf(node.url, admin).emailInvitation(code, to)).rejects.toMatchObject({ code: 'not_found' });
   await notificationsOf(node.url, zoe).emailInvitation(code, to);
   const mail = await mailpit.next(to);
-  expect(mail.Subject.replace('\u200b', '')).toBe('Zoë <b> invited you to <img src=x> & =?utf-8?q?A?=');
+  expect(mail.Subject).toBe('You are invited to Hubbub');
+  expect(mail.Text).toContain(`Zoë <b> (@${zoe.name}) invited you to join <img src=x> & =?utf-8?q?A?=`);
   expect(mail.HTML).toContain('&lt;img src=x&gt; &amp;');
   expect(mail.HTML).not.toMatch(/<img|<b>/);
   expect(mail.Text).toContain(`${PUBLIC_URL}/join#${code}`);
@@ -109,7 +110,11 @@ test('in the browser, a user invites by e-mail, verifies an address and resets t
   await tab.page.locator('dialog button[type="submit"]').click();
   await field(tab, 'Invite by e-mail').fill('fay@example.org; Gus Li <gus@example.org>');
   await button(tab, 'Send link').click();
-  for (const to of ['fay@example.org', 'gus@example.org']) expect((await mailpit.next(to)).Subject).toBe('Eve invited you to Acme');
+  for (const to of ['fay@example.org', 'gus@example.org'])
+    expect(await mailpit.next(to)).toMatchObject({
+      Subject: 'You are invited to Hubbub',
+      Text: expect.stringContaining(`Eve (@${eve.name}) invited you to join Acme.`),
+    });
   await picture(tab, 'email-invite');
   await button(tab, 'Close').click();
 

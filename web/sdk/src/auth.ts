@@ -3,6 +3,7 @@
 
 import type { Addresses } from './addresses';
 import { RequestError } from './codes';
+import { RecentSignIn } from './reauthentication';
 import { ask, type Asking } from './rest';
 import { defaultTokenStore, readAccessToken, type RefreshTokenStore } from './tokens';
 import type { DeviceId, OidcFlow, OidcGrant, Tokens } from './types';
@@ -24,6 +25,7 @@ export interface AuthOptions {
 
 export class Auth {
   tokens: Tokens | null = null;
+  readonly recentSignIn = new RecentSignIn();
   private expiresAt = 0;
   private refreshing: Promise<Tokens> | null = null;
   private readonly options: AuthOptions;
@@ -112,14 +114,17 @@ export class Auth {
   }
 
   /** Asks REST as this user; a stale token is refreshed once. */
-  readonly ask = async <T>(path: string, asking?: Asking): Promise<T> => {
+  readonly ask = async <T>(path: string, asking?: Asking): Promise<T> =>
+    asking?.carriesProof ? this.askWithToken<T>(path, asking) : this.recentSignIn.run(() => this.askWithToken<T>(path, asking));
+
+  private async askWithToken<T>(path: string, asking?: Asking): Promise<T> {
     try {
       return await ask<T>(this.base, path, await this.access(), asking);
     } catch (error) {
       if (!(error instanceof RequestError) || (error.code !== 'token_expired' && error.code !== 'unauthenticated')) throw error;
       return ask<T>(this.base, path, await this.access(true), asking);
     }
-  };
+  }
 
   private async take(path: string, body: object): Promise<Tokens> {
     return this.adopt(await ask<Tokens>(this.home, path, null, { method: 'POST', body, native: this.options.keep !== undefined }));

@@ -57,6 +57,8 @@ export class Client extends Emitter<ClientEvents> {
   readonly outbox: Outbox;
   readonly rest: ReturnType<typeof reads>;
   ready: Ready | null = null;
+  /** Return true for a room that must get no receipts, markers or typing notices, such as a pending message request. */
+  isConcealed: (room: RoomId) => boolean = () => false;
   private readDue = new Map<RoomId, { seq: number; ordinal: number }>();
   private unreadDue = new Map<RoomId, number>();
   /** Rooms that did not fit into the last `hello`. */
@@ -177,7 +179,7 @@ export class Client extends Emitter<ClientEvents> {
   /** Read up to here: shown at once, sent soon, never falls back. */
   read(room: RoomId, seq: number, ordinal: number): void {
     const state = this.rooms.all.get(room)?.state;
-    if (!state || (seq <= state.read_seq && state.unread_from == null)) return;
+    if (!state || this.isConcealed(room) || (seq <= state.read_seq && state.unread_from == null)) return;
     if (state.unread_from != null) this.sayUnread(room);
     this.unreadDue.delete(room);
     this.rooms.raise(room, seq, ordinal);
@@ -187,6 +189,7 @@ export class Client extends Emitter<ClientEvents> {
 
   /** What was read before is said before: a `read` that came later would end the mark. */
   unread(room: RoomId, from: number): void {
+    if (this.isConcealed(room)) return;
     this.rooms.setUnreadFrom(room, from);
     this.unreadDue.set(room, from);
     this.sayRead();
@@ -194,7 +197,7 @@ export class Client extends Emitter<ClientEvents> {
 
   /** Like `unread`, but batched like `read`: for moving the mark forward while the user reads. */
   moveUnread(room: RoomId, from: number): void {
-    if (this.rooms.all.get(room)?.state.unread_from === from) return;
+    if (this.isConcealed(room) || this.rooms.all.get(room)?.state.unread_from === from) return;
     this.rooms.setUnreadFrom(room, from);
     this.unreadDue.set(room, from);
     this.readTimer ??= setTimeout(() => this.sayRead(), READ_EVERY_MS);
@@ -216,7 +219,7 @@ export class Client extends Emitter<ClientEvents> {
   typing(room: RoomId, on: boolean): void {
     const now = Date.now();
     const last = this.typedAt.get(room) ?? 0;
-    if (on ? now - last < TYPING_EVERY_MS : last === 0) return;
+    if (this.isConcealed(room) || (on ? now - last < TYPING_EVERY_MS : last === 0)) return;
     this.typedAt.set(room, on ? now : 0);
     this.connection.tell('typing', { room, on });
   }
@@ -281,7 +284,7 @@ export class Client extends Emitter<ClientEvents> {
       for (const each of this.deliveredDue.keys()) {
         const known = this.rooms.all.get(each);
         const seq = known ? contiguousSeq(known.log) : 0;
-        if (known && seq > known.state.read_seq) this.connection.tell('delivered', { room: each, seq });
+        if (known && seq > known.state.read_seq && !this.isConcealed(each)) this.connection.tell('delivered', { room: each, seq });
       }
       this.deliveredDue.clear();
     }, DELIVERED_EVERY_MS);

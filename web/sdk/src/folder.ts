@@ -71,6 +71,6 @@ export class FolderApi {
 
   /** A token that signs in one `hubbub files sync` directory as this user. It is not limited to this room. */
   async createDeviceToken(proof: Reauthentication): Promise<string> {
-    return (await this.auth.ask<DeviceToken>('/v1/me/device-tokens', { method: 'POST', body: proof })).refresh;
+    return (await this.auth.ask<DeviceToken>('/v1/me/device-tokens', { method: 'POST', body: proof, carriesProof: true })).refresh;
   }
 }

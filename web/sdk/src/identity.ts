@@ -15,9 +15,14 @@ export class SecurityApi {
     return this.ask('/v1/me/security');
   }
 
+  /** Lets this device perform sensitive actions for 15 minutes. An account without a password must sign in again instead. */
+  reauthenticate(proof: Reauthentication): Promise<void> {
+    return this.ask('/v1/auth/reauthenticate', { method: 'POST', body: proof, carriesProof: true });
+  }
+
   /** The secret takes effect with `confirmTotp`. */
   beginTotp(proof: Reauthentication): Promise<TotpEnrollment> {
-    return this.ask('/v1/me/totp', { method: 'POST', body: proof });
+    return this.ask('/v1/me/totp', { method: 'POST', body: proof, carriesProof: true });
   }
 
   /** Signs out all other devices. */
@@ -26,11 +31,11 @@ export class SecurityApi {
   }
 
   renewRecoveryCodes(proof: Reauthentication): Promise<RecoveryCodes> {
-    return this.ask('/v1/me/totp/recovery-codes', { method: 'POST', body: proof });
+    return this.ask('/v1/me/totp/recovery-codes', { method: 'POST', body: proof, carriesProof: true });
   }
 
   disableTotp(proof: Reauthentication): Promise<void> {
-    return this.ask('/v1/me/totp/disable', { method: 'POST', body: proof });
+    return this.ask('/v1/me/totp/disable', { method: 'POST', body: proof, carriesProof: true });
   }
 
   /** For administrators. */
@@ -39,7 +44,7 @@ export class SecurityApi {
   }
 
   startOidcLink(redirectUri: string, proof: Reauthentication): Promise<OidcFlow> {
-    return this.ask('/v1/me/oidc/start', { method: 'POST', body: { redirect_uri: redirectUri, proof } });
+    return this.ask('/v1/me/oidc/start', { method: 'POST', body: { redirect_uri: redirectUri, proof }, carriesProof: true });
   }
 
   finishOidcLink(grant: OidcGrant): Promise<void> {
@@ -47,6 +52,6 @@ export class SecurityApi {
   }
 
   unlinkOidc(proof: Reauthentication): Promise<void> {
-    return this.ask('/v1/me/oidc/unlink', { method: 'POST', body: proof });
+    return this.ask('/v1/me/oidc/unlink', { method: 'POST', body: proof, carriesProof: true });
   }
 }

@@ -25,6 +25,7 @@ export { NIL, uuidv7 } from './ids';
 export { apply, contiguousSeq, EMPTY_LOG, eventAt, lastOf, liveSpan, marksOf, mergePage, missing, spanAt, trim, type RoomLog, type Span } from './log';
 export { emojiKey, isPinned, mark, NO_MARKS, standing, targetOf, type Edit, type Marks, type Reaction } from './marks';
 export { MemoryOutbox, Outbox, OUTBOX_MAX, type Entry, type OutboxStore } from './outbox';
+export type { ConfirmIdentity } from './reauthentication';
 export type { Ask, Asking } from './rest';
 export { Rooms, type Room } from './rooms';
 export { SharedLink, type Channel } from './shared';

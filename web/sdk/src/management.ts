@@ -20,6 +20,8 @@ import type {
   Profile,
   RoomId,
   ServerInfo,
+  ServerSettings,
+  UpdateServerSettings,
   UpdateUser,
   UserId,
   WorkspaceInvites,
@@ -92,8 +94,14 @@ export class ManagementApi {
     return this.ask(`/v1/workspaces/${workspace}/channels`, { query: { all: 'true', cursor, limit: 200 } });
   }
 
-  async deleteChannel(room: RoomId, key: string = uuidv7()): Promise<void> {
+  /** Deletes a channel, a group, or a workspace with its channels. */
+  async deleteRoom(room: RoomId, key: string = uuidv7()): Promise<void> {
     await this.ask(`/v1/rooms/${room}`, { method: 'DELETE', key });
+  }
+
+  /** The same as `deleteRoom`. */
+  deleteChannel(room: RoomId, key: string = uuidv7()): Promise<void> {
+    return this.deleteRoom(room, key);
   }
 
   /** Makes `user` an owner and the caller a moderator. */
@@ -115,7 +123,21 @@ export class ManagementApi {
     return this.ask(`/v1/admin/users/${user}`, { method: 'PATCH', body: changes });
   }
 
-  /** Replaces any earlier reset code of the user. */
+  serverSettings(): Promise<ServerSettings> {
+    return this.ask('/v1/admin/settings');
+  }
+
+  /** Absent fields stay unchanged. */
+  updateServerSettings(changes: UpdateServerSettings): Promise<ServerSettings> {
+    return this.ask('/v1/admin/settings', { method: 'PATCH', body: changes });
+  }
+
+  /** Makes a member the owner of a workspace that has no enabled owner. */
+  async assignOwner(workspace: RoomId, user: UserId, key: string = uuidv7()): Promise<void> {
+    await this.ask(`/v1/admin/workspaces/${workspace}/owner`, { method: 'POST', body: { user }, key });
+  }
+
+  /** Replaces any earlier reset code of the user. Administrators cannot issue one for themselves. */
   createPasswordReset(user: UserId): Promise<PasswordResetCode> {
     return this.ask(`/v1/admin/users/${user}/password-reset`, { method: 'POST' });
   }

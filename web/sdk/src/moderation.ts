@@ -1,4 +1,4 @@
-// Typed REST methods for rules, reports, sanctions, blocks, the audit log and engagement.
+// Typed REST methods for rules, reports, sanctions, blocks, message requests, the audit log and engagement.
 
 import { RequestError } from './codes';
 import type { Ask } from './rest';
@@ -21,6 +21,8 @@ import type {
   ReportContext,
   ReportOutcome,
   RoomId,
+  RoomRequest,
+  RoomRequests,
   Sanction,
   Sanctions,
   ServerModerationRules,
@@ -67,6 +69,7 @@ export class ModerationApi {
     return this.ask('/v1/reports', { method: 'POST', body: report });
   }
 
+  /** A `reports` signal announces a new report. Listing the server's queue subscribes an administrator to it. */
   reports(scope: ModerationScope, query: { resolved?: boolean; cursor?: string; limit?: number } = {}): Promise<MessageReports> {
     return this.ask('/v1/reports', { query: { ...query, scope, resolved: query.resolved?.toString() } });
   }
@@ -121,6 +124,21 @@ export class ModerationApi {
 
   unblock(user: UserId): Promise<void> {
     return this.ask(`/v1/me/blocks/${user}`, { method: 'DELETE' });
+  }
+
+  /** Pending requests and declined direct rooms, newest first. A `requests` signal from the system user announces a change. */
+  async requests(): Promise<RoomRequest[]> {
+    return (await this.ask<RoomRequests>('/v1/me/requests')).requests;
+  }
+
+  /** Also reopens a declined direct room. */
+  acceptRequest(room: RoomId): Promise<void> {
+    return this.ask(`/v1/me/requests/${room}`, { method: 'PUT' });
+  }
+
+  /** Leaves the room. A direct room stays in the room list, closed to the sender. */
+  declineRequest(room: RoomId): Promise<void> {
+    return this.ask(`/v1/me/requests/${room}`, { method: 'DELETE' });
   }
 
   auditLog(

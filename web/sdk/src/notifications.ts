@@ -91,7 +91,7 @@ export class NotificationsApi {
 
   /** Sends a verification link. */
   setEmail(address: string, proof: Reauthentication): Promise<EmailStatus> {
-    return this.ask('/v1/email', { method: 'PUT', body: { address, proof } });
+    return this.ask('/v1/email', { method: 'PUT', body: { address, proof }, carriesProof: true });
   }
 
   removeEmail(): Promise<void> {

@@ -31,7 +31,7 @@ export class PrivacyApi {
 
   /** Signs out every device. Follow the erasure with `fetchErasureReceipt`. */
   deleteAccount(proof: Reauthentication): Promise<ErasureReceipt> {
-    return this.ask('/v1/me', { method: 'DELETE', body: proof });
+    return this.ask('/v1/me', { method: 'DELETE', body: proof, carriesProof: true });
   }
 
   /** Administrators only. */

@@ -6,7 +6,7 @@ import type {
   ChannelEntry, Device, MemberEntry, Problem, Profile, ReceiptEntry, RoomId, RoomState, RoomKind, RoomSettings, Tokens, UserId, Event, HistoryQuery, Page,
 } from './types';
 
-export interface Asking { method?: string; body?: unknown; key?: string; query?: Record<string, string | number | undefined>; native?: boolean; keepalive?: boolean }
+export interface Asking { method?: string; body?: unknown; key?: string; query?: Record<string, string | number | undefined>; native?: boolean; keepalive?: boolean; carriesProof?: boolean }
 export type Ask = <T>(path: string, asking?: Asking) => Promise<T>;
 
 const TIMEOUT_MS = 15_000;

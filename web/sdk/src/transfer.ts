@@ -66,7 +66,9 @@ export class TransferApi {
     const map = Object.entries(options.map ?? {}).flatMap(([author, username]) => (username ? `${author}=${username}` : []));
     const query = new URLSearchParams();
     for (const [name, value] of Object.entries({ ...options, map: map.join('\n') })) if (value) query.set(name, String(value));
-    const response = await binaryRequest(this.auth, `/v1/admin/imports?${query}`, { method: 'POST', body: file, timeoutMs: TIMEOUT_MS });
+    const response = await this.auth.recentSignIn.run(() =>
+      binaryRequest(this.auth, `/v1/admin/imports?${query}`, { method: 'POST', body: file, timeoutMs: TIMEOUT_MS }),
+    );
     const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();
     for (let rest = '', chunk = await reader.read(); !chunk.done; chunk = await reader.read()) {
       const lines = (rest + chunk.value).split('\n');

@@ -18,6 +18,8 @@ import { t as privacyWords } from '../words/features/privacy';
 import { t as moderationText } from '../words/features/moderation-admin';
 import { Engagement } from './Engagement';
 import { Invitations } from './Invitations';
+import { ServerSettings } from './ServerSettings';
+import { t as settingsText } from '../words/features/server-settings';
 import { Users } from './Users';
 import { t as searchWords } from '../words/features/search';
 import { SearchIndex } from './SearchIndex';
@@ -25,6 +27,7 @@ import { SearchIndex } from './SearchIndex';
 const pages = (): PageTab[] => [
   { path: 'users', title: say('users.title'), content: <Users /> },
   { path: 'invitations', title: say('invites.title'), content: <Invitations /> },
+  { path: 'security', title: settingsText('title'), content: <ServerSettings /> },
   { path: 'import', title: transferWords('import'), content: <ImportPage /> },
   { path: 'engagement', title: moderationText('engagement'), content: <Engagement /> },
   ...moderationPages('server'),

@@ -13,7 +13,15 @@ import { useAssistant } from './useAssistant';
 
 const INSTRUCTIONS_MAX = 4_000;
 
-export function AssistantSettings({ room: { room, kind } }: { room: RoomState }): ReactNode {
+export function AssistantSettings({
+  room: {
+    room,
+    kind,
+    settings: { archived },
+  },
+}: {
+  room: RoomState;
+}): ReactNode {
   const api = useApi(AssistantApi);
   const [settings, reload] = useAssistant(room);
   const { busy, error, run } = useBusy();
@@ -21,7 +29,8 @@ export function AssistantSettings({ room: { room, kind } }: { room: RoomState })
   if (!settings || settings.state === 'unsupported') return null;
   if (settings.state === 'encrypted') return <p className="mt-6 text-sm text-ink-2">{t('encrypted')}</p>;
 
-  const { state, model, instructions, can_manage: canManage } = settings;
+  const { state, model, instructions } = settings;
+  const canManage = settings.can_manage && !archived;
   const update = (changes: UpdateRoomAssistant): void =>
     void run(async () => {
       await api.update(room, changes);

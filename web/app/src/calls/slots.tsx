@@ -17,11 +17,12 @@ const Stage = lazy(() => import('./Stage'));
 const JoinBar = lazy(() => import('./JoinBar'));
 
 export function CallLayer(): ReactNode {
-  const { client } = useEngine();
+  const { client, hidden } = useEngine();
   const me = useApp((state) => state.me);
   const ringing = useCalls(({ states, active, checking }) =>
     Object.values(states).find(
-      (state) => state?.call?.ringing.includes(me) && state.room !== active?.session.room && state.room !== checking,
+      (state) =>
+        state?.call?.ringing.includes(me) && state.room !== active?.session.room && state.room !== checking && !hidden.has(state.room),
     ),
   );
   const inUse = useCalls(({ active, checking, failure }) => Boolean(active ?? checking ?? failure));

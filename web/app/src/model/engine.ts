@@ -6,6 +6,7 @@ import { serverUrl } from './base';
 import { roomsToCache } from './cache';
 import { cache, kept } from './early';
 import { ENCRYPTED_ROOMS_ITEM, isEncrypted } from './encryption';
+import { HiddenRooms } from './hiddenRooms';
 import { whenIdle } from './idle';
 import { withMember } from './members';
 import { People } from './people';
@@ -29,6 +30,7 @@ export class Engine {
   readonly client: Client;
   readonly people: People;
   readonly watch: Watch;
+  readonly hidden: HiddenRooms;
   /** The room whose draft is being written here: its composer decides about drafts from elsewhere. */
   writing: RoomId | null = null;
   private readonly cache = cache;
@@ -59,6 +61,11 @@ export class Engine {
     for (const [room, since] of JSON.parse(localStorage.getItem(ENCRYPTED_ROOMS_ITEM) ?? '[]') as [RoomId, number][]) this.client.rooms.encrypted.set(room, since);
     this.people = new People(this.client, this.cache);
     this.watch = new Watch((users) => this.client.watch(users));
+    this.hidden = new HiddenRooms(this.client, () => {
+      for (const room of this.client.rooms.all.keys()) this.dirty.add(room);
+      this.flush();
+      setApp({ greeted: true });
+    });
     this.listen();
   }
 
@@ -138,6 +145,7 @@ export class Engine {
     this.client.connection.stop();
     this.tabs.release();
     for (const room of [...this.client.rooms.all.keys()]) this.client.rooms.all.delete(room);
+    this.hidden.clear();
     this.dirty.clear();
     this.unkept.clear();
     await this.cache.clear();
@@ -195,7 +203,7 @@ export class Engine {
   private async ready(ready: Ready): Promise<void> {
     this.flush();
     const online = Object.fromEntries(ready.rooms.flatMap(({ room, online: count }) => (count ? [[room, count]] : [])));
-    setApp((was) => ({ me: ready.user, greeted: true, awaySince: 0, typing: {}, online: { ...was.online, ...online } }));
+    setApp((was) => ({ me: ready.user, awaySince: 0, typing: {}, online: { ...was.online, ...online } }));
     this.watch.again();
     const me = await this.client.rest.me().catch(() => null);
     // Signed out meanwhile: the session must not be stored again.
@@ -293,7 +301,7 @@ export class Engine {
     const rooms: Record<RoomId, Room> = { ...getApp().rooms };
     for (const id of this.dirty) {
       const room = this.client.rooms.all.get(id);
-      if (room) rooms[id] = room;
+      if (room && !this.hidden.has(id)) rooms[id] = room;
       else delete rooms[id];
     }
     this.dirty.clear();

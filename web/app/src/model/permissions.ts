@@ -1,6 +1,6 @@
 // Which controls a role is shown. The server enforces the same rules.
 
-import type { Role, RoomState } from '@hubbub/sdk';
+import { ASSISTANT_USER, SYSTEM_USER, type MemberEntry, type Role, type RoomState, type UserId } from '@hubbub/sdk';
 import { RANK } from './members';
 
 const outranks = (role: Role, other: Role): boolean => RANK[role] < RANK[other];
@@ -19,7 +19,25 @@ export const canAddMembers = (room: RoomState | undefined): boolean =>
 export const canRemove = (room: RoomState, target: Role): boolean => canManage(room) && outranks(room.role, target);
 export const canTransfer = (room: RoomState): boolean => room.kind !== 'direct' && room.role === 'owner';
 export const canDelete = (room: RoomState, workspace: RoomState | undefined): boolean =>
-  room.kind === 'channel' && (room.role === 'owner' || canManage(workspace));
+  room.kind !== 'direct' && (room.role === 'owner' || canManage(workspace));
+
+/** Whether this is a direct room with another person. Both are stored as owners, but neither moderates the other. */
+export const hasPeer = ({ kind, peer }: RoomState, me: UserId): boolean =>
+  kind === 'direct' && peer != null && peer !== me && peer !== ASSISTANT_USER;
+
+/** Whether the user can delete other users' messages and file versions. */
+export const canModerate = (room: RoomState, me: UserId): boolean => outranks(room.role, 'member') && !hasPeer(room, me);
+
+/** Only moderators can give a reason for a deletion. Release 0.2.0 stored one from any author, and from a direct room's peer. */
+export function isModeratorReason(room: RoomState, members: readonly MemberEntry[] | undefined, author: UserId, deleter: UserId): boolean {
+  const role = members?.find(({ user }) => user === deleter)?.role;
+  if (room.kind === 'direct') return deleter === SYSTEM_USER;
+  return deleter !== author || (role !== undefined && outranks(role, 'member'));
+}
+
+/** A moderator cannot resolve a report about their own message. `workspace` is absent for the server's queue. */
+export const canResolve = (author: UserId, me: UserId, workspace: RoomState | undefined): boolean =>
+  author !== me || workspace === undefined || workspace.role === 'owner';
 
 export type GrantableRole = Exclude<Role, 'owner'>;
 

@@ -1,17 +1,18 @@
 // Explains a room's posting limits, and replaces the composer where the user cannot post.
 
 import type { PostingStatus, RoomState } from '@hubbub/sdk';
-import { lazy, Suspense, useState, type ReactNode } from 'react';
-import { useIsBlocked, useLive } from './live';
+import { lazy, Suspense, useEffect, useState, type ReactNode } from 'react';
+import { useClosedRoom, useIsBlocked, useLive } from './live';
 
 const PostingNotice = lazy(() => import('./PostingNotice'));
 
-export function PostingGate({ room, editing, children }: { room: RoomState; editing: boolean; children: ReactNode }): ReactNode {
+export function PostingGate({ room, children }: { room: RoomState; children: ReactNode }): ReactNode {
   const [status, setStatus] = useState<PostingStatus | null>(null);
   useLive(`/v1/rooms/${room.room}/posting`, 'posting', (value: PostingStatus) => setStatus(value), room.role);
   const blocked = useIsBlocked(room.peer);
   const limits = status?.exempt ? undefined : status?.limits;
-  const closed = blocked || status?.sanction || (limits?.announcement_only && !editing);
+  const closed = Boolean(blocked || status?.sanction || limits?.announcement_only);
+  useEffect(() => useClosedRoom.setState({ room: closed ? room.room : undefined }), [closed, room.room]);
   return (
     <>
       {Boolean(closed || limits?.slow_mode_seconds) && (

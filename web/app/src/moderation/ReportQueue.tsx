@@ -8,18 +8,22 @@ import {
   type ModerationScope,
   type ReportOutcome,
 } from '@hubbub/sdk';
-import { useState, type ReactNode } from 'react';
+import { useEffect, useEffectEvent, useState, type ReactNode } from 'react';
 import { ErrorText } from '../components/Form';
 import { Badge, List, Pending } from '../components/List';
 import { PersonName } from '../components/PersonName';
 import { useApi } from '../model/api';
+import { canResolve } from '../model/permissions';
+import { useApp } from '../model/state';
 import { agoOf } from '../model/times';
+import { useEngine } from '../model/use';
 import { useLoad } from '../model/useLoad';
 import { useBusy } from '../rooms/useBusy';
 import { t as encryptionText } from '../words/features/e2ee';
 import { t as common } from '../words/features/moderation';
 import { t } from '../words/features/moderation-admin';
 import { SanctionDialog } from './dialogs';
+import { onNewReport, setOpenReports } from './openReports';
 import { SourceText } from './SourceText';
 import { usePages } from './usePages';
 
@@ -27,6 +31,11 @@ export function ReportQueue({ scope, resolved }: { scope: ModerationScope; resol
   const api = useApi(ModerationApi);
   const { first, pages, more } = usePages(`${scope} ${resolved}`, (cursor) => api.reports(scope, { resolved, cursor, limit: 10 }));
   const rules = useLoad(scope, () => api.rules(scope));
+  const { client } = useEngine();
+  useEffect(() => first.data && setOpenReports(scope, first.data.open), [scope, first.data]);
+  // A reload would drop the later pages that the moderator is reading.
+  const onReport = useEffectEvent((reported: ModerationScope) => reported === scope && pages.length <= 1 && first.reload());
+  useEffect(() => onNewReport(client, (reported) => onReport(reported)), [client]);
   return (
     <>
       <div className="flex items-center justify-between gap-2 text-sm text-ink-2">
@@ -44,11 +53,14 @@ export function ReportQueue({ scope, resolved }: { scope: ModerationScope; resol
 
 function ReportCard({ report, rules, onResolved }: { report: MessageReport; rules: ModerationRule[]; onResolved: () => void }): ReactNode {
   const api = useApi(ModerationApi);
-  const context = useLoad(report.id, () => api.reportContext(report.id));
+  const context = useLoad(`${report.id} ${report.reporters.length}`, () => api.reportContext(report.id));
   const [sanctioning, setSanctioning] = useState(false);
   const { busy, error, run } = useBusy();
   const { resolution, workspace } = report;
-  const exists = context.data?.messages.some(({ seq }) => seq === report.seq);
+  const own = useApp(({ me }) => me === report.author);
+  const resolvable = useApp(({ me, rooms }) => canResolve(report.author, me, rooms[workspace ?? '']?.state));
+  const current = context.data?.messages.find(({ seq }) => seq === report.seq);
+  const earlierTexts = context.data?.reported?.filter((text) => text && text !== current?.text) ?? [];
   const resolveButton = (outcome: ReportOutcome): ReactNode => (
     <button
       type="button"
@@ -81,13 +93,26 @@ function ReportCard({ report, rules, onResolved }: { report: MessageReport; rule
           </span>
         ))}
       </div>
+      {earlierTexts.length > 0 && (
+        <section aria-label={t('reports.reported')} className="space-y-1 rounded-lg border-s-3 border-loud bg-loud-soft px-3 py-2 text-sm">
+          <h3 className="text-xs font-semibold text-loud">{t('reports.reported')}</h3>
+          {earlierTexts.map((text) => (
+            <SourceText key={text} user={report.author} text={text} />
+          ))}
+        </section>
+      )}
+      {earlierTexts.length > 0 && <h3 className="text-xs font-semibold text-ink-2">{t('reports.now')}</h3>}
       {context.data ? (
         <div className="overflow-hidden rounded-lg border border-line text-sm">
           {context.data.messages.map((message) => (
-            <Line key={message.seq} message={message} reported={message.seq === report.seq} />
+            <Line
+              key={message.seq}
+              message={message === current && earlierTexts.includes(message.original ?? '') ? { ...message, original: undefined } : message}
+              reported={message.seq === report.seq}
+            />
           ))}
           {context.data.revealed && <p className="px-3 py-2 text-ink-2 italic">{encryptionText('report.unverified')}</p>}
-          {!exists && <p className="px-3 py-2 text-ink-2 italic">{t('reports.gone')}</p>}
+          {!current && <p className="px-3 py-2 text-ink-2 italic">{t('reports.gone')}</p>}
         </div>
       ) : (
         <Pending source={context} />
@@ -99,14 +124,17 @@ function ReportCard({ report, rules, onResolved }: { report: MessageReport; rule
         </p>
       )}
       <div className="flex flex-wrap gap-2">
-        <button type="button" className="btn btn-quiet" onClick={() => setSanctioning(true)}>
-          {common('sanction')}
-        </button>
-        {!resolution && (
+        {!own && (
+          <button type="button" className="btn btn-quiet" onClick={() => setSanctioning(true)}>
+            {common('sanction')}
+          </button>
+        )}
+        {!resolution && !resolvable && <p className="text-sm text-ink-2">{t('reports.own')}</p>}
+        {!resolution && resolvable && (
           <>
             {resolveButton('dismissed')}
             {resolveButton('handled')}
-            {exists && resolveButton('deleted')}
+            {current && resolveButton('deleted')}
           </>
         )}
       </div>

@@ -1,7 +1,8 @@
 // The moderation state that every room needs. It is part of the first load, so it does not import `ModerationApi`.
 
-import { SYSTEM_USER, type BlockedUsers, type UserId } from '@hubbub/sdk';
+import { SYSTEM_USER, type BlockedUsers, type RoomId, type UserId } from '@hubbub/sdk';
 import { useEffect, useEffectEvent } from 'react';
+import { create } from 'zustand';
 import { setApp, useApp } from '../model/state';
 import { useEngine } from '../model/use';
 
@@ -33,6 +34,15 @@ export function useLive(path: string, kind: string, onValue: (value: never) => v
 
 export function useBlockSync(): void {
   useLive('/v1/me/blocks', 'blocks', ({ users }: BlockedUsers) => setApp({ blocked: new Set(users) }));
+}
+
+/** The open room, if a block, a sanction or announcement-only mode stops the user from posting there. `PostingGate` sets it. */
+export const useClosedRoom = create<{ room?: RoomId }>(() => ({}));
+
+/** Whether the user can post, edit and pin in the open room. */
+export function useCanPublish(room: RoomId): boolean {
+  const archived = useApp(({ rooms }) => rooms[room]?.state.settings.archived);
+  return useClosedRoom((closed) => closed.room !== room) && !archived;
 }
 
 export const useIsBlocked = (user: UserId | null | undefined): boolean => useApp((state) => state.blocked.has(user ?? ''));

@@ -7,6 +7,7 @@ import { useApi } from '../model/api';
 import { isEncrypted } from '../model/encryption';
 import { useApp } from '../model/state';
 import { useEngine } from '../model/use';
+import { useCanPublish } from '../moderation/live';
 import type { MessagePartProps } from '../room/extensions';
 import { t } from '../words/features/previews';
 import { previewedLinks, withoutPreview } from './links';
@@ -22,9 +23,10 @@ const cache = new Map<string, LinkPreview | null>();
 export default function LinkPreviews({ event, text, pending }: MessagePartProps): ReactNode {
   const { client } = useEngine();
   const mine = useApp((state) => state.me === event.user);
+  const canEdit = useCanPublish(event.room) && mine;
   const urls = pending || isEncrypted(event.room) ? [] : previewedLinks(text).filter((url) => !url.startsWith(`${location.origin}/`));
   return urls.map((url) => (
-    <Card key={url} url={url} onRemove={mine ? (): void => void client.edit(event.room, event.seq, withoutPreview(text, url)) : null} />
+    <Card key={url} url={url} onRemove={canEdit ? (): void => void client.edit(event.room, event.seq, withoutPreview(text, url)) : null} />
   ));
 }
 

@@ -5,7 +5,8 @@ import type { ReactNode } from 'react';
 import { useConfirm } from '../components/Confirm';
 import { ErrorText, SelectField } from '../components/Form';
 import { useApi } from '../model/api';
-import { toast } from '../model/state';
+import { hasPeer } from '../model/permissions';
+import { toast, useApp } from '../model/state';
 import { useBusy } from '../rooms/useBusy';
 import { say } from '../words';
 import { sentence } from '../words/errors';
@@ -16,7 +17,10 @@ const TIMERS = [30, 300, 3600, 8 * 3600, DAY, 7 * DAY, 30 * DAY];
 const AGES = [1, 7, 30, 90, 180, 365, 2 * 365, 5 * 365, 10 * 365].map((days) => days * DAY);
 
 /** `room` carries the user's effective role. */
-export function RetentionSettings({ room: { room, kind, role, settings } }: { room: RoomState }): ReactNode {
+export function RetentionSettings({ room: state }: { room: RoomState }): ReactNode {
+  const { room, kind, role, settings } = state;
+  // A maximum age would delete the peer's messages, so an existing one can only be turned off.
+  const ages = useApp(({ me }) => hasPeer(state, me)) ? [] : AGES;
   const api = useApi(PrivacyApi);
   const policy = useRetention(room);
   const [dialog, confirm] = useConfirm();
@@ -53,18 +57,20 @@ export function RetentionSettings({ room: { room, kind, role, settings } }: { ro
           <Durations none={policy.data ? t('off') : '…'} choices={[...TIMERS, timer]} />
         </SelectField>
       )}
-      <SelectField
-        label={t('maxAge')}
-        hint={inherited ? t('inheritedHint', { time: durationOf(inherited) }) : ownHint}
-        value={maxAge}
-        disabled={!policy.data || role !== 'owner'}
-        onChange={(event) => setMaxAge(Number(event.target.value))}
-      >
-        <Durations
-          none={policy.data ? t(inherited ? 'inherited' : 'forever') : '…'}
-          choices={[...AGES.filter((age) => !inherited || age < inherited), maxAge]}
-        />
-      </SelectField>
+      {(ages.length > 0 || maxAge > 0) && (
+        <SelectField
+          label={t('maxAge')}
+          hint={inherited ? t('inheritedHint', { time: durationOf(inherited) }) : ownHint}
+          value={maxAge}
+          disabled={!policy.data || role !== 'owner'}
+          onChange={(event) => setMaxAge(Number(event.target.value))}
+        >
+          <Durations
+            none={policy.data ? t(inherited ? 'inherited' : 'forever') : '…'}
+            choices={[...ages.filter((age) => !inherited || age < inherited), maxAge]}
+          />
+        </SelectField>
+      )}
       <ErrorText>{policy.error ? sentence(policy.error) : error}</ErrorText>
       {dialog}
     </div>

@@ -9,6 +9,7 @@ import { PersonName } from '../components/PersonName';
 import { useEncryptionHooks } from '../model/encryption';
 import { contentOf } from '../model/message';
 import { refusedEdit } from '../model/overlay';
+import { isModeratorReason } from '../model/permissions';
 import { rowKey, timeOf } from '../model/rows';
 import { useApp } from '../model/state';
 import { threadKey, useThreads } from '../model/threads';
@@ -108,9 +109,10 @@ export const MessageRow = memo(function MessageRow({ event, marks, pending, room
 
 function Tombstone({ event, marks }: { event: Event; marks: Marks }) {
   const by = marks.deleted!.user;
+  const showsReason = useApp(({ rooms, members }) => marks.deleted!.reason && rooms[event.room] && isModeratorReason(rooms[event.room]!.state, members[event.room], event.user, by));
   return (
     <p className="flex items-center gap-1.5 text-sm text-ink-3 italic">
-      <Icon name="trash" size={14} />{by === event.user ? say('message.deletedOwn') : <span>{sayNodes('message.deletedBy', { name: <PersonName id={by} /> })}</span>}{marks.deleted!.reason ? ` ${say('message.reason', { reason: marks.deleted!.reason })}` : ''}
+      <Icon name="trash" size={14} />{by === event.user ? say('message.deletedOwn') : <span>{sayNodes('message.deletedBy', { name: <PersonName id={by} /> })}</span>}{showsReason ? ` ${say('message.reason', { reason: marks.deleted!.reason! })}` : ''}
     </p>
   );
 }

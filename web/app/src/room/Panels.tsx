@@ -11,9 +11,11 @@ import { Text } from '../markdown/Text';
 import { useEncryptionHooks } from '../model/encryption';
 import { contentOf } from '../model/message';
 import { marksWith } from '../model/overlay';
+import { canModerate } from '../model/permissions';
 import { useApp } from '../model/state';
 import { exactOf } from '../model/times';
 import { useEngine } from '../model/use';
+import { useCanPublish } from '../moderation/live';
 import { isPinned } from '@hubbub/sdk';
 import { useActions } from './actions';
 import { MENU_ITEMS, type RenderDialog } from './extensions';
@@ -40,7 +42,8 @@ function Menu({ view, event, anchor, onShow, onClose }: { view: View; event: Eve
   const [sure, setSure] = useState(false);
   const marks = marksWith(view.room, view.marks, event.seq);
   const mine = event.user === me;
-  const power = view.room.state.role === 'owner' || view.room.state.role === 'moderator';
+  const power = canModerate(view.room.state, me);
+  const canPublish = useCanPublish(view.room.state.room);
   const pinned = isPinned(marks);
   const item = (icon: IconName, label: string, act: () => void, loud = false) => (
     <button type="button" className={`menu-item ${loud ? 'text-danger' : ''}`} onClick={() => { act(); onShow(null); }}><Icon name={icon} size={18} />{label}</button>
@@ -54,9 +57,9 @@ function Menu({ view, event, anchor, onShow, onClose }: { view: View; event: Eve
             <button type="button" aria-label={say('emoji.more')} className="icon-btn" onClick={() => onShow({ what: 'emoji', event, anchor })}><Icon name="smile" /></button>
           </div>
           {item('reply', say('reply'), () => actions.reply(event))}
-          {mine && item('pen', say('edit'), () => actions.edit(event))}
+          {mine && canPublish && item('pen', say('edit'), () => actions.edit(event))}
           {item('copy', say('message.copy'), () => actions.copy(event))}
-          {item('pin', say(pinned ? 'message.unpin' : 'message.pin'), () => actions.pin(event, !pinned))}
+          {canPublish && item('pin', say(pinned ? 'message.unpin' : 'message.pin'), () => actions.pin(event, !pinned))}
           {MENU_ITEMS.map((Item, index) => <Suspense key={index}><Item view={view} event={event} close={() => onShow(null)} showDialog={(render) => onShow({ what: 'dialog', event, anchor, render })} /></Suspense>)}
         </>
       )}

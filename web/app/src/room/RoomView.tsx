@@ -106,7 +106,7 @@ function Conversation({ room, seq, onOpen }: { room: Room; seq: number | null; o
           )}
           <Suspense><AssistantDock room={id} /></Suspense>
           <TypingLine room={id} />
-          <PostingGate room={room.state} editing={mode?.kind === 'edit'}>
+          <PostingGate room={room.state}>
             <Composer view={view} mode={mode} onFinish={finish} onSent={() => { setLine(null); latest(); list.current?.toEnd(); }} onEditLast={editLast} />
           </PostingGate>
         </section>

@@ -4,12 +4,14 @@ import { messageOf, type Event } from '@hubbub/sdk';
 import { recentEmoji } from '../components/EmojiPicker';
 import { Icon, type IconName } from '../components/Icon';
 import { useApp } from '../model/state';
+import { useCanPublish } from '../moderation/live';
 import { useActions } from './actions';
 import { say } from '../words';
 
 export function Tools({ event, mine }: { event: Event; mine: boolean }) {
   const actions = useActions();
   const me = useApp((state) => state.me);
+  const canPublish = useCanPublish(event.room);
   const quick = recentEmoji().slice(0, 3);
   const button = (name: IconName, label: string, act: (box: DOMRect) => void) => (
     <button type="button" aria-label={label} title={label} className="flex size-8 items-center justify-center rounded-md text-ink-2 hover:bg-hover hover:text-ink" onClick={(click) => act(click.currentTarget.getBoundingClientRect())}><Icon name={name} size={18} /></button>
@@ -20,7 +22,7 @@ export function Tools({ event, mine }: { event: Event; mine: boolean }) {
       {button('smile', say('react'), (box) => actions.show('emoji', event, box))}
       {button('reply', say('reply'), () => actions.reply(event))}
       {button('chat', say('thread.reply'), () => actions.openThread(messageOf(event)?.thread?.root ?? event.seq))}
-      {mine && button('pen', say('edit'), () => actions.edit(event))}
+      {mine && canPublish && button('pen', say('edit'), () => actions.edit(event))}
       {button('more', say('message.more'), (box) => actions.show('menu', event, box))}
     </div>
   );

@@ -2,9 +2,11 @@
 
 import type { RoomId } from '@hubbub/sdk';
 import { useEffect, useState, type ReactNode } from 'react';
+import { Redirect } from 'wouter';
 import { BackLink, EmptyState } from '../components/EmptyState';
 import { Pending } from '../components/List';
 import { useManagement } from '../model/api';
+import { useRequests } from '../model/hiddenRooms';
 import { useEngine } from '../model/use';
 import { useLoad } from '../model/useLoad';
 import { say } from '../words';
@@ -14,12 +16,15 @@ import { useBusy } from './useBusy';
 /** A room that the user has just created or joined reaches the store shortly after the acknowledgement. */
 const GRACE_MS = 1_000;
 
-export function JoinChannel({ room }: { room: RoomId }): ReactNode {
+export default function JoinChannel({ room }: { room: RoomId }): ReactNode {
+  const { hidden } = useEngine();
+  const request = useRequests(() => hidden.requestFor(room));
   const [waited, setWaited] = useState(false);
   useEffect(() => {
     const timer = setTimeout(() => setWaited(true), GRACE_MS);
     return () => clearTimeout(timer);
   }, []);
+  if (request) return <Redirect replace to={`/requests/${request.room}`} />;
   return waited ? <Preview room={room} /> : <div className="flex-1" role="status" aria-label={say('loading')} />;
 }
 

@@ -5,7 +5,7 @@ import { useState, type FormEvent } from 'react';
 import { useLocation } from 'wouter';
 import { Dialog } from '../components/Dialog';
 import { checkSettings } from '../model/channels';
-import { useApp } from '../model/state';
+import { openDirectRoom } from '../model/direct';
 import { useEngine } from '../model/use';
 import { PeoplePicker } from './PeoplePicker';
 import { useBusy } from './useBusy';
@@ -16,15 +16,13 @@ export function NewMessage({ onClose }: { onClose: () => void }) {
   const [, go] = useLocation();
   const [chosen, setChosen] = useState<Profile[]>([]);
   const [name, setName] = useState('');
-  const rooms = useApp((state) => state.rooms);
   const { busy, error, run } = useBusy();
   const submit = (event: FormEvent) => {
     event.preventDefault();
     void run(async () => {
       checkSettings({ name: name.trim() }, false);
       const ids = chosen.map((person) => person.id);
-      const known = ids.length === 1 ? Object.values(rooms).find((room) => room.state.kind === 'direct' && room.state.peer === ids[0]) : undefined;
-      const room = known?.state.room ?? await engine.client.create(ids.length === 1 ? 'direct' : 'group', ids.length === 1 ? {} : { name: name.trim() }, ids);
+      const room = await (ids.length === 1 ? openDirectRoom(engine, ids[0]!) : engine.client.create('group', { name: name.trim() }, ids));
       onClose();
       go(`/r/${room}`);
     });

@@ -1,6 +1,6 @@
 // Renaming, archiving, leaving and deleting a channel, group or workspace.
 
-import type { RoomSettings as Settings, RoomState } from '@hubbub/sdk';
+import type { RoomKind, RoomSettings as Settings, RoomState } from '@hubbub/sdk';
 import { useState, type FormEvent, type ReactNode } from 'react';
 import { useLocation } from 'wouter';
 import { useConfirm, type Confirmation } from '../components/Confirm';
@@ -15,15 +15,16 @@ import { useEngine } from '../model/use';
 import { AssistantSettings } from '../assistant/AssistantSettings';
 import { RetentionSettings } from '../privacy/RetentionSettings';
 import { ChannelModeration } from '../moderation/ChannelModeration';
+import { t as deletionText } from '../words/features/deletion';
 import { t as moderationText } from '../words/features/moderation';
 import { ExportButton } from '../transfer/ExportButton';
 import { say } from '../words';
 import { useBusy } from './useBusy';
 
-export const deleteConfirmation = (name: string, onConfirm: () => Promise<unknown>): Confirmation => ({
-  title: say('delete.title', { name }),
-  text: say('delete.text'),
-  action: say('delete.channel'),
+export const deleteConfirmation = (kind: Exclude<RoomKind, 'direct'>, name: string, onConfirm: () => Promise<unknown>): Confirmation => ({
+  title: deletionText('title', { name }),
+  text: deletionText(`${kind}.text`),
+  action: deletionText(kind),
   danger: true,
   onConfirm,
 });
@@ -37,7 +38,7 @@ export function RoomSettings({
   onDone?: () => void;
   onAddPeople?: () => void;
 }): ReactNode {
-  const { client } = useEngine();
+  const { client, hidden } = useEngine();
   const api = useManagement();
   const [, go] = useLocation();
   const { room, kind, settings } = state;
@@ -57,6 +58,7 @@ export function RoomSettings({
 
   const effective = withEffectiveRole(state, workspace);
   const manages = canManage(effective) && !workspace?.settings.archived;
+  const edits = manages && !settings.archived;
   const name = `${kind === 'channel' ? '#' : ''}${settings.name || say('names.group')}`;
   // The event replaces all settings, so it starts from the newest ones.
   const update = async (changes: Settings): Promise<void> => {
@@ -67,6 +69,11 @@ export function RoomSettings({
     onDone?.();
     localStorage.removeItem('hubbub.room');
     go('/');
+  };
+  const remove = async (): Promise<void> => {
+    await api.deleteRoom(room);
+    hidden.dismiss(room);
+    exit();
   };
   const save = (event: FormEvent<HTMLFormElement>): void => {
     const value = submitted(event);
@@ -101,12 +108,12 @@ export function RoomSettings({
   return (
     <>
       <form onSubmit={save} className="space-y-4">
-        {manages && <PictureField room={room} name={settings.name || name} />}
+        {edits && <PictureField room={room} name={settings.name || name} />}
         <Field
           name="name"
           label={say(kind === 'workspace' ? 'workspace.name' : 'name')}
           defaultValue={settings.name}
-          readOnly={!manages}
+          readOnly={!edits}
           required={kind !== 'group'}
           autoComplete="off"
         />
@@ -114,11 +121,11 @@ export function RoomSettings({
           name="topic"
           label={say(kind === 'workspace' ? 'workspace.description' : 'topic')}
           defaultValue={settings.topic}
-          readOnly={!manages}
+          readOnly={!edits}
           autoComplete="off"
         />
         <ErrorText>{error}</ErrorText>
-        {manages && (
+        {edits && (
           <button type="submit" className="btn btn-accent" disabled={busy}>
             {say('save')}
           </button>
@@ -139,12 +146,7 @@ export function RoomSettings({
         )}
         <Action icon="out" danger label={say(`leave.${kind}`)} onClick={leave} />
         {canDelete(effective, workspace) && (
-          <Action
-            icon="trash"
-            danger
-            label={say('delete.channel')}
-            onClick={() => confirm(deleteConfirmation(name, () => api.deleteChannel(room).then(exit)))}
-          />
+          <Action icon="trash" danger label={deletionText(kind)} onClick={() => confirm(deleteConfirmation(kind, name, remove))} />
         )}
       </div>
       {dialog}

@@ -1,7 +1,7 @@
 // The room list: channels of the workspace, then conversations; what is unread stands out, drafts are marked.
 
 import type { Room } from '@hubbub/sdk';
-import { memo, Suspense, useMemo, useState, type MouseEvent, type ReactNode } from 'react';
+import { lazy, memo, Suspense, useMemo, useState, type MouseEvent, type ReactNode } from 'react';
 import { Link, useLocation } from 'wouter';
 import { Avatar, Tile } from '../components/Avatar';
 import { Dialog } from '../components/Dialog';
@@ -16,6 +16,8 @@ import type { Open } from './dialogs';
 import { VirtualRooms } from './VirtualRooms';
 import { countOf, say } from '../words';
 import { Shortcuts } from '../threads/lazy';
+
+const Alerts = lazy(() => import('./Alerts').catch(() => ({ default: (): ReactNode => null })));
 
 /** Longer sections are virtualised. */
 const PLAIN_ROWS_MAX = 100;
@@ -60,6 +62,7 @@ export function Sidebar({ onOpen }: { onOpen: (open: Open) => void }) {
       <div className="mx-3 flex h-14 shrink-0 gap-1"><Suspense><Shortcuts /></Suspense></div>
       {current?.settings.archived && <p className="mx-3 rounded-lg bg-loud-soft px-3 py-2 text-sm text-loud">{say('join.archived')}</p>}
       <div ref={setScroller} onContextMenu={edit} className="relative min-h-0 flex-1 overflow-y-auto px-2 pb-4">
+        <Suspense><Alerts /></Suspense>
         {empty && !greeted ? <Skeleton /> : (
           <div>
             {favourites.length > 0 && <Section title={say('notify.favourites')} rooms={favourites} here={here} scroller={scroller} />}

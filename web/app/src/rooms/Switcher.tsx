@@ -7,6 +7,7 @@ import { Avatar, Tile } from '../components/Avatar';
 import { Dialog } from '../components/Dialog';
 import { Icon } from '../components/Icon';
 import { score } from '../model/compose';
+import { openDirectRoom } from '../model/direct';
 import { markOf, roomName } from '../model/names';
 import { queryKey, rankPerson, searchKey, useDirectory } from '../model/search';
 import { getApp, toast, useApp } from '../model/state';
@@ -29,7 +30,7 @@ export function Switcher({ onClose }: { onClose: () => void }) {
   const open = async (target: Found | undefined) => {
     if (!target) return;
     try {
-      const room = target.room ?? await engine.client.create('direct', {}, [target.user!]);
+      const room = target.room ?? await openDirectRoom(engine, target.user!);
       onClose();
       go(`/r/${room}`);
     } catch (failed) {

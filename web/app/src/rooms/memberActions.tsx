@@ -6,6 +6,7 @@ import { useLocation } from 'wouter';
 import { useConfirm } from '../components/Confirm';
 import type { MenuItem } from '../components/Menu';
 import { useManagement } from '../model/api';
+import { openDirectRoom } from '../model/direct';
 import { assignableRoles, canRemove, canTransfer, withEffectiveRole } from '../model/permissions';
 import { useApp } from '../model/state';
 import { useEngine, useFreshProfile } from '../model/use';
@@ -33,7 +34,8 @@ export function ProfileLine({ user }: { user: UserId }): ReactNode {
 export function useMemberActions(
   state: RoomState,
 ): [dialog: ReactNode, actionsFor: (member: MemberEntry, name: string) => (MenuItem | false)[]] {
-  const { client } = useEngine();
+  const engine = useEngine();
+  const { client } = engine;
   const api = useManagement();
   const [, go] = useLocation();
   const me = useApp((app) => app.me);
@@ -65,7 +67,7 @@ export function useMemberActions(
       {
         label: say('member.write'),
         icon: 'chat',
-        onSelect: () => void client.create('direct', {}, [user]).then((direct) => go(`/r/${direct}`), toastError),
+        onSelect: () => void openDirectRoom(engine, user).then((direct) => go(`/r/${direct}`), toastError),
       },
       ...assignableRoles(effective, role).map((to): MenuItem => ({
         label: say(`assign.${to}`),

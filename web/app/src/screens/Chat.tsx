@@ -14,7 +14,6 @@ import { useWorkspaceSelection } from '../model/workspace';
 import { useBlockSync } from '../moderation/live';
 import { Activity } from '../notify/lazy';
 import { RoomView } from '../room/RoomView';
-import { JoinChannel } from '../rooms/JoinChannel';
 import { Switcher } from '../rooms/Switcher';
 import { Rail } from '../rooms/Rail';
 import { Sidebar } from '../rooms/Sidebar';
@@ -26,12 +25,14 @@ const Dialogs = lazy(() => import('../rooms/dialogs'));
 const Settings = lazy(() => import('../settings/Settings'));
 const WorkspaceSettings = lazy(() => import('../workspace/WorkspaceSettings'));
 const DocumentPage = lazy(() => import('../documents/DocumentPage'));
+const JoinChannel = lazy(() => import('../rooms/JoinChannel'));
+const RequestsPage = lazy(() => import('../requests/RequestsPage'));
 const Admin = lazy(() => import('../admin/Admin'));
 
 export function Chat({ open, onOpen: setOpen }: { open: Open | null; onOpen: (open: Open | null) => void }) {
   const [location] = useLocation();
   const [, section = '', id] = location.split('/');
-  const pageOpen = ['r', 'workspace', 'admin', 'activity', 'search', 'threads', 'saved'].includes(section);
+  const pageOpen = ['r', 'workspace', 'admin', 'activity', 'search', 'threads', 'saved', 'requests'].includes(section);
   const outsider = useApp((state) => state.greeted && !state.rooms[id ?? '']);
   const close = (): void => setOpen(null);
   useTitle();
@@ -49,9 +50,10 @@ export function Chat({ open, onOpen: setOpen }: { open: Open | null; onOpen: (op
         <main className={`${pageOpen ? 'flex' : 'hidden md:flex'} min-w-0 flex-1 flex-col bg-bg`}>
           <Switch>
             <Route path="/r/:room/documents/:id">{(route) => <Suspense><DocumentPage key={route.id} room={route.room} id={route.id} /></Suspense>}</Route>
-            <Route path="/r/:room/:seq?">{({ room, seq }) => outsider ? <JoinChannel key={room} room={room} /> : <RoomView key={room} room={room!} seq={seq ? Number(seq) : null} onOpen={setOpen} />}</Route>
+            <Route path="/r/:room/:seq?">{({ room, seq }) => outsider ? <Suspense><JoinChannel key={room} room={room} /></Suspense> : <RoomView key={room} room={room!} seq={seq ? Number(seq) : null} onOpen={setOpen} />}</Route>
             <Route path="/workspace/:room/:page?">{({ room, page }) => <Suspense><WorkspaceSettings id={room} page={page} onOpen={setOpen} /></Suspense>}</Route>
             <Route path="/activity/:page?">{({ page }) => <Suspense><Activity page={page} /></Suspense>}</Route>
+            <Route path="/requests/:room?">{({ room }) => <Suspense><RequestsPage room={room} /></Suspense>}</Route>
             <Route path="/admin/:page?">{({ page }) => <Suspense><Admin page={page} /></Suspense>}</Route>
             <Route path={/^\/(?:search|threads|saved)$/}><Suspense><ListPage name={section} /></Suspense></Route>
             <Route><Landing onOpen={setOpen} /></Route>

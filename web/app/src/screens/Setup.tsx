@@ -2,6 +2,7 @@
 
 import type { ReactNode } from 'react';
 import { Link } from 'wouter';
+import { SetupDefaults } from '../admin/SetupDefaults';
 import { say } from '../words';
 import { CreateWorkspace } from '../workspace/CreateWorkspace';
 import { AuthLayout } from './AuthLayout';
@@ -13,6 +14,7 @@ export default function Setup(): ReactNode {
       title={say('setup.workspace')}
       text={say('workspace.hint', { channel: `#${say('workspace.firstChannel')}` })}
     >
+      <SetupDefaults />
       <CreateWorkspace />
       <Link href="/" replace className="btn w-full text-ink-2 hover:bg-hover">
         {say('setup.skip')}

@@ -4,7 +4,8 @@ import { useState, type ReactNode } from 'react';
 import { useLocation } from 'wouter';
 import { Field, Notice } from '../components/Form';
 import { publicApi } from '../model/api';
-import { useApp } from '../model/state';
+import { markFirstRun } from '../model/firstRun';
+import { getApp, useApp } from '../model/state';
 import { useLoad } from '../model/useLoad';
 import { say } from '../words';
 import { sayNodes } from '../words/nodes';
@@ -45,6 +46,7 @@ export function SignIn({ fragment }: { fragment: string }): ReactNode {
           key={String(signup)}
           signup={signup}
           onSignedIn={() => {
+            if (setup) markFirstRun(getApp().me);
             if (setup || path === '/signup') go(setup ? '/setup' : '/', { replace: true });
           }}
         >

@@ -9,6 +9,7 @@ import { usePlain } from '../markdown/usePlain';
 import { useApi } from '../model/api';
 import { personName } from '../model/names';
 import { useApp } from '../model/state';
+import { openDirectRoom } from '../model/direct';
 import { useEngine } from '../model/use';
 import { useLoad } from '../model/useLoad';
 import { usePages } from '../model/usePages';
@@ -73,7 +74,7 @@ function Names({ results: { users, rooms }, limit }: { results: SearchResults; l
   const [, go] = useLocation();
   const known = useApp((state) => state.rooms);
   useEffect(() => engine.people.want(users.map((user) => user.id)), [engine, users]);
-  const openDirect = (user: string): void => void engine.client.create('direct', {}, [user]).then((room) => go(`/r/${room}`), toastError);
+  const openDirect = (user: string): void => void openDirectRoom(engine, user).then((room) => go(`/r/${room}`), toastError);
   return (
     <ul className="rounded-xl border border-line bg-raised p-1">
       {users.slice(0, limit).map((user) => (

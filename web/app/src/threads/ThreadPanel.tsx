@@ -9,6 +9,7 @@ import { useApp } from '../model/state';
 import { threadKey } from '../model/threads';
 import { useEngine } from '../model/use';
 import { usePages } from '../model/usePages';
+import { useClosedRoom } from '../moderation/live';
 import { ActionsContext, useActions, type Actions } from '../room/actions';
 import { Composer } from '../room/Composer';
 import { Panels, type Shown } from '../room/Panels';
@@ -43,6 +44,7 @@ export function ThreadPanel({ view: roomView, root, focus, onClose }: ThreadPane
   const { mode, start, finish } = useMode(threadKey(id, root));
   const [shown, setShown] = useState<Shown | null>(null);
   const [broadcast, setBroadcast] = useState(false);
+  const closed = useClosedRoom(({ room }) => room === id);
   const panel = useRef<HTMLElement>(null);
 
   const roomActions = useActions();
@@ -97,20 +99,22 @@ export function ThreadPanel({ view: roomView, root, focus, onClose }: ThreadPane
           </header>
           <ThreadMessages view={view} root={root} thread={thread} pages={pages} focus={focus} />
           <AssistantDock room={id} thread={root} />
-          {!state.settings.archived && (
+          {!state.settings.archived && !closed && (
             <label className="flex min-h-9 shrink-0 items-center gap-2 px-5 text-sm text-ink-2 pointer-coarse:min-h-11">
               <input type="checkbox" checked={broadcast} onChange={(event) => setBroadcast(event.target.checked)} />
               {t(state.kind === 'channel' ? 'broadcastChannel' : 'broadcastConversation')}
             </label>
           )}
-          <Composer
-            view={view}
-            thread={{ root, broadcast }}
-            mode={mode}
-            onFinish={finish}
-            onSent={() => setBroadcast(false)}
-            onEditLast={editLast}
-          />
+          {!closed && (
+            <Composer
+              view={view}
+              thread={{ root, broadcast }}
+              mode={mode}
+              onFinish={finish}
+              onSent={() => setBroadcast(false)}
+              onEditLast={editLast}
+            />
+          )}
         </aside>
         {shown && (
           <Panels

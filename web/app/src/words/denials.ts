@@ -9,8 +9,13 @@ const CAUSES = [
   ['you are timed out', 'timeout'],
   ['you are banned', 'ban'],
   ['this account is banned', 'ban'],
+  ['you have blocked the creator', 'blockedInviter'],
   ['you have blocked', 'ownBlock'],
   ['this user does not accept', 'block'],
+  ['this user has left the room', 'declined'],
+  ['you are in too many rooms', 'ownRoomLimit'],
+  ['this user is in too many rooms', 'roomLimit'],
+  ['this user has too many unanswered', 'requestLimit'],
 ] as const;
 
 export function denialOf(message: string): string | undefined {

@@ -16,6 +16,7 @@ import { ChannelList } from '../rooms/ChannelList';
 import type { Open } from '../rooms/dialogs';
 import { deleteConfirmation } from '../rooms/RoomSettings';
 import { say } from '../words';
+import { t as deletionText } from '../words/features/deletion';
 
 export function Channels({ workspace, onOpen }: { workspace: RoomState; onOpen: (open: Open) => void }): ReactNode {
   const api = useManagement();
@@ -43,11 +44,11 @@ export function Channels({ workspace, onOpen }: { workspace: RoomState; onOpen: 
         onConfirm: () => api.recoverChannel(room).then(open),
       });
     const remove = (): void =>
-      confirm(deleteConfirmation(name, () => api.deleteChannel(room).then(() => setDeleted((before) => [...before, room]))));
+      confirm(deleteConfirmation('channel', name, () => api.deleteRoom(room).then(() => setDeleted((before) => [...before, room]))));
     return [
       (role !== undefined || settings.public === true) && { label: say('browse.open'), icon: 'chat', onSelect: open },
       role !== 'owner' && { label: say('recover.action'), icon: 'shield', onSelect: recover },
-      { label: say('delete.channel'), icon: 'trash', danger: true, onSelect: remove },
+      { label: deletionText('channel'), icon: 'trash', danger: true, onSelect: remove },
     ];
   };
   return (

@@ -100,7 +100,14 @@ export default function FolderView({ room, encrypted }: { room: RoomId; encrypte
         </button>
       )}
       {opened && (
-        <VersionsDialog api={api} latest={opened} canAdd={!encrypted} onChange={listing.reload} onClose={() => setOpenPath(undefined)} />
+        <VersionsDialog
+          api={api}
+          room={room}
+          latest={opened}
+          canAdd={!encrypted}
+          onChange={listing.reload}
+          onClose={() => setOpenPath(undefined)}
+        />
       )}
       {showSync && <SyncDialog api={api} room={room} onClose={() => setShowSync(false)} />}
       {confirmation}

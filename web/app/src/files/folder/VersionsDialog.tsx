@@ -1,6 +1,6 @@
 // One path's versions: download, restore, replace, delete and remove permanently.
 
-import type { FileId, FileVersion, FolderApi } from '@hubbub/sdk';
+import type { FileId, FileVersion, FolderApi, RoomId } from '@hubbub/sdk';
 import type { ReactNode } from 'react';
 import { useConfirm } from '../../components/Confirm';
 import { Dialog } from '../../components/Dialog';
@@ -8,6 +8,8 @@ import { ErrorText } from '../../components/Form';
 import { Icon } from '../../components/Icon';
 import { Badge, List, Row } from '../../components/List';
 import { PersonName } from '../../components/PersonName';
+import { canModerate, withEffectiveRole } from '../../model/permissions';
+import { useApp } from '../../model/state';
 import { briefOf, exactOf } from '../../model/times';
 import { useLoad } from '../../model/useLoad';
 import { useBusy } from '../../rooms/useBusy';
@@ -20,19 +22,27 @@ import { UploadButton } from './UploadButton';
 
 interface Props {
   api: FolderApi;
+  room: RoomId;
   latest: FileVersion;
   canAdd: boolean;
   onChange: () => void;
   onClose: () => void;
 }
 
-export function VersionsDialog({ api, latest, canAdd, onChange, onClose }: Props): ReactNode {
+export function VersionsDialog({ api, room, latest, canAdd, onChange, onClose }: Props): ReactNode {
   const { path } = latest;
   const name = path.slice(path.lastIndexOf('/') + 1);
   const files = useFileService().api;
   const versions = useLoad(String(latest.id), () => api.versions(path));
   const { busy, error, run } = useBusy();
   const [confirmation, confirm] = useConfirm();
+  const me = useApp((app) => app.me);
+  const moderates = useApp(({ rooms }) => {
+    const state = rooms[room]?.state;
+    return state !== undefined && canModerate(withEffectiveRole(state, rooms[state.settings.workspace ?? '']?.state), me);
+  });
+  const canPurge = ({ user, file }: FileVersion): boolean => moderates || user === me || !file;
+  const earlier = versions.data?.filter(({ id }) => id !== latest.id) ?? [];
 
   const setFile = (file?: FileId): Promise<void> =>
     run(
@@ -72,7 +82,9 @@ export function VersionsDialog({ api, latest, canAdd, onChange, onClose }: Props
         {file && (
           <span className="flex">
             {canAdd && file !== latest.file && action(t('restore', { number }), <Icon name="retry" />, () => setFile(file))}
-            {id !== latest.id && action(t('purgeVersion', { number }), <Icon name="trash" />, (label) => purge(label, id))}
+            {id !== latest.id &&
+              canPurge(version) &&
+              action(t('purgeVersion', { number }), <Icon name="trash" />, (label) => purge(label, id))}
             {action(t('download', { number }), <MediaIcon name="download" />, () => download(file))}
           </span>
         )}
@@ -95,7 +107,7 @@ export function VersionsDialog({ api, latest, canAdd, onChange, onClose }: Props
         <List source={versions} items={versions.data ?? []} empty={t('empty')}>
           {row}
         </List>
-        {(versions.data?.length ?? 0) > 2 && (
+        {earlier.length > 1 && earlier.every(canPurge) && (
           <button type="button" className="btn btn-quiet w-full" onClick={() => purge(t('purgeEarlier'))}>
             {t('purgeEarlier')}
           </button>

@@ -30,10 +30,6 @@ export default {
   'colours.teal': 'فيروزي',
   'colours.title': 'نسق الألوان',
 
-  'delete.channel': 'حذف القناة',
-  'delete.text': 'سيفقد الجميع الوصول إلى القناة ورسائلها، ولا يمكن التراجع عن ذلك. لإبقاء السجل متاحًا، أرشفها بدلًا من حذفها.',
-  'delete.title': 'حذف {name}؟',
-
   'form.actions': 'إجراءات {name}',
   'form.cancel': 'إلغاء',
   'form.continue': 'متابعة',

@@ -32,11 +32,6 @@ export default {
   'colours.teal': 'Petrol',
   'colours.title': 'Farbschema',
 
-  'delete.channel': 'Kanal löschen',
-  'delete.text':
-    'Alle verlieren den Zugriff auf den Kanal und seine Nachrichten. Das lässt sich nicht rückgängig machen. Archiviere ihn, wenn der Verlauf lesbar bleiben soll.',
-  'delete.title': '{name} löschen?',
-
   'form.actions': 'Aktionen für {name}',
   'form.cancel': 'Abbrechen',
   'form.continue': 'Weiter',

@@ -31,11 +31,6 @@ export default {
   'colours.teal': 'Teal',
   'colours.title': 'Colour theme',
 
-  'delete.channel': 'Delete channel',
-  'delete.text':
-    'Everyone will lose access to this channel and its messages. This cannot be undone. To keep the history readable, archive it instead.',
-  'delete.title': 'Delete {name}?',
-
   'form.actions': 'Actions for {name}',
   'form.cancel': 'Cancel',
   'form.continue': 'Continue',
