@@ -56,6 +56,9 @@ pub trait RestrictionSource: Send + Sync {
     /// `None` if [`Self::concealed`] can already answer for all these users.
     fn load_concealed(&self, users: &[UserId]) -> Option<Load>;
 
+    /// Whether any user may have rooms in [`Concealed::Rooms`]. It spares receipts a look-up per user.
+    fn conceals_rooms(&self) -> bool;
+
     /// Whether the room's online count would reveal a concealed member. `None` until it is loaded; the caller asks again later.
     fn hides_online_count(&self, room: RoomId) -> Option<bool>;
 }

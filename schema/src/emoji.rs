@@ -8,7 +8,7 @@ pub fn same(a: &str, b: &str) -> bool {
     without_selectors(a).eq(without_selectors(b))
 }
 
-/// Whether a reaction can spell words, as a custom emoji's name or any other text does.
+/// Whether a reaction can spell a word or a number, as a custom emoji's name does. It selects the key of the stored row.
 pub fn is_text(reaction: &str) -> bool {
-    reaction.chars().any(char::is_alphanumeric)
+    reaction.chars().any(char::is_alphabetic) || reaction.chars().filter(|c| c.is_numeric()).count() > 1
 }

@@ -13,7 +13,7 @@ pub const CUSTOM_BYTES_MAX: usize = 4 * 1024;
 pub const CUSTOM_DEPTH_MAX: usize = 8;
 pub const REASON_BYTES_MAX: usize = 500;
 pub const EMOJI_BYTES_MAX: usize = 64;
-/// Different reactions with letters or digits that one user can ever add to one message.
+/// Different reactions with text that one user can ever add to one message.
 pub const TEXT_REACTIONS_MAX: usize = 50;
 pub const NAME_BYTES_MAX: usize = 80;
 pub const TOPIC_BYTES_MAX: usize = 500;

@@ -2,6 +2,7 @@
 
 mod accounts;
 mod external;
+mod grants;
 mod invites;
 mod logins;
 mod names;

@@ -3,8 +3,11 @@
 
 mod cli;
 mod config;
+mod data;
 mod errors;
 mod metrics;
+mod permissions;
+mod rates;
 
 use std::fs;
 use std::path::Path;

@@ -6,6 +6,7 @@ use aws_lc_rs::hmac;
 use data_encoding::{BASE32_NOPAD, HEXLOWER};
 use loadtest::process::Process;
 use reqwest::{Certificate, Client, Method};
+use schema::UserId;
 use serde::Deserialize;
 use serde_json::Value;
 use sha2::{Digest, Sha256};
@@ -23,6 +24,13 @@ pub struct Check {
     status: u16,
     response: Value,
     download: Option<Download>,
+}
+
+impl Check {
+    /// Whether the response is a report on one of the user's messages.
+    pub fn accuses(&self, user: UserId) -> bool {
+        self.response["report"]["author"] == user.to_string()
+    }
 }
 
 #[derive(Deserialize)]

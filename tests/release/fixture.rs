@@ -107,7 +107,10 @@ impl Fixture {
                 let access = self.access_token(node, user).await;
                 bearers.insert(user.clone(), access);
             }
-            let bearer = check.caller.as_ref().map(|caller| bearers[caller].as_str());
+            // The accused does not see who reported them, so another moderator reads such a report.
+            let is_accused = check.caller.as_ref().and_then(|name| self.manifest.users.get(name)).is_some_and(|user| check.accuses(*user));
+            let caller = if is_accused { Some("api-key") } else { check.caller.as_deref() };
+            let bearer = caller.map(|caller| bearers[caller].as_str());
             if let Err(error) = replayer.replay(check, bearer).await {
                 panic!("{}: {error}\n{}", self.archive.display(), self.log());
             }

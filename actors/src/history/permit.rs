@@ -6,7 +6,7 @@ use schema::{ErrorCode, RoomId, RoomKind, UserId};
 
 use super::{Reader, View};
 use crate::error::code_of;
-use crate::restrictions::{Explanation, LOADS_MAX, RestrictionSource, Subject};
+use crate::restrictions::{Concealed, Explanation, LOADS_MAX, RestrictionSource, Subject};
 
 fn refusal(code: ErrorCode) -> Refusal {
     Refusal::new(0, code)
@@ -32,6 +32,22 @@ impl Reader {
     pub(crate) async fn may_signal(&self, user: UserId, room: RoomId, view: &View) -> bool {
         let Ok(role) = self.kept.right(room, view, user, self.role(room, user)).await else { return false };
         self.decide(user, room, view, Context::room(view.kind, &view.settings, role), Action::Signal).await.is_ok()
+    }
+
+    /// Whether the user has not accepted the room, so that it must neither notify them nor see their receipts. True after a failure.
+    pub(crate) async fn is_concealed_in(&self, user: UserId, room: RoomId) -> bool {
+        let Some(source) = self.restrictions.get().filter(|source| source.conceals_rooms()) else { return false };
+        for _ in 0..LOADS_MAX {
+            if let Some(load) = source.load_concealed(&[user])
+                && load.await.is_err()
+            {
+                break;
+            }
+            if let Some(concealed) = source.concealed(user, user) {
+                return !matches!(concealed, Concealed::Rooms(rooms) if !rooms.contains(&room));
+            }
+        }
+        true
     }
 
     async fn decide(&self, user: UserId, room: RoomId, view: &View, context: Context, action: Action) -> Result<(), Refusal> {

@@ -188,6 +188,12 @@ impl Node {
             let known = receipts.entry(user).or_default();
             *known = (known.0.max(seq), known.1.max(delivered));
         }
+        // On a full page a concealed member keeps an empty entry, because a short page would end the list.
+        let (members, is_full): (Vec<UserId>, _) = (receipts.keys().copied().take(limit).collect(), receipts.len() >= limit);
+        let concealed = join_all(members.iter().map(|member| self.reader().is_concealed_in(*member, room)).collect::<Vec<_>>()).await;
+        for (member, _) in members.into_iter().zip(concealed).filter(|(member, is_concealed)| *is_concealed && *member != user) {
+            _ = if is_full { receipts.insert(member, (0, 0)) } else { receipts.remove(&member) };
+        }
         let entries = receipts.into_iter().map(|(user, (seq, delivered))| rest::ReceiptEntry { user, seq, delivered });
         Ok(entries.take(limit).collect())
     }

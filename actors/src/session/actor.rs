@@ -8,7 +8,7 @@ use cluster::NodeId;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use schema::peer::Word;
 use schema::record::MentionRow;
-use schema::{ConnectionId, RoomId, UserId};
+use schema::{ConnectionId, RoomId, ServerEvent, UserId};
 use store::Write;
 use tokio::sync::{oneshot, watch};
 use tokio::time::Instant;
@@ -278,9 +278,16 @@ impl State {
     async fn carry_out(&mut self, effect: Effect) -> Result<(), store::Error> {
         let (ctx, user) = (&self.ctx, self.user);
         match effect {
+            Effect::Send { connection, event: ServerEvent::Notify(notify) } => {
+                if !ctx.reader.is_concealed_in(user, notify.room).await {
+                    ctx.subscribers.send(connection, ServerEvent::Notify(notify));
+                }
+            }
             Effect::Send { connection, event } => ctx.subscribers.send(connection, event),
             Effect::Receipt { room, mark } => {
-                ctx.delivery.receipt(room, user, mark.seq, mark.delivered);
+                if !ctx.reader.is_concealed_in(user, room).await {
+                    ctx.delivery.receipt(room, user, mark.seq, mark.delivered);
+                }
                 ctx.reader.commits().notify(|listener| listener.marker_moved(user, room, mark.seq));
             }
             Effect::SaveChosen(status) => {

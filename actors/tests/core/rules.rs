@@ -56,6 +56,11 @@ fn told(kind: RoomKind, role: Option<Role>, archived: bool, act: Act) -> &'stati
                 Fact::Workspace { access: schema::authz::Workspace { role: Some(Role::Member), archived: false }, is_workspace: true }
             }
             Need::People { users } => Fact::People { users: users.clone(), known: !users.contains(&user(NOBODY)) },
+            // Message 3 has one text reaction by the asker, and message 2 as many as are allowed.
+            Need::Reactions { target: 3, .. } => Fact::Reactions(vec![("mine".into(), true)]),
+            Need::Reactions { .. } => {
+                Fact::Reactions((0..schema::limits::TEXT_REACTIONS_MAX).map(|n| (format!("word{n}"), false)).collect())
+            }
             other => panic!("{other:?}"),
         };
         let token = *token;
@@ -85,6 +90,10 @@ fn act(words: &str, kind: RoomKind) -> Act {
         ("delete", target) => Act::Delete { target: if target == "own" { 2 } else { 3 }, reason: None },
         ("react", "") => Act::React { target: 3, emoji: "+1".into(), on: true },
         ("react", "to-nothing") => Act::React { target: 99, emoji: "+1".into(), on: true },
+        ("react", "once-too-often") => Act::React { target: 2, emoji: "word".into(), on: true },
+        ("unreact", emoji) => Act::React { target: 3, emoji: emoji.into(), on: false },
+        ("rename", _) => Act::Settings { settings: RoomSettings { name: "new".into(), archived: true, ..settings(kind) } },
+        ("destroy", _) => Act::DeleteRoom,
         ("pin", _) => Act::Pin { target: 3, on: true },
         ("join", _) => Act::Join,
         ("leave", _) => Act::Leave,
@@ -134,6 +143,10 @@ fn rules_of_a_group() {
          delete anothers: not_found forbidden forbidden yes yes
          react: not_found yes yes yes yes
          react to-nothing: not_found not_found not_found not_found not_found
+         react once-too-often: not_found too_long too_long too_long too_long
+         unreact mine: yes yes yes yes yes
+         unreact other: not_found yes yes yes yes
+         destroy: not_found forbidden forbidden forbidden yes
          pin: not_found forbidden yes yes yes
          join: not_found yes yes yes yes
          leave: not_found yes yes yes yes
@@ -176,6 +189,9 @@ fn rules_of_a_workspace_and_of_a_direct_room() {
         RoomKind::Direct,
         false,
         "post: not_found yes yes yes yes
+         delete own: not_found yes yes yes yes
+         delete anothers: not_found forbidden forbidden forbidden forbidden
+         destroy: not_found forbidden forbidden forbidden forbidden
          leave: not_found forbidden forbidden forbidden forbidden
          invite outside: not_found forbidden forbidden forbidden forbidden
          kick guest: not_found forbidden forbidden forbidden forbidden
@@ -185,12 +201,13 @@ fn rules_of_a_workspace_and_of_a_direct_room() {
 }
 
 #[test]
-fn an_archived_room_allows_only_revoking_access_and_changing_settings() {
+fn an_archived_room_allows_only_revoking_access_and_restoring_it() {
     check(
         RoomKind::Group,
         true,
         "post: not_found archived archived archived archived
          react: not_found archived archived archived archived
+         rename: not_found archived archived archived archived
          invite outside: not_found archived archived archived archived
          kick member: not_found forbidden forbidden yes yes
          role member guest: not_found forbidden forbidden yes yes

@@ -12,6 +12,7 @@ use crate::now_ms;
 use crate::platform::SERVER;
 
 const CHECK_EVERY: Duration = Duration::from_secs(3_600);
+const OWNER_POLL: Duration = Duration::from_secs(10);
 const PAGE: usize = 200;
 /// Entries are written with stamp 1.
 const DELETED: u64 = 2;
@@ -21,10 +22,10 @@ impl Audit {
     pub async fn expire(self, days: u32) {
         self.host.until_level(FeatureLevel::WORKSPACES).await;
         loop {
-            let first_kept = ((now_ms() / DAY_MS) as u32).saturating_sub(days);
-            if self.host.owns(SERVER)
-                && let Err(error) = self.delete_before(first_kept).await
-            {
+            while !self.host.owns(SERVER) {
+                tokio::time::sleep(OWNER_POLL).await;
+            }
+            if let Err(error) = self.delete_before(((now_ms() / DAY_MS) as u32).saturating_sub(days)).await {
                 tracing::warn!(%error, "cannot delete old audit entries; retrying in an hour");
             }
             tokio::time::sleep(CHECK_EVERY).await;

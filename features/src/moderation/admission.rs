@@ -68,7 +68,10 @@ impl Admission {
         let (host, Addition { sender, room, workspace, .. }) = (&self.blocks.host, addition);
         // Rooms of the server API and of imports have derived ids.
         let is_managed = !room.is_of_client() && !room.is_direct();
-        if addition.creates_room && !is_managed && !self.has_space(*sender, ROOMS_MAX).await? {
+        if addition.creates_room && is_managed {
+            return Ok(Ok(()));
+        }
+        if addition.creates_room && !self.has_space(*sender, ROOMS_MAX).await? {
             return Ok(Err("you are in too many rooms; leave some first"));
         }
         let needs_consent = needs_consent && !is_managed && !addition.users.is_empty() && !host.is_bot(*sender).await?;
@@ -148,7 +151,7 @@ impl Admission {
     }
 }
 
-/// The user must be a member of the workspace. One who declined it and is a member again was added by a colleague or an API key.
+/// The user must be a member of the workspace.
 fn has_accepted(lists: &Lists, workspace: RoomId) -> bool {
-    lists.state(workspace) != Some(RequestState::Pending)
+    lists.unaccepted().all(|room| room != workspace)
 }

@@ -8,10 +8,11 @@ use store::Range;
 use store::records::decode;
 use uuid::Uuid;
 
+use super::requests::COMMIT_WITHIN_MS;
 use crate::personal::{BoxFuture, PersonalData};
 use crate::platform::cache::{Cache, Source};
 use crate::platform::rows;
-use crate::{Error, Host};
+use crate::{Error, Host, now_ms};
 
 const BLOCKED_MAX: usize = 5_000;
 
@@ -32,15 +33,16 @@ impl Lists {
         self.requests.iter().find(|request| request.room == room).map(|request| request.state)
     }
 
-    /// The rooms that the user may be in without having agreed to it.
+    /// The rooms that the user may be in without having agreed to it. A declined room counts until its removal has surely committed.
     pub fn unaccepted(&self) -> impl Iterator<Item = RoomId> {
-        let is_unaccepted = |request: &&StoredRequest| match request.state {
-            RequestState::Pending => true,
-            RequestState::Declined => request.room.is_direct(),
-            RequestState::Accepted => false,
-        };
-        self.requests.iter().filter(is_unaccepted).map(|request| request.room)
+        let is_leaving = |request: &StoredRequest| request.state == RequestState::Declined && now_ms() < request.at + COMMIT_WITHIN_MS;
+        self.requests.iter().filter(move |request| stays_unaccepted(request) || is_leaving(request)).map(|request| request.room)
     }
+}
+
+/// A direct room cannot be left.
+fn stays_unaccepted(request: &StoredRequest) -> bool {
+    request.state == RequestState::Pending || request.state == RequestState::Declined && request.room.is_direct()
 }
 
 pub(super) struct ListSource;
@@ -141,7 +143,7 @@ impl Blocks {
         let lists = self.lists.get(user.0).await?;
         for &room in rooms {
             let is_blocked = room.is_direct() && lists.blocked.iter().any(|other| RoomId::direct(user, *other) == room);
-            let is_hidden = is_blocked || lists.unaccepted().any(|other| other == room);
+            let is_hidden = is_blocked || lists.requests.iter().any(|request| request.room == room && stays_unaccepted(request));
             let mark = |row: &mut HiddenMembers| {
                 row.users.retain(|other| *other != user);
                 row.users.extend(is_hidden.then_some(user));

@@ -1,7 +1,7 @@
 //! The text of reported messages, and what moderation removes with a room or an account.
 
 use schema::id::ReportId;
-use schema::record::{HiddenMembers, ModerationRow, Record, ReportEvidence, ReportQueue};
+use schema::record::{HiddenMembers, Record, ReportEvidence, ReportQueue};
 use schema::rest::MessageReport;
 use schema::{RoomId, UserId};
 
@@ -42,29 +42,24 @@ impl Reports {
     pub(super) async fn discard_evidence(&self, report: &MessageReport) -> Result<(), store::Error> {
         self.host.records().delete(empty_for(report).key()).await
     }
-
-    async fn delete_evidence(&self, room: RoomId, author: Option<UserId>) -> Result<(), store::Error> {
-        let matches = |row: &ReportEvidence| author.is_none_or(|author| author == row.author);
-        rows::delete_where(self.host.records(), ReportEvidence { room, ..ReportEvidence::default() }.key(), matches).await
-    }
 }
 
 impl RoomData for Moderation {
-    /// A workspace takes its rules, sanctions and report queue with it.
+    /// A workspace takes its report queue with it. Evidence in other queues stays, because the accused may own the room.
     fn purge(&self, room: RoomId) -> BoxFuture<'_, anyhow::Result<()>> {
         Box::pin(async move {
             let records = self.host.records();
-            self.reports.delete_evidence(room, None).await?;
             for (_, id) in self.reports.queue(room).await?.open {
                 self.reports.release(&self.reports.get(id).await?).await?;
             }
             records.delete(ReportQueue::key_of(room)).await?;
             records.delete(HiddenMembers { room, users: Vec::new() }.key()).await?;
-            Ok(rows::delete_where(records, ModerationRow::rules_key(room), |_: &ModerationRow| true).await?)
+            Ok(self.settings.remove_room(room).await?)
         })
     }
 
     fn erase_author(&self, room: RoomId, user: UserId) -> BoxFuture<'_, anyhow::Result<()>> {
-        Box::pin(async move { Ok(self.reports.delete_evidence(room, Some(user)).await?) })
+        let partition = ReportEvidence { room, ..ReportEvidence::default() }.key();
+        Box::pin(async move { Ok(rows::delete_where(self.host.records(), partition, |row: &ReportEvidence| row.author == user).await?) })
     }
 }

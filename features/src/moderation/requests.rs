@@ -11,12 +11,14 @@ use crate::platform::cache::Source;
 use crate::platform::rows;
 use crate::{Error, Host, now_ms};
 
-/// Per user. Beyond it the oldest answers are forgotten, accepted ones first.
+/// Per user. Beyond it the oldest answers are forgotten, those that protect the user last.
 const STORED_MAX: usize = 2_000;
+/// Channels are counted apart from other rooms, so that one workspace cannot keep other senders out.
 const PENDING_MAX: usize = 500;
 const PENDING_PER_SENDER_MAX: usize = 20;
-/// A request is stored before its membership, which may never commit.
-const COMMIT_WITHIN_MS: u64 = 60_000;
+const PENDING_PER_WORKSPACE_MAX: usize = 100;
+/// A request or an answer is stored before the change of membership, which may never commit.
+pub(super) const COMMIT_WITHIN_MS: u64 = 60_000;
 /// Tells clients to list the requests again.
 const SIGNAL: &str = "requests";
 
@@ -84,7 +86,7 @@ impl Blocks {
                 |each: &&mut StoredRequest| each.room == room || each.workspace == Some(room) && each.state == RequestState::Pending;
             let mut rooms = Vec::new();
             for request in list.requests.iter_mut().filter(is_answered) {
-                request.state = state;
+                (request.state, request.at) = (state, now_ms());
                 rooms.push(request.room);
             }
             if rooms.is_empty() { Err(Error::from(ErrorCode::NotFound)) } else { Ok(rooms) }
@@ -96,9 +98,14 @@ impl Blocks {
     /// Returns false if the user has too many pending requests.
     pub(super) async fn add_request(&self, user: UserId, new: StoredRequest) -> Result<bool, Error> {
         let add = |list: &mut RequestList| {
-            let pending = || list.requests.iter().filter(|each| each.state == RequestState::Pending && each.room != new.room);
-            let from_sender = pending().filter(|each| each.from == new.from && each.workspace.is_none()).count();
-            let fits = pending().count() < PENDING_MAX && (new.workspace.is_some() || from_sender < PENDING_PER_SENDER_MAX);
+            let is_alike =
+                |each: &&StoredRequest| each.state == RequestState::Pending && each.workspace.is_some() == new.workspace.is_some();
+            let pending = || list.requests.iter().filter(is_alike).filter(|each| each.room != new.room);
+            let fits_source = match new.workspace {
+                Some(_) => pending().filter(|each| each.workspace == new.workspace).count() < PENDING_PER_WORKSPACE_MAX,
+                None => pending().filter(|each| each.from == new.from).count() < PENDING_PER_SENDER_MAX,
+            };
+            let fits = fits_source && pending().count() < PENDING_MAX;
             if fits {
                 insert(&mut list.requests, new);
             }
@@ -123,9 +130,12 @@ fn empty(user: UserId) -> RequestList {
 
 fn insert(requests: &mut Vec<StoredRequest>, new: StoredRequest) {
     requests.retain(|request| request.room != new.room);
-    let oldest = |state| requests.iter().position(|request| request.state == state);
+    let is_answered = |request: &StoredRequest| request.state != RequestState::Pending;
+    // A channel can be entered only through its workspace, whose own answer remains.
+    let is_harmless =
+        |request: &StoredRequest| request.state == RequestState::Accepted || is_answered(request) && request.workspace.is_some();
     if requests.len() >= STORED_MAX
-        && let Some(index) = oldest(RequestState::Accepted).or_else(|| oldest(RequestState::Declined))
+        && let Some(index) = requests.iter().position(is_harmless).or_else(|| requests.iter().position(is_answered))
     {
         requests.remove(index);
     }

@@ -83,6 +83,10 @@ impl RestrictionSource for Enforcer {
         self.host.is_upgraded().then(|| self.lists_of(users, now_ms()).err())?
     }
 
+    fn conceals_rooms(&self) -> bool {
+        self.host.is_upgraded() && self.settings.cache.peek_or_load(SERVER.0).is_none_or(|server| server.message_requests)
+    }
+
     fn hides_online_count(&self, room: RoomId) -> Option<bool> {
         if !self.host.is_upgraded() || !self.settings.cache.peek_or_load(SERVER.0)?.message_requests {
             return Some(false);

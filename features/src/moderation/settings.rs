@@ -162,6 +162,20 @@ impl Settings {
         Ok(PostingStatus { limits, exempt, sanction: sanctions.into_iter().max_by_key(ends_at) })
     }
 
+    /// Removes all settings of a deleted workspace, or the sanctions and limits of a deleted channel.
+    pub(super) async fn remove_room(&self, room: RoomId) -> Result<(), Error> {
+        let scope = self.host.room(room).await?.and_then(|view| view.settings.workspace).unwrap_or(room);
+        let is_about_room = |row: &ModerationRow| match &row.item {
+            _ if scope == room => true,
+            ModerationItem::Rules(_) => false,
+            ModerationItem::Posting { channel, .. } => *channel == room,
+            ModerationItem::Sanction(sanction) => sanction.channel == Some(room),
+        };
+        rows::delete_where(self.host.records(), ModerationRow::rules_key(scope), is_about_room).await?;
+        self.cache.invalidate(scope.0);
+        Ok(())
+    }
+
     async fn workspace_of(&self, room: RoomId) -> Result<Option<RoomId>, Error> {
         Ok(self.host.room(room).await?.ok_or(ErrorCode::NotFound)?.settings.workspace)
     }

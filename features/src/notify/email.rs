@@ -3,7 +3,7 @@
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use bytes::Bytes;
-use schema::record::{Basis, EmailOwner, Issuer, PasswordReset, PendingEmail, User, VerifiedEmail};
+use schema::record::{Basis, Ceiling, EmailOwner, Issuer, PasswordReset, PendingEmail, User, VerifiedEmail};
 use schema::rest::EmailStatus;
 use schema::{ErrorCode, UserId};
 use sha2::{Digest, Sha256};
@@ -15,6 +15,8 @@ use crate::platform::credentials;
 use crate::{Error, now_ms};
 
 const VERIFY_WITHIN_MS: u64 = 24 * 3600 * 1000;
+/// Ends the verification code, and then the unsubscribe code, of an address that cannot reset the password.
+const NO_RECOVERY: &[u8] = b"n";
 
 impl Notifier {
     /// Errors: `forbidden` if e-mail is not configured.
@@ -35,13 +37,16 @@ impl Notifier {
 
     /// The current address stays in use until the new one is verified.
     pub async fn send_verification(&self, user: &User, address: &str) -> Result<(), Error> {
-        self.send_verification_on(credentials::basis(self.host.records(), user.id).await?, user, address).await
+        self.send_verification_on(credentials::basis(self.host.records(), user.id).await?, Ceiling::Full, user, address).await
     }
 
     /// Like `send_verification`. The link ends with `basis`, which the caller must read before it checks the user's password.
-    pub async fn send_verification_on(&self, basis: Basis, user: &User, address: &str) -> Result<(), Error> {
-        // Only the code's hash is stored, so its holder cannot change the epoch.
-        let (address, code) = (parse_address(address)?.to_string(), new_code(user.id, &basis.epoch.to_be_bytes()));
+    /// Only an address that was added under a `Full` ceiling can reset the password.
+    pub async fn send_verification_on(&self, basis: Basis, ceiling: Ceiling, user: &User, address: &str) -> Result<(), Error> {
+        // Only the code's hash is stored, so its holder cannot change the suffix.
+        let mark: &[u8] = if ceiling == Ceiling::Full { &[] } else { NO_RECOVERY };
+        let code = new_code(user.id, &[&basis.epoch.to_be_bytes(), mark].concat());
+        let address = parse_address(address)?.to_string();
         let pending = PendingEmail { address, code_hash: hash(&code), expires_at: now_ms().max(basis.epoch) + VERIFY_WITHIN_MS };
         let stored = self.update(user.id, |account| {
             account.pending_email = Some(pending.clone());
@@ -57,7 +62,11 @@ impl Notifier {
         let pending = self.account(user).await?.pending_email;
         let pending =
             pending.filter(|pending| pending.code_hash == hash(code) && now_ms() < pending.expires_at).ok_or_else(unknown_code)?;
-        let basis = Basis { user, epoch: epoch_of(code).unwrap_or_else(|| issued_at(&pending)) };
+        let suffix = suffix_of(code);
+        // A code from release 0.2.0 has no suffix.
+        let (epoch, mark) =
+            suffix.split_first_chunk().map_or((issued_at(&pending), &[][..]), |(epoch, mark)| (u64::from_be_bytes(*epoch), mark));
+        let basis = Basis { user, epoch };
         if !credentials::is_valid(self.host.records(), &credentials::code_grant(Some(basis), Issuer::Server)).await? {
             return Err(unknown_code());
         }
@@ -65,7 +74,7 @@ impl Notifier {
         self.host.records().store(&EmailOwner { address: pending.address.clone(), user }, Expect::Any).await?;
         let verified = self.update(user, |account| {
             let PendingEmail { address, .. } = account.pending_email.take_if(|current| *current == pending).ok_or_else(unknown_code)?;
-            account.email = Some(VerifiedEmail { address, unsubscribe_code: new_code(user, &[]) });
+            account.email = Some(VerifiedEmail { address, unsubscribe_code: new_code(user, mark) });
             Ok(())
         });
         verified.await.map(drop)
@@ -94,6 +103,11 @@ impl Notifier {
     /// The account that most recently verified the address.
     pub async fn address_owner(&self, address: &str) -> Result<Option<UserId>, Error> {
         Ok(self.host.records().fetch::<EmailOwner>(EmailOwner::key_of(address)).await?.map(|(owner, _)| owner.user))
+    }
+
+    /// The verified address, if it may receive reset links.
+    pub async fn recovery_address(&self, user: UserId) -> Result<Option<String>, Error> {
+        Ok(self.account(user).await?.email.filter(|email| suffix_of(&email.unsubscribe_code) != NO_RECOVERY).map(|email| email.address))
     }
 
     pub async fn send_password_reset(&self, user: &User, address: &str, code: &str) -> Result<(), Error> {
@@ -139,9 +153,8 @@ fn new_code(user: UserId, suffix: &[u8]) -> String {
     URL_SAFE_NO_PAD.encode([&user.as_bytes()[..], &rand::random::<[u8; 20]>(), suffix].concat())
 }
 
-/// `None` for a code from release 0.2.0.
-fn epoch_of(code: &str) -> Option<u64> {
-    Some(u64::from_be_bytes(URL_SAFE_NO_PAD.decode(code).ok()?.get(36..)?.try_into().ok()?))
+fn suffix_of(code: &str) -> Vec<u8> {
+    URL_SAFE_NO_PAD.decode(code).unwrap_or_default().get(36..).unwrap_or_default().to_vec()
 }
 
 fn issued_at(pending: &PendingEmail) -> u64 {

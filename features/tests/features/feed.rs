@@ -74,13 +74,12 @@ fn new_commands_and_the_feed_wait_for_the_feature_level() {
     node.runtime.spawn(feed::run(node.host.clone(), recorder.clone(), Limits::default()));
     let room = cluster.create_room(1);
     while cluster.post(room) < 20 {}
-    let delete = || node.runtime.block_on(node.host.submit(UserId::SYSTEM, room, Cmid::default(), Act::DeleteRoom)).unwrap_err().0.code;
-    assert_eq!((delete(), recorder.head(room)), (ErrorCode::Unavailable, 0));
+    let delete = || node.runtime.block_on(node.host.submit(UserId::SYSTEM, room, Cmid::default(), Act::DeleteRoom));
+    assert_eq!((delete().unwrap_err().0.code, recorder.head(room)), (ErrorCode::Unavailable, 0));
 
     node.ring.set_feature_level(FeatureLevel::WORKSPACES);
     until("the feed catches up", || recorder.head(room) == 20);
-    // The command now reaches the room, which is a group and so cannot be deleted.
-    assert_eq!(delete(), ErrorCode::Forbidden);
+    assert_eq!(delete().unwrap().seq, 21);
 }
 
 /// Offers to skip every message, and is stuck on its first batch until the gate opens.

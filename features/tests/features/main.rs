@@ -1,10 +1,12 @@
-//! The change feed and durable jobs on real actors.
+//! The platform and the logic of features, on real actors.
 
 mod failover;
 mod feed;
 mod fixture;
 mod jobs;
+mod moderation;
 mod notify;
+mod rows;
 
 use std::sync::Arc;
 

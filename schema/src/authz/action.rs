@@ -47,6 +47,10 @@ pub enum Action {
     },
     /// Add a version to the room's folder.
     WriteFolder,
+    /// Mark a path in the room's folder as deleted. `own`: the principal added its current version.
+    DeleteFile {
+        own: bool,
+    },
     /// Permanently remove earlier versions from the room's folder.
     PurgeVersions {
         own: bool,
@@ -133,7 +137,8 @@ impl Action {
         match self {
             Administer | ModerateServer | ManageAccount { .. } => Impact::Private,
             Read | Export | Report | ReviewModeration | ManageInvites | BrowseChannels | ListAllChannels => Impact::Private,
-            Leave | RemoveReaction => Impact::Private,
+            Leave | RemoveReaction | DeleteFile { own: true } => Impact::Private,
+            DeleteFile { own: false } => Impact::Publishes,
             DeleteMessage { own } | DeleteDocument { own } | PurgeVersions { own } => {
                 if own {
                     Impact::Private
@@ -160,7 +165,7 @@ impl Action {
         let reads = matches!(self, Read | Export | Report | UseAssistant);
         let deletes = matches!(self, DeleteMessage { own: true } | DeleteDocument { own: true } | PurgeVersions { own: true });
         let posts = matches!(self, Signal | AnnounceDevices | Post | React | RemoveReaction | EditMessage { .. } | Upload | RunCommand);
-        !(reads || deletes || posts || matches!(self, Leave | EditDocument | WriteFolder | JoinCall))
+        !(reads || deletes || posts || matches!(self, Leave | EditDocument | WriteFolder | DeleteFile { .. } | JoinCall))
     }
 
     /// An archived room can be read, moderated, restored and deleted, and access to it can be revoked.

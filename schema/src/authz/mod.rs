@@ -113,6 +113,8 @@ fn role_allows(action: Action, role: Role, is_manager: bool, has_peer: bool, kin
         MentionAll | PresentStream | Pin | BrowseChannels | CreateChannel => is_member,
         EditMessage { own } => own,
         DeleteMessage { own } | DeleteDocument { own } | PurgeVersions { own } => own || is_moderator,
+        // A folder is shared: every member may delete any path, and its versions remain.
+        DeleteFile { own } => own || !has_peer,
         GiveReason | ManageAssistant => is_moderator,
         SetRetention => is_owner,
         SetTimer => role >= Role::Moderator,

@@ -23,7 +23,9 @@ const USER: [Fate; 3] = [Removed, Unrelated, Unrelated];
 const USER_IN_ROOM: [Fate; 3] = [Removed, Removed, Unrelated];
 const CONTENT: [Fate; 3] = [Removed; 3];
 const POSITIONS: [Fate; 3] = [IdsRemain; 3];
+const REPORTED: Fate = Keeps("reported text, until the report is resolved");
 const REVEALED: Fate = Keeps("text revealed in a report, until a moderator opens or resolves it");
+const UNPOSTED: Fate = Keeps("uploads that were never posted, until they expire");
 const ROOM_NAME: Fate = Keeps("the room's name and topic");
 
 impl Table {
@@ -57,9 +59,7 @@ impl Table {
 
             Moderation => text([Keeps("rules and the reasons of sanctions"), Removed, Unrelated], None, EVENTS),
             BlockLists => ids([Removed, IdsRemain, Unrelated], Some("blocks.json"), "5,000 blocks and 2,000 requests per user"),
-            Reports => {
-                text([Removed, Removed, Keeps("reported text, until the report is resolved")], None, "100 open reports per user and queue")
-            }
+            Reports => text([Removed, REPORTED, REPORTED], None, "100 open reports per user and queue"),
             ReportQueues => ids([IdsRemain, Removed, IdsRemain], None, "100 open reports per user and queue"),
             AuditLog | AuditDays => ids([IdsRemain, IdsRemain, Unrelated], None, "The rate classes, and `privacy.audit_days`"),
 
@@ -67,7 +67,7 @@ impl Table {
             WebhookLogs => ids(POSITIONS, None, ADMINS),
             AppData => text([Removed, Keeps("the room's external id"), Unrelated], Some("custom_data.json"), ADMINS),
 
-            Files => text(CONTENT, Some("files.json"), FILES),
+            Files => text([Removed, UNPOSTED, Keeps("folder files, and uploads that were never posted")], Some("files.json"), FILES),
             OwnedFiles => ids(CONTENT, None, FILES),
             RoomFiles => ids(CONTENT, None, FILES),
             Assets => text(USER_IN_ROOM, Some("files.json"), FILES),

@@ -1,6 +1,6 @@
 //! Records for moderation, the audit log and engagement.
 //!
-//! A `scope` is a workspace, or the nil id for the whole server. A live scope's settings are never deleted, so no scan crosses tombstones.
+//! A `scope` is a workspace, or the nil id for the whole server. Settings are deleted only with their room, so scans cross few tombstones.
 
 use serde::{Deserialize, Serialize};
 

@@ -38,6 +38,7 @@ pub struct StoredRequest {
     /// A channel's workspace. Answering the workspace's request answers this one too.
     pub workspace: Option<RoomId>,
     pub from: UserId,
+    /// When it was made or last answered.
     pub at: u64,
     pub state: RequestState,
 }

@@ -48,7 +48,7 @@ when the access token expires.");
                 operation("renewRecoveryCodes", "security", Rate::Write, "Replace your recovery codes")
                 .request::<Reauthentication>().response::<RecoveryCodes>().errors(PROOF_ERRORS);
             post "/v1/me/totp/disable" => identity::totp::disable,
-            operation("disableTotp", "security", Rate::Write, "Disable two-factor authentication")
+            operation("disableTotp", "security", Rate::Event, "Disable two-factor authentication")
                 .audited().request::<Reauthentication>().errors(PROOF_ERRORS);
             delete "/v1/admin/users/{user}/totp" => identity::totp::reset,
             operation("resetTotp", "admin", Rate::Admin, "Remove a user's second factor")

@@ -67,7 +67,7 @@ macro_rules! with_notify_routes {
             .request::<SetEmail>().response::<EmailStatus>()
             .errors(&[WrongPassword, TotpRequired, WrongCode, ReauthenticationRequired, Forbidden, ReadOnly]).audited();
         delete "/v1/email" => notify::email::remove,
-            operation("removeEmail", "email", Rate::Write, "Remove your e-mail address").sensitive().errors(&[ReadOnly]);
+            operation("removeEmail", "email", Rate::Write, "Remove your e-mail address").sensitive().errors(&[Forbidden, ReadOnly]);
         post "/v1/email/verify" => notify::email::verify, operation("verifyEmail", "email", Rate::Public, "Verify an address")
             .public().request::<EmailCode>().errors(&[NotFound, ReadOnly]);
         post "/v1/email/unsubscribe" => notify::email::unsubscribe,

@@ -14,7 +14,7 @@ macro_rules! with_previews_routes {
                 operation("linkPreview", "previews", Rate::Read, "Get the title, summary and image of a web page")
                 .request::<LinkPreviewRequest>().response::<LinkPreviewResult>()
                 .description("The node fetches the page and caches the result in memory. \
-    The URL is in the body, so that it stays out of proxy logs.");
+The URL is in the body, so that it stays out of proxy logs.");
         }
     };
 }

@@ -38,7 +38,7 @@ pub struct PurgeQuery {
 
 /// Members who may post in a room may change its folder.
 pub(super) async fn admit_write(http: &Http, user: UserId, room: RoomId) -> Result<(), Problem> {
-    http.0.auth.spend(WRITES_PER_USER, user.as_bytes()).await?;
+    http.0.auth.spend_on_node(WRITES_PER_USER, user.as_bytes()).await?;
     http.permit(user, room, Action::WriteFolder).await
 }
 
@@ -81,7 +81,10 @@ pub async fn add_version(
     At(room): At<RoomId>,
     Body(request): Body<AddFileVersion>,
 ) -> Result<Json<FileVersion>, Problem> {
-    admit_write(&http, who.user, room).await?;
+    match request.file {
+        Some(_) => admit_write(&http, who.user, room).await?,
+        None => http.permit(who.user, room, Action::Read).await?,
+    }
     Ok(Json(Box::pin(files.add_version(who.user, room, request)).await?))
 }
 

@@ -7,6 +7,7 @@ use axum::http::request::Parts;
 use features::mail::parse_address;
 use features::notify::Notifier;
 use schema::ErrorCode;
+use schema::record::Ceiling;
 use schema::rest::{EmailCode, EmailInvitation, EmailStatus, RequestPasswordReset, SetEmail};
 use store::ephemeral::Budget;
 
@@ -42,11 +43,17 @@ pub async fn set(
     auth.spend(PER_SENDER, who.user.as_bytes()).await?;
     auth.spend(PER_RECIPIENT, address.to_lowercase().as_bytes()).await?;
     let user = auth.user(who.user).await?.ok_or(ErrorCode::Forbidden)?;
-    notifier.send_verification_on(basis, &user, &address).await?;
+    // A session that has just shown the password could also sign in with it.
+    let ceiling = if auth.account_security(who).await?.password { Ceiling::Full } else { auth.session(who).await?.ceiling };
+    notifier.send_verification_on(basis, ceiling, &user, &address).await?;
     Ok(Json(notifier.email_status(who.user).await?))
 }
 
-pub async fn remove(Caller(who): Caller, Service(notifier): Notifications) -> Result<StatusCode, Problem> {
+pub async fn remove(State(http): State<Http>, Caller(who): Caller, Service(notifier): Notifications) -> Result<StatusCode, Problem> {
+    // With a password, the address is the way to recover the account.
+    if http.0.auth.account_security(who).await?.password {
+        http.0.auth.require_ceiling(who, Ceiling::Full).await?;
+    }
     notifier.remove_email(who.user).await?;
     Ok(StatusCode::NO_CONTENT)
 }
@@ -82,7 +89,7 @@ async fn send_reset(http: &Http, notifier: &Notifier, account: &str) -> Result<(
         None => auth.user_named(account.trim_start_matches('@')).await?,
     };
     let user = user.ok_or(ErrorCode::NotFound)?;
-    let address = notifier.email_status(user.id).await?.verified.ok_or(ErrorCode::NotFound)?;
+    let address = notifier.recovery_address(user.id).await?.ok_or(ErrorCode::NotFound)?;
     auth.spend(RESETS_PER_ACCOUNT, user.id.as_bytes()).await?;
     let reset = auth.create_mailed_reset(user.id).await?;
     Ok(notifier.send_password_reset(&user, &address, &reset.code).await?)

@@ -146,11 +146,7 @@ describe('API keys', () => {
   test("an address that a key's session added cannot reset a password that the account gets later", async () => {
     const [{ user }, control] = [await managedUser(), await Actor.signUp(node.url, 'Control')];
     const addresses = ['backend@example.org', 'control@example.org'] as const;
-    // The server may refuse the address, or accept it for notifications only.
-    await mailbox.requestAddress(user, addresses[0]).then(
-      (code) => visitor.ask('POST /email/verify', { code }),
-      (error: Error) => expect(error.message).toContain(' 403 '),
-    );
+    await visitor.ask('POST /email/verify', { code: await mailbox.requestAddress(user, addresses[0]) });
     await visitor.ask('POST /email/verify', { code: await mailbox.requestAddress(control, addresses[1]) });
     await visitor.ask('POST /auth/password/reset', { code: await resetCode(admin, user), password: NEW_PASSWORD });
     for (const account of addresses) await visitor.ask('POST /email/password-reset', { account });

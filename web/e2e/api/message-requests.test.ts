@@ -92,6 +92,20 @@ describe('with requests on', () => {
     await eventually(() => mine.signals('requests')).not.toEqual([]);
   });
 
+  test('a request sends no live notification and shows no receipt until it is accepted', async () => {
+    const me = await newUser();
+    const [request, control] = [await stranger.create('group', [me]), await me.create('group', [stranger])];
+    const [mine, theirs] = [await Socket.open(me), await Socket.open(stranger)];
+    for (const room of [request, control]) mine.send({ delivered: { room, seq: await stranger.post(room, `<@${me.id}>`) } });
+    const receipts = (room: string) => JSON.stringify(theirs.all('read').filter((read) => read.room === room));
+    await eventually(() => mine.all('notify').map(({ room }) => room)).toEqual([control]);
+    await eventually(() => receipts(control)).toContain(me.id);
+    expect(receipts(request)).not.toContain(me.id);
+    expect(await stranger.read(`/rooms/${request}/receipts`)).not.toContain(me.id);
+    await me.ask(`PUT /me/requests/${request}`);
+    await eventually(() => stranger.read(`/rooms/${request}/receipts`)).toContain(me.id);
+  });
+
   test('declining closes a direct room until the user accepts it after all', async () => {
     const me = await newUser();
     const room = await stranger.direct(me);
@@ -139,6 +153,14 @@ describe('with requests on', () => {
     for (let count = 0; count < 20; count++) await stranger.create('group', [me]);
     await expect(stranger.create('group', [me])).rejects.toThrow('too many unanswered requests');
     await admin.create('group', [me]);
+  });
+
+  test("the channels of one workspace leave room for other people's requests", async () => {
+    const [me, sender] = [await newUser(), await newUser()];
+    const workspace = await sender.create('workspace', [me]);
+    for (let count = 0; count < 100; count++) await sender.create('channel', [me], { workspace });
+    await expect(sender.create('channel', [me], { workspace })).rejects.toThrow('too many unanswered requests');
+    expect(await stranger.direct(me)).toBe((await pending(me))[0]);
   });
 
   test('rooms with a bot, from an API key or from an invitation link are never requests', async () => {

@@ -60,6 +60,17 @@ describe('direct rooms', () => {
     await eventually(() => peer.texts(room)).toEqual([]);
   });
 
+  test('each member deletes only their own folder files, also after a block', async () => {
+    const [me, peer] = await pair();
+    const room = await me.direct(peer);
+    const [mine, theirs] = [new FolderClient(node.url, me, room), new FolderClient(node.url, peer, room)];
+    const { file } = await mine.put('notes.txt', 'private');
+    await expect(theirs.set('notes.txt', undefined, file)).rejects.toThrow(' 403 ');
+    await me.ask(`PUT /me/blocks/${peer.id}`);
+    await mine.set('notes.txt', undefined, file);
+    expect(await theirs.contents()).toEqual({});
+  });
+
   test('neither member can set a maximum age, but either can set a timer', async () => {
     const retention = `PATCH /rooms/${await ann.direct(ben)}/retention`;
     for (const user of [ann, ben]) {
@@ -196,6 +207,17 @@ describe('reports', () => {
     expect((await details(ann, id)).reported).toEqual(['an insult']);
     await ann.ask(`POST /reports/${id}/resolve`, { outcome: 'handled' });
     expect(await ann.read(`/reports/${id}`)).not.toContain('insult');
+  });
+
+  test('the accused cannot remove the reported text by deleting their group', async () => {
+    const group = await cy.create('group', [ben]);
+    const folder = new FolderClient(node.url, cy, group);
+    const before = await folder.usedBytes();
+    await folder.put('notes.txt', 'goes with the room');
+    const id = await ben.report(group, await cy.post(group, 'an insult'));
+    await cy.ask(`DELETE /rooms/${group}`);
+    await eventually(() => folder.usedBytes()).toBe(before);
+    expect((await details(admin, id)).reported).toEqual(['an insult']);
   });
 
   test('the accused never sees the reporter, and only an owner can resolve a report about their own message', async () => {

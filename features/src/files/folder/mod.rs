@@ -59,7 +59,7 @@ impl Files {
         Ok(versions.iter().rev().map(|version| describe(&path, version)).collect())
     }
 
-    /// Checks that the user may use the file.
+    /// Checks that the user may use the file, or delete the path.
     pub async fn add_version(&self, user: UserId, room: RoomId, request: AddFileVersion) -> Result<FileVersion, Error> {
         let path = path::normalize(&request.path)?;
         let is_usable = |file: &FileRecord| file.room == Some(room) && (!file.versions.is_empty() || (file.exact && file.owner == user));
@@ -69,7 +69,13 @@ impl Files {
                 self.require_folder(room).await?;
                 Some(self.ready(id).await?.filter(is_usable).ok_or_else(unusable)?)
             }
-            None => None,
+            None => {
+                // `replaces` makes the write fail if the path changes after this check.
+                let versions = self.shard(room, shard_of(room, &path)).await?.paths.remove(&path).unwrap_or_default();
+                let replaced = versions.iter().rfind(|version| version.file.is_some() && version.file == request.replaces);
+                self.0.host.permit(user, room, Action::DeleteFile { own: replaced.is_none_or(|version| version.user == user) }).await?;
+                None
+            }
         };
         let version = self.write_version(user, room, &path, file.as_ref(), request.replaces).await?;
         // The room may have been deleted, and its folder cleared, since the permission check.

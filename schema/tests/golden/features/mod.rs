@@ -10,6 +10,7 @@ mod integration;
 mod moderation;
 mod notify;
 mod privacy;
+mod rules;
 mod search;
 
 pub fn records() {
@@ -24,4 +25,5 @@ pub fn records() {
     notify::records();
     calls::records();
     privacy::records();
+    rules::records();
 }

@@ -197,7 +197,8 @@ export function plantRooms(fixture: Fixture, { gone, kept }: Markers): Promise<{
     for (const room of [group, channel, single]) {
       await fixture.key.ask(`PUT /server/rooms/${room}/custom`, { custom: { tag: `${gone}data` } });
       await planter.events(room, gone);
-      await planter.report(room, gone);
+      // Reported text goes only with the queue that holds the report.
+      await planter.report(room, room === channel ? gone : kept);
       await planter.belongings(room, gone);
       await planter.answer(room, gone);
     }

@@ -10,6 +10,8 @@ interface Received {
   ready?: { rooms: { room: string; online?: number }[] };
   presence?: { users: { user: string; status: string }[] };
   online?: { room: string; count: number };
+  notify?: { room: string };
+  read?: { room: string };
   typing?: { room: string; users: string[] };
   signal?: { kind: string; data: string };
 }

@@ -1,0 +1,132 @@
+//! Limits that tests against a running server cannot reach quickly: full room lists, full report queues and old audit entries.
+
+use std::sync::Arc;
+
+use features::audit::{Audit, Query};
+use features::moderation::{Moderation, SERVER};
+use features::{Host, Rejected, derive_cmid, now_ms};
+use schema::client::Act;
+use schema::record::{RoomListEntry, User};
+use schema::rest::{AuditActor, CreateReport, ReportCategory, ReportOutcome, UpdateServerSettings};
+use schema::{ErrorCode, Role, RoomId, RoomKind, RoomSettings, UserId};
+use store::{Expect, RecordsExt, SimStore, Write};
+use uuid::Uuid;
+
+use crate::fixture::{self, Cluster};
+
+fn run(test: impl AsyncFnOnce(&Host, Moderation)) {
+    let store = Arc::new(SimStore::default());
+    let cluster = Cluster::start(1, || fixture::store(store.clone()));
+    let node = &cluster.nodes[0];
+    node.runtime.block_on(async { test(&node.host, Moderation::start(&node.host)).await });
+}
+
+async fn user(host: &Host) -> UserId {
+    let user =
+        User { id: UserId(Uuid::now_v7()), name: String::new(), display: String::new(), admin: false, created_at: 0, last_seen: None };
+    host.records().store(&user, Expect::Absent).await.unwrap();
+    user.id
+}
+
+async fn submit(host: &Host, user: UserId, room: RoomId, act: Act) -> Result<u64, Rejected> {
+    Ok(host.submit(user, room, derive_cmid(&[Uuid::now_v7().as_bytes()]), act).await?.seq)
+}
+
+async fn create(host: &Host, owner: UserId, kind: RoomKind, members: &[UserId]) -> Result<RoomId, Rejected> {
+    let (room, settings) = (RoomId(Uuid::now_v7()), RoomSettings { name: "Name".into(), ..RoomSettings::default() });
+    submit(host, owner, room, Act::Create { kind, settings, members: members.to_vec() }).await.map(|_| room)
+}
+
+async fn fill_room_list(host: &Host, user: UserId, rooms: u128) {
+    let entry = |number| RoomListEntry { user, room: RoomId(Uuid::from_u128(number)), role: Role::Member, seq: 1 };
+    host.records().put_many((1..=rooms).map(|number| Write::put(&entry(number), 1)).collect()).await.unwrap();
+}
+
+#[test]
+fn other_users_cannot_fill_a_room_list() {
+    run(async |host, _moderation| {
+        let (sender, busy, full) = (user(host).await, user(host).await, user(host).await);
+        fill_room_list(host, busy, 9_000).await;
+        fill_room_list(host, full, 10_000).await;
+        assert!(create(host, sender, RoomKind::Workspace, &[busy]).await.unwrap_err().0.message.contains("too many rooms"));
+        let room = create(host, sender, RoomKind::Group, &[]).await.unwrap();
+        assert_eq!(submit(host, sender, room, Act::Invite { user: busy }).await.unwrap_err().0.code, ErrorCode::Forbidden);
+        submit(host, UserId::SYSTEM, room, Act::Invite { user: busy }).await.unwrap();
+
+        let by_backend = Act::Create { kind: RoomKind::Group, settings: RoomSettings::default(), members: vec![busy] };
+        submit(host, sender, RoomId(Uuid::new_v4()), by_backend).await.unwrap();
+
+        create(host, busy, RoomKind::Group, &[sender]).await.unwrap();
+        assert!(create(host, full, RoomKind::Group, &[]).await.unwrap_err().0.message.contains("you are in too many rooms"));
+    });
+}
+
+#[test]
+fn one_stranger_cannot_use_up_a_users_requests() {
+    run(async |host, moderation| {
+        moderation
+            .settings
+            .update_server(UpdateServerSettings { message_requests: Some(true), require_recent_sign_in: None })
+            .await
+            .unwrap();
+        let (spammer, other, target) = (user(host).await, user(host).await, user(host).await);
+        for _ in 0..20 {
+            create(host, spammer, RoomKind::Workspace, &[target]).await.unwrap();
+        }
+        assert!(create(host, spammer, RoomKind::Group, &[target]).await.unwrap_err().0.message.contains("unanswered requests"));
+        let workspace = Some(moderation.blocks.requests(target).await.unwrap()[0].room);
+        for number in 0..=100 {
+            let settings = RoomSettings { name: "Name".into(), workspace, ..RoomSettings::default() };
+            let act = Act::Create { kind: RoomKind::Channel, settings, members: vec![target] };
+            assert_eq!(submit(host, spammer, RoomId(Uuid::now_v7()), act).await.is_ok(), number < 100);
+        }
+        create(host, other, RoomKind::Group, &[target]).await.unwrap();
+        assert_eq!(moderation.blocks.requests(target).await.unwrap().len(), 21);
+    });
+}
+
+#[test]
+fn one_user_cannot_fill_a_report_queue() {
+    run(async |host, moderation| {
+        let (author, reporter) = (user(host).await, user(host).await);
+        let room = create(host, author, RoomKind::Group, &[reporter]).await.unwrap();
+        let report = |user, seq| {
+            moderation
+                .reports
+                .create(user, CreateReport { room, seq, category: ReportCategory::Harassment, escalate: false, revealed: None })
+        };
+        let (mut ids, mut seq) = (Vec::new(), 0);
+        for number in 0..=100 {
+            seq = submit(host, author, room, Act::Post { text: format!("message {number}"), reply: None, origin: None }).await.unwrap();
+            ids.extend(report(reporter, seq).await.ok());
+        }
+        assert_eq!(ids.len(), 100);
+        assert_eq!(report(reporter, seq).await.unwrap_err().code, ErrorCode::QuotaExceeded);
+
+        let first = moderation.reports.get(ids[0]).await.unwrap();
+        assert_eq!(moderation.reports.evidence(&first).await.unwrap(), ["message 0"]);
+        moderation.reports.resolve(&first, UserId::SYSTEM, ReportOutcome::Dismissed).await.unwrap();
+        assert!(moderation.reports.evidence(&first).await.unwrap().is_empty());
+        report(reporter, seq).await.unwrap();
+    });
+}
+
+#[test]
+fn old_audit_entries_leave_the_logs_of_the_server_and_the_workspace() {
+    run(async |host, _moderation| {
+        let (audit, workspace) = (Audit::new(host.clone()), create(host, user(host).await, RoomKind::Workspace, &[]).await.unwrap());
+        let today = || (now_ms() / 86_400_000) as u32;
+        let first_day = today();
+        for _ in 0..250 {
+            audit.record(AuditActor::Cli, "test", &[("scope", workspace.to_string())]).await;
+        }
+        let count = async |scope| {
+            let query = Query { action: String::new(), involving: String::new(), cursor: String::new(), limit: 1_000 };
+            audit.list(scope, query).await.unwrap().entries.len()
+        };
+        audit.delete_before(first_day).await.unwrap();
+        assert_eq!((count(SERVER).await, count(workspace).await), (250, 250));
+        audit.delete_before(today() + 1).await.unwrap();
+        assert_eq!((count(SERVER).await, count(workspace).await), (0, 0));
+    });
+}

@@ -1,0 +1,46 @@
+//! Record samples for grants, server settings, message requests, quotas and the evidence of reports.
+
+use schema::id::ReportId;
+use schema::record::*;
+use schema::rest::ServerSettings;
+use schema::{EventBody, IntegrationId};
+
+use crate::golden::files::check_msgpack;
+use crate::golden::record::check;
+use crate::golden::sample::*;
+
+fn grant(issuer: Issuer) -> Grant {
+    Grant { account: Some(Basis { user: ann(), epoch: AT }), issuer, ceiling: Ceiling::Erase, proved_at: AT }
+}
+
+pub fn records() {
+    let (user, room) = (ann(), room());
+    check("last_disabled", &LastDisabled { user, at: AT });
+    check("server_settings", &ServerSettings { message_requests: true, require_recent_sign_in: true });
+    let request = |state| StoredRequest { room, workspace: Some(workspace()), from: bob(), at: AT, state };
+    let requests = [RequestState::Pending, RequestState::Accepted, RequestState::Declined].map(request).into();
+    check("request_list", &RequestList { user, requests });
+    check("hidden_members", &HiddenMembers { room, users: vec![user] });
+    check("quota_usage", &QuotaUsage { user, quota: "documents".into(), items: vec![cmid().0] });
+    check("report_evidence", &ReportEvidence { room, seq: 7, report: ReportId(cmid().0), author: user, texts: vec![TEXT.into()] });
+    check("report_watchers", &ReportWatchers { users: vec![user] });
+    check("text_reaction", &Annotation(event(9, 3, EventBody::React { target: 3, emoji: ":parrot:".into(), on: true })));
+
+    let basis = Basis { user: bob(), epoch: AT };
+    let issuers = [Issuer::Server, Issuer::ApiKey(IntegrationId(cmid().0)), Issuer::Admin(basis), Issuer::User(basis)];
+    for (number, issuer) in issuers.into_iter().enumerate() {
+        check_msgpack("record", &format!("stored_grant_{number}"), &StoredGrant { grant: Some(grant(issuer)) });
+    }
+    check_msgpack("record", "disabled_cause", &DisabledCause { ban_only: Some(true) });
+    check_msgpack("record", "authorship", &Authorship { author: Some(user) });
+}
+
+#[test]
+fn an_extended_row_and_its_released_type_read_each_other() {
+    let reset = PasswordReset { user: ann(), code_hash: [0xab; 32], created_by: bob(), expires_at: AT };
+    let extended = Granted::with_grant(reset.clone(), grant(Issuer::Server));
+    assert!(Granted::<PasswordReset>::decode_row(&extended.encode_row()).unwrap() == extended);
+    assert!(PasswordReset::decode_row(&extended.encode_row()).unwrap() == reset);
+    let from_release = Granted::<PasswordReset>::decode_row(&reset.encode_row()).unwrap();
+    assert!(from_release.record == reset && from_release.extra.grant.is_none());
+}
