@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use quick_cache::sync::Cache;
 use schema::authz::Action;
 use schema::{ErrorCode, RoomId, UserId};
 use tokio::time::Instant;
 
+use crate::platform::cache::Expiring;
 use crate::{Error, Host};
 
 /// Any room event ends a grant at once. This bounds how late a sanction or a block takes effect.
@@ -15,13 +15,13 @@ const GRANTS_MAX: usize = 10_000;
 
 pub struct Access {
     host: Host,
-    /// The room's head and the time at which a user was last allowed to edit, so that a keystroke needs no store read.
-    grants: Cache<(RoomId, UserId), (u64, Instant)>,
+    /// The room's head when a user was last allowed to edit, so that a keystroke needs no store read.
+    grants: Expiring<(RoomId, UserId), u64>,
 }
 
 impl Access {
     pub fn new(host: Host) -> Self {
-        Self { host, grants: Cache::new(GRANTS_MAX) }
+        Self { host, grants: Expiring::new(GRANTS_MAX, GRANT_TTL) }
     }
 
     pub async fn check(&self, user: UserId, room: RoomId, action: Action) -> Result<(), Error> {
@@ -39,12 +39,12 @@ impl Access {
     /// Fails if the user may not read. Otherwise returns why the user may not edit, if so.
     pub async fn edit_denial(&self, user: UserId, room: RoomId) -> Result<Option<Error>, Error> {
         let (now, head) = (Instant::now(), self.host.cached_room(room).await?.ok_or(ErrorCode::NotFound)?.head);
-        if self.grants.get(&(room, user)).is_some_and(|(granted_head, at)| granted_head == head && at.elapsed() < GRANT_TTL) {
+        if self.grants.get(&(room, user)) == Some(head) {
             return Ok(None);
         }
         match self.check(user, room, Action::EditDocument).await {
             Ok(()) => {
-                self.grants.insert((room, user), (head, now));
+                self.grants.insert((room, user), head, now);
                 Ok(None)
             }
             Err(denial) if matches!(denial.code, ErrorCode::Forbidden | ErrorCode::Archived) => {

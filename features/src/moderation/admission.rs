@@ -1,12 +1,16 @@
 //! Checks the users whom another user adds to a room: their room list must have space, and a stranger's room becomes a request.
 
+use std::time::Duration;
+
 use futures_util::future::try_join_all;
 use quick_cache::sync::Cache;
 use schema::record::{RequestState, StoredRequest};
 use schema::{RoomId, RoomKind, UserId};
+use tokio::time::Instant;
 
 use super::Blocks;
 use super::blocks::Lists;
+use crate::platform::cache::Expiring;
 use crate::{Error, now_ms};
 
 /// The length of a user's room list.
@@ -42,25 +46,24 @@ enum Space {
 
 pub struct Admission {
     blocks: Blocks,
-    verdicts: Cache<Addition, (Verdict, u64)>,
+    verdicts: Expiring<Addition, Verdict>,
     space: Cache<(UserId, usize), Space>,
 }
 
 impl Admission {
     pub fn new(blocks: Blocks) -> Self {
-        Self { blocks, verdicts: Cache::new(CACHED), space: Cache::new(CACHED) }
+        Self { blocks, verdicts: Expiring::new(CACHED, Duration::from_millis(REMEMBER_MS)), space: Cache::new(CACHED) }
     }
 
     /// The result of [`Self::screen`]. Each can be taken once.
-    pub fn take_verdict(&self, addition: &Addition, now: u64) -> Option<Verdict> {
-        let (_, (verdict, at)) = self.verdicts.remove(addition)?;
-        (now < at + REMEMBER_MS).then_some(verdict)
+    pub fn take_verdict(&self, addition: &Addition) -> Option<Verdict> {
+        self.verdicts.remove(addition)
     }
 
     /// Stores the requests before the room admits the addition, so that nothing notifies or reveals the users in between.
     pub async fn screen(&self, addition: Addition, needs_consent: bool) -> Result<(), Error> {
         let verdict = self.decide(&addition, needs_consent).await?;
-        self.verdicts.insert(addition, (verdict, now_ms()));
+        self.verdicts.insert(addition, verdict, Instant::now());
         Ok(())
     }
 

@@ -1,20 +1,22 @@
 //! Tells moderators about new reports. Best effort: the queue is the record.
 
 use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 
-use quick_cache::sync::Cache;
 use schema::record::{ReportWatchers, User};
 use schema::{Role, RoomId, UserId};
+use tokio::time::Instant;
 
 use super::{Reports, SERVER};
+use crate::Error;
+use crate::platform::cache::Expiring;
 use crate::platform::lifecycle::BoxFuture;
 use crate::platform::rows;
-use crate::{Error, now_ms};
 
 /// Its data is the scope: `server`, or a workspace id.
 const SIGNAL: &str = "reports";
 /// A scope's moderators are listed, and get a push, at most this often per node.
-const PUSH_EVERY_MS: u64 = 60_000;
+const PUSH_EVERY: Duration = Duration::from_secs(60);
 const WATCHERS_MAX: usize = 200;
 const MEMBERS_PAGE: usize = 1_000;
 
@@ -22,13 +24,13 @@ type Push = Box<dyn Fn(RoomId, Vec<UserId>) -> BoxFuture<'static, Result<(), Err
 
 pub struct Alerts {
     push: OnceLock<Push>,
-    /// Each scope's moderators, and when they were listed.
-    moderators: Cache<RoomId, (Arc<[UserId]>, u64)>,
+    /// By scope.
+    moderators: Expiring<RoomId, Arc<[UserId]>>,
 }
 
 impl Default for Alerts {
     fn default() -> Self {
-        Self { push: OnceLock::new(), moderators: Cache::new(1_000) }
+        Self { push: OnceLock::new(), moderators: Expiring::new(1_000, PUSH_EVERY) }
     }
 }
 
@@ -63,17 +65,17 @@ impl Reports {
     }
 
     async fn send_alert(&self, scope: RoomId, accused: UserId) -> Result<(), Error> {
-        let cached = self.alerts.moderators.get(&scope).filter(|(_, at)| now_ms() < at + PUSH_EVERY_MS);
+        let (now, cached) = (Instant::now(), self.alerts.moderators.get(&scope));
         let is_due = cached.is_none();
         let moderators = match cached {
-            Some((moderators, _)) => moderators,
+            Some(moderators) => moderators,
             None => self.moderators(scope).await?.into(),
         };
         let recipients: Vec<UserId> = moderators.iter().copied().filter(|user| *user != accused).collect();
         let name = if scope == SERVER { "server".to_owned() } else { scope.to_string() };
         recipients.iter().for_each(|user| self.host.signal_user(*user, SIGNAL, &name));
         if is_due {
-            self.alerts.moderators.insert(scope, (moderators, now_ms()));
+            self.alerts.moderators.insert(scope, moderators, now);
         }
         match self.alerts.push.get().filter(|_| is_due) {
             Some(push) => push(scope, recipients).await,

@@ -63,10 +63,10 @@ impl Enforcer {
         match &event.body {
             EventBody::Created { settings, members, .. } => {
                 let users = members.iter().map(|member| member.user).filter(|user| *user != event.user).collect();
-                self.admit(added(settings.workspace, users, true), needs_consent, now)?;
+                self.admit(added(settings.workspace, users, true), needs_consent)?;
             }
             EventBody::Member { user, role: Some(_), .. } if *user != event.user && room.members.role(*user).is_none() => {
-                self.admit(added(room.settings.workspace, vec![*user], false), needs_consent, now)?;
+                self.admit(added(room.settings.workspace, vec![*user], false), needs_consent)?;
             }
             EventBody::Member { user, role: None, .. } if *user == event.user && needs_consent => {
                 self.answer_request(event.room, event.user, RequestState::Declined, now)?;
@@ -97,8 +97,8 @@ impl Enforcer {
         Ok([workspace.map(scope).transpose()?, Some(scope(SERVER)?)])
     }
 
-    fn admit(&self, addition: Addition, needs_consent: bool, now: u64) -> Check {
-        match self.admission.take_verdict(&addition, now) {
+    fn admit(&self, addition: Addition, needs_consent: bool) -> Check {
+        match self.admission.take_verdict(&addition) {
             Some(verdict) => verdict.map_err(|message| Review::Deny(Explanation { message: message.to_owned(), retry_after_ms: None })),
             None => {
                 let admission = self.admission.clone();

@@ -1,13 +1,14 @@
-//! A per-node cache of stored settings, which a room can read without waiting.
-//!
-//! A change evicts its key on every node. In case that notice is lost, an old entry is reloaded in the background when it is used.
+//! Per-node caches: [`Cache`] for stored settings, and [`Expiring`] for answers that may be briefly out of date.
 
+use std::hash::Hash;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
+use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use tokio::sync::broadcast::Receiver;
 use tokio::sync::broadcast::error::RecvError;
+use tokio::time::Instant;
 use uuid::Uuid;
 
 use super::load_once::load_once;
@@ -32,6 +33,8 @@ struct Entry<V> {
     loaded_at: AtomicU64,
 }
 
+/// A room can read it without waiting. A change evicts its key on every node. In case that notice is lost, an old entry is reloaded in the
+/// background when it is used.
 pub struct Cache<S: Source> {
     host: Host,
     source: S,
@@ -115,5 +118,49 @@ impl<S: Source> Cache<S> {
                 Err(RecvError::Closed) => return,
             }
         }
+    }
+}
+
+/// Forgets each entry after a fixed time. Nothing evicts an entry on other nodes.
+pub struct Expiring<K, V> {
+    entries: quick_cache::sync::Cache<K, (V, Instant)>,
+    lifetime: Duration,
+}
+
+impl<K: Eq + Hash, V: Clone> Expiring<K, V> {
+    pub fn new(capacity: usize, lifetime: Duration) -> Self {
+        Self { entries: quick_cache::sync::Cache::new(capacity), lifetime }
+    }
+
+    pub fn get(&self, key: &K) -> Option<V> {
+        self.if_fresh(self.entries.get(key)?)
+    }
+
+    /// The lifetime counts from `read_at`, so that a slow read does not extend it.
+    pub fn insert(&self, key: K, value: V, read_at: Instant) {
+        self.entries.insert(key, (value, read_at));
+    }
+
+    pub fn remove(&self, key: &K) -> Option<V> {
+        self.if_fresh(self.entries.remove(key)?.1)
+    }
+
+    fn if_fresh(&self, (value, read_at): (V, Instant)) -> Option<V> {
+        (read_at.elapsed() < self.lifetime).then_some(value)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn an_entry_expires_counted_from_its_read() {
+        let (cache, read_at) = (Expiring::new(8, Duration::from_secs(2)), Instant::now());
+        tokio::time::advance(Duration::from_secs(1)).await;
+        (1..=2).for_each(|key| cache.insert(key, "value", read_at));
+        assert_eq!((cache.get(&1), cache.remove(&1), cache.get(&1)), (Some("value"), Some("value"), None));
+        tokio::time::advance(Duration::from_secs(1)).await;
+        assert_eq!((cache.get(&2), cache.remove(&2)), (None, None));
     }
 }

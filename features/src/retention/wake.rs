@@ -3,12 +3,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use quick_cache::sync::Cache;
 use schema::{Event, EventBody, RoomId};
 use store::Expect;
 use tokio::time::Instant;
 
 use super::{Retention, Task};
+use crate::platform::cache::Expiring;
 
 /// A room's policy is read at most this often. Messages in between wake nothing.
 const CHECK_EVERY: Duration = Duration::from_secs(120);
@@ -19,18 +19,18 @@ const ROOMS_CACHED: usize = 100_000;
 /// The part of a feed consumer that serves retention.
 pub struct Waker {
     retention: Retention,
-    checked: Cache<RoomId, Instant>,
+    checked: Expiring<RoomId, ()>,
 }
 
 impl Waker {
     pub fn new(retention: Retention) -> Self {
-        Self { retention, checked: Cache::new(ROOMS_CACHED) }
+        Self { retention, checked: Expiring::new(ROOMS_CACHED, CHECK_EVERY) }
     }
 
     pub fn wants(&self, event: &Event) -> bool {
         match &event.body {
             EventBody::Created { .. } | EventBody::RoomDeleted { .. } => true,
-            EventBody::Message(_) => self.checked.get(&event.room).is_none_or(|checked| checked.elapsed() > CHECK_EVERY),
+            EventBody::Message(_) => self.checked.get(&event.room).is_none(),
             _ => false,
         }
     }
@@ -54,7 +54,7 @@ impl Waker {
                 self.retention.schedule(0, Task::Wake(room)).await?;
             }
             if event.body.is_message() {
-                self.checked.insert(room, started);
+                self.checked.insert(room, (), started);
             }
         }
         Ok(())
