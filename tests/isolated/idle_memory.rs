@@ -204,15 +204,27 @@ impl House {
         let metrics = hubbub::admin::metrics::install().unwrap();
         let begun = std::time::Instant::now();
         let asleep = |name: &str| metrics.render().lines().any(|line| line == format!("hubbub_actors_{name}_awake 0"));
-        let (mut quiet, mut last) = (0, 0);
-        while quiet < QUIET_LOOKS {
+        let is_idle = || self.lots.connections() == connections && asleep("sessions") && asleep("rooms");
+        let pause = || {
             assert!(begun.elapsed() < PATIENCE, "the node does not come to rest:\n{}", metrics.render());
             std::thread::sleep(Duration::from_millis(20)); // poll
-            let at_rest = self.lots.connections() == connections && asleep("sessions") && asleep("rooms");
-            let now = heap();
-            // What is in the projections leaves the slots' tails a moment later.
-            quiet = if at_rest && now.abs_diff(last) < 1024 { quiet + 1 } else { 0 };
-            last = now;
+        };
+        loop {
+            while !is_idle() {
+                pause();
+            }
+            // Nothing renders the metrics meanwhile: that frees histogram buffers, which the next sample allocates again.
+            let (mut quiet, mut last) = (0, 0);
+            while quiet < QUIET_LOOKS {
+                pause();
+                let now = heap();
+                // What is in the projections leaves the slots' tails a moment later.
+                quiet = if now.abs_diff(last) < 1024 { quiet + 1 } else { 0 };
+                last = now;
+            }
+            if is_idle() {
+                return;
+            }
         }
     }
 }
