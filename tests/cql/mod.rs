@@ -122,7 +122,8 @@ async fn people_cost_the_database_what_operations_says() {
     house.costs("a page over REST", [0, 0, 0], async |_| drop(reader.page_after(room, 0, 50).await.unwrap())).await;
     house.costs("a connection", [0, 0, 6], async |_| drop(connect(address, &people[1]).await)).await;
     let log_in = async |_| drop(Api::nobody(address).log_in(&people[2].name, people::PASSWORD, people[2].device).await.unwrap());
-    house.costs("a sign-in", [1, 0, 8], log_in).await;
+    // Two of the reads find the account's security epoch.
+    house.costs("a sign-in", [1, 0, 10], log_in).await;
     let make = async |n: u64| assert_ne!(house.author.make_group(&n.to_string(), Vec::new()).await.unwrap(), room);
     house.costs("a new group", [1, 0, 7], make).await;
 }

@@ -190,6 +190,10 @@ class Routes(unittest.TestCase):
         self.assertEqual(cat.does("resetPassword", {"code": code, "password": "a new canary-q7x"})["name"], "cat")
         disabled = ann.does("updateUser", {"disabled": True}, user=cat.user)
         self.assertEqual(ann.does("adminUsers", query={"q": "cat"})["users"], [disabled])
+        self.assertEqual(ann.call("assignOwner", {"user": cat.user}, room=workspace)[1]["code"], "bad_request")
+        settings = ann.does("updateServerSettings", {"require_recent_sign_in": True})
+        self.assertEqual(settings, {"message_requests": False, "require_recent_sign_in": True})
+        self.assertEqual(ann.does("serverSettings"), settings)
         ann.called |= cat.called
 
     def signing(self, ann, bob):
@@ -206,6 +210,8 @@ class Routes(unittest.TestCase):
         ann.does("signOutDevice", login=renewed["login"])
         self.assertEqual(other.call("me")[1]["code"], "login_revoked")
         ann.does("signOutOthers")
+        self.assertEqual(ann.call("reauthenticate", {"password": "not the password"})[1]["code"], "wrong_password")
+        ann.does("reauthenticate", {"password": "a long canary-q7x"})
         ann.does("changePassword", {"old": "a long canary-q7x", "new": "a longer canary-q7x"})
         bob.does("logOut", {"refresh": bob.refresh})
         self.assertEqual(bob.call("me")[0], 401)
