@@ -28,7 +28,7 @@ fn the_page_is_current() {
     tables.sort_by_key(|table| table.name());
     let rows = tables.into_iter().map(|table| {
         let fate = table.fate();
-        assert!(!fate.holds_text || fate.erasure != Fate::Unrelated, "{} holds text, so somebody wrote it", table.name());
+        assert!(!fate.holds_text || fate.erasure != Fate::Unrelated, "{} holds text, so erasure applies", table.name());
         [
             format!("`{}`", table.name()),
             if fate.holds_text { "Yes" } else { "" }.to_owned(),
