@@ -1,5 +1,6 @@
 //! A whole node on its own data, met over its real doors.
 
+mod batch_import;
 mod memory;
 mod sign_in;
 
