@@ -27,7 +27,8 @@ async fn texts(server: &House, room: RoomId) -> Vec<String> {
 
 /// Pairs of lines are identical but for their number.
 fn lines(count: u64) -> Vec<Line> {
-    let line = |number: u64| Line { number, at: 1_000, user: format!("author{}", number / 50), text: (number / 2).to_string(), thread: None };
+    let line =
+        |number: u64| Line { number, at: 1_000, user: format!("author{}", number / 50), text: (number / 2).to_string(), thread: None };
     (1..=count).map(line).collect()
 }
 

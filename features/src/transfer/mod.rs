@@ -17,7 +17,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 
 use crate::Error;
 pub use context::{Accounts, Context};
-pub use import::Input;
+pub use import::{BatchWriter, Input};
 pub use report::{Options, Report};
 
 /// What one node runs at a time. A stalled download holds its export for up to a minute.

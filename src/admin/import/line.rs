@@ -1,5 +1,6 @@
 //! Pure. Lines of a conversation file: one JSON object each (`ts`, `user`, `text`, `thread`), with its number in the file.
 
+use features::transfer::read::time;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
@@ -49,8 +50,7 @@ impl Line {
             return Ok(None);
         }
         let written: Written = schema::wire::from_json(bytes).map_err(|error| bad(in_line(&error.0)))?;
-        let at = milliseconds(&written.ts)
-            .ok_or_else(|| bad(format!("\"{}\" is not a timestamp such as 2019-06-30T12:00:00", schema::wire::excerpt(&written.ts))))?;
+        let at = time::parse(&written.ts.into()).map_err(bad)?;
         if written.text.len() > schema::limits::TEXT_BYTES_MAX {
             return Err(bad(format!("the text has {} bytes; the limit is {}", written.text.len(), schema::limits::TEXT_BYTES_MAX)));
         }
@@ -88,67 +88,17 @@ pub fn import_name(workspace: &str, room: &str, beginning: &[u8]) -> String {
     hash.finalize().iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
-fn days_in(year: i64, month: i64) -> i64 {
-    let is_leap = year % 4 == 0 && (year % 100 != 0 || year % 400 == 0);
-    match month {
-        2 => 28 + i64::from(is_leap),
-        4 | 6 | 9 | 11 => 30,
-        _ => 31,
-    }
-}
-
-/// `YYYY-MM-DDTHH:MM:SS[.fraction][Z]`, read as UTC, to milliseconds since 1970 (RFC 3339; days by the civil calendar).
-fn milliseconds(text: &str) -> Option<u64> {
-    let text = text.strip_suffix('Z').unwrap_or(text);
-    let (date, time) = text.split_once(['T', ' '])?;
-    let mut date = date.splitn(3, '-').map(|part| part.parse::<i64>().ok());
-    let (year, month, day) = (date.next()??, date.next()??, date.next()??);
-    let (clock, fraction) = time.split_once('.').unwrap_or((time, "0"));
-    let mut clock = clock.splitn(3, ':').map(|part| part.parse::<u64>().ok());
-    let (hour, minute, second) = (clock.next()??, clock.next()??, clock.next()??);
-    let in_range = (1970..=9999).contains(&year) && (1..=12).contains(&month) && (1..=days_in(year, month)).contains(&day);
-    if !in_range || hour > 23 || minute > 59 || second > 60 || !fraction.bytes().all(|b| b.is_ascii_digit()) {
-        return None;
-    }
-    let padded: String = fraction.chars().chain("000".chars()).take(3).collect();
-    // March-based years, so that the leap day is the last one.
-    let (year, month) = if month <= 2 { (year - 1, month + 9) } else { (year, month - 3) };
-    let days = 365 * year + year / 4 - year / 100 + year / 400 + (153 * month + 2) / 5 + day - 1 - 719_468;
-    Some((u64::try_from(days).ok()? * 86_400 + hour * 3_600 + minute * 60 + second) * 1_000 + padded.parse::<u64>().ok()?)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
-    fn times_are_read_to_the_millisecond() {
-        assert_eq!(milliseconds("1970-01-01T00:00:00"), Some(0));
-        assert_eq!(milliseconds("2000-02-29T12:30:15.25Z"), Some(951_827_415_250));
-        assert_eq!(milliseconds("2018-12-31T04:52:41.387200"), Some(1_546_231_961_387));
-        for bad in ["", "2018-13-01T00:00:00", "2018-12-31", "yesterday", "2018-12-31T24:00:00", "2018-12-31T00:00:00.x"] {
-            assert_eq!(milliseconds(bad), None, "{bad}");
-        }
-    }
-
-    #[test]
-    fn a_day_that_the_month_does_not_have_is_no_time() {
-        for (day, is_one) in [("2019-02-28", true), ("2019-02-29", false), ("2019-02-30", false), ("2020-02-29", true)] {
-            assert_eq!(milliseconds(&format!("{day}T00:00:00")).is_some(), is_one, "{day}");
-        }
-        for (day, is_one) in
-            [("2100-02-29", false), ("2400-02-29", true), ("2019-04-31", false), ("2019-12-31", true), ("2019-01-00", false)]
-        {
-            assert_eq!(milliseconds(&format!("{day}T00:00:00")).is_some(), is_one, "{day}");
-        }
-    }
-
-    #[test]
-    fn a_time_that_was_written_reads_back_to_the_millisecond() {
+    fn written_times_read_back_to_the_millisecond() {
         assert_eq!(date_time(951_782_400_007), "2000-02-29T00:00:00.007Z");
-        for ms in [0, 1, 999, 86_399_999, 951_782_400_000, 1_546_231_961_387, 1_795_251_600_000, 253_402_300_799_999] {
-            assert_eq!(milliseconds(&date_time(ms)), Some(ms));
+        for ms in [0, 1, 999, 86_399_999, 951_782_400_000, 1_546_231_961_387, 1_795_251_600_000, 253_370_764_799_999] {
+            assert_eq!(time::parse(&date_time(ms).into()), Ok(ms));
         }
+        assert_eq!(time::parse(&"2018-12-31T04:52:41.387200".into()), Ok(1_546_231_961_387));
     }
 
     #[test]

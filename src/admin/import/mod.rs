@@ -1,36 +1,31 @@
-//! Brings a conversation from elsewhere into a room: makes the people and the room, and posts through the same path as
-//! everybody. When it was said is kept as data; the room's own order and times are the room's.
+//! The released batch import API, as an adapter over `features::transfer`, which `hubbub import` uses directly.
 //!
-//! Every line's cmid follows from the import and the line's number, and a cursor says how far the room has them: so a
-//! second run, or one after a crash, adds nothing twice, however long the file is.
-//!
-//! This is the released batch API. `hubbub import` uses `features::transfer`, which also copes with a file that has changed.
+//! A line's cmid follows from the import's name and the line number, and a stored cursor records the last imported line. Repeating a
+//! batch, even after a crash, therefore adds nothing twice.
 
 pub mod line;
-mod people;
-mod place;
 pub mod said;
 
-use std::time::Duration;
+use std::collections::HashMap;
 
-use actors::{Command, Node, Reply};
-use schema::client::{Act, Order};
+use actors::Node;
+use features::transfer::BatchWriter;
+use features::{Host, Rejected};
+use schema::client::Act;
 use schema::event::Origin;
+use schema::limits::TEXT_BYTES_MAX;
 use schema::record::ImportCursor;
-use schema::server::Refusal;
-use schema::{Cmid, ErrorCode, RoomId, UserId, rest};
+use schema::{ErrorCode, Role, RoomId, UserId};
 use serde::{Deserialize, Serialize};
-use sha2::{Digest, Sha256};
 use store::{Expect, Put, Records, RecordsExt};
-use tokio::sync::oneshot;
-use uuid::Uuid;
 
-use crate::auth::Auth;
+use crate::auth::{Auth, check_username};
 pub use line::Line;
-use people::People;
 
-/// Posts under way at once: blocks fill, and a repeat is found among the room's recent events.
-const IN_FLIGHT_MAX: usize = 64;
+/// Lines posted between two updates of the cursor.
+const CHUNK_LINES: usize = 64;
+/// The account that owns the rooms that imports create.
+const OWNER: &str = "importer";
 
 /// Some lines of one import, in the file's order.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -73,101 +68,83 @@ pub enum Error {
 }
 
 impl Importer<'_> {
-    /// Posts what is not in the room yet and answers how far it is. A batch may be repeated.
+    /// Posts the lines that the room does not have yet. Authors get accounts without a password. A batch may be repeated.
     pub async fn import(&self, batch: Batch) -> Result<Progress, Error> {
-        let (mut cursor, mut expect) = self.cursor(&batch.import).await?;
-        let fresh: Vec<Line> = batch.lines.into_iter().filter(|line| line.number > cursor.lines).collect();
-        if fresh.is_empty() {
-            // Nothing is made for nothing.
-            return Ok(Progress { room: place::room_of(&batch.workspace, &batch.room), lines: cursor.lines });
+        let (mut cursor, mut expect) = match self.records.fetch::<ImportCursor>(ImportCursor::key_of(&batch.import)).await? {
+            Some((cursor, version)) => (cursor, Expect::Version(version)),
+            None => (ImportCursor { name: batch.import.clone(), lines: 0, head: 0 }, Expect::Absent),
+        };
+        let room = BatchWriter::channel_id(&batch.workspace, &batch.room);
+        let new_lines: Vec<Line> = batch.lines.into_iter().filter(|line| line.number > cursor.lines).collect();
+        if new_lines.is_empty() {
+            return Ok(Progress { room, lines: cursor.lines });
         }
-        let mut people = People::default();
-        let mut place = place::open(self, &mut people, &batch.workspace, &batch.room).await?;
-        for lines in fresh.chunks(IN_FLIGHT_MAX) {
+        let (host, mut accounts) = (Host::new(self.node.clone()), Accounts { auth: self.auth, by_name: HashMap::new() });
+        let owner = accounts.owner(&host, BatchWriter::workspace_id(&batch.workspace)).await?;
+        let mut writer = BatchWriter::open(host, owner, &batch.workspace, &batch.room, cursor.head).await.map_err(room_error)?;
+        for lines in new_lines.chunks(CHUNK_LINES) {
             let mut posts = Vec::with_capacity(lines.len());
             for line in lines {
-                posts.push(self.prepare(&batch.import, line, &mut place, &mut people, cursor.head).await?);
+                let author = accounts.get_or_create(&line.user).await?;
+                writer.add_member(author).await.map_err(room_error)?;
+                let (text, origin) = (accounts.resolve_mentions(&line.text).await?, Origin { at: line.at, thread: line.thread.clone() });
+                posts.push((line.number, author, Act::Post { text, reply: None, origin: Some(origin) }));
+                cursor.lines = line.number;
             }
-            cursor.head = self.land(posts).await?;
-            cursor.lines = lines[lines.len() - 1].number;
+            cursor.head = match writer.post(&batch.import, posts).await.map_err(room_error)? {
+                Ok(seq) => seq,
+                Err((line, Rejected(refusal))) => return Err(Error::Refused { line, code: refusal.code, message: refusal.message }),
+            };
             match self.records.store(&cursor, expect).await? {
                 Put::Done { version } => expect = Expect::Version(version),
                 Put::Conflict { .. } => return Err(Error::Beside),
             }
         }
-        Ok(Progress { room: place.room, lines: cursor.lines })
+        Ok(Progress { room, lines: cursor.lines })
     }
+}
 
-    async fn cursor(&self, import: &str) -> Result<(ImportCursor, Expect), Error> {
-        Ok(match self.records.fetch::<ImportCursor>(ImportCursor::key_of(import)).await? {
-            Some((cursor, version)) => (cursor, Expect::Version(version)),
-            None => (ImportCursor { name: import.to_owned(), lines: 0, head: 0 }, Expect::Absent),
-        })
+/// A room that stayed unavailable is reported as a store error, so that the caller retries.
+fn room_error(error: anyhow::Error) -> Error {
+    match error.downcast::<Rejected>() {
+        Ok(Rejected(refusal)) if !refusal.code.is_temporary() => Error::Place(refusal.message),
+        Ok(rejected) => Error::Store(store::Error::Unknown(rejected.to_string())),
+        Err(error) => error.downcast().map_or_else(|error| Error::Place(error.to_string()), Error::Store),
     }
+}
 
-    async fn prepare(&self, import: &str, line: &Line, place: &mut place::Place, people: &mut People, after: u64) -> Result<Post, Error> {
-        let user = people.of(self.auth, &line.user).await?;
-        place.let_in(self, user).await?;
-        let text = people.mentioned(self.auth, &line.text).await?;
-        let origin = Origin { at: line.at, thread: line.thread.clone() };
-        let order = Order { id: 0, room: place.room, cmid: cmid(import, line.number), after, prev: None };
-        Ok(Post { line: line.number, user, order, act: Act::Post { text, reply: None, origin: Some(origin) } })
-    }
+/// The accounts that one batch names.
+struct Accounts<'a> {
+    auth: &'a Auth,
+    by_name: HashMap<String, UserId>,
+}
 
-    /// Posts all of them, in order and at once, and answers the seq of the last; what the room refuses for now is repeated
-    /// verbatim. Each names the one before it, so that a repeat does not change the order.
-    async fn land(&self, mut posts: Vec<Post>) -> Result<u64, Error> {
-        for place in 1..posts.len() {
-            posts[place].order.prev = Some(posts[place - 1].order.cmid);
+impl Accounts<'_> {
+    /// The workspace keeps its owner even after an operator has given that account a password.
+    async fn owner(&mut self, host: &Host, workspace: RoomId) -> Result<UserId, Error> {
+        match self.auth.user_named(OWNER).await? {
+            Some(user) if host.roles(workspace, &[user.id]).await? == [Some(Role::Owner)] => Ok(user.id),
+            _ => self.get_or_create(OWNER).await,
         }
-        let waits: Vec<Wait> = posts.iter().map(|post| self.command(post.user, post.order, post.act.clone())).collect();
-        let mut head = 0;
-        for (post, mut wait) in posts.into_iter().zip(waits) {
-            head = loop {
-                let refusal = match wait.await {
-                    Ok(Ok(landed)) => break landed.seq,
-                    Ok(Err(refusal)) => refusal,
-                    Err(_) => Refusal::new(0, ErrorCode::Unavailable),
-                };
-                if !refusal.code.is_temporary() {
-                    return Err(Error::Refused { line: post.line, code: refusal.code, message: refusal.message });
-                }
-                tokio::time::sleep(Duration::from_millis(refusal.retry_after_ms.unwrap_or(100).into())).await;
-                wait = self.command(post.user, post.order, post.act.clone());
+    }
+
+    async fn get_or_create(&mut self, name: &str) -> Result<UserId, Error> {
+        if !self.by_name.contains_key(name) {
+            self.by_name.insert(name.to_owned(), self.auth.imported(name).await?);
+        }
+        Ok(self.by_name[name])
+    }
+
+    /// Replaces each valid username in `<@name>` with its id, unless the text would become too long.
+    async fn resolve_mentions(&mut self, text: &str) -> Result<String, Error> {
+        let mut pieces = text.split("<@");
+        let mut resolved = pieces.next().unwrap_or_default().to_owned();
+        for piece in pieces {
+            resolved += &match piece.split_once('>').filter(|(name, _)| check_username(name).is_ok()) {
+                Some((name, rest)) => format!("<@{}>{rest}", self.get_or_create(name).await?),
+                None => format!("<@{piece}"),
             };
         }
-        Ok(head)
+        Ok(if resolved.len() > TEXT_BYTES_MAX { text.to_owned() } else { resolved })
     }
-
-    fn command(&self, user: UserId, order: Order, act: Act) -> Wait {
-        let (answer, answered) = oneshot::channel();
-        self.node.command(Command { user, order, act, reply: Reply::Once(answer) });
-        answered
-    }
-}
-
-/// A line, ready to be said.
-struct Post {
-    line: u64,
-    user: UserId,
-    order: Order,
-    act: Act,
-}
-
-type Wait = oneshot::Receiver<Result<rest::Landed, Refusal>>;
-
-/// A UUID in the form of version 4, of a hash: the same for the same words.
-pub(crate) fn id_of(words: &[&[u8]]) -> Uuid {
-    let mut hash = Sha256::new();
-    for word in words {
-        hash.update((word.len() as u64).to_be_bytes());
-        hash.update(word);
-    }
-    let mut bytes = [0; 16];
-    bytes.copy_from_slice(&hash.finalize()[..16]);
-    uuid::Builder::from_random_bytes(bytes).into_uuid()
-}
-
-fn cmid(import: &str, line: u64) -> Cmid {
-    Cmid(id_of(&[b"import line", import.as_bytes(), &line.to_be_bytes()]))
 }

@@ -1,6 +1,7 @@
 //! Runs one import: a blocking reader sends items, and this task applies them in order.
 
 mod authors;
+mod batch;
 mod content;
 mod ids;
 mod messages;
@@ -27,6 +28,7 @@ use super::context::Context;
 use super::model::Item;
 use super::read::{Export, Format, Source};
 use super::report::{Options, Report};
+pub use batch::BatchWriter;
 use messages::Writer;
 use run::Run;
 

@@ -30,6 +30,7 @@ pub struct Target {
     pub released: Released,
     host: Host,
     dry_run: bool,
+    is_resumed: bool,
     /// By the end of the id. About 30 bytes per event, and no peak from rehashing.
     events: BTreeMap<[u8; 12], Known>,
 }
@@ -44,10 +45,22 @@ pub struct Known {
 
 impl Target {
     pub async fn open(host: &Host, id: RoomId, dry_run: bool) -> anyhow::Result<Self> {
-        let (members, released, events) = Default::default();
-        let mut target = Self { id, head: 0, is_deleted: false, members, released, host: host.clone(), dry_run, events };
+        let mut target = Self { dry_run, ..Self::new(host, id) };
         target.catch_up().await?;
         Ok(target)
+    }
+
+    /// Reads only the events after `head`, so `members` is incomplete. The target recognises ids of any form, and `submit` stops at the
+    /// first refusal.
+    pub async fn resume(host: &Host, id: RoomId, head: u64) -> anyhow::Result<Self> {
+        let mut target = Self { head, is_resumed: true, ..Self::new(host, id) };
+        target.catch_up().await?;
+        Ok(target)
+    }
+
+    fn new(host: &Host, id: RoomId) -> Self {
+        let (members, released, events) = Default::default();
+        Self { id, head: 0, is_deleted: false, members, released, host: host.clone(), dry_run: false, is_resumed: false, events }
     }
 
     pub fn known(&mut self, cmid: Cmid) -> &mut Known {
@@ -90,7 +103,7 @@ impl Target {
             return Ok(commands.iter().map(|_| Ok(())).collect());
         }
         let (mut results, mut retries) = (Vec::with_capacity(commands.len()), 0);
-        while results.len() < commands.len() {
+        while results.len() < commands.len() && !(self.is_resumed && matches!(results.last(), Some(Err(_)))) {
             if self.known(commands[results.len()].1).seq > 0 {
                 results.push(Ok(()));
                 continue;
@@ -142,7 +155,7 @@ impl Target {
     }
 
     fn observe(&mut self, event: &Event) -> anyhow::Result<()> {
-        if event.cmid.is_imported() {
+        if self.is_resumed || event.cmid.is_imported() {
             self.known(event.cmid).seq = event.seq.try_into()?;
         }
         match &event.body {
