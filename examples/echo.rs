@@ -1,12 +1,12 @@
-//! An echo over the very same door, parser, writer and lots as the server: what conformance suites for RFC 6455 talk to.
+//! A WebSocket echo server for RFC 6455 conformance suites. It uses the same listener, parser, writer and I/O workers as the server.
 //!
-//! `cargo run --example echo -- 127.0.0.1:9001`: the path is `/v1/ws`, messages may have 32 MiB.
+//! Run it with `cargo run --example echo -- 127.0.0.1:9001`. The path is `/v1/ws`, and the message limit is 32 MiB.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use hubbub::edge::{Door, Lots, Origins, Voice};
-use hubbub::limits::Limits;
+use hubbub::config::limits::Limits;
+use hubbub::edge::{IoWorkers, Listener, Origins, WorkerMode};
 use tokio::net::TcpListener;
 
 #[tokio::main(flavor = "current_thread")]
@@ -20,9 +20,9 @@ async fn main() -> std::io::Result<()> {
         outbox_frames_max: 100_000,
         ..Limits::default()
     };
-    let lots = Arc::new(Lots::prepare(&limits, 1)?.start_as(Voice::Echo, Arc::new(|_| {}))?);
+    let workers = Arc::new(IoWorkers::prepare(&limits, 1)?.start_with_mode(WorkerMode::Echo, Arc::new(|_| {}))?);
     let listener = TcpListener::bind(address).await?;
     println!("ws://{}/v1/ws", listener.local_addr()?);
-    Door::new(lots, axum::Router::new(), Origins::default(), Vec::new(), None).serve(listener).await;
+    Listener::new(workers, axum::Router::new(), Origins::default(), Vec::new(), None).serve(listener).await;
     Ok(())
 }

@@ -8,14 +8,14 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use actors::outlet::{Down, Encoded, Outlet};
+use actors::worker_queue::{EncodedEvent, WorkerCommand, WorkerQueue};
 use actors::{Command, Node, Reply};
 use features::webhooks::{BeforeSend, Verdict};
 use parking_lot::Mutex;
-use schema::client::{Act, Order};
+use schema::client::{RequestHeader, RoomCommand};
 use schema::event::Message;
 use schema::record::RequestKey;
-use schema::rest::Landed;
+use schema::rest::Committed;
 use schema::server::{Done, Refusal};
 use schema::{ErrorCode, Event, EventBody, RoomId, ServerEvent, UserId, limits};
 use store::RecordsExt;
@@ -31,7 +31,7 @@ const EVENTS_PER_READ: u64 = 500;
 pub struct Gate {
     node: Node,
     hook: BeforeSend,
-    outlets: Vec<Outlet>,
+    worker_queues: Vec<WorkerQueue>,
     permits: Semaphore,
     queues: Mutex<HashMap<(UserId, RoomId), Queue>>,
 }
@@ -63,8 +63,8 @@ impl Drop for Position {
 }
 
 impl Gate {
-    pub fn new(node: Node, hook: BeforeSend, outlets: Vec<Outlet>) -> Self {
-        Self { node, hook, outlets, permits: Semaphore::new(WAITING_MAX), queues: Mutex::default() }
+    pub fn new(node: Node, hook: BeforeSend, worker_queues: Vec<WorkerQueue>) -> Self {
+        Self { node, hook, worker_queues, permits: Semaphore::new(WAITING_MAX), queues: Mutex::default() }
     }
 
     /// Like [`Node::commands`], it never blocks and answers each command once.
@@ -103,9 +103,9 @@ impl Gate {
     }
 
     async fn process(self: Arc<Self>, command: Command, mut position: Position) {
-        let Command { user, order, act, reply } = command;
-        let edited = if let Act::Edit { target, .. } = act { Some(target) } else { None };
-        let verdict = self.hook.review(user, order, &act).await;
+        let Command { user, order: header, act, reply } = command;
+        let edited = if let RoomCommand::Edit { target, .. } = act { Some(target) } else { None };
+        let verdict = self.hook.review(user, header, &act).await;
         let (act, rejection) = match verdict {
             Verdict::Allow => (act, None),
             Verdict::Rewrite(rewritten) => (rewritten, None),
@@ -115,16 +115,16 @@ impl Gate {
             let _ = predecessor.await;
         }
         if rejection.is_none() && edited.is_none() {
-            return self.node.command(Command { user, order, act, reply });
+            return self.node.command(Command { user, order: header, act, reply });
         }
         let (sender, response) = oneshot::channel();
-        self.node.command(Command { user, order, act, reply: Reply::Once(sender) });
+        self.node.command(Command { user, order: header, act, reply: Reply::Once(sender) });
         drop(position);
         let unavailable = || Refusal::new(0, ErrorCode::Unavailable);
         let result = match (response.await.unwrap_or_else(|_| Err(unavailable())), rejection, edited) {
-            (Err(refused), _, Some(target)) if refused.code == ErrorCode::IdConflict => match self.find_committed(user, order).await {
+            (Err(refused), _, Some(target)) if refused.code == ErrorCode::IdConflict => match self.find_committed(user, header).await {
                 Ok(Some(event)) if event.user == user && matches!(event.body, EventBody::Edit { target: t, .. } if t == target) => {
-                    Ok(Landed { room: event.room, cmid: event.cmid, seq: event.seq, ordinal: event.ordinal, at: event.at })
+                    Ok(Committed { room: event.room, cmid: event.cmid, seq: event.seq, ordinal: event.ordinal, at: event.at })
                 }
                 Ok(_) => Err(refused),
                 Err(_) => Err(unavailable()),
@@ -136,20 +136,20 @@ impl Gate {
     }
 
     /// Edits have no `rewritten` flag, so the room reports a retry with other text as a conflict, and its event is looked up here.
-    async fn find_committed(&self, user: UserId, order: Order) -> Result<Option<Arc<Event>>, store::Error> {
+    async fn find_committed(&self, user: UserId, header: RequestHeader) -> Result<Option<Arc<Event>>, store::Error> {
         let reader = self.node.reader();
-        reader.read_barrier(order.room).await?;
-        let (floor, mut to) = match reader.records.fetch::<RequestKey>(RequestKey::key_of(order.room, user, order.cmid)).await? {
+        reader.read_barrier(header.room).await?;
+        let (floor, mut to) = match reader.records.fetch::<RequestKey>(RequestKey::key_of(header.room, user, header.cmid)).await? {
             Some((key, _)) => (key.seq - 1, key.seq),
             None => {
-                let head = reader.view(order.room).await?.map_or(0, |view| view.head);
-                (order.after.max(head.saturating_sub(limits::CMID_SCAN_MAX)), head)
+                let head = reader.view(header.room).await?.map_or(0, |view| view.head);
+                (header.after.max(head.saturating_sub(limits::CMID_SCAN_MAX)), head)
             }
         };
         while to > floor {
             let after = floor.max(to.saturating_sub(EVENTS_PER_READ));
-            let events = reader.events(order.room, after + 1, to).await?;
-            if let Some(event) = events.into_iter().find(|event| event.cmid == order.cmid) {
+            let events = reader.events(header.room, after + 1, to).await?;
+            if let Some(event) = events.into_iter().find(|event| event.cmid == header.cmid) {
                 return Ok(Some(event));
             }
             to = after;
@@ -157,16 +157,16 @@ impl Gate {
         Ok(None)
     }
 
-    fn respond(&self, reply: Reply, result: Result<Landed, Refusal>) {
+    fn respond(&self, reply: Reply, result: Result<Committed, Refusal>) {
         match reply {
             Reply::Connection { connection, id } => {
                 let event = match result {
-                    Ok(Landed { room, seq, ordinal, at, .. }) => {
+                    Ok(Committed { room, seq, ordinal, at, .. }) => {
                         ServerEvent::Ok(Done { id, room: Some(room), seq: Some(seq), ordinal: Some(ordinal), at: Some(at) })
                     }
                     Err(refusal) => ServerEvent::Error(Refusal { id, ..refusal }),
                 };
-                self.outlets[usize::from(connection.lot)].push(Down::Send { connection, event: Encoded::new(event) });
+                self.worker_queues[usize::from(connection.lot)].push(WorkerCommand::Send { connection, event: EncodedEvent::new(event) });
             }
             Reply::Once(sender) => _ = sender.send(result),
             Reply::Node { .. } => unreachable!("a forwarded command has passed the gate of its own node"),
@@ -176,10 +176,10 @@ impl Gate {
 
 /// A command that can never commit, because its text is empty. The room detects retries before it validates, so it returns
 /// `bad_request` only if the cmid is new.
-fn probe(edited: Option<u64>) -> Act {
+fn probe(edited: Option<u64>) -> RoomCommand {
     match edited {
-        Some(target) => Act::Edit { target, text: String::new() },
-        None => Act::post(Message { rewritten: true, ..Message::default() }),
+        Some(target) => RoomCommand::Edit { target, text: String::new() },
+        None => RoomCommand::post(Message { rewritten: true, ..Message::default() }),
     }
 }
 

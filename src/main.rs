@@ -1,4 +1,4 @@
-//! The `hubbub` binary: thin on purpose, everything it does is in the library.
+//! The `hubbub` binary. It configures the allocator and calls the library.
 
 use std::process::ExitCode;
 

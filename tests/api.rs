@@ -6,3 +6,13 @@ mod fuzz;
 mod http;
 mod node;
 mod reference;
+mod support {
+    pub mod api;
+    pub mod auth;
+    pub mod certificate;
+    pub mod edge;
+    pub mod router;
+    pub mod server;
+    pub mod tls_client;
+    pub mod ws_client;
+}

@@ -3,3 +3,7 @@
 mod cql;
 mod redis;
 mod upgrade;
+#[allow(dead_code)]
+mod support {
+    pub mod auth;
+}

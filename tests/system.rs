@@ -2,14 +2,18 @@
 
 mod access;
 mod bench;
-#[path = "edge/certificate.rs"]
-mod certificate;
 mod chat;
 mod cli;
-mod group;
+mod cluster;
 mod import;
 mod kill;
 mod logs;
 mod release;
 mod replay;
 mod store_process;
+mod support {
+    pub mod certificate;
+    pub mod cluster;
+    pub mod collector;
+    pub mod store_process;
+}

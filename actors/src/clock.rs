@@ -4,7 +4,7 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use tokio::time::Instant;
 
-/// The wall clock, in milliseconds since 1970, for what is shown. Only shells call this; cores get it as a value.
+/// Returns the wall-clock time in milliseconds since the Unix epoch, for display. Pure cores must not call this; they take it as a value.
 pub fn now_ms() -> u64 {
     SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |elapsed| elapsed.as_millis() as u64)
 }

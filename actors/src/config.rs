@@ -1,4 +1,4 @@
-//! The bounds of actors on one node, with the defaults of docs/reference/config.md.
+//! Limits and timeouts of one node's actors. The defaults are those of docs/reference/config.md.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -6,40 +6,40 @@ use std::time::Duration;
 use schema::InstallationId;
 use store::ephemeral::Cache;
 
-/// Of pages in memory, where nothing else is said.
+/// Default size of the history page cache.
 pub(crate) const PAGES_BYTES_MAX: usize = 32 << 20;
 
 #[derive(Clone, Debug)]
 pub struct Config {
     pub installation: InstallationId,
-    /// Chosen when the data was made; stays.
+    /// Fixed when the installation is created.
     pub slots: u16,
-    /// Requests without an answer, of a room; and their bytes, of a room, of a slot and in all. More, and they are `busy`.
+    /// Limits on pending requests: their count per room, and their bytes per room, slot and node. Further requests get `busy`.
     pub room_requests_max: usize,
     pub room_bytes_max: usize,
     pub slot_bytes_max: usize,
     pub node_bytes_max: usize,
-    /// Above a slot's watermark, and above all of the node; more, and appends wait.
+    /// Limits on unprojected events, per slot and per node. Appends wait while a limit is reached.
     pub tail_events_max: usize,
     pub tail_bytes_max: usize,
     pub node_tail_bytes_max: usize,
-    /// Of history that was asked for, kept in memory. Over it what is asked for least goes.
+    /// Size of the history page cache. The least used pages are evicted first.
     pub pages_bytes_max: usize,
-    /// What nodes have read, for each other.
+    /// A page cache shared between nodes.
     pub cache: Option<Arc<Cache>>,
-    /// A slot's events are carried into the projections at the latest after the second, and all slots together not more often than
-    /// after the first, unless there are many: the longer, the more rows go to the store at once.
+    /// Between runs, the projector sleeps for the first duration and then waits up to the second for a wake-up. It skips both under a large
+    /// backlog. Longer delays write more rows per store call.
     pub project_every: (Duration, Duration),
-    /// For so long each time they are written little by little, while nobody waits for them, so that no message waits for a burst of
-    /// them. Zero: never, for a store where a call costs the same however much it writes.
+    /// How long each projection run may pace its writes while nothing waits for it, so that appends do not queue behind a burst. Zero
+    /// disables pacing, which suits a store where a call costs the same regardless of its size.
     pub project_calmly: Duration,
     pub room_idle: Duration,
     pub session_idle: Duration,
-    /// From a user's last closed socket until others see them as offline.
+    /// Delay between a user's last socket closing and the user appearing offline.
     pub offline_after: Duration,
     pub heartbeat: Duration,
     pub trace: crate::telemetry::trace::Config,
-    /// Where clients can go when this node goes, as origins.
+    /// Origins that clients can reconnect to when this node shuts down.
     pub nodes: Vec<String>,
 }
 

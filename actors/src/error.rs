@@ -1,4 +1,4 @@
-//! What can go wrong here, and which code a client sees of a store's error.
+//! The crate's errors, and the mapping from store errors to client error codes.
 
 use schema::ErrorCode;
 use schema::server::Refusal;
@@ -11,7 +11,7 @@ pub enum Error {
     Slot { slot: u16, why: String },
 }
 
-/// Why something is not done: the code, and one sentence that names the field where there is one.
+/// Why a request was rejected: an error code and one sentence that names the offending field, if any.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Refused {
     pub code: ErrorCode,
@@ -19,7 +19,7 @@ pub struct Refused {
 }
 
 impl Refused {
-    /// A request that breaks a rule of form.
+    /// Rejects a malformed request.
     pub fn bad(why: &'static str) -> Self {
         Self { code: ErrorCode::BadRequest, why }
     }

@@ -1,5 +1,5 @@
-//! What slots, rooms and sessions do: pure cores, thin ractor shells, the node's directory and subscribers.
-//! Knows nothing of sockets, of HTTP, of database drivers or of how nodes find each other.
+//! Slots, rooms and sessions: pure cores, the ractor actors that drive them, and the node's directory and subscribers. This crate has no
+//! knowledge of sockets, HTTP, database drivers or node discovery.
 //!
 //! Imports point down this list: `node`, `remote`, `connect`, `slot`, `room`, `session`, `delivery`, `history`, `routing`, `journal`,
 //! `limits`, `restrictions`, `config`, `telemetry`, `error`, `clock`.
@@ -24,12 +24,12 @@ mod telemetry;
 
 pub use clock::now_ms;
 pub use config::Config;
-pub use delivery::{outlet, subscribers};
+pub use delivery::{subscribers, worker_queue};
 pub use error::Error;
 pub use history as read;
 pub use history::{PageQuery, Pinned, View, project};
 pub use journal::{CommitListener, Commits};
 pub use limits::shed::Class;
-pub use node::{Among, Attach, Command, Figures, Load, NEW_ROOM, Node};
+pub use node::{ClusterContext, Command, ConnectRequest, Load, NEW_ROOM, Node, NodeMetrics};
 pub use room::reply::Reply;
 pub use telemetry::trace;

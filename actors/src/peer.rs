@@ -1,5 +1,5 @@
 //! The public interface of peer messaging, gathered from the layers that implement it.
 
-pub use crate::remote::{Turns, hand_over, tail};
+pub use crate::remote::{TableDiff, serve_handover, serve_tail};
 pub use crate::room::forward::Forwards;
-pub use crate::routing::{Due, FRAME_BYTES, GIVE_UP_MS, HANDED_FOR, Peers, Pending, Reach, Recent};
+pub use crate::routing::{Due, FORWARD_TIMEOUT_MS, FRAME_BYTES, HANDOVER_TTL, PeerTransport, Peers, Pending, RecentMemberships};

@@ -4,3 +4,4 @@ mod cluster;
 mod core;
 mod node;
 mod sim;
+mod support;

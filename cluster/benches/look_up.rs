@@ -1,19 +1,19 @@
-//! What the hot path pays for the ring: from a room's id to its owner under the current table. Prints nanoseconds a look-up; asserts none.
+//! Measures a ring lookup, from a room ID to its owner in the current table. Prints nanoseconds per lookup and asserts nothing.
 
 use std::hint::black_box;
 use std::time::Instant;
 
 use cluster::{Kind, NodeId, Ring, Table};
 
-const LOOK_UPS: u32 = 4_000_000;
+const LOOKUPS: u32 = 4_000_000;
 
 fn main() {
-    let ring = Ring::new(NodeId(1), Table::alone(NodeId(1), 7, 256));
+    let ring = Ring::new(NodeId(1), Table::single_node(NodeId(1), 7, 256));
     let mut id = [7; 16];
-    let began = Instant::now();
-    for n in 0..LOOK_UPS {
+    let started = Instant::now();
+    for n in 0..LOOKUPS {
         id[..4].copy_from_slice(&n.to_le_bytes());
         black_box(ring.placement(ring.slot(Kind::Room, black_box(&id))));
     }
-    println!("{:.1} ns a look-up", began.elapsed().as_nanos() as f64 / f64::from(LOOK_UPS));
+    println!("{:.1} ns a look-up", started.elapsed().as_nanos() as f64 / f64::from(LOOKUPS));
 }

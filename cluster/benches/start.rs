@@ -1,28 +1,28 @@
-//! What a group of one costs a node at its start: the first time, and when its files are there. Prints milliseconds; asserts none.
+//! Measures the start-up time of a one-node cluster, first without and then with existing files. Prints milliseconds and asserts nothing.
 
 use std::sync::Arc;
 use std::time::Instant;
 
 use cluster::Member;
-use cluster::link::{Asked, Receive, Said, Whence};
+use cluster::link::{LinkHandler, ReceivedMessage, ReceivedRequest, SenderInfo};
 use cluster::member::Config;
 
-struct Deaf;
+struct NoopHandler;
 
-impl Receive for Deaf {
-    fn arrived(&self, _from: Whence) {}
-    fn said(&self, _said: Said) {}
-    fn asked(&self, _asked: Asked) {}
-    fn gone(&self, _from: Whence) {}
+impl LinkHandler for NoopHandler {
+    fn arrived(&self, _from: SenderInfo) {}
+    fn said(&self, _message: ReceivedMessage) {}
+    fn asked(&self, _request: ReceivedRequest) {}
+    fn gone(&self, _from: SenderInfo) {}
 }
 
 fn main() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
+    let dir = tempfile::tempdir().expect("failed to create a temporary directory");
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("failed to build the runtime");
     for name in ["first start", "second start", "third start"] {
         let config = Config {
             release: String::new(),
-            folder: folder.path().join("cluster"),
+            folder: dir.path().join("cluster"),
             listen: None,
             advertise: String::new(),
             zone: String::new(),
@@ -31,13 +31,13 @@ fn main() {
             above: 0,
             join: None,
             seeds: Vec::new(),
-            certificates_last: cluster::member::CERTIFICATES_LAST,
+            certificates_last: cluster::member::NODE_CERTIFICATE_LIFETIME,
         };
         runtime.block_on(async {
-            let began = Instant::now();
-            let member = Member::start(config, Arc::new(Deaf)).await.expect("it starts");
-            let took = began.elapsed();
-            println!("{name}: {:.1} ms to {} slots", took.as_secs_f64() * 1e3, member.ring().slots());
+            let started = Instant::now();
+            let member = Member::start(config, Arc::new(NoopHandler)).await.expect("the node should start");
+            let elapsed = started.elapsed();
+            println!("{name}: {:.1} ms to {} slots", elapsed.as_secs_f64() * 1e3, member.ring().slots());
             member.stop().await;
         });
     }

@@ -1,27 +1,28 @@
-//! Pure. Who has not been heard of for too long, as the leader knows it, whom all tell that they live. It decides nothing: the leader takes a
-//! suspect for down, and a wrong guess costs moves and no data. Whoever did not listen itself, since it was stopped or its clock jumped,
-//! suspects nobody until it has listened again. Where suspects turn out to live, since machines are short of processor time, silence may last
-//! longer: moves would make them shorter still.
+//! Pure. The leader's failure detector. Every node sends heartbeats to the leader, and the detector reports the nodes that have been silent
+//! for too long. The leader marks them down; a false positive costs slot moves, never data.
+//!
+//! After a local pause or clock jump, the detector suspects no node until it has observed a full timeout. The timeout grows when a suspect
+//! turns out to be alive, because that indicates CPU starvation, which slot moves would make worse.
 
 use std::collections::BTreeMap;
 
 use crate::ring::NodeId;
 use crate::state::{State, Status};
 
-/// Every node tells the leader that it is alive this often.
+/// How often each node sends a heartbeat to the leader.
 pub const HEARTBEAT_MS: u64 = 50;
-/// How often suspects are looked for.
-pub const LOOK_MS: u64 = 50;
-/// Five heartbeats. With one heartbeat and one look on top of it a dead node is suspected within 350 ms.
-pub const SILENCE_MS: u64 = 250;
-/// However often somebody was suspected who lives.
-pub const SILENCE_MAX_MS: u64 = 2_000;
-/// After so long without a needless suspicion half the silence is enough.
-const CALM_MS: u64 = 30_000;
-/// Between two looks; a longer gap was ours.
-pub const GAP_MS: u64 = 150;
+/// How often the leader checks for suspects.
+pub const CHECK_INTERVAL_MS: u64 = 50;
+/// The initial timeout: five heartbeats. With one heartbeat interval and one check interval, a dead node is suspected within 350 ms.
+pub const TIMEOUT_MS: u64 = 250;
+/// The upper limit of the adaptive timeout.
+pub const TIMEOUT_MAX_MS: u64 = 2_000;
+/// The timeout is halved after this long without a false positive.
+const DECAY_INTERVAL_MS: u64 = 30_000;
+/// A longer gap between two checks means that this node was paused.
+pub const CHECK_GAP_MAX_MS: u64 = 150;
 
-/// One process of a node.
+/// A node process that has missed its heartbeats.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Suspect {
     pub node: NodeId,
@@ -31,18 +32,18 @@ pub struct Suspect {
 #[derive(Debug)]
 pub struct Detector {
     node: NodeId,
-    /// Who led the group when that was last known.
+    /// The last known leader.
     leader: Option<NodeId>,
-    heard: BTreeMap<NodeId, Heard>,
-    /// By its incarnation, until it is heard after all or is another process.
+    last_heartbeats: BTreeMap<NodeId, LastHeartbeat>,
+    /// The incarnation of each suspect. An entry stays until that process sends a heartbeat or is superseded.
     suspected: BTreeMap<NodeId, u64>,
-    silence_ms: u64,
-    calm_since_ms: u64,
-    looked_ms: u64,
+    timeout_ms: u64,
+    stable_since_ms: u64,
+    last_check_ms: u64,
 }
 
 #[derive(Debug)]
-struct Heard {
+struct LastHeartbeat {
     incarnation: u64,
     at_ms: u64,
 }
@@ -52,61 +53,64 @@ impl Detector {
         Self {
             node,
             leader: None,
-            heard: BTreeMap::new(),
+            last_heartbeats: BTreeMap::new(),
             suspected: BTreeMap::new(),
-            silence_ms: SILENCE_MS,
-            calm_since_ms: now_ms,
-            looked_ms: now_ms,
+            timeout_ms: TIMEOUT_MS,
+            stable_since_ms: now_ms,
+            last_check_ms: now_ms,
         }
     }
 
-    /// A heartbeat. Of a process that the state does not know it says nothing yet.
-    pub fn heard(&mut self, node: NodeId, incarnation: u64, now_ms: u64) {
-        if let Some(heard) = self.heard.get_mut(&node).filter(|heard| heard.incarnation == incarnation) {
-            heard.at_ms = now_ms;
+    /// Records a heartbeat. Heartbeats from a process that is not yet in the state are ignored.
+    pub fn on_heartbeat(&mut self, node: NodeId, incarnation: u64, now_ms: u64) {
+        if let Some(last) = self.last_heartbeats.get_mut(&node).filter(|last| last.incarnation == incarnation) {
+            last.at_ms = now_ms;
         }
         if self.suspected.get(&node) == Some(&incarnation) {
             self.suspected.remove(&node);
-            self.silence_ms = (self.silence_ms * 2).min(SILENCE_MAX_MS);
-            self.calm_since_ms = now_ms;
+            self.timeout_ms = (self.timeout_ms * 2).min(TIMEOUT_MAX_MS);
+            self.stable_since_ms = now_ms;
         }
     }
 
-    /// For how long a node may be silent now.
-    pub fn silence_ms(&self) -> u64 {
-        self.silence_ms
+    /// The current adaptive timeout.
+    pub fn timeout_ms(&self) -> u64 {
+        self.timeout_ms
     }
-    /// Whoever leads has learned that: for when this node does.
-    pub fn learn(&mut self, silence_ms: u64, now_ms: u64) {
-        (self.silence_ms, self.calm_since_ms) = (silence_ms.clamp(SILENCE_MS, SILENCE_MAX_MS), now_ms);
+    /// Adopts the leader's timeout, for use when this node becomes the leader.
+    pub fn adopt_timeout(&mut self, timeout_ms: u64, now_ms: u64) {
+        (self.timeout_ms, self.stable_since_ms) = (timeout_ms.clamp(TIMEOUT_MS, TIMEOUT_MAX_MS), now_ms);
     }
 
-    /// Whom the state holds to be up and this node, if it leads, does not hear. A process that is new in the state has its whole time from now
-    /// on. `leader`: as far as this node knows.
-    pub fn look(&mut self, state: &State, leader: Option<NodeId>, now_ms: u64) -> Vec<Suspect> {
-        let listened = now_ms.checked_sub(self.looked_ms).is_some_and(|gap_ms| gap_ms <= GAP_MS);
-        self.looked_ms = now_ms;
-        let up = |status| matches!(status, Status::Active | Status::Draining);
-        self.heard.retain(|id, heard| state.nodes.get(id).is_some_and(|node| up(node.status) && node.incarnation == heard.incarnation));
-        for (id, node) in state.nodes.iter().filter(|(id, node)| **id != self.node && up(node.status)) {
-            self.heard.entry(*id).or_insert(Heard { incarnation: node.incarnation, at_ms: now_ms });
+    /// Returns the nodes that are up in `state` but have timed out. Only the leader has suspects. A process that is new in the state gets a
+    /// full timeout. `leader` is the leader as far as this node knows.
+    pub fn check(&mut self, state: &State, leader: Option<NodeId>, now_ms: u64) -> Vec<Suspect> {
+        let was_running = now_ms.checked_sub(self.last_check_ms).is_some_and(|gap_ms| gap_ms <= CHECK_GAP_MAX_MS);
+        self.last_check_ms = now_ms;
+        let is_up = |status| matches!(status, Status::Active | Status::Draining);
+        self.last_heartbeats
+            .retain(|id, last| state.nodes.get(id).is_some_and(|node| is_up(node.status) && node.incarnation == last.incarnation));
+        for (id, node) in state.nodes.iter().filter(|(id, node)| **id != self.node && is_up(node.status)) {
+            self.last_heartbeats.entry(*id).or_insert(LastHeartbeat { incarnation: node.incarnation, at_ms: now_ms });
         }
-        if !listened || leader != Some(self.node) {
-            self.heard.values_mut().for_each(|heard| heard.at_ms = now_ms);
+        if !was_running || leader != Some(self.node) {
+            self.last_heartbeats.values_mut().for_each(|last| last.at_ms = now_ms);
         }
         let leader = leader.or(self.leader);
-        let before = std::mem::replace(&mut self.leader, leader);
-        if let Some(heard) = before.filter(|_| before != leader).and_then(|before| self.heard.get_mut(&before)) {
-            // Somebody leads instead, since they were silent already: if they live they say so at once.
-            heard.at_ms = now_ms.saturating_sub(self.silence_ms / 2);
+        let previous_leader = std::mem::replace(&mut self.leader, leader);
+        if let Some(last) =
+            previous_leader.filter(|_| previous_leader != leader).and_then(|previous_leader| self.last_heartbeats.get_mut(&previous_leader))
+        {
+            // The previous leader was replaced for being silent, so it gets half a timeout. If it is alive, it sends a heartbeat at once.
+            last.at_ms = now_ms.saturating_sub(self.timeout_ms / 2);
         }
-        if now_ms.saturating_sub(self.calm_since_ms) > CALM_MS {
-            self.silence_ms = (self.silence_ms / 2).max(SILENCE_MS);
-            self.calm_since_ms = now_ms;
+        if now_ms.saturating_sub(self.stable_since_ms) > DECAY_INTERVAL_MS {
+            self.timeout_ms = (self.timeout_ms / 2).max(TIMEOUT_MS);
+            self.stable_since_ms = now_ms;
         }
-        let silent = |heard: &Heard| now_ms.saturating_sub(heard.at_ms) > self.silence_ms;
-        let suspects = self.heard.iter().filter(|(_, heard)| silent(heard));
-        let suspects: Vec<_> = suspects.map(|(id, heard)| Suspect { node: *id, incarnation: heard.incarnation }).collect();
+        let is_silent = |last: &LastHeartbeat| now_ms.saturating_sub(last.at_ms) > self.timeout_ms;
+        let suspects = self.last_heartbeats.iter().filter(|(_, last)| is_silent(last));
+        let suspects: Vec<_> = suspects.map(|(id, last)| Suspect { node: *id, incarnation: last.incarnation }).collect();
         self.suspected.retain(|id, _| state.nodes.contains_key(id));
         self.suspected.extend(suspects.iter().map(|suspect| (suspect.node, suspect.incarnation)));
         suspects

@@ -1,5 +1,5 @@
-//! Who is alive, and who owns what: the state that a group of nodes agrees on, the plan that says what should change in it, and the
-//! ring that hot paths read. Keys are opaque; what a room is, is not known here.
+//! Cluster membership and slot ownership: the replicated state, the planner that decides how it should change, and the ring that hot paths
+//! read. Keys are opaque; this crate knows nothing about rooms.
 
 pub mod detector;
 pub mod link;
@@ -13,4 +13,4 @@ pub mod state;
 pub use member::Member;
 pub use membership::Membership;
 pub use ring::{Kind, NodeId, Placement, Ring, Table, slot_of};
-pub use state::{Command, Node, Outcome, Refusal, Spec, Standing, State, Status};
+pub use state::{Command, MembershipStatus, Node, Outcome, Refusal, Spec, State, Status};

@@ -1,26 +1,26 @@
-//! `hubbub_cluster_link_queue_bytes` is of all links together. A test of its own, since the gauge is the process's.
+//! Checks that `hubbub_cluster_link_queue_bytes` sums all links. It is a separate test binary because the gauge is process-wide.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use cluster::NodeId;
-use cluster::link::{Asked, Lane, Limits, Line, Listener, Peer, Receive, Said, SimNet, Status, Whence};
+use cluster::link::{DialTarget, Lane, Limits, LinkHandler, Listener, Peer, ReceivedMessage, ReceivedRequest, SenderInfo, SimNet, Status};
 use metrics::{Counter, Gauge, GaugeFn, Histogram, Key, KeyName, Metadata, Recorder, SharedString, Unit};
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
 const QUEUE_BYTES: &str = "hubbub_cluster_link_queue_bytes";
-/// Of the paused clock: long over before it would be said of a broken gauge.
-const LONG: Duration = Duration::from_secs(60);
+/// Measured on the paused clock, so a broken gauge fails the test quickly.
+const TIMEOUT: Duration = Duration::from_secs(60);
 const WINDOW: u32 = 1_000;
 
-/// The one gauge, and everybody who wants to know of its changes.
-struct Shown(watch::Sender<f64>);
+/// A gauge whose changes can be awaited.
+struct WatchedGauge(watch::Sender<f64>);
 
-impl GaugeFn for Shown {
+impl GaugeFn for WatchedGauge {
     fn increment(&self, by: f64) {
-        self.0.send_modify(|shown| *shown += by);
+        self.0.send_modify(|value| *value += by);
     }
     fn decrement(&self, by: f64) {
         self.increment(-by);
@@ -30,9 +30,9 @@ impl GaugeFn for Shown {
     }
 }
 
-struct Numbers(Arc<Shown>);
+struct GaugeRecorder(Arc<WatchedGauge>);
 
-impl Recorder for Numbers {
+impl Recorder for GaugeRecorder {
     fn describe_counter(&self, _: KeyName, _: Option<Unit>, _: SharedString) {}
     fn describe_gauge(&self, _: KeyName, _: Option<Unit>, _: SharedString) {}
     fn describe_histogram(&self, _: KeyName, _: Option<Unit>, _: SharedString) {}
@@ -47,50 +47,50 @@ impl Recorder for Numbers {
     }
 }
 
-/// Keeps all that is said: who said it gets no credit for more.
+/// Holds on to every message, so the sender gets no more credit.
 #[derive(Default)]
-struct Keeps(Mutex<Vec<Said>>);
+struct HoldingHandler(Mutex<Vec<ReceivedMessage>>);
 
-impl Receive for Keeps {
-    fn arrived(&self, _: Whence) {}
-    fn said(&self, said: Said) {
-        self.0.lock().push(said);
+impl LinkHandler for HoldingHandler {
+    fn arrived(&self, _: SenderInfo) {}
+    fn said(&self, message: ReceivedMessage) {
+        self.0.lock().push(message);
     }
-    fn asked(&self, _: Asked) {}
-    fn gone(&self, _: Whence) {}
+    fn asked(&self, _: ReceivedRequest) {}
+    fn gone(&self, _: SenderInfo) {}
 }
 
-/// A link to a node that takes in a window and no more.
-async fn held_up(net: &SimNet, them: NodeId, limits: Limits) -> (Listener, Peer) {
+/// Connects to a node that accepts one window of data and then stalls.
+async fn stalled_link(net: &SimNet, them: NodeId, limits: Limits) -> (Listener, Peer) {
     let address = format!("node {}", them.0);
-    let listener = Listener::listen(Arc::new(net.join(them, &address)), them, limits, Arc::new(Keeps::default()));
+    let listener = Listener::listen(Arc::new(net.join(them, &address)), them, limits, Arc::new(HoldingHandler::default()));
     let us = NodeId(1);
-    let peer = Peer::dial(Arc::new(net.join(us, "us")), Line { us, them, address, lane: Lane::Chat }, limits);
+    let peer = Peer::dial(Arc::new(net.join(us, "us")), DialTarget { us, them, address, lane: Lane::Chat }, limits);
     peer.status().wait_for(|status| *status != Status::Away).await.unwrap();
     (listener, peer)
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_waits_on_all_links_is_one_sum_and_ends_with_them() {
-    let (sender, mut shown) = watch::channel(0.0);
-    metrics::set_global_recorder(Numbers(Arc::new(Shown(sender)))).unwrap();
-    let mut is = async |expected: usize, why: &str| {
-        let reached = tokio::time::timeout(LONG, shown.wait_for(|shown| *shown == expected as f64)).await.map(drop);
-        assert!(reached.is_ok(), "{why}: {} bytes are shown and {expected} wait", *shown.borrow());
+async fn gauge_sums_all_links_and_drops_closed_ones() {
+    let (sender, mut gauge) = watch::channel(0.0);
+    metrics::set_global_recorder(GaugeRecorder(Arc::new(WatchedGauge(sender)))).unwrap();
+    let mut expect_gauge = async |expected: usize, why: &str| {
+        let reached = tokio::time::timeout(TIMEOUT, gauge.wait_for(|value| *value == expected as f64)).await.map(drop);
+        assert!(reached.is_ok(), "{why}: the gauge shows {} bytes, expected {expected}", *gauge.borrow());
     };
     let limits = Limits { window_bytes: WINDOW, silence_ms: 600_000, ..Limits::default() };
     let net = SimNet::default();
-    let (_first_listener, first) = held_up(&net, NodeId(2), limits).await;
-    let (_second_listener, second) = held_up(&net, NodeId(3), limits).await;
+    let (_first_listener, first) = stalled_link(&net, NodeId(2), limits).await;
+    let (_second_listener, second) = stalled_link(&net, NodeId(3), limits).await;
     let window = Bytes::from(vec![0; WINDOW as usize]);
-    (0..4).for_each(|_| first.say(window.clone()).unwrap());
-    is(3 * WINDOW as usize, "one window is on its way").await;
-    (0..6).for_each(|_| second.say(window.clone()).unwrap());
-    is((3 + 5) * WINDOW as usize, "the second link's is added").await;
-    first.say(window.clone()).unwrap();
-    is((4 + 5) * WINDOW as usize, "a link that sends nothing still shows what comes").await;
+    (0..4).for_each(|_| first.send(window.clone()).unwrap());
+    expect_gauge(3 * WINDOW as usize, "one window is in flight").await;
+    (0..6).for_each(|_| second.send(window.clone()).unwrap());
+    expect_gauge((3 + 5) * WINDOW as usize, "the second link's queue is added").await;
+    first.send(window.clone()).unwrap();
+    expect_gauge((4 + 5) * WINDOW as usize, "a stalled link still reports new messages").await;
     net.break_between(NodeId(1), NodeId(3));
-    is(4 * WINDOW as usize, "a broken connection keeps nothing").await;
+    expect_gauge(4 * WINDOW as usize, "a broken connection drops its queue").await;
     drop(first);
-    is(0, "nor does one that was hung up").await;
+    expect_gauge(0, "a dropped peer drops its queue").await;
 }

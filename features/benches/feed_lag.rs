@@ -8,7 +8,7 @@ use std::time::Duration;
 use actors::{Config, Node, now_ms};
 use features::Host;
 use features::feed::{self, Consumer, Limits};
-use schema::client::{Act, Order};
+use schema::client::{RequestHeader, RoomCommand};
 use schema::{Cmid, Event, RoomId, RoomKind, RoomSettings, UserId};
 use store::{Embedded, EmbeddedConfig};
 use tokio::sync::{mpsc, oneshot};
@@ -33,9 +33,9 @@ impl Consumer for Timer {
 }
 
 /// Returns the acknowledgement latency in milliseconds.
-async fn submit(node: Node, room: RoomId, act: Act) -> u64 {
+async fn submit(node: Node, room: RoomId, act: RoomCommand) -> u64 {
     let (reply, response) = oneshot::channel();
-    let order = Order { id: 0, room, cmid: Cmid(Uuid::now_v7()), after: 0, prev: None };
+    let order = RequestHeader { id: 0, room, cmid: Cmid(Uuid::now_v7()), after: 0, prev: None };
     node.command(actors::Command { user: UserId::default(), order, act, reply: actors::Reply::Once(reply) });
     let landed = response.await.expect("the room responds").expect("the room accepts the command");
     now_ms().saturating_sub(landed.at)
@@ -50,12 +50,13 @@ async fn main() -> anyhow::Result<()> {
     tokio::spawn(feed::run(Host::new(node.clone()), Timer(sender), Limits::default()));
     let rooms: Vec<RoomId> = (0..ROOMS).map(|_| RoomId(Uuid::now_v7())).collect();
     for room in &rooms {
-        submit(node.clone(), *room, Act::Create { kind: RoomKind::Group, settings: RoomSettings::default(), members: Vec::new() }).await;
+        submit(node.clone(), *room, RoomCommand::Create { kind: RoomKind::Group, settings: RoomSettings::default(), members: Vec::new() })
+            .await;
     }
     let (mut ticks, mut posts) = (tokio::time::interval(INTERVAL), JoinSet::new());
     for room in rooms.iter().cycle().take(POSTS) {
         ticks.tick().await;
-        posts.spawn(submit(node.clone(), *room, Act::Post { text: "x".repeat(128), reply: None, origin: None }));
+        posts.spawn(submit(node.clone(), *room, RoomCommand::Post { text: "x".repeat(128), reply: None, origin: None }));
     }
     let (acks, mut lags) = (posts.join_all().await, Vec::new());
     while lags.len() < POSTS {

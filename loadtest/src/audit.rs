@@ -1,5 +1,5 @@
-//! The end of a run: every room read whole through the history API, by one of its members, into the harness's history.
-//! A page that does not go on where the last one ended is an error: nothing is patched over.
+//! The final audit of a run: one member of each room reads its full history through the API, and the harness records it. A page that does
+//! not continue where the previous one ended is an error.
 
 use std::time::Duration;
 
@@ -8,20 +8,20 @@ use schema::{Event, RoomId};
 use crate::client::{Api, Error, is_temporary};
 use crate::history::{Clock, Entry, Recorder};
 
-const PAGE: usize = 200;
+const PAGE_SIZE: usize = 200;
 
-/// One room, and a member who may read it.
+/// A room and an API client of one of its members.
 #[derive(Clone, Debug)]
-pub struct Audited {
+pub struct AuditTarget {
     pub room: RoomId,
     pub reader: Api,
 }
 
 /// Reads the room from seq 1 to its head.
-pub async fn read(audited: &Audited) -> Result<Vec<Event>, Error> {
+pub async fn read(target: &AuditTarget) -> Result<Vec<Event>, Error> {
     let mut events: Vec<Event> = Vec::new();
     loop {
-        let page = match audited.reader.page_after(audited.room, events.len() as u64, PAGE).await {
+        let page = match target.reader.page_after(target.room, events.len() as u64, PAGE_SIZE).await {
             Err(error) if is_temporary(&error) => {
                 tokio::time::sleep(Duration::from_millis(20)).await;
                 continue;
@@ -30,30 +30,30 @@ pub async fn read(audited: &Audited) -> Result<Vec<Event>, Error> {
         };
         let head = page.head;
         for event in page.events {
-            let due = events.len() as u64 + 1;
-            if event.seq != due {
-                return Err(Error::Hole { room: audited.room, due, came: event.seq });
+            let expected = events.len() as u64 + 1;
+            if event.seq != expected {
+                return Err(Error::Hole { room: target.room, due: expected, came: event.seq });
             }
             events.push(event);
         }
-        let have = events.len() as u64;
-        if have >= head {
+        let last_seq = events.len() as u64;
+        if last_seq >= head {
             return Ok(events);
         }
-        if page.to < have || page.from > page.to {
-            return Err(Error::Hole { room: audited.room, due: have + 1, came: page.from });
+        if page.to < last_seq || page.from > page.to {
+            return Err(Error::Hole { room: target.room, due: last_seq + 1, came: page.from });
         }
     }
 }
 
-/// Reads all rooms and writes them down; returns their heads.
-pub async fn write(rooms: &[Audited], clock: Clock, recorder: &mut Recorder) -> Result<Vec<(RoomId, u64)>, Error> {
+/// Reads and records every room. Returns the rooms' heads.
+pub async fn write(rooms: &[AuditTarget], clock: Clock, recorder: &mut Recorder) -> Result<Vec<(RoomId, u64)>, Error> {
     let mut heads = Vec::with_capacity(rooms.len());
-    for audited in rooms {
-        let events = read(audited).await?;
+    for target in rooms {
+        let events = read(target).await?;
         let head = events.len() as u64;
-        heads.push((audited.room, head));
-        recorder.write(clock.now_us(), &Entry::Final { room: audited.room, base: 0, head, events });
+        heads.push((target.room, head));
+        recorder.write(clock.now_us(), &Entry::Final { room: target.room, base: 0, head, events });
     }
     Ok(heads)
 }

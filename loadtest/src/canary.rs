@@ -1,6 +1,6 @@
-//! Nothing secret is in a log. What people choose in a run, their passwords and what they say, has a word in it that is found nowhere
-//! else; what programs make, tokens and keys, is long and random. Every process that is started here talks into a `Log`, and when it
-//! is over that is searched for both: a secret in it is a panic, and so a failed test.
+//! Detects secrets in logs. Passwords and message texts of a run contain a unique marker, and generated tokens and keys are long and
+//! random. Every process that the harness starts writes to a `Log`, which is searched for both when it is dropped. A match panics and so
+//! fails the test.
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Seek, SeekFrom};
@@ -8,30 +8,30 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command};
 use std::time::Duration;
 
-/// To be in all that nobody else is to read.
+/// The marker to put in all text that must not be logged.
 pub const CANARY: &str = "canary-q7x";
-/// Of tokens, keys and secrets; ids have fewer.
+/// The minimum length of a token, key or secret. IDs are shorter.
 const RANDOM_CHARS: usize = 40;
-const LOOK: Duration = Duration::from_millis(5);
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
-/// What processes said, one after the other, in a file.
+/// A file that collects the output of one or more processes.
 #[derive(Debug)]
 pub struct Log {
     path: PathBuf,
-    /// Open, so that it can be read when its folder is gone.
+    /// Held open so that the file can be read after its directory is deleted.
     file: File,
 }
 
 impl Log {
-    /// `log` in a folder that is there; what was said before stays.
+    /// Opens the file `log` in an existing directory, for appending.
     pub fn open(folder: &Path) -> io::Result<Self> {
         let path = folder.join("log");
         let file = File::options().create(true).append(true).read(true).open(&path)?;
         Ok(Self { path, file })
     }
 
-    /// Both streams of a process to be go there.
-    pub fn take(&self, command: &mut Command) -> io::Result<()> {
+    /// Redirects the command's stdout and stderr to this log.
+    pub fn capture(&self, command: &mut Command) -> io::Result<()> {
         command.stdout(self.file.try_clone()?).stderr(self.file.try_clone()?);
         Ok(())
     }
@@ -40,21 +40,22 @@ impl Log {
         std::fs::read_to_string(&self.path).unwrap_or_default()
     }
 
-    /// The first line with these words after so many bytes, when it is said. Errors: the process ended without; all that it said.
-    pub fn hear(&self, words: &str, after: usize, child: &mut Child) -> Result<String, String> {
+    /// Waits for the first line after byte offset `after` that contains the given text. If the process exits first, the error is the whole
+    /// log.
+    pub fn wait_for_line(&self, text_to_find: &str, after: usize, child: &mut Child) -> Result<String, String> {
         loop {
             let has_ended = !matches!(child.try_wait(), Ok(None));
             let text = self.text();
-            let whole = text.get(after..).and_then(|new| new.rsplit_once('\n')).map_or("", |(whole, _)| whole);
-            match whole.lines().find(|line| line.contains(words)) {
+            let complete = text.get(after..).and_then(|new| new.rsplit_once('\n')).map_or("", |(complete, _)| complete);
+            match complete.lines().find(|line| line.contains(text_to_find)) {
                 Some(line) => return Ok(line.to_owned()),
                 None if has_ended => return Err(text),
-                None => std::thread::sleep(LOOK),
+                None => std::thread::sleep(POLL_INTERVAL),
             }
         }
     }
 
-    fn leak(&mut self) -> io::Result<Option<String>> {
+    fn find_leak(&mut self) -> io::Result<Option<String>> {
         self.file.seek(SeekFrom::Start(0))?;
         for line in BufReader::new(&self.file).split(b'\n') {
             let line = line?;
@@ -69,22 +70,22 @@ impl Log {
 
 impl Drop for Log {
     fn drop(&mut self) {
-        let leak = self.leak();
-        // Who panics has failed already.
+        let leak = self.find_leak();
+        // The test has already failed if the thread is panicking.
         if !std::thread::panicking() {
             assert!(matches!(leak, Ok(None)), "secret leaked in {}: {leak:?}", self.path.display());
         }
     }
 }
 
-/// The first secret in a text.
+/// Returns the first secret in a text.
 pub fn secret(text: &str) -> Option<&str> {
-    let is_part = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '_';
+    let is_word_char = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '_';
     let canary = text.find(CANARY).map(|at| &text[at..at + CANARY.len()]);
-    canary.or_else(|| text.split(|c| !is_part(c)).find(|word| is_random(word)))
+    canary.or_else(|| text.split(|c| !is_word_char(c)).find(|word| is_random(word)))
 }
 
-/// Names in programs can be as long; they do not mix digits with both cases, and are not hexadecimal.
+/// Identifiers can be as long as secrets, but they neither mix digits with both letter cases nor are hexadecimal.
 fn is_random(word: &str) -> bool {
     let has = |is: fn(&u8) -> bool| word.as_bytes().iter().any(is);
     let is_mixed = has(u8::is_ascii_digit) && has(u8::is_ascii_uppercase) && has(u8::is_ascii_lowercase);
@@ -98,7 +99,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_people_choose_and_what_programs_make_is_found_and_nothing_else() {
+    fn detects_markers_and_random_tokens_but_not_identifiers() {
         let token = "eyJhbGciOiJFZERTQSIsInR5cCI6IkpXVCIsImtpZCI6IjEifQ.eyJzdWIiOiIx.c2ln";
         for text in [token, "hr_00.11.2.dGhpcyBpcyBhIHNlY3JldCB0aGF0IGlzIGxvbmcgZW5vdWdo", &"0a".repeat(32), "my canary-q7x password"] {
             assert!(secret(&format!("{{\"error\":\"{text}\"}}")).is_some(), "{text}");
@@ -114,23 +115,23 @@ mod tests {
     }
 
     #[test]
-    fn what_runs_sign_in_with_and_say_has_the_word() {
-        let text = crate::run::text::Mark::default().text(100);
-        assert!([crate::people::PASSWORD, &text].iter().all(|chosen| secret(chosen).is_some()), "{text}");
+    fn passwords_and_message_texts_contain_the_marker() {
+        let text = crate::run::text::Marker::default().text(100);
+        assert!([crate::users::PASSWORD, &text].iter().all(|chosen| secret(chosen).is_some()), "{text}");
     }
 
     #[test]
-    fn a_process_that_says_a_secret_fails_whoever_started_it() {
+    fn logged_secret_panics_when_the_log_is_dropped() {
         let folder = tempfile::tempdir().unwrap();
-        let said = |words: &str| {
+        let echo = |text_to_find: &str| {
             let log = Log::open(folder.path()).unwrap();
             let mut command = Command::new("echo");
-            log.take(&mut command).unwrap();
-            let mut child = command.arg(words).spawn().unwrap();
-            assert_eq!(log.hear(words, 0, &mut child).unwrap(), words);
+            log.capture(&mut command).unwrap();
+            let mut child = command.arg(text_to_find).spawn().unwrap();
+            assert_eq!(log.wait_for_line(text_to_find, 0, &mut child).unwrap(), text_to_find);
             child.wait().unwrap();
         };
-        said("hello");
-        assert!(catch_unwind(AssertUnwindSafe(|| said(CANARY))).is_err());
+        echo("hello");
+        assert!(catch_unwind(AssertUnwindSafe(|| echo(CANARY))).is_err());
     }
 }

@@ -1,23 +1,23 @@
-//! The load harness: a Rust client, the history that clients write, and the checker that reads it.
+//! The load harness: a Rust client, the histories that clients record, and the checker that verifies them.
 //!
-//! Knows `schema` and nothing of the server, so that it can be run against an older node or somebody else's.
+//! The crate depends on `schema` but not on the server, so it can test older releases and remote deployments.
 
 pub mod audit;
 pub mod canary;
 pub mod check;
 pub mod client;
-pub mod group;
-pub mod guard;
+pub mod cluster;
 pub mod history;
 pub mod load;
 pub mod measure;
 pub mod modes;
 pub mod peers;
-pub mod people;
 pub mod plan;
 pub mod process;
 pub mod realistic;
+pub mod regression;
 pub mod report;
 pub mod run;
 pub mod scenario;
+pub mod users;
 pub mod view;

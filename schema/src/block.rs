@@ -1,4 +1,4 @@
-//! A journal block: events of any rooms of one slot, written and read as one.
+//! A journal block: a batch of events from any rooms of one slot, written and read as a unit.
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};

@@ -1,17 +1,17 @@
-//! What a client says. One JSON object or MessagePack map with one key, the event's name: `{"post": {"id": 1, …}}`.
+//! Client-to-server events. Each is a JSON object or MessagePack map whose only key is the event's name: `{"post": {"id": 1, …}}`.
 //!
-//! Unknown events and unknown fields are refused by name: a node speaks the level that it said in `ready`.
+//! Unknown events and fields are rejected by name, because a node supports exactly the level that it announced in `ready`.
 
 use serde::{Deserialize, Serialize};
 
 use crate::ciphertext::{Ciphertext, EncryptedFile};
 use crate::content::{Attachment, Custom, Thread};
-use crate::event::{AskedSettings, Message, Origin, Role, RoomKind, RoomSettings};
+use crate::event::{Message, Origin, RequestedSettings, Role, RoomKind, RoomSettings};
 use crate::id::{Cmid, DeviceId, RoomId, UserId};
 
 /// Fields that make an ordered request exactly-once. Retry it unchanged, on any node, until it is answered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Order {
+pub struct RequestHeader {
     /// Request number, chosen by the client per connection and echoed in the response.
     pub id: u32,
     pub room: RoomId,
@@ -25,7 +25,7 @@ pub struct Order {
 /// The action of an ordered request. It produces at most one room event.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Act {
+pub enum RoomCommand {
     Post { text: String, reply: Option<u64>, origin: Option<Origin> },
     Edit { target: u64, text: String },
     Delete { target: u64, reason: Option<String> },
@@ -39,14 +39,14 @@ pub enum Act {
     Create { kind: RoomKind, settings: RoomSettings, members: Vec<UserId> },
     Settings { settings: RoomSettings },
     DeleteRoom,
-    // A post with fields that `Post` lacks. Build it with `Act::post`.
+    // A post with fields that `Post` lacks. Build it with `RoomCommand::post`.
     PostMessage(Box<Message>),
     EnableEncryption,
     AnnounceDevices { user: UserId },
     EditEncrypted { target: u64, encrypted: Ciphertext },
 }
 
-impl Act {
+impl RoomCommand {
     /// The command that posts `message`. It fills in `text` and `reply` for clients that know neither attachments nor threads.
     pub fn post(mut message: Message) -> Self {
         if message.attachments.is_empty()
@@ -93,9 +93,9 @@ macro_rules! ordered {
                 $($(#[$attribute])* pub $field: $type,)*
             }
             impl $name {
-                pub fn into_parts(self) -> (Order, Act) {
+                pub fn into_parts(self) -> (RequestHeader, RoomCommand) {
                     let Self { id, room, cmid, after, prev, $($field),* } = self;
-                    (Order { id, room, cmid, after, prev }, $act)
+                    (RequestHeader { id, room, cmid, after, prev }, $act)
                 }
             }
         )*
@@ -117,49 +117,49 @@ ordered! {
         /// Application data.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         custom: Option<Custom>,
-    } => Act::post(Message { text, reply, attachments, thread, custom, ..Message::default() });
+    } => RoomCommand::post(Message { text, reply, attachments, thread, custom, ..Message::default() });
     /// Edit your own message.
-    Edit { target: u64, text: String } => Act::Edit { target, text };
+    Edit { target: u64, text: String } => RoomCommand::Edit { target, text };
     /// Delete your own message. Moderators can delete any message and give a reason.
     Delete {
         target: u64,
         #[serde(default, skip_serializing_if = "Option::is_none")]
         reason: Option<String>,
-    } => Act::Delete { target, reason };
+    } => RoomCommand::Delete { target, reason };
     /// Add or remove your reaction to a message.
-    React { target: u64, emoji: String, on: bool } => Act::React { target, emoji, on };
+    React { target: u64, emoji: String, on: bool } => RoomCommand::React { target, emoji, on };
     /// Pin or unpin a message.
-    Pin { target: u64, on: bool } => Act::Pin { target, on };
+    Pin { target: u64, on: bool } => RoomCommand::Pin { target, on };
     /// Join a public channel.
-    Join {} => Act::Join;
+    Join {} => RoomCommand::Join;
     /// Leave the room.
-    Leave {} => Act::Leave;
+    Leave {} => RoomCommand::Leave;
     /// Add a user to the room.
-    Invite { user: UserId } => Act::Invite { user };
+    Invite { user: UserId } => RoomCommand::Invite { user };
     /// Remove a member, who receives no later events.
-    Kick { user: UserId } => Act::Kick { user };
+    Kick { user: UserId } => RoomCommand::Kick { user };
     /// Change a member's role, or add a user with that role.
-    SetRole { user: UserId, role: Role } => Act::Role { user, role };
+    SetRole { user: UserId, role: Role } => RoomCommand::Role { user, role };
     /// Create a room with a client-generated id (UUIDv7). For a direct room, `room` may be the nil UUID: the node derives the id from the
     /// two users.
     Create {
         kind: RoomKind,
-        #[serde(default, deserialize_with = "AskedSettings::deserialize")]
+        #[serde(default, deserialize_with = "RequestedSettings::deserialize")]
         settings: RoomSettings,
         #[serde(default)]
         members: Vec<UserId>,
-    } => Act::Create { kind, settings, members };
+    } => RoomCommand::Create { kind, settings, members };
     /// Replace all of the room's settings.
     Settings {
-        #[serde(deserialize_with = "AskedSettings::deserialize")]
+        #[serde(deserialize_with = "RequestedSettings::deserialize")]
         settings: RoomSettings,
-    } => Act::Settings { settings };
+    } => RoomCommand::Settings { settings };
     /// Delete a channel and remove all its members. Requires level 3.
-    DeleteRoom {} => Act::DeleteRoom;
+    DeleteRoom {} => RoomCommand::DeleteRoom;
     /// Turn on end-to-end encryption in a direct or group room. It cannot be turned off. Requires level 3.
-    EnableEncryption {} => Act::EnableEncryption;
+    EnableEncryption {} => RoomCommand::EnableEncryption;
     /// Make the senders of an encrypted room fetch your devices again and rotate their keys. `user` is your own id. Requires level 3.
-    AnnounceDevices { user: UserId } => Act::AnnounceDevices { user };
+    AnnounceDevices { user: UserId } => RoomCommand::AnnounceDevices { user };
     /// Post a message in an encrypted room. A retry may carry a new ciphertext. Requires level 3.
     PostEncrypted {
         encrypted: Ciphertext,
@@ -170,9 +170,9 @@ ordered! {
         /// The uploads that the ciphertext refers to, at most 10.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         files: Vec<EncryptedFile>,
-    } => Act::post(encrypted.into_message(reply, thread, files));
+    } => RoomCommand::post(encrypted.into_message(reply, thread, files));
     /// Edit your own message in an encrypted room. A retry may carry a new ciphertext. Requires level 3.
-    EditEncrypted { target: u64, encrypted: Ciphertext } => Act::EditEncrypted { target, encrypted };
+    EditEncrypted { target: u64, encrypted: Ciphertext } => RoomCommand::EditEncrypted { target, encrypted };
 }
 
 macro_rules! plain {

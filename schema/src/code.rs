@@ -1,4 +1,4 @@
-//! The one table of error codes, and the one of close codes. REST sends the same errors as `application/problem+json`.
+//! The error codes and the close codes. REST returns the same errors as `application/problem+json`.
 
 use serde::{Deserialize, Serialize};
 
@@ -14,7 +14,7 @@ macro_rules! codes {
             pub fn number(self) -> u16 { match self { $(Self::$name => $number,)* } }
             pub fn text(self) -> &'static str { match self { $(Self::$name => $text,)* } }
             pub fn http_status(self) -> u16 { match self { $(Self::$name => $status,)* } }
-            /// Resend the same request, verbatim, later.
+            /// Whether the client should retry the identical request later.
             pub fn is_temporary(self) -> bool { match self { $(Self::$name => $temporary,)* } }
             pub fn sentence(self) -> &'static str { match self { $(Self::$name => $sentence,)* } }
         }
@@ -53,7 +53,8 @@ codes! {
 
 macro_rules! close_codes {
     ($($name:ident = $number:literal, $sentence:literal;)*) => {
-        /// WebSocket close codes (RFC 6455, 7.4). 4000–4099: reconnect, after the delay that was said. 4100–4199: do not.
+        /// WebSocket close codes (RFC 6455, 7.4). After 4000–4099 the client reconnects, following any announced delay. After 4100–4199 it
+        /// must not.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
         pub enum CloseCode { $($name,)* }
         impl CloseCode {
@@ -99,7 +100,7 @@ mod tests {
     }
 
     #[test]
-    fn a_client_is_sent_back_only_by_the_reconnect_range() {
+    fn only_recoverable_close_codes_allow_reconnecting() {
         assert!(CloseCode::Drain.may_reconnect() && CloseCode::Slow.may_reconnect());
         assert!(!CloseCode::Revoked.may_reconnect() && !CloseCode::Protocol.may_reconnect());
     }

@@ -57,7 +57,7 @@ pub struct Thread {
 pub struct Custom(Map<String, Value>);
 
 impl Custom {
-    /// Errors: a sentence that names the exceeded limit.
+    /// Errors: a message that names the exceeded limit.
     pub fn new(fields: Map<String, Value>) -> Result<Self, String> {
         if fields.values().any(|value| depth(value) >= CUSTOM_DEPTH_MAX) {
             return Err(format!("`custom` is nested deeper than {CUSTOM_DEPTH_MAX} levels"));

@@ -1,8 +1,8 @@
-//! The tables of a Cassandra or ScyllaDB, as files that only ever go forward. Says what they are; `store` carries them out.
+//! The Cassandra and ScyllaDB schema, as forward-only migrations. `store` executes them.
 
 use crate::record::{Mode, Table};
 
-/// One file of `schema/cql`. It is never changed once it was released: what comes after it is a file of its own.
+/// One file in `schema/cql`. A released migration never changes; a later change needs a new file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Migration {
     pub number: u32,
@@ -10,7 +10,7 @@ pub struct Migration {
     pub text: &'static str,
 }
 
-/// In their order; numbers without a gap, from 1.
+/// In order, numbered from 1 without gaps.
 pub const MIGRATIONS: &[Migration] = &[
     Migration { number: 1, name: "journal", text: include_str!("../cql/001_journal.cql") },
     Migration { number: 2, name: "records", text: include_str!("../cql/002_records.cql") },
@@ -18,18 +18,19 @@ pub const MIGRATIONS: &[Migration] = &[
     Migration { number: 4, name: "removals", text: include_str!("../cql/004_removals.cql") },
 ];
 
-const HEADS: [&str; 2] = ["CREATE TABLE IF NOT EXISTS ", "ALTER TABLE "];
+const STATEMENT_PREFIXES: [&str; 2] = ["CREATE TABLE IF NOT EXISTS ", "ALTER TABLE "];
 
 impl Migration {
-    /// Its statements, without comments, about the tables as `named` names them. No text in them has a semicolon or begins a line with
-    /// two dashes, and each begins with `CREATE TABLE IF NOT EXISTS` or `ALTER TABLE`.
-    pub fn statements(&self, named: impl Fn(&str) -> String) -> impl Iterator<Item = String> {
+    /// Returns the statements without comments, with each table name mapped by `qualify`. Every statement must start with `CREATE TABLE IF
+    /// NOT EXISTS` or `ALTER TABLE`, and no literal may contain a semicolon or start a line with two dashes.
+    pub fn statements(&self, qualify: impl Fn(&str) -> String) -> impl Iterator<Item = String> {
         let code: Vec<_> = self.text.lines().filter(|line| !line.starts_with("--")).collect();
         let statements: Vec<_> = code.join("\n").split(';').map(|statement| statement.trim().to_owned()).collect();
         statements.into_iter().filter(|statement| !statement.is_empty()).map(move |statement| {
-            let verb = HEADS.iter().find(|head| statement.starts_with(**head)).expect("a statement makes or changes a table");
+            let verb =
+                STATEMENT_PREFIXES.iter().find(|prefix| statement.starts_with(**prefix)).expect("a statement must create or alter a table");
             let (table, rest) = statement[verb.len()..].split_once(' ').expect("a table has columns");
-            format!("{verb}{} {rest}", named(table))
+            format!("{verb}{} {rest}", qualify(table))
         })
     }
 }
@@ -47,7 +48,7 @@ pub fn create_table(table: Table, name: &str) -> String {
     )
 }
 
-/// `RoomHeads` is `room_heads`.
+/// Converts a table's name to snake case: `RoomHeads` becomes `room_heads`.
 pub fn table_name(table: Table) -> String {
     let mut name = String::new();
     for (at, letter) in table.name().char_indices() {
@@ -64,14 +65,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_table_of_records_is_made_with_the_columns_of_its_mode() {
+    fn every_record_table_is_created_with_its_modes_columns() {
         let mut statements: Vec<String> = MIGRATIONS.iter().flat_map(|migration| migration.statements(str::to_owned)).collect();
         statements.extend(additive_tables().map(|table| create_table(table, &table_name(table))));
         for table in Table::ALL {
-            let head = format!("CREATE TABLE IF NOT EXISTS {} (", table_name(*table));
-            let made: Vec<_> = statements.iter().filter(|statement| statement.starts_with(&head)).collect();
-            assert_eq!(made.len(), 1, "{head}");
-            assert_eq!(made[0].contains("version bigint"), table.mode() == Mode::Conditional, "{head}");
+            let prefix = format!("CREATE TABLE IF NOT EXISTS {} (", table_name(*table));
+            let matching: Vec<_> = statements.iter().filter(|statement| statement.starts_with(&prefix)).collect();
+            assert_eq!(matching.len(), 1, "{prefix}");
+            assert_eq!(matching[0].contains("version bigint"), table.mode() == Mode::Conditional, "{prefix}");
         }
     }
 

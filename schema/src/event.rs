@@ -1,6 +1,6 @@
-//! What a room journals: everything that has an order in it. The same type goes to the journal, to history and to clients.
+//! The ordered events of a room. The journal, history and clients all use the same type.
 //!
-//! Fields are only ever added, with a default. An event is written once and never changed; an erasure replaces its body.
+//! Fields may only be added, with a default. An event is immutable, except that erasure replaces its body.
 
 use serde::{Deserialize, Serialize};
 
@@ -160,10 +160,11 @@ pub struct RoomSettings {
     pub archived: bool,
 }
 
-/// As clients say them: a field that is not known is refused by name. Rooms and other nodes may have fields of a newer release.
+/// Decodes [`RoomSettings`] from a client, rejecting unknown fields by name. Stored rooms and peers use the lenient decoder, because they
+/// may have fields from a newer release.
 #[derive(Deserialize)]
 #[serde(remote = "RoomSettings", deny_unknown_fields)]
-pub struct AskedSettings {
+pub struct RequestedSettings {
     #[serde(default)]
     name: String,
     #[serde(default)]
@@ -184,7 +185,7 @@ impl EventBody {
     pub fn is_message(&self) -> bool {
         matches!(self, Self::Message(_))
     }
-    /// Who may not see anything after this event.
+    /// The user that this event removes from the room, who must not see any later event.
     pub fn removed(&self) -> Option<UserId> {
         match self {
             Self::Member { user, role: None, .. } => Some(*user),

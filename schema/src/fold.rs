@@ -1,8 +1,7 @@
-//! What events fold to, and its hash: how a client finds out that it has the same room as the server.
+//! Folds events into a room state and hashes it, so that a client can verify that its copy matches the server's.
 //!
-//! `RoomFold::of` over `from..=to` looks at those events alone. An event about a message outside of the range is kept
-//! as said. The hash is SHA-256 over the canonical MessagePack of the state: named fields in the order below, maps
-//! sorted by key.
+//! `RoomFold::of` over `from..=to` uses only those events. An event whose target is outside the range still creates an entry for it. The
+//! hash is SHA-256 over the state's canonical MessagePack: named fields in the order below, and maps sorted by key.
 
 use std::collections::BTreeMap;
 
@@ -19,7 +18,7 @@ pub struct RoomFold {
     pub head: u64,
     pub ordinal: u64,
     pub settings: Option<RoomSettings>,
-    /// As far as the range says: `None` left in it.
+    /// The members that events in the range mention. `None` means that the user left within the range.
     pub members: BTreeMap<UserId, Option<Role>>,
     pub messages: BTreeMap<u64, MessageFold>,
 }
@@ -27,7 +26,7 @@ pub struct RoomFold {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct MessageFold {
     pub user: UserId,
-    /// `None`: deleted, or outside of the range.
+    /// `None` if the message is deleted or outside the range.
     pub text: Option<String>,
     /// The seq of the last edit, 0 for none.
     pub edited: u64,
@@ -45,7 +44,7 @@ impl RoomFold {
         fold
     }
 
-    /// Invariant: events come in rising seq.
+    /// Events must be applied in ascending seq order.
     pub fn apply(&mut self, event: &Event) {
         self.head = event.seq;
         self.ordinal = event.ordinal;
@@ -103,9 +102,9 @@ impl MessageFold {
     fn react(&mut self, emoji: &str, user: UserId, on: bool) {
         let users = self.reactions.entry(emoji.to_owned()).or_default();
         match (users.binary_search(&user), on) {
-            (Err(place), true) => users.insert(place, user),
-            (Ok(place), false) => {
-                users.remove(place);
+            (Err(index), true) => users.insert(index, user),
+            (Ok(index), false) => {
+                users.remove(index);
             }
             _ => {}
         }

@@ -1,7 +1,7 @@
-//! Ids as newtypes over 16 bytes. Made by callers (UUIDv7 of a clock and randomness passed in as a `Uuid`), never here.
+//! IDs as newtypes over 16 bytes. Callers generate them (UUIDv7), because this crate has no clock or randomness.
 //!
-//! Text formats write a hyphenated UUID, binary formats 16 bytes; both readers take either, so that a client may
-//! use whichever its library finds easier.
+//! Text formats write a hyphenated UUID and binary formats write 16 bytes. Decoders accept both, so a client can use whichever its library
+//! supports.
 
 use std::fmt;
 
@@ -148,8 +148,8 @@ impl Visitor<'_> for IdVisitor {
 }
 
 impl RoomId {
-    /// The direct room of two people: a UUIDv8 (RFC 9562, 5.8) of the SHA-256 over the sorted pair, so that whoever
-    /// opens it first, and both at once, open the same room.
+    /// The direct room of two users: a UUIDv8 (RFC 9562, 5.8) from the SHA-256 of the sorted pair. Both users therefore open the same room,
+    /// even concurrently.
     pub fn direct(a: UserId, b: UserId) -> Self {
         let (low, high) = if a <= b { (a, b) } else { (b, a) };
         let hash = Sha256::new_with_prefix(b"hubbub direct").chain_update(low.as_bytes()).chain_update(high.as_bytes());
@@ -158,23 +158,23 @@ impl RoomId {
         Self(Uuid::new_v8(bytes))
     }
 
-    /// Whether it has the form of a direct room's id. Such a one belongs to two people, though a third can compute it.
+    /// Whether the ID has the form of a direct room's. Such an ID is reserved for its two users, although anyone can compute it.
     pub fn is_direct(self) -> bool {
         self.0.get_version_num() == 8
     }
 
-    /// Whether a client can have made it. Ids of other forms follow from something, and are not for taking.
-    pub fn is_of_client(self) -> bool {
+    /// Whether a client may have generated the ID. IDs of other forms are derived, and clients must not claim them.
+    pub fn is_client_generated(self) -> bool {
         self.0.get_version_num() == 7
     }
 }
 
-/// One of the ring's slots, 0 ≤ slot < slots of the cluster (256 unless chosen otherwise).
+/// A slot number, below the cluster's slot count (256 by default).
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Debug, serde::Serialize, serde::Deserialize)]
 #[serde(transparent)]
 pub struct SlotId(pub u16);
 
-/// A connection on its node: which lot, which place in its slab, and how often that place was used before.
+/// Identifies a connection on its node: the I/O worker (`lot`), the index in that worker's slab, and how often that index has been reused.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, serde::Serialize, serde::Deserialize)]
 pub struct ConnectionId {
     pub lot: u16,
@@ -182,7 +182,7 @@ pub struct ConnectionId {
     pub index: u32,
 }
 
-/// Lot, place and generation, as in `3.17.40112`.
+/// Formats as worker, index and generation, such as `3.17.40112`.
 impl fmt::Display for ConnectionId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}.{}.{}", self.lot, self.index, self.generation)
@@ -201,8 +201,8 @@ mod tests {
     fn a_direct_room_is_the_same_from_both_sides() {
         assert_eq!(RoomId::direct(user(1), user(2)), RoomId::direct(user(2), user(1)));
         assert_ne!(RoomId::direct(user(1), user(2)), RoomId::direct(user(1), user(3)));
-        assert!(RoomId::direct(user(1), user(2)).is_direct() && !RoomId::direct(user(1), user(2)).is_of_client());
-        assert!(RoomId(Uuid::now_v7()).is_of_client());
+        assert!(RoomId::direct(user(1), user(2)).is_direct() && !RoomId::direct(user(1), user(2)).is_client_generated());
+        assert!(RoomId(Uuid::now_v7()).is_client_generated());
     }
 
     #[test]

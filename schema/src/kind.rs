@@ -1,7 +1,7 @@
 //! Properties of each kind of event and command. No match here has a wildcard, so a new kind does not compile until it is covered.
 #![deny(clippy::wildcard_enum_match_arm)]
 
-use crate::client::Act;
+use crate::client::RoomCommand;
 use crate::event::{Message, Origin};
 use crate::level::FeatureLevel;
 use crate::{Event, EventBody, RoomSettings, UserId};
@@ -103,7 +103,7 @@ impl Event {
     }
 }
 
-impl Act {
+impl RoomCommand {
     /// The level that the cluster needs for this command. The patterns name every field, because an older node would drop a new one.
     pub fn feature_level(&self) -> FeatureLevel {
         match self {

@@ -1,5 +1,5 @@
-//! Every byte that outlives its writer: what clients and nodes say, what the journal holds, what is stored.
-//! No async, no IO, no clock. A type that goes over a wire or to a disk is defined here, once.
+//! Every wire and storage format: client and peer messages, journal contents and stored records. Each such type is defined once, in this
+//! crate. The crate has no async code, I/O or clock.
 
 pub mod authz;
 pub mod block;

@@ -105,7 +105,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn people_are_found_once_and_names_are_not_ids() {
+    fn users_are_listed_once_and_names_are_not_mentions() {
         let user = UserId::from_bytes([9; 16]);
         let text = format!("<@Ann> hi <@{user}>, <@{user}> <@{user}");
         assert_eq!(mentions(&text, 10), vec![user]);

@@ -4,11 +4,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::client::Status;
 use crate::content::{Attachment, Custom, Thread};
-use crate::event::{AskedSettings, Event, Role, RoomKind, RoomSettings};
+use crate::event::{Event, RequestedSettings, Role, RoomKind, RoomSettings};
 use crate::id::{Cmid, DeviceId, InviteId, LoginId, RoomId, UserId};
 use crate::server::RoomState;
 
-macro_rules! asked {
+macro_rules! request_bodies {
     ($($(#[$doc:meta])* $name:ident { $($(#[$attribute:meta])* $field:ident: $type:ty),* $(,)? })*) => {
         $(
             $(#[$doc])*
@@ -19,12 +19,12 @@ macro_rules! asked {
         )*
     };
 }
-macro_rules! told {
+macro_rules! response_bodies {
     ($($(#[$doc:meta])* $name:ident { $($(#[$attribute:meta])* $field:ident: $type:ty),* $(,)? })*) => {
         $(
-            $(#[$doc])*
             #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
             #[cfg_attr(feature = "generate", derive(schemars::JsonSchema))]
+            $(#[$doc])*
             pub struct $name { $($(#[$attribute])* pub $field: $type,)* }
         )*
     };
@@ -65,14 +65,14 @@ pub use rules::*;
 pub use search::*;
 pub use workspaces::*;
 
-fn once() -> u32 {
+fn default_invite_uses() -> u32 {
     1
 }
-fn week() -> u32 {
+fn default_invite_days() -> u32 {
     7
 }
 
-asked! {
+request_bodies! {
     /// `POST /v1/auth/signup`
     SignUp {
         name: String,
@@ -105,10 +105,10 @@ asked! {
     /// `POST /v1/invites`
     MakeInvite {
         /// Maximum number of sign-ups, 1 to 1000.
-        #[serde(default = "once")]
+        #[serde(default = "default_invite_uses")]
         uses: u32,
         /// Days until expiry, 1 to 365.
-        #[serde(default = "week")]
+        #[serde(default = "default_invite_days")]
         days: u32,
         /// A label shown in the invitation list.
         #[serde(default)]
@@ -124,7 +124,7 @@ asked! {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         room: Option<RoomId>,
         kind: RoomKind,
-        #[serde(default, deserialize_with = "AskedSettings::deserialize")]
+        #[serde(default, deserialize_with = "RequestedSettings::deserialize")]
         settings: RoomSettings,
         #[serde(default)]
         members: Vec<UserId>,
@@ -160,7 +160,7 @@ asked! {
     PutRead { seq: u64, ordinal: u64 }
 }
 
-told! {
+response_bodies! {
     /// The response to sign-up, sign-in and refresh. Browsers get `refresh` as a cookie instead.
     Tokens {
         user: UserId,
@@ -241,7 +241,8 @@ told! {
         cursor: Option<String>,
     }
     /// The position of the event that a request appended.
-    Landed { room: RoomId, cmid: Cmid, seq: u64, ordinal: u64, at: u64 }
+    #[cfg_attr(feature = "generate", schemars(rename = "Landed"))]
+    Committed { room: RoomId, cmid: Cmid, seq: u64, ordinal: u64, at: u64 }
     ReceiptEntry { user: UserId, seq: u64, delivered: u64 }
     /// `GET /v1/rooms/{room}/receipts`: each member's read and delivered positions.
     Receipts {

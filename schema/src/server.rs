@@ -1,4 +1,4 @@
-//! What a node says to a client: `{"event": {…}}`. Clients ignore fields and events that they do not know.
+//! Server-to-client events: `{"event": {…}}`. Clients ignore unknown fields and events.
 
 use serde::{Deserialize, Serialize};
 
@@ -37,7 +37,7 @@ pub enum ServerEvent {
     Rpc(RpcResponse),
 }
 
-macro_rules! said {
+macro_rules! server_events {
     ($($(#[$doc:meta])* $name:ident { $($(#[$attribute:meta])* $field:ident: $type:ty),* $(,)? })*) => {
         $(
             $(#[$doc])*
@@ -48,7 +48,7 @@ macro_rules! said {
     };
 }
 
-said! {
+server_events! {
     /// The response to `hello`. Missed events of resumed rooms follow as `event`s or a `gap`, before any new event.
     Ready {
         level: u16,
@@ -100,7 +100,7 @@ said! {
         peer: Option<UserId>,
         members: u32,
         /// Number of members online. If 0, an `online` event follows with the count.
-        #[serde(default, skip_serializing_if = "is_nobody")]
+        #[serde(default, skip_serializing_if = "is_zero")]
         online: u32,
         /// The seq of the event that turned on end-to-end encryption.
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -189,7 +189,7 @@ said! {
     RpcResponse { id: u32, data: String }
 }
 
-pub(crate) fn is_nobody(count: &u32) -> bool {
+pub(crate) fn is_zero(count: &u32) -> bool {
     *count == 0
 }
 

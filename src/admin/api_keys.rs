@@ -8,29 +8,29 @@ use schema::rest::CreateApiKey;
 use schema::{ErrorCode, IntegrationId};
 use serde::{Deserialize, Serialize};
 
-use super::{Answer, Refused};
+use super::{AdminResponse, Refused};
 use crate::auth::Auth;
 
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum ApiKeyOrder {
+pub enum ApiKeyAdminCommand {
     Create(CreateApiKey),
     List,
     Revoke(IntegrationId),
 }
 
-pub async fn execute(auth: &Auth, node: &Node, order: ApiKeyOrder) -> Result<Answer, Refused> {
+pub async fn execute(auth: &Auth, node: &Node, command: ApiKeyAdminCommand) -> Result<AdminResponse, Refused> {
     let keys = ApiKeys::new(Registry::new(Host::new(node.clone())));
     let refused = |error: features::Error| Refused::new(error.code, error.detail);
-    match order {
-        ApiKeyOrder::List if !auth.is_upgraded() => Ok(Answer::ApiKeys { keys: Vec::new() }),
+    match command {
+        ApiKeyAdminCommand::List if !auth.is_upgraded() => Ok(AdminResponse::ApiKeys { keys: Vec::new() }),
         _ if !auth.is_upgraded() => Err(Refused::new(ErrorCode::Unavailable, "API keys become available once every node is upgraded")),
-        ApiKeyOrder::Create(request) => {
+        ApiKeyAdminCommand::Create(request) => {
             ApiKeys::validate(&request).map_err(refused)?;
             auth.close_setup().await?;
-            keys.create(request).await.map(Answer::CreatedApiKey).map_err(refused)
+            keys.create(request).await.map(AdminResponse::CreatedApiKey).map_err(refused)
         }
-        ApiKeyOrder::List => keys.list().await.map(|keys| Answer::ApiKeys { keys }).map_err(refused),
-        ApiKeyOrder::Revoke(id) => keys.revoke(id).await.map(|()| Answer::Done {}).map_err(refused),
+        ApiKeyAdminCommand::List => keys.list().await.map(|keys| AdminResponse::ApiKeys { keys }).map_err(refused),
+        ApiKeyAdminCommand::Revoke(id) => keys.revoke(id).await.map(|()| AdminResponse::Done {}).map_err(refused),
     }
 }

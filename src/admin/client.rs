@@ -1,4 +1,4 @@
-//! The command line's end of the Unix socket.
+//! The CLI's client for the admin socket.
 
 use std::io;
 use std::path::Path;
@@ -12,20 +12,20 @@ use hyper_util::rt::TokioIo;
 use tokio::net::UnixStream;
 use tokio::task::JoinHandle;
 
-use super::{Answer, Order, Refused, socket};
+use super::{AdminCommand, AdminResponse, Refused, socket};
 
-const ANSWER_BYTES_MAX: usize = 64 * 1024 * 1024;
+const RESPONSE_BYTES_MAX: usize = 64 * 1024 * 1024;
 
-/// For a node to show that it lives, before anything is asked of it.
-const LIVES_WITHIN: Duration = Duration::from_secs(5);
+/// How long a node has to show that it is responsive, before any command is sent.
+const LIVENESS_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// A node that runs on this data, and answers.
-pub struct Running {
+/// A connection to the responsive node that runs on a data directory.
+pub struct AdminClient {
     sender: http1::SendRequest<Full<Bytes>>,
     connection: JoinHandle<hyper::Result<()>>,
 }
 
-impl Drop for Running {
+impl Drop for AdminClient {
     fn drop(&mut self) {
         self.connection.abort();
     }
@@ -39,58 +39,58 @@ pub enum Error {
     Broken(String),
 }
 
-/// None if no node runs on this data. Errors: it runs and may not be asked, or does not answer.
-pub async fn find(data_dir: &Path) -> io::Result<Option<Running>> {
+/// Returns `None` if no node runs on this data directory. Fails if the socket is inaccessible or the node does not respond.
+pub async fn connect(data_dir: &Path) -> io::Result<Option<AdminClient>> {
     let stream = match UnixStream::connect(socket::path(data_dir)).await {
         Ok(stream) => stream,
         Err(error) if matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::ConnectionRefused) => return Ok(None),
         Err(error) => return Err(error),
     };
-    match tokio::time::timeout(LIVES_WITHIN, Running::greet(stream)).await {
-        Ok(running) => running.map(Some).map_err(io::Error::other),
-        Err(_) => Err(io::Error::new(io::ErrorKind::TimedOut, silent(data_dir))),
+    match tokio::time::timeout(LIVENESS_TIMEOUT, AdminClient::handshake(stream)).await {
+        Ok(client) => client.map(Some).map_err(io::Error::other),
+        Err(_) => Err(io::Error::new(io::ErrorKind::TimedOut, unresponsive_message(data_dir))),
     }
 }
 
-fn silent(data_dir: &Path) -> String {
-    let (place, within) = (shown(data_dir), LIVES_WITHIN.as_secs());
-    format!("the node on {place} has not responded for {within} s and may be hung or suspended; see docs/runbooks/HubbubNodeAway.md")
+fn unresponsive_message(data_dir: &Path) -> String {
+    let (path, timeout_s) = (display_path(data_dir), LIVENESS_TIMEOUT.as_secs());
+    format!("the node on {path} has not responded for {timeout_s} s and may be hung or suspended; see docs/runbooks/HubbubNodeAway.md")
 }
 
-/// A folder as somebody finds it who is in another one.
-pub fn shown(folder: &Path) -> String {
+/// Formats a path as absolute, so that it is valid from any working directory.
+pub fn display_path(folder: &Path) -> String {
     std::path::absolute(folder).unwrap_or_else(|_| folder.to_owned()).display().to_string()
 }
 
-impl Running {
-    /// The kernel takes connections for a process that stands still, so something is asked that every version refuses at once.
-    async fn greet(stream: UnixStream) -> hyper::Result<Self> {
+impl AdminClient {
+    /// The kernel accepts connections even for a suspended process, so this sends a request that every version rejects immediately.
+    async fn handshake(stream: UnixStream) -> hyper::Result<Self> {
         let (sender, connection) = http1::handshake(TokioIo::new(stream)).await?;
         let connection = features::task::spawn(connection);
-        let mut running = Self { sender, connection };
-        let request = Request::get("/").header(header::HOST, "localhost").body(Full::default()).expect("it is written here");
-        running.sender.send_request(request).await?.into_body().collect().await?;
-        Ok(running)
+        let mut client = Self { sender, connection };
+        let request = Request::get("/").header(header::HOST, "localhost").body(Full::default()).expect("the request is a valid constant");
+        client.sender.send_request(request).await?.into_body().collect().await?;
+        Ok(client)
     }
 
-    pub async fn ask(mut self, order: &Order) -> Result<Answer, Error> {
+    pub async fn call(mut self, command: &AdminCommand) -> Result<AdminResponse, Error> {
         let broken = |error: &dyn std::fmt::Display| Error::Broken(error.to_string());
-        let body = serde_json::to_vec(order).map_err(|error| broken(&error))?;
+        let body = serde_json::to_vec(command).map_err(|error| broken(&error))?;
         let request = Request::post(socket::PATH)
             .header(header::HOST, "localhost")
             .header(header::CONTENT_TYPE, "application/json")
             .body(Full::new(Bytes::from(body)))
             .map_err(|error| broken(&error))?;
         self.sender.ready().await.map_err(|error| broken(&error))?;
-        let answer = self.sender.send_request(request).await.map_err(|error| broken(&error))?;
-        let status = answer.status();
-        let body = Limited::new(answer.into_body(), ANSWER_BYTES_MAX).collect().await.map_err(|error| broken(&error))?.to_bytes();
+        let response = self.sender.send_request(request).await.map_err(|error| broken(&error))?;
+        let status = response.status();
+        let body = Limited::new(response.into_body(), RESPONSE_BYTES_MAX).collect().await.map_err(|error| broken(&error))?.to_bytes();
         if status.is_success() {
             return serde_json::from_slice(&body).map_err(|error| broken(&error));
         }
         match serde_json::from_slice::<Refused>(&body) {
             Ok(refused) => Err(refused.into()),
-            // Another version of us, or an order that it does not know.
+            // The node runs another version, or does not know the command.
             Err(_) => Err(Error::Broken(format!("{status}: {}", String::from_utf8_lossy(&body).trim()))),
         }
     }
@@ -101,10 +101,10 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn a_node_that_hangs_is_not_waited_for() {
+    async fn connecting_to_a_hung_node_times_out() {
         let folder = tempfile::tempdir().unwrap();
-        let _listens_and_says_nothing = socket::bind(folder.path()).unwrap();
-        let Err(error) = find(folder.path()).await else { panic!("nobody answers") };
+        let _unresponsive_listener = socket::bind(folder.path()).unwrap();
+        let Err(error) = connect(folder.path()).await else { panic!("expected a timeout") };
         assert!(error.to_string().contains("may be hung or suspended"), "{error}");
     }
 }

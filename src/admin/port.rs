@@ -1,4 +1,4 @@
-//! The operators' port: probes, metrics, version, log level. Plain HTTP without log-in: it belongs on a private address.
+//! The admin port: probes, metrics, version and log level. It is plain, unauthenticated HTTP, so it must use a private address.
 
 use axum::Router;
 use axum::extract::State;
@@ -8,7 +8,7 @@ use axum::routing::{get, put};
 use metrics_exporter_prometheus::PrometheusHandle;
 use serde::{Deserialize, Serialize};
 
-use crate::admin::observe::{self, Late};
+use crate::admin::observe::{self, ObserverCell};
 use crate::telemetry::health::{Health, Report};
 use crate::telemetry::logs;
 
@@ -18,8 +18,8 @@ pub use crate::telemetry::VERSION;
 pub struct Port {
     pub health: Health,
     pub metrics: PrometheusHandle,
-    /// Of a node; a store process has none.
-    pub observer: Option<Late>,
+    /// `None` in a store process.
+    pub observer: Option<ObserverCell>,
 }
 
 /// Body of `GET` and `PUT /log`.
@@ -49,7 +49,7 @@ fn probe(report: Report) -> Response {
 
 async fn metrics(State(port): State<Port>) -> impl IntoResponse {
     port.health.measure();
-    super::metrics::look();
+    super::metrics::refresh();
     ([(header::CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8")], port.metrics.render())
 }
 
@@ -78,30 +78,30 @@ mod tests {
         Port { health: Health::default(), metrics: super::super::metrics::install().unwrap(), observer: None }
     }
 
-    async fn ask(port: &Port, path: &str) -> (StatusCode, String) {
+    async fn get_path(port: &Port, path: &str) -> (StatusCode, String) {
         let request = axum::http::Request::get(path).body(axum::body::Body::empty()).unwrap();
-        let answer = router(port.clone()).oneshot(request).await.unwrap();
-        let status = answer.status();
-        let body = answer.into_body().collect().await.unwrap().to_bytes();
+        let response = router(port.clone()).oneshot(request).await.unwrap();
+        let status = response.status();
+        let body = response.into_body().collect().await.unwrap().to_bytes();
         (status, String::from_utf8(body.to_vec()).unwrap())
     }
 
     #[tokio::test]
-    async fn probes_follow_the_health_of_the_node() {
+    async fn probes_reflect_node_health() {
         let port = port();
-        assert_eq!(ask(&port, "/startupz").await.0, StatusCode::SERVICE_UNAVAILABLE);
-        assert_eq!(ask(&port, "/livez").await.0, StatusCode::OK);
+        assert_eq!(get_path(&port, "/startupz").await.0, StatusCode::SERVICE_UNAVAILABLE);
+        assert_eq!(get_path(&port, "/livez").await.0, StatusCode::OK);
         port.health.serving();
-        assert_eq!(ask(&port, "/readyz").await, (StatusCode::OK, "{\"ok\":true,\"phase\":\"serving\"}".into()));
+        assert_eq!(get_path(&port, "/readyz").await, (StatusCode::OK, "{\"ok\":true,\"phase\":\"serving\"}".into()));
         port.health.draining();
-        assert_eq!(ask(&port, "/readyz").await.0, StatusCode::SERVICE_UNAVAILABLE);
+        assert_eq!(get_path(&port, "/readyz").await.0, StatusCode::SERVICE_UNAVAILABLE);
     }
 
     #[tokio::test]
-    async fn metrics_are_shown_as_histograms_with_buckets() {
+    async fn histograms_are_rendered_with_buckets() {
         let port = port();
         metrics::histogram!("hubbub_test_wait_seconds").record(0.002);
-        let (status, page) = ask(&port, "/metrics").await;
+        let (status, page) = get_path(&port, "/metrics").await;
         assert_eq!(status, StatusCode::OK);
         assert!(page.contains("hubbub_test_wait_seconds_bucket{le=\"0.0025\"} 1"), "{page}");
     }

@@ -1,5 +1,5 @@
-//! The node's end of the Unix socket: one route, an order in, its answer out. Who may open the socket may do everything,
-//! so it lies in a directory of mode 0700 and has mode 0600.
+//! The server side of the admin socket: one route that executes a command and returns its response. Access to the socket grants every
+//! privilege, so it has mode 0600 in a directory of mode 0700.
 
 use std::fs::{DirBuilder, Permissions};
 use std::io;
@@ -13,18 +13,18 @@ use axum::routing::post;
 use axum::{Json, Router};
 use tokio::net::UnixListener;
 
-use super::{Carry, Order};
+use super::{AdminCommand, ExecuteCommand};
 
 const DIRECTORY: &str = "admin";
 const NAME: &str = "socket";
 pub const PATH: &str = "/order";
-const ORDER_BYTES_MAX: usize = 4 << 20;
+const COMMAND_BYTES_MAX: usize = 4 << 20;
 
 pub fn path(data_dir: &Path) -> PathBuf {
     data_dir.join(DIRECTORY).join(NAME)
 }
 
-/// Takes the place of a socket that a crashed node left: the caller holds the data's lock.
+/// Replaces any socket left by a crashed node. The caller must hold the data directory's lock.
 pub fn bind(data_dir: &Path) -> io::Result<UnixListener> {
     let directory = data_dir.join(DIRECTORY);
     DirBuilder::new().recursive(true).mode(0o700).create(&directory)?;
@@ -39,15 +39,15 @@ pub fn bind(data_dir: &Path) -> io::Result<UnixListener> {
     Ok(listener)
 }
 
-/// Until it is dropped.
-pub async fn serve<D: Carry>(listener: UnixListener, desk: D) -> io::Result<()> {
-    let router = Router::new().route(PATH, post(order::<D>)).layer(DefaultBodyLimit::max(ORDER_BYTES_MAX)).with_state(desk);
+/// Runs until the future is dropped.
+pub async fn serve<D: ExecuteCommand>(listener: UnixListener, handler: D) -> io::Result<()> {
+    let router = Router::new().route(PATH, post(handle_command::<D>)).layer(DefaultBodyLimit::max(COMMAND_BYTES_MAX)).with_state(handler);
     axum::serve(listener, router).await
 }
 
-async fn order<D: Carry>(State(desk): State<D>, Json(order): Json<Order>) -> Response {
-    match desk.carry_out(order).await {
-        Ok(answer) => Json(answer).into_response(),
+async fn handle_command<D: ExecuteCommand>(State(handler): State<D>, Json(order): Json<AdminCommand>) -> Response {
+    match handler.carry_out(order).await {
+        Ok(response) => Json(response).into_response(),
         Err(refused) => (StatusCode::BAD_REQUEST, Json(refused)).into_response(),
     }
 }

@@ -19,7 +19,7 @@ const OUTPUTS_MAX: usize = 8;
 
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
-pub enum TransferOrder {
+pub enum TransferCommand {
     /// Errors: `NotFound` if the node cannot read the path, or sees another file there.
     Import {
         path: PathBuf,
@@ -52,17 +52,17 @@ impl Transfers {
         Self { service, outputs: Arc::default() }
     }
 
-    pub async fn execute(&self, order: TransferOrder) -> Result<Chunk, Error> {
-        let mut output = match order {
-            TransferOrder::Import { path, inode, options } => {
-                let seen = std::fs::File::open(&path).and_then(|file| file.metadata());
-                if !seen.is_ok_and(|metadata| metadata.ino() == inode) {
+    pub async fn execute(&self, command: TransferCommand) -> Result<Chunk, Error> {
+        let mut output = match command {
+            TransferCommand::Import { path, inode, options } => {
+                let opened = std::fs::File::open(&path).and_then(|file| file.metadata());
+                if !opened.is_ok_and(|metadata| metadata.ino() == inode) {
                     return Err(Error::new(ErrorCode::NotFound, format!("the node cannot read {}", path.display())));
                 }
                 self.service.import(Input::Path(path), options)?
             }
-            TransferOrder::Export { room } => self.service.export(room, None).await?,
-            TransferOrder::Read { id } => self.take(id)?,
+            TransferCommand::Export { room } => self.service.export(room, None).await?,
+            TransferCommand::Read { id } => self.take(id)?,
         };
         let bytes = output.recv().await.transpose().map_err(|error| Error::new(ErrorCode::Unavailable, error.to_string()))?;
         let (id, mut outputs) = (Uuid::now_v7(), self.outputs.lock());

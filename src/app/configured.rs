@@ -1,18 +1,18 @@
-//! What parts of a node follow from the configuration alone.
+//! Builds the components and settings that depend only on the configuration.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::bail;
 use schema::InstallationId;
-use store::{Calls, Records};
+use store::{LimitedRecords, Records};
 
-use crate::app::cluster::{self, Alone};
+use crate::app::cluster::{self, StandaloneReason};
 use crate::app::data;
 use crate::config::{Backend, Config};
 use crate::edge::{Certificates, Origins};
 
-/// Looks at what a configuration names, without starting anything. Errors: one sentence for the first thing that is wrong.
+/// Validates the files and addresses that the configuration names, without starting anything. Returns the first problem.
 pub fn check(config: &Config) -> anyhow::Result<()> {
     certificates(config)?;
     origins(config)?;
@@ -39,24 +39,23 @@ pub fn origins(config: &Config) -> anyhow::Result<Origins> {
         .map_err(|entry| anyhow::anyhow!("edge.origins and edge.nodes: \"{entry}\" is not an origin such as \"https://chat.example.org\""))
 }
 
-pub fn lots(config: &Config) -> u16 {
+pub fn worker_count(config: &Config) -> u16 {
     match config.edge.lots {
         0 => std::thread::available_parallelism().map_or(1, |cores| cores.get().min(64) as u16),
         count => count.min(1_024) as u16,
     }
 }
 
-/// Why no other node can be beside this one.
-pub fn alone(config: &Config) -> Alone {
+pub fn standalone_reason(config: &Config) -> StandaloneReason {
     match config.store.backend {
-        Backend::Embedded => Some(cluster::OWN_STORE),
+        Backend::Embedded => Some(cluster::EMBEDDED_STORE_ERROR),
         Backend::Remote | Backend::Cql => None,
     }
 }
 
-/// What people wait for goes through this; what nobody waits for, and the journal, has bounds of its own.
-pub fn calls(config: &Config, records: Arc<dyn Records>) -> Arc<dyn Records> {
-    Arc::new(Calls::new(records, config.store.calls_max, Duration::from_millis(config.store.call_ms.into())))
+/// Limits the store calls that users wait for. Background work and the journal have their own limits.
+pub fn limited_records(config: &Config, records: Arc<dyn Records>) -> Arc<dyn Records> {
+    Arc::new(LimitedRecords::new(records, config.store.calls_max, Duration::from_millis(config.store.call_ms.into())))
 }
 
 pub fn actors(config: &Config, installation: InstallationId, slots: u16) -> actors::Config {
@@ -64,7 +63,7 @@ pub fn actors(config: &Config, installation: InstallationId, slots: u16) -> acto
         nodes: config.edge.nodes.clone(),
         trace: config.trace.settings(),
         project_every: data::project_every(config),
-        project_calmly: data::project_calmly(config),
+        project_calmly: data::projection_pacing(config),
         ..config.rooms.settings(installation, slots, config.limits.heartbeat_ms)
     }
 }

@@ -1,6 +1,7 @@
-//! What becomes of what connections say: who is it, what do they want, which part of the node answers.
+//! Dispatches events from the I/O workers: authenticates connections and routes each request to the component that handles it.
 //!
-//! Called on a lot's thread or under its lock, so nothing here waits: what takes time is a task. Every request with an id is answered once.
+//! Runs on an I/O worker thread or under its queue's lock, and must not block; slow work is spawned. Every request with an ID gets exactly
+//! one response.
 
 use std::collections::{HashSet, VecDeque};
 use std::future::Future;
@@ -9,8 +10,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use actors::error::Refused;
-use actors::outlet::{Down, Encoded, Outlet};
-use actors::{Attach, Command, Node, PageQuery, Reply};
+use actors::worker_queue::{EncodedEvent, WorkerCommand, WorkerQueue};
+use actors::{Command, ConnectRequest, Node, PageQuery, Reply};
 use parking_lot::Mutex;
 use schema::client::{Hello, History, Rpc, StateHash};
 use schema::peer::RoomRpc;
@@ -20,20 +21,20 @@ use schema::{ClientEvent, CloseCode, ConnectionId, ErrorCode, ServerEvent, UserI
 use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 
-use crate::app::active::Active;
+use crate::app::active::ActiveUserTracker;
 use crate::auth::{Auth, Identity};
 use crate::before_send::Gate;
 use crate::config::limits::Limits;
-use crate::edge::{Up, UpFn, Users};
-use crate::telemetry::logs::Served;
+use crate::edge::{Users, WorkerEvent, WorkerEventSink};
+use crate::telemetry::logs::LogContext;
 
-/// Greetings at once; the others wait their turn, for as long as their connection does.
-const GREETINGS_MAX: usize = 256;
-/// Pages and hashes being read at once.
+/// Maximum concurrent initial syncs. Others wait for as long as their connection stays open.
+const INITIAL_SYNCS_MAX: usize = 256;
+/// Maximum concurrent reads of history pages and state hashes.
 const READS_MAX: usize = 256;
-/// From asking for one until it is given up.
-const READ_WITHIN: Duration = Duration::from_secs(10);
-/// When a read that was refused for now may be tried again.
+/// Includes the time spent waiting for a permit.
+const READ_TIMEOUT: Duration = Duration::from_secs(10);
+/// The retry delay for a temporarily rejected read.
 const READ_RETRY_MS: u32 = 1_000;
 /// Per user. Keystrokes and ICE candidates are far more frequent than posts.
 const RPCS_PER_MINUTE: u32 = 3_000;
@@ -42,70 +43,77 @@ const RPC_BURST: u32 = 200;
 /// on the I/O worker, so that admission control sees them even when the runtime is overloaded.
 const DEFERRED_BATCH: Range<usize> = 2..64;
 
-struct Upward {
+struct Dispatcher {
     node: Node,
     gate: Arc<Gate>,
     auth: Auth,
-    active: Active,
-    outlets: Vec<Outlet>,
+    active: ActiveUserTracker,
+    queues: Vec<WorkerQueue>,
     runtime: Handle,
     /// By I/O worker. Invariant: a queue is dispatched while it is locked, which keeps its order; unless it is empty, a task will do so.
-    pending: Vec<Mutex<VecDeque<Up>>>,
-    greetings: Arc<Semaphore>,
-    /// Connections whose greeting has not begun, and which are open.
+    pending: Vec<Mutex<VecDeque<WorkerEvent>>>,
+    initial_syncs: Arc<Semaphore>,
+    /// Open connections whose initial sync has not started.
     waiting: Mutex<HashSet<ConnectionId>>,
     reads: Arc<Semaphore>,
     rpc_rate: Users,
     started: Instant,
 }
 
-/// The way up for all lots of a node.
-pub fn upward(node: Node, gate: Arc<Gate>, auth: Auth, active: Active, outlets: Vec<Outlet>, runtime: Handle) -> UpFn {
-    let upward = Arc::new(Upward {
-        pending: outlets.iter().map(|_| Mutex::default()).collect(),
+/// Creates the event sink that all of a node's I/O workers share.
+pub fn event_sink(
+    node: Node,
+    gate: Arc<Gate>,
+    auth: Auth,
+    active: ActiveUserTracker,
+    queues: Vec<WorkerQueue>,
+    runtime: Handle,
+) -> WorkerEventSink {
+    let dispatcher = Arc::new(Dispatcher {
+        pending: queues.iter().map(|_| Mutex::default()).collect(),
         node,
         gate,
         auth,
         active,
-        outlets,
+        queues,
         runtime,
-        greetings: Arc::new(Semaphore::new(GREETINGS_MAX)),
+        initial_syncs: Arc::new(Semaphore::new(INITIAL_SYNCS_MAX)),
         waiting: Mutex::default(),
         reads: Arc::new(Semaphore::new(READS_MAX)),
         rpc_rate: Users::new(&Limits { user_events_per_minute: RPCS_PER_MINUTE, user_events_burst: RPC_BURST, ..Limits::default() }),
         started: Instant::now(),
     });
-    Arc::new(move |ups| {
-        // A lot is a plain thread: what the node starts as a task must find the runtime.
-        let _inside = upward.runtime.enter();
-        upward.enqueue(ups);
+    Arc::new(move |events| {
+        // An I/O worker is a plain thread, so the node needs the runtime context to spawn tasks.
+        let _runtime_guard = dispatcher.runtime.enter();
+        dispatcher.enqueue(events);
     })
 }
 
-impl Upward {
-    fn enqueue(self: &Arc<Self>, ups: &mut VecDeque<Up>) {
-        let Some(lot) = ups.front().map(|up| usize::from(up.lot())) else { return };
-        let mut pending = self.pending[lot].lock();
+impl Dispatcher {
+    fn enqueue(self: &Arc<Self>, events: &mut VecDeque<WorkerEvent>) {
+        let Some(worker) = events.front().map(|worker_event| usize::from(worker_event.worker())) else { return };
+        let mut pending = self.pending[worker].lock();
         let is_scheduled = !pending.is_empty();
-        pending.append(ups);
+        pending.append(events);
         if !DEFERRED_BATCH.contains(&pending.len()) {
-            self.take(&mut pending);
+            self.dispatch_batch(&mut pending);
         } else if !is_scheduled {
             drop(pending);
             let this = self.clone();
-            self.runtime.spawn(async move { this.take(&mut this.pending[lot].lock()) });
+            self.runtime.spawn(async move { this.dispatch_batch(&mut this.pending[worker].lock()) });
         }
     }
 
-    /// Ordered requests that stand together go to their rooms together, and a room submits them as one.
-    fn take(self: &Arc<Self>, ups: &mut VecDeque<Up>) {
+    /// Consecutive ordered requests are submitted together, so that a room appends them as one batch.
+    fn dispatch_batch(self: &Arc<Self>, events: &mut VecDeque<WorkerEvent>) {
         let mut commands = Vec::new();
-        for up in ups.drain(..) {
-            match sorted(up) {
-                Sorted::Ordered(command) => commands.push(command),
-                Sorted::Other(up) => {
+        for worker_event in events.drain(..) {
+            match classify(worker_event) {
+                Classified::Ordered(command) => commands.push(command),
+                Classified::Other(worker_event) => {
                     self.submit(&mut commands);
-                    self.other(up);
+                    self.dispatch_unordered(worker_event);
                 }
             }
         }
@@ -113,35 +121,35 @@ impl Upward {
     }
 
     fn submit(&self, commands: &mut Vec<Command>) {
-        self.active.saw(commands.iter().map(|command| command.user));
+        self.active.record(commands.iter().map(|command| command.user));
         self.gate.commands(commands.drain(..));
     }
 
-    fn other(self: &Arc<Self>, up: Up) {
-        match up {
-            Up::Hello { connection, hello, .. } => self.hello(connection, hello),
-            Up::Event { connection, user, format, event } => match event {
-                ClientEvent::History(e) => self.history(connection, user, format, e),
-                ClientEvent::StateHash(e) => self.state_hash(connection, user, e),
-                ClientEvent::Rpc(e) => self.rpc(connection, user, e),
-                other => self.node.say(user, connection, other),
+    fn dispatch_unordered(self: &Arc<Self>, worker_event: WorkerEvent) {
+        match worker_event {
+            WorkerEvent::Hello { connection, hello, .. } => self.handle_hello(connection, hello),
+            WorkerEvent::Event { connection, user, format, event } => match event {
+                ClientEvent::History(e) => self.handle_history(connection, user, format, e),
+                ClientEvent::StateHash(e) => self.handle_state_hash(connection, user, e),
+                ClientEvent::Rpc(e) => self.handle_rpc(connection, user, e),
+                other => self.node.handle_client_event(user, connection, other),
             },
-            Up::Left { room, lot, count } => self.node.left(room, lot, count),
-            Up::Closed { connection, user: Some(user) } => self.node.detach(user, connection),
-            Up::Closed { connection, user: None } => _ = self.waits_no_more(connection),
+            WorkerEvent::Left { room, lot: worker, count } => self.node.unsubscribe(room, worker, count),
+            WorkerEvent::Closed { connection, user: Some(user) } => self.node.detach(user, connection),
+            WorkerEvent::Closed { connection, user: None } => _ = self.remove_waiting(connection),
         }
     }
 
-    fn hello(self: &Arc<Self>, connection: ConnectionId, hello: Hello) {
+    fn handle_hello(self: &Arc<Self>, connection: ConnectionId, handle_hello: Hello) {
         let this = self.clone();
         self.waiting.lock().insert(connection);
-        self.serve(connection, async move {
-            let _place = this.greetings.acquire().await;
-            // Where many come at once, some have given up by now and come again.
-            if !this.waits_no_more(connection) {
+        self.spawn_for(connection, async move {
+            let _permit = this.initial_syncs.acquire().await;
+            // During a reconnect storm, some clients have given up by now and will reconnect.
+            if !this.remove_waiting(connection) {
                 return;
             }
-            let Hello { token, ticket, device: _, resume } = hello;
+            let Hello { token, ticket, device: _, resume } = handle_hello;
             let identity = match (token, ticket) {
                 (Some(token), None) => this.auth.check(&token),
                 (None, Some(ticket)) => this.auth.check_ticket(&ticket).await,
@@ -149,35 +157,35 @@ impl Upward {
             };
             let Identity { user, login, device } = match identity {
                 Ok(identity) => identity,
-                Err(code) => return this.turn_away(connection, Refusal::new(0, code)),
+                Err(code) => return this.reject_hello(connection, Refusal::new(0, code)),
             };
             // Boxed, because spawning copies the task's future several times.
-            match Box::pin(this.node.attach(Attach { user, device, login, connection, resume })).await {
+            match Box::pin(this.node.attach(ConnectRequest { user, device, login, connection, resume })).await {
                 Ok(()) => {
                     tracing::debug!(%user, "client authenticated");
-                    this.active.saw([user]);
+                    this.active.record([user]);
                 }
-                Err(refusal) => this.turn_away(connection, refusal),
+                Err(refusal) => this.reject_hello(connection, refusal),
             }
         });
     }
 
-    /// Whether it did until now.
-    fn waits_no_more(&self, connection: ConnectionId) -> bool {
+    /// Returns whether the connection was still waiting.
+    fn remove_waiting(&self, connection: ConnectionId) -> bool {
         let mut waiting = self.waiting.lock();
-        let waited = waiting.remove(&connection);
+        let was_waiting = waiting.remove(&connection);
         if waiting.is_empty() {
-            waiting.shrink_to(GREETINGS_MAX);
+            waiting.shrink_to(INITIAL_SYNCS_MAX);
         }
-        waited
+        was_waiting
     }
 
-    /// As a task of its own, whose lines in the log name the connection.
-    fn serve(&self, connection: ConnectionId, work: impl Future<Output = ()> + Send + 'static) {
-        self.runtime.spawn(Served::Connection(connection).by(work));
+    /// Spawns a task whose log lines name the connection.
+    fn spawn_for(&self, connection: ConnectionId, work: impl Future<Output = ()> + Send + 'static) {
+        self.runtime.spawn(LogContext::Connection(connection).scope(work));
     }
 
-    fn turn_away(&self, connection: ConnectionId, refusal: Refusal) {
+    fn reject_hello(&self, connection: ConnectionId, refusal: Refusal) {
         tracing::debug!(code = refusal.code.text(), "hello rejected");
         let code = match refusal.code {
             ErrorCode::BadRequest => CloseCode::BadHello,
@@ -186,43 +194,43 @@ impl Upward {
             _ => CloseCode::Unauthenticated,
         };
         self.send(connection, ServerEvent::Error(refusal));
-        self.outlet(connection).push(Down::Close { connection, code });
+        self.queue_for(connection).push(WorkerCommand::Close { connection, code });
     }
 
-    /// What is at hand is answered from here: most pages that are read are the last one of a room where much happens.
-    fn history(self: &Arc<Self>, connection: ConnectionId, user: UserId, format: Format, asked: History) {
-        let History { id, room, before, after, around, at, limit } = asked;
+    /// Serves a cached page without a task, because most reads are for the latest page of a busy room.
+    fn handle_history(self: &Arc<Self>, connection: ConnectionId, user: UserId, format: Format, request: History) {
+        let History { id, room, before, after, around, at, limit } = request;
         let query = PageQuery { room, before, after, around, at, limit };
-        if let Some(page) = self.node.page_at_hand(user, query, format) {
-            return self.outlet(connection).push(Down::Page { connection, id, page });
+        if let Some(page) = self.node.cached_page(user, query, format) {
+            return self.queue_for(connection).push(WorkerCommand::Page { connection, id, page });
         }
         let this = self.clone();
-        self.serve(connection, async move {
-            match this.in_turn(this.node.page(user, query, format)).await {
-                Ok(page) => this.outlet(connection).push(Down::Page { connection, id, page }),
-                Err(why) => this.answer(connection, id, Err(why)),
+        self.spawn_for(connection, async move {
+            match this.limited_read(this.node.page(user, query, format)).await {
+                Ok(page) => this.queue_for(connection).push(WorkerCommand::Page { connection, id, page }),
+                Err(error) => this.respond(connection, id, Err(error)),
             }
         });
     }
 
-    fn state_hash(self: &Arc<Self>, connection: ConnectionId, user: UserId, asked: StateHash) {
+    fn handle_state_hash(self: &Arc<Self>, connection: ConnectionId, user: UserId, request: StateHash) {
         let this = self.clone();
-        self.serve(connection, async move {
-            let StateHash { id, room, from, to } = asked;
-            let hash = this.in_turn(this.node.state_hash(user, room, from, to)).await;
-            let answer = hash.map(|hash| ServerEvent::StateHash(server::StateHash { id, room, from, to, hash }));
-            this.answer(connection, id, answer);
+        self.spawn_for(connection, async move {
+            let StateHash { id, room, from, to } = request;
+            let hash = this.limited_read(this.node.state_hash(user, room, from, to)).await;
+            let response = hash.map(|hash| ServerEvent::StateHash(server::StateHash { id, room, from, to, hash }));
+            this.respond(connection, id, response);
         });
     }
 
-    fn rpc(self: &Arc<Self>, connection: ConnectionId, user: UserId, request: Rpc) {
+    fn handle_rpc(self: &Arc<Self>, connection: ConnectionId, user: UserId, request: Rpc) {
         let Rpc { id, room, service, data } = request;
         if let Err(delay_ms) = self.rpc_rate.admit(user, None, self.started.elapsed().as_millis() as u64) {
             let refusal = Refusal { retry_after_ms: Some(delay_ms), ..Refusal::new(id, ErrorCode::RateLimited) };
             return self.send(connection, ServerEvent::Error(refusal));
         }
         let this = self.clone();
-        self.serve(connection, async move {
+        self.spawn_for(connection, async move {
             let response = match this.node.rpc(RoomRpc { room, user, from_client: true, service, data }).await {
                 Ok(data) => ServerEvent::Rpc(server::RpcResponse { id, data }),
                 Err(refusal) => ServerEvent::Error(Refusal { id, ..refusal }),
@@ -231,37 +239,37 @@ impl Upward {
         });
     }
 
-    /// Waiting for its turn counts: whoever asked has given it up after that.
-    async fn in_turn<T>(&self, read: impl Future<Output = Result<T, Refused>>) -> Result<T, Refused> {
-        let in_turn = async {
-            let _place = self.reads.acquire().await;
+    /// Runs a read under a permit. The timeout includes the wait for the permit, because the client gives up by then.
+    async fn limited_read<T>(&self, read: impl Future<Output = Result<T, Refused>>) -> Result<T, Refused> {
+        let limited = async {
+            let _permit = self.reads.acquire().await;
             read.await
         };
-        tokio::time::timeout(READ_WITHIN, in_turn).await.unwrap_or(Err(ErrorCode::Unavailable.into()))
+        tokio::time::timeout(READ_TIMEOUT, limited).await.unwrap_or(Err(ErrorCode::Unavailable.into()))
     }
 
-    fn answer(&self, connection: ConnectionId, id: u32, answer: Result<ServerEvent, Refused>) {
+    fn respond(&self, connection: ConnectionId, id: u32, respond: Result<ServerEvent, Refused>) {
         let retry_after_ms = |code: ErrorCode| code.is_temporary().then_some(READ_RETRY_MS);
-        let refuse = |why: Refused| ServerEvent::Error(Refusal { retry_after_ms: retry_after_ms(why.code), ..why.refusal(id) });
-        self.send(connection, answer.unwrap_or_else(refuse));
+        let refuse = |error: Refused| ServerEvent::Error(Refusal { retry_after_ms: retry_after_ms(error.code), ..error.refusal(id) });
+        self.send(connection, respond.unwrap_or_else(refuse));
     }
 
-    fn outlet(&self, connection: ConnectionId) -> &Outlet {
-        &self.outlets[usize::from(connection.lot)]
+    fn queue_for(&self, connection: ConnectionId) -> &WorkerQueue {
+        &self.queues[usize::from(connection.lot)]
     }
     fn send(&self, connection: ConnectionId, event: ServerEvent) {
-        self.outlet(connection).push(Down::Send { connection, event: Encoded::new(event) });
+        self.queue_for(connection).push(WorkerCommand::Send { connection, event: EncodedEvent::new(event) });
     }
 }
 
-enum Sorted {
+enum Classified {
     Ordered(Command),
-    Other(Up),
+    Other(WorkerEvent),
 }
 
-fn sorted(up: Up) -> Sorted {
-    let Up::Event { connection, user, format, event } = up else { return Sorted::Other(up) };
-    let (order, act) = match event {
+fn classify(worker_event: WorkerEvent) -> Classified {
+    let WorkerEvent::Event { connection, user, format, event } = worker_event else { return Classified::Other(worker_event) };
+    let (header, command) = match event {
         ClientEvent::Post(e) => e.into_parts(),
         ClientEvent::Edit(e) => e.into_parts(),
         ClientEvent::Delete(e) => e.into_parts(),
@@ -279,7 +287,7 @@ fn sorted(up: Up) -> Sorted {
         ClientEvent::Role(e) => e.into_parts(),
         ClientEvent::Create(e) => e.into_parts(),
         ClientEvent::Settings(e) => e.into_parts(),
-        event => return Sorted::Other(Up::Event { connection, user, format, event }),
+        event => return Classified::Other(WorkerEvent::Event { connection, user, format, event }),
     };
-    Sorted::Ordered(Command { user, reply: Reply::Connection { connection, id: order.id }, order, act })
+    Classified::Ordered(Command { user, reply: Reply::Connection { connection, id: header.id }, order: header, act: command })
 }

@@ -11,7 +11,7 @@ use store::Records;
 const RETRY: Duration = Duration::from_secs(1);
 
 /// Sets the level that the node starts with, then follows the membership. `stored` must have been read before joining the cluster.
-pub async fn follow(member: Arc<Member>, records: Arc<dyn Records>, stored: FeatureLevel) {
+pub async fn start(member: Arc<Member>, records: Arc<dyn Records>, stored: FeatureLevel) {
     enable(&member, stored);
     // Also at an unchanged level: data that was copied into a database does not keep older releases out yet.
     let mut is_recorded = raise(&member, &*records).await;

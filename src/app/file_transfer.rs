@@ -12,7 +12,7 @@ use indicatif::{HumanBytes, ProgressBar};
 use schema::record::Table;
 use uuid::Uuid;
 
-use crate::admin::desk::Backup;
+use crate::admin::handler::Backup;
 use crate::config::{Backend, Config};
 
 /// The name in a data directory and in a backup.

@@ -1,4 +1,4 @@
-//! The REST API and the pages, behind the door that all connections come through.
+//! Builds the router for the REST API and the web client, which the listener serves.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -8,15 +8,22 @@ use axum::Router;
 use axum::extract::{ConnectInfo, Request};
 use axum::http::Extensions;
 
-use crate::app::active::Active;
+use crate::app::active::ActiveUserTracker;
 use crate::auth::Auth;
 use crate::config::Config;
-use crate::edge::{Lots, Secure};
+use crate::edge::{IoWorkers, Secure};
 use crate::http::{self, Http, Peer};
 
-pub fn router(config: &Config, auth: &Auth, node: &Node, active: &Active, lots: &Arc<Lots>, services: Extensions) -> Router {
-    let (active, counted) = (active.clone(), lots.clone());
-    let admit = Box::new(move |user| counted.users().admit(user, None, counted.now_ms()).inspect(|()| active.saw([user])));
+pub fn router(
+    config: &Config,
+    auth: &Auth,
+    node: &Node,
+    active: &ActiveUserTracker,
+    workers: &Arc<IoWorkers>,
+    services: Extensions,
+) -> Router {
+    let (active, counted) = (active.clone(), workers.clone());
+    let admit = Box::new(move |user| counted.users().admit(user, None, counted.now_ms()).inspect(|()| active.record([user])));
     let settings = http::Config {
         origins: config.edge.origins.clone(),
         nodes: config.edge.nodes.clone(),
@@ -26,7 +33,7 @@ pub fn router(config: &Config, auth: &Auth, node: &Node, active: &Active, lots: 
         requests_max: config.limits.http_connections_max,
         events_per_minute: config.limits.user_events_per_minute,
     };
-    // The door knows the socket, the API wants the peer.
+    // The listener provides the socket address, and the API expects a `Peer`.
     let peer = |mut request: Request| async move {
         let address = request.extensions().get::<ConnectInfo<SocketAddr>>().map(|ConnectInfo(address)| address.ip());
         let tls = request.extensions().get::<Secure>().is_some_and(|secure| secure.0);

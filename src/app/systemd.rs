@@ -1,33 +1,31 @@
-//! Words to the service manager that started this process, if one did (systemd's `sd_notify`): when it serves, that it stops, and
-//! that it lives. Without one nobody hears them.
+//! Notifies the service manager (systemd's `sd_notify`) of readiness, shutdown and liveness. Does nothing without a service manager.
 
 use std::time::Duration;
 
 use sd_notify::NotifyState;
 
-/// People are served from now on; and from now on it is said again and again that the process lives, if somebody wants to know.
-pub fn serves() {
-    tell(NotifyState::Ready);
-    if let Some(within) = sd_notify::watchdog_enabled() {
-        features::task::spawn(live(within / 3));
+/// Reports readiness, and starts the watchdog pings if they are enabled.
+pub fn notify_ready() {
+    notify(NotifyState::Ready);
+    if let Some(timeout) = sd_notify::watchdog_enabled() {
+        features::task::spawn(ping_watchdog(timeout / 3));
     }
 }
 
-/// Nobody new is to come.
-pub fn stops() {
-    tell(NotifyState::Stopping);
+pub fn notify_stopping() {
+    notify(NotifyState::Stopping);
 }
 
-/// From a task like any other: when those get no turn any more, it falls silent.
-async fn live(every: Duration) {
-    let mut tick = tokio::time::interval(every);
+/// Runs as an ordinary task, so the pings stop if the runtime stalls.
+async fn ping_watchdog(interval: Duration) {
+    let mut tick = tokio::time::interval(interval);
     loop {
         tick.tick().await;
-        tell(NotifyState::Watchdog);
+        notify(NotifyState::Watchdog);
     }
 }
 
-fn tell(state: NotifyState<'_>) {
+fn notify(state: NotifyState<'_>) {
     if let Err(error) = sd_notify::notify(&[state]) {
         tracing::warn!(%error, "failed to notify the service manager");
     }

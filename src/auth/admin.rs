@@ -1,4 +1,4 @@
-//! Account administration: who is an administrator, and what administrators see and change.
+//! Account administration: checks for administrator rights, and lists and updates accounts.
 
 use futures_util::{StreamExt, TryStreamExt, stream};
 use schema::UserId;

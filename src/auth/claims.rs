@@ -46,7 +46,7 @@ impl Auth {
     /// version, which makes that rename fail its conditional write and claim the name again.
     async fn is_abandoned(&self, claim: &Username) -> Result<bool, Error> {
         let Some((holder, version)) = self.records().fetch::<User>(User::key_of(claim.user)).await? else {
-            return Ok(self.now() >= made_at(claim.user) + ORPHAN_MS);
+            return Ok(self.now() >= created_at_ms(claim.user) + ORPHAN_MS);
         };
         if claim.name == FIRST_USER || holder.name.eq_ignore_ascii_case(&claim.name) {
             return Ok(false);
@@ -61,8 +61,8 @@ impl Auth {
     }
 }
 
-/// The time in a UUIDv7: milliseconds.
-fn made_at(id: UserId) -> u64 {
+/// Returns the timestamp of a UUIDv7, in milliseconds.
+fn created_at_ms(id: UserId) -> u64 {
     id.0.get_timestamp().map_or(0, |at| {
         let (seconds, nanos) = at.to_unix();
         seconds * 1000 + u64::from(nanos) / 1_000_000

@@ -1,9 +1,9 @@
-//! Disabled accounts: nobody signs in to one, and all its credentials end. An administrator or a server ban disables it, and each
-//! can undo only their own decision.
+//! Disabled accounts. Disabling blocks sign-in and invalidates all credentials. An administrator or a server ban can disable an account,
+//! and each can undo only its own decision.
 
 use features::platform::SERVER;
 use schema::UserId;
-use schema::record::{Disabled, DisabledCause, Extended, LastDisabled, ModerationItem, ModerationRow};
+use schema::record::{DisabledAccount, DisabledCause, Extended, LastDisabled, ModerationItem, ModerationRow};
 use schema::rest::{Sanction, SanctionKind};
 use store::{Expect, RecordsExt};
 
@@ -11,7 +11,7 @@ use super::{Auth, Error};
 
 pub(super) const DISABLED: Error = Error::Forbidden("this account is disabled; contact an administrator");
 
-type Row = Extended<Disabled, DisabledCause>;
+type Row = Extended<DisabledAccount, DisabledCause>;
 
 impl Auth {
     /// Errors: `NoUser`, and those of `set_disabled_by_id`.
@@ -29,7 +29,7 @@ impl Auth {
         if self.is_banned(user).await? {
             return Err(Error::Forbidden("this account is banned; lift the ban to enable it"));
         }
-        Ok(self.records().delete(Disabled::key_of(user)).await?)
+        Ok(self.records().delete(DisabledAccount::key_of(user)).await?)
     }
 
     /// Applies or lifts a server ban. Lifting it leaves an account disabled that was also disabled for another reason.
@@ -37,9 +37,9 @@ impl Auth {
         if is_banned {
             return self.disable(user, true).await;
         }
-        let row = self.records().fetch::<Row>(Disabled::key_of(user)).await?;
+        let row = self.records().fetch::<Row>(DisabledAccount::key_of(user)).await?;
         if row.is_some_and(|(row, _)| row.extra.ban_only != Some(false)) && !self.is_erased(user).await? {
-            self.records().delete(Disabled::key_of(user)).await?;
+            self.records().delete(DisabledAccount::key_of(user)).await?;
         }
         Ok(())
     }
@@ -56,14 +56,14 @@ impl Auth {
         self.put(&LastDisabled { user, at: self.next_epoch(user).await? }, Expect::Any).await?;
         let disable = |row: Option<Row>| {
             let ban_only = Some(by_ban && row.is_none_or(|row| row.extra.ban_only == Some(true)));
-            Ok(Extended { record: Disabled { user, since: self.now() }, extra: DisabledCause { ban_only } })
+            Ok(Extended { record: DisabledAccount { user, since: self.now() }, extra: DisabledCause { ban_only } })
         };
-        self.update(Disabled::key_of(user), disable).await?;
+        self.update(DisabledAccount::key_of(user), disable).await?;
         self.log_out_all(user, None).await
     }
 
     pub async fn is_disabled(&self, user: UserId) -> Result<bool, Error> {
-        Ok(self.records().get(Disabled::key_of(user)).await?.is_some())
+        Ok(self.records().get(DisabledAccount::key_of(user)).await?.is_some())
     }
 
     /// Errors: `Forbidden`.

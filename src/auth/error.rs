@@ -1,41 +1,42 @@
-//! What can go wrong while somebody signs in, as variants a caller can act on. Each has one code of the one table.
-//! Says nothing that would tell a stranger whether a name exists, except at sign-up, where it cannot be avoided.
+//! Authentication errors and their `ErrorCode`s.
+//!
+//! No error reveals to an unauthenticated client whether a username exists, except at sign-up, where that is unavoidable.
 
 use schema::ErrorCode;
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
-    /// The same for an unknown name.
+    /// Also returned for an unknown username.
     #[error("incorrect username or password")]
     WrongPassword,
-    /// Not one of our tokens, or one that is over.
+    /// The token was not issued by this installation, or has expired.
     #[error("invalid token; sign in again")]
     Unauthenticated,
     #[error("this device was signed out; sign in again")]
     LoginRevoked,
     #[error("that name is taken")]
     NameTaken,
-    /// A name, password or profile that breaks a rule; the sentence says which.
+    /// A name, password or profile failed validation; the message names the rule.
     #[error("{0}")]
     Rule(String),
     #[error("{0}")]
     Forbidden(&'static str),
     #[error("user, device or invitation not found")]
     NotFound,
-    /// An operator is told by name; to strangers a name that is not there is a wrong password.
+    /// An unknown username in an operator command. Clients get `WrongPassword` instead.
     #[error("there is no user \"{0}\"; run `hubbub user list` to see all users")]
     NoUser(String),
     #[error("too many attempts; retry in {} s", retry_after_ms.div_ceil(1000))]
     Limited { retry_after_ms: u32 },
-    /// More passwords or tickets are waiting than the node takes.
+    /// The node's limit on queued password checks or outstanding tickets is reached.
     #[error("too many sign-ins in progress; retry shortly")]
     Busy,
-    /// Two requests changed the same thing at once; nothing was done by this one.
+    /// A concurrent request changed the same row. This request had no effect and can be retried.
     #[error("conflict with a concurrent update; retry")]
     Again,
     #[error(transparent)]
     Store(#[from] store::Error),
-    /// The machine's cryptography refused; the log has the reason.
+    /// A cryptographic operation failed; the log has the reason.
     #[error("internal error: {0}")]
     Broken(&'static str),
     /// Any other refusal, with its explanation.

@@ -1,4 +1,4 @@
-//! What each session rests on, and the most that it may do.
+//! Session grants: the credentials that a session depends on, and the ceiling on its rights.
 
 use features::platform::credentials;
 use schema::record::{Basis, Ceiling, Grant, Granted, Issuer, Login};
@@ -10,7 +10,7 @@ use super::{Auth, Error, Identity};
 /// The label of sessions from the server API.
 pub const SERVER_API_LABEL: &str = "Server API";
 
-/// Who opens a session without the user's password, and how much it may do.
+/// The issuer and the rights of a session that is opened without the user's password.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Delegation {
     pub issuer: Issuer,
@@ -39,7 +39,7 @@ impl Auth {
         Ok(credentials::basis(self.records(), user).await?)
     }
 
-    /// Later than the current epoch, whatever the clock says.
+    /// Returns an epoch above the current one, even if the clock is behind.
     pub(super) async fn next_epoch(&self, user: UserId) -> Result<u64, Error> {
         Ok(self.now().max(self.basis(user).await?.epoch + 1))
     }

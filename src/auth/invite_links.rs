@@ -9,7 +9,7 @@ use schema::{InviteId, Role, RoomId, UserId};
 use store::{Expect, Put, Range, RecordsExt};
 use uuid::Uuid;
 
-use super::invites::{DAY_MS, check_bounds, id_of};
+use super::invites::{DAY_MS, check_limits, id_of};
 use super::log_in::address_key;
 use super::{Auth, Error, NewUser, Origin, SignUpPolicy, SignedIn, clean_label, secret};
 
@@ -17,7 +17,7 @@ const PREFIX: &str = "hw_";
 /// Stored links per workspace.
 const LINKS_MAX: usize = 500;
 
-/// Tells the code of a workspace link from that of a sign-up invitation.
+/// Whether the code belongs to a workspace link, as opposed to a sign-up invitation.
 pub fn is_link_code(code: &str) -> bool {
     code.trim().starts_with(PREFIX)
 }
@@ -37,14 +37,14 @@ impl Auth {
         request: CreateWorkspaceInvite,
     ) -> Result<(InviteLink, String), Error> {
         let CreateWorkspaceInvite { uses, days, role, channels, note } = request;
-        check_bounds(uses, days)?;
+        check_limits(uses, days)?;
         let links = self.links(workspace).await?;
         if links.len() >= LINKS_MAX {
             let full = || Error::Rule(format!("the limit of {LINKS_MAX} invitation links is reached; revoke some first"));
             let oldest_used_up = links.iter().rfind(|link| link.is_used_up()).ok_or_else(full)?;
             self.delete_link(oldest_used_up).await?;
         }
-        let code = secret::make_scoped(PREFIX, workspace.0)?;
+        let code = secret::generate_scoped(PREFIX, workspace.0)?;
         let (code_hash, created_at) = (secret::hash(&code), self.now());
         let link = InviteLink {
             workspace,

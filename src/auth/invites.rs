@@ -1,5 +1,6 @@
-//! Invitations to sign up: codes that so many people may use for so long. A code is shown once and kept as its hash; a
-//! wrong one, one that is over and one that is used up look and last the same.
+//! Sign-up invitations: codes with a limited number of uses and an expiry time.
+//!
+//! A code is shown once, and only its hash is stored. Wrong, expired and used-up codes are indistinguishable by response and by timing.
 
 use features::platform::credentials::code_grant;
 use features::platform::rows;
@@ -9,7 +10,7 @@ use store::{Expect, Put, Range, RecordsExt};
 
 use super::{Auth, Error, clean_label, secret};
 
-/// That can still be used.
+/// Maximum number of usable invitations.
 const INVITES_MAX: usize = 1_000;
 const USES_MAX: u32 = 1_000;
 const DAYS_MAX: u32 = 365;
@@ -18,14 +19,14 @@ const PREFIX: &str = "hi_";
 const REFUSED: Error = Error::Forbidden("sign-up requires a valid invitation; ask for a new one");
 
 impl Auth {
-    /// `by`: an administrator; none: an operator. Errors: `Rule`.
-    pub async fn make_invite(&self, by: Option<UserId>, asked: rest::MakeInvite) -> Result<rest::MadeInvite, Error> {
-        let rest::MakeInvite { uses, days, note } = asked;
-        check_bounds(uses, days)?;
-        if self.living_invites().await?.len() >= INVITES_MAX {
+    /// `by` is an administrator, or `None` for an operator. Errors: `Rule`.
+    pub async fn create_invite(&self, by: Option<UserId>, request: rest::MakeInvite) -> Result<rest::MadeInvite, Error> {
+        let rest::MakeInvite { uses, days, note } = request;
+        check_limits(uses, days)?;
+        if self.usable_invites().await?.len() >= INVITES_MAX {
             return Err(Error::Rule(format!("the limit of {INVITES_MAX} invitations is reached; revoke some first")));
         }
-        let code = format!("{PREFIX}{}", secret::make()?);
+        let code = format!("{PREFIX}{}", secret::generate()?);
         let (code_hash, created_at) = (secret::hash(&code), self.now());
         let (id, expires_at) = (id_of(&code_hash), created_at + u64::from(days) * DAY_MS);
         let note = clean_label(&note);
@@ -41,13 +42,13 @@ impl Auth {
         }
     }
 
-    /// Those that can still be used.
+    /// Lists the usable invitations.
     pub async fn invites(&self) -> Result<rest::Invites, Error> {
-        Ok(rest::Invites { invites: self.living_invites().await?.into_iter().map(entry).collect() })
+        Ok(rest::Invites { invites: self.usable_invites().await?.into_iter().map(entry).collect() })
     }
 
     /// Errors: `NotFound`.
-    pub async fn take_back_invite(&self, id: InviteId) -> Result<(), Error> {
+    pub async fn revoke_invite(&self, id: InviteId) -> Result<(), Error> {
         match self.records().get(Invite::key_of(id)).await? {
             Some(_) => Ok(self.records().delete(Invite::key_of(id)).await?),
             None => Err(Error::NotFound),
@@ -69,8 +70,8 @@ impl Auth {
         rows::transact(self.records(), Invite::key_of(id), count_use).await
     }
 
-    /// A sign-up did not come about: the use may be had again. A crash before this costs a use.
-    pub(super) async fn give_back_invite(&self, id: InviteId) -> Result<(), Error> {
+    /// Refunds the use of a failed sign-up. A crash before this call loses that use.
+    pub(super) async fn refund_invite(&self, id: InviteId) -> Result<(), Error> {
         let return_use = |mut stored: Option<Granted<Invite>>| {
             stored.iter_mut().for_each(|invite| invite.record.uses = invite.record.uses.saturating_sub(1));
             std::future::ready(Ok((stored, ())))
@@ -84,21 +85,21 @@ impl Auth {
         Ok(self.now() <= expires_at && uses < uses_max && self.is_valid(&stored.extra.grant.unwrap_or(code_grant(None, issuer))).await?)
     }
 
-    /// Deletes those that can no longer be used.
-    async fn living_invites(&self) -> Result<Vec<Invite>, Error> {
-        let mut living = Vec::new();
+    /// Returns the usable invitations and deletes the others.
+    async fn usable_invites(&self) -> Result<Vec<Invite>, Error> {
+        let mut usable = Vec::new();
         for (invite, _) in self.records().list::<Granted<Invite>>(Range::all(Invite::partition(), 2 * INVITES_MAX)).await? {
             if self.is_usable(&invite).await? {
-                living.push(invite.record);
+                usable.push(invite.record);
             } else {
                 self.records().delete(Invite::key_of(invite.record.id)).await?;
             }
         }
-        Ok(living)
+        Ok(usable)
     }
 }
 
-pub(super) fn check_bounds(uses: u32, days: u32) -> Result<(), Error> {
+pub(super) fn check_limits(uses: u32, days: u32) -> Result<(), Error> {
     if !(1..=USES_MAX).contains(&uses) {
         return Err(Error::Rule(format!("`uses` must be between 1 and {USES_MAX}")));
     }

@@ -65,7 +65,7 @@ impl Auth {
         if let Some(login) = self.reuse_login(user, origin, grant).await? {
             return Ok(login);
         }
-        self.make_room(user).await?;
+        self.evict_logins(user).await?;
         let identity = Identity { user, login: LoginId(Uuid::now_v7()), device: origin.device };
         let session = Granted::with_grant(self.new_login(identity, origin, NO_REFRESH_TOKEN), grant);
         if let Put::Conflict { .. } = self.put(&session, Expect::Absent).await? {

@@ -1,4 +1,4 @@
-//! The keys of access tokens at rest: made at the first start, rotated by a command, dropped when nothing they signed lives.
+//! Stored signing keys. The first is created at start-up, a command rotates them, and each is deleted once all its tokens have expired.
 
 use aws_lc_rs::signature::{Ed25519KeyPair, KeyPair};
 use base64::Engine;
@@ -10,26 +10,26 @@ use store::{Expect, Put, Range, Records, RecordsExt};
 use super::token::{self, Keyring};
 use super::{Auth, Error};
 
-/// Rotating more often than tokens expire is pointless; this is far above that.
+/// Far more than needed: rotating faster than tokens expire is pointless.
 const KEYS_MAX: usize = 64;
-/// How long a retired key goes on verifying: milliseconds.
+/// How long a retired key still verifies tokens.
 const RETIRED_MS: u64 = (token::LIFE_S + token::LEEWAY_S + 60) * 1000;
 
-pub(super) async fn load_or_make(records: &dyn Records, issuer: &str, now: u64) -> Result<Keyring, Error> {
+pub(super) async fn load_or_create(records: &dyn Records, issuer: &str, now: u64) -> Result<Keyring, Error> {
     let mut keys = load(records, now).await?;
     if keys.iter().all(|key| key.retired_at.is_some()) {
-        let key = token::make_key(now)?;
+        let key = token::generate_key(now)?;
         put(records, &key, Expect::Absent).await?;
         keys.push(key);
     }
     Keyring::new(&keys, issuer)
 }
 
-/// Without those that were retired so long ago that nothing they signed is alive.
+/// Loads the keys, except those retired so long ago that all their tokens have expired.
 async fn load(records: &dyn Records, now: u64) -> Result<Vec<SigningKey>, Error> {
     let rows = records.list::<SigningKey>(Range::all(SigningKey::partition(), KEYS_MAX)).await?;
-    let alive = |key: &SigningKey| key.retired_at.is_none_or(|at| now <= at + RETIRED_MS);
-    Ok(rows.into_iter().map(|(key, _)| key).filter(alive).collect())
+    let is_needed = |key: &SigningKey| key.retired_at.is_none_or(|at| now <= at + RETIRED_MS);
+    Ok(rows.into_iter().map(|(key, _)| key).filter(is_needed).collect())
 }
 
 async fn put(records: &dyn Records, key: &SigningKey, expect: Expect) -> Result<(), Error> {
@@ -40,17 +40,17 @@ async fn put(records: &dyn Records, key: &SigningKey, expect: Expect) -> Result<
 }
 
 impl Auth {
-    /// A new key signs from now on; the old ones verify until what they signed has expired. Returns the new `kid`.
+    /// Creates a new signing key and returns its `kid`. The old keys verify until their tokens have expired.
     pub async fn rotate_keys(&self) -> Result<String, Error> {
         let now = self.now();
         let old = self.records().list::<SigningKey>(Range::all(SigningKey::partition(), KEYS_MAX)).await?;
         if old.len() >= KEYS_MAX - 1 {
             return Err(Error::Busy);
         }
-        // First the new one: a crash in between leaves two that sign, never none. It must also be the newest by the
-        // clock that made the others.
+        // The new key is stored first, so that a crash leaves two signing keys rather than none. It must also be the newest key, even if
+        // the others were created by a clock that is ahead.
         let newest = old.iter().map(|(key, _)| key.created_at).max().unwrap_or(0);
-        let key = token::make_key(now.max(newest + 1))?;
+        let key = token::generate_key(now.max(newest + 1))?;
         put(self.records(), &key, Expect::Absent).await?;
         for (old, version) in old {
             if old.retired_at.is_none() {
@@ -72,15 +72,15 @@ impl Auth {
         Ok(JsonWebKeySet { keys })
     }
 
-    /// The one that signs now.
+    /// The id of the current signing key.
     pub fn kid(&self) -> String {
         self.0.keys.load().kid().to_owned()
     }
 
-    /// Takes up what another node or command changed, and drops what is over.
+    /// Loads the changes made by other nodes or commands, and deletes expired keys.
     pub(super) async fn reload_keys(&self) -> Result<(), Error> {
         let now = self.now();
-        self.0.keys.store(load_or_make(self.records(), &self.0.config.issuer, now).await?.into());
+        self.0.keys.store(load_or_create(self.records(), &self.0.config.issuer, now).await?.into());
         for (key, _) in self.records().list::<SigningKey>(Range::all(SigningKey::partition(), KEYS_MAX)).await? {
             if key.retired_at.is_some_and(|at| now > at + RETIRED_MS) {
                 self.records().delete(SigningKey::key_of(&key.kid)).await?;

@@ -1,5 +1,6 @@
-//! Signing in by password, and changing it. A stranger learns nothing here about which names exist: the same answer, the
-//! same reads and the same hash for all.
+//! Password sign-in and password changes.
+//!
+//! Sign-in does not reveal whether a username exists: every attempt performs the same reads and hashing, and fails with the same error.
 
 use std::net::IpAddr;
 
@@ -20,7 +21,7 @@ impl Auth {
     /// Like `log_in`, with the TOTP or recovery code of an account that has a second factor.
     pub async fn log_in_with_code(&self, name: &str, password: &str, code: Option<&str>, origin: Origin) -> Result<SignedIn, Error> {
         self.check_passwords_allowed()?;
-        // Neither can be right; hashing them would only be a way to make us work.
+        // Oversized input cannot be correct, so it is rejected before it costs a hash.
         if name.len() > 256 || name::is_password_too_long(password) {
             return Err(Error::WrongPassword);
         }
@@ -30,8 +31,8 @@ impl Auth {
         let counter = if outcome.is_ok() { &metrics().signed_in } else { &metrics().refused };
         counter.increment(1);
         if !matches!(outcome, Err(Error::WrongPassword)) {
-            self.give_back(self.0.accounts, &account).await;
-            self.give_back(self.0.addresses, &address).await;
+            self.refund(self.0.accounts, &account).await;
+            self.refund(self.0.addresses, &address).await;
         }
         outcome
     }
@@ -39,7 +40,7 @@ impl Auth {
     async fn log_in_counted(&self, name: &str, password: &str, code: Option<&str>, origin: Origin) -> Result<SignedIn, Error> {
         let claim = self.records().fetch::<Username>(Username::key_of(name)).await?;
         let claimed = claim.filter(|_| name::check_username(name).is_ok()).map(|(claim, _)| claim.user);
-        // For a name that nobody has, the reads of one that somebody has.
+        // An unknown username causes the same reads as a known one.
         let user = claimed.unwrap_or_default();
         let exists = self.user(user).await?.is_some_and(|user| user.name.eq_ignore_ascii_case(name));
         let (mut version, is_imported) = self.verify_password(user, exists, password).await?;
@@ -51,9 +52,9 @@ impl Auth {
         self.check_enabled(user).await?;
         self.check_second_factor(user, code).await?;
         let signed_in = self.start_login(user, origin).await?;
-        // A password change that came meanwhile has listed the logins before this one was there.
-        let now = self.records().get(Credential::key_of(user)).await?.map(|row| row.stamp);
-        if now != Some(version) {
+        // A concurrent password change listed the logins to revoke before this one existed.
+        let current_version = self.records().get(Credential::key_of(user)).await?.map(|row| row.stamp);
+        if current_version != Some(version) {
             self.end_login(user, signed_in.identity.login).await?;
             return Err(Error::WrongPassword);
         }
@@ -72,16 +73,16 @@ impl Auth {
     /// Signs out all other devices. Errors: `WrongPassword`, `Rule`, `Limited`, `Busy`.
     pub async fn change_password(&self, identity: Identity, old: &str, new: &str) -> Result<(), Error> {
         let user = identity.user;
-        let Some((person, _)) = self.records().fetch::<User>(User::key_of(user)).await? else { return Err(Error::NotFound) };
-        name::check_password(&person.name, new)?;
-        let account = person.name.to_lowercase().into_bytes();
+        let Some((account_row, _)) = self.records().fetch::<User>(User::key_of(user)).await? else { return Err(Error::NotFound) };
+        name::check_password(&account_row.name, new)?;
+        let account = account_row.name.to_lowercase().into_bytes();
         self.count(self.0.accounts, &account).await?;
         let credential = self.records().fetch::<Credential>(Credential::key_of(user)).await?;
         let (phc, version) = credential.map(|(credential, version)| (credential.password_hash, version)).unzip();
         if name::is_password_too_long(old) || !self.0.passwords.verify(old, phc).await? {
             return Err(Error::WrongPassword);
         }
-        self.give_back(self.0.accounts, &account).await;
+        self.refund(self.0.accounts, &account).await;
         // The caller's session moves to the new epoch first, so that a refresh in between does not end it.
         let epoch = self.next_epoch(user).await?;
         self.change_grant(identity, |grant| Grant { account: Some(Basis { user, epoch }), ..grant }).await?;
@@ -89,7 +90,7 @@ impl Auth {
         self.log_out_all(user, Some(identity.login)).await
     }
 
-    /// By an administrator: signs out every device. Errors: `NoUser`, `Rule`, `Busy`.
+    /// Sets a password as an administrator and signs out every device. Errors: `NoUser`, `Rule`, `Busy`.
     pub async fn set_password(&self, name: &str, new: &str) -> Result<(), Error> {
         let user = self.user_named(name).await?.ok_or_else(|| Error::NoUser(name.to_owned()))?;
         name::check_password(&user.name, new)?;
@@ -118,7 +119,7 @@ impl Auth {
         let address = address_key(address);
         self.count(self.0.addresses, &address).await?;
         let outcome = attempt.await?;
-        self.give_back(self.0.addresses, &address).await;
+        self.refund(self.0.addresses, &address).await;
         Ok(outcome)
     }
 
@@ -132,7 +133,7 @@ impl Auth {
     }
 }
 
-/// One budget an address; a household's IPv6 network is one.
+/// Returns the rate limit key of an address. An IPv6 /64 counts as one address.
 pub(super) fn address_key(address: IpAddr) -> Vec<u8> {
     match address.to_canonical() {
         IpAddr::V4(v4) => v4.octets().to_vec(),

@@ -1,8 +1,9 @@
-//! Signed-in devices: each a family of refresh tokens of which one is valid. A second use of a token ends the family: two
-//! parties have it, and one of them should not. But an answer may be lost on its way: for a short while, and until its
-//! successor is used, the same device gets the same successor again. So a family never has two valid tokens.
+//! Signed-in devices. Each login is a family of refresh tokens, of which exactly one is valid at a time.
+//!
+//! Reusing a rotated token revokes the family, because it means that two parties hold the token. The exception is a lost response: during a
+//! grace period, and until the successor is used, the same device receives the same successor again.
 
-use schema::record::{Grant, Granted, Login, Previous, Revocation};
+use schema::record::{Grant, Granted, Login, PreviousToken, Revocation};
 use schema::{DeviceId, LoginId, UserId, rest};
 use store::{Expect, Put, Range, RecordsExt};
 
@@ -11,7 +12,7 @@ use super::metrics::metrics;
 use super::{Auth, Error, Identity, Origin, SignedIn, clean_label, refresh, secret, token};
 
 const DAY_MS: u64 = 24 * 3600 * 1000;
-/// Rows of one user: the living and those not yet cleared away.
+/// Maximum login rows per user, including ended logins that are not deleted yet.
 const ROWS_MAX: usize = 500;
 
 pub(super) fn logins_of(user: UserId) -> Range {
@@ -19,9 +20,9 @@ pub(super) fn logins_of(user: UserId) -> Range {
 }
 
 impl Auth {
-    pub(super) async fn make_login(&self, identity: Identity, origin: &Origin, grant: Grant) -> Result<SignedIn, Error> {
-        self.make_room(identity.user).await?;
-        let refresh = refresh::write(refresh::Claim { user: identity.user, login: identity.login, rotation: 0 }, &secret::make()?);
+    pub(super) async fn create_login(&self, identity: Identity, origin: &Origin, grant: Grant) -> Result<SignedIn, Error> {
+        self.evict_logins(identity.user).await?;
+        let refresh = refresh::encode(refresh::Claim { user: identity.user, login: identity.login, rotation: 0 }, &secret::generate()?);
         let session = Granted::with_grant(self.new_login(identity, origin, secret::hash(&refresh)), grant);
         match self.put(&session, Expect::Absent).await? {
             Put::Done { .. } => Ok(SignedIn { identity, access: self.sign(identity, session.record.created_at)?, refresh }),
@@ -48,17 +49,17 @@ impl Auth {
         }
     }
 
-    /// The next token of the family. `device`: what the caller says it is. Errors: `Unauthenticated`, `LoginRevoked`.
+    /// Rotates the refresh token. `device` is the id that the caller claims. Errors: `Unauthenticated`, `LoginRevoked`.
     pub async fn refresh(&self, token: &str, origin: std::net::IpAddr, device: Option<DeviceId>) -> Result<SignedIn, Error> {
-        let claim = refresh::read(token).ok_or(Error::Unauthenticated)?;
+        let claim = refresh::parse(token).ok_or(Error::Unauthenticated)?;
         let (session, version) = self.login(claim.user, claim.login).await?.ok_or(Error::Unauthenticated)?;
         let (grant, login, now) = (grant_of(&session), session.record, self.now());
         if login.revoked {
             return Err(Error::LoginRevoked);
         }
-        // An older token is not kept, so its secret cannot be checked; its login's id, which only its owner has seen, can.
+        // Older tokens are not stored, so their secret cannot be checked. The login id can, and only its owner has seen it.
         if claim.rotation < login.rotation {
-            return self.repeated(token, device, &login).await;
+            return self.handle_rotated_token(token, device, &login).await;
         }
         if claim.rotation > login.rotation || secret::hash(token) != login.token_hash || now > login.expires_at {
             return Err(Error::Unauthenticated);
@@ -68,8 +69,8 @@ impl Auth {
             return Err(Error::LoginRevoked);
         }
         let rotation = login.rotation + 1;
-        let previous = Previous { token_hash: login.token_hash, salt: secret::salt()?, at: now };
-        let next = refresh::write(refresh::Claim { rotation, ..claim }, &secret::derive(token, &previous.salt));
+        let previous = PreviousToken { token_hash: login.token_hash, salt: secret::salt()?, at: now };
+        let next = refresh::encode(refresh::Claim { rotation, ..claim }, &secret::derive(token, &previous.salt));
         let address = origin.to_canonical().to_string();
         let (token_hash, expires_at) = (secret::hash(&next), now + self.refresh_ms());
         let rotated = Login { rotation, token_hash, address, last_used: now, expires_at, previous: Some(previous), ..login };
@@ -78,7 +79,7 @@ impl Auth {
             None => self.signed_in(&rotated.record, next),
             // Only the grant changed meanwhile.
             Some(other) if other.rotation < rotation => Err(Error::Again),
-            Some(other) => self.repeated(token, device, &other).await,
+            Some(other) => self.handle_rotated_token(token, device, &other).await,
         }
     }
 
@@ -87,39 +88,39 @@ impl Auth {
         Ok(SignedIn { identity, access: self.sign(identity, self.now())?, refresh })
     }
 
-    /// A token that was rotated: the successor again, or the end of the family.
-    async fn repeated(&self, token: &str, device: Option<DeviceId>, login: &Login) -> Result<SignedIn, Error> {
+    /// Handles a token that was already rotated: returns its successor again, or revokes the family.
+    async fn handle_rotated_token(&self, token: &str, device: Option<DeviceId>, login: &Login) -> Result<SignedIn, Error> {
         match self.successor(token, device, login) {
             Some(next) => {
                 metrics().refresh_repeats.increment(1);
                 self.signed_in(login, next)
             }
-            None => self.reused(login).await,
+            None => self.revoke_for_reuse(login).await,
         }
     }
 
-    /// The valid token, if it came from this one, a short while ago, and the login's own device asks.
+    /// Returns the valid token if it directly succeeds `token`, the grace period is not over, and `device` is the login's own.
     fn successor(&self, token: &str, device: Option<DeviceId>, login: &Login) -> Option<String> {
-        let (claim, previous) = (refresh::read(token)?, login.previous.as_ref()?);
+        let (claim, previous) = (refresh::parse(token)?, login.previous.as_ref()?);
         let is_in_time = self.now().saturating_sub(previous.at) <= self.0.config.refresh_grace_ms;
-        let is_the_last = device == Some(login.device) && secret::hash(token) == previous.token_hash;
-        let next = refresh::write(refresh::Claim { rotation: login.rotation, ..claim }, &secret::derive(token, &previous.salt));
-        (is_in_time && is_the_last && secret::hash(&next) == login.token_hash).then_some(next)
+        let is_predecessor = device == Some(login.device) && secret::hash(token) == previous.token_hash;
+        let next = refresh::encode(refresh::Claim { rotation: login.rotation, ..claim }, &secret::derive(token, &previous.salt));
+        (is_in_time && is_predecessor && secret::hash(&next) == login.token_hash).then_some(next)
     }
 
-    /// `Some`: another rotation of the same token came first, and this is the login after it.
+    /// Returns the current login if a concurrent rotation of the same token won, and `None` on success.
     async fn put_rotated(&self, rotated: &Granted<Login>, version: u64) -> Result<Option<Login>, Error> {
         if let Put::Done { .. } = self.put(rotated, Expect::Version(version)).await? {
             return Ok(None);
         }
         match self.login(rotated.record.user, rotated.record.id).await? {
-            Some((now, _)) if now.record.revoked => Err(Error::LoginRevoked),
-            Some((now, _)) => Ok(Some(now.record)),
+            Some((current, _)) if current.record.revoked => Err(Error::LoginRevoked),
+            Some((current, _)) => Ok(Some(current.record)),
             None => Err(Error::Unauthenticated),
         }
     }
 
-    async fn reused<T>(&self, login: &Login) -> Result<T, Error> {
+    async fn revoke_for_reuse<T>(&self, login: &Login) -> Result<T, Error> {
         tracing::warn!(user = %login.user, login = %login.id, "refresh token reuse detected; device signed out");
         metrics().refresh_reuse.increment(1);
         self.end_login(login.user, login.id).await?;
@@ -130,9 +131,9 @@ impl Auth {
         self.end_login(identity.user, identity.login).await.map(drop)
     }
 
-    /// By whoever holds the family's valid token; anything else changes nothing.
+    /// Signs out the login if `token` is its valid refresh token. Any other token has no effect.
     pub async fn log_out_by_refresh(&self, token: &str) -> Result<(), Error> {
-        let Some(claim) = refresh::read(token) else { return Ok(()) };
+        let Some(claim) = refresh::parse(token) else { return Ok(()) };
         match self.login(claim.user, claim.login).await? {
             Some((session, _)) if session.record.token_hash == secret::hash(token) => {
                 self.end_login(claim.user, claim.login).await.map(drop)
@@ -141,22 +142,22 @@ impl Auth {
         }
     }
 
-    /// One of the caller's own devices. Errors: `NotFound`.
+    /// Signs out one of the user's own devices. Errors: `NotFound`.
     pub async fn revoke(&self, user: UserId, login: LoginId) -> Result<(), Error> {
         if self.end_login(user, login).await? { Ok(()) } else { Err(Error::NotFound) }
     }
 
-    /// Every device, or every other.
-    pub async fn log_out_all(&self, user: UserId, but: Option<LoginId>) -> Result<(), Error> {
+    /// Signs out every device of the user, apart from `except`.
+    pub async fn log_out_all(&self, user: UserId, except: Option<LoginId>) -> Result<(), Error> {
         for (login, _) in self.logins(user).await? {
-            if Some(login.id) != but && !login.revoked {
+            if Some(login.id) != except && !login.revoked {
                 self.end_login(user, login.id).await?;
             }
         }
         Ok(())
     }
 
-    /// The last used first.
+    /// Lists the user's devices, most recently used first.
     pub async fn devices(&self, identity: Identity) -> Result<rest::Devices, Error> {
         let now = self.now();
         let mut logins = self.logins(identity.user).await?;
@@ -174,9 +175,9 @@ impl Auth {
         Ok(rest::Devices { devices: logins.into_iter().map(device).collect() })
     }
 
-    /// Whether it was there. From the answer on nothing of this login is served: its tokens are refused, its sockets told.
+    /// Revokes a login and returns whether it existed. After this returns, its tokens are rejected and its sockets have been notified.
     pub(super) async fn end_login(&self, user: UserId, id: LoginId) -> Result<bool, Error> {
-        let until = self.now() + token::LAST_MS;
+        let until = self.now() + token::ACCEPTED_FOR_MS;
         let revoke = |login: Option<Login>| async move {
             let Some(login) = login else { return Ok((None, false)) };
             if login.revoked {
@@ -189,32 +190,32 @@ impl Auth {
             return Ok(false);
         }
         self.revoke_until(id, until);
-        self.tell_revoked(user, id);
+        self.notify_revoked(user, id);
         if let Some(hook) = self.0.on_signed_out.get() {
             hook(user).await;
         }
         Ok(true)
     }
 
-    /// Clears away what is over; signs out the longest unused device when there are as many as may be.
-    pub(super) async fn make_room(&self, user: UserId) -> Result<(), Error> {
+    /// Deletes ended logins, and signs out the least recently used device if the user is at the limit.
+    pub(super) async fn evict_logins(&self, user: UserId) -> Result<(), Error> {
         let now = self.now();
-        let (living, over): (Vec<_>, Vec<_>) =
+        let (active, ended): (Vec<_>, Vec<_>) =
             self.logins(user).await?.into_iter().partition(|(login, _)| !login.revoked && now <= login.expires_at);
-        for (login, _) in over {
+        for (login, _) in ended {
             self.records().delete(Login::key_of(user, login.id)).await?;
         }
-        if living.len() >= self.0.config.logins_max
-            && let Some((oldest, _)) = living.into_iter().min_by_key(|(login, _)| login.last_used)
+        if active.len() >= self.0.config.logins_max
+            && let Some((oldest, _)) = active.into_iter().min_by_key(|(login, _)| login.last_used)
         {
             self.end_login(user, oldest.id).await?;
         }
         Ok(())
     }
 
-    pub(super) fn tell_revoked(&self, user: UserId, login: LoginId) {
-        if let Some(tell) = self.0.on_revoked.get() {
-            tell(user, login);
+    pub(super) fn notify_revoked(&self, user: UserId, login: LoginId) {
+        if let Some(callback) = self.0.on_revoked.get() {
+            callback(user, login);
         }
     }
 

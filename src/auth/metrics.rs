@@ -1,4 +1,4 @@
-//! Sign-in as figures, looked up once and shown from the start.
+//! Authentication metrics. The handles are registered once, so every series is exported from the start.
 
 use std::sync::OnceLock;
 
@@ -7,9 +7,9 @@ use metrics::{Counter, counter};
 pub struct Metrics {
     pub signed_in: Counter,
     pub refused: Counter,
-    /// Not tried at all: there were too many attempts before.
+    /// Attempts that the rate limit rejected without a password check.
     pub limited: Counter,
-    pub accounts_made: Counter,
+    pub accounts_created: Counter,
     pub refresh_repeats: Counter,
     pub refresh_reuse: Counter,
     pub passwords_refused: Counter,
@@ -28,7 +28,7 @@ pub fn metrics() -> &'static Metrics {
         signed_in: log_ins("ok"),
         refused: log_ins("refused"),
         limited: log_ins("limited"),
-        accounts_made: counter!(description: "Accounts created.", "hubbub_auth_accounts_made_total"),
+        accounts_created: counter!(description: "Accounts created.", "hubbub_auth_accounts_made_total"),
         refresh_repeats: counter!(description: "Token refreshes repeated within the grace period.", "hubbub_auth_refresh_repeats_total"),
         refresh_reuse: counter!(
             description: "Logins revoked for refresh token reuse. Indicates a stolen token or a faulty client.",

@@ -1,7 +1,8 @@
-//! Who somebody is: names and passwords, access and refresh tokens, signed-in devices, one-time tickets, revocation.
+//! Authentication: usernames and passwords, access and refresh tokens, signed-in devices, single-use tickets and revocation.
 //!
-//! One handle, `Auth`, cheap to clone, over `Records`. `check` is what every request pays: the signature of a token that this
-//! node has not seen yet, and one look-up in memory. Does not know HTTP, sockets or rooms; what a person may do in a room is the room's business.
+//! `Auth` is a cheaply cloned handle over `Records`. Every request calls `check`, which costs one in-memory look-up, plus a signature
+//! verification if the token is new to this node. This module does not depend on HTTP, sockets or rooms; each room authorises its own
+//! actions.
 
 mod account_data;
 mod admin;
@@ -25,7 +26,6 @@ mod metrics;
 mod name;
 mod password;
 mod password_reset;
-mod people;
 mod policy;
 mod profile;
 mod reauthenticate;
@@ -40,6 +40,7 @@ mod ticket;
 mod token;
 mod totp;
 mod unicode;
+mod users;
 mod verified;
 
 use std::net::IpAddr;
@@ -62,28 +63,28 @@ pub use external::ExternalUser;
 pub use grants::{Delegation, SERVER_API_LABEL};
 pub use imported_hash::check_password_hash;
 pub use invite_links::{LinkData, is_link_code};
-pub use name::{check_display, check_username, clean_label, is_treacherous};
-pub(crate) use people::profile as profile_of;
+pub use name::{check_display, check_username, clean_label, is_deceptive_char};
 pub use policy::SignInPolicy;
 pub use sign_up::NewUser;
 pub use ticket::LIFE_S as TICKET_S;
 pub use token::LIFE_S as ACCESS_S;
+pub(crate) use users::profile as profile_of;
 
 use password::Passwords;
-use revoked::{Revoked, Standing};
+use revoked::{Revoked, TokenStatus};
 use token::Keyring;
-use verified::Verified;
+use verified::VerifiedTokens;
 
 /// Concurrent store reads for one request.
 const READS_IN_FLIGHT: usize = 16;
 
-/// Who may make an account.
+/// Who may create an account.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum SignUpPolicy {
     #[default]
     Open,
-    /// With the code of an invitation.
+    /// Sign-up requires an invitation code.
     Invite,
     Closed,
 }
@@ -93,19 +94,19 @@ pub struct Config {
     pub signup: SignUpPolicy,
     /// The `iss` of access tokens.
     pub issuer: String,
-    /// A device that was not used for so long has to sign in again.
+    /// A device that is unused for this many days must sign in again.
     pub refresh_days: u32,
-    /// For so long after a rotation the same device gets the successor again, as long as that was not used. 0: never.
+    /// For this long after a rotation, the same device can obtain the successor token again if it is still unused. 0 disables this.
     pub refresh_grace_ms: u64,
-    /// Signed-in devices of one user; over it the one that was not used for the longest time is signed out.
+    /// Maximum signed-in devices per user. Beyond it, the least recently used device is signed out.
     pub logins_max: usize,
-    /// Passwords computed at once (19 MiB each), and waiting for that; over it: `busy`.
+    /// Maximum concurrent password hashes (19 MiB each). Requests beyond this and `passwords_waiting_max` get `busy`.
     pub passwords_parallel: usize,
     pub passwords_waiting_max: usize,
-    /// Wrong passwords for one name, then one per interval; the same for names that nobody has.
+    /// Wrong passwords allowed per username, followed by one per interval. Unknown usernames have the same limit.
     pub account_burst: u32,
     pub account_interval_ms: u64,
-    /// Wrong passwords from one address (IPv6: one /64).
+    /// Wrong passwords allowed per address. An IPv6 /64 counts as one address.
     pub address_burst: u32,
     pub address_interval_ms: u64,
     pub signup_burst: u32,
@@ -133,7 +134,7 @@ impl Default for Config {
     }
 }
 
-/// Whom a token or ticket speaks for.
+/// The user, login and device that a token or ticket authenticates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Identity {
     pub user: UserId,
@@ -141,7 +142,7 @@ pub struct Identity {
     pub device: DeviceId,
 }
 
-/// What sign-up, log-in and refresh give. `refresh` is shown once and kept nowhere.
+/// The result of a sign-up, sign-in or refresh. `refresh` is returned once and never stored.
 #[derive(Clone)]
 pub struct SignedIn {
     pub identity: Identity,
@@ -149,7 +150,7 @@ pub struct SignedIn {
     pub refresh: String,
 }
 
-/// Where a request came from and what the device calls itself.
+/// The client's address and its self-reported device id and label.
 #[derive(Clone, Debug)]
 pub struct Origin {
     pub address: IpAddr,
@@ -157,7 +158,7 @@ pub struct Origin {
     pub label: String,
 }
 
-/// Told when a login must not be served any more; closes its sockets.
+/// Called when a login is revoked, so that its sockets are closed.
 pub type OnRevoked = Box<dyn Fn(UserId, LoginId) + Send + Sync>;
 
 /// Runs on the node that ends one of the user's logins, before the sign-out is acknowledged.
@@ -172,7 +173,7 @@ struct Inner {
     config: Config,
     clock: Clock,
     keys: ArcSwap<Keyring>,
-    verified: Verified,
+    verified: VerifiedTokens,
     passwords: Passwords,
     accounts: Budget,
     addresses: Budget,
@@ -188,30 +189,30 @@ struct Inner {
 }
 
 impl Auth {
-    /// Reads the keys (makes the first one) and what is revoked. Shares nothing but the records with other nodes.
+    /// Loads the signing keys, creating the first if needed, and the revocations. Only the records are shared with other nodes.
     pub async fn open(records: Arc<dyn Records>, config: Config) -> Result<Self, Error> {
         Self::open_at(records, config, Arc::new(wall_ms)).await
     }
 
-    /// As `open`, by another clock: milliseconds since 1970.
+    /// Like `open`, with a custom clock that returns milliseconds since the Unix epoch.
     pub async fn open_at(records: Arc<dyn Records>, config: Config, clock: Clock) -> Result<Self, Error> {
-        Self::start(records, Arc::new(Memory::at(clock.clone())), config, clock).await
+        Self::start(records, Arc::new(Memory::with_clock(clock.clone())), config, clock).await
     }
 
-    /// As `open`, with tickets and counted attempts where other nodes see them.
-    pub async fn open_among(records: Arc<dyn Records>, ephemeral: Arc<dyn Ephemeral>, config: Config) -> Result<Self, Error> {
+    /// Like `open`, but keeps tickets and attempt counters in `ephemeral`, which other nodes may share.
+    pub async fn open_with_ephemeral(records: Arc<dyn Records>, ephemeral: Arc<dyn Ephemeral>, config: Config) -> Result<Self, Error> {
         Self::start(records, ephemeral, config, Arc::new(wall_ms)).await
     }
 
     async fn start(records: Arc<dyn Records>, ephemeral: Arc<dyn Ephemeral>, config: Config, clock: Clock) -> Result<Self, Error> {
-        let keyring = keys::load_or_make(&*records, &config.issuer, clock()).await?;
+        let keyring = keys::load_or_create(&*records, &config.issuer, clock()).await?;
         let auth = Self(Arc::new(Inner {
             passwords: Passwords::new(config.passwords_parallel, config.passwords_waiting_max)?,
             accounts: Budget { name: "account", burst: config.account_burst, interval_ms: config.account_interval_ms },
             addresses: Budget { name: "address", burst: config.address_burst, interval_ms: config.address_interval_ms },
             sign_ups: Budget { name: "signup", burst: config.signup_burst, interval_ms: config.signup_interval_ms },
             keys: ArcSwap::from_pointee(keyring),
-            verified: Verified::new()?,
+            verified: VerifiedTokens::new()?,
             revoked: Mutex::default(),
             on_revoked: OnceLock::new(),
             on_signed_out: OnceLock::new(),
@@ -229,10 +230,10 @@ impl Auth {
         Ok(auth)
     }
 
-    /// Once, by wiring: whom to tell of a login that is revoked, here or, as the records say, by another node. What was revoked
-    /// before is not repeated.
-    pub fn on_revoked(&self, tell: impl Fn(UserId, LoginId) + Send + Sync + 'static) {
-        let _ = self.0.on_revoked.set(Box::new(tell));
+    /// Sets the callback for logins revoked on this node or, according to the records, on another. Only the first call has an effect, and
+    /// earlier revocations are not replayed.
+    pub fn on_revoked(&self, callback: impl Fn(UserId, LoginId) + Send + Sync + 'static) {
+        let _ = self.0.on_revoked.set(Box::new(callback));
     }
 
     pub fn on_signed_out(&self, hook: OnSignedOut) {
@@ -245,7 +246,7 @@ impl Auth {
     }
 
     /// Sets the source of the cluster's feature level, once. Without one, every node is assumed to run this release.
-    pub fn follow_feature_level(&self, level: impl Fn() -> FeatureLevel + Send + Sync + 'static) {
+    pub fn set_feature_level_source(&self, level: impl Fn() -> FeatureLevel + Send + Sync + 'static) {
         let _ = self.0.feature_level.set(Box::new(level));
     }
 
@@ -259,77 +260,76 @@ impl Auth {
         self.0.config.signup
     }
 
-    /// An access token; whoever brings it here is not asked for a proof of it again.
+    /// Signs an access token and caches it as verified, so that this node never checks its signature.
     fn sign(&self, identity: Identity, now: u64) -> Result<String, Error> {
         let token = self.0.keys.load().sign(identity, now)?;
         self.0.verified.add(&token);
         Ok(token)
     }
 
-    /// For a user of the node's own, who has no account. Errors: `Broken`.
-    pub fn own_token(&self, identity: Identity) -> Result<String, Error> {
+    /// Signs an access token for an internal user that has no account. Errors: `Broken`.
+    pub fn internal_token(&self, identity: Identity) -> Result<String, Error> {
         self.sign(identity, self.now())
     }
 
     /// Errors: `Unauthenticated`, `TokenExpired` (refresh it), `LoginRevoked`.
     pub fn check(&self, access: &str) -> Result<Identity, ErrorCode> {
-        let claims = self.0.keys.load().read(access, &self.0.verified, self.now())?;
+        let claims = self.0.keys.load().verify(access, &self.0.verified, self.now())?;
         let identity = Identity { user: claims.sub, login: claims.login, device: claims.device };
-        match self.0.revoked.lock().standing(identity.login, claims.iat) {
-            Standing::Good => Ok(identity),
-            Standing::Revoked => Err(ErrorCode::LoginRevoked),
-            Standing::Stale => Err(ErrorCode::TokenExpired),
+        match self.0.revoked.lock().status(identity.login, claims.iat) {
+            TokenStatus::Valid => Ok(identity),
+            TokenStatus::Revoked => Err(ErrorCode::LoginRevoked),
+            TokenStatus::Stale => Err(ErrorCode::TokenExpired),
         }
     }
 
-    /// Another node says that it revoked a login: its tokens are refused from now on. The records say so too, and are read
-    /// again in `upkeep`.
-    pub fn revoked_elsewhere(&self, login: LoginId) {
-        self.revoke_until(login, self.now() + token::LAST_MS);
+    /// Rejects the tokens of a login that another node reports as revoked. The revocation is also stored, and `run_maintenance` reloads it.
+    pub fn apply_remote_revocation(&self, login: LoginId) {
+        self.revoke_until(login, self.now() + token::ACCEPTED_FOR_MS);
     }
 
-    /// Whether that is news.
+    /// Returns whether the revocation is new to this node.
     fn revoke_until(&self, login: LoginId, until: u64) -> bool {
         self.0.revoked.lock().add(login, until, self.now())
     }
 
-    /// Keeps the keys and revocations fresh; runs until it is dropped.
-    pub async fn upkeep(self) {
+    /// Reloads keys and revocations periodically until the future is dropped.
+    pub async fn run_maintenance(self) {
         loop {
             tokio::time::sleep(Duration::from_secs(30)).await;
-            if let Err(error) = self.tidy().await {
+            if let Err(error) = self.maintain().await {
                 tracing::warn!(%error, "failed to reload signing keys and revocations; using cached values");
             }
         }
     }
 
-    /// One turn of `upkeep`.
-    pub async fn tidy(&self) -> Result<(), Error> {
+    /// Runs one iteration of `run_maintenance`.
+    pub async fn maintain(&self) -> Result<(), Error> {
         self.index_deferred_users();
         self.reload_keys().await?;
-        self.forget_revocations().await
+        self.refresh_revocations().await
     }
 
-    /// Counts an attempt. Errors: `Limited`; then it was not counted.
-    async fn count(&self, budget: Budget, who: &[u8]) -> Result<(), Error> {
+    /// Counts an attempt against a rate limit. Errors: `Limited`, in which case the attempt is not counted.
+    async fn count(&self, budget: Budget, key: &[u8]) -> Result<(), Error> {
         let counted = if let Some(shared) = self.0.shared_attempts.get()
-            && let Some(counted) = shared.count(budget, secret::hash(who)).await
+            && let Some(counted) = shared.count(budget, secret::hash(key)).await
         {
             counted
         } else {
-            self.0.ephemeral.count(budget, secret::hash(who)).await?
+            self.0.ephemeral.count(budget, secret::hash(key)).await?
         };
         counted.map_err(|retry_after_ms| Error::Limited { retry_after_ms })
     }
 
-    /// Takes back one that turned out to be fine. If nobody hears of it, it counts for an interval: no reason to fail.
-    async fn give_back(&self, budget: Budget, who: &[u8]) {
+    /// Refunds an attempt that turned out to be valid. Errors are ignored: a lost refund only counts for one interval.
+    async fn refund(&self, budget: Budget, key: &[u8]) {
         if let Some(shared) = self.0.shared_attempts.get()
-            && shared.give_back(budget, secret::hash(who)).await.is_some()
+            && shared.give_back(budget, secret::hash(key)).await.is_some()
         {
             return;
         }
-        let _ = self.0.ephemeral.give_back(budget, secret::hash(who)).await;
+        let _ = self.0.ephemeral.give_back(budget, secret::hash(key)).await;
     }
 
     fn now(&self) -> u64 {

@@ -1,5 +1,4 @@
-//! Pure. The rules of names and passwords: what may be one, and why not, in a sentence.
-//! Does not know which names are taken.
+//! Pure. Validates usernames, passwords, display names and labels. It does not check whether a username is taken.
 
 use schema::limits::{NAME_BYTES_MAX, PASSWORD_BYTES_MAX, PASSWORD_BYTES_MIN, USERNAME_BYTES_MAX};
 
@@ -7,17 +6,17 @@ use super::{Error, unicode};
 
 const STATUS_CHARS_MAX: usize = 140;
 pub const USERNAME_BYTES_MIN: usize = 2;
-/// What a name may begin with, and go on with: everything that looks the same to a person is the same, so no other letters.
-pub const FIRST: &[u8] = b"0123456789abcdefghijklmnopqrstuvwxyz";
-pub const REST: &[u8] = b"-.0123456789_abcdefghijklmnopqrstuvwxyz";
+/// The allowed first and subsequent characters of a username. Other letters are excluded to prevent look-alike names.
+pub const FIRST_CHARS: &[u8] = b"0123456789abcdefghijklmnopqrstuvwxyz";
+pub const ALLOWED_CHARS: &[u8] = b"-.0123456789_abcdefghijklmnopqrstuvwxyz";
 
-/// Latin letters, digits, `.`, `-` and `_`, beginning with a letter or digit; case is kept and does not count.
+/// A username has Latin letters, digits, `.`, `-` and `_`, and starts with a letter or digit. Case is preserved but not significant.
 pub fn check_username(name: &str) -> Result<(), Error> {
     if !(USERNAME_BYTES_MIN..=USERNAME_BYTES_MAX).contains(&name.len()) {
         return rule(format!("username must have {USERNAME_BYTES_MIN} to {USERNAME_BYTES_MAX} characters"));
     }
     let lower = name.to_ascii_lowercase();
-    if !FIRST.contains(&lower.as_bytes()[0]) || !lower.bytes().all(|byte| REST.contains(&byte)) {
+    if !FIRST_CHARS.contains(&lower.as_bytes()[0]) || !lower.bytes().all(|byte| ALLOWED_CHARS.contains(&byte)) {
         return rule("username may contain only a–z, digits, '.', '-' and '_', and must start with a letter or digit".into());
     }
     Ok(())
@@ -47,42 +46,42 @@ pub fn check_status_text(text: &str) -> Result<String, Error> {
     if text.chars().count() > STATUS_CHARS_MAX {
         return rule(format!("status text must have at most {STATUS_CHARS_MAX} characters"));
     }
-    match text.chars().find(|c| is_treacherous(*c) && !matches!(c, '\u{E0020}'..='\u{E007F}')) {
+    match text.chars().find(|c| is_deceptive_char(*c) && !matches!(c, '\u{E0020}'..='\u{E007F}')) {
         Some(c) => rule(format!("status text must be one line without invisible characters; found U+{:04X}", u32::from(c))),
         None => Ok(text.to_owned()),
     }
 }
 
-/// A name as people see it: trimmed; refused with characters that hide, reorder or fake text.
+/// Returns the trimmed display name. Characters that hide, reorder or spoof text are rejected.
 pub fn check_display(display: &str) -> Result<String, Error> {
     let display = display.trim();
     if display.len() > NAME_BYTES_MAX {
         return rule(format!("display name must have at most {NAME_BYTES_MAX} bytes"));
     }
-    match display.chars().find(|c| is_treacherous(*c)) {
+    match display.chars().find(|c| is_deceptive_char(*c)) {
         Some(c) => rule(format!("display name must not contain the invisible character U+{:04X}", u32::from(c))),
         None => Ok(display.to_owned()),
     }
 }
 
-/// What a device calls itself: whatever cannot be shown is left out, the rest is cut to the bound.
+/// Removes deceptive characters from a label and truncates it to `NAME_BYTES_MAX`.
 pub fn clean_label(label: &str) -> String {
-    let mut clean: String = label.chars().filter(|c| !is_treacherous(*c)).collect();
+    let mut clean: String = label.chars().filter(|c| !is_deceptive_char(*c)).collect();
     while clean.len() > NAME_BYTES_MAX {
         clean.pop();
     }
     clean.trim().to_owned()
 }
 
-/// Control characters, direction marks and overrides, zero-width and line separators, tags, the byte-order mark.
-pub fn is_treacherous(c: char) -> bool {
+/// Whether `c` is a control character, direction mark or override, zero-width character, line separator, tag or byte-order mark.
+pub fn is_deceptive_char(c: char) -> bool {
     c.is_control()
         || matches!(c, '\u{00AD}' | '\u{061C}' | '\u{180E}' | '\u{200B}' | '\u{200E}' | '\u{200F}' | '\u{2028}'..='\u{202E}')
         || matches!(c, '\u{2060}'..='\u{206F}' | '\u{FEFF}' | '\u{FFF9}'..='\u{FFFB}' | '\u{E0000}'..='\u{E007F}')
 }
 
-fn rule<T>(sentence: String) -> Result<T, Error> {
-    Err(Error::Rule(sentence))
+fn rule<T>(message: String) -> Result<T, Error> {
+    Err(Error::Rule(message))
 }
 
 #[cfg(test)]
@@ -90,7 +89,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_that_could_pass_for_another_are_refused() {
+    fn look_alike_and_malformed_usernames_are_rejected() {
         for name in ["", "a", "аdmin", "ad min", "-ab", "a\u{202e}b", "a\0b", "../x", "aé", &"a".repeat(33)] {
             assert!(check_username(name).is_err(), "{name:?}");
         }
@@ -108,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn a_device_label_is_cleaned_and_cut_at_a_character() {
+    fn a_device_label_is_cleaned_and_truncated_at_a_character_boundary() {
         assert_eq!(clean_label("Fire\u{202e}fox\r\n on Linux\0"), "Firefox on Linux");
         assert_eq!(clean_label(&"é".repeat(60)).len(), NAME_BYTES_MAX);
     }

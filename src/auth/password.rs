@@ -1,5 +1,6 @@
-//! Argon2id (RFC 9106; m = 19 MiB, t = 2, p = 1) in a bounded pool: so many at once, so many waiting, the rest is refused.
-//! Does not know accounts; an unknown name is checked against `stand_in`, so that it takes the same time.
+//! Argon2id hashing (RFC 9106; m = 19 MiB, t = 2, p = 1) with limits on concurrent and queued work. Further requests are rejected.
+//!
+//! An unknown username is checked against `dummy_hash`, so that it takes as long as a known one.
 
 use std::sync::Arc;
 
@@ -16,56 +17,56 @@ const LANES: u32 = 1;
 
 #[derive(Clone)]
 pub struct Passwords {
-    /// Invariant: at most this many times 19 MiB are in use.
+    /// Invariant: hashing uses at most 19 MiB per permit.
     running: Arc<Semaphore>,
-    /// Running and waiting.
-    places: Arc<Semaphore>,
-    /// The hash of a password that nobody knows.
-    stand_in: Arc<str>,
+    /// One permit per running or queued hash.
+    admitted: Arc<Semaphore>,
+    /// The hash of a random, discarded password.
+    dummy_hash: Arc<str>,
 }
 
 impl Passwords {
-    /// Hashes once, on the calling thread.
+    /// Computes one hash on the calling thread.
     pub fn new(parallel: usize, waiting_max: usize) -> Result<Self, Error> {
-        let mut nobody = [0; 32];
-        aws_lc_rs::rand::fill(&mut nobody).map_err(|_| Error::Broken("random number generator failed"))?;
+        let mut random_password = [0; 32];
+        aws_lc_rs::rand::fill(&mut random_password).map_err(|_| Error::Broken("random number generator failed"))?;
         Ok(Self {
             running: Arc::new(Semaphore::new(parallel.max(1))),
-            places: Arc::new(Semaphore::new(parallel.max(1) + waiting_max)),
-            stand_in: hash(&nobody)?.into(),
+            admitted: Arc::new(Semaphore::new(parallel.max(1) + waiting_max)),
+            dummy_hash: hash(&random_password)?.into(),
         })
     }
 
-    /// A PHC string. Errors: `Busy`.
+    /// Returns a PHC string. Errors: `Busy`.
     pub async fn hash(&self, password: &str) -> Result<String, Error> {
         let password = password.to_owned();
         self.run(move || hash(password.as_bytes())).await?
     }
 
-    /// Against the hash of an account, or of nobody: then false, after the same work. Errors: `Busy`.
+    /// Checks the password against `phc`. Without a hash it does the same work and returns false. Errors: `Busy`.
     pub async fn verify(&self, password: &str, phc: Option<String>) -> Result<bool, Error> {
         let forms = super::unicode::password_forms(password);
         let (known, phc) = match phc {
             Some(phc) => (true, phc),
-            None => (false, self.stand_in.to_string()),
+            None => (false, self.dummy_hash.to_string()),
         };
         let matches = self.run(move || forms.iter().any(|form| verify(form.as_bytes(), &phc))).await?;
         Ok(known && matches)
     }
 
     async fn run<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> Result<T, Error> {
-        let place = self.places.clone().try_acquire_owned().map_err(|_| {
+        let admission_permit = self.admitted.clone().try_acquire_owned().map_err(|_| {
             metrics().passwords_refused.increment(1);
             Error::Busy
         })?;
-        let turn = self.running.clone().acquire_owned().await.map_err(|_| Error::Busy)?;
-        // The permits travel with the work: a caller that goes away does not free a place that is still computing.
-        let done = tokio::task::spawn_blocking(move || {
+        let run_permit = self.running.clone().acquire_owned().await.map_err(|_| Error::Busy)?;
+        // The permits move into the task, so that a cancelled caller does not release them while the hash is still running.
+        let task = tokio::task::spawn_blocking(move || {
             let result = work();
-            drop((turn, place));
+            drop((run_permit, admission_permit));
             result
         });
-        done.await.map_err(|_| Error::Broken("password hashing task failed"))
+        task.await.map_err(|_| Error::Broken("password hashing task failed"))
     }
 }
 
@@ -106,15 +107,15 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn more_passwords_than_places_are_refused_as_busy() {
+    async fn hashes_beyond_the_queue_limit_are_rejected_as_busy() {
         let passwords = Passwords::new(1, 1).unwrap();
-        let turn = passwords.running.clone().acquire_owned().await.unwrap();
+        let run_permit = passwords.running.clone().acquire_owned().await.unwrap();
         let waiting = [passwords.hash("one"), passwords.hash("two"), passwords.hash("three")];
         let mut waiting: Vec<_> = waiting.into_iter().map(Box::pin).collect();
         let polled: Vec<_> = waiting.iter_mut().map(|hash| futures_util::FutureExt::now_or_never(hash.as_mut())).collect();
         assert!(polled[0].is_none() && polled[1].is_none());
         assert_eq!(polled[2], Some(Err(Error::Busy)));
-        drop(turn);
+        drop(run_permit);
         assert!(waiting.remove(0).await.is_ok());
     }
 }

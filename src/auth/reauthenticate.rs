@@ -29,7 +29,7 @@ impl Auth {
         if name::is_password_too_long(password) || !self.0.passwords.verify(password, Some(hash)).await? {
             return Err(Error::WrongPassword);
         }
-        self.give_back(self.0.accounts, who.user.as_bytes()).await;
+        self.refund(self.0.accounts, who.user.as_bytes()).await;
         self.check_second_factor(who.user, proof.code.as_deref()).await
     }
 

@@ -1,5 +1,5 @@
-//! Pure. The text of a refresh token: `hr_<user>.<login>.<rotation>.<secret>`. Whose it is can be read off, so that one
-//! look-up finds its login; that it is the right one only its hash says.
+//! Pure. The refresh token format: `hr_<user>.<login>.<rotation>.<secret>`. The ids locate the login with one read, and the stored hash
+//! authenticates the token.
 
 use schema::{LoginId, UserId};
 use uuid::Uuid;
@@ -14,13 +14,13 @@ pub struct Claim {
     pub rotation: u32,
 }
 
-pub fn write(claim: Claim, secret: &str) -> String {
+pub fn encode(claim: Claim, secret: &str) -> String {
     let Claim { user, login, rotation } = claim;
     format!("{PREFIX}{}.{}.{rotation}.{secret}", user.0.simple(), login.0.simple())
 }
 
-/// Only what `write` wrote: one spelling per token.
-pub fn read(token: &str) -> Option<Claim> {
+/// Accepts only the exact output of `encode`, so each token has one spelling.
+pub fn parse(token: &str) -> Option<Claim> {
     if token.len() > BYTES_MAX {
         return None;
     }
@@ -30,7 +30,7 @@ pub fn read(token: &str) -> Option<Claim> {
     let rotation = parts.next()?.parse().ok()?;
     let secret = parts.next()?;
     let claim = Claim { user, login, rotation };
-    (parts.next().is_none() && write(claim, secret) == token).then_some(claim)
+    (parts.next().is_none() && encode(claim, secret) == token).then_some(claim)
 }
 
 #[cfg(test)]
@@ -38,14 +38,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_token_reads_back_and_nothing_else_does() {
+    fn only_the_exact_encoding_of_a_token_parses() {
         let claim = Claim { user: UserId::from_bytes([1; 16]), login: LoginId::from_bytes([2; 16]), rotation: 7 };
-        let token = write(claim, "c2VjcmV0");
-        assert_eq!(read(&token), Some(claim));
+        let token = encode(claim, "c2VjcmV0");
+        assert_eq!(parse(&token), Some(claim));
         let upper = token.replace("hr_0101", "hr_{0101");
         for other in ["", "hr_", "hr_a.b.c.d", &token[1..], &format!("{token}.x"), &token.replace(".7.", ".+7."), &upper] {
-            assert_eq!(read(other), None, "{other}");
+            assert_eq!(parse(other), None, "{other}");
         }
-        assert_eq!(read(&format!("hr_{}", "x.".repeat(1000))), None);
+        assert_eq!(parse(&format!("hr_{}", "x.".repeat(1000))), None);
     }
 }

@@ -47,21 +47,21 @@ impl Auth {
     pub(super) async fn load_revocations(&self) -> Result<(), Error> {
         let now = self.now();
         // One bucket more, for nodes whose clocks are ahead.
-        let mut partitions: Vec<Key> = (now / BUCKET_MS..=(now + token::LAST_MS) / BUCKET_MS + 1).map(partition).collect();
+        let mut partitions: Vec<Key> = (now / BUCKET_MS..=(now + token::ACCEPTED_FOR_MS) / BUCKET_MS + 1).map(partition).collect();
         partitions.push(Revocation::partition());
         for partition in partitions {
             for Revocation { login, user, until } in self.revocations_in(&partition).await? {
                 if until >= now && self.revoke_until(login, until) {
-                    self.tell_revoked(user, login);
+                    self.notify_revoked(user, login);
                 }
             }
         }
         Ok(())
     }
 
-    pub(super) async fn forget_revocations(&self) -> Result<(), Error> {
+    pub(super) async fn refresh_revocations(&self) -> Result<(), Error> {
         let now = self.now();
-        self.0.revoked.lock().forget_over(now);
+        self.0.revoked.lock().remove_expired(now);
         self.load_revocations().await?;
         tokio::time::timeout(SWEEP_TIME_MAX, self.delete_expired_revocations(now)).await.unwrap_or(Ok(()))
     }

@@ -1,7 +1,7 @@
-//! Pure. The logins whose access tokens are refused although they have not expired.
+//! Pure. The logins whose unexpired access tokens must be rejected.
 //!
-//! Bounded: over the bound the oldest revocations become a floor, below which every token is refused as expired, so
-//! that its client refreshes; a revoked one cannot.
+//! The set is bounded. Evicting the oldest revocation raises a floor, and every token issued before the floor is rejected as expired. Its
+//! client then refreshes, which a revoked login cannot do.
 
 use std::collections::{HashMap, VecDeque};
 
@@ -12,17 +12,17 @@ const LOGINS_MAX: usize = 100_000;
 #[derive(Debug)]
 pub struct Revoked {
     until: HashMap<LoginId, u64>,
-    /// In the order they came, so nearly in the order they end.
+    /// In insertion order, which approximates expiry order.
     order: VecDeque<(u64, LoginId)>,
     floor_s: u64,
     logins_max: usize,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Standing {
-    Good,
+pub enum TokenStatus {
+    Valid,
     Revoked,
-    /// Issued before the floor: refresh.
+    /// The token was issued before the floor, so the client must refresh.
     Stale,
 }
 
@@ -33,24 +33,23 @@ impl Default for Revoked {
 }
 
 impl Revoked {
-    /// `until`: when the login's last access token has expired, milliseconds; `now` too. Whether it was not known.
+    /// Returns whether the revocation is new. `until` is when the login's last access token expires; both times are in milliseconds.
     pub fn add(&mut self, login: LoginId, until: u64, now: u64) -> bool {
-        self.forget_over(now);
-        let is_news = self.until.insert(login, until).is_none();
-        if is_news {
+        self.remove_expired(now);
+        let is_new = self.until.insert(login, until).is_none();
+        if is_new {
             self.order.push_back((until, login));
         }
         while self.until.len() > self.logins_max {
             let Some((_, oldest)) = self.order.pop_front() else { break };
             self.until.remove(&oldest);
-            // Its tokens were issued at the latest now; a second more for the rounding.
+            // The evicted login's tokens were issued no later than now. The extra second covers rounding.
             self.floor_s = now / 1000 + 1;
         }
-        is_news
+        is_new
     }
 
-    /// Drops what has expired by itself.
-    pub fn forget_over(&mut self, now: u64) {
+    pub fn remove_expired(&mut self, now: u64) {
         while self.order.front().is_some_and(|(until, _)| *until < now) {
             if let Some((_, login)) = self.order.pop_front() {
                 self.until.remove(&login);
@@ -58,11 +57,11 @@ impl Revoked {
         }
     }
 
-    pub fn standing(&self, login: LoginId, issued_s: u64) -> Standing {
+    pub fn status(&self, login: LoginId, issued_s: u64) -> TokenStatus {
         match () {
-            () if self.until.contains_key(&login) => Standing::Revoked,
-            () if issued_s < self.floor_s => Standing::Stale,
-            () => Standing::Good,
+            () if self.until.contains_key(&login) => TokenStatus::Revoked,
+            () if issued_s < self.floor_s => TokenStatus::Stale,
+            () => TokenStatus::Valid,
         }
     }
 }
@@ -76,23 +75,23 @@ mod tests {
     }
 
     #[test]
-    fn over_the_bound_an_evicted_login_still_does_not_get_in() {
+    fn a_revocation_evicted_at_the_limit_still_rejects_its_tokens() {
         let mut revoked = Revoked { logins_max: 2, ..Revoked::default() };
         for n in 1..=3 {
             revoked.add(login(n), 700_000, 100_000);
         }
-        assert_eq!(revoked.standing(login(3), 50), Standing::Revoked);
-        assert_eq!(revoked.standing(login(1), 100), Standing::Stale);
-        assert_eq!(revoked.standing(login(9), 101), Standing::Good);
+        assert_eq!(revoked.status(login(3), 50), TokenStatus::Revoked);
+        assert_eq!(revoked.status(login(1), 100), TokenStatus::Stale);
+        assert_eq!(revoked.status(login(9), 101), TokenStatus::Valid);
     }
 
     #[test]
-    fn a_revocation_is_forgotten_once_no_token_of_it_can_be_alive() {
+    fn a_revocation_is_removed_once_its_tokens_have_expired() {
         let mut revoked = Revoked::default();
         revoked.add(login(1), 700_000, 100_000);
-        revoked.forget_over(700_000);
-        assert_eq!(revoked.standing(login(1), 50), Standing::Revoked);
-        revoked.forget_over(700_001);
+        revoked.remove_expired(700_000);
+        assert_eq!(revoked.status(login(1), 50), TokenStatus::Revoked);
+        revoked.remove_expired(700_001);
         assert!(revoked.until.is_empty() && revoked.order.is_empty());
     }
 }

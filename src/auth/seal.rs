@@ -1,5 +1,6 @@
-//! Pure. Whom a ticket speaks for, as it may lie where others than nodes can write: with a seal (HMAC, RFC 2104) by keys that only
-//! nodes have. Who can write there can take a ticket away, and make none. Hides nothing: it names ids.
+//! Pure. Authenticates a ticket's identity with an HMAC (RFC 2104), so that it can be kept in a store that other systems can write to.
+//!
+//! Only nodes have the keys, so a writer can delete a ticket but not forge one. The ids are not encrypted.
 
 use aws_lc_rs::hmac::{HMAC_SHA256, Key, Tag, sign, verify};
 use bytes::Bytes;
@@ -17,7 +18,7 @@ const TEXT_BYTES: usize = 3 * 16 + 8;
 
 pub struct Seals {
     newest: Key,
-    /// Of all keys that verify, so that what was sealed before a rotation still opens.
+    /// One key per verifying signing key, so that a ticket sealed before a rotation still opens.
     all: Vec<Key>,
 }
 
@@ -26,7 +27,7 @@ impl Seals {
         Self { newest: key(newest), all: all.iter().map(key).collect() }
     }
 
-    /// For the ticket with this hash and no other, until then: milliseconds.
+    /// Binds the identity to the ticket with this hash. `until` is the expiry time in milliseconds.
     pub fn seal(&self, hash: &[u8; 32], identity: Identity, until: u64) -> Bytes {
         let Identity { user, login, device } = identity;
         let text = [user.0.as_bytes(), login.0.as_bytes(), device.0.as_bytes(), &until.to_be_bytes()[..]].concat();
@@ -40,11 +41,11 @@ impl Seals {
         }
         let (text, tag) = sealed.split_at(TEXT_BYTES);
         let signed = [&hash[..], text].concat();
-        let is_ours = self.all.iter().any(|key| verify(key, &signed, tag).is_ok());
+        let is_authentic = self.all.iter().any(|key| verify(key, &signed, tag).is_ok());
         let (ids, until) = text.split_at(3 * 16);
         let until = u64::from_be_bytes(until.try_into().ok()?);
-        // The clocks of two nodes may differ.
-        if !is_ours || now > until + LEEWAY_S * 1000 {
+        // The leeway allows for clock skew between nodes.
+        if !is_authentic || now > until + LEEWAY_S * 1000 {
             return None;
         }
         let id = |at: usize| Uuid::from_slice(&ids[at * 16..][..16]).ok();
@@ -52,25 +53,25 @@ impl Seals {
     }
 }
 
-/// It follows from the signing key, and says nothing about it.
+/// Derives the HMAC key from a signing key. The derivation is one-way.
 fn key(signing: &SigningKey) -> Key {
     Key::new(HMAC_SHA256, &Sha256::new_with_prefix(b"hubbub ticket seal").chain_update(&signing.pkcs8).finalize())
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::token::make_key;
+    use super::super::token::generate_key;
     use super::*;
 
     #[test]
-    fn what_is_sealed_opens_for_its_ticket_and_in_its_time_only() {
-        let (old, new, foreign) = (make_key(1).unwrap(), make_key(2).unwrap(), make_key(3).unwrap());
+    fn a_seal_opens_only_for_its_ticket_and_until_it_expires() {
+        let (old, new, unrelated) = (generate_key(1).unwrap(), generate_key(2).unwrap(), generate_key(3).unwrap());
         let id = Uuid::from_u128;
-        let somebody = Identity { user: UserId(id(1)), login: LoginId(id(2)), device: DeviceId(id(3)) };
-        let sealed = Seals::new(&old, std::slice::from_ref(&old)).seal(&[7; 32], somebody, 30_000);
+        let identity = Identity { user: UserId(id(1)), login: LoginId(id(2)), device: DeviceId(id(3)) };
+        let sealed = Seals::new(&old, std::slice::from_ref(&old)).seal(&[7; 32], identity, 30_000);
         let seals = Seals::new(&new, &[old, new.clone()]);
-        assert_eq!(seals.open(&[7; 32], &sealed, 30_000), Some(somebody), "sealed before a rotation");
-        assert_eq!(seals.open(&[7; 32], &sealed, 35_001), None, "over");
+        assert_eq!(seals.open(&[7; 32], &sealed, 30_000), Some(identity), "sealed before a rotation");
+        assert_eq!(seals.open(&[7; 32], &sealed, 35_001), None, "expired");
         assert_eq!(seals.open(&[8; 32], &sealed, 0), None, "another ticket's");
         for at in 0..sealed.len() {
             let mut changed = sealed.to_vec();
@@ -78,7 +79,7 @@ mod tests {
             assert_eq!(seals.open(&[7; 32], &changed, 0), None, "byte {at}");
         }
         assert_eq!(seals.open(&[7; 32], &sealed[1..], 0), None);
-        let forged = Seals::new(&foreign, std::slice::from_ref(&foreign)).seal(&[7; 32], somebody, 30_000);
+        let forged = Seals::new(&unrelated, std::slice::from_ref(&unrelated)).seal(&[7; 32], identity, 30_000);
         assert_eq!(seals.open(&[7; 32], &forged, 0), None);
     }
 }

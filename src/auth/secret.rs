@@ -1,4 +1,4 @@
-//! Secrets that are only ever compared: 256 random bits as text, and the hash that is kept instead of them.
+//! Random 256-bit secrets in text form, and the hashes that are stored in their place.
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -7,22 +7,22 @@ use uuid::Uuid;
 
 use super::Error;
 
-/// 43 characters.
-pub fn make() -> Result<String, Error> {
+/// Returns a random secret of 43 characters.
+pub fn generate() -> Result<String, Error> {
     Ok(URL_SAFE_NO_PAD.encode(salt()?))
 }
 
 /// A URL-safe secret that starts with the id under which its hash is stored.
-pub fn make_scoped(prefix: &str, scope: Uuid) -> Result<String, Error> {
+pub fn generate_scoped(prefix: &str, scope: Uuid) -> Result<String, Error> {
     Ok(format!("{prefix}{}", URL_SAFE_NO_PAD.encode([scope.as_bytes().as_slice(), &salt()?].concat())))
 }
 
-/// The id in a secret from `make_scoped`.
+/// Returns the id in a secret from `generate_scoped`.
 pub fn scope_of(prefix: &str, secret: &str) -> Option<Uuid> {
     URL_SAFE_NO_PAD.decode(secret.strip_prefix(prefix)?).ok()?.first_chunk().copied().map(Uuid::from_bytes)
 }
 
-/// The secret that follows from a token and a salt: the same again for who has both.
+/// Derives a secret deterministically from a token and a salt.
 pub fn derive(token: &str, salt: &[u8; 32]) -> String {
     let hash = Sha256::new_with_prefix(b"hubbub refresh successor").chain_update(salt).chain_update(token);
     URL_SAFE_NO_PAD.encode(hash.finalize())
@@ -35,7 +35,7 @@ pub fn salt() -> Result<[u8; 32], Error> {
     Ok(bytes)
 }
 
-/// Without salt: there is nothing to guess in 256 random bits.
+/// The hash is unsalted, because 256 random bits cannot be guessed.
 pub fn hash(secret: impl AsRef<[u8]>) -> [u8; 32] {
     Sha256::digest(secret).into()
 }

@@ -1,7 +1,7 @@
-//! Making an account: a name is claimed, then filled, then the claim is confirmed.
+//! Account creation: claim the username, write the user, then confirm the claim.
 //!
-//! A crash in between leaves a claim without a user. It blocks the name for a minute; then whoever wants it takes it over,
-//! and the confirmation, which expects the claim as it was made, tells a very slow first one that it lost.
+//! A crash in between leaves a claim without a user. It blocks the name for a minute, after which another sign-up can take it over. The
+//! confirmation is conditional on the claim's version, so a very slow sign-up detects that it has lost the name.
 
 use schema::UserId;
 use schema::record::{Credential, User};
@@ -35,12 +35,12 @@ impl Auth {
         };
         let added = self.add_signed_up_user(NewUser { name, display, password, admin: false }, || UserId(Uuid::now_v7())).await;
         if let (Err(_), Some(invite)) = (&added, used) {
-            self.give_back_invite(invite).await?;
+            self.refund_invite(invite).await?;
         }
         self.start_login(added?.id, origin).await
     }
 
-    /// Makes an account whatever the sign-up policy says. The very first is admin.
+    /// Creates an account regardless of the sign-up policy. The first account becomes an administrator.
     pub async fn add_user(&self, new: NewUser) -> Result<User, Error> {
         self.add_user_with_id(new, true, || UserId(Uuid::now_v7())).await
     }
@@ -74,7 +74,7 @@ impl Auth {
             self.confirm(FIRST_USER, id, version).await?;
         }
         if self.confirm(&user.name, id, claim).await? {
-            metrics().accounts_made.increment(1);
+            metrics().accounts_created.increment(1);
             return Ok(user);
         }
         self.records().delete(User::key_of(id)).await?;
@@ -82,9 +82,9 @@ impl Auth {
         Err(Error::NameTaken)
     }
 
-    /// The account of somebody whose words were imported: without a password, so nobody signs in to it until an operator
-    /// sets one. An account that somebody signs in to is not taken for it; then the name gets a suffix.
-    pub async fn imported(&self, name: &str) -> Result<UserId, Error> {
+    /// Returns the account of an imported author, creating it if needed. It has no password until an operator sets one. If the name belongs
+    /// to an account that can sign in, the author's name gets a suffix.
+    pub async fn ensure_imported_user(&self, name: &str) -> Result<UserId, Error> {
         name::check_username(name)?;
         for name in [name.to_owned(), format!("{name}.imported")] {
             match self.user_named(&name).await? {
@@ -103,8 +103,8 @@ impl Auth {
         Ok(self.records().get(Credential::key_of(user)).await?.is_none() && self.managed_account(user).await?.is_none())
     }
 
-    /// The account of this name, and whether it was made now: without a password, and never an administrator. One that is
-    /// there stays as it is. Errors: `Rule`.
+    /// Returns the account with this name, and whether this call created it. A new account has no password and is never an administrator;
+    /// an existing one is unchanged. Errors: `Rule`.
     pub async fn ensure_user(&self, name: &str, display: &str) -> Result<(User, bool), Error> {
         name::check_username(name)?;
         let display = name::check_display(display)?;
@@ -118,7 +118,7 @@ impl Auth {
         }
     }
 
-    /// `None`: somebody else has the name.
+    /// Returns `None` if the name is taken.
     pub(super) async fn add_without_password(&self, id: UserId, name: String, display: String) -> Result<Option<User>, Error> {
         let created_at = self.now();
         let Some(claim) = self.claim(&name, id).await? else { return Ok(None) };
@@ -126,14 +126,14 @@ impl Auth {
         self.index_new_user(&user).await?;
         self.put(&user, Expect::Absent).await?;
         if self.confirm(&user.name, id, claim).await? {
-            metrics().accounts_made.increment(1);
+            metrics().accounts_created.increment(1);
             return Ok(Some(user));
         }
         self.records().delete(User::key_of(id)).await?;
         Ok(None)
     }
 
-    /// A login for a user without asking for the password: after sign-up, and for the command line.
+    /// Starts a login without a password check, after a sign-up or for the CLI.
     pub async fn start_login(&self, user: UserId, origin: Origin) -> Result<SignedIn, Error> {
         self.start_login_by(Delegation::NONE, user, origin).await
     }
@@ -142,8 +142,8 @@ impl Auth {
     pub async fn start_login_by(&self, delegation: Delegation, user: UserId, origin: Origin) -> Result<SignedIn, Error> {
         let grant = self.new_grant(user, delegation).await?;
         let identity = Identity { user, login: schema::LoginId(Uuid::now_v7()), device: origin.device };
-        let signed_in = self.make_login(identity, &origin, grant).await?;
-        // Asked afterwards: whoever disabled the account since has not seen this login.
+        let signed_in = self.create_login(identity, &origin, grant).await?;
+        // Checked afterwards, because a concurrent disabling of the account may have missed this login.
         if let Err(error) = self.check_enabled(user).await {
             self.end_login(user, identity.login).await?;
             return Err(error);

@@ -1,6 +1,7 @@
-//! Access tokens: JWT (RFC 7519, profile RFC 9068), EdDSA only, ten minutes. A token is read with the key its `kid` names
-//! in a fixed map and by the rules of that key's family, whatever its header says.
-//! Does not know revocation.
+//! Access tokens: JWTs (RFC 7519, profile RFC 9068) signed with EdDSA and valid for ten minutes.
+//!
+//! The `kid` selects a key from a fixed map, and that key determines the algorithm, whatever the header says. Revocation is checked
+//! elsewhere.
 
 use std::collections::HashMap;
 
@@ -13,15 +14,15 @@ use serde::{Deserialize, Serialize};
 
 use super::metrics::metrics;
 use super::seal::Seals;
-use super::verified::Verified;
+use super::verified::VerifiedTokens;
 use super::{Error, Identity};
 
 pub const LIFE_S: u64 = 600;
 pub const LEEWAY_S: u64 = 5;
-/// How long a token that is made now may be taken, with a second for the rounding.
-pub const LAST_MS: u64 = (LIFE_S + LEEWAY_S + 1) * 1000;
+/// How long a newly issued token can be accepted, including the leeway and one second for rounding.
+pub const ACCEPTED_FOR_MS: u64 = (LIFE_S + LEEWAY_S + 1) * 1000;
 pub const AUDIENCE: &str = "hubbub";
-/// RFC 9068, 2.1: nothing else we ever sign can pass for an access token.
+/// RFC 9068, 2.1: the type keeps any other signed object from being accepted as an access token.
 const TYPE: &str = "at+jwt";
 const BYTES_MAX: usize = 2048;
 
@@ -37,7 +38,7 @@ pub struct Claims {
     pub exp: u64,
 }
 
-/// The keys at one moment; replaced whole when one is made or dropped.
+/// A snapshot of the keys, replaced as a whole when one is added or removed.
 pub struct Keyring {
     kid: String,
     signing: EncodingKey,
@@ -48,7 +49,7 @@ pub struct Keyring {
 }
 
 impl Keyring {
-    /// The newest key that is not retired signs, all verify. Errors: `Broken` if there is none or one cannot be read.
+    /// The newest unretired key signs, and all keys verify. Errors: `Broken` if no key can sign or one cannot be parsed.
     pub fn new(keys: &[SigningKey], issuer: &str) -> Result<Self, Error> {
         let newest = keys.iter().filter(|key| key.retired_at.is_none()).max_by_key(|key| (key.created_at, &key.kid));
         let newest = newest.ok_or(Error::Broken("no signing key available"))?;
@@ -76,7 +77,7 @@ impl Keyring {
         &self.seals
     }
 
-    /// `now`: milliseconds.
+    /// `now` is in milliseconds.
     pub fn sign(&self, identity: Identity, now: u64) -> Result<String, Error> {
         let iat = now / 1000;
         let Identity { user: sub, login, device } = identity;
@@ -89,9 +90,9 @@ impl Keyring {
         jsonwebtoken::encode(&header, claims, &self.signing).map_err(|_| Error::Broken("a token could not be signed"))
     }
 
-    /// A token that is among the verified ones has a signature of ours and claims that are whole: only its time may be over, and
-    /// its key dropped. `now`: milliseconds. Errors: `TokenExpired`, else `Unauthenticated`.
-    pub fn read(&self, token: &str, verified: &Verified, now: u64) -> Result<Claims, ErrorCode> {
+    /// Validates a token and returns its claims. For a token in `verified`, the signature and claims are known to be good, so only its
+    /// validity period and key are checked. `now` is in milliseconds. Errors: `TokenExpired`, `Unauthenticated`.
+    pub fn verify(&self, token: &str, verified: &VerifiedTokens, now: u64) -> Result<Claims, ErrorCode> {
         let refused = ErrorCode::Unauthenticated;
         if token.len() > BYTES_MAX {
             return Err(refused);
@@ -101,11 +102,11 @@ impl Keyring {
             return Err(refused);
         }
         let key = header.kid.and_then(|kid| self.verifying.get(&kid)).ok_or(refused)?;
-        if verified.has(token) {
+        if verified.contains(token) {
             let claims: Claims = jsonwebtoken::dangerous::insecure_decode_claims(token).map_err(|_| refused)?;
             let now_s = now / 1000;
-            let is_alive = claims.exp >= now_s.saturating_sub(LEEWAY_S) && claims.nbf <= now_s + LEEWAY_S;
-            return if is_alive { Ok(claims) } else { Err(ErrorCode::TokenExpired) };
+            let is_current = claims.exp >= now_s.saturating_sub(LEEWAY_S) && claims.nbf <= now_s + LEEWAY_S;
+            return if is_current { Ok(claims) } else { Err(ErrorCode::TokenExpired) };
         }
         metrics().signatures_verified.increment(1);
         match jsonwebtoken::decode::<Claims>(token, key, &self.validation) {
@@ -113,7 +114,7 @@ impl Keyring {
                 verified.add(token);
                 Ok(data.claims)
             }
-            // "Not yet valid" and ours: the clock was set back since. A refresh mends both.
+            // A correctly signed token that is not yet valid means that the clock was set back. A refresh fixes both cases.
             Err(error) if matches!(error.kind(), ErrorKind::ExpiredSignature | ErrorKind::ImmatureSignature) => {
                 Err(ErrorCode::TokenExpired)
             }
@@ -122,8 +123,8 @@ impl Keyring {
     }
 }
 
-/// A new key; `now` in milliseconds.
-pub fn make_key(now: u64) -> Result<SigningKey, Error> {
+/// `now` is in milliseconds.
+pub fn generate_key(now: u64) -> Result<SigningKey, Error> {
     let broken = |_| Error::Broken("signing key generation failed");
     let mut kid = [0; 8];
     aws_lc_rs::rand::fill(&mut kid).map_err(broken)?;

@@ -1,52 +1,52 @@
-//! Which access tokens are known to be signed by one of our keys, because this node signed them or has verified them before:
-//! a client shows the same token with every request and after every cut, and the signature is nearly all that a check costs.
+//! A cache of the access tokens that this node has signed or verified. A client sends the same token with every request and reconnect, and
+//! the signature is nearly the whole cost of a check.
 //!
-//! Keeps a salted digest of the whole token and nothing of what it says: its times, its key and whether its login was revoked
-//! are looked at each time. Bounded: over it the oldest token of a place goes, and is verified once more.
+//! Only a salted digest of each token is cached. Its validity period, key and revocation are checked every time. The cache is
+//! set-associative: a full bucket evicts its oldest token, which is then verified again.
 
 use aws_lc_rs::digest::{Context, SHA256};
 use parking_lot::Mutex;
 
 use super::Error;
 
-/// Half a MiB, whatever happens.
+/// The cache has a fixed size of 512 KiB.
 const TOKENS_MAX: usize = 32 * 1024;
-/// Tokens that share a place.
+/// Tokens per bucket.
 const WAYS: usize = 4;
 const SHARDS: usize = 16;
 
-/// 128 bits of SHA-256: whoever wants to be taken for a token that is here has to find a second one with its digest.
+/// 128 bits of SHA-256. A false hit requires a second preimage of a cached digest.
 type Digest = [u8; 16];
 
-pub struct Verified {
+pub struct VerifiedTokens {
     salt: [u8; 16],
-    /// Of each place the newest first; zeros are nobody's digest.
+    /// Each bucket is ordered newest first. An all-zero digest marks an empty entry.
     shards: [Mutex<Box<[[Digest; WAYS]]>>; SHARDS],
 }
 
-impl Verified {
-    /// Errors: `Broken` without randomness.
+impl VerifiedTokens {
+    /// Errors: `Broken` if the random number generator fails.
     pub fn new() -> Result<Self, Error> {
         let mut salt = [0; 16];
         aws_lc_rs::rand::fill(&mut salt).map_err(|_| Error::Broken("random number generator failed"))?;
-        let places = TOKENS_MAX / WAYS / SHARDS;
-        Ok(Self { salt, shards: std::array::from_fn(|_| Mutex::new(vec![[Digest::default(); WAYS]; places].into())) })
+        let buckets = TOKENS_MAX / WAYS / SHARDS;
+        Ok(Self { salt, shards: std::array::from_fn(|_| Mutex::new(vec![[Digest::default(); WAYS]; buckets].into())) })
     }
 
-    /// Only what a key of ours signed comes here.
+    /// The token must have been signed by one of this installation's keys.
     pub fn add(&self, token: &str) {
         let digest = self.digest(token);
-        let (mut shard, place) = self.place(&digest);
-        if !shard[place].contains(&digest) {
-            shard[place].rotate_right(1);
-            shard[place][0] = digest;
+        let (mut shard, bucket) = self.bucket(&digest);
+        if !shard[bucket].contains(&digest) {
+            shard[bucket].rotate_right(1);
+            shard[bucket][0] = digest;
         }
     }
 
-    pub fn has(&self, token: &str) -> bool {
+    pub fn contains(&self, token: &str) -> bool {
         let digest = self.digest(token);
-        let (shard, place) = self.place(&digest);
-        shard[place].contains(&digest)
+        let (shard, bucket) = self.bucket(&digest);
+        shard[bucket].contains(&digest)
     }
 
     fn digest(&self, token: &str) -> Digest {
@@ -58,11 +58,11 @@ impl Verified {
         digest
     }
 
-    fn place(&self, digest: &Digest) -> (parking_lot::MutexGuard<'_, Box<[[Digest; WAYS]]>>, usize) {
+    fn bucket(&self, digest: &Digest) -> (parking_lot::MutexGuard<'_, Box<[[Digest; WAYS]]>>, usize) {
         let number = usize::from(u16::from_le_bytes([digest[0], digest[1]]));
         let shard = self.shards[number % SHARDS].lock();
-        let place = number / SHARDS % shard.len();
-        (shard, place)
+        let bucket = number / SHARDS % shard.len();
+        (shard, bucket)
     }
 }
 
@@ -71,23 +71,23 @@ mod tests {
     use super::*;
 
     #[test]
-    fn half_a_mebibyte_is_kept_however_many_tokens_come_and_the_newest_are_among_them() {
-        let verified = Verified::new().unwrap();
+    fn the_cache_has_a_fixed_size_and_keeps_the_newest_tokens() {
+        let verified = VerifiedTokens::new().unwrap();
         let tokens: Vec<String> = (0..4 * TOKENS_MAX).map(|n| format!("token {n}")).collect();
         tokens.iter().for_each(|token| verified.add(token));
         let bytes: usize = verified.shards.iter().map(|shard| size_of_val(&**shard.lock())).sum();
         assert_eq!(bytes, 512 << 10);
-        assert!(tokens.iter().rev().take(100).all(|token| verified.has(token)));
-        assert!(tokens.iter().filter(|token| verified.has(token)).count() <= TOKENS_MAX);
-        assert!(!verified.has("token") && !verified.has(""));
+        assert!(tokens.iter().rev().take(100).all(|token| verified.contains(token)));
+        assert!(tokens.iter().filter(|token| verified.contains(token)).count() <= TOKENS_MAX);
+        assert!(!verified.contains("token") && !verified.contains(""));
     }
 
     #[test]
-    fn a_token_that_comes_again_takes_no_second_place() {
-        let verified = Verified::new().unwrap();
+    fn a_repeated_token_is_cached_once() {
+        let verified = VerifiedTokens::new().unwrap();
         (0..100).for_each(|_| verified.add("a token"));
-        let kept =
+        let count_cached =
             |shard: &Mutex<Box<[[Digest; WAYS]]>>| shard.lock().iter().flatten().filter(|digest| **digest != Digest::default()).count();
-        assert_eq!(verified.shards.iter().map(kept).sum::<usize>(), 1);
+        assert_eq!(verified.shards.iter().map(count_cached).sum::<usize>(), 1);
     }
 }

@@ -4,10 +4,10 @@ use clap::Subcommand;
 use schema::IntegrationId;
 use schema::rest::{ApiKey, ApiScope, CreateApiKey};
 
-use super::reach::{Data, Way};
-use super::show;
-use crate::admin::Order;
-use crate::admin::api_keys::ApiKeyOrder;
+use super::connection::{AdminConnection, DataPolicy};
+use super::output;
+use crate::admin::AdminCommand;
+use crate::admin::api_keys::ApiKeyAdminCommand;
 use crate::config::Config;
 use crate::telemetry::{date_time, logs};
 
@@ -38,16 +38,20 @@ fn scope(name: &str) -> Result<ApiScope, String> {
 
 pub async fn run(command: ApiKeyCommand, config: &Config, json: bool) -> anyhow::Result<()> {
     logs::start(&config.log.quiet())?;
-    let (order, data) = match command {
-        ApiKeyCommand::Create { name, scopes } => (ApiKeyOrder::Create(CreateApiKey { name, scopes }), Data::MayBegin),
-        ApiKeyCommand::List => (ApiKeyOrder::List, Data::MustBeThere),
-        ApiKeyCommand::Revoke { id } => (ApiKeyOrder::Revoke(id), Data::MustBeThere),
+    let (key_command, data) = match command {
+        ApiKeyCommand::Create { name, scopes } => (ApiKeyAdminCommand::Create(CreateApiKey { name, scopes }), DataPolicy::CreateIfMissing),
+        ApiKeyCommand::List => (ApiKeyAdminCommand::List, DataPolicy::MustExist),
+        ApiKeyCommand::Revoke { id } => (ApiKeyAdminCommand::Revoke(id), DataPolicy::MustExist),
     };
     // Upgrading an offline store lets a key exist before the node's first start.
-    let way = if data == Data::MayBegin { Way::open_upgraded(config, data).await? } else { Way::open(config, data).await? };
-    let answer = way.ask(Order::ApiKey(order)).await;
-    way.close().await?;
-    show::answer(&answer?, None, json);
+    let connection = if data == DataPolicy::CreateIfMissing {
+        AdminConnection::open_upgraded(config, data).await?
+    } else {
+        AdminConnection::open(config, data).await?
+    };
+    let response = connection.execute(AdminCommand::ApiKey(key_command)).await;
+    connection.close().await?;
+    output::print_response(&response?, None, json);
     Ok(())
 }
 

@@ -1,4 +1,4 @@
-//! What can be typed, with its help; and how that becomes an order.
+//! The commands and arguments with their help texts, and their conversion to admin commands.
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -9,12 +9,12 @@ use clap_complete::Shell;
 use schema::rest::MakeInvite;
 use schema::{RoomId, RoomKind, RoomSettings};
 
-use crate::admin::Order;
+use crate::admin::AdminCommand;
 use crate::config::{self, Backend};
 
 use super::api_keys::ApiKeyCommand;
 use super::cluster::ClusterCommand;
-use super::plan::Wanted;
+use super::plan::PlanArgs;
 use super::schema::SchemaCommand;
 use super::trace::TraceCommand;
 
@@ -54,7 +54,7 @@ pub enum Command {
     /// Trace a message's path and timing across the cluster
     Trace(TraceCommand),
     /// Estimate the nodes, CPU, memory and storage for a workload from local measurements
-    Plan(Wanted),
+    Plan(PlanArgs),
     /// Rotate the master key of encryption at rest (online or offline)
     Encryption {
         #[command(subcommand)]
@@ -365,8 +365,8 @@ pub enum ConfigCommand {
     Check,
 }
 
-/// What was typed goes over the configuration.
-pub fn join(cluster: &mut config::Cluster, join: Vec<String>, token_file: Option<PathBuf>) -> anyhow::Result<()> {
+/// Overrides the cluster configuration with the command-line arguments.
+pub fn apply_join_args(cluster: &mut config::Cluster, join: Vec<String>, token_file: Option<PathBuf>) -> anyhow::Result<()> {
     if !join.is_empty() {
         cluster.join = join;
     }
@@ -377,32 +377,32 @@ pub fn join(cluster: &mut config::Cluster, join: Vec<String>, token_file: Option
     Ok(())
 }
 
-/// Errors: where to find one.
+/// The error tells the user where to find a room id.
 pub fn room_id(text: &str) -> Result<RoomId, &'static str> {
     text.parse().map_err(|_| "invalid room id; see `hubbub room list`")
 }
 
-/// One order; `AddAll` is many.
-pub fn user_order(command: UserCommand) -> anyhow::Result<Order> {
+/// Converts a subcommand that maps to a single admin command, which `AddAll` and `Delete` do not.
+pub fn user_admin_command(command: UserCommand) -> anyhow::Result<AdminCommand> {
     Ok(match command {
-        UserCommand::AddAll { .. } => unreachable!("carried out by cli::people"),
+        UserCommand::AddAll { .. } => unreachable!("handled by cli::add_all"),
         UserCommand::Add { name, display, admin, password } => {
-            Order::AddUser { name, display, password: super::secret::read(&password)?, admin }
+            AdminCommand::AddUser { name, display, password: super::secret::read(&password)?, admin }
         }
-        UserCommand::List { after, limit } => Order::ListUsers { after, limit },
-        UserCommand::Invite { uses, days, note } => Order::Invite(MakeInvite { uses, days, note }),
+        UserCommand::List { after, limit } => AdminCommand::ListUsers { after, limit },
+        UserCommand::Invite { uses, days, note } => AdminCommand::Invite(MakeInvite { uses, days, note }),
         UserCommand::Delete { .. } => anyhow::bail!("`user delete` is not a single admin command"),
-        UserCommand::Disable { name } => Order::DisableUser { name, disabled: true },
-        UserCommand::Enable { name } => Order::DisableUser { name, disabled: false },
-        UserCommand::Promote { name } => Order::PromoteUser { name },
-        UserCommand::ResetTotp { name } => Order::ResetTotp { name },
-        UserCommand::Password { name, password } => Order::SetPassword { name, password: super::secret::read(&password)? },
+        UserCommand::Disable { name } => AdminCommand::DisableUser { name, disabled: true },
+        UserCommand::Enable { name } => AdminCommand::DisableUser { name, disabled: false },
+        UserCommand::Promote { name } => AdminCommand::PromoteUser { name },
+        UserCommand::ResetTotp { name } => AdminCommand::ResetTotp { name },
+        UserCommand::Password { name, password } => AdminCommand::SetPassword { name, password: super::secret::read(&password)? },
     })
 }
 
-pub fn room_order(command: RoomCommand) -> Order {
+pub fn room_admin_command(command: RoomCommand) -> AdminCommand {
     match command {
-        RoomCommand::List => Order::ListRooms {},
+        RoomCommand::List => AdminCommand::ListRooms {},
         RoomCommand::Create { name, owner, kind, topic, workspace, public, members } => {
             let kind = match kind {
                 Kind::Direct => RoomKind::Direct,
@@ -410,7 +410,7 @@ pub fn room_order(command: RoomCommand) -> Order {
                 Kind::Channel => RoomKind::Channel,
                 Kind::Workspace => RoomKind::Workspace,
             };
-            Order::CreateRoom { owner, kind, settings: RoomSettings { name, topic, workspace, public, archived: false }, members }
+            AdminCommand::CreateRoom { owner, kind, settings: RoomSettings { name, topic, workspace, public, archived: false }, members }
         }
     }
 }

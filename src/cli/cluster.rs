@@ -1,10 +1,10 @@
-//! `hubbub cluster`: the keys of a new group, and what the running node's group is asked.
+//! `hubbub cluster`: creates the keys of a new cluster, and sends cluster commands to the running node.
 
 use clap::Subcommand;
 
-use super::show;
-use crate::admin::{Order, client};
-use crate::app::cluster::{self, order};
+use super::output;
+use crate::admin::{AdminCommand, client};
+use crate::app::cluster::{self, command};
 use crate::config::Config;
 
 #[derive(Subcommand)]
@@ -50,18 +50,18 @@ pub enum ClusterCommand {
     },
 }
 
-/// Errors: where to find one.
+/// The error tells the user where to find a node id.
 fn node_number(text: &str) -> Result<u64, &'static str> {
     text.parse().map_err(|_| "invalid node id; see `hubbub cluster status`")
 }
 
-pub async fn carry_out(command: ClusterCommand, config: &Config, json: bool) -> anyhow::Result<()> {
+pub async fn run(command: ClusterCommand, config: &Config, json: bool) -> anyhow::Result<()> {
     let data_dir = &config.node.data_dir;
-    let order = match command {
+    let cluster_command = match command {
         ClusterCommand::Init { slots } => {
             cluster::init(config, slots)?;
             let folder = cluster::folder(data_dir);
-            show::print(&match json {
+            output::print(&match json {
                 true => format!("{}\n", serde_json::json!({ "folder": folder })),
                 false => format!(
                     "created cluster keys in {}; keep them private, because they allow adding nodes\nstart the first node with \
@@ -71,38 +71,38 @@ pub async fn carry_out(command: ClusterCommand, config: &Config, json: bool) -> 
             });
             return Ok(());
         }
-        ClusterCommand::Status => order::Order::Status {},
-        ClusterCommand::Token => order::Order::Token {},
-        ClusterCommand::Drain { node } => order::Order::Drain { node },
-        ClusterCommand::Activate { node } => order::Order::Activate { node },
-        ClusterCommand::Rebalance { at_once } => order::Order::Rebalance { at_once },
-        ClusterCommand::Remove { node } => order::Order::Remove { node },
+        ClusterCommand::Status => command::ClusterAdminCommand::Status {},
+        ClusterCommand::Token => command::ClusterAdminCommand::Token {},
+        ClusterCommand::Drain { node } => command::ClusterAdminCommand::Drain { node },
+        ClusterCommand::Activate { node } => command::ClusterAdminCommand::Activate { node },
+        ClusterCommand::Rebalance { at_once } => command::ClusterAdminCommand::Rebalance { at_once },
+        ClusterCommand::Remove { node } => command::ClusterAdminCommand::Remove { node },
     };
-    let Some(running) = client::find(data_dir).await? else {
+    let Some(running) = client::connect(data_dir).await? else {
         anyhow::bail!(
             "no node is running on {}; cluster commands require one (set HUBBUB_NODE_DATA_DIR to its data directory)",
-            client::shown(data_dir)
+            client::display_path(data_dir)
         );
     };
-    show::answer(&running.ask(&Order::Cluster(order)).await?, None, json);
+    output::print_response(&running.call(&AdminCommand::Cluster(cluster_command)).await?, None, json);
     Ok(())
 }
 
-pub fn as_text(answer: &order::Answer) -> String {
-    match answer {
-        order::Answer::Status(overview) => overview.to_string(),
-        order::Answer::Token { token } => format!("{token}\n"),
-        order::Answer::Drains { node } => format!("draining node {node}; `hubbub cluster status` shows its remaining slots\n"),
-        order::Answer::Activated { node } => format!("node {node} is active; slots move to it automatically\n"),
-        order::Answer::Rebalances { moves: 0, at_once } => format!("slots are balanced; {}\n", pace(*at_once)),
-        order::Answer::Rebalances { moves, at_once } => {
-            format!("{moves} slots to move; {}; `hubbub cluster status` shows progress\n", pace(*at_once))
+pub fn as_text(response: &command::ClusterResponse) -> String {
+    match response {
+        command::ClusterResponse::Status(overview) => overview.to_string(),
+        command::ClusterResponse::Token { token } => format!("{token}\n"),
+        command::ClusterResponse::Drains { node } => format!("draining node {node}; `hubbub cluster status` shows its remaining slots\n"),
+        command::ClusterResponse::Activated { node } => format!("node {node} is active; slots move to it automatically\n"),
+        command::ClusterResponse::Rebalances { moves: 0, at_once } => format!("slots are balanced; {}\n", describe_move_limit(*at_once)),
+        command::ClusterResponse::Rebalances { moves, at_once } => {
+            format!("{moves} slots to move; {}; `hubbub cluster status` shows progress\n", describe_move_limit(*at_once))
         }
-        order::Answer::Removed { node } => format!("node {node} removed\n"),
+        command::ClusterResponse::Removed { node } => format!("node {node} removed\n"),
     }
 }
 
-fn pace(at_once: u16) -> String {
+fn describe_move_limit(at_once: u16) -> String {
     match at_once {
         0 => "moves are paused until the next `hubbub cluster rebalance`".into(),
         count => format!("at most {count} move at once"),

@@ -1,4 +1,4 @@
-//! `hubbub store copy`: an installation from the store of one machine into a database or a store process, with progress and a verdict.
+//! `hubbub store copy`: copies an installation from the embedded store to another store, shows progress and verifies the result.
 
 use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
@@ -12,39 +12,39 @@ use store::copy::{Sums, compare, copy};
 use store::encryption::{Encrypted, Keys, keyring};
 use store::{Embedded, Records};
 
-use super::show;
+use super::output;
 use crate::admin::client;
 use crate::app::{self, data};
 use crate::config::{Backend, Config};
 
-pub async fn carry_out(from: Backend, to: Backend, into: Option<PathBuf>, config: &Config, json: bool) -> anyhow::Result<()> {
+pub async fn run(from: Backend, to: Backend, into: Option<PathBuf>, config: &Config, json: bool) -> anyhow::Result<()> {
     ensure!(from == Backend::Embedded, "only the embedded store can be the source; use --from embedded");
     ensure!((to == Backend::Embedded) == into.is_some(), "name the destination with --to cql, --to remote, or --to embedded --into DIR");
     ensure!(to == config.store.backend, "configure the destination first: set store.backend and its connection settings");
     let data_dir = &config.node.data_dir;
-    if client::find(data_dir).await?.is_some() {
-        bail!("a node is running on {}; stop it before copying", client::shown(data_dir));
+    if client::connect(data_dir).await?.is_some() {
+        bail!("a node is running on {}; stop it before copying", client::display_path(data_dir));
     }
     let mut target = config.clone();
     target.node.data_dir = into.unwrap_or_else(|| data_dir.clone());
-    let (ours, source_keys) = settled(config).await?;
-    let (other, target_keys) = destination(&target, source_keys.clone()).await?;
-    let place = Place::new(data_dir, &data::place(&target));
-    let (bar, begun) = (progress("copied"), Instant::now());
-    copy(&ours, &*other, place.read(), |last, count| {
-        place.write(last);
+    let (source, source_keys) = open_flushed_source(config).await?;
+    let (target_records, target_keys) = destination(&target, source_keys.clone()).await?;
+    let checkpoint = Checkpoint::new(data_dir, &data::describe_location(&target));
+    let (bar, started) = (progress("copied"), Instant::now());
+    copy(&source, &*target_records, checkpoint.read(), |last, count| {
+        checkpoint.write(last);
         bar.inc(count as u64);
     })
     .await
     .context("the copy is incomplete; run the same command again to resume")?;
     bar.finish_and_clear();
-    let (bar, copied) = (progress("compared"), begun.elapsed());
-    let (ours, theirs) = compare(&ours, &*other, |count| bar.inc(count as u64)).await?;
+    let (bar, copied) = (progress("compared"), started.elapsed());
+    let (source_sums, target_sums) = compare(&source, &*target_records, |count| bar.inc(count as u64)).await?;
     bar.finish_and_clear();
     let [source_key, target_key] = [&source_keys, &target_keys].map(|keys| keys.as_ref().map(|keys| keys.derive("files")));
     app::file_transfer::copy(data_dir, source_key, &target, target_key).await?;
-    place.forget();
-    report(&ours, &theirs, copied, json)
+    checkpoint.remove();
+    report(&source_sums, &target_sums, copied, json)
 }
 
 /// Encrypted rows are copied as they are, with their keyring. Plain rows are encrypted on the way if a key is configured.
@@ -60,36 +60,37 @@ async fn destination(target: &Config, source_keys: Option<Arc<Keys>>) -> anyhow:
     Ok((records, keys))
 }
 
-/// The data, with what was said last in the records and not in the journal alone.
-async fn settled(config: &Config) -> anyhow::Result<(Arc<Embedded>, Option<Arc<Keys>>)> {
+/// Opens the source store and flushes its journal, so that the records contain every event.
+async fn open_flushed_source(config: &Config) -> anyhow::Result<(Arc<Embedded>, Option<Arc<Keys>>)> {
     let data_dir = &config.node.data_dir;
     ensure!(
         data::store_dir(data_dir).exists(),
         "there is no data in {}; set node.data_dir to the source directory",
-        client::shown(data_dir)
+        client::display_path(data_dir)
     );
     let store = data::open_embedded(config, data_dir).await?;
     let mut source = config.clone();
     if !keyring::is_encrypted(&*store).await? {
         source.encryption.key.clear();
     }
-    let opened = data::over(store.clone(), &source).await?;
+    let opened = data::from_embedded(store.clone(), &source).await?;
     let keys = opened.keys.clone();
-    let desk = app::desk_over(&source, opened).await?;
-    desk.node.flush().await?;
+    let handler = app::offline_handler_with(&source, opened).await?;
+    handler.node.flush().await?;
     Ok((store, keys))
 }
 
-fn report(ours: &Sums, theirs: &Sums, copied: Duration, json: bool) -> anyhow::Result<()> {
+fn report(source_sums: &Sums, target_sums: &Sums, copied: Duration, json: bool) -> anyhow::Result<()> {
     let rows = |sums: &Sums| sums.values().map(|sum| sum.rows).sum::<u64>();
-    let wrong: Vec<&str> = ours.iter().filter(|(table, sum)| theirs.get(table) != Some(sum)).map(|(table, _)| table.name()).collect();
-    ensure!(wrong.is_empty(), "verification found differences in {}; run the same command again", wrong.join(", "));
-    let total = rows(ours);
-    show::print(&match json {
-        true => format!("{}\n", serde_json::json!({ "rows": total, "tables": ours.len(), "copied_ms": copied.as_millis() as u64 })),
+    let mismatched: Vec<&str> =
+        source_sums.iter().filter(|(table, sum)| target_sums.get(table) != Some(sum)).map(|(table, _)| table.name()).collect();
+    ensure!(mismatched.is_empty(), "verification found differences in {}; run the same command again", mismatched.join(", "));
+    let total = rows(source_sums);
+    output::print(&match json {
+        true => format!("{}\n", serde_json::json!({ "rows": total, "tables": source_sums.len(), "copied_ms": copied.as_millis() as u64 })),
         false => format!(
             "{total} rows of {} tables copied in {:.1} s and verified; nodes can now use the new store\n",
-            ours.len(),
+            source_sums.len(),
             copied.as_secs_f64()
         ),
     });
@@ -102,14 +103,14 @@ fn progress(done: &str) -> ProgressBar {
     bar.with_style(style.unwrap_or_else(|_| ProgressStyle::default_spinner()))
 }
 
-/// How far a copy came, in the data directory that it is made from.
-struct Place {
+/// The last copied key, saved in the source's data directory so that a copy can resume.
+struct Checkpoint {
     file: PathBuf,
-    /// Another target begins anew.
+    /// A copy to a different target starts from the beginning.
     target: String,
 }
 
-impl Place {
+impl Checkpoint {
     fn new(data_dir: &Path, target: &str) -> Self {
         Self { file: data_dir.join("copied"), target: target.to_owned() }
     }
@@ -121,14 +122,14 @@ impl Place {
         (target == self.target).then_some(Key { table, partition: bytes(partition)?.into(), sort: bytes(sort)?.into() })
     }
 
-    /// A copy that begins too early does no harm: nothing is made of an error.
+    /// A failure is only logged, because resuming from an earlier key is harmless.
     fn write(&self, last: &Key) {
         let text = format!("{}\n{}\n{}\n{}\n", self.target, last.table.name(), hex(&last.partition), hex(&last.sort));
         if let Err(error) = std::fs::write(&self.file, text) {
             tracing::warn!(%error, "failed to save the copy's progress");
         }
     }
-    fn forget(&self) {
+    fn remove(&self) {
         let _ = std::fs::remove_file(&self.file);
     }
 }
@@ -145,12 +146,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn how_far_a_copy_came_holds_for_its_own_target() {
+    fn a_checkpoint_applies_only_to_its_own_target() {
         let folder = tempfile::tempdir().unwrap();
-        let (place, last) = (Place::new(folder.path(), "the database at a:1"), Key::new(Table::Rooms, &[b"\x00\xff"], &[]));
-        assert_eq!(place.read(), None);
-        place.write(&last);
-        assert_eq!(place.read(), Some(last));
-        assert_eq!(Place::new(folder.path(), "the database at b:1").read(), None);
+        let (checkpoint, last) = (Checkpoint::new(folder.path(), "the database at a:1"), Key::new(Table::Rooms, &[b"\x00\xff"], &[]));
+        assert_eq!(checkpoint.read(), None);
+        checkpoint.write(&last);
+        assert_eq!(checkpoint.read(), Some(last));
+        assert_eq!(Checkpoint::new(folder.path(), "the database at b:1").read(), None);
     }
 }

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use anyhow::Context;
 use clap::Subcommand;
 
-use crate::admin::Order;
+use crate::admin::AdminCommand;
 use crate::config::Encryption;
 
 #[derive(Subcommand)]
@@ -19,13 +19,13 @@ pub enum EncryptionCommand {
     RemoveOtherKeys,
 }
 
-pub fn order(command: EncryptionCommand, config: &Encryption) -> anyhow::Result<Order> {
+pub fn admin_command(command: EncryptionCommand, config: &Encryption) -> anyhow::Result<AdminCommand> {
     let current = config.master_key()?.context("set encryption.key or HUBBUB_ENCRYPTION_KEY_FILE to a key that opens the data")?;
     Ok(match command {
         EncryptionCommand::AddKey { file } => {
             let text = std::fs::read_to_string(&file).with_context(|| format!("cannot read {}", file.display()))?;
-            Order::AddMasterKey { current, new: Encryption::parse_key(&text).with_context(|| file.display().to_string())? }
+            AdminCommand::AddMasterKey { current, new: Encryption::parse_key(&text).with_context(|| file.display().to_string())? }
         }
-        EncryptionCommand::RemoveOtherKeys => Order::RemoveOtherMasterKeys { current },
+        EncryptionCommand::RemoveOtherKeys => AdminCommand::RemoveOtherMasterKeys { current },
     })
 }

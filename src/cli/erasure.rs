@@ -8,29 +8,29 @@ use features::privacy::Ledger;
 use indicatif::ProgressBar;
 use schema::rest::ErasureReceipt;
 
-use super::reach::Way;
-use super::show;
-use crate::admin::{Answer, Order};
+use super::connection::AdminConnection;
+use super::output;
+use crate::admin::{AdminCommand, AdminResponse};
 use crate::config::Config;
 
 const POLL: Duration = Duration::from_millis(250);
 
 /// Waits for the receipt if a node is running. The erasure continues if this command is interrupted.
-pub async fn delete_user(way: &Way, user: String, confirmed: bool, json: bool) -> anyhow::Result<()> {
+pub async fn delete_user(connection: &AdminConnection, user: String, confirmed: bool, json: bool) -> anyhow::Result<()> {
     ensure!(confirmed, "this permanently erases the account with its messages and files; repeat the command with --yes");
     let progress = ProgressBar::new_spinner();
-    let mut answer = way.ask(Order::EraseUser { user }).await?;
+    let mut response = connection.execute(AdminCommand::EraseUser { user }).await?;
     loop {
-        let Answer::Erasure(erasure) = &answer else { bail!("the node sent an unexpected response") };
-        if erasure.finished_at.is_some() || !matches!(way, Way::Running(_)) {
+        let AdminResponse::Erasure(erasure) = &response else { bail!("the node sent an unexpected response") };
+        if erasure.finished_at.is_some() || !matches!(connection, AdminConnection::Online(_)) {
             break;
         }
         progress.set_message(format!("{} messages erased", erasure.messages));
         tokio::time::sleep(POLL).await;
-        answer = way.ask(Order::ErasureReceipt { receipt: erasure.receipt.clone() }).await?;
+        response = connection.execute(AdminCommand::ErasureReceipt { receipt: erasure.receipt.clone() }).await?;
     }
     progress.finish_and_clear();
-    show::answer(&answer, None, json);
+    output::print_response(&response, None, json);
     Ok(())
 }
 

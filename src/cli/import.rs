@@ -10,10 +10,10 @@ use features::transfer::{Options, Report};
 use indicatif::{ProgressBar, ProgressStyle};
 use schema::ErrorCode;
 
-use super::reach::{Data, Way};
-use super::show;
+use super::connection::{AdminConnection, DataPolicy};
+use super::output;
 use crate::admin::client;
-use crate::admin::transfer::TransferOrder;
+use crate::admin::transfer::TransferCommand;
 use crate::config::Config;
 
 #[derive(Args)]
@@ -51,8 +51,8 @@ pub async fn run(args: ImportArgs, config: &Config, json: bool) -> anyhow::Resul
     let options = Options { workspace, room, owner, map: map.join("\n"), dry_run, fetch_files, private, skip_bad };
     let path = file.canonicalize().with_context(|| format!("cannot read {}", file.display()))?;
     ensure!(path.is_file() || path.is_dir(), "cannot read {}: not a file or folder", file.display());
-    let way = Way::open_upgraded(config, Data::MayBegin).await?;
-    let report = match import(&way, &path, &options).await {
+    let connection = AdminConnection::open_upgraded(config, DataPolicy::CreateIfMissing).await?;
+    let report = match import(&connection, &path, &options).await {
         Err(error) if matches!(error.downcast_ref::<client::Error>(), Some(client::Error::Refused(refused)) if refused.code == ErrorCode::NotFound) =>
         {
             ensure!(path.is_file(), "{error}; zip the folder, or move it where the node's user can read it");
@@ -60,31 +60,32 @@ pub async fn run(args: ImportArgs, config: &Config, json: bool) -> anyhow::Resul
             let copy = tempfile::NamedTempFile::with_prefix_in("import-", std::path::absolute(&config.node.data_dir)?)?;
             fs::copy(&path, &copy).with_context(|| format!("cannot copy {} to the data directory", file.display()))?;
             fs::set_permissions(&copy, Permissions::from_mode(0o644))?;
-            import(&way, copy.path(), &options).await
+            import(&connection, copy.path(), &options).await
         }
         report => report,
     };
-    way.close().await?;
+    connection.close().await?;
     let report = report?;
     report.problems.iter().for_each(|problem| eprintln!("hubbub: {problem}; skipped"));
     if let Some(error) = report.error {
         bail!(error);
     }
-    show::print(&if json { format!("{}\n", serde_json::to_string(&report)?) } else { summary(&report, dry_run) });
+    output::print(&if json { format!("{}\n", serde_json::to_string(&report)?) } else { summary(&report, dry_run) });
     Ok(())
 }
 
-async fn import(way: &Way, path: &Path, options: &Options) -> anyhow::Result<Report> {
-    let order = TransferOrder::Import { path: path.to_owned(), inode: path.metadata()?.ino(), options: options.clone() };
+async fn import(connection: &AdminConnection, path: &Path, options: &Options) -> anyhow::Result<Report> {
+    let command = TransferCommand::Import { path: path.to_owned(), inode: path.metadata()?.ino(), options: options.clone() };
     let bar = ProgressBar::new(100).with_style(ProgressStyle::with_template("{bar:40} {percent:>3} %  {msg}  {eta} left")?);
     let mut report = Report::default();
-    way.transfer(order, |line| {
-        report = serde_json::from_slice(line)?;
-        bar.set_position(report.percent);
-        bar.set_message(format!("{} messages", report.messages + report.existing));
-        Ok(())
-    })
-    .await?;
+    connection
+        .transfer(command, |line| {
+            report = serde_json::from_slice(line)?;
+            bar.set_position(report.percent);
+            bar.set_message(format!("{} messages", report.messages + report.existing));
+            Ok(())
+        })
+        .await?;
     bar.finish_and_clear();
     ensure!(report.done, "the import was interrupted; run the command again");
     Ok(report)

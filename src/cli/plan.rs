@@ -1,18 +1,18 @@
-//! `hubbub plan`: what was typed becomes a question, and what was measured comes from the node that runs here or from reports of load
-//! runs. What follows from that is `crate::admin::plan`'s.
+//! `hubbub plan`: builds a workload from the arguments, and takes measurements from the local node or from load test reports.
+//! `crate::admin::plan` computes the estimate.
 
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail, ensure};
 use clap::Args;
 
-use super::show;
-use crate::admin::plan::{self, Asked, Bounds, Machine, Measured};
-use crate::admin::{Answer, Order, client};
+use super::output;
+use crate::admin::plan::{self, Machine, Measurements, NodeLimits, PlanRequest};
+use crate::admin::{AdminCommand, AdminResponse, client};
 use crate::config::{Backend, Config};
 
 #[derive(Args)]
-pub struct Wanted {
+pub struct PlanArgs {
     /// Number of registered users
     #[arg(long, value_name = "N", required_unless_present = "check")]
     users: Option<u32>,
@@ -60,51 +60,51 @@ pub struct Wanted {
     check: Option<PathBuf>,
 }
 
-pub async fn carry_out(wanted: Wanted, config: &Config, json: bool) -> anyhow::Result<()> {
-    let measured = measured(&wanted.runs, config).await?;
-    if let Some(file) = &wanted.check {
+pub async fn run(args: PlanArgs, config: &Config, json: bool) -> anyhow::Result<()> {
+    let measured = load_measurements(&args.runs, config).await?;
+    if let Some(file) = &args.check {
         let checked = plan::check(&read(file, false)?, &measured)?;
-        show::print(&if json { format!("{}\n", serde_json::to_string(&checked)?) } else { checked.to_string() });
-        ensure!(checked.is_near(), "the estimate is more than 15 % off");
+        output::print(&if json { format!("{}\n", serde_json::to_string(&checked)?) } else { checked.to_string() });
+        ensure!(checked.is_accurate(), "the estimate is more than 15 % off");
         return Ok(());
     }
-    let mut answer = plan::plan(wanted.asked(config, measured.machine)?, &measured)?;
-    answer.remarks.extend(of_store(config.store.backend, answer.needs.nodes.likely));
-    show::print(&if json { format!("{}\n", serde_json::to_string(&answer)?) } else { answer.to_string() });
+    let mut estimate = plan::plan(args.workload(config, measured.machine)?, &measured)?;
+    estimate.remarks.extend(store_remark(config.store.backend, estimate.needs.nodes.likely));
+    output::print(&if json { format!("{}\n", serde_json::to_string(&estimate)?) } else { estimate.to_string() });
     Ok(())
 }
 
-/// What runs say, or else the node; and of the node alone, what is in its store.
-async fn measured(runs: &[PathBuf], config: &Config) -> anyhow::Result<Measured> {
+/// Returns the measurements of the load test reports, or of the local node if there are none. Storage sizes always come from the node.
+async fn load_measurements(runs: &[PathBuf], config: &Config) -> anyhow::Result<Measurements> {
     let data_dir = &config.node.data_dir;
-    let of_node = match client::find(data_dir).await? {
-        Some(running) => match running.ask(&Order::Measured {}).await? {
-            Answer::Measured(measured) => Some(measured),
+    let from_node = match client::connect(data_dir).await? {
+        Some(running) => match running.call(&AdminCommand::Measured {}).await? {
+            AdminResponse::Measured(measured) => Some(measured),
             _ => bail!("unexpected response; the node may run a different version"),
         },
         None => None,
     };
     let mut runs = runs.iter().map(|file| read(file, true));
     let Some(first) = runs.next() else {
-        return of_node.with_context(|| {
-            let (dir, measure) = (data_dir.display(), plan::MEASURE);
+        return from_node.with_context(|| {
+            let (dir, measure) = (data_dir.display(), plan::MEASURE_COMMAND);
             format!(
                 "no node is running on {dir}, so there are no measurements; use a node with traffic, or run `{measure}` and add \
              `--run run.json`"
             )
         });
     };
-    let of_runs = runs.try_fold(first?, |all, run| anyhow::Ok(all.and(run?)))?;
-    Ok(Measured { stored: of_node.and_then(|node| node.stored), ..of_runs })
+    let from_runs = runs.try_fold(first?, |all, run| anyhow::Ok(all.merge(run?)))?;
+    Ok(Measurements { stored: from_node.and_then(|node| node.stored), ..from_runs })
 }
 
-fn read(file: &Path, all: bool) -> anyhow::Result<Measured> {
+fn read(file: &Path, all: bool) -> anyhow::Result<Measurements> {
     let text = std::fs::read(file).with_context(|| format!("cannot read {}", file.display()))?;
     plan::read(&text, all).map_err(|error| anyhow::anyhow!("{}: {error}", file.display()))
 }
 
-impl Wanted {
-    fn asked(&self, config: &Config, measured: Machine) -> anyhow::Result<Asked> {
+impl PlanArgs {
+    fn workload(&self, config: &Config, measured: Machine) -> anyhow::Result<PlanRequest> {
         let users = f64::from(self.users.context("--users is required")?);
         let busy_s = self.busy_hours * 3600.0;
         let messages_per_second = match (self.rate, self.per_day) {
@@ -112,8 +112,8 @@ impl Wanted {
             (None, Some(each)) => each * users / busy_s,
             (None, None) => bail!("--rate or --per-day is required"),
         };
-        let on_database = if config.store.backend == Backend::Cql { 3.0 } else { 1.0 };
-        let asked = Asked {
+        let default_replicas = if config.store.backend == Backend::Cql { 3.0 } else { 1.0 };
+        let workload = PlanRequest {
             users,
             online_percent: self.online,
             messages_per_second,
@@ -121,8 +121,8 @@ impl Wanted {
             room: self.room,
             text_bytes: self.text,
             kept_days: self.keep,
-            replicas: self.replicas.unwrap_or(on_database),
-            bounds: Bounds {
+            replicas: self.replicas.unwrap_or(default_replicas),
+            bounds: NodeLimits {
                 machine: Machine {
                     processors: self.processors.unwrap_or(measured.processors),
                     memory_bytes: self.memory.map_or(measured.memory_bytes, |gib| gib * (1u64 << 30) as f64),
@@ -132,19 +132,25 @@ impl Wanted {
                 spare: self.spare,
             },
         };
-        let above_zero =
-            [asked.users, asked.messages_per_second, asked.messages_per_day, asked.online_percent, self.busy, self.room.unwrap_or(1.0)];
+        let above_zero = [
+            workload.users,
+            workload.messages_per_second,
+            workload.messages_per_day,
+            workload.online_percent,
+            self.busy,
+            self.room.unwrap_or(1.0),
+        ];
         ensure!(
             above_zero.iter().all(|number| *number > 0.0 && number.is_finite()),
             "user counts, message rates, room sizes and percentages must be greater than 0"
         );
-        ensure!(asked.online_percent <= 100.0 && self.busy <= 100.0, "--online and --busy are percentages and must not exceed 100");
-        Ok(asked)
+        ensure!(workload.online_percent <= 100.0 && self.busy <= 100.0, "--online and --busy are percentages and must not exceed 100");
+        Ok(workload)
     }
 }
 
-/// What a store has to do with several nodes.
-fn of_store(backend: Backend, nodes: f64) -> Option<String> {
+/// Returns a remark on the store resources that the estimate leaves out.
+fn store_remark(backend: Backend, nodes: f64) -> Option<String> {
     match backend {
         Backend::Embedded if nodes > 1.0 => {
             Some("multiple nodes need a shared store process or database, whose CPU and memory are not included".into())

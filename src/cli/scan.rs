@@ -9,26 +9,26 @@ use anyhow::{Context, ensure};
 use serde_json::json;
 use store::embedded::{Matches, scan_words};
 
-use super::reach::Way;
-use super::show;
-use crate::admin::Order;
+use super::connection::AdminConnection;
+use super::output;
+use crate::admin::AdminCommand;
 use crate::app::data;
 use crate::config::Config;
 
-pub async fn scan(way: &Way, words: &[String], config: &Config, json: bool) -> anyhow::Result<()> {
+pub async fn scan(connection: &AdminConnection, words: &[String], config: &Config, json: bool) -> anyhow::Result<()> {
     let is_valid = |word: &String| word.len() >= 4 && word.bytes().all(|byte| byte.is_ascii_alphanumeric());
     ensure!(words.iter().all(is_valid), "the word must be at least 4 ASCII letters or digits");
     let data_dir = std::path::absolute(&config.node.data_dir)?;
     // A fixed name, so that the next scan removes the copy that an interrupted one left.
     let backup = data_dir.join("scan");
     let _ = std::fs::remove_dir_all(&backup);
-    let found = search(way, words, config, &backup).await;
+    let found = search(connection, words, config, &backup).await;
     let removed = std::fs::remove_dir_all(&backup);
     let found = found?;
     removed.with_context(|| format!("cannot remove {}", backup.display()))?;
     for (word, matches) in words.iter().zip(&found) {
         let index = features::search::scan_index(&data_dir, None, &word.to_ascii_lowercase());
-        show::print(&match json {
+        output::print(&match json {
             true => as_json(word, matches, index.ok()),
             false if words.len() == 1 => as_text(matches, index),
             false => format!("word     {word}\n{}", as_text(matches, index)),
@@ -37,8 +37,8 @@ pub async fn scan(way: &Way, words: &[String], config: &Config, json: bool) -> a
     Ok(())
 }
 
-async fn search(way: &Way, words: &[String], config: &Config, backup: &Path) -> anyhow::Result<Vec<Matches>> {
-    way.ask(Order::Backup { to: backup.to_owned() }).await?;
+async fn search(connection: &AdminConnection, words: &[String], config: &Config, backup: &Path) -> anyhow::Result<Vec<Matches>> {
+    connection.execute(AdminCommand::Backup { to: backup.to_owned() }).await?;
     crate::app::file_transfer::add_remaining(config, backup).await?;
     // Whatever the backend: `hubbub store copy` leaves the old directory behind.
     let store = Some(data::store_dir(&config.node.data_dir)).filter(|store| store.is_dir());

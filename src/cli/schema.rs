@@ -1,9 +1,9 @@
-//! `hubbub schema`: the tables of the database, by an operator and never by a node.
+//! `hubbub schema`: manages the database tables. Only an operator changes the schema; a node never does.
 
 use clap::Subcommand;
 use store::cql;
 
-use super::show;
+use super::output;
 use crate::config::{Backend, Config};
 
 #[derive(Subcommand)]
@@ -24,7 +24,7 @@ pub enum SchemaCommand {
     },
 }
 
-pub async fn carry_out(command: SchemaCommand, config: &Config, json: bool) -> anyhow::Result<()> {
+pub async fn run(command: SchemaCommand, config: &Config, json: bool) -> anyhow::Result<()> {
     anyhow::ensure!(config.store.backend == Backend::Cql, "schema commands require a database; set store.backend to \"cql\"");
     let settings = config.cql.settings(config.store.call_ms);
     let keyspace = &settings.keyspace;
@@ -51,7 +51,7 @@ pub async fn carry_out(command: SchemaCommand, config: &Config, json: bool) -> a
             (serde_json::json!({ "findings": findings }), format!("keyspace \"{keyspace}\" is ready for use\n{lines}"))
         }
     };
-    show::print(&if json { format!("{value}\n") } else { text });
+    output::print(&if json { format!("{value}\n") } else { text });
     Ok(())
 }
 
@@ -61,10 +61,10 @@ async fn verify_deep(settings: cql::CqlConfig, json: bool) -> anyhow::Result<()>
     let checks = tokio::task::spawn_blocking(move || cql::verify_deep(&settings, print_check)).await??;
     let (total, failed) = (checks.len(), checks.iter().filter(|check| check.failure.is_some()).count());
     if json {
-        show::print(&format!("{}\n", serde_json::json!({ "findings": findings, "checks": checks })));
+        output::print(&format!("{}\n", serde_json::json!({ "findings": findings, "checks": checks })));
     } else {
         let lines: String = findings.iter().map(|finding| format!("{finding}\n")).collect();
-        show::print(&format!("{} of {total} checks passed\n{lines}", total - failed));
+        output::print(&format!("{} of {total} checks passed\n{lines}", total - failed));
     }
     anyhow::ensure!(failed == 0, "{failed} conformance checks failed; do not use this database until they pass");
     Ok(())

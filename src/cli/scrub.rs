@@ -4,22 +4,22 @@ use std::time::Instant;
 
 use anyhow::ensure;
 
-use super::show;
+use super::output;
 use crate::admin::client;
 use crate::app::data;
 use crate::config::Config;
 
 pub async fn scrub(config: &Config, json: bool) -> anyhow::Result<()> {
     let data_dir = &config.node.data_dir;
-    let shown = client::shown(data_dir);
+    let shown = client::display_path(data_dir);
     ensure!(data::store_dir(data_dir).exists(), "there is no embedded store in {shown}; set node.data_dir (HUBBUB_NODE_DATA_DIR)");
-    ensure!(client::find(data_dir).await?.is_none(), "a node is running on {shown}; stop it, or lower store.scrub_interval_s");
+    ensure!(client::connect(data_dir).await?.is_none(), "a node is running on {shown}; stop it, or lower store.scrub_interval_s");
     let started = Instant::now();
     let store = data::open_embedded(config, data_dir).await?;
     store.trim_projected().await?;
     tokio::task::spawn_blocking(move || store.scrub()).await??;
     let elapsed = started.elapsed();
-    show::print(&match json {
+    output::print(&match json {
         true => format!("{}\n", serde_json::json!({ "scrubbed_ms": elapsed.as_millis() as u64 })),
         false => format!("scrubbed the store in {:.1} s\n", elapsed.as_secs_f64()),
     });

@@ -1,17 +1,17 @@
-//! Passwords on the command line: from stdin, from a file, or made here and shown once.
+//! Passwords for CLI commands: read from stdin or a file, or generated and shown once.
 
 use std::io::BufRead;
 
 use anyhow::Context;
 
 use super::args::PasswordFrom;
-use crate::admin::Order;
+use crate::admin::AdminCommand;
 
-/// Without confusable letters: it will be typed.
+/// Omits look-alike characters, because the password will be typed.
 const LETTERS: &[u8] = b"abcdefghijkmnpqrstuvwxyz23456789";
 const LENGTH: usize = 20;
 
-/// Empty: make one.
+/// Returns an empty string if no source was given, in which case a password is generated later.
 pub fn read(from: &PasswordFrom) -> anyhow::Result<String> {
     let mut line = String::new();
     if let Some(path) = from.file() {
@@ -27,16 +27,18 @@ pub fn read(from: &PasswordFrom) -> anyhow::Result<String> {
     Ok(line)
 }
 
-/// Puts a made password where none was given; and says it, to be shown.
-pub fn fill_in(mut order: Order) -> anyhow::Result<(Order, Option<String>)> {
-    let (Order::AddUser { password, .. } | Order::SetPassword { password, .. }) = &mut order else { return Ok((order, None)) };
+/// Generates a password if the command needs one and has none, and returns it for display.
+pub fn generate_if_missing(mut command: AdminCommand) -> anyhow::Result<(AdminCommand, Option<String>)> {
+    let (AdminCommand::AddUser { password, .. } | AdminCommand::SetPassword { password, .. }) = &mut command else {
+        return Ok((command, None));
+    };
     if !password.is_empty() {
-        return Ok((order, None));
+        return Ok((command, None));
     }
     let mut random = [0; LENGTH];
     aws_lc_rs::rand::fill(&mut random).map_err(|_| anyhow::anyhow!("the system random number generator failed"))?;
-    // 32 letters: every byte gives each with the same chance.
-    let made: String = random.iter().map(|byte| char::from(LETTERS[usize::from(*byte) % LETTERS.len()])).collect();
-    password.clone_from(&made);
-    Ok((order, Some(made)))
+    // 32 divides 256, so the modulo has no bias.
+    let generated: String = random.iter().map(|byte| char::from(LETTERS[usize::from(*byte) % LETTERS.len()])).collect();
+    password.clone_from(&generated);
+    Ok((command, Some(generated)))
 }

@@ -1,4 +1,4 @@
-//! `hubbub top`: all nodes of the group, live, from the one that runs here.
+//! `hubbub top`: a live view of all cluster nodes, fetched from the local node.
 
 use std::time::Duration;
 
@@ -7,23 +7,23 @@ use ratatui::layout::{Constraint, Layout};
 use ratatui::prelude::{Frame, Style, Stylize};
 use ratatui::widgets::{Block, Cell, Paragraph, Row, Table};
 
-use super::show;
+use super::output;
 use crate::admin::observe::Board;
 use crate::admin::observe::board::NodeRow;
-use crate::admin::{Answer, Order, client};
+use crate::admin::{AdminCommand, AdminResponse, client};
 use crate::config::Config;
 
-const EVERY: Duration = Duration::from_secs(1);
+const REFRESH_INTERVAL: Duration = Duration::from_secs(1);
 
-/// Once off a terminal, or if that is asked for; else until `q`.
+/// Prints one snapshot if `once` is set or stdout is not a terminal. Otherwise refreshes until the user presses `q`.
 pub async fn run(config: &Config, once: bool, json: bool) -> anyhow::Result<()> {
-    let first = ask(config).await?;
+    let first = fetch_board(config).await?;
     if json {
-        show::print(&format!("{}\n", serde_json::to_string(&first)?));
+        output::print(&format!("{}\n", serde_json::to_string(&first)?));
         return Ok(());
     }
     if once || !std::io::IsTerminal::is_terminal(&std::io::stdout()) {
-        show::print(&first.to_string());
+        output::print(&first.to_string());
         return Ok(());
     }
     let mut terminal = ratatui::init();
@@ -32,13 +32,13 @@ pub async fn run(config: &Config, once: bool, json: bool) -> anyhow::Result<()> 
     watched
 }
 
-async fn ask(config: &Config) -> anyhow::Result<Board> {
+async fn fetch_board(config: &Config) -> anyhow::Result<Board> {
     let data_dir = &config.node.data_dir;
-    let Some(running) = client::find(data_dir).await? else {
+    let Some(running) = client::connect(data_dir).await? else {
         anyhow::bail!("no node is running on {}; `hubbub top` requires one", data_dir.display());
     };
-    match running.ask(&Order::Top {}).await? {
-        Answer::Top(board) => Ok(board),
+    match running.call(&AdminCommand::Top {}).await? {
+        AdminResponse::Top(board) => Ok(board),
         _ => anyhow::bail!("unexpected response; the node may run a different version"),
     }
 }
@@ -47,16 +47,16 @@ async fn watch(terminal: &mut ratatui::DefaultTerminal, config: &Config, first: 
     let mut board = Ok(first);
     loop {
         terminal.draw(|frame| draw(frame, &board))?;
-        if tokio::task::spawn_blocking(is_over).await?? {
+        if tokio::task::spawn_blocking(poll_quit).await?? {
             return Ok(());
         }
-        board = ask(config).await.map_err(|error| format!("{error:#}"));
+        board = fetch_board(config).await.map_err(|error| format!("{error:#}"));
     }
 }
 
-/// Waits for the next look, or for who has seen enough.
-fn is_over() -> std::io::Result<bool> {
-    if !event::poll(EVERY)? {
+/// Waits up to one refresh interval for a key, and returns whether the user quit.
+fn poll_quit() -> std::io::Result<bool> {
+    if !event::poll(REFRESH_INTERVAL)? {
         return Ok(false);
     }
     let Event::Key(key) = event::read()? else { return Ok(false) };
@@ -67,24 +67,25 @@ fn is_over() -> std::io::Result<bool> {
 fn draw(frame: &mut Frame<'_>, board: &Result<Board, String>) {
     let board = match board {
         Ok(board) => board,
-        Err(why) => return frame.render_widget(Paragraph::new(format!("{why}\n\nretrying; q to quit")), frame.area()),
+        Err(error) => return frame.render_widget(Paragraph::new(format!("{error}\n\nretrying; q to quit")), frame.area()),
     };
     let nodes = board.nodes.len() as u16 + 3;
-    let [above, below, last] = Layout::vertical([Constraint::Length(nodes), Constraint::Min(3), Constraint::Length(1)]).areas(frame.area());
+    let [nodes_area, rooms_area, footer_area] =
+        Layout::vertical([Constraint::Length(nodes), Constraint::Min(3), Constraint::Length(1)]).areas(frame.area());
     let rows = board.nodes.iter().map(|node| {
         let style = if node.state != "active" || node.failing > 0 { Style::new().red().bold() } else { Style::new() };
         Row::new(node.cells(board.leader).map(|cell| Cell::from(ratatui::text::Text::from(cell).right_aligned()))).style(style)
     });
     let head = Row::new(NodeRow::HEAD.map(|name| Cell::from(ratatui::text::Text::from(name).right_aligned()))).bold();
     let widths = [6, 10, 5, 8, 6, 10, 7, 8, 9, 10, 10, 8, 7].map(Constraint::Length);
-    frame.render_widget(Table::new(rows, widths).header(head).block(Block::bordered().title(" nodes ")), above);
+    frame.render_widget(Table::new(rows, widths).header(head).block(Block::bordered().title(" nodes ")), nodes_area);
     let rooms = board.rooms.iter().map(|room| Row::new([room.room.to_string(), room.node.to_string(), format!("{:.1}", room.events)]));
     let rooms = Table::new(rooms, [Constraint::Length(36), Constraint::Length(6), Constraint::Length(10)])
         .header(Row::new(["room", "node", "events/s"]).bold())
         .block(Block::bordered().title(" busiest rooms "));
-    frame.render_widget(rooms, below);
+    frame.render_widget(rooms, rooms_area);
     let moving = if board.moving > 0 { format!("{} slots moving; ", board.moving) } else { String::new() };
-    frame.render_widget(Paragraph::new(format!(" {moving}* cluster leader; q to quit")).dim(), last);
+    frame.render_widget(Paragraph::new(format!(" {moving}* cluster leader; q to quit")).dim(), footer_area);
 }
 
 #[cfg(test)]
@@ -95,7 +96,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_node_that_is_down_is_seen_at_a_glance() {
+    fn a_down_node_is_highlighted_in_red() {
         let node =
             |node, state: &str| NodeRow { node, state: state.into(), connections: 17_000, memory_bytes: 60 << 20, ..NodeRow::default() };
         let board = Board { seconds: 1.0, nodes: vec![node(1, "active"), node(2, "down")], rooms: Vec::new(), moving: 3, leader: Some(1) };

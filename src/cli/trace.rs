@@ -1,17 +1,17 @@
-//! `hubbub trace`: where a message was, and when; and what to follow from now on.
+//! `hubbub trace`: shows a message's path and timing, or starts tracing a room or user.
 
 use anyhow::{Context, ensure};
 use clap::Args;
 use schema::RoomId;
 
 use super::args::room_id;
-use super::show;
-use crate::admin::order::{Following, which};
-use crate::admin::{Answer, Order, client};
+use super::output;
+use crate::admin::command::{TraceSubject, parse_trace_query};
+use crate::admin::{AdminCommand, AdminResponse, client};
 use crate::config::Config;
 use crate::telemetry::traces::journey;
 
-const MINUTES: u32 = 10;
+const DEFAULT_MINUTES: u32 = 10;
 
 #[derive(Args)]
 pub struct TraceCommand {
@@ -28,31 +28,34 @@ pub struct TraceCommand {
     minutes: Option<u32>,
 }
 
-pub async fn carry_out(command: TraceCommand, config: &Config, json: bool) -> anyhow::Result<()> {
+pub async fn run(command: TraceCommand, config: &Config, json: bool) -> anyhow::Result<()> {
     let TraceCommand { message, room, user, minutes } = command;
     ensure!(minutes.is_none() || room.is_some() || user.is_some(), "--minutes requires --room or --user");
-    let minutes = minutes.unwrap_or(MINUTES);
-    let order = match (message, room, user) {
-        (Some(message), ..) => Order::Trace { message: which(&message).map_err(anyhow::Error::msg)? },
-        (None, Some(room), _) => Order::Follow { whose: Following::Room(room), minutes },
-        (None, None, Some(name)) => Order::Follow { whose: Following::User(name), minutes },
-        (None, None, None) => Order::Traces {},
+    let minutes = minutes.unwrap_or(DEFAULT_MINUTES);
+    let admin_command = match (message, room, user) {
+        (Some(message), ..) => AdminCommand::Trace { message: parse_trace_query(&message).map_err(anyhow::Error::msg)? },
+        (None, Some(room), _) => AdminCommand::Follow { whose: TraceSubject::Room(room), minutes },
+        (None, None, Some(name)) => AdminCommand::Follow { whose: TraceSubject::User(name), minutes },
+        (None, None, None) => AdminCommand::Traces {},
     };
     let data_dir = &config.node.data_dir;
-    let running = client::find(data_dir).await?;
+    let running = client::connect(data_dir).await?;
     let running = running.with_context(|| {
-        format!("no node is running on {}; tracing requires one (set HUBBUB_NODE_DATA_DIR to its data directory)", client::shown(data_dir))
+        format!(
+            "no node is running on {}; tracing requires one (set HUBBUB_NODE_DATA_DIR to its data directory)",
+            client::display_path(data_dir)
+        )
     })?;
-    show::answer(&running.ask(&order).await?, None, json);
+    output::print_response(&running.call(&admin_command).await?, None, json);
     Ok(())
 }
 
-pub fn as_text(answer: &Answer) -> String {
-    match answer {
-        Answer::Traced(found) => journey::as_text(found),
-        Answer::Traces(list) if list.is_empty() => "no traces yet\n".into(),
-        Answer::Traces(list) => list.iter().map(|found| format!("{}\n", journey::as_line(found))).collect(),
-        Answer::Follows { nodes, minutes } => {
+pub fn as_text(response: &AdminResponse) -> String {
+    match response {
+        AdminResponse::Traced(found) => journey::as_text(found),
+        AdminResponse::Traces(list) if list.is_empty() => "no traces yet\n".into(),
+        AdminResponse::Traces(list) => list.iter().map(|found| format!("{}\n", journey::as_line(found))).collect(),
+        AdminResponse::Follows { nodes, minutes } => {
             format!("tracing on {nodes} nodes for {minutes} minutes; list the results with `hubbub trace`\n")
         }
         _ => String::new(),

@@ -20,7 +20,7 @@ pub struct Assistant {
     pub context_tokens: u32,
     /// Most tokens in an answer.
     pub answer_tokens: u32,
-    /// Longest wait for the model's next output, and for a free place under `concurrency`.
+    /// Longest wait for the model's next output, and for a free permit under `concurrency`.
     pub timeout_ms: u32,
     /// Concurrent model requests per node.
     pub concurrency: u32,

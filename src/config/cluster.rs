@@ -1,4 +1,4 @@
-//! The group of nodes: where this one listens for others, and how it came to them.
+//! The `[cluster]` section: the node's peer address and how it joins.
 
 use std::net::SocketAddr;
 
@@ -37,28 +37,28 @@ impl Default for Cluster {
 }
 
 impl Cluster {
-    /// Errors: the key, and a sentence that says what to do.
+    /// Errors: the key, and what to change.
     pub fn check(&self) -> Result<(), (String, String)> {
-        let wrong = |key: &str, problem: String| Err((key.to_owned(), problem));
+        let invalid = |key: &str, problem: String| Err((key.to_owned(), problem));
         let listen = self.listen().map_err(|problem| ("cluster.listen".to_owned(), problem))?;
         if listen.is_some_and(|address| address.ip().is_unspecified()) && self.advertise.is_empty() {
-            return wrong(
+            return invalid(
                 "cluster.advertise",
                 format!("other nodes cannot connect to {}; set this machine's address and port", self.listen),
             );
         }
         for (key, address) in self.join.iter().map(|seed| ("cluster.join", seed)).chain([("cluster.advertise", &self.advertise)]) {
             if !address.is_empty() && !has_port(address) {
-                return wrong(key, format!("\"{address}\" has no port; expected a form such as \"10.0.0.1:7000\""));
+                return invalid(key, format!("\"{address}\" has no port; expected a form such as \"10.0.0.1:7000\""));
             }
         }
         match self.token.trim().parse::<Token>() {
-            Err(error) if !self.token.is_empty() => wrong("cluster.token", error.to_string()),
+            Err(error) if !self.token.is_empty() => invalid("cluster.token", error.to_string()),
             _ => Ok(()),
         }
     }
 
-    /// Errors: a sentence.
+    /// Returns `None` for a single node.
     pub fn listen(&self) -> Result<Option<SocketAddr>, String> {
         if self.listen.is_empty() {
             return Ok(None);

@@ -1,4 +1,4 @@
-//! Settings of a Cassandra or ScyllaDB that keeps the data: where it is, and as whom a node comes.
+//! The `[cql]` section: the addresses and credentials of Cassandra or ScyllaDB.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -39,7 +39,7 @@ impl Default for Cql {
 }
 
 impl Cql {
-    /// `call_ms`: after which somebody who waits gives up.
+    /// `call_ms` is the request timeout.
     pub fn settings(&self, call_ms: u32) -> CqlConfig {
         CqlConfig {
             data_center: self.data_center.clone(),

@@ -1,4 +1,4 @@
-//! Settings of what keeps and orders the data: the store of one machine, and the rooms and sessions over it.
+//! The `[store]` and `[rooms]` sections.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -105,7 +105,7 @@ impl Default for Store {
 }
 
 impl Store {
-    /// `memory_bytes`: what the process may take.
+    /// `memory_bytes` is the memory limit of the process.
     pub fn settings(&self, memory_bytes: u64) -> EmbeddedConfig {
         let default = EmbeddedConfig::default();
         let quarter = (memory_bytes / 4).clamp(32 << 20, 4 << 30);

@@ -63,7 +63,7 @@ impl Default for Files {
 }
 
 impl Files {
-    /// Errors: the key, and a sentence that says what to do.
+    /// Errors: the key, and what to change.
     pub fn check(&self) -> Result<(), (String, String)> {
         let (has_bucket, has_endpoint) = (!self.s3_bucket.is_empty(), !self.s3_endpoint.is_empty());
         let is_url = url::Url::parse(&self.s3_endpoint).is_ok_and(|url| matches!(url.scheme(), "http" | "https"));

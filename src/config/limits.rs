@@ -1,7 +1,7 @@
-//! The bounds of one node's connections: what they may cost in memory, time and number. Every one is a config key.
+//! The `[limits]` section: limits on the memory, time and number of a node's connections.
 //!
-//! Bounds that are part of the protocol or of stored data are the same on every node and live in `schema::limits`;
-//! those of rooms, slots and stores belong to their crates' own configuration.
+//! Limits that are part of the protocol or of stored data are the same on every node and live in `schema::limits`. Those of rooms, slots
+//! and stores are configured in their own crates.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -1,7 +1,7 @@
-//! File and environment to a `Config`: the file over the defaults, the environment over the file.
+//! Loads a `Config`. The environment overrides the file, which overrides the defaults.
 //!
-//! `HUBBUB_<SECTION>_<KEY>` sets a key; `HUBBUB_<SECTION>_<KEY>_FILE` names a file whose content is the value, for secrets.
-//! An unknown key is refused with the name that was probably meant, and its file and line.
+//! `HUBBUB_<SECTION>_<KEY>` sets a key, and `HUBBUB_<SECTION>_<KEY>_FILE` reads it from a file, for secrets. An unknown key is rejected
+//! with its file and line and a suggested name.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -13,13 +13,13 @@ use toml::{Table, Value};
 use super::nearest::nearest;
 use super::{Config, Loaded, table};
 
-/// Names the file itself, so it is no key.
+/// Names the configuration file, and is not itself a key.
 pub const FILE_VARIABLE: &str = "HUBBUB_CONFIG";
 const PREFIX: &str = "HUBBUB_";
 const FILE_NAME: &str = "hubbub.toml";
 const FILE_BYTES_MAX: u64 = 1024 * 1024;
 
-/// One sentence each: what is wrong, where, what to do.
+/// Each message is one sentence that says what is wrong, where, and how to fix it.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
     #[error("cannot read the configuration {0}: {1}")]
@@ -38,32 +38,32 @@ fn one_line(problem: &str) -> String {
     chars.into_iter().collect()
 }
 
-/// `file`: named by the operator, so it must exist; without one `hubbub.toml` in the working directory, if it is there.
+/// An explicit `file` must exist. Without one, `hubbub.toml` in the working directory is read if it is present.
 pub fn load(file: Option<&Path>, environment: impl Iterator<Item = (String, String)>) -> Result<Loaded, Error> {
-    let mut draft = Draft { values: table(&Config::default()), sources: BTreeMap::new(), warnings: Vec::new() };
+    let mut loader = Loader { values: table(&Config::default()), sources: BTreeMap::new(), warnings: Vec::new() };
     let default = PathBuf::from(FILE_NAME);
     if let Some(file) = file.or(default.is_file().then_some(&default)) {
-        draft.read_file(file)?;
+        loader.read_file(file)?;
     }
-    draft.read_environment(environment)?;
-    let config = draft.build()?;
-    config.check().map_err(|(path, problem)| draft.wrong(&path, problem))?;
+    loader.read_environment(environment)?;
+    let config = loader.build()?;
+    config.check().map_err(|(path, problem)| loader.invalid_key(&path, problem))?;
     // An empty secret file must not turn encryption off unnoticed.
-    if config.encryption.key.is_empty() && draft.sources.get("encryption.key").is_some_and(|source| source.ends_with("_FILE")) {
-        return Err(draft.wrong("encryption.key", "the key file is empty".to_owned()));
+    if config.encryption.key.is_empty() && loader.sources.get("encryption.key").is_some_and(|source| source.ends_with("_FILE")) {
+        return Err(loader.invalid_key("encryption.key", "the key file is empty".to_owned()));
     }
-    Ok(Loaded { config, sources: draft.sources, warnings: draft.warnings })
+    Ok(Loaded { config, sources: loader.sources, warnings: loader.warnings })
 }
 
-struct Draft {
+struct Loader {
     values: Table,
     sources: BTreeMap<String, String>,
     warnings: Vec<String>,
 }
 
-impl Draft {
+impl Loader {
     fn read_file(&mut self, file: &Path) -> Result<(), Error> {
-        let unreadable = |why: String| Error::Unreadable(file.display().to_string(), why);
+        let unreadable = |reason: String| Error::Unreadable(file.display().to_string(), reason);
         let size = std::fs::metadata(file).map_err(|error| unreadable(error.to_string()))?.len();
         if size > FILE_BYTES_MAX {
             return Err(unreadable(format!("{size} bytes exceeds the limit of {FILE_BYTES_MAX}")));
@@ -73,37 +73,37 @@ impl Draft {
     }
 
     fn read_text(&mut self, text: &str, file: &str) -> Result<(), Error> {
-        let place = |at: usize| format!("{file}:{}", text[..at.min(text.len())].matches('\n').count() + 1);
-        let wrong = |at, problem: String| Error::Wrong { place: place(at), problem };
+        let location = |at: usize| format!("{file}:{}", text[..at.min(text.len())].matches('\n').count() + 1);
+        let invalid = |at, problem: String| Error::Wrong { place: location(at), problem };
         let syntax = |error: toml::de::Error| {
-            // A value that is refused is most often a text without quotes.
+            // An invalid value is most often a string without quotes.
             let hint = if error.message().starts_with("invalid") { "; strings must be in \"quotes\"" } else { "" };
-            wrong(error.span().map_or(0, |span| span.start), format!("{}{hint}", error.message().replace('\n', ", ")))
+            invalid(error.span().map_or(0, |span| span.start), format!("{}{hint}", error.message().replace('\n', ", ")))
         };
         let spans = DeTable::parse(text).map_err(syntax)?.into_inner();
         let given: Table = text.parse().map_err(syntax)?;
         for (section, entries) in &spans {
             let name = section.get_ref().as_ref();
             let Some(known) = self.values.get_mut(name).and_then(Value::as_table_mut) else {
-                return Err(wrong(section.span().start, unknown(name, self.values.keys().map(String::as_str), "section")));
+                return Err(invalid(section.span().start, unknown(name, self.values.keys().map(String::as_str), "section")));
             };
             let Some(entries) = entries.get_ref().as_table() else {
-                return Err(wrong(section.span().start, format!("\"{name}\" is a section: write [{name}] above its keys")));
+                return Err(invalid(section.span().start, format!("\"{name}\" is a section: write [{name}] above its keys")));
             };
             for key in entries.keys() {
                 let (at, key) = (key.span().start, key.get_ref().as_ref());
                 if !known.contains_key(key) {
-                    return Err(wrong(at, unknown(key, known.keys().map(String::as_str), &format!("[{name}] key"))));
+                    return Err(invalid(at, unknown(key, known.keys().map(String::as_str), &format!("[{name}] key"))));
                 }
                 known.insert(key.to_owned(), given[name][key].clone());
-                self.sources.insert(format!("{name}.{key}"), place(at));
+                self.sources.insert(format!("{name}.{key}"), location(at));
             }
         }
         Ok(())
     }
 
     fn read_environment(&mut self, environment: impl Iterator<Item = (String, String)>) -> Result<(), Error> {
-        // Of the kind that the key has, whatever the file says there.
+        // A variable is parsed as the type of the key's default, regardless of the value in the file.
         let defaults = table(&Config::default());
         let variables: BTreeMap<String, String> =
             environment.filter(|(name, _)| name.starts_with(PREFIX) && name != FILE_VARIABLE).collect();
@@ -131,7 +131,7 @@ impl Draft {
         }
         let names: Vec<String> = self.variables().collect();
         for variable in unused {
-            // Not an error: orchestrators make such variables for a service of our name.
+            // Only a warning, because orchestrators define such variables for a service named `hubbub`.
             let hint = nearest(variable, names.iter().map(String::as_str));
             let hint = hint.map(|name| format!(": did you mean {name}?")).unwrap_or_default();
             self.warnings.push(format!("ignoring unknown environment variable {variable}{hint}"));
@@ -148,39 +148,39 @@ impl Draft {
     }
 
     fn build(&self) -> Result<Config, Error> {
-        let whole = self.values.clone().try_into::<Config>();
-        whole.map_err(|error| {
-            // Which key it was: the one that breaks the defaults by itself.
+        let parsed = self.values.clone().try_into::<Config>();
+        parsed.map_err(|error| {
+            // Finds the invalid key by applying each one to the defaults on its own.
             let culprit = self.sources.keys().find_map(|path| {
                 let (section, key) = path.split_once('.')?;
                 let mut alone = table(&Config::default());
                 let given = &self.values[section][key];
                 let default = alone.get_mut(section)?.as_table_mut()?.insert(key.into(), given.clone())?;
                 let error = alone.try_into::<Config>().err()?;
-                Some(self.wrong(path, no_address(given, &default).unwrap_or_else(|| in_words(error.message()))))
+                Some(self.invalid_key(path, address_hint(given, &default).unwrap_or_else(|| simplify_type_error(error.message()))))
             });
             culprit.unwrap_or(Error::Wrong { place: "the configuration".into(), problem: error.message().to_owned() })
         })
     }
 
-    fn wrong(&self, path: &str, problem: String) -> Error {
-        let place = match self.sources.get(path) {
+    fn invalid_key(&self, path: &str, problem: String) -> Error {
+        let location = match self.sources.get(path) {
             Some(source) => format!("{source}: {path}"),
             None => path.to_owned(),
         };
-        Error::Wrong { place, problem }
+        Error::Wrong { place: location, problem }
     }
 }
 
 fn unknown<'a>(typed: &str, known: impl Iterator<Item = &'a str>, what: &str) -> String {
     match nearest(typed, known) {
-        Some(meant) => format!("unknown {what} \"{typed}\": did you mean \"{meant}\"?"),
+        Some(suggestion) => format!("unknown {what} \"{typed}\": did you mean \"{suggestion}\"?"),
         None => format!("unknown {what} \"{typed}\"; `hubbub config print` lists the valid names"),
     }
 }
 
-/// Kinds of values as people call them.
-fn in_words(message: &str) -> String {
+/// Replaces serde's type names with plain words.
+fn simplify_type_error(message: &str) -> String {
     let message = message.replace('\n', ", ");
     let Some((given, kind)) = message.rsplit_once("expected ") else { return message };
     match kind {
@@ -190,13 +190,13 @@ fn in_words(message: &str) -> String {
     }
 }
 
-/// What to write instead, if the key wants an address. `None`: it wants something else.
-fn no_address(given: &Value, default: &Value) -> Option<String> {
+/// Returns a hint if the key expects a socket address.
+fn address_hint(given: &Value, default: &Value) -> Option<String> {
     default.as_str()?.parse::<SocketAddr>().ok()?;
     Some(format!("{given} is not an IP address and port, such as {default}"))
 }
 
-/// A variable's text as the kind of value that the key has; lists are separated by commas.
+/// Parses a variable as the same type as `like`. Lists are comma-separated.
 fn parse_like(like: &Value, text: &str) -> Result<Value, String> {
     let text = text.trim();
     Ok(match like {
@@ -226,7 +226,7 @@ mod tests {
             other => other,
         })
     }
-    fn refusal(text: &str, environment: &[(&str, &str)]) -> String {
+    fn load_error(text: &str, environment: &[(&str, &str)]) -> String {
         read(text, environment).unwrap_err().to_string()
     }
 
@@ -235,7 +235,7 @@ mod tests {
         let file = "[node]\ndata_dir = \"/srv/hubbub\"\n[limits]\nheartbeat_ms = 5_000\n";
         let environment = [("HUBBUB_LIMITS_HEARTBEAT_MS", "7000"), ("HUBBUB_EDGE_ORIGINS", "https://a.example, https://b.example")];
         let config = read(file, &environment).unwrap().config;
-        assert!(read(&file.replace("5_000", "\"soon\""), &environment).is_ok(), "also over what would be refused");
+        assert!(read(&file.replace("5_000", "\"soon\""), &environment).is_ok(), "a variable also overrides an invalid value");
         assert_eq!(config.node.data_dir, Path::new("/srv/hubbub"));
         assert_eq!(config.limits.heartbeat_ms, 7000);
         assert_eq!(config.edge.origins, ["https://a.example", "https://b.example"]);
@@ -243,59 +243,59 @@ mod tests {
     }
 
     #[test]
-    fn an_unknown_key_is_refused_with_its_line_and_the_one_that_was_meant() {
-        let refused = refusal("# a comment\n[node]\ndatadir = \"x\"\n", &[]);
-        assert_eq!(refused, "hubbub.toml:3: unknown [node] key \"datadir\": did you mean \"data_dir\"?");
-        let refused = refusal("[lissten]\nhttp = \"127.0.0.1:1\"\n", &[]);
-        assert_eq!(refused, "hubbub.toml:1: unknown section \"lissten\": did you mean \"listen\"?");
-        let refused = refusal("node = 1\n", &[]);
-        assert_eq!(refused, "hubbub.toml:1: \"node\" is a section: write [node] above its keys");
+    fn an_unknown_key_is_rejected_with_its_line_and_a_suggestion() {
+        let error = load_error("# a comment\n[node]\ndatadir = \"x\"\n", &[]);
+        assert_eq!(error, "hubbub.toml:3: unknown [node] key \"datadir\": did you mean \"data_dir\"?");
+        let error = load_error("[lissten]\nhttp = \"127.0.0.1:1\"\n", &[]);
+        assert_eq!(error, "hubbub.toml:1: unknown section \"lissten\": did you mean \"listen\"?");
+        let error = load_error("node = 1\n", &[]);
+        assert_eq!(error, "hubbub.toml:1: \"node\" is a section: write [node] above its keys");
     }
 
     #[test]
-    fn a_value_of_the_wrong_kind_is_refused_with_its_place() {
-        let refused = refusal("[limits]\n\nfragments_max = \"many\"\n", &[]);
-        assert!(refused.starts_with("hubbub.toml:3: limits.fragments_max: invalid type: string \"many\""), "{refused}");
-        assert!(refused.ends_with("expected a whole number"), "{refused}");
-        let refused = refusal("[limits]\nrequests_in_flight_max = 300\n", &[]);
-        assert!(refused.starts_with("hubbub.toml:2: limits.requests_in_flight_max: invalid value"), "{refused}");
-        let refused = refusal("", &[("HUBBUB_LIMITS_HELLO_MS", "soon")]);
-        assert_eq!(refused, "HUBBUB_LIMITS_HELLO_MS: \"soon\" is not a whole number");
-        let refused = refusal("[auth]\nsignup = \"friends\"\n", &[]);
+    fn a_value_of_the_wrong_type_is_rejected_with_its_location() {
+        let error = load_error("[limits]\n\nfragments_max = \"many\"\n", &[]);
+        assert!(error.starts_with("hubbub.toml:3: limits.fragments_max: invalid type: string \"many\""), "{error}");
+        assert!(error.ends_with("expected a whole number"), "{error}");
+        let error = load_error("[limits]\nrequests_in_flight_max = 300\n", &[]);
+        assert!(error.starts_with("hubbub.toml:2: limits.requests_in_flight_max: invalid value"), "{error}");
+        let error = load_error("", &[("HUBBUB_LIMITS_HELLO_MS", "soon")]);
+        assert_eq!(error, "HUBBUB_LIMITS_HELLO_MS: \"soon\" is not a whole number");
+        let error = load_error("[auth]\nsignup = \"friends\"\n", &[]);
         assert!(
-            refused.contains("hubbub.toml:2: auth.signup: unknown variant `friends`, expected one of `open`, `invite`, `closed`"),
-            "{refused}"
+            error.contains("hubbub.toml:2: auth.signup: unknown variant `friends`, expected one of `open`, `invite`, `closed`"),
+            "{error}"
         );
-        let refused = refusal("[listen]\nhttp = \"8080\"\n", &[]);
-        assert_eq!(refused, "hubbub.toml:2: listen.http: \"8080\" is not an IP address and port, such as \"127.0.0.1:8080\"");
-        let refused = refusal("[node\n", &[]);
-        assert!(refused.starts_with("hubbub.toml:1: "), "{refused}");
+        let error = load_error("[listen]\nhttp = \"8080\"\n", &[]);
+        assert_eq!(error, "hubbub.toml:2: listen.http: \"8080\" is not an IP address and port, such as \"127.0.0.1:8080\"");
+        let error = load_error("[node\n", &[]);
+        assert!(error.starts_with("hubbub.toml:1: "), "{error}");
     }
 
     #[test]
     fn a_long_or_multiline_value_is_shortened_in_the_error() {
         let value = "é\\n".repeat(2_000);
         for file in [format!("[log]\nlevel = \"{value}\""), format!("[edge]\norigins = [\"{value}\"]"), format!("[log]\n\"{value}\" = 1")] {
-            let refused = refusal(&file, &[]);
-            assert!(refused.len() < 1_000 && refused.contains('…') && !refused.contains('\n'), "{refused}");
+            let error = load_error(&file, &[]);
+            assert!(error.len() < 1_000 && error.contains('…') && !error.contains('\n'), "{error}");
         }
     }
 
     #[test]
-    fn a_value_may_come_from_a_file_and_not_from_two_places() {
+    fn a_file_variable_sets_a_value_and_excludes_the_plain_variable() {
         let dir = tempfile::tempdir().unwrap();
         let file = dir.path().join("issuer");
         std::fs::write(&file, "chat.example\n").unwrap();
         let file = file.display().to_string();
         let config = read("", &[("HUBBUB_AUTH_ISSUER_FILE", &file)]).unwrap().config;
         assert_eq!(config.auth.issuer, "chat.example");
-        let both = refusal("", &[("HUBBUB_AUTH_ISSUER_FILE", &file), ("HUBBUB_AUTH_ISSUER", "x")]);
+        let both = load_error("", &[("HUBBUB_AUTH_ISSUER_FILE", &file), ("HUBBUB_AUTH_ISSUER", "x")]);
         assert_eq!(both, "HUBBUB_AUTH_ISSUER: HUBBUB_AUTH_ISSUER_FILE is set too: keep one of them");
-        assert!(refusal("", &[("HUBBUB_AUTH_ISSUER_FILE", "/no/such/file")]).contains("HUBBUB_AUTH_ISSUER_FILE"));
+        assert!(load_error("", &[("HUBBUB_AUTH_ISSUER_FILE", "/no/such/file")]).contains("HUBBUB_AUTH_ISSUER_FILE"));
     }
 
     #[test]
-    fn a_variable_that_sets_nothing_is_named_and_does_no_harm() {
+    fn an_unknown_variable_only_causes_a_warning() {
         let loaded = read("", &[("HUBBUB_LISTEN_HTP", "x"), ("HUBBUB_SERVICE_HOST", "10.0.0.1"), ("HOME", "/")]).unwrap();
         assert_eq!(loaded.warnings[0], "ignoring unknown environment variable HUBBUB_LISTEN_HTP: did you mean HUBBUB_LISTEN_HTTP?");
         assert_eq!(loaded.warnings.len(), 2);
@@ -312,7 +312,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_printed_reads_back_as_the_same() {
+    fn the_printed_configuration_loads_unchanged() {
         let loaded = read("[auth]\nsignup = \"closed\"\n", &[("HUBBUB_NODE_DATA_DIR", "x y")]).unwrap();
         let text = loaded.print();
         assert!(text.contains("data_dir = \"x y\"  # HUBBUB_NODE_DATA_DIR\n"), "{text}");

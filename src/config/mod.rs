@@ -1,5 +1,6 @@
-//! What an operator may set: one TOML file, an environment variable per key, defaults that are good for one node.
-//! Read once, at start; passed down as values. Does not know what the parts do with it.
+//! The node's configuration: one TOML file, one environment variable per key, and defaults that suit a single node.
+//!
+//! It is read once at start-up and passed to each component by value.
 
 mod api_keys;
 mod assistant;
@@ -182,7 +183,7 @@ pub struct Canary {
 }
 
 impl Canary {
-    /// `None`: never.
+    /// Returns `None` if the canary is disabled.
     pub fn every(&self) -> Option<Duration> {
         (self.every_ms > 0).then(|| Duration::from_millis(self.every_ms.into()))
     }
@@ -250,18 +251,18 @@ impl Auth {
     }
 }
 
-/// A configuration and where it came from.
+/// A configuration and the sources of its values.
 #[derive(Clone, Debug)]
 pub struct Loaded {
     pub config: Config,
-    /// Per key that is not a default: the file and line, or the variable.
+    /// The file and line, or the variable, of each key that was set.
     pub sources: BTreeMap<String, String>,
-    /// What looks like a mistake and is none for sure; to be logged.
+    /// Probable mistakes that are not errors. The caller should log them.
     pub warnings: Vec<String>,
 }
 
 impl Loaded {
-    /// As TOML, each changed key with its source; secrets are not shown.
+    /// Renders TOML with the source of each key that was set. Secrets are redacted.
     pub fn print(&self) -> String {
         let mut text = String::new();
         for (section, value) in table(&self.config) {
@@ -277,7 +278,7 @@ impl Loaded {
         text
     }
 
-    /// The same for programs.
+    /// Renders JSON. Secrets are redacted.
     pub fn to_json(&self) -> serde_json::Value {
         serde_json::to_value(redacted("", table(&self.config).into())).unwrap_or_default()
     }
@@ -293,7 +294,7 @@ fn redacted(key: &str, value: toml::Value) -> toml::Value {
     }
 }
 
-/// By name, so that a key that is added cannot be forgotten.
+/// Matches by name, so that new secret keys are redacted automatically.
 fn is_secret(key: &str) -> bool {
     key == "key"
         || ["password", "secret", "token", "passphrase", "dsn", "secret_key", "private_key", "access_key"]

@@ -1,12 +1,12 @@
-//! Pure. The known name that somebody probably meant.
+//! Pure. Suggests the known name for a misspelt one.
 
-/// The closest of `known`, if it is close enough to be a slip: at most a third of the letters differ.
+/// Returns the closest of `known`, if at most a third of the letters differ.
 pub fn nearest<'a>(typed: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let best = known.into_iter().map(|name| (distance(typed, name), name)).min()?;
     (best.0 <= typed.len().max(best.1.len()).div_ceil(3)).then_some(best.1)
 }
 
-/// Letters to add, drop, change or swap with their neighbour (optimal string alignment).
+/// The optimal string alignment distance: insertions, deletions, substitutions and adjacent transpositions.
 fn distance(a: &str, b: &str) -> usize {
     let (a, b) = (a.as_bytes(), b.as_bytes());
     let mut rows: Vec<Vec<usize>> = (0..=a.len()).map(|i| (0..=b.len()).map(|j| if i == 0 { j } else { i }).collect()).collect();
@@ -27,7 +27,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_slip_finds_its_name_and_a_stranger_finds_none() {
+    fn a_typo_gets_a_suggestion_and_an_unrelated_name_does_not() {
         let known = ["data_dir", "web_dir", "drain_ms"];
         assert_eq!(nearest("datadir", known), Some("data_dir"));
         assert_eq!(nearest("drian_ms", known), Some("drain_ms"));

@@ -1,4 +1,4 @@
-//! Lists of networks as people write them: "10.0.0.0/8", or one address.
+//! Serde support for lists of networks (`10.0.0.0/8`) and single addresses.
 
 use std::net::IpAddr;
 
@@ -29,7 +29,7 @@ mod tests {
     use super::read;
 
     #[test]
-    fn one_address_is_a_network_too_and_a_mistyped_one_is_none() {
+    fn a_single_address_is_accepted_and_a_malformed_network_is_not() {
         assert!(read("::ffff:10.0.0.1").unwrap().contains(&"10.0.0.1".parse::<std::net::IpAddr>().unwrap()));
         assert!(read("10.0.0.0/8").unwrap().contains(&"10.9.8.7".parse::<std::net::IpAddr>().unwrap()));
         for mistyped in ["10.0.0.1/8", "10.0.0", "10.0.0.0/33", ""] {

@@ -1,4 +1,4 @@
-//! Settings of a Redis that all nodes share, for what may be forgotten: tickets that are good once, and counted attempts.
+//! The `[redis]` section. All nodes share Redis for data that may be lost, such as single-use tickets and attempt counters.
 
 use std::path::PathBuf;
 
@@ -24,14 +24,14 @@ pub struct Redis {
 }
 
 impl Redis {
-    /// `None`: there is none.
+    /// Returns `None` if Redis is not configured.
     pub fn settings(&self, installation: InstallationId) -> Option<RedisConfig> {
         let authority = Some(self.tls_ca.clone()).filter(|file| !file.as_os_str().is_empty());
         let (url, password) = (self.url.clone(), self.password.clone());
         (!url.is_empty()).then_some(RedisConfig { url, password, authority, cluster: self.cluster, installation })
     }
 
-    /// Errors: the key, and a sentence that says what to do.
+    /// Errors: the key, and what to change.
     pub fn check(&self) -> Result<(), (&'static str, &'static str)> {
         let is_tls = self.url.starts_with("rediss://");
         let has_authority = !self.tls_ca.as_os_str().is_empty();
@@ -63,23 +63,23 @@ impl Redis {
 mod tests {
     use super::*;
 
-    fn culprit(url: &str, change: impl FnOnce(&mut Redis)) -> Result<(), &'static str> {
+    fn invalid_key(url: &str, change: impl FnOnce(&mut Redis)) -> Result<(), &'static str> {
         let mut redis = Redis { url: url.into(), ..Redis::default() };
         change(&mut redis);
         redis.check().map_err(|(key, _)| key)
     }
 
     #[test]
-    fn a_redis_is_named_whole_or_not_at_all() {
-        assert_eq!(culprit("", |_| {}), Ok(()));
-        assert_eq!(culprit("", |redis| redis.cluster = true), Err("redis.cluster"));
-        assert_eq!(culprit("", |redis| redis.password = "x".into()), Err("redis.password"));
-        assert_eq!(culprit("redis://cache:6379", |redis| redis.password = "x".into()), Ok(()));
+    fn redis_settings_must_be_complete_or_absent() {
+        assert_eq!(invalid_key("", |_| {}), Ok(()));
+        assert_eq!(invalid_key("", |redis| redis.cluster = true), Err("redis.cluster"));
+        assert_eq!(invalid_key("", |redis| redis.password = "x".into()), Err("redis.password"));
+        assert_eq!(invalid_key("redis://cache:6379", |redis| redis.password = "x".into()), Ok(()));
         for unusable in ["cache:6379", "http://cache", "redis://", "redis://:secret@cache", "redis://a,redis://b"] {
-            assert_eq!(culprit(unusable, |_| {}), Err("redis.url"), "{unusable}");
+            assert_eq!(invalid_key(unusable, |_| {}), Err("redis.url"), "{unusable}");
         }
-        assert_eq!(culprit("redis://a, redis://b", |redis| redis.cluster = true), Ok(()));
-        assert_eq!(culprit("redis://me@cache", |redis| redis.tls_ca = "ca.pem".into()), Err("redis.tls_ca"));
-        assert_eq!(culprit("rediss://me@cache", |redis| redis.tls_ca = "ca.pem".into()), Ok(()));
+        assert_eq!(invalid_key("redis://a, redis://b", |redis| redis.cluster = true), Ok(()));
+        assert_eq!(invalid_key("redis://me@cache", |redis| redis.tls_ca = "ca.pem".into()), Err("redis.tls_ca"));
+        assert_eq!(invalid_key("rediss://me@cache", |redis| redis.tls_ca = "ca.pem".into()), Ok(()));
     }
 }

@@ -1,4 +1,4 @@
-//! Which messages are followed on their way, and where that is told besides.
+//! The `[trace]` section: which messages are traced, and where traces are exported.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -30,7 +30,7 @@ impl Trace {
     pub fn settings(&self) -> actors::trace::Config {
         actors::trace::Config { ratio: self.ratio, messages_max: self.messages_max }
     }
-    /// `None`: there is none. Errors: one sentence.
+    /// Returns `None` if no collector is configured.
     pub fn collector(&self) -> anyhow::Result<Option<Collector>> {
         (!self.otlp.is_empty()).then(|| Collector::new(&self.otlp, &self.otlp_secret)).transpose()
     }

@@ -1,6 +1,6 @@
-//! Per address and node: how many sockets it has, and how many of them have not shown who they are.
+//! Counts this node's sockets per client address, including those that are not authenticated yet.
 //!
-//! An IPv6 host may have any address of its /64, so that whole net counts as one.
+//! An IPv6 host may use any address of its /64, so the whole network counts as one address.
 
 use std::collections::HashMap;
 use std::net::{IpAddr, Ipv6Addr};
@@ -13,71 +13,71 @@ use crate::config::limits::Limits;
 #[derive(Debug)]
 pub struct Addresses {
     counts: Mutex<HashMap<Ipv6Addr, [u32; 3]>>,
-    bounds: [u32; 3],
+    maximums: [u32; 3],
 }
 
-/// What a socket counts as.
+/// The limit that a socket counts against.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum As {
-    /// Has not sent a whole request head, or not said a valid hello.
+pub enum SocketKind {
+    /// Has not sent a complete request head, or has not sent a valid `hello`.
     Unknown,
-    /// HTTP, with a whole request behind it.
+    /// An HTTP connection that has sent a complete request.
     Http,
     WebSocket,
 }
 
-/// One counted socket; dropping it counts it off.
+/// Counts one socket until it is dropped.
 #[derive(Debug)]
-pub struct Place {
+pub struct AddressPermit {
     addresses: Arc<Addresses>,
     address: IpAddr,
-    counted_as: Option<As>,
+    kind: Option<SocketKind>,
 }
 
 impl Addresses {
     pub fn new(limits: &Limits) -> Arc<Self> {
-        let bounds = [limits.unauthenticated_per_address_max, limits.connections_per_address_max, limits.connections_per_address_max];
-        Arc::new(Self { counts: Mutex::default(), bounds })
+        let maximums = [limits.unauthenticated_per_address_max, limits.connections_per_address_max, limits.connections_per_address_max];
+        Arc::new(Self { counts: Mutex::default(), maximums })
     }
 
-    /// `None`: that address has as many of these as it may.
-    pub fn enter(self: &Arc<Self>, address: IpAddr, counts_as: As) -> Option<Place> {
+    /// Returns `None` if the address is at its limit for this kind of socket.
+    pub fn try_acquire(self: &Arc<Self>, address: IpAddr, kind: SocketKind) -> Option<AddressPermit> {
         let mut counts = self.counts.lock();
-        let count = &mut counts.entry(net(address)).or_default()[counts_as as usize];
-        if *count >= self.bounds[counts_as as usize] {
+        let count = &mut counts.entry(network_key(address)).or_default()[kind as usize];
+        if *count >= self.maximums[kind as usize] {
             return None;
         }
         *count += 1;
-        Some(Place { addresses: self.clone(), address, counted_as: Some(counts_as) })
+        Some(AddressPermit { addresses: self.clone(), address, kind: Some(kind) })
     }
 
-    /// Counts off a socket whose place was given up with `Place::keep`.
-    pub fn leave(&self, address: IpAddr, counted_as: As) {
+    /// Releases a permit that was given up with `AddressPermit::forget`.
+    pub fn release(&self, address: IpAddr, kind: SocketKind) {
         let mut counts = self.counts.lock();
-        let Some(count) = counts.get_mut(&net(address)) else { return };
-        count[counted_as as usize] = count[counted_as as usize].saturating_sub(1);
+        let Some(count) = counts.get_mut(&network_key(address)) else { return };
+        count[kind as usize] = count[kind as usize].saturating_sub(1);
         if *count == [0; 3] {
-            counts.remove(&net(address));
+            counts.remove(&network_key(address));
         }
     }
 }
 
-impl Place {
-    /// From here on the holder counts it off, by `Addresses::leave`: a parked connection has no room for a guard.
-    pub fn keep(mut self) {
-        self.counted_as = None;
+impl AddressPermit {
+    /// Leaves the socket counted until the holder calls `Addresses::release`. A worker's connection entry has no space for a guard.
+    pub fn forget(mut self) {
+        self.kind = None;
     }
 }
 
-impl Drop for Place {
+impl Drop for AddressPermit {
     fn drop(&mut self) {
-        if let Some(counted_as) = self.counted_as {
-            self.addresses.leave(self.address, counted_as);
+        if let Some(kind) = self.kind {
+            self.addresses.release(self.address, kind);
         }
     }
 }
 
-fn net(address: IpAddr) -> Ipv6Addr {
+fn network_key(address: IpAddr) -> Ipv6Addr {
     match address.to_canonical() {
         IpAddr::V4(address) => address.to_ipv6_mapped(),
         IpAddr::V6(address) => Ipv6Addr::from_bits(address.to_bits() >> 64 << 64),
@@ -89,19 +89,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_net_of_v6_counts_as_one_and_a_dropped_place_is_free_again() {
+    fn ipv6_network_counts_as_one_address_and_drop_releases_the_permit() {
         let addresses = Addresses::new(&Limits { connections_per_address_max: 2, ..Limits::default() });
-        let enter = |text: &str| addresses.enter(text.parse().unwrap(), As::WebSocket);
-        let first = enter("2001:db8::1").unwrap();
-        let _second = enter("2001:db8::2").unwrap();
-        assert!(enter("2001:db8::3").is_none());
-        assert!(enter("2001:db8:0:1::3").is_some());
+        let acquire = |text: &str| addresses.try_acquire(text.parse().unwrap(), SocketKind::WebSocket);
+        let first = acquire("2001:db8::1").unwrap();
+        let _second = acquire("2001:db8::2").unwrap();
+        assert!(acquire("2001:db8::3").is_none());
+        assert!(acquire("2001:db8:0:1::3").is_some());
         drop(first);
-        assert!(enter("2001:db8::3").is_some());
-        enter("127.0.0.1").unwrap().keep();
-        let _v4 = enter("::ffff:127.0.0.1").unwrap();
-        assert!(enter("127.0.0.1").is_none());
-        addresses.leave("127.0.0.1".parse().unwrap(), As::WebSocket);
-        assert!(enter("127.0.0.1").is_some());
+        assert!(acquire("2001:db8::3").is_some());
+        acquire("127.0.0.1").unwrap().forget();
+        let _v4 = acquire("::ffff:127.0.0.1").unwrap();
+        assert!(acquire("127.0.0.1").is_none());
+        addresses.release("127.0.0.1".parse().unwrap(), SocketKind::WebSocket);
+        assert!(acquire("127.0.0.1").is_some());
     }
 }

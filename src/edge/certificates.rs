@@ -1,7 +1,7 @@
-//! TLS certificates from files, taken anew when the files change; connections that are open keep theirs.
+//! Loads TLS certificates from files and reloads them when the files change. Open connections keep their certificate.
 //!
-//! A file that cannot be read or does not fit its key leaves the old certificate in use and is said in the log: a
-//! half-copied renewal must not take the node off the net.
+//! If a file is unreadable or does not match its key, the old certificate stays in use and the error is logged: a half-copied renewal must
+//! not take the node offline.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -30,29 +30,29 @@ pub enum Error {
 pub struct Certificates {
     chain: PathBuf,
     key: PathBuf,
-    /// One for the life of the process, so that tickets outlive a renewal.
+    /// Lasts for the life of the process, so that session tickets survive a renewal.
     ticketer: Arc<dyn ProducesTickets>,
     config: ArcSwap<ServerConfig>,
-    changed: Mutex<[Option<SystemTime>; 2]>,
+    modified: Mutex<[Option<SystemTime>; 2]>,
 }
 
 impl Certificates {
-    /// PEM files: the chain, the leaf first, and its key.
+    /// Loads the PEM files of a chain, leaf first, and of its key.
     pub fn load(chain: PathBuf, key: PathBuf) -> Result<Self, Error> {
         let ticketer = aws_lc_rs::Ticketer::new()?;
-        let changed = Mutex::new([&chain, &key].map(changed));
+        let modified = Mutex::new([&chain, &key].map(modified_time));
         let config = ArcSwap::from_pointee(read(&chain, &key, &ticketer)?);
-        Ok(Self { chain, key, ticketer, config, changed })
+        Ok(Self { chain, key, ticketer, config, modified })
     }
 
     pub fn config(&self) -> Arc<ServerConfig> {
         self.config.load_full()
     }
 
-    /// Reads the files again, if they changed since the last time or `always`; says whether a new certificate is in use.
-    pub fn reload(&self, always: bool) -> Result<bool, Error> {
-        let now = [&self.chain, &self.key].map(changed);
-        if std::mem::replace(&mut *self.changed.lock(), now) == now && !always {
+    /// Reloads the files if they have changed or `force` is set. Returns whether a new certificate is in use.
+    pub fn reload(&self, force: bool) -> Result<bool, Error> {
+        let now = [&self.chain, &self.key].map(modified_time);
+        if std::mem::replace(&mut *self.modified.lock(), now) == now && !force {
             return Ok(false);
         }
         self.config.store(Arc::new(read(&self.chain, &self.key, &self.ticketer)?));
@@ -60,30 +60,30 @@ impl Certificates {
     }
 }
 
-fn changed(path: &PathBuf) -> Option<SystemTime> {
+fn modified_time(path: &PathBuf) -> Option<SystemTime> {
     std::fs::metadata(path).and_then(|file| file.modified()).ok()
 }
 
-/// For whoever is to be woken before it ends. What we cannot read a browser may: then there is no figure.
-fn show_end(leaf: &CertificateDer<'_>) {
+/// Publishes the expiry time for alerts. A certificate that cannot be parsed here may still work in a browser, and has no metric.
+fn record_expiry(leaf: &CertificateDer<'_>) {
     if let Ok((_, certificate)) = x509_parser::parse_x509_certificate(leaf) {
-        let ends = certificate.validity().not_after.timestamp();
+        let expires_at = certificate.validity().not_after.timestamp();
         metrics::gauge!(
             description: "Certificate expiry as Unix time.",
             "hubbub_certificate_end_timestamp_seconds", "certificate" => "people"
         )
-        .set(ends as f64);
+        .set(expires_at as f64);
     }
 }
 
 fn read(chain: &PathBuf, key: &PathBuf, ticketer: &Arc<dyn ProducesTickets>) -> Result<ServerConfig, Error> {
-    let wrong = |error| Error::Chain(chain.clone(), error);
+    let chain_error = |error| Error::Chain(chain.clone(), error);
     let certificates: Vec<CertificateDer<'static>> =
-        CertificateDer::pem_file_iter(chain).map_err(wrong)?.collect::<Result<_, _>>().map_err(wrong)?;
+        CertificateDer::pem_file_iter(chain).map_err(chain_error)?.collect::<Result<_, _>>().map_err(chain_error)?;
     if certificates.is_empty() {
         return Err(Error::Empty(chain.clone()));
     }
-    show_end(&certificates[0]);
+    record_expiry(&certificates[0]);
     let key = PrivateKeyDer::from_pem_file(key).map_err(|error| Error::Key(key.clone(), error))?;
     let mut config = ServerConfig::builder_with_provider(Arc::new(aws_lc_rs::default_provider()))
         .with_safe_default_protocol_versions()?

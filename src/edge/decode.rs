@@ -1,20 +1,20 @@
-//! Pure. A whole message to a `ClientEvent`, or the refusal that its sender gets; the lengths that the protocol states.
+//! Pure. Decodes a complete message into a `ClientEvent`, or a refusal for its sender, and enforces the protocol's length limits.
 //!
-//! Says nothing about who may do what: that is the rooms' and sessions'.
+//! Rooms and sessions check permissions.
 
 use std::collections::HashMap;
 
 use schema::client::{ClientEvent, Create, Settings};
-use schema::limits as bound;
+use schema::limits;
 use schema::server::Refusal;
 use schema::wire::Format;
 use schema::{ErrorCode, RoomSettings};
 use serde::Deserialize;
 
-/// What a lot does with an event, apart from handing it up.
+/// How an I/O worker accounts for an event before passing it on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Manner {
-    /// The request's number; `None`: it is not answered.
+pub struct EventPolicy {
+    /// The request ID, or `None` if the event gets no response.
     pub id: Option<u32>,
     /// Counts against the user's rate.
     pub is_rated: bool,
@@ -22,30 +22,30 @@ pub struct Manner {
 
 pub fn decode(format: Format, bytes: &[u8]) -> Result<ClientEvent, Refusal> {
     let event = ClientEvent::decode(format, bytes).map_err(|error| {
-        // Of what is inside an event the error names the field first.
+        // An error inside an event starts with the field's name, so this prefix means an unknown event type.
         let code = if error.0.starts_with("unknown variant") { ErrorCode::UnknownEvent } else { ErrorCode::BadRequest };
-        Refusal { message: error.0, ..Refusal::new(id_in(format, bytes), code) }
+        Refusal { message: error.0, ..Refusal::new(request_id(format, bytes), code) }
     })?;
-    match overlong(&event) {
+    match overlong_field(&event) {
         None => Ok(event),
-        Some(what) => {
-            let message = format!("{what} is longer than the limit");
-            Err(Refusal { message, ..Refusal::new(manner(&event).id.unwrap_or(0), ErrorCode::TooLong) })
+        Some(field) => {
+            let message = format!("{field} is longer than the limit");
+            Err(Refusal { message, ..Refusal::new(event_policy(&event).id.unwrap_or(0), ErrorCode::TooLong) })
         }
     }
 }
 
-/// The `id` in an event that is not understood otherwise; 0 when there is none.
-fn id_in(format: Format, bytes: &[u8]) -> u32 {
+/// Extracts the `id` from an event that failed to decode, or returns 0.
+fn request_id(format: Format, bytes: &[u8]) -> u32 {
     #[derive(Deserialize)]
-    struct Numbered {
+    struct WithId {
         id: u32,
     }
-    let event = format.decode::<HashMap<String, Numbered>>(bytes).unwrap_or_default();
+    let event = format.decode::<HashMap<String, WithId>>(bytes).unwrap_or_default();
     event.into_values().next().map_or(0, |event| event.id)
 }
 
-pub fn manner(event: &ClientEvent) -> Manner {
+pub fn event_policy(event: &ClientEvent) -> EventPolicy {
     let (id, is_rated) = match event {
         ClientEvent::Hello(_) => (None, false),
         ClientEvent::Post(e) => (Some(e.id), true),
@@ -65,7 +65,7 @@ pub fn manner(event: &ClientEvent) -> Manner {
         ClientEvent::Role(e) => (Some(e.id), true),
         ClientEvent::Create(e) => (Some(e.id), true),
         ClientEvent::Settings(e) => (Some(e.id), true),
-        // Markers only rise and are conflated: a client may send them as it reads.
+        // Read markers only rise and are coalesced, so a client may send them as fast as it reads.
         ClientEvent::Read(e) => (Some(e.id), false),
         ClientEvent::Unread(e) => (Some(e.id), true),
         ClientEvent::Delivered(_) => (None, false),
@@ -80,32 +80,32 @@ pub fn manner(event: &ClientEvent) -> Manner {
         ClientEvent::Rpc(e) => (Some(e.id), false),
         ClientEvent::Ping(e) => (Some(e.id), false),
     };
-    Manner { id, is_rated }
+    EventPolicy { id, is_rated }
 }
 
-/// What is too long, as its name in the protocol.
-fn overlong(event: &ClientEvent) -> Option<&'static str> {
+/// Returns the protocol name of the field that is too long, if any.
+fn overlong_field(event: &ClientEvent) -> Option<&'static str> {
     let over = |text: &str, bytes_max: usize| text.len() > bytes_max;
     match event {
-        ClientEvent::Post(e) if over(&e.text, bound::TEXT_BYTES_MAX) => Some("`text`"),
-        ClientEvent::Edit(e) if over(&e.text, bound::TEXT_BYTES_MAX) => Some("`text`"),
-        ClientEvent::Draft(e) if over(&e.text, bound::TEXT_BYTES_MAX) => Some("`text`"),
-        ClientEvent::Delete(e) if over(e.reason.as_deref().unwrap_or(""), bound::REASON_BYTES_MAX) => Some("`reason`"),
-        ClientEvent::React(e) if over(&e.emoji, bound::EMOJI_BYTES_MAX) => Some("`emoji`"),
-        ClientEvent::Signal(e) if over(&e.data, bound::SIGNAL_BYTES_MAX) => Some("`data`"),
-        ClientEvent::Signal(e) if over(&e.kind, bound::NAME_BYTES_MAX) => Some("`kind`"),
-        ClientEvent::Watch(e) if e.users.len() > bound::WATCH_MAX => Some("`users`"),
-        ClientEvent::Create(Create { members, .. }) if members.len() > bound::CREATE_MEMBERS_MAX => Some("`members`"),
+        ClientEvent::Post(e) if over(&e.text, limits::TEXT_BYTES_MAX) => Some("`text`"),
+        ClientEvent::Edit(e) if over(&e.text, limits::TEXT_BYTES_MAX) => Some("`text`"),
+        ClientEvent::Draft(e) if over(&e.text, limits::TEXT_BYTES_MAX) => Some("`text`"),
+        ClientEvent::Delete(e) if over(e.reason.as_deref().unwrap_or(""), limits::REASON_BYTES_MAX) => Some("`reason`"),
+        ClientEvent::React(e) if over(&e.emoji, limits::EMOJI_BYTES_MAX) => Some("`emoji`"),
+        ClientEvent::Signal(e) if over(&e.data, limits::SIGNAL_BYTES_MAX) => Some("`data`"),
+        ClientEvent::Signal(e) if over(&e.kind, limits::NAME_BYTES_MAX) => Some("`kind`"),
+        ClientEvent::Watch(e) if e.users.len() > limits::WATCH_MAX => Some("`users`"),
+        ClientEvent::Create(Create { members, .. }) if members.len() > limits::CREATE_MEMBERS_MAX => Some("`members`"),
         ClientEvent::Create(Create { settings, .. }) | ClientEvent::Settings(Settings { settings, .. }) => overlong_settings(settings),
         _ => None,
     }
 }
 
 fn overlong_settings(settings: &RoomSettings) -> Option<&'static str> {
-    if settings.name.len() > bound::NAME_BYTES_MAX {
+    if settings.name.len() > limits::NAME_BYTES_MAX {
         return Some("`name`");
     }
-    (settings.topic.len() > bound::TOPIC_BYTES_MAX).then_some("`topic`")
+    (settings.topic.len() > limits::TOPIC_BYTES_MAX).then_some("`topic`")
 }
 
 #[cfg(test)]
@@ -118,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn a_refusal_names_the_request_and_what_is_wrong() {
+    fn refusal_names_the_request_and_the_problem() {
         let (id, code, message) = refused(r#"{"ping":{"id":7,"extra":true}}"#);
         assert_eq!((id, code), (7, ErrorCode::BadRequest));
         assert!(message.contains("unknown field `extra`"), "{message}");
@@ -138,8 +138,8 @@ mod tests {
         let post = |bytes: usize| {
             format!(r#"{{"post":{{"id":3,"room":"{0}","cmid":"{0}","text":"{1}"}}}}"#, schema::RoomId::default(), "x".repeat(bytes))
         };
-        assert!(decode(Format::Json, post(bound::TEXT_BYTES_MAX).as_bytes()).is_ok());
-        let (id, code, message) = refused(&post(bound::TEXT_BYTES_MAX + 1));
+        assert!(decode(Format::Json, post(limits::TEXT_BYTES_MAX).as_bytes()).is_ok());
+        let (id, code, message) = refused(&post(limits::TEXT_BYTES_MAX + 1));
         assert_eq!((id, code, message.as_str()), (3, ErrorCode::TooLong, "`text` is longer than the limit"));
     }
 }

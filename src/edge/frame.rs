@@ -1,11 +1,11 @@
-//! Pure. One WebSocket frame (RFC 6455, 5.2): the head that a client sends, the frame that we send, close bodies (5.5.1).
+//! Pure. Single WebSocket frames (RFC 6455, 5.2): parses client frame headers, writes server frames, and handles close bodies (5.5.1).
 //!
-//! No extension is ever agreed on, so a reserved bit is always wrong. Frames of a message are put together in `parser`.
+//! No extension is ever negotiated, so a reserved bit is always an error. `parser` assembles frames into messages.
 
 use bytes::BufMut;
 use schema::CloseCode;
 
-/// The longest head of a client's frame: 2 bytes, 8 of length, 4 of mask.
+/// The longest client frame header: 2 bytes, 8 of length and 4 of mask.
 pub const HEAD_BYTES_MAX: usize = 14;
 pub const CONTROL_BYTES_MAX: usize = 125;
 
@@ -26,7 +26,7 @@ impl Opcode {
     }
 }
 
-/// What a client may not do; each has its close code, and a sentence for whoever wrote the client.
+/// A client's protocol violation. Each has a close code, and a message for the client's developer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Violation {
     #[error("{0}")]
@@ -58,7 +58,7 @@ pub struct Head {
     pub payload_bytes: u64,
 }
 
-/// The head at the start of `bytes` and its length; `None`: more bytes are needed. Refuses as soon as it can be known.
+/// Returns the header at the start of `bytes` and its length, or `None` if more bytes are needed. Fails as early as possible.
 pub fn read_head(bytes: &[u8]) -> Result<Option<(Head, usize)>, Violation> {
     let Some(&first) = bytes.first() else { return Ok(None) };
     if first & 0x70 != 0 {
@@ -92,11 +92,11 @@ pub fn read_head(bytes: &[u8]) -> Result<Option<(Head, usize)>, Violation> {
     };
     let Some(length) = bytes.get(2..2 + extended) else { return Ok(None) };
     let payload_bytes = if extended == 0 { u64::from(short) } else { length.iter().fold(0, |sum, byte| sum << 8 | u64::from(*byte)) };
-    let least = [0, 126, 1 << 16][extended.div_ceil(4)];
+    let minimum = [0, 126, 1 << 16][extended.div_ceil(4)];
     if payload_bytes >> 63 != 0 {
         return Err(Violation::Protocol("a 64-bit length has its top bit set"));
     }
-    if payload_bytes < least {
+    if payload_bytes < minimum {
         return Err(Violation::Protocol("payload length is not minimally encoded"));
     }
     let Some(mask) = bytes.get(2 + extended..6 + extended) else { return Ok(None) };
@@ -110,7 +110,7 @@ pub fn write_frame(out: &mut impl BufMut, opcode: Opcode, payload: &[u8]) {
     out.put_slice(payload);
 }
 
-/// Appends the head of an unmasked frame: so many bytes follow.
+/// Appends the header of an unmasked frame.
 pub fn write_head(out: &mut impl BufMut, opcode: Opcode, payload_bytes: usize) {
     out.put_u8(0x80 | opcode as u8);
     match payload_bytes {
@@ -136,24 +136,24 @@ pub fn frame_bytes(payload_bytes: usize) -> usize {
         }
 }
 
-/// Appends a close frame with a sentence; cut to what fits, on a character's edge.
-pub fn write_close(out: &mut impl BufMut, code: u16, sentence: &str) {
+/// Appends a close frame. The reason is truncated to fit, at a character boundary.
+pub fn write_close(out: &mut impl BufMut, code: u16, reason: &str) {
     let mut body = Vec::with_capacity(CONTROL_BYTES_MAX);
     body.put_u16(code);
-    body.put_slice(&sentence.as_bytes()[..sentence.floor_char_boundary(CONTROL_BYTES_MAX - 2)]);
+    body.put_slice(&reason.as_bytes()[..reason.floor_char_boundary(CONTROL_BYTES_MAX - 2)]);
     write_frame(out, Opcode::Close, &body);
 }
 
-/// The code in a close frame's body; `None`: the body is empty.
+/// Returns the code in a close frame's body, or `None` if the body is empty.
 pub fn read_close(body: &[u8]) -> Result<Option<u16>, Violation> {
-    let [high, low, sentence @ ..] = body else {
+    let [high, low, reason @ ..] = body else {
         return if body.is_empty() { Ok(None) } else { Err(Violation::Protocol("close frame has a truncated status code")) };
     };
     let code = u16::from_be_bytes([*high, *low]);
     if !matches!(code, 1000..=1003 | 1007..=1014 | 3000..=4999) {
         return Err(Violation::Protocol("invalid close code"));
     }
-    if std::str::from_utf8(sentence).is_err() {
+    if std::str::from_utf8(reason).is_err() {
         return Err(Violation::BadText);
     }
     Ok(Some(code))

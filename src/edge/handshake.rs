@@ -1,6 +1,6 @@
-//! Pure. The opening handshake (RFC 6455, 4.2): is this request one, may it be, and what it is answered.
+//! Pure. Validates the opening handshake (RFC 6455, 4.2) and builds its response.
 //!
-//! Bounds of addresses and the way to a lot are `accept`'s.
+//! `accept` applies the per-address limits and moves the socket to an I/O worker.
 
 use aws_lc_rs::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
 use base64::Engine;
@@ -15,7 +15,7 @@ use schema::wire::Format;
 
 use super::origin::Origins;
 
-/// Why a request for a socket is refused; the sentence goes to whoever wrote the client.
+/// The reason for rejecting an upgrade request. The message is meant for the client's developer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Refused {
     #[error("this endpoint requires a WebSocket upgrade: use GET over HTTP/1.1 (RFC 6455)")]
@@ -32,14 +32,14 @@ pub enum Refused {
     Level,
 }
 
-/// An admissible request for a socket.
+/// A valid upgrade request.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Handshake {
     pub format: Format,
-    /// Of the protocol, as the client speaks it.
+    /// The client's protocol level.
     pub level: u8,
     accept: String,
-    /// Said back only if it was asked for.
+    /// Echoed only if the client requested one.
     subprotocol: Option<&'static str>,
 }
 
@@ -50,14 +50,14 @@ impl Handshake {
         if request.method != Method::GET || request.version != Version::HTTP_11 || !is_upgrade {
             return Err(Refused::NotWebSocket);
         }
-        if only(headers, &SEC_WEBSOCKET_VERSION) != Some("13") {
+        if single_header(headers, &SEC_WEBSOCKET_VERSION) != Some("13") {
             return Err(Refused::Version);
         }
-        let host = only(headers, &HOST);
+        let host = single_header(headers, &HOST);
         if !origins.allow(headers.get_all(ORIGIN).iter().map(HeaderValue::as_bytes), host) {
             return Err(Refused::Origin);
         }
-        let key = only(headers, &SEC_WEBSOCKET_KEY).ok_or(Refused::Key)?;
+        let key = single_header(headers, &SEC_WEBSOCKET_KEY).ok_or(Refused::Key)?;
         if STANDARD.decode(key).ok().is_none_or(|key| key.len() != 16) {
             return Err(Refused::Key);
         }
@@ -79,10 +79,10 @@ impl Handshake {
     }
 }
 
-/// Who says nothing speaks the first level. It is said here and not in `hello`, since a node of an older level does not look.
+/// The default is level 1. The level is in the query instead of `hello`, because older nodes ignore the query.
 fn level(query: Option<&str>) -> Option<u8> {
-    let said = query.into_iter().flat_map(|query| query.split('&')).find_map(|field| field.strip_prefix("level="));
-    said.map_or(Some(1), |said| said.parse().ok())
+    let value = query.into_iter().flat_map(|query| query.split('&')).find_map(|field| field.strip_prefix("level="));
+    value.map_or(Some(1), |value| value.parse().ok())
 }
 
 /// RFC 6455, 4.2.2, step 5.4.
@@ -91,7 +91,7 @@ fn accept(key: &str) -> String {
     STANDARD.encode(digest(&SHA1_FOR_LEGACY_USE_ONLY, joined.as_bytes()))
 }
 
-fn only<'a>(headers: &'a HeaderMap, name: &HeaderName) -> Option<&'a str> {
+fn single_header<'a>(headers: &'a HeaderMap, name: &HeaderName) -> Option<&'a str> {
     let mut values = headers.get_all(name).iter();
     let first = values.next()?.to_str().ok()?;
     values.next().is_none().then_some(first.trim())
@@ -126,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn the_example_of_the_rfc_is_answered_as_there() {
+    fn rfc_example_gets_the_expected_accept_key() {
         let handshake = read(GOOD).unwrap();
         assert_eq!(handshake.accept, "s3pPLMBiTxaQ9kYGzzhZRbK+xOo=");
         assert_eq!((handshake.format, handshake.subprotocol), (Format::Json, None));
@@ -140,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn who_does_not_say_a_level_speaks_the_first() {
+    fn protocol_level_defaults_to_one() {
         let level = |path| read_at(path, GOOD).map(|handshake| handshake.level);
         assert_eq!((level("/v1/ws"), level("/v1/ws?other=7")), (Ok(1), Ok(1)));
         assert_eq!((level("/v1/ws?other=7&level=2"), level("/v1/ws?level=200")), (Ok(2), Ok(200)));
@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_handshake_is_refused_by_what_is_wrong() {
+    fn invalid_handshakes_are_refused_with_the_specific_reason() {
         assert_eq!(read("host: a"), Err(Refused::NotWebSocket));
         assert_eq!(read(&GOOD.replace("13", "12")), Err(Refused::Version));
         assert_eq!(read(&GOOD.replace("dGhl", "")), Err(Refused::Key));

@@ -1,11 +1,10 @@
-//! The edge's metrics, as handles that are looked up once. A lot counts in plain numbers and adds them once a turn.
+//! Cached handles for the edge's metrics. An I/O worker counts in plain integers and publishes them once per iteration.
 
 use metrics::{Counter, Gauge, Histogram, counter, gauge, histogram};
 use schema::CloseCode;
 
-/// Of one lot.
 #[derive(Clone)]
-pub struct LotMetrics {
+pub struct WorkerMetrics {
     pub connections: Gauge,
     pub bytes_in: Counter,
     pub bytes_out: Counter,
@@ -22,15 +21,15 @@ pub struct LotMetrics {
     pub bad_requests: Counter,
     pub reading_paused: Counter,
     pub rooms: Gauge,
-    pub turn_seconds: Histogram,
+    pub iteration_seconds: Histogram,
     pub delivery_seconds: Histogram,
     closes: Vec<(u16, Counter)>,
     closes_other: Counter,
 }
 
-impl LotMetrics {
-    pub fn new(lot: u16) -> Self {
-        let lot = lot.to_string();
+impl WorkerMetrics {
+    pub fn new(worker: u16) -> Self {
+        let worker = worker.to_string();
         let closes = |code: u16| {
             counter!(
                 description: "WebSocket connections closed. 4001: slow client; 4002: missed heartbeats; 1002: protocol error.",
@@ -38,47 +37,47 @@ impl LotMetrics {
             )
         };
         Self {
-            connections: gauge!(description: "Open WebSocket connections per I/O worker.", "hubbub_edge_connections", "lot" => lot.clone()),
-            bytes_in: counter!(description: "Bytes received from clients.", "hubbub_edge_received_bytes_total", "lot" => lot.clone()),
-            bytes_out: counter!(description: "Bytes sent to clients.", "hubbub_edge_sent_bytes_total", "lot" => lot.clone()),
+            connections: gauge!(description: "Open WebSocket connections per I/O worker.", "hubbub_edge_connections", "lot" => worker.clone()),
+            bytes_in: counter!(description: "Bytes received from clients.", "hubbub_edge_received_bytes_total", "lot" => worker.clone()),
+            bytes_out: counter!(description: "Bytes sent to clients.", "hubbub_edge_sent_bytes_total", "lot" => worker.clone()),
             messages_in: counter!(
                 description: "WebSocket messages received from clients.",
-                "hubbub_edge_messages_total", "lot" => lot.clone()
+                "hubbub_edge_messages_total", "lot" => worker.clone()
             ),
-            frames_out: counter!(description: "WebSocket frames sent to clients.", "hubbub_edge_frames_total", "lot" => lot.clone()),
+            frames_out: counter!(description: "WebSocket frames sent to clients.", "hubbub_edge_frames_total", "lot" => worker.clone()),
             writes: counter!(
                 description: "Writes to client sockets. Frames per write measures batching.",
-                "hubbub_edge_writes_total", "lot" => lot.clone()
+                "hubbub_edge_writes_total", "lot" => worker.clone()
             ),
-            outbox_bytes: gauge!(description: "Bytes queued for slow clients.", "hubbub_edge_outbox_bytes", "lot" => lot.clone()),
-            outbox_frames: gauge!(description: "Frames queued for slow clients.", "hubbub_edge_outbox_frames", "lot" => lot.clone()),
+            outbox_bytes: gauge!(description: "Bytes queued for slow clients.", "hubbub_edge_outbox_bytes", "lot" => worker.clone()),
+            outbox_frames: gauge!(description: "Frames queued for slow clients.", "hubbub_edge_outbox_frames", "lot" => worker.clone()),
             ephemerals_dropped: counter!(
                 description: "Ephemeral events dropped for slow clients.",
-                "hubbub_edge_ephemerals_dropped_total", "lot" => lot.clone()
+                "hubbub_edge_ephemerals_dropped_total", "lot" => worker.clone()
             ),
             behind: counter!(
                 description: "Times a slow client was told to catch up from history.",
-                "hubbub_edge_behind_total", "lot" => lot.clone()
+                "hubbub_edge_behind_total", "lot" => worker.clone()
             ),
             inbox_overflows: counter!(
                 description: "I/O worker inbox overflows. The worker is not keeping up.",
-                "hubbub_edge_inbox_overflows_total", "lot" => lot.clone()
+                "hubbub_edge_inbox_overflows_total", "lot" => worker.clone()
             ),
             rate_limited: counter!(
                 description: "Client requests over the rate limit.",
-                "hubbub_edge_rate_limited_total", "lot" => lot.clone()
+                "hubbub_edge_rate_limited_total", "lot" => worker.clone()
             ),
             unanswered_dropped: counter!(
                 description: "Rate-limited typing events and signals dropped silently. Clients get one error per second.",
-                "hubbub_edge_unanswered_dropped_total", "lot" => lot.clone()
+                "hubbub_edge_unanswered_dropped_total", "lot" => worker.clone()
             ),
-            bad_requests: counter!(description: "Malformed client requests.", "hubbub_edge_bad_requests_total", "lot" => lot.clone()),
+            bad_requests: counter!(description: "Malformed client requests.", "hubbub_edge_bad_requests_total", "lot" => worker.clone()),
             reading_paused: counter!(
                 description: "Times reading paused because a client had too many requests in flight.",
-                "hubbub_edge_reading_paused_total", "lot" => lot.clone()
+                "hubbub_edge_reading_paused_total", "lot" => worker.clone()
             ),
-            rooms: gauge!(description: "Rooms with subscribers per I/O worker.", "hubbub_edge_rooms", "lot" => lot.clone()),
-            turn_seconds: histogram!(
+            rooms: gauge!(description: "Rooms with subscribers per I/O worker.", "hubbub_edge_rooms", "lot" => worker.clone()),
+            iteration_seconds: histogram!(
                 description: "Duration of one I/O worker loop iteration. High when the worker is overloaded.",
                 "hubbub_edge_turn_seconds"
             ),
@@ -88,16 +87,16 @@ impl LotMetrics {
         }
     }
 
-    /// `None`, or a code of the client's own: the socket ended without one of ours.
+    /// Counts a close. `None` and client-defined codes are labelled `none`.
     pub fn closed(&self, code: Option<u16>) {
         let known = self.closes.iter().find(|(number, _)| Some(*number) == code);
         known.map_or(&self.closes_other, |(_, counter)| counter).increment(1);
     }
 }
 
-/// Of the door: what was let in, and why not.
+/// Counts accepted connections, and rejected ones by reason.
 #[derive(Clone)]
-pub struct DoorMetrics {
+pub struct ListenerMetrics {
     pub accepted: Counter,
     pub handshakes: Counter,
     pub refused_rate: Counter,
@@ -112,7 +111,7 @@ pub struct DoorMetrics {
     pub refused_tls_rate: Counter,
 }
 
-impl DoorMetrics {
+impl ListenerMetrics {
     pub fn new() -> Self {
         let refused = |why: &'static str| {
             counter!(
@@ -137,7 +136,7 @@ impl DoorMetrics {
     }
 }
 
-impl Default for DoorMetrics {
+impl Default for ListenerMetrics {
     fn default() -> Self {
         Self::new()
     }

@@ -1,7 +1,7 @@
-//! Connections: from `accept` through the handshake to a lot, where a socket lives without a task of its own.
+//! Client connections: from `accept` through the handshake to an I/O worker, which serves a socket without a task of its own.
 //!
-//! Knows frames, formats and bounds. Knows nothing of rooms' rules, of who may do what, or of storage: whole requests
-//! go up through one closure, and what to send comes down through `actors::outlet`.
+//! This module knows frames, formats and limits, but not room rules, permissions or storage. Complete requests leave through a
+//! `WorkerEventSink`, and output arrives through each worker's `WorkerQueue`.
 
 mod accept;
 mod addresses;
@@ -10,8 +10,6 @@ pub mod decode;
 pub mod frame;
 pub mod handshake;
 pub mod heartbeat;
-mod lot;
-mod lots;
 mod metrics;
 mod origin;
 pub mod outbox;
@@ -26,6 +24,8 @@ pub mod tls;
 mod tls_stream;
 mod users;
 mod wake;
+mod worker;
+mod workers;
 
 use std::collections::VecDeque;
 use std::net::IpAddr;
@@ -35,18 +35,18 @@ use schema::client::{ClientEvent, Hello};
 use schema::wire::Format;
 use schema::{ConnectionId, RoomId, UserId};
 
-pub use accept::{Door, Secure};
+pub use accept::{Listener, Secure};
 pub use addresses::Addresses;
 pub use certificates::{Certificates, Error as CertificateError};
-pub use lots::{Lots, Prepared, Voice};
 pub use origin::Origins;
 pub use peer::Peer;
 pub use users::Users;
+pub use workers::{IoWorkers, Prepared, WorkerMode};
 
-/// What a lot says to the actors. Every `Hello` is answered by `Down::Greet` or `Down::Close`, every event with an id by
-/// exactly one answer.
+/// An event from an I/O worker to the actors. Every `Hello` must be answered with `WorkerCommand::Greet` or `WorkerCommand::Close`, and
+/// every request that has an ID with exactly one response.
 #[derive(Debug)]
-pub enum Up {
+pub enum WorkerEvent {
     Hello {
         connection: ConnectionId,
         format: Format,
@@ -59,28 +59,28 @@ pub enum Up {
         format: Format,
         event: ClientEvent,
     },
-    /// The lot has `count` connections fewer in the room than it was sent `Join`s for.
+    /// The worker (`lot`) has dropped `count` of the subscriptions to the room for which it received a `Join`.
     Left {
         room: RoomId,
         lot: u16,
         count: u32,
     },
-    /// Said once for every `Hello`. `user` is known after the greeting; once more if a greeting comes for a connection that has gone.
+    /// Sent once per `Hello`, with `user` set after the initial sync. Sent again if an initial sync arrives for a closed connection.
     Closed {
         connection: ConnectionId,
         user: Option<UserId>,
     },
 }
 
-impl Up {
+impl WorkerEvent {
     /// The I/O worker that sent it.
-    pub(crate) fn lot(&self) -> u16 {
+    pub(crate) fn worker(&self) -> u16 {
         match self {
             Self::Hello { connection, .. } | Self::Event { connection, .. } | Self::Closed { connection, .. } => connection.lot,
-            Self::Left { lot, .. } => *lot,
+            Self::Left { lot: worker, .. } => *worker,
         }
     }
 }
 
-/// Takes all that a lot said since the last time, in order. Called on a lot's thread: does not block.
-pub type UpFn = Arc<dyn Fn(&mut VecDeque<Up>) + Send + Sync>;
+/// Drains a worker's pending events, in order. Runs on an I/O worker thread and must not block.
+pub type WorkerEventSink = Arc<dyn Fn(&mut VecDeque<WorkerEvent>) + Send + Sync>;

@@ -1,25 +1,25 @@
-//! Pure. Which pages may open a socket: an exact list, no patterns, no suffixes (attack: a page of another site uses a
-//! visitor's cookies or network place).
+//! Pure. Decides which origins may open a WebSocket, from an exact list without patterns or suffixes. This stops another site's page from
+//! using a visitor's cookies or network position.
 
-/// Origins as browsers write them: `https://chat.example.com`, with a port unless it is the scheme's own.
+/// Origins as browsers send them: `https://chat.example.com`, with a port unless it is the scheme's default.
 #[derive(Clone, Debug, Default)]
 pub struct Origins(Vec<String>);
 
 impl Origins {
-    /// Errors: the entry that is no origin.
+    /// Fails with the first entry that is not an origin.
     pub fn new(allowed: impl IntoIterator<Item = String>) -> Result<Self, String> {
-        let parsed = allowed.into_iter().map(|entry| normal(&entry).ok_or(entry)).collect::<Result<Vec<_>, _>>()?;
+        let parsed = allowed.into_iter().map(|entry| normalize(&entry).ok_or(entry)).collect::<Result<Vec<_>, _>>()?;
         Ok(Self(parsed.into_iter().map(|(scheme, host)| format!("{scheme}://{host}")).collect()))
     }
 
-    /// `origin`: every `Origin` header of the request; `host`: its `Host`. None at all is not a browser. The page's own
-    /// host is always allowed; whether it came by TLS may be known only to a proxy before us, so its scheme is not compared.
+    /// `origin` yields all `Origin` headers, and `host` is the `Host` header. A request without an origin is not from a browser and is
+    /// allowed. The request's own host is allowed with either scheme, because only a proxy may know whether TLS was used.
     pub fn allow<'a>(&self, mut origin: impl Iterator<Item = &'a [u8]>, host: Option<&str>) -> bool {
         let Some(first) = origin.next() else { return true };
         if origin.next().is_some() {
             return false;
         }
-        let Some((scheme, authority)) = std::str::from_utf8(first).ok().and_then(normal) else { return false };
+        let Some((scheme, authority)) = std::str::from_utf8(first).ok().and_then(normalize) else { return false };
         let own = host
             .filter(|_| matches!(scheme.as_str(), "http" | "https"))
             .and_then(|host| without_default_port(&scheme, &host.to_ascii_lowercase()));
@@ -27,9 +27,9 @@ impl Origins {
     }
 }
 
-/// Scheme and authority, lower case, without the scheme's own port; `null`, paths and user names are refused.
-/// Packaged apps have schemes of their own, as in `capacitor://localhost`.
-fn normal(origin: &str) -> Option<(String, String)> {
+/// Returns the scheme and authority in lower case, without a default port. Rejects `null`, paths and user names. Packaged apps have schemes
+/// of their own, as in `capacitor://localhost`.
+fn normalize(origin: &str) -> Option<(String, String)> {
     let lower = origin.to_ascii_lowercase();
     let (scheme, authority) = lower.split_once("://")?;
     let is_scheme =
@@ -43,12 +43,12 @@ fn without_default_port(scheme: &str, authority: &str) -> Option<String> {
     if authority.is_empty() || !authority.bytes().all(is_plain) {
         return None;
     }
-    let own_port = match scheme {
+    let default_port = match scheme {
         "https" => ":443",
         "http" => ":80",
         _ => "",
     };
-    Some(authority.strip_suffix(own_port).unwrap_or(authority).to_owned())
+    Some(authority.strip_suffix(default_port).unwrap_or(authority).to_owned())
 }
 
 #[cfg(test)]
@@ -95,7 +95,7 @@ mod tests {
     }
 
     #[test]
-    fn an_entry_that_is_no_origin_is_named() {
+    fn error_names_the_invalid_entry() {
         assert_eq!(Origins::new(["example.com".to_owned()]).unwrap_err(), "example.com");
         assert_eq!(Origins::new(["https://*.example.com".to_owned()]).unwrap_err(), "https://*.example.com");
     }

@@ -1,8 +1,8 @@
-//! Pure. What one connection has to read yet, after the kernel took no more; bounded in bytes and frames.
+//! Pure. One connection's output that the kernel has not accepted yet, limited in bytes and frames.
 //!
-//! Over the bound ephemeral events go first; then the room whose events do not fit is switched to *pull*: its events are
-//! withheld, the client is told `behind` once and catches up by `history`, at its own pace. Nothing durable is lost.
-//! A sixteenth of the bound is kept free of room events, so that answers and `behind` itself find a place.
+//! At the limit, ephemeral events are dropped first. Then the room whose events do not fit switches to *pull* mode: its events are
+//! withheld, and the client receives `behind` once and catches up through `history` at its own pace. No durable event is lost. Room events
+//! may not use the last sixteenth of the limit, which leaves space for responses and `behind` itself.
 
 use std::collections::VecDeque;
 use std::io::IoSlice;
@@ -12,16 +12,16 @@ use bytes::Bytes;
 use super::heartbeat::Tick;
 
 #[derive(Clone, Copy, Debug)]
-pub struct Bounds {
+pub struct OutboxLimits {
     pub bytes_max: usize,
     pub frames_max: usize,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Class {
-    /// An answer, a greeting, a notice, a control frame: has to arrive.
+    /// A response, initial sync, notice or control frame, which must be delivered.
     Direct,
-    /// Events of the lot's room number `room`, the last of them with seq `head`.
+    /// Events of the room with the worker-local number `room`, up to the seq `head`.
     Durable {
         room: u32,
         head: u64,
@@ -43,18 +43,18 @@ pub struct Pull {
     pub room: u32,
     /// The last seq that was withheld.
     pub head: u64,
-    /// Events beyond `head` may have been lost on the way here: only a page that reaches the room's head ends it.
+    /// Events after `head` may have been dropped before reaching the worker, so only a page up to the room's head ends pull mode.
     pub open: bool,
 }
 
-/// Not even answers fit: the connection has to go.
+/// Not even a response fits, so the connection must be closed.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Overflow;
 
-/// What a push led to, for the shell to carry out and count.
+/// The results of a push, which the I/O worker applies and counts.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Effects {
-    /// Say `behind` for these.
+    /// The room numbers and heads for which to send `behind`.
     pub behind: Vec<(u32, u64)>,
     pub ephemerals_dropped: u32,
 }
@@ -64,20 +64,20 @@ pub struct Outbox {
     chunks: VecDeque<Chunk>,
     bytes: usize,
     frames: usize,
-    /// Of the front chunk. Invariant: a chunk that is written in part is never dropped.
+    /// Bytes already written of the front chunk. Invariant: a partly written chunk is never dropped.
     written: usize,
     /// The last time anything could be written.
     pub since: Tick,
-    /// The connection is not greeted: nothing may be written.
+    /// Nothing may be written, because the initial sync has not arrived.
     pub held: bool,
-    /// The front chunk is the greeting. It grows with the number of rooms and does not count against the bounds.
-    is_greeting: bool,
+    /// The front chunk is the initial sync. It grows with the number of rooms and does not count against the limits.
+    has_initial_sync: bool,
     pulls: Vec<Pull>,
 }
 
 impl Outbox {
     pub fn new(now: Tick, held: bool) -> Self {
-        Self { chunks: VecDeque::new(), bytes: 0, frames: 0, written: 0, since: now, held, is_greeting: false, pulls: Vec::new() }
+        Self { chunks: VecDeque::new(), bytes: 0, frames: 0, written: 0, since: now, held, has_initial_sync: false, pulls: Vec::new() }
     }
     pub fn bytes(&self) -> usize {
         self.bytes
@@ -88,22 +88,22 @@ impl Outbox {
     pub fn has_bytes(&self) -> bool {
         !self.chunks.is_empty()
     }
-    /// Nothing waits and nothing is withheld.
+    /// Returns whether nothing is queued or withheld.
     pub fn is_idle(&self) -> bool {
         self.chunks.is_empty() && self.pulls.is_empty() && !self.held
     }
 
-    pub fn push(&mut self, chunk: Chunk, bounds: &Bounds, effects: &mut Effects) -> Result<(), Overflow> {
+    pub fn push(&mut self, chunk: Chunk, limits: &OutboxLimits, effects: &mut Effects) -> Result<(), Overflow> {
         if let Class::Durable { room, head } = chunk.class
             && let Some(pull) = self.pulls.iter_mut().find(|pull| pull.room == room)
         {
             pull.head = pull.head.max(head);
             return Ok(());
         }
-        if !self.fits(&chunk, bounds) {
+        if !self.fits(&chunk, limits) {
             effects.ephemerals_dropped += self.drop_ephemerals();
         }
-        if self.fits(&chunk, bounds) {
+        if self.fits(&chunk, limits) {
             self.append(chunk);
             return Ok(());
         }
@@ -112,7 +112,7 @@ impl Outbox {
             Class::Durable { room, head } => self.pull(Pull { room, head, open: false }, effects),
             Class::Direct => {
                 self.withhold_durables(effects);
-                if !self.fits(&chunk, bounds) && self.has_bytes() {
+                if !self.fits(&chunk, limits) && self.has_bytes() {
                     return Err(Overflow);
                 }
                 self.append(chunk);
@@ -121,32 +121,32 @@ impl Outbox {
         Ok(())
     }
 
-    /// The first `written` bytes of this chunk are out already: it goes in whatever the bound.
-    pub fn push_begun(&mut self, chunk: Chunk, written: usize) {
+    /// Queues a chunk whose first `written` bytes have been sent, regardless of the limits.
+    pub fn push_partial(&mut self, chunk: Chunk, written: usize) {
         debug_assert!(self.chunks.is_empty() && written < chunk.bytes.len());
         self.append(chunk);
         self.bytes -= written;
         self.written = written;
     }
 
-    /// Puts the greeting before what was held for it. `said`: how far it goes in a room; what was held up to there is in it. That
-    /// happens when somebody joined the room before the greeting did, as when the user's home changed in that moment.
-    pub fn greet(&mut self, greeting: Chunk, said: impl Fn(u32) -> u64) {
+    /// Queues the initial sync before the held output. Held events up to a room's `synced_head` are dropped, because the sync covers them.
+    /// They exist if the connection was subscribed before this sync, as when the session owner has just changed.
+    pub fn push_initial_sync(&mut self, sync: Chunk, synced_head: impl Fn(u32) -> u64) {
         debug_assert!(self.held && self.written == 0);
-        self.retain(|chunk| !matches!(chunk.class, Class::Durable { room, head } if head <= said(room)));
+        self.retain(|chunk| !matches!(chunk.class, Class::Durable { room, head } if head <= synced_head(room)));
         self.held = false;
-        self.is_greeting = true;
-        self.bytes += greeting.bytes.len();
-        self.frames += usize::from(greeting.frames);
-        self.chunks.push_front(greeting);
+        self.has_initial_sync = true;
+        self.bytes += sync.bytes.len();
+        self.frames += usize::from(sync.frames);
+        self.chunks.push_front(sync);
     }
 
-    /// Withholds a room from here on; what is queued of it stays.
+    /// Withholds a room's events from now on. Those already queued stay.
     pub fn pull(&mut self, pull: Pull, effects: &mut Effects) {
-        match self.pulls.iter_mut().find(|known| known.room == pull.room) {
-            Some(known) => {
-                known.head = known.head.max(pull.head);
-                known.open |= pull.open;
+        match self.pulls.iter_mut().find(|existing| existing.room == pull.room) {
+            Some(existing) => {
+                existing.head = existing.head.max(pull.head);
+                existing.open |= pull.open;
             }
             None => {
                 self.pulls.push(pull);
@@ -155,19 +155,19 @@ impl Outbox {
         }
     }
 
-    /// A page of a withheld room goes out: it flows again if the page reaches what was withheld, else it is still behind.
+    /// Records a page sent for a withheld room. Delivery resumes if it covers the withheld events; otherwise `behind` is repeated.
     pub fn page(&mut self, room: u32, to: u64, head: u64, effects: &mut Effects) {
-        let Some(place) = self.pulls.iter().position(|pull| pull.room == room) else { return };
-        let pull = self.pulls[place];
+        let Some(index) = self.pulls.iter().position(|pull| pull.room == room) else { return };
+        let pull = self.pulls[index];
         if to >= pull.head && (!pull.open || to >= head) {
-            self.pulls.swap_remove(place);
+            self.pulls.swap_remove(index);
         } else {
             effects.behind.push((room, pull.head.max(head)));
         }
     }
 
-    /// The connection left the room: its number may be another room's soon.
-    pub fn part(&mut self, room: u32) {
+    /// Forgets a room that the connection has left, because its number may soon be reused.
+    pub fn leave_room(&mut self, room: u32) {
         self.pulls.retain(|pull| pull.room != room);
         for chunk in &mut self.chunks {
             if matches!(chunk.class, Class::Durable { room: of, .. } if of == room) {
@@ -176,15 +176,15 @@ impl Outbox {
         }
     }
 
-    /// Before a close frame. `keep`: what is queued still goes out, but to somebody who is not greeted nothing of any room.
-    /// Otherwise only the rest of what is written in part stays.
-    pub fn cut(&mut self, keep: bool) {
+    /// Trims the queue before a close frame. With `keep_queued`, queued output is still sent, except for room events before the initial
+    /// sync. Otherwise only the rest of a partly written chunk remains.
+    pub fn prepare_close(&mut self, keep_queued: bool) {
         self.pulls.clear();
-        let is_kept = |chunk: &Chunk, held: bool| keep && (!held || chunk.class == Class::Direct);
+        let should_keep = |chunk: &Chunk, held: bool| keep_queued && (!held || chunk.class == Class::Direct);
         let held = std::mem::take(&mut self.held);
-        self.retain(|chunk| is_kept(chunk, held));
+        self.retain(|chunk| should_keep(chunk, held));
     }
-    /// After `cut`, and nothing more after this.
+    /// Queues the close frame. It must follow `prepare_close`, and nothing may be pushed after it.
     pub fn push_last(&mut self, chunk: Chunk) {
         self.append(chunk);
     }
@@ -193,15 +193,15 @@ impl Outbox {
     pub fn slices<'a>(&'a self, out: &mut [IoSlice<'a>]) -> usize {
         let mut skip = self.written;
         let mut filled = 0;
-        for (place, chunk) in out.iter_mut().zip(&self.chunks) {
-            *place = IoSlice::new(&chunk.bytes[skip..]);
+        for (slice, chunk) in out.iter_mut().zip(&self.chunks) {
+            *slice = IoSlice::new(&chunk.bytes[skip..]);
             skip = 0;
             filled += 1;
         }
         filled
     }
 
-    pub fn wrote(&mut self, bytes: usize, now: Tick) {
+    pub fn advance(&mut self, bytes: usize, now: Tick) {
         if bytes > 0 {
             self.since = now;
         }
@@ -213,7 +213,7 @@ impl Outbox {
             self.written -= front.bytes.len();
             self.frames -= usize::from(front.frames);
             self.chunks.pop_front();
-            self.is_greeting = false;
+            self.has_initial_sync = false;
         }
     }
 
@@ -223,14 +223,14 @@ impl Outbox {
         self.chunks.push_back(chunk);
     }
 
-    fn fits(&self, chunk: &Chunk, bounds: &Bounds) -> bool {
+    fn fits(&self, chunk: &Chunk, limits: &OutboxLimits) -> bool {
         let reserve = if chunk.class == Class::Direct { 0 } else { 16 };
-        let part = |max: usize| max - max.checked_div(reserve).unwrap_or(0);
-        let (bytes, frames) = match self.chunks.front().filter(|_| self.is_greeting) {
-            Some(greeting) => (self.bytes + self.written - greeting.bytes.len(), self.frames - usize::from(greeting.frames)),
+        let usable = |max: usize| max - max.checked_div(reserve).unwrap_or(0);
+        let (bytes, frames) = match self.chunks.front().filter(|_| self.has_initial_sync) {
+            Some(sync) => (self.bytes + self.written - sync.bytes.len(), self.frames - usize::from(sync.frames)),
             None => (self.bytes, self.frames),
         };
-        bytes + chunk.bytes.len() <= part(bounds.bytes_max) && frames + usize::from(chunk.frames) <= part(bounds.frames_max)
+        bytes + chunk.bytes.len() <= usable(limits.bytes_max) && frames + usize::from(chunk.frames) <= usable(limits.frames_max)
     }
 
     fn drop_ephemerals(&mut self) -> u32 {
@@ -248,7 +248,7 @@ impl Outbox {
             }
             _ => true,
         });
-        // The last of a room has its highest seq; `behind` names that one.
+        // A room's last chunk has its highest seq, which `behind` must name.
         withheld.reverse();
         for pull in withheld {
             self.pull(pull, effects);
@@ -259,8 +259,8 @@ impl Outbox {
         let (mut keep, mut first, written) = (keep, true, self.written);
         let (bytes, frames) = (&mut self.bytes, &mut self.frames);
         self.chunks.retain(|chunk| {
-            let begun = std::mem::take(&mut first) && written > 0;
-            let stays = begun || keep(chunk);
+            let is_partial = std::mem::take(&mut first) && written > 0;
+            let stays = is_partial || keep(chunk);
             if !stays {
                 *bytes -= chunk.bytes.len();
                 *frames -= usize::from(chunk.frames);

@@ -1,12 +1,12 @@
-//! Who is at the other end: the address that counts and whether the way there is encrypted, proxies seen through.
-//! A proxy is believed only if its address is configured; the nearest address that is not a proxy's is the client's.
+//! Determines a client's address, and whether it uses TLS, behind proxies. A proxy is trusted only if its address is configured, and the
+//! nearest address that is not a proxy's is the client's.
 
 use std::net::{IpAddr, SocketAddr};
 
 use axum::http::HeaderMap;
 use ipnet::IpNet;
 
-/// Put on each request by whoever accepted its connection.
+/// A request extension, set by the code that accepted the connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Peer {
     pub address: IpAddr,
@@ -14,8 +14,8 @@ pub struct Peer {
 }
 
 impl Peer {
-    /// The client behind the proxies that are believed.
-    pub(crate) fn seen_through(self, headers: &HeaderMap, proxies: &[IpNet]) -> Self {
+    /// Returns the client behind the trusted proxies.
+    pub(crate) fn resolve_proxies(self, headers: &HeaderMap, proxies: &[IpNet]) -> Self {
         let is_proxy = |address: IpAddr| proxies.iter().any(|proxy| proxy.contains(&address.to_canonical()));
         if !is_proxy(self.address) {
             return Self { address: self.address.to_canonical(), ..self };
@@ -45,14 +45,14 @@ fn parse_hop(hop: &str) -> Option<IpAddr> {
 mod tests {
     use super::*;
 
-    fn through(direct: &str, forwarded: &[&str], proto: &str) -> Peer {
+    fn resolve(direct: &str, forwarded: &[&str], proto: &str) -> Peer {
         let mut headers = HeaderMap::new();
         for line in forwarded {
             headers.append("x-forwarded-for", line.parse().unwrap());
         }
         headers.insert("x-forwarded-proto", proto.parse().unwrap());
         let direct = Peer { address: direct.parse().unwrap(), tls: false };
-        direct.seen_through(&headers, &["10.0.0.0/30".parse().unwrap()])
+        direct.resolve_proxies(&headers, &["10.0.0.0/30".parse().unwrap()])
     }
 
     #[test]
@@ -63,21 +63,21 @@ mod tests {
             ("[2001:db8::1]", "2001:db8::1"),
             ("2001:db8::1:443", "2001:db8::1:443"),
         ] {
-            assert_eq!(through("10.0.0.1", &[header], "http").address.to_string(), client);
+            assert_eq!(resolve("10.0.0.1", &[header], "http").address.to_string(), client);
         }
     }
 
     #[test]
-    fn a_stranger_cannot_say_that_it_is_somebody_else() {
-        let peer = through("203.0.113.9", &["127.0.0.1"], "https");
+    fn untrusted_peer_cannot_spoof_its_address() {
+        let peer = resolve("203.0.113.9", &["127.0.0.1"], "https");
         assert_eq!(peer, Peer { address: "203.0.113.9".parse().unwrap(), tls: false });
     }
 
     #[test]
-    fn behind_proxies_the_nearest_stranger_counts_whatever_was_written_before_it() {
+    fn nearest_untrusted_hop_is_the_client() {
         for forwarded in [&["1.1.1.1, 203.0.113.9, 10.0.0.2"][..], &["1.1.1.1", "203.0.113.9"], &["rubbish, 203.0.113.9"]] {
-            assert_eq!(through("::ffff:10.0.0.1", forwarded, "https"), Peer { address: "203.0.113.9".parse().unwrap(), tls: true });
+            assert_eq!(resolve("::ffff:10.0.0.1", forwarded, "https"), Peer { address: "203.0.113.9".parse().unwrap(), tls: true });
         }
-        assert_eq!(through("10.0.0.1", &["rubbish"], "http").address, "10.0.0.1".parse::<IpAddr>().unwrap());
+        assert_eq!(resolve("10.0.0.1", &["rubbish"], "http").address, "10.0.0.1".parse::<IpAddr>().unwrap());
     }
 }

@@ -1,9 +1,9 @@
-//! Pure. So many a second, and as many at once as a second has; time comes in as microseconds.
+//! Pure. A per-second rate limiter that allows a burst of one second's quota. Times are in microseconds.
 
 #[derive(Debug)]
 pub struct Rate {
     interval_us: u64,
-    /// When the next one would be due if they came evenly.
+    /// When the next event would be due at an even rate.
     due_us: u64,
 }
 
@@ -28,7 +28,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_second_has_so_many_and_no_more() {
+    fn admits_at_most_the_quota_per_second() {
         let mut rate = Rate::new(10);
         assert_eq!((0..20).filter(|_| rate.admit(5)).count(), 10);
         assert!(rate.admit(100_005) && !rate.admit(100_005));

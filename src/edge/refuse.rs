@@ -1,5 +1,4 @@
-//! What is said at the door to who may not come in: `application/problem+json` (RFC 9457), with a delay if it is worth
-//! trying again, never the same for everybody.
+//! The listener's rejections, as `application/problem+json` (RFC 9457). Temporary ones carry a randomised retry delay.
 
 use axum::body::Body;
 use hyper::header::{CONNECTION, CONTENT_TYPE, HeaderValue, RETRY_AFTER};
@@ -27,7 +26,7 @@ fn problem_json(code: ErrorCode, detail: Option<&str>, request: Option<&RequestI
     })
 }
 
-/// `detail`: what is wrong with this very request.
+/// `detail` describes the problem with this particular request.
 pub fn problem(code: ErrorCode, detail: Option<&str>, request: &RequestId) -> Response<Body> {
     let mut response = Response::new(Body::from(problem_json(code, detail, Some(request))));
     *response.status_mut() = StatusCode::from_u16(code.http_status()).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
@@ -40,15 +39,15 @@ pub fn problem(code: ErrorCode, detail: Option<&str>, request: &RequestId) -> Re
     response
 }
 
-/// 503 to a connection of which nothing was read: as much as the kernel takes at once, and no more is spent on it.
-pub fn turned_away(socket: TcpStream) {
+/// Sends 503 on a connection that has not been read, with a single non-blocking write.
+pub fn reject_unread(socket: TcpStream) {
     let body = problem_json(ErrorCode::TooManyConnections, None, None);
     let head = format!(
         "HTTP/1.1 503 Service Unavailable\r\nretry-after: {}\r\ncontent-type: application/problem+json\r\ncontent-length: {}\r\nconnection: close\r\n\r\n",
         retry_after_s(),
         body.len()
     );
-    // A fresh socket takes this much; one that does not is closed without a word.
+    // A new socket's buffer has room for this. If the write fails, the socket closes without a response.
     drop(socket.try_write(&[head.as_bytes(), &body].concat()));
 }
 
@@ -57,8 +56,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_door_names_an_error_as_rest_does() {
-        let said: serde_json::Value = serde_json::from_slice(&problem_json(ErrorCode::Forbidden, None, None)).unwrap();
-        assert_eq!(said["type"], "urn:hubbub:error:forbidden");
+    fn error_type_matches_the_rest_api() {
+        let problem: serde_json::Value = serde_json::from_slice(&problem_json(ErrorCode::Forbidden, None, None)).unwrap();
+        assert_eq!(problem["type"], "urn:hubbub:error:forbidden");
     }
 }

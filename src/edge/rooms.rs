@@ -1,7 +1,7 @@
-//! Pure. Which of a lot's connections are in which room: 12 bytes for each pair, no matter how many rooms or members.
+//! Pure. Maps an I/O worker's connections to rooms, at 12 bytes per subscription whatever the number of rooms or members.
 //!
-//! A room holds the slab places of its members; a connection holds, for each room, the room's number on this lot and its
-//! own position there, so that leaving looks at nobody else.
+//! A room holds its members' slab indices. For each of its rooms, a connection holds the room's worker-local number and its own position in
+//! the member list, so that leaving needs no scan of the members.
 
 use std::collections::HashMap;
 
@@ -11,72 +11,71 @@ use super::slab::{Slab, grow};
 
 /// One connection's rooms.
 #[derive(Debug, Default)]
-pub enum Seats {
+pub enum Subscriptions {
     #[default]
     None,
-    One(Seat),
-    /// Invariant: two or more. (A box, so that an entry of the slab stays small.)
+    One(Subscription),
+    /// Invariant: two or more. Boxed to keep the slab entry small.
     #[allow(clippy::box_collection)]
-    Many(Box<Vec<Seat>>),
+    Many(Box<Vec<Subscription>>),
 }
 
 #[derive(Clone, Copy, Debug)]
-pub struct Seat {
+pub struct Subscription {
     pub room: u32,
     position: u32,
 }
 
-impl Seats {
-    pub fn as_slice(&self) -> &[Seat] {
+impl Subscriptions {
+    pub fn as_slice(&self) -> &[Subscription] {
         match self {
             Self::None => &[],
-            Self::One(seat) => std::slice::from_ref(seat),
-            Self::Many(seats) => seats,
+            Self::One(subscription) => std::slice::from_ref(subscription),
+            Self::Many(subscriptions) => subscriptions,
         }
     }
-    fn as_mut_slice(&mut self) -> &mut [Seat] {
+    fn as_mut_slice(&mut self) -> &mut [Subscription] {
         match self {
             Self::None => &mut [],
-            Self::One(seat) => std::slice::from_mut(seat),
-            Self::Many(seats) => seats,
+            Self::One(subscription) => std::slice::from_mut(subscription),
+            Self::Many(subscriptions) => subscriptions,
         }
     }
-    fn push(&mut self, seat: Seat) {
+    fn push(&mut self, subscription: Subscription) {
         match self {
-            Self::None => *self = Self::One(seat),
-            Self::One(first) => *self = Self::Many(Box::new(vec![*first, seat])),
-            Self::Many(seats) => {
-                grow(seats);
-                seats.push(seat);
+            Self::None => *self = Self::One(subscription),
+            Self::One(first) => *self = Self::Many(Box::new(vec![*first, subscription])),
+            Self::Many(subscriptions) => {
+                grow(subscriptions);
+                subscriptions.push(subscription);
             }
         }
     }
-    /// No more room than what is in it.
-    pub fn fit(&mut self) {
-        if let Self::Many(seats) = self {
-            seats.shrink_to_fit();
+    pub fn shrink_to_fit(&mut self) {
+        if let Self::Many(subscriptions) = self {
+            subscriptions.shrink_to_fit();
         }
     }
-    fn remove(&mut self, room: u32) -> Option<Seat> {
-        let place = self.as_slice().iter().position(|seat| seat.room == room)?;
-        let seat = self.as_slice()[place];
+    fn remove(&mut self, room: u32) -> Option<Subscription> {
+        let index = self.as_slice().iter().position(|subscription| subscription.room == room)?;
+        let subscription = self.as_slice()[index];
         match self {
-            Self::Many(seats) if seats.len() > 2 => {
-                seats.swap_remove(place);
+            Self::Many(subscriptions) if subscriptions.len() > 2 => {
+                subscriptions.swap_remove(index);
             }
-            Self::Many(seats) => *self = Self::One(seats[1 - place]),
+            Self::Many(subscriptions) => *self = Self::One(subscriptions[1 - index]),
             _ => *self = Self::None,
         }
-        Some(seat)
+        Some(subscription)
     }
 }
 
 #[derive(Debug)]
 pub struct Room {
     pub id: RoomId,
-    /// Places in the slab.
+    /// Slab indices.
     pub members: Vec<u32>,
-    /// The last seq that came by; 0: none yet.
+    /// The last seq delivered, or 0 if there was none.
     pub head: u64,
 }
 
@@ -101,54 +100,55 @@ impl Rooms {
         self.numbers.len()
     }
 
-    /// False: it was in already.
+    /// Returns false if the connection was already in the room.
     pub fn join(&mut self, slab: &mut Slab, index: u32, id: RoomId) -> bool {
         let room = self.number(id).unwrap_or_else(|| self.add(id));
-        let seats = &mut slab.at(index).seats;
-        if seats.as_slice().iter().any(|seat| seat.room == room) {
+        let subscriptions = &mut slab.at(index).subscriptions;
+        if subscriptions.as_slice().iter().any(|subscription| subscription.room == room) {
             return false;
         }
         let members = &mut self.rooms[room as usize].members;
-        seats.push(Seat { room, position: members.len() as u32 });
+        subscriptions.push(Subscription { room, position: members.len() as u32 });
         grow(members);
         members.push(index);
         true
     }
 
-    /// The room that it left; none: it was not in it.
+    /// Returns the room's ID, or `None` if the connection was not in it.
     ///
-    /// Invariant: nobody walks over the room's members meanwhile; the last member takes the free position.
-    pub fn part(&mut self, slab: &mut Slab, index: u32, room: u32) -> Option<RoomId> {
+    /// Invariant: no iteration over the room's members is in progress, because the last member moves to the freed position.
+    pub fn leave(&mut self, slab: &mut Slab, index: u32, room: u32) -> Option<RoomId> {
         let entry = slab.at(index);
-        let seat = entry.seats.remove(room)?;
+        let subscription = entry.subscriptions.remove(room)?;
         let id = self.rooms[room as usize].id;
         if let Some(outbox) = &mut entry.outbox {
-            outbox.part(room);
+            outbox.leave_room(room);
         }
         let members = &mut self.rooms[room as usize].members;
-        members.swap_remove(seat.position as usize);
-        if let Some(&moved) = members.get(seat.position as usize) {
-            let seats = slab.at(moved).seats.as_mut_slice();
-            let of_moved = seats.iter_mut().find(|seat| seat.room == room).expect("a member has a seat");
-            of_moved.position = seat.position;
+        members.swap_remove(subscription.position as usize);
+        if let Some(&moved) = members.get(subscription.position as usize) {
+            let subscriptions = slab.at(moved).subscriptions.as_mut_slice();
+            let moved_subscription =
+                subscriptions.iter_mut().find(|subscription| subscription.room == room).expect("every member has a subscription");
+            moved_subscription.position = subscription.position;
         }
         if self.rooms[room as usize].members.is_empty() {
             self.remove(room);
-        } else if members_are_few(&self.rooms[room as usize].members) {
+        } else if should_shrink(&self.rooms[room as usize].members) {
             self.rooms[room as usize].members.shrink_to_fit();
         }
         Some(id)
     }
 
-    /// Events were lost on the way here, nobody knows how many: the next one is not held against the last.
-    pub fn forget_heads(&mut self) {
+    /// Called after an unknown number of events were dropped, so that each room's next event is not checked for a gap.
+    pub fn reset_heads(&mut self) {
         self.rooms.iter_mut().for_each(|room| room.head = 0);
     }
 
-    /// Takes a connection out of one of its rooms, until there is none left.
-    pub fn part_next(&mut self, slab: &mut Slab, index: u32) -> Option<RoomId> {
-        let seat = slab.at(index).seats.as_slice().last().copied()?;
-        self.part(slab, index, seat.room)
+    /// Removes the connection from one of its rooms. Returns `None` when none is left.
+    pub fn leave_next(&mut self, slab: &mut Slab, index: u32) -> Option<RoomId> {
+        let subscription = slab.at(index).subscriptions.as_slice().last().copied()?;
+        self.leave(slab, index, subscription.room)
     }
 
     fn add(&mut self, id: RoomId) -> u32 {
@@ -175,8 +175,8 @@ impl Rooms {
     }
 }
 
-/// A room that was big once does not keep its size.
-fn members_are_few(members: &Vec<u32>) -> bool {
+/// A room that was once large must not keep its capacity.
+fn should_shrink(members: &Vec<u32>) -> bool {
     members.capacity() > 64 && members.len() * 4 < members.capacity()
 }
 
@@ -185,8 +185,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_pair_of_connection_and_room_takes_twelve_bytes() {
-        assert_eq!(size_of::<Seat>() + size_of::<u32>(), 12);
-        assert_eq!(size_of::<Seats>(), 16);
+    fn a_subscription_takes_twelve_bytes() {
+        assert_eq!(size_of::<Subscription>() + size_of::<u32>(), 12);
+        assert_eq!(size_of::<Subscriptions>(), 16);
     }
 }

@@ -1,160 +1,157 @@
-//! A lot's connections in two blocks of memory: 64 bytes each of what a delivery touches, and a card of who it is.
-//! Everything that most connections lack is boxed: blocks do not scatter over the heap what boxes would.
+//! An I/O worker's connections, in two flat arrays: 64 bytes each for the state that a delivery touches, and the client's identity. State
+//! that most connections lack is boxed. Flat arrays avoid the heap fragmentation of one box per connection.
 //!
-//! A place is used again after its connection has gone, with another generation, so that what was meant for the old one
-//! does not reach the new one. Other nodes and the actors may know names of a lot that was before: so each lot counts generations
-//! from where chance put it. Does no IO and decides nothing.
+//! An index is reused with a new generation, so that output for a closed connection cannot reach its successor. Other nodes and the actors
+//! may still hold IDs from an earlier worker, so each worker starts at a random generation. This file performs no I/O.
 
 use std::net::{IpAddr, TcpStream};
 
 use schema::wire::Format;
 use schema::{ConnectionId, UserId};
 
-use super::heartbeat::{Mark, Tick};
+use super::heartbeat::{Tick, Timer};
 use super::outbox::Outbox;
 use super::parser::Parser;
-use super::rooms::Seats;
+use super::rooms::Subscriptions;
 use super::tls::Session;
 
-/// Where a connection stands; only ever forward.
+/// A connection's state, which only moves forward.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Phase {
-    /// Has to say hello.
-    Fresh,
-    /// Said it; the greeting is not here yet. Not read meanwhile.
-    Greeting,
+    AwaitingHello,
+    /// `hello` has arrived and the initial sync is pending. The socket is not read meanwhile.
+    Syncing,
     Live,
-    /// A close frame goes out or went out; what still comes in is thrown away.
+    /// A close frame is queued or sent. Further input is discarded.
     Closing,
-    /// Without a socket; the place is freed at the turn's end.
-    Gone,
+    /// The socket is closed. The entry is freed at the end of the iteration.
+    Closed,
 }
 
 #[derive(Debug)]
 pub struct Entry {
-    /// `None`: the place is free, or its connection is gone.
+    /// `None` if the entry is free or its connection is closed.
     pub socket: Option<TcpStream>,
     pub generation: u16,
     pub phase: Phase,
     pub in_flight: u8,
     pub format: Format,
-    /// Of the protocol, as the client speaks it.
+    /// The client's protocol level.
     pub level: u8,
-    /// There may be bytes to read that no event will tell of.
+    /// The socket may have unread bytes that no further poll event will report.
     pub unread: bool,
-    /// The peer sends no more.
-    pub ended: bool,
-    /// The node drains: closes as soon as its requests are answered.
+    /// The peer has stopped sending.
+    pub peer_closed: bool,
+    /// The node is draining, and the connection closes as soon as its requests are answered.
     pub draining: bool,
-    /// In which second it was last refused what has no number; 0: never. It begins again after 18 hours.
+    /// The second in which an event without an ID was last rejected, or 0 if none was. It wraps after 18 hours.
     pub refused_at: u16,
-    /// The last byte heard; before hello: when the connection came; closing: when that began.
-    pub seen: Tick,
-    /// When the wheel looks next. An earlier mark that is still on the wheel is void.
-    pub look_at: Tick,
+    /// When the last byte arrived. Before `hello`, when the connection opened; while closing, when closing started.
+    pub last_activity: Tick,
+    /// The time of the next deadline check. Earlier timers that are still on the wheel are ignored.
+    pub check_at: Tick,
     pub parser: Parser,
     pub outbox: Option<Box<Outbox>>,
-    pub seats: Seats,
+    pub subscriptions: Subscriptions,
     pub tls: Option<Box<Session>>,
 }
 
-/// Who it is.
 #[derive(Debug)]
-pub struct Card {
-    /// Nil until the greeting.
+pub struct ClientInfo {
+    /// Nil until the first subscription or the initial sync.
     pub user: UserId,
     pub address: IpAddr,
 }
 
 impl Entry {
-    fn free(generation: u16) -> Self {
+    fn vacant(generation: u16) -> Self {
         Self {
             socket: None,
             generation,
-            phase: Phase::Gone,
+            phase: Phase::Closed,
             in_flight: 0,
             format: Format::Json,
             level: 1,
             refused_at: 0,
             unread: false,
-            ended: false,
+            peer_closed: false,
             draining: false,
-            seen: Tick(0),
-            look_at: Tick(0),
+            last_activity: Tick(0),
+            check_at: Tick(0),
             parser: Parser::default(),
             outbox: None,
-            seats: Seats::None,
+            subscriptions: Subscriptions::None,
             tls: None,
         }
     }
-    /// May get events of rooms.
+    /// Returns whether the connection may receive room events.
     pub fn is_member(&self) -> bool {
-        matches!(self.phase, Phase::Greeting | Phase::Live)
+        matches!(self.phase, Phase::Syncing | Phase::Live)
     }
 }
 
 #[derive(Debug)]
 pub struct Slab {
-    /// Of a place that was never used.
+    /// The generation of an index that has never been used.
     first_generation: u16,
     entries: Vec<Entry>,
-    /// By place; `None`: the place is free.
-    cards: Vec<Option<Card>>,
+    /// Parallel to `entries`. `None` marks a free index.
+    clients: Vec<Option<ClientInfo>>,
     free: Vec<u32>,
 }
 
 impl Slab {
     pub fn new(first_generation: u16) -> Self {
-        Self { first_generation, entries: Vec::new(), cards: Vec::new(), free: Vec::new() }
+        Self { first_generation, entries: Vec::new(), clients: Vec::new(), free: Vec::new() }
     }
-    pub fn insert(&mut self, socket: TcpStream, format: Format, card: Card, now: Tick) -> u32 {
+    pub fn insert(&mut self, socket: TcpStream, format: Format, client: ClientInfo, now: Tick) -> u32 {
         let index = self.free.pop().unwrap_or_else(|| {
             grow(&mut self.entries);
-            grow(&mut self.cards);
-            self.entries.push(Entry::free(self.first_generation));
-            self.cards.push(None);
+            grow(&mut self.clients);
+            self.entries.push(Entry::vacant(self.first_generation));
+            self.clients.push(None);
             self.entries.len() as u32 - 1
         });
         let entry = &mut self.entries[index as usize];
-        (entry.socket, entry.phase, entry.format, entry.seen) = (Some(socket), Phase::Fresh, format, now);
-        self.cards[index as usize] = Some(card);
+        (entry.socket, entry.phase, entry.format, entry.last_activity) = (Some(socket), Phase::AwaitingHello, format, now);
+        self.clients[index as usize] = Some(client);
         index
     }
 
-    /// Places that are not free.
-    pub fn taken(&self) -> u32 {
+    /// Returns the number of entries in use.
+    pub fn occupied(&self) -> u32 {
         (self.entries.len() - self.free.len()) as u32
     }
-    /// Whose place it was; `None`: it is free already.
-    pub fn free(&mut self, index: u32) -> Option<Card> {
-        let card = self.cards[index as usize].take()?;
+    /// Frees an entry and returns its client, or `None` if it was already free.
+    pub fn free(&mut self, index: u32) -> Option<ClientInfo> {
+        let client = self.clients[index as usize].take()?;
         let entry = &mut self.entries[index as usize];
-        *entry = Entry::free(entry.generation.wrapping_add(1));
+        *entry = Entry::vacant(entry.generation.wrapping_add(1));
         self.free.push(index);
-        Some(card)
+        Some(client)
     }
 
-    /// Who is at a place; `None`: it is free.
-    pub fn card(&mut self, index: u32) -> Option<&mut Card> {
-        self.cards[index as usize].as_mut()
+    /// Returns `None` if the index is free.
+    pub fn client(&mut self, index: u32) -> Option<&mut ClientInfo> {
+        self.clients[index as usize].as_mut()
     }
 
-    /// The entry at a place that is known to be in use or freed in this turn.
+    /// The index must be in use, or have been freed in this iteration.
     pub fn at(&mut self, index: u32) -> &mut Entry {
         &mut self.entries[index as usize]
     }
     pub fn get(&mut self, index: u32) -> Option<&mut Entry> {
-        self.entries.get_mut(index as usize).filter(|entry| entry.phase != Phase::Gone)
+        self.entries.get_mut(index as usize).filter(|entry| entry.phase != Phase::Closed)
     }
-    /// The place of a connection that is not closing.
+    /// Returns the connection's index, unless it is closing or closed.
     pub fn find(&self, connection: ConnectionId) -> Option<u32> {
         let entry = self.entries.get(connection.index as usize)?;
         (entry.generation == connection.generation && entry.phase < Phase::Closing).then_some(connection.index)
     }
-    pub fn marked(&mut self, mark: Mark) -> Option<&mut Entry> {
-        self.get(mark.index).filter(|entry| entry.generation == mark.generation)
+    pub fn get_for_timer(&mut self, timer: Timer) -> Option<&mut Entry> {
+        self.get(timer.index).filter(|entry| entry.generation == timer.generation)
     }
-    pub fn places(&self) -> u32 {
+    pub fn index_count(&self) -> u32 {
         self.entries.len() as u32
     }
     pub fn count(&self) -> usize {
@@ -162,7 +159,7 @@ impl Slab {
     }
 }
 
-/// By an eighth when it is full: doubled, a big lot would hold nearly as much again for nobody.
+/// Grows a full list by an eighth. Doubling would leave nearly half of a large worker's memory unused.
 pub fn grow<T>(list: &mut Vec<T>) {
     if list.len() == list.capacity() {
         list.reserve_exact(list.len() / 8 + 4);
@@ -176,6 +173,6 @@ mod tests {
     #[test]
     fn a_connection_takes_64_bytes_of_the_slab() {
         assert!(size_of::<Entry>() <= 64, "{}", size_of::<Entry>());
-        assert!(size_of::<Option<Card>>() <= 36, "{}", size_of::<Option<Card>>());
+        assert!(size_of::<Option<ClientInfo>>() <= 36, "{}", size_of::<Option<ClientInfo>>());
     }
 }

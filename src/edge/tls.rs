@@ -1,8 +1,8 @@
-//! TLS of one connection, from its first byte to its last: rustls without buffers of its own, driven over any
-//! non-blocking socket. `tls_stream` uses it until the handshake of the WebSocket is done, a lot from then on.
+//! One connection's TLS session: unbuffered rustls over any non-blocking socket. `tls_stream` drives it until the WebSocket handshake
+//! completes, and an I/O worker drives it afterwards.
 //!
-//! Bytes are kept here only while a record is unfinished, or until the kernel takes them: an idle connection keeps its keys
-//! and nothing else. (rustls' buffered connection keeps 4 KiB of its last read for ever.)
+//! Bytes are buffered only while a record is incomplete or the kernel has not accepted them, so an idle connection holds only its keys. The
+//! buffered rustls connection would keep 4 KiB from its last read forever.
 
 use std::fmt;
 use std::io::{self, IoSlice, Read, Write};
@@ -12,26 +12,26 @@ use rustls::ServerConfig;
 use rustls::server::{ServerConnectionData, UnbufferedServerConnection};
 use rustls::unbuffered::{ConnectionState, EncodeError, EncryptError, UnbufferedStatus, WriteTraffic};
 
-/// Encrypted bytes that may wait here; what is beyond stays in the connection's outbox, where it is counted.
+/// Maximum buffered ciphertext. Further output stays in the connection's outbox, where it is counted.
 const OUTGOING_BYTES_MAX: usize = 64 * 1024;
-/// Of what came and is not whole: a record, or a handshake message over several; no honest client's is larger.
+/// Maximum incomplete input: a record, or a handshake message that spans several. No legitimate client needs more.
 const INCOMING_BYTES_MAX: usize = 64 * 1024;
 const READ_BYTES: usize = 4096;
-/// What a record adds to its content, at most (RFC 5246, 6.2.3), and the content of one.
+/// A record's maximum overhead (RFC 5246, 6.2.3), followed by its maximum content.
 const RECORD_EXTRA_BYTES: usize = 512;
 const RECORD_BYTES_MAX: usize = 16 * 1024;
 
 pub struct Session {
     connection: UnbufferedServerConnection,
-    /// Came in, and is no whole record yet.
+    /// Received bytes that do not form a complete record yet.
     incoming: Vec<u8>,
-    /// Decrypted, from `taken` on not taken yet.
+    /// Plaintext, unread from `taken` on.
     plain: Vec<u8>,
     taken: usize,
-    /// Encrypted, from `sent` on not sent yet.
+    /// Ciphertext, unsent from `sent` on.
     outgoing: Vec<u8>,
     sent: usize,
-    /// The peer sends no more.
+    /// The peer has stopped sending.
     ended: bool,
 }
 
@@ -45,7 +45,7 @@ impl Session {
         self.connection.is_handshaking()
     }
 
-    /// As `Read::read` on a non-blocking socket; 0: the peer sends no more.
+    /// Behaves like `Read::read` on a non-blocking socket. Returns 0 at the end of the stream.
     pub fn read(&mut self, mut socket: impl Read + Write, into: &mut [u8]) -> io::Result<usize> {
         loop {
             if !self.plain.is_empty() {
@@ -57,20 +57,20 @@ impl Session {
         }
     }
 
-    /// Reads from the socket once, and answers what the peer's handshake asks for. 0: the peer sends no more.
+    /// Reads from the socket once and sends any handshake response. Returns 0 at the end of the stream.
     pub fn fill(&mut self, mut socket: impl Read + Write) -> io::Result<usize> {
-        let kept = self.incoming.len();
-        if kept > INCOMING_BYTES_MAX {
+        let buffered = self.incoming.len();
+        if buffered > INCOMING_BYTES_MAX {
             return Err(io::Error::new(io::ErrorKind::InvalidData, "TLS message from the peer is too large"));
         }
-        self.incoming.resize(kept + READ_BYTES, 0);
-        let read = socket.read(&mut self.incoming[kept..]);
-        self.incoming.truncate(kept + *read.as_ref().unwrap_or(&0));
+        self.incoming.resize(buffered + READ_BYTES, 0);
+        let read = socket.read(&mut self.incoming[buffered..]);
+        self.incoming.truncate(buffered + *read.as_ref().unwrap_or(&0));
         let processed = if matches!(read, Ok(1..)) { self.process() } else { Ok(()) };
         if self.incoming.is_empty() {
             self.incoming = Vec::new();
         }
-        // An alert goes out before its reason is told here.
+        // Sends any alert before returning the error that caused it.
         self.flush(&mut socket)?;
         processed.map_err(invalid)?;
         read
@@ -80,7 +80,7 @@ impl Session {
         if !self.flush(&mut socket)? {
             return Err(io::ErrorKind::WouldBlock.into());
         }
-        // Small ones share a record.
+        // Small slices share a record.
         let joined;
         let content = match slices {
             [one] => &one[..one.len().min(OUTGOING_BYTES_MAX)],
@@ -95,7 +95,7 @@ impl Session {
         Ok(content.len())
     }
 
-    /// Has everything left?
+    /// Returns whether all buffered output was written.
     pub fn flush(&mut self, mut socket: impl Write) -> io::Result<bool> {
         while self.sent < self.outgoing.len() {
             match socket.write(&self.outgoing[self.sent..]) {
@@ -110,12 +110,12 @@ impl Session {
         Ok(true)
     }
 
-    pub fn has_left(&self) -> bool {
+    pub fn is_flushed(&self) -> bool {
         self.outgoing.is_empty()
     }
 
-    pub fn say_goodbye(&mut self, socket: impl Write) -> io::Result<bool> {
-        self.when_writable(RECORD_EXTRA_BYTES, |mut traffic, room| traffic.queue_close_notify(room))?;
+    pub fn send_close_notify(&mut self, socket: impl Write) -> io::Result<bool> {
+        self.when_writable(RECORD_EXTRA_BYTES, |mut traffic, buffer| traffic.queue_close_notify(buffer))?;
         self.flush(socket)
     }
 
@@ -130,7 +130,7 @@ impl Session {
         count
     }
 
-    /// Takes all whole records out of what came.
+    /// Processes all complete records in `incoming`.
     fn process(&mut self) -> Result<(), rustls::Error> {
         loop {
             let UnbufferedStatus { discard, state } = self.connection.process_tls_records(&mut self.incoming);
@@ -151,42 +151,42 @@ impl Session {
         }
     }
 
-    /// What rustls has to say about a breach, once: asked again it would look at the breach again.
+    /// Encodes the alert for a protocol error. It polls rustls only once, because another call would hit the same error.
     fn encode_alert(&mut self) {
         let UnbufferedStatus { state, .. } = self.connection.process_tls_records(&mut self.incoming);
         if let Ok(ConnectionState::EncodeTlsData(mut data)) = state {
-            encode(&mut self.outgoing, |room| data.encode(room));
+            encode(&mut self.outgoing, |buffer| data.encode(buffer));
         }
     }
 
     fn encrypt(&mut self, content: &[u8]) -> io::Result<()> {
         let records = content.len().div_ceil(RECORD_BYTES_MAX);
-        self.when_writable(content.len() + records * RECORD_EXTRA_BYTES, |mut traffic, room| traffic.encrypt(content, room))
+        self.when_writable(content.len() + records * RECORD_EXTRA_BYTES, |mut traffic, buffer| traffic.encrypt(content, buffer))
     }
 
-    /// Lets `write` put up to `room_bytes` behind what is to be sent.
+    /// Lets `write` append up to `capacity` bytes to `outgoing`.
     fn when_writable(
         &mut self,
-        room_bytes: usize,
+        capacity: usize,
         write: impl FnOnce(WriteTraffic<'_, ServerConnectionData>, &mut [u8]) -> Result<usize, EncryptError>,
     ) -> io::Result<()> {
         loop {
-            // With what came, however little: rustls remembers how far it looked into that.
+            // Passes `incoming` even if it is incomplete, because rustls remembers how far it has parsed.
             let UnbufferedStatus { discard, state } = self.connection.process_tls_records(&mut self.incoming);
             let state = match state.map_err(invalid)? {
                 ConnectionState::WriteTraffic(traffic) => {
-                    let begin = self.outgoing.len();
-                    self.outgoing.resize(begin + room_bytes, 0);
-                    let written = write(traffic, &mut self.outgoing[begin..]);
-                    self.outgoing.truncate(begin + *written.as_ref().unwrap_or(&0));
+                    let start = self.outgoing.len();
+                    self.outgoing.resize(start + capacity, 0);
+                    let written = write(traffic, &mut self.outgoing[start..]);
+                    self.outgoing.truncate(start + *written.as_ref().unwrap_or(&0));
                     self.incoming.drain(..discard);
                     return written.map(drop).map_err(io::Error::other);
                 }
                 state => state,
             };
-            let goes_on = step(state, &mut self.plain, &mut self.outgoing, &mut self.ended).map_err(invalid)?;
+            let can_continue = step(state, &mut self.plain, &mut self.outgoing, &mut self.ended).map_err(invalid)?;
             self.incoming.drain(..discard);
-            if !goes_on {
+            if !can_continue {
                 return Err(io::ErrorKind::NotConnected.into());
             }
         }
@@ -199,7 +199,7 @@ impl fmt::Debug for Session {
     }
 }
 
-/// Does what rustls asks for; false: it asks for more bytes, or for nothing any more.
+/// Performs the action that rustls requests. Returns false if rustls needs more input or has nothing left to do.
 fn step(
     state: ConnectionState<'_, '_, ServerConnectionData>,
     plain: &mut Vec<u8>,
@@ -213,7 +213,7 @@ fn step(
                 plain.extend_from_slice(record?.payload);
             }
         }
-        ConnectionState::EncodeTlsData(mut data) => encode(outgoing, |room| data.encode(room)),
+        ConnectionState::EncodeTlsData(mut data) => encode(outgoing, |buffer| data.encode(buffer)),
         ConnectionState::TransmitTlsData(data) => data.done(),
         ConnectionState::PeerClosed => *ended = true,
         _ => return Ok(false),
@@ -221,13 +221,13 @@ fn step(
     Ok(true)
 }
 
-/// Puts a handshake record behind what is to be sent.
+/// Appends a handshake record to `outgoing`.
 fn encode(outgoing: &mut Vec<u8>, mut encode: impl FnMut(&mut [u8]) -> Result<usize, EncodeError>) {
-    let begin = outgoing.len();
+    let start = outgoing.len();
     if let Err(EncodeError::InsufficientSize(short)) = encode(&mut []) {
-        outgoing.resize(begin + short.required_size, 0);
-        let written = encode(&mut outgoing[begin..]).unwrap_or(0);
-        outgoing.truncate(begin + written);
+        outgoing.resize(start + short.required_size, 0);
+        let written = encode(&mut outgoing[start..]).unwrap_or(0);
+        outgoing.truncate(start + written);
     }
 }
 

@@ -1,4 +1,4 @@
-//! A TLS connection while HTTP is spoken on it: `Session` over tokio's socket, for hyper to read and write.
+//! Adapts a TLS `Session` on a tokio socket for hyper, while the connection still speaks HTTP.
 
 use std::io::{self, IoSlice, Read, Write};
 use std::pin::Pin;
@@ -15,20 +15,20 @@ use super::tls::Session;
 pub struct TlsStream {
     socket: TcpStream,
     session: Box<Session>,
-    said_goodbye: bool,
+    sent_close_notify: bool,
 }
 
 impl TlsStream {
-    /// Shakes hands. Errors: the peer's, also when it speaks no TLS.
+    /// Performs the TLS handshake. Fails on a peer error, including a peer that does not speak TLS.
     pub async fn accept(config: Arc<ServerConfig>, socket: TcpStream) -> io::Result<Self> {
         let mut session = Box::new(Session::new(config)?);
         loop {
-            if !session.flush(Now(&socket))? {
+            if !session.flush(NonBlocking(&socket))? {
                 socket.writable().await?;
             } else if !session.is_handshaking() {
-                return Ok(Self { socket, session, said_goodbye: false });
+                return Ok(Self { socket, session, sent_close_notify: false });
             } else {
-                match session.fill(Now(&socket)) {
+                match session.fill(NonBlocking(&socket)) {
                     Ok(0) => return Err(io::ErrorKind::UnexpectedEof.into()),
                     Err(error) if error.kind() == io::ErrorKind::WouldBlock => socket.readable().await?,
                     filled => drop(filled?),
@@ -41,14 +41,14 @@ impl TlsStream {
         (self.socket, self.session)
     }
 
-    /// Tries, and again whenever the socket is ready, until it is done.
+    /// Retries `operation` whenever the socket is writable, until it completes.
     fn poll_write_with<T>(
         &mut self,
         cx: &mut Context<'_>,
-        mut act: impl FnMut(&mut Session, Now<'_>) -> io::Result<T>,
+        mut operation: impl FnMut(&mut Session, NonBlocking<'_>) -> io::Result<T>,
     ) -> Poll<io::Result<T>> {
         loop {
-            match act(&mut self.session, Now(&self.socket)) {
+            match operation(&mut self.session, NonBlocking(&self.socket)) {
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => ready!(self.socket.poll_write_ready(cx))?,
                 done => return Poll::Ready(done),
             }
@@ -60,15 +60,15 @@ impl AsyncRead for TlsStream {
     fn poll_read(self: Pin<&mut Self>, cx: &mut Context<'_>, into: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         let this = self.get_mut();
         loop {
-            match this.session.read(Now(&this.socket), into.initialize_unfilled()) {
+            match this.session.read(NonBlocking(&this.socket), into.initialize_unfilled()) {
                 Ok(read) => {
                     into.advance(read);
                     return Poll::Ready(Ok(()));
                 }
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => {
-                    // What the handshake has to say must not wait for the next write.
-                    if !this.session.has_left() {
-                        while this.socket.poll_write_ready(cx)?.is_ready() && !this.session.flush(Now(&this.socket))? {}
+                    // Pending handshake output must not wait for the next write.
+                    if !this.session.is_flushed() {
+                        while this.socket.poll_write_ready(cx)?.is_ready() && !this.session.flush(NonBlocking(&this.socket))? {}
                     }
                     ready!(this.socket.poll_read_ready(cx))?;
                 }
@@ -100,24 +100,24 @@ impl AsyncWrite for TlsStream {
 
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         let this = &mut *self;
-        if !std::mem::replace(&mut this.said_goodbye, true) {
-            this.session.say_goodbye(Now(&this.socket))?;
+        if !std::mem::replace(&mut this.sent_close_notify, true) {
+            this.session.send_close_notify(NonBlocking(&this.socket))?;
         }
         ready!(self.as_mut().poll_flush(cx))?;
         Pin::new(&mut self.get_mut().socket).poll_shutdown(cx)
     }
 }
 
-/// The socket as it is right now: what would wait says so.
-struct Now<'a>(&'a TcpStream);
+/// Adapts a tokio socket to `Read` and `Write`, returning `WouldBlock` instead of waiting.
+struct NonBlocking<'a>(&'a TcpStream);
 
-impl Read for Now<'_> {
+impl Read for NonBlocking<'_> {
     fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
         self.0.try_read(into)
     }
 }
 
-impl Write for Now<'_> {
+impl Write for NonBlocking<'_> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         self.0.try_write(bytes)
     }

@@ -1,7 +1,7 @@
-//! Per user and node: the connections, and how fast requests come in over all of them.
+//! Tracks each user's connections to this node, and limits the request rate across all of them.
 //!
-//! The rate is a virtual schedule (GCRA, ITU-T I.371): one number a user. Time comes in as milliseconds. A user without a
-//! connection is forgotten as soon as the schedule has caught up, so that reconnecting wins nothing.
+//! The limiter is a virtual schedule (GCRA, ITU-T I.371) with one number per user. Times are in milliseconds. A user without connections is
+//! removed only once the schedule has caught up, so reconnecting does not reset the limit.
 
 use std::collections::HashMap;
 
@@ -23,33 +23,33 @@ pub struct Users {
 #[derive(Debug, Default)]
 struct Shard {
     users: HashMap<UserId, User>,
-    /// Sweep for forgotten users above this many.
+    /// Expired users are swept when the shard has more entries than this.
     sweep_at: usize,
 }
 
 #[derive(Debug, Default)]
 struct User {
-    /// When the next event would be due if they came evenly.
+    /// When the next event would be due at an even rate.
     due_ms: u64,
     connections: Connections,
 }
 
-/// Most users have one: it needs no memory of its own.
+/// Most users have one connection, which needs no allocation.
 #[derive(Debug, Default)]
 enum Connections {
     #[default]
     None,
-    One(Active),
-    /// Invariant: two or more. (A box, so that a user stays small.)
+    One(UserConnection),
+    /// Invariant: two or more. Boxed to keep `User` small.
     #[allow(clippy::box_collection)]
-    Many(Box<Vec<Active>>),
+    Many(Box<Vec<UserConnection>>),
 }
 
 #[derive(Clone, Copy, Debug)]
-struct Active {
+struct UserConnection {
     connection: ConnectionId,
-    /// The second of its last event.
-    at: u32,
+    /// The time of the connection's last event, in seconds.
+    last_event_s: u32,
 }
 
 impl Users {
@@ -63,37 +63,37 @@ impl Users {
         }
     }
 
-    /// A connection of the user is greeted; returns the one that has to go for it, the one that is idle longest.
-    pub fn enter(&self, user: UserId, connection: ConnectionId, now_ms: u64) -> Option<ConnectionId> {
+    /// Registers an authenticated connection. At the user's limit, returns the longest-idle connection, which must be closed.
+    pub fn add_connection(&self, user: UserId, connection: ConnectionId, now_ms: u64) -> Option<ConnectionId> {
         let mut shard = self.shard(user).lock();
         let entry = shard.users.entry(user).or_default();
         let mut connections = entry.connections.take();
-        let idlest = connections.iter().enumerate().min_by_key(|(_, active)| active.at).map(|(place, _)| place);
-        let replaced = idlest.filter(|_| connections.len() >= self.connections_max).map(|place| connections.remove(place).connection);
-        connections.push(Active { connection, at: (now_ms / 1000) as u32 });
-        entry.connections = Connections::of(connections);
+        let idlest = connections.iter().enumerate().min_by_key(|(_, active)| active.last_event_s).map(|(index, _)| index);
+        let replaced = idlest.filter(|_| connections.len() >= self.connections_max).map(|index| connections.remove(index).connection);
+        connections.push(UserConnection { connection, last_event_s: (now_ms / 1000) as u32 });
+        entry.connections = Connections::from_vec(connections);
         shard.sweep(now_ms);
         replaced
     }
 
-    pub fn leave(&self, user: UserId, connection: ConnectionId, now_ms: u64) {
+    pub fn remove_connection(&self, user: UserId, connection: ConnectionId, now_ms: u64) {
         let mut shard = self.shard(user).lock();
         let Some(entry) = shard.users.get_mut(&user) else { return };
         let mut connections = entry.connections.take();
         connections.retain(|active| active.connection != connection);
-        entry.connections = Connections::of(connections);
-        if entry.is_forgotten(now_ms) {
+        entry.connections = Connections::from_vec(connections);
+        if entry.is_expired(now_ms) {
             shard.users.remove(&user);
             shard.shrink();
         }
     }
 
-    /// Admits one event, or says in how many milliseconds to come again. `connection` counts as active; none: by REST.
+    /// Admits one event, or returns the retry delay in milliseconds. Marks `connection` as active; it is `None` for a REST request.
     pub fn admit(&self, user: UserId, connection: Option<ConnectionId>, now_ms: u64) -> Result<(), u32> {
         let mut shard = self.shard(user).lock();
         let entry = shard.users.entry(user).or_default();
         if let Some(active) = entry.connections.as_mut_slice().iter_mut().find(|active| Some(active.connection) == connection) {
-            active.at = (now_ms / 1000) as u32;
+            active.last_event_s = (now_ms / 1000) as u32;
         }
         let due = entry.due_ms.max(now_ms);
         // Above 60,000 a minute there is no limit. Callers read the clock separately, so `now_ms` can step back.
@@ -113,13 +113,13 @@ impl Users {
 impl Shard {
     fn sweep(&mut self, now_ms: u64) {
         if self.users.len() > self.sweep_at {
-            self.users.retain(|_, user| !user.is_forgotten(now_ms));
+            self.users.retain(|_, user| !user.is_expired(now_ms));
             self.sweep_at = self.users.len() * 2 + 64;
             self.shrink();
         }
     }
 
-    /// After a rush the table does not keep its size.
+    /// Releases capacity after a spike.
     fn shrink(&mut self) {
         if self.users.capacity() > 64 && self.users.len() * 4 < self.users.capacity() {
             self.users.shrink_to(self.users.len() * 2);
@@ -128,7 +128,7 @@ impl Shard {
 }
 
 impl Connections {
-    fn of(mut connections: Vec<Active>) -> Self {
+    fn from_vec(mut connections: Vec<UserConnection>) -> Self {
         match *connections {
             [] => Self::None,
             [one] => Self::One(one),
@@ -138,14 +138,14 @@ impl Connections {
             }
         }
     }
-    fn take(&mut self) -> Vec<Active> {
+    fn take(&mut self) -> Vec<UserConnection> {
         match std::mem::take(self) {
             Self::None => Vec::new(),
             Self::One(one) => vec![one],
             Self::Many(many) => *many,
         }
     }
-    fn as_mut_slice(&mut self) -> &mut [Active] {
+    fn as_mut_slice(&mut self) -> &mut [UserConnection] {
         match self {
             Self::None => &mut [],
             Self::One(one) => std::slice::from_mut(one),
@@ -158,7 +158,7 @@ impl Connections {
 }
 
 impl User {
-    fn is_forgotten(&self, now_ms: u64) -> bool {
+    fn is_expired(&self, now_ms: u64) -> bool {
         self.connections.is_empty() && self.due_ms <= now_ms
     }
 }
@@ -178,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn twenty_at_once_then_two_a_second() {
+    fn default_limit_allows_a_burst_of_twenty_then_two_per_second() {
         let users = Users::new(&Limits::default());
         let user = UserId::from_bytes([1; 16]);
         for _ in 0..20 {
@@ -191,37 +191,37 @@ mod tests {
     }
 
     #[test]
-    fn the_connection_that_is_idle_longest_makes_room() {
+    fn longest_idle_connection_is_replaced_at_the_limit() {
         let limits = Limits { connections_per_user_max: 2, ..Limits::default() };
         let (users, user) = (Users::new(&limits), UserId::from_bytes([1; 16]));
-        assert_eq!(users.enter(user, connection(1), 1_000), None);
-        assert_eq!(users.enter(user, connection(2), 2_000), None);
+        assert_eq!(users.add_connection(user, connection(1), 1_000), None);
+        assert_eq!(users.add_connection(user, connection(2), 2_000), None);
         users.admit(user, Some(connection(1)), 3_000).unwrap();
-        assert_eq!(users.enter(user, connection(3), 4_000), Some(connection(2)));
+        assert_eq!(users.add_connection(user, connection(3), 4_000), Some(connection(2)));
     }
 
     #[test]
-    fn a_user_takes_forty_bytes_of_the_table_and_a_table_that_emptied_is_small_again() {
+    fn user_entry_takes_forty_bytes_and_emptied_tables_shrink() {
         assert_eq!(size_of::<(UserId, User)>(), 40);
         let users = Users::new(&Limits::default());
         let many: Vec<UserId> = (0..2_000u32).map(|n| UserId::from_bytes(u128::from(n).to_be_bytes())).collect();
         let capacity = |users: &Users| users.shards.iter().map(|shard| shard.lock().users.capacity()).sum::<usize>();
-        assert!(many.iter().all(|user| users.enter(*user, connection(1), 0).is_none()));
+        assert!(many.iter().all(|user| users.add_connection(*user, connection(1), 0).is_none()));
         assert!(capacity(&users) >= 2_000);
-        many.iter().for_each(|user| users.leave(*user, connection(1), 1));
+        many.iter().for_each(|user| users.remove_connection(*user, connection(1), 1));
         assert!(capacity(&users) <= SHARDS * 64, "{}", capacity(&users));
     }
 
     #[test]
-    fn who_leaves_and_comes_back_has_not_won_anything() {
+    fn reconnecting_does_not_reset_the_rate_limit() {
         let users = Users::new(&Limits { user_events_burst: 1, ..Limits::default() });
         let user = UserId::from_bytes([1; 16]);
-        users.enter(user, connection(1), 0);
+        users.add_connection(user, connection(1), 0);
         users.admit(user, None, 0).unwrap();
-        users.leave(user, connection(1), 1);
-        users.enter(user, connection(2), 2);
+        users.remove_connection(user, connection(1), 1);
+        users.add_connection(user, connection(2), 2);
         assert_eq!(users.admit(user, None, 2), Err(498));
-        users.leave(user, connection(2), 10_000);
+        users.remove_connection(user, connection(2), 10_000);
         assert!(users.shard(user).lock().users.is_empty());
     }
 }

@@ -7,7 +7,7 @@ use schema::UserId;
 use schema::rest::{AdminUser, AdminUsers, PasswordResetCode, ServerSettings, UpdateServerSettings, UpdateUser};
 use serde::Deserialize;
 
-use super::request::{Admin, Asked, At, Body, page_limit};
+use super::request::{Admin, Body, PathParams, QueryParams, page_limit};
 use super::service::Service;
 use super::{Http, Problem};
 use crate::auth::{UserOrder, UserQuery};
@@ -20,7 +20,7 @@ pub struct Filter {
     limit: Option<usize>,
 }
 
-pub async fn users(State(http): State<Http>, _: Admin, Asked(filter): Asked<Filter>) -> Result<Json<AdminUsers>, Problem> {
+pub async fn users(State(http): State<Http>, _: Admin, QueryParams(filter): QueryParams<Filter>) -> Result<Json<AdminUsers>, Problem> {
     let limit = page_limit(filter.limit)?;
     let query = UserQuery { text: filter.q, among: None, order: UserOrder::NameAfter(filter.cursor), limit: limit + 1 };
     let mut users = http.0.auth.accounts(query).await?;
@@ -32,7 +32,7 @@ pub async fn users(State(http): State<Http>, _: Admin, Asked(filter): Asked<Filt
 pub async fn update_user(
     State(http): State<Http>,
     Admin(admin): Admin,
-    At(user): At<UserId>,
+    PathParams(user): PathParams<UserId>,
     Body(update): Body<UpdateUser>,
 ) -> Result<Json<AdminUser>, Problem> {
     for (name, value) in [("admin", update.admin), ("disabled", update.disabled)] {
@@ -46,7 +46,7 @@ pub async fn update_user(
 pub async fn create_password_reset(
     State(http): State<Http>,
     Admin(admin): Admin,
-    At(user): At<UserId>,
+    PathParams(user): PathParams<UserId>,
 ) -> Result<Json<PasswordResetCode>, Problem> {
     http.require_upgrade()?;
     Ok(Json(http.0.auth.create_password_reset(admin, user).await?))

@@ -9,7 +9,7 @@ use features::assistant::Assistant;
 use schema::rest::{AssistantAnswer, AssistantAnswers, AssistantInfo, RoomAssistant, StartSummary, UpdateRoomAssistant};
 use schema::{JobId, RoomId, UserId};
 
-use crate::http::request::{At, Body, Caller};
+use crate::http::request::{Body, Caller, PathParams};
 use crate::http::service::Service;
 use crate::http::{Http, Problem};
 
@@ -22,24 +22,36 @@ pub async fn info(State(http): State<Http>, _: Caller) -> Result<Json<AssistantI
     Ok(Json(assistant.info().await?))
 }
 
-pub async fn show(Caller(who): Caller, Service(assistant): Configured, At(room): At<RoomId>) -> Result<Json<RoomAssistant>, Problem> {
+pub async fn show(
+    Caller(who): Caller,
+    Service(assistant): Configured,
+    PathParams(room): PathParams<RoomId>,
+) -> Result<Json<RoomAssistant>, Problem> {
     Ok(Json(assistant.room_settings(who.user, room).await?))
 }
 
 pub async fn update(
     Caller(who): Caller,
     Service(assistant): Configured,
-    At(room): At<RoomId>,
+    PathParams(room): PathParams<RoomId>,
     Body(update): Body<UpdateRoomAssistant>,
 ) -> Result<Json<RoomAssistant>, Problem> {
     Ok(Json(assistant.update_room(who.user, room, update).await?))
 }
 
-pub async fn answers(Caller(who): Caller, Service(assistant): Configured, At(room): At<RoomId>) -> Result<Json<AssistantAnswers>, Problem> {
+pub async fn answers(
+    Caller(who): Caller,
+    Service(assistant): Configured,
+    PathParams(room): PathParams<RoomId>,
+) -> Result<Json<AssistantAnswers>, Problem> {
     Ok(Json(AssistantAnswers { answers: assistant.list_answers(who.user, room).await? }))
 }
 
-pub async fn stop(Caller(who): Caller, Service(assistant): Configured, At((room, id)): At<(RoomId, JobId)>) -> Result<StatusCode, Problem> {
+pub async fn stop(
+    Caller(who): Caller,
+    Service(assistant): Configured,
+    PathParams((room, id)): PathParams<(RoomId, JobId)>,
+) -> Result<StatusCode, Problem> {
     assistant.stop(who.user, room, id).await?;
     Ok(StatusCode::NO_CONTENT)
 }
@@ -47,7 +59,7 @@ pub async fn stop(Caller(who): Caller, Service(assistant): Configured, At((room,
 pub async fn summarize(
     Caller(who): Caller,
     Service(assistant): Configured,
-    At(room): At<RoomId>,
+    PathParams(room): PathParams<RoomId>,
     Body(request): Body<StartSummary>,
 ) -> Result<Json<AssistantAnswer>, Problem> {
     Ok(Json(assistant.summarize(who.user, room, request).await?))

@@ -1,7 +1,7 @@
-//! `/v1/auth`: sign-up, log-in, refresh, log-out, password, ticket.
+//! `/v1/auth`: sign-up, sign-in, refresh, sign-out, passwords and tickets.
 //!
-//! The refresh token of a browser lives in a cookie; a page on another origin, or a client that says `Hubbub-Client: native`,
-//! gets it in the body. It comes back the way it came: what was sent as a cookie is never shown to a script.
+//! A browser's refresh token is kept in a cookie. A page on another origin, or a client that sends `Hubbub-Client: native`, receives it in
+//! the body. A refresh responds the way the token arrived, so a token from a cookie is never exposed to a script.
 
 use axum::Json;
 use axum::extract::{FromRequestParts, State};
@@ -17,36 +17,36 @@ use crate::auth::{ACCESS_S, Error, Origin, SignedIn, TICKET_S, is_link_code};
 
 const CLIENT: HeaderName = HeaderName::from_static("hubbub-client");
 
-/// How the request came, as far as signing in cares.
-pub struct Way {
+/// The properties of a request that matter for sign-in.
+pub struct ClientInfo {
     peer: Peer,
     /// Whether the client cannot use the refresh cookie.
     pub(super) is_native: bool,
-    is_page_of_ours: bool,
+    has_allowed_origin: bool,
     headers: HeaderMap,
 }
 
-impl FromRequestParts<Http> for Way {
+impl FromRequestParts<Http> for ClientInfo {
     type Rejection = Problem;
 
     async fn from_request_parts(parts: &mut Parts, http: &Http) -> Result<Self, Problem> {
         let (peer, headers) = (Peer::of(parts, http), parts.headers.clone());
         let is_cross_origin = headers.get("sec-fetch-site").is_some_and(|site| site == "cross-site" || site == "same-site");
         let is_native = is_cross_origin || headers.get(CLIENT).is_some_and(|client| client == "native");
-        let is_page_of_ours = headers.contains_key(header::ORIGIN) && http.allows(&headers);
-        Ok(Self { peer, is_native, is_page_of_ours, headers })
+        let has_allowed_origin = headers.contains_key(header::ORIGIN) && http.allows_origin(&headers);
+        Ok(Self { peer, is_native, has_allowed_origin, headers })
     }
 }
 
-impl Way {
+impl ClientInfo {
     pub(super) fn origin(&self, device: DeviceId, label: String) -> Origin {
         Origin { address: self.peer.address, device, label }
     }
 
-    /// The cookie counts only when a page of ours sent it: browsers say which page did, and no page can lie about it.
+    /// Accepts the cookie only with an allowed `Origin`, which browsers set and pages cannot forge.
     fn cookie(&self) -> Result<Option<&str>, Problem> {
         match cookie::read(&self.headers, self.peer) {
-            Some(_) if !self.is_page_of_ours => {
+            Some(_) if !self.has_allowed_origin => {
                 Err(Problem::new(ErrorCode::Forbidden, "the refresh cookie requires an allowed Origin header"))
             }
             token => Ok(token),
@@ -54,54 +54,54 @@ impl Way {
     }
 }
 
-pub async fn sign_up(State(http): State<Http>, way: Way, Body(body): Body<SignUp>) -> Result<Response, Problem> {
-    let origin = way.origin(body.device, body.label.clone());
+pub async fn sign_up(State(http): State<Http>, client: ClientInfo, Body(body): Body<SignUp>) -> Result<Response, Problem> {
+    let origin = client.origin(body.device, body.label.clone());
     let signed_in = if body.invite.as_deref().is_some_and(is_link_code) {
         invite_accept::sign_up(http.clone(), body, origin).await?
     } else {
         http.0.auth.sign_up(body, origin).await?
     };
-    Ok(tokens(&http, &way, signed_in, !way.is_native))
+    Ok(tokens(&http, &client, signed_in, !client.is_native))
 }
 
-pub async fn log_in(State(http): State<Http>, way: Way, Body(body): Body<PasswordLogIn>) -> Result<Response, Problem> {
+pub async fn log_in(State(http): State<Http>, client: ClientInfo, Body(body): Body<PasswordLogIn>) -> Result<Response, Problem> {
     let PasswordLogIn { name, password, device, label, code } = body;
-    let signed_in = http.0.auth.log_in_with_code(&name, &password, code.as_deref(), way.origin(device, label)).await?;
-    Ok(tokens(&http, &way, signed_in, !way.is_native))
+    let signed_in = http.0.auth.log_in_with_code(&name, &password, code.as_deref(), client.origin(device, label)).await?;
+    Ok(tokens(&http, &client, signed_in, !client.is_native))
 }
 
-pub async fn refresh(State(http): State<Http>, way: Way, Body(body): Body<Refresh>) -> Result<Response, Problem> {
+pub async fn refresh(State(http): State<Http>, client: ClientInfo, Body(body): Body<Refresh>) -> Result<Response, Problem> {
     let (token, by_cookie) = match &body.refresh {
         Some(token) => (token.as_str(), false),
-        None => (way.cookie()?.ok_or(ErrorCode::Unauthenticated)?, true),
+        None => (client.cookie()?.ok_or(ErrorCode::Unauthenticated)?, true),
     };
-    match http.0.auth.refresh(token, way.peer.address, body.device).await {
-        Ok(signed_in) => Ok(tokens(&http, &way, signed_in, by_cookie)),
+    match http.0.auth.refresh(token, client.peer.address, body.device).await {
+        Ok(signed_in) => Ok(tokens(&http, &client, signed_in, by_cookie)),
         Err(error) => {
-            let over = matches!(error.code(), ErrorCode::Unauthenticated | ErrorCode::LoginRevoked);
+            let is_signed_out = matches!(error.code(), ErrorCode::Unauthenticated | ErrorCode::LoginRevoked);
             let mut response = Problem::from(error).into_response();
-            if over && by_cookie {
-                response.headers_mut().extend(cookie::forget(way.peer).map(|cookie| (header::SET_COOKIE, cookie)));
+            if is_signed_out && by_cookie {
+                response.headers_mut().extend(cookie::clear(client.peer).map(|cookie| (header::SET_COOKIE, cookie)));
             }
             Ok(response)
         }
     }
 }
 
-/// By the access token, or by the refresh token alone, when the access token has expired.
-pub async fn log_out(State(http): State<Http>, way: Way, Body(body): Body<Refresh>) -> Result<Response, Problem> {
-    let caller = bearer(&way.headers).map(|token| http.0.auth.check(token));
+/// Accepts the access token, or only the refresh token if the access token has expired.
+pub async fn log_out(State(http): State<Http>, client: ClientInfo, Body(body): Body<Refresh>) -> Result<Response, Problem> {
+    let caller = bearer(&client.headers).map(|token| http.0.auth.check(token));
     match (caller, body.refresh.as_deref()) {
         (Some(Ok(identity)), _) => http.0.auth.log_out(identity).await?,
         (_, Some(token)) => http.0.auth.log_out_by_refresh(token).await?,
-        (caller, None) => match (way.cookie()?, caller) {
+        (caller, None) => match (client.cookie()?, caller) {
             (Some(token), _) => http.0.auth.log_out_by_refresh(token).await?,
             (None, Some(Err(code))) => return Err(code.into()),
             (None, _) => return Err(ErrorCode::Unauthenticated.into()),
         },
     }
     let mut response = StatusCode::NO_CONTENT.into_response();
-    response.headers_mut().extend(cookie::forget(way.peer).map(|cookie| (header::SET_COOKIE, cookie)));
+    response.headers_mut().extend(cookie::clear(client.peer).map(|cookie| (header::SET_COOKIE, cookie)));
     Ok(response)
 }
 
@@ -135,9 +135,9 @@ pub async fn ticket(State(http): State<Http>, Caller(who): Caller) -> Result<Jso
     Ok(Json(Ticket { ticket: http.0.auth.ticket(who).await?, expires_in_s: TICKET_S }))
 }
 
-pub(super) fn tokens(http: &Http, way: &Way, signed_in: SignedIn, as_cookie: bool) -> Response {
+pub(super) fn tokens(http: &Http, client: &ClientInfo, signed_in: SignedIn, as_cookie: bool) -> Response {
     let SignedIn { identity, access, refresh } = signed_in;
-    let cookie: Option<HeaderValue> = if as_cookie { cookie::keep(&refresh, http.0.config.refresh_days, way.peer) } else { None };
+    let cookie: Option<HeaderValue> = if as_cookie { cookie::store(&refresh, http.0.config.refresh_days, client.peer) } else { None };
     let tokens = Tokens {
         user: identity.user,
         login: identity.login,

@@ -1,5 +1,7 @@
-//! Reads what a handler left of a request's body. A server that answers and closes while the client still writes makes the
-//! client's machine drop the answer; so what is left is taken and thrown away, within bounds, before the answer goes out.
+//! Drains the part of a request body that the handler did not read.
+//!
+//! If the server responds and closes while the client is still writing, the client's TCP stack discards the response. The remainder is
+//! therefore read and dropped, within limits, before the response is sent.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -11,42 +13,42 @@ use futures_util::future::poll_fn;
 use hyper::body::{Bytes, Frame, SizeHint};
 use parking_lot::Mutex;
 
-/// A client that sends more than this is cut off.
-const LEFT_BYTES_MAX: usize = 16 << 20;
-/// The same for one that takes longer.
-const LEFT_TIME: Duration = Duration::from_secs(10);
+/// A client that sends more than this is disconnected.
+const DRAIN_BYTES_MAX: usize = 16 << 20;
+/// A client that takes longer than this is disconnected.
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(10);
 
 #[derive(Clone)]
-pub struct Shared(Arc<Mutex<Body>>);
+pub struct SharedBody(Arc<Mutex<Body>>);
 
-impl Shared {
+impl SharedBody {
     pub fn new(body: Body) -> Self {
         Self(Arc::new(Mutex::new(body)))
     }
 
-    /// The same body, for a handler.
+    /// Returns a `Body` that reads from the same stream, for the handler.
     pub fn handle(&self) -> Body {
         Body::new(self.clone())
     }
 
-    /// Not begun where more is announced than is ever taken: that client is cut off anyway, and has its answer before.
-    pub async fn read_to_the_end(mut self) {
-        if self.size_hint().lower() > LEFT_BYTES_MAX as u64 {
+    /// Skips a body that is announced to exceed the limit. That client is disconnected anyway, and gets its response first.
+    pub async fn drain(mut self) {
+        if self.size_hint().lower() > DRAIN_BYTES_MAX as u64 {
             return;
         }
         let read = async {
             let mut bytes = 0;
-            while bytes <= LEFT_BYTES_MAX
+            while bytes <= DRAIN_BYTES_MAX
                 && let Some(Ok(frame)) = poll_fn(|context| Pin::new(&mut self).poll_frame(context)).await
             {
                 bytes += frame.data_ref().map_or(0, Bytes::len);
             }
         };
-        let _ = tokio::time::timeout(LEFT_TIME, read).await;
+        let _ = tokio::time::timeout(DRAIN_TIMEOUT, read).await;
     }
 }
 
-impl HttpBody for Shared {
+impl HttpBody for SharedBody {
     type Data = Bytes;
     type Error = axum::Error;
 

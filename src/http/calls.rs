@@ -10,21 +10,29 @@ use schema::rest::{CallHeartbeat, CallSignal, JoinCall, LeaveCall};
 use serde_json::Value;
 
 use super::Problem;
-use super::request::{At, Body, Caller};
+use super::request::{Body, Caller, PathParams};
 use super::service::Service;
 
-pub async fn get(Caller(who): Caller, Service(calls): Service<Arc<Calls>>, At(room): At<RoomId>) -> Result<Json<Value>, Problem> {
+pub async fn get(
+    Caller(who): Caller,
+    Service(calls): Service<Arc<Calls>>,
+    PathParams(room): PathParams<RoomId>,
+) -> Result<Json<Value>, Problem> {
     Ok(Json(calls.request(who.user, room, Request::Get).await?))
 }
 
-pub async fn options(Caller(who): Caller, Service(calls): Service<Arc<Calls>>, At(room): At<RoomId>) -> Result<Json<Value>, Problem> {
+pub async fn options(
+    Caller(who): Caller,
+    Service(calls): Service<Arc<Calls>>,
+    PathParams(room): PathParams<RoomId>,
+) -> Result<Json<Value>, Problem> {
     Ok(Json(calls.request(who.user, room, Request::Options).await?))
 }
 
 pub async fn join(
     Caller(who): Caller,
     Service(calls): Service<Arc<Calls>>,
-    At(room): At<RoomId>,
+    PathParams(room): PathParams<RoomId>,
     Body(body): Body<JoinCall>,
 ) -> Result<Json<Value>, Problem> {
     Ok(Json(calls.request(who.user, room, Request::Join(body)).await?))
@@ -33,20 +41,24 @@ pub async fn join(
 pub async fn heartbeat(
     Caller(who): Caller,
     Service(calls): Service<Arc<Calls>>,
-    At(room): At<RoomId>,
+    PathParams(room): PathParams<RoomId>,
     Body(body): Body<CallHeartbeat>,
 ) -> Result<Json<Value>, Problem> {
     Ok(Json(calls.request(who.user, room, Request::Heartbeat(body)).await?))
 }
 
-pub async fn whip(Caller(who): Caller, Service(calls): Service<Arc<Calls>>, At(room): At<RoomId>) -> Result<Json<Value>, Problem> {
+pub async fn whip(
+    Caller(who): Caller,
+    Service(calls): Service<Arc<Calls>>,
+    PathParams(room): PathParams<RoomId>,
+) -> Result<Json<Value>, Problem> {
     Ok(Json(calls.request(who.user, room, Request::Whip).await?))
 }
 
 pub async fn signal(
     Caller(who): Caller,
     Service(calls): Service<Arc<Calls>>,
-    At(room): At<RoomId>,
+    PathParams(room): PathParams<RoomId>,
     Body(body): Body<CallSignal>,
 ) -> Result<StatusCode, Problem> {
     calls.request(who.user, room, Request::Signal(body)).await?;
@@ -56,19 +68,27 @@ pub async fn signal(
 pub async fn leave(
     Caller(who): Caller,
     Service(calls): Service<Arc<Calls>>,
-    At(room): At<RoomId>,
+    PathParams(room): PathParams<RoomId>,
     Body(body): Body<LeaveCall>,
 ) -> Result<StatusCode, Problem> {
     calls.request(who.user, room, Request::Leave(body)).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
-pub async fn decline(Caller(who): Caller, Service(calls): Service<Arc<Calls>>, At(room): At<RoomId>) -> Result<StatusCode, Problem> {
+pub async fn decline(
+    Caller(who): Caller,
+    Service(calls): Service<Arc<Calls>>,
+    PathParams(room): PathParams<RoomId>,
+) -> Result<StatusCode, Problem> {
     calls.request(who.user, room, Request::Decline).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
-pub async fn end(Caller(who): Caller, Service(calls): Service<Arc<Calls>>, At(room): At<RoomId>) -> Result<StatusCode, Problem> {
+pub async fn end(
+    Caller(who): Caller,
+    Service(calls): Service<Arc<Calls>>,
+    PathParams(room): PathParams<RoomId>,
+) -> Result<StatusCode, Problem> {
     calls.request(who.user, room, Request::End).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -1,11 +1,11 @@
-//! `/v1/workspaces/{room}/channels`: what a member of the workspace may browse.
+//! `/v1/workspaces/{room}/channels`: the channels that a workspace member may browse.
 
 use axum::Json;
 use axum::extract::State;
 use schema::RoomId;
 use schema::rest::Channels;
 
-use super::request::{Asked, At, Caller, List, cursor};
+use super::request::{Caller, List, PathParams, QueryParams, cursor};
 use super::{Http, Problem};
 
 #[derive(Default, serde::Deserialize)]
@@ -19,8 +19,8 @@ pub struct Query {
 pub async fn list(
     State(http): State<Http>,
     Caller(who): Caller,
-    At(workspace): At<RoomId>,
-    Asked(query): Asked<Query>,
+    PathParams(workspace): PathParams<RoomId>,
+    QueryParams(query): QueryParams<Query>,
 ) -> Result<Json<Channels>, Problem> {
     let list = List { cursor: query.cursor, limit: query.limit };
     let (limit, after) = (list.limit()?, list.after()?.map(RoomId));

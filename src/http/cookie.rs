@@ -1,7 +1,7 @@
-//! Pure. The one cookie: the refresh token of a browser, out of reach of scripts and of other sites.
+//! Pure. The cookie that holds a browser's refresh token, inaccessible to scripts and other sites.
 //!
-//! Over TLS it is a `__Host-` cookie (RFC 6265bis: Secure, no domain, whole path). Over plain HTTP, which is for trying
-//! things on one's own machine, browsers refuse those, so it has another name there.
+//! Over TLS it is a `__Host-` cookie (RFC 6265bis: `Secure`, no domain, path `/`). Browsers reject that prefix over plain HTTP, which is
+//! meant for local trials, so the cookie has another name there.
 
 use axum::http::{HeaderMap, HeaderValue, header};
 
@@ -10,7 +10,7 @@ use super::Peer;
 const NAMES: [&str; 2] = ["hubbub_refresh", "__Host-hubbub_refresh"];
 const DAY_S: u64 = 24 * 3600;
 
-/// Only the name that fits the way the request came: a plain cookie planted over HTTP is not taken on HTTPS.
+/// Reads only the name that matches the request's scheme, so that a cookie injected over HTTP is not accepted over HTTPS.
 pub fn read(headers: &HeaderMap, peer: Peer) -> Option<&str> {
     let name = NAMES[usize::from(peer.tls)];
     let lines = headers.get_all(header::COOKIE).into_iter().filter_map(|line| line.to_str().ok());
@@ -18,11 +18,11 @@ pub fn read(headers: &HeaderMap, peer: Peer) -> Option<&str> {
     pairs.find(|(key, _)| *key == name).map(|(_, value)| value)
 }
 
-pub fn keep(token: &str, days: u32, peer: Peer) -> Option<HeaderValue> {
+pub fn store(token: &str, days: u32, peer: Peer) -> Option<HeaderValue> {
     set(token, u64::from(days) * DAY_S, peer)
 }
 
-pub fn forget(peer: Peer) -> Option<HeaderValue> {
+pub fn clear(peer: Peer) -> Option<HeaderValue> {
     set("", 0, peer)
 }
 

@@ -1,11 +1,11 @@
-//! `/v1/devices`: where a person is signed in, and signing out there.
+//! `/v1/devices`: lists and signs out the caller's devices.
 
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use schema::{LoginId, rest};
 
-use super::request::{At, Caller};
+use super::request::{Caller, PathParams};
 use super::{Http, Problem};
 
 pub async fn list(State(http): State<Http>, Caller(who): Caller) -> Result<Json<rest::Devices>, Problem> {
@@ -17,7 +17,11 @@ pub async fn sign_out_others(State(http): State<Http>, Caller(who): Caller) -> R
     Ok(StatusCode::NO_CONTENT)
 }
 
-pub async fn sign_out(State(http): State<Http>, Caller(who): Caller, At(login): At<LoginId>) -> Result<StatusCode, Problem> {
+pub async fn sign_out(
+    State(http): State<Http>,
+    Caller(who): Caller,
+    PathParams(login): PathParams<LoginId>,
+) -> Result<StatusCode, Problem> {
     http.0.auth.revoke(who.user, login).await?;
     Ok(StatusCode::NO_CONTENT)
 }

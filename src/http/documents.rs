@@ -11,60 +11,72 @@ use schema::{DocumentId, RoomId};
 
 use super::Problem;
 use super::json::Body;
-use super::request::{At, Caller};
+use super::request::{Caller, PathParams};
 use super::service::Service;
 
 type Documents = Service<Arc<features::documents::Documents>>;
-type Document = At<(RoomId, DocumentId)>;
-type Version = At<(RoomId, DocumentId, u64)>;
+type Document = PathParams<(RoomId, DocumentId)>;
+type Version = PathParams<(RoomId, DocumentId, u64)>;
 
-pub async fn list(Caller(who): Caller, Service(documents): Documents, At(room): At<RoomId>) -> Result<Json<DocumentList>, Problem> {
+pub async fn list(
+    Caller(who): Caller,
+    Service(documents): Documents,
+    PathParams(room): PathParams<RoomId>,
+) -> Result<Json<DocumentList>, Problem> {
     Ok(Json(documents.list(who.user, room).await?))
 }
 
 pub async fn create(
     Caller(who): Caller,
     Service(documents): Documents,
-    At(room): At<RoomId>,
+    PathParams(room): PathParams<RoomId>,
     Body(fields): Body<DocumentFields>,
 ) -> Result<Json<DocumentInfo>, Problem> {
     Ok(Json(documents.create(who.user, room, fields).await?))
 }
 
-pub async fn text(Caller(who): Caller, Service(documents): Documents, At((room, id)): Document) -> Result<Json<DocumentText>, Problem> {
+pub async fn text(
+    Caller(who): Caller,
+    Service(documents): Documents,
+    PathParams((room, id)): Document,
+) -> Result<Json<DocumentText>, Problem> {
     Ok(Json(documents.text(who.user, room, id).await?.1))
 }
 
 pub async fn update(
     Caller(who): Caller,
     Service(documents): Documents,
-    At((room, id)): Document,
+    PathParams((room, id)): Document,
     Body(fields): Body<DocumentFields>,
 ) -> Result<StatusCode, Problem> {
     documents.update(who.user, room, id, fields).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
-pub async fn delete(Caller(who): Caller, Service(documents): Documents, At((room, id)): Document) -> Result<StatusCode, Problem> {
+pub async fn delete(Caller(who): Caller, Service(documents): Documents, PathParams((room, id)): Document) -> Result<StatusCode, Problem> {
     documents.delete(who.user, room, id).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
-pub async fn export(Caller(who): Caller, Service(documents): Documents, At((room, id)): Document) -> Result<Response, Problem> {
+pub async fn export(Caller(who): Caller, Service(documents): Documents, PathParams((room, id)): Document) -> Result<Response, Problem> {
     let (title, content) = documents.text(who.user, room, id).await?;
     let name = if title.is_empty() { "document".to_owned() } else { title.replace(['/', '\\'], "_") };
     let disposition = format!("attachment; filename=\"document.md\"; filename*=UTF-8''{}.md", utf8_percent_encode(&name, NON_ALPHANUMERIC));
     Ok(([("content-type", "text/markdown; charset=utf-8".to_owned()), ("content-disposition", disposition)], content.text).into_response())
 }
 
-pub async fn state(Caller(who): Caller, Service(documents): Documents, At((room, id)): Document) -> Result<Json<DocumentState>, Problem> {
+pub async fn state(
+    Caller(who): Caller,
+    Service(documents): Documents,
+    PathParams((room, id)): Document,
+) -> Result<Json<DocumentState>, Problem> {
     Ok(Json(documents.state(who.user, room, id).await?))
 }
 
 pub async fn versions(
     Caller(who): Caller,
     Service(documents): Documents,
-    At((room, id)): Document,
+    PathParams((room, id)): Document,
 ) -> Result<Json<DocumentVersions>, Problem> {
     Ok(Json(documents.versions(who.user, room, id).await?))
 }
@@ -72,7 +84,7 @@ pub async fn versions(
 pub async fn save_version(
     Caller(who): Caller,
     Service(documents): Documents,
-    At((room, id)): Document,
+    PathParams((room, id)): Document,
 ) -> Result<Json<DocumentVersions>, Problem> {
     Ok(Json(documents.save_version(who.user, room, id).await?))
 }
@@ -80,12 +92,16 @@ pub async fn save_version(
 pub async fn version(
     Caller(who): Caller,
     Service(documents): Documents,
-    At((room, id, revision)): Version,
+    PathParams((room, id, revision)): Version,
 ) -> Result<Json<DocumentText>, Problem> {
     Ok(Json(documents.version(who.user, room, id, revision).await?))
 }
 
-pub async fn restore(Caller(who): Caller, Service(documents): Documents, At((room, id, revision)): Version) -> Result<StatusCode, Problem> {
+pub async fn restore(
+    Caller(who): Caller,
+    Service(documents): Documents,
+    PathParams((room, id, revision)): Version,
+) -> Result<StatusCode, Problem> {
     documents.restore(who.user, room, id, revision).await?;
     Ok(StatusCode::NO_CONTENT)
 }

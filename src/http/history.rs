@@ -1,4 +1,4 @@
-//! Reading a room: pages of its history, what is pinned in it, and the hash of what its events fold to.
+//! Reads a room's history pages, pinned messages and state hash.
 
 use actors::PageQuery;
 use axum::Json;
@@ -11,12 +11,12 @@ use schema::wire::Format;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use super::request::{Asked, At, Caller, List, cursor};
+use super::request::{Caller, List, PathParams, QueryParams, cursor};
 use super::{Http, Problem};
 
 #[derive(Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
-pub struct Which {
+pub struct HistoryQuery {
     before: Option<u64>,
     after: Option<u64>,
     around: Option<u64>,
@@ -29,10 +29,10 @@ pub struct Which {
 pub async fn page(
     State(http): State<Http>,
     Caller(who): Caller,
-    At(room): At<RoomId>,
-    Asked(which): Asked<Which>,
+    PathParams(room): PathParams<RoomId>,
+    QueryParams(params): QueryParams<HistoryQuery>,
 ) -> Result<impl IntoResponse, Problem> {
-    let Which { before, after, around, at, limit, compact, level } = which;
+    let HistoryQuery { before, after, around, at, limit, compact, level } = params;
     let (node, query) = (&http.0.node, PageQuery { room, before, after, around, at, limit });
     let bytes = match compact {
         true => Format::Json.encode(&node.compact_page(who.user, query).await?),
@@ -53,15 +53,15 @@ pub struct PinsQuery {
 pub async fn pins(
     State(http): State<Http>,
     Caller(who): Caller,
-    At(room): At<RoomId>,
-    Asked(query): Asked<PinsQuery>,
+    PathParams(room): PathParams<RoomId>,
+    QueryParams(query): QueryParams<PinsQuery>,
 ) -> Result<Json<Pins>, Problem> {
     let (level, list) = (query.level.max(1), List { cursor: query.cursor, limit: query.limit });
     let (limit, after) = (list.limit()?, list.after()?.map_or(0, |last| last.as_u64_pair().1));
     let pinned = http.0.node.pins(who.user, room, after, limit).await?;
     let cursor = pinned.next.and_then(|seq| cursor(Some(Uuid::from_u64_pair(0, seq)), limit, limit));
-    let marks = pinned.marks.into_iter().filter(|mark| mark.body.protocol_level() <= level).collect();
-    Ok(Json(Pins { events: pinned.events, marks, cursor }))
+    let annotations = pinned.marks.into_iter().filter(|annotation| annotation.body.protocol_level() <= level).collect();
+    Ok(Json(Pins { events: pinned.events, marks: annotations, cursor }))
 }
 
 #[derive(Deserialize)]
@@ -71,7 +71,7 @@ pub struct Span {
     to: u64,
 }
 
-/// As `state_hash` on a socket, without the number of a request.
+/// The WebSocket's `state_hash` response, without the request id.
 #[derive(Serialize)]
 pub struct StateHash {
     room: RoomId,
@@ -83,8 +83,8 @@ pub struct StateHash {
 pub async fn state_hash(
     State(http): State<Http>,
     Caller(who): Caller,
-    At(room): At<RoomId>,
-    Asked(Span { from, to }): Asked<Span>,
+    PathParams(room): PathParams<RoomId>,
+    QueryParams(Span { from, to }): QueryParams<Span>,
 ) -> Result<Json<StateHash>, Problem> {
     let hash = http.0.node.state_hash(who.user, room, from, to).await?;
     Ok(Json(StateHash { room, from, to, hash }))

@@ -8,7 +8,7 @@ use axum::extract::State;
 use features::Host;
 use features::moderation::{Blocks, waive_request};
 use schema::authz::Action;
-use schema::client::Act;
+use schema::client::RoomCommand;
 use schema::record::InviteLink;
 use schema::rest::{AcceptedInvite, InviteCode, InvitePreview, SignUp};
 use schema::{ErrorCode, Role, RoomId, UserId};
@@ -113,7 +113,7 @@ async fn add_member(http: &Http, link: &InviteLink, room: RoomId, user: UserId, 
     if is_member(http, room, user).await? {
         return Ok(());
     }
-    let act = if role == Role::Member { Act::Invite { user } } else { Act::Role { user, role } };
+    let act = if role == Role::Member { RoomCommand::Invite { user } } else { RoomCommand::Role { user, role } };
     let key = Key::internal(format!("invite {} {user}", link.id));
     http.submit(link.created_by, room, key, None, act).await.map(drop)
 }

@@ -11,7 +11,7 @@ use schema::record::InviteLink;
 use schema::rest::{CreateWorkspaceInvite, CreatedWorkspaceInvite, WorkspaceInvite, WorkspaceInvites};
 use schema::{ErrorCode, InviteId, Role, RoomId, RoomKind, UserId};
 
-use super::request::{At, Body, Caller};
+use super::request::{Body, Caller, PathParams};
 use super::{Http, Problem};
 
 const CHANNELS_MAX: usize = 50;
@@ -19,7 +19,7 @@ const CHANNELS_MAX: usize = 50;
 pub async fn create(
     State(http): State<Http>,
     Caller(who): Caller,
-    At(workspace): At<RoomId>,
+    PathParams(workspace): PathParams<RoomId>,
     Body(mut request): Body<CreateWorkspaceInvite>,
 ) -> Result<Json<CreatedWorkspaceInvite>, Problem> {
     require_manager(&http, who.user, workspace).await?;
@@ -41,7 +41,11 @@ pub async fn create(
     Ok(Json(CreatedWorkspaceInvite { code, invite: describe(&http, link).await? }))
 }
 
-pub async fn list(State(http): State<Http>, Caller(who): Caller, At(workspace): At<RoomId>) -> Result<Json<WorkspaceInvites>, Problem> {
+pub async fn list(
+    State(http): State<Http>,
+    Caller(who): Caller,
+    PathParams(workspace): PathParams<RoomId>,
+) -> Result<Json<WorkspaceInvites>, Problem> {
     require_manager(&http, who.user, workspace).await?;
     let mut invites = Vec::new();
     for link in http.0.auth.links(workspace).await? {
@@ -55,7 +59,7 @@ pub async fn list(State(http): State<Http>, Caller(who): Caller, At(workspace): 
 pub async fn revoke(
     State(http): State<Http>,
     Caller(who): Caller,
-    At((workspace, id)): At<(RoomId, InviteId)>,
+    PathParams((workspace, id)): PathParams<(RoomId, InviteId)>,
 ) -> Result<StatusCode, Problem> {
     require_manager(&http, who.user, workspace).await?;
     let link = http.0.auth.link(workspace, id).await?;

@@ -101,7 +101,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_body_that_is_no_object_is_told_what_was_expected() {
+    fn a_non_object_body_gets_an_explanatory_error() {
         for body in ["[]", " 1", "null", "\"x\"", "x"] {
             let problem = parse::<serde_json::Value>(body.as_bytes()).unwrap_err();
             assert_eq!(problem.detail, "invalid request body: expected a JSON object, such as {\"name\": \"value\"}", "{body}");

@@ -1,19 +1,19 @@
-//! `/v1/rooms/{room}/members`: who is in a room; inviting, promoting, removing.
+//! `/v1/rooms/{room}/members`: lists, invites, promotes and removes members.
 
 use axum::Json;
 use axum::extract::State;
-use schema::client::Act;
+use schema::client::RoomCommand;
 use schema::rest::{Members, PutMember};
 use schema::{RoomId, UserId};
 
-use super::request::{Asked, At, Body, Caller, Key, List, cursor};
-use super::{Done, Http, Problem};
+use super::request::{Body, Caller, Key, List, PathParams, QueryParams, cursor};
+use super::{CommitResponse, Http, Problem};
 
 pub async fn list(
     State(http): State<Http>,
     Caller(who): Caller,
-    At(room): At<RoomId>,
-    Asked(list): Asked<List>,
+    PathParams(room): PathParams<RoomId>,
+    QueryParams(list): QueryParams<List>,
 ) -> Result<Json<Members>, Problem> {
     let (limit, after) = (list.limit()?, list.after()?.map(UserId));
     let members = http.0.node.members(who.user, room, after, limit).await?;
@@ -24,22 +24,22 @@ pub async fn list(
 pub async fn invite_or_promote(
     State(http): State<Http>,
     Caller(who): Caller,
-    At((room, user)): At<(RoomId, UserId)>,
+    PathParams((room, user)): PathParams<(RoomId, UserId)>,
     key: Key,
     Body(body): Body<PutMember>,
-) -> Result<Done, Problem> {
+) -> Result<CommitResponse, Problem> {
     let act = match body.role {
-        Some(role) => Act::Role { user, role },
-        None => Act::Invite { user },
+        Some(role) => RoomCommand::Role { user, role },
+        None => RoomCommand::Invite { user },
     };
-    http.land(who, room, key, None, act).await
+    http.commit(who, room, key, None, act).await
 }
 
 pub async fn kick(
     State(http): State<Http>,
     Caller(who): Caller,
-    At((room, user)): At<(RoomId, UserId)>,
+    PathParams((room, user)): PathParams<(RoomId, UserId)>,
     key: Key,
-) -> Result<Done, Problem> {
-    http.land(who, room, key, None, Act::Kick { user }).await
+) -> Result<CommitResponse, Problem> {
+    http.commit(who, room, key, None, RoomCommand::Kick { user }).await
 }

@@ -1,58 +1,68 @@
-//! `/v1/rooms/{room}/messages`: saying something, changing it, taking it back, pinning it.
+//! `/v1/rooms/{room}/messages`: posts, edits, deletes and pins messages.
 
 use axum::extract::State;
 use schema::RoomId;
-use schema::client::Act;
+use schema::client::RoomCommand;
 use schema::event::Message;
 use schema::rest::{EditMessage, PostMessage};
 use serde::Deserialize;
 
-use super::request::{Asked, At, Body, Caller, Key};
-use super::{Done, Http, Problem};
+use super::request::{Body, Caller, Key, PathParams, QueryParams};
+use super::{CommitResponse, Http, Problem};
 
-pub async fn say(
+pub async fn post(
     State(http): State<Http>,
     Caller(who): Caller,
-    At(room): At<RoomId>,
+    PathParams(room): PathParams<RoomId>,
     key: Key,
     Body(body): Body<PostMessage>,
-) -> Result<Done, Problem> {
+) -> Result<CommitResponse, Problem> {
     let PostMessage { text, reply, after, attachments, thread, custom } = body;
-    http.land(who, room, key, after, Act::post(Message { text, reply, attachments, thread, custom, ..Message::default() })).await
+    http.commit(who, room, key, after, RoomCommand::post(Message { text, reply, attachments, thread, custom, ..Message::default() })).await
 }
 
 pub async fn edit(
     State(http): State<Http>,
     Caller(who): Caller,
-    At((room, target)): At<(RoomId, u64)>,
+    PathParams((room, target)): PathParams<(RoomId, u64)>,
     key: Key,
     Body(body): Body<EditMessage>,
-) -> Result<Done, Problem> {
-    http.land(who, room, key, None, Act::Edit { target, text: body.text }).await
+) -> Result<CommitResponse, Problem> {
+    http.commit(who, room, key, None, RoomCommand::Edit { target, text: body.text }).await
 }
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Why {
+pub struct DeleteQuery {
     reason: Option<String>,
 }
 
-pub async fn take_back(
+pub async fn delete(
     State(http): State<Http>,
     Caller(who): Caller,
-    At((room, target)): At<(RoomId, u64)>,
+    PathParams((room, target)): PathParams<(RoomId, u64)>,
     key: Key,
-    Asked(why): Asked<Why>,
-) -> Result<Done, Problem> {
-    http.land(who, room, key, None, Act::Delete { target, reason: why.reason }).await
+    QueryParams(query): QueryParams<DeleteQuery>,
+) -> Result<CommitResponse, Problem> {
+    http.commit(who, room, key, None, RoomCommand::Delete { target, reason: query.reason }).await
 }
 
-type Pinned = At<(RoomId, u64)>;
+type MessagePath = PathParams<(RoomId, u64)>;
 
-pub async fn pin(State(http): State<Http>, Caller(who): Caller, At((room, target)): Pinned, key: Key) -> Result<Done, Problem> {
-    http.land(who, room, key, None, Act::Pin { target, on: true }).await
+pub async fn pin(
+    State(http): State<Http>,
+    Caller(who): Caller,
+    PathParams((room, target)): MessagePath,
+    key: Key,
+) -> Result<CommitResponse, Problem> {
+    http.commit(who, room, key, None, RoomCommand::Pin { target, on: true }).await
 }
 
-pub async fn unpin(State(http): State<Http>, Caller(who): Caller, At((room, target)): Pinned, key: Key) -> Result<Done, Problem> {
-    http.land(who, room, key, None, Act::Pin { target, on: false }).await
+pub async fn unpin(
+    State(http): State<Http>,
+    Caller(who): Caller,
+    PathParams((room, target)): MessagePath,
+    key: Key,
+) -> Result<CommitResponse, Problem> {
+    http.commit(who, room, key, None, RoomCommand::Pin { target, on: false }).await
 }

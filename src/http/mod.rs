@@ -1,5 +1,7 @@
-//! The REST API and what else a browser asks of a node: one file a resource, one way in (`guard`) and one way out of
-//! trouble (`problem`). Decides nothing about rooms or people: it asks `auth` and the actors.
+//! The REST API and the web client's files, with one module per resource.
+//!
+//! Every request passes through `middleware`, and every error is a `Problem`. Handlers delegate decisions about rooms and users to `auth`
+//! and the actors.
 
 mod admin;
 mod assistant;
@@ -8,16 +10,15 @@ mod body;
 mod calls;
 mod channel_preview;
 mod channels;
+mod committed;
 mod cookie;
 mod cors;
 mod devices;
 mod directory;
 mod docs;
 mod documents;
-mod done;
 mod e2ee;
 mod files;
-mod guard;
 mod history;
 mod identity;
 mod integration;
@@ -28,12 +29,12 @@ mod json;
 mod limits;
 mod members;
 mod messages;
+mod middleware;
 mod moderation;
 mod notify;
 mod ownership;
 mod pages;
 mod peer;
-mod people;
 mod previews;
 mod privacy;
 mod problem;
@@ -45,6 +46,7 @@ mod search;
 mod server;
 mod service;
 mod transfer;
+mod users;
 
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
@@ -56,7 +58,7 @@ use axum::http::{Extensions, HeaderMap, HeaderValue, header};
 use ipnet::IpNet;
 use metrics::{Gauge, gauge};
 use schema::authz::Action;
-use schema::client::{Act, Order};
+use schema::client::{RequestHeader, RoomCommand};
 use schema::rest::DirectoryScope;
 use schema::{ErrorCode, RoomId, UserId};
 use tokio::sync::{Semaphore, oneshot};
@@ -71,25 +73,25 @@ pub(crate) use integration::ServerApi;
 pub use peer::Peer;
 pub use problem::Problem;
 
-use done::Done;
+use committed::CommitResponse;
 use request::Key;
 
-/// Whether a user may have one more ordered request done now; else in how many milliseconds.
+/// Admits one ordered request of a user, or returns the retry delay in milliseconds.
 pub type Admit = Box<dyn Fn(UserId) -> Result<(), u32> + Send + Sync>;
 
 pub struct Config {
-    /// Origins besides the node's own whose pages may use the API.
+    /// Allowed origins besides the node's own.
     pub origins: Vec<String>,
-    /// Where pages of ours may go besides their own node, as origins; their pages may use the API too.
+    /// The origins of the other nodes. The web client may connect to them, and their pages may use this API.
     pub nodes: Vec<String>,
     pub trusted_proxies: Vec<IpNet>,
     /// The built web client.
     pub web_dir: Option<PathBuf>,
-    /// How long the refresh cookie is kept.
+    /// The lifetime of the refresh cookie.
     pub refresh_days: u32,
-    /// Requests under way at once; over it: `busy`.
+    /// Maximum requests in flight. Further requests get `busy`.
     pub requests_max: usize,
-    /// Ordered requests per user and minute, as `admit` counts them: said in the `RateLimit-Policy` header.
+    /// Ordered requests per user and minute, as `admit` enforces them. Reported in the `RateLimit-Policy` header.
     pub events_per_minute: u32,
 }
 
@@ -104,10 +106,10 @@ struct Inner {
     config: Config,
     directory: DirectoryScope,
     origins: Origins,
-    /// Of every answer: what pages may load, and whom they may talk to.
+    /// The default `Content-Security-Policy` of responses.
     policy: OnceLock<HeaderValue>,
-    places: Semaphore,
-    /// How many of them are taken, 0 to 1.
+    permits: Semaphore,
+    /// The fraction of `permits` in use.
     used: Gauge,
     pages: pages::Pages,
     /// The services of the features, by type.
@@ -121,10 +123,10 @@ impl Http {
 
     /// Like `new`, with a limit on which users a search can find.
     pub fn with_directory(auth: Auth, node: Node, admit: Admit, config: Config, directory: DirectoryScope) -> Self {
-        let places = Semaphore::new(config.requests_max.max(1));
+        let permits = Semaphore::new(config.requests_max.max(1));
         let used = gauge!("hubbub_queue_used_ratio", "queue" => "http");
         let pages = pages::Pages::new(config.web_dir.clone());
-        // One that is no origin lets nobody in; the configuration was checked and has none.
+        // An invalid origin would allow no other origins, but the configuration check has ruled that out.
         let origins = Origins::new(config.origins.iter().chain(&config.nodes).cloned()).unwrap_or_default();
         let (policy, rates) = (OnceLock::new(), limits::Rates::new(config.events_per_minute));
         Self(Arc::new(Inner {
@@ -136,14 +138,14 @@ impl Http {
             directory,
             origins,
             policy,
-            places,
+            permits,
             used,
             pages,
             services: OnceLock::new(),
         }))
     }
 
-    /// Everything but the WebSocket. Requests carry a `Peer` extension.
+    /// Routes everything except the WebSocket. Requests must carry a `Peer` extension.
     pub fn router(&self) -> Router {
         macro_rules! mount {
             ($($method:ident $path:literal => $handler:path, $description:expr;)*) => {
@@ -165,14 +167,14 @@ impl Http {
             .merge(schema::with_privacy_routes!(mount))
             .merge(schema::with_e2ee_routes!(mount))
             .merge(schema::with_transfer_routes!(mount));
-        let guarded = axum::middleware::from_fn_with_state(self.clone(), guard::guard);
+        let guarded = axum::middleware::from_fn_with_state(self.clone(), middleware::handle);
         let audited = axum::middleware::from_fn_with_state(self.clone(), moderation::audit::record);
         let limited = axum::middleware::from_fn_with_state(self.clone(), limits::enforce);
         api.layer(audited).layer(limited).fallback(pages::serve).layer(guarded).with_state(self.clone())
     }
 
-    /// The same rule as for sockets: no page at all, our own, or a configured one, exactly.
-    fn allows(&self, headers: &HeaderMap) -> bool {
+    /// Applies the same rule as the WebSocket handshake: `Origin` must be absent, the node's own, or exactly a configured one.
+    fn allows_origin(&self, headers: &HeaderMap) -> bool {
         let host = headers.get(header::HOST).and_then(|host| host.to_str().ok());
         self.0.origins.allow(headers.get_all(header::ORIGIN).iter().map(HeaderValue::as_bytes), host)
     }
@@ -198,25 +200,25 @@ impl Http {
         Err(Problem::new(ErrorCode::Unavailable, "this feature becomes available once every node of the cluster is upgraded"))
     }
 
-    /// Has an ordered request done by its room. Errors: the room's, `unavailable`.
-    async fn land(&self, who: Identity, room: RoomId, key: Key, after: Option<u64>, act: Act) -> Result<Done, Problem> {
+    /// Submits a room command as the caller and waits until it commits. Errors: the room's refusal, `unavailable`.
+    async fn commit(&self, who: Identity, room: RoomId, key: Key, after: Option<u64>, act: RoomCommand) -> Result<CommitResponse, Problem> {
         self.submit(who.user, room, key, after, act).await
     }
 
-    /// Like `land`, on behalf of any user.
-    async fn submit(&self, user: UserId, room: RoomId, key: Key, after: Option<u64>, act: Act) -> Result<Done, Problem> {
-        let order = Order { id: 0, room, cmid: key.cmid(user, room, after), after: after.unwrap_or(0), prev: None };
+    /// Like `commit`, on behalf of any user.
+    async fn submit(&self, user: UserId, room: RoomId, key: Key, after: Option<u64>, act: RoomCommand) -> Result<CommitResponse, Problem> {
+        let request_header = RequestHeader { id: 0, room, cmid: key.cmid(user, room, after), after: after.unwrap_or(0), prev: None };
         if let Some(parent) = key.parent {
-            self.0.node.belongs(user, &order, parent);
+            self.0.node.set_trace_parent(user, &request_header, parent);
         }
-        let (answer, answered) = oneshot::channel();
-        let command = Command { user, order, act, reply: Reply::Once(answer) };
+        let (sender, receiver) = oneshot::channel();
+        let command = Command { user, order: request_header, act, reply: Reply::Once(sender) };
         match self.0.services.get().and_then(Extensions::get::<Arc<Gate>>) {
             Some(gate) => gate.commands([command]),
             None => self.0.node.command(command),
         }
-        match answered.await {
-            Ok(Ok(landed)) => Ok(Done { trace: key.parent.map(|parent| response(parent, root(landed.cmid))), landed }),
+        match receiver.await {
+            Ok(Ok(committed)) => Ok(CommitResponse { trace: key.parent.map(|parent| response(parent, root(committed.cmid))), committed }),
             Ok(Err(refusal)) => Err(refusal.into()),
             Err(_) => Err(ErrorCode::Unavailable.into()),
         }

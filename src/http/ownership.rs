@@ -2,12 +2,12 @@
 
 use axum::extract::State;
 use schema::authz::Action;
-use schema::client::Act;
+use schema::client::RoomCommand;
 use schema::rest::{AssignOwner, TransferRoom};
 use schema::{ErrorCode, Role, RoomId, RoomKind, UserId};
 
-use super::request::{Admin, At, Body, Caller, Key};
-use super::{Done, Http, Problem};
+use super::request::{Admin, Body, Caller, Key, PathParams};
+use super::{CommitResponse, Http, Problem};
 
 const MEMBERS_PAGE: usize = 1_000;
 
@@ -15,30 +15,35 @@ const MEMBERS_PAGE: usize = 1_000;
 pub async fn transfer(
     State(http): State<Http>,
     Caller(who): Caller,
-    At(room): At<RoomId>,
+    PathParams(room): PathParams<RoomId>,
     key: Key,
     Body(TransferRoom { user }): Body<TransferRoom>,
-) -> Result<Done, Problem> {
+) -> Result<CommitResponse, Problem> {
     http.0.node.authorize(who.user, room, Action::Read).await?;
     if user == who.user || http.0.node.role(room, user).await?.is_none() {
         return Err(Problem::new(ErrorCode::BadRequest, "field `user`: the new owner must be another member of the room"));
     }
-    http.land(who, room, key.step("promote"), None, Act::Role { user, role: Role::Owner }).await?;
-    http.land(who, room, key, None, Act::Role { user: who.user, role: Role::Moderator }).await
+    http.commit(who, room, key.step("promote"), None, RoomCommand::Role { user, role: Role::Owner }).await?;
+    http.commit(who, room, key, None, RoomCommand::Role { user: who.user, role: Role::Moderator }).await
 }
 
-pub async fn recover(State(http): State<Http>, Caller(who): Caller, At(room): At<RoomId>, key: Key) -> Result<Done, Problem> {
-    http.land(who, room, key, None, Act::Role { user: who.user, role: Role::Owner }).await
+pub async fn recover(
+    State(http): State<Http>,
+    Caller(who): Caller,
+    PathParams(room): PathParams<RoomId>,
+    key: Key,
+) -> Result<CommitResponse, Problem> {
+    http.commit(who, room, key, None, RoomCommand::Role { user: who.user, role: Role::Owner }).await
 }
 
 /// Only an existing member qualifies, so that an administrator cannot use this to enter a workspace.
 pub async fn assign(
     State(http): State<Http>,
     _: Admin,
-    At(room): At<RoomId>,
+    PathParams(room): PathParams<RoomId>,
     key: Key,
     Body(AssignOwner { user }): Body<AssignOwner>,
-) -> Result<Done, Problem> {
+) -> Result<CommitResponse, Problem> {
     let (auth, reader) = (&http.0.auth, http.0.node.reader());
     if http.view(room).await?.kind != RoomKind::Workspace {
         return Err(ErrorCode::NotFound.into());
@@ -58,9 +63,14 @@ pub async fn assign(
         after = Some(*last);
     }
     super::moderation::audit::target("user", user);
-    http.submit(UserId::SYSTEM, room, key, None, Act::Role { user, role: Role::Owner }).await
+    http.submit(UserId::SYSTEM, room, key, None, RoomCommand::Role { user, role: Role::Owner }).await
 }
 
-pub async fn delete(State(http): State<Http>, Caller(who): Caller, At(room): At<RoomId>, key: Key) -> Result<Done, Problem> {
-    http.land(who, room, key, None, Act::DeleteRoom).await
+pub async fn delete(
+    State(http): State<Http>,
+    Caller(who): Caller,
+    PathParams(room): PathParams<RoomId>,
+    key: Key,
+) -> Result<CommitResponse, Problem> {
+    http.commit(who, room, key, None, RoomCommand::DeleteRoom).await
 }

@@ -18,7 +18,7 @@ use super::{Http, Problem};
 use embedded::Embedded;
 
 const INDEX: &str = "index.html";
-/// What the bundler puts its hashed files in.
+/// The directory of the bundler's hashed files.
 const HASHED: &str = "assets";
 const NO_CLIENT: &str = "no web client is available: build it with `npm --prefix web ci && npm --prefix web run build` \
     and set node.web_dir to web/app/dist, or use a release build, which embeds it";
@@ -53,7 +53,7 @@ impl Pages {
         if path.starts_with("/v1/") || !matches!(*request.method(), Method::GET | Method::HEAD) {
             return missing();
         }
-        let Some(path) = inside(path) else { return missing() };
+        let Some(path) = safe_relative_path(path) else { return missing() };
         let headers = request.headers().clone();
         if path == Path::new(INDEX) {
             return self.index(&headers).await;
@@ -100,15 +100,15 @@ fn with_file_headers(mut response: Response, is_hashed: bool) -> Response {
     response
 }
 
-/// The path below the directory; none for one that could lead out of it or to a hidden file.
-fn inside(path: &str) -> Option<PathBuf> {
+/// Returns the relative file path, or `None` if it could escape the directory or name a hidden file.
+fn safe_relative_path(path: &str) -> Option<PathBuf> {
     let decoded = percent_decode(path.strip_prefix('/')?)?;
-    let inside = PathBuf::from(decoded);
-    let harmless = inside.components().all(|component| match component {
+    let relative = PathBuf::from(decoded);
+    let is_safe = relative.components().all(|component| match component {
         Component::Normal(name) => name.to_str().is_some_and(|name| !name.starts_with('.') && !name.contains(['\\', '\0'])),
         _ => false,
     });
-    harmless.then_some(inside)
+    is_safe.then_some(relative)
 }
 
 fn percent_decode(text: &str) -> Option<String> {

@@ -8,10 +8,10 @@ use super::Http;
 pub use crate::edge::Peer;
 
 impl Peer {
-    /// Without the extension: a request that came from nowhere, trusted by nobody.
+    /// A request without the `Peer` extension gets the unspecified address, which is not a trusted proxy.
     pub fn of(parts: &Parts, http: &Http) -> Self {
         let direct = parts.extensions.get::<Peer>().copied();
         let direct = direct.unwrap_or(Self { address: IpAddr::V4(Ipv4Addr::UNSPECIFIED), tls: false });
-        direct.seen_through(&parts.headers, &http.0.config.trusted_proxies)
+        direct.resolve_proxies(&parts.headers, &http.0.config.trusted_proxies)
     }
 }

@@ -1,5 +1,6 @@
-//! Errors as `application/problem+json` (RFC 9457), with the codes of the one table. A refusal travels as an extension of
-//! an empty response; `guard` writes it out, because it knows the request's id.
+//! Errors as `application/problem+json` (RFC 9457).
+//!
+//! A `Problem` travels as an extension of an empty response. The middleware renders it, because it knows the request id.
 
 use actors::error::Refused;
 use axum::http::{HeaderValue, Response, StatusCode, header};
@@ -26,7 +27,7 @@ impl Problem {
         Self { retry_after_ms: Some(ms), ..self }
     }
 
-    /// `status`: the code's, unless HTTP has a more exact one.
+    /// Renders the problem. `status` is that of the error code, unless HTTP has a more specific one.
     pub fn write(self, status: StatusCode, request: &RequestId) -> axum::response::Response {
         let Self { code, detail, retry_after_ms } = self;
         let body = rest::Problem {

@@ -1,23 +1,28 @@
-//! `/v1/rooms/{room}/messages/{seq}/reactions/{emoji}`: reacting, and taking it back.
+//! `/v1/rooms/{room}/messages/{seq}/reactions/{emoji}`: adds and removes reactions.
 
 use axum::extract::State;
 use schema::RoomId;
-use schema::client::Act;
+use schema::client::RoomCommand;
 
-use super::request::{At, Caller, Key};
-use super::{Done, Http, Problem};
+use super::request::{Caller, Key, PathParams};
+use super::{CommitResponse, Http, Problem};
 
-type Reaction = At<(RoomId, u64, String)>;
+type Reaction = PathParams<(RoomId, u64, String)>;
 
-pub async fn react(State(http): State<Http>, Caller(who): Caller, At((room, target, emoji)): Reaction, key: Key) -> Result<Done, Problem> {
-    http.land(who, room, key, None, Act::React { target, emoji, on: true }).await
-}
-
-pub async fn take_back(
+pub async fn react(
     State(http): State<Http>,
     Caller(who): Caller,
-    At((room, target, emoji)): Reaction,
+    PathParams((room, target, emoji)): Reaction,
     key: Key,
-) -> Result<Done, Problem> {
-    http.land(who, room, key, None, Act::React { target, emoji, on: false }).await
+) -> Result<CommitResponse, Problem> {
+    http.commit(who, room, key, None, RoomCommand::React { target, emoji, on: true }).await
+}
+
+pub async fn remove(
+    State(http): State<Http>,
+    Caller(who): Caller,
+    PathParams((room, target, emoji)): Reaction,
+    key: Key,
+) -> Result<CommitResponse, Problem> {
+    http.commit(who, room, key, None, RoomCommand::React { target, emoji, on: false }).await
 }

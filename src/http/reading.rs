@@ -1,4 +1,4 @@
-//! `/v1/rooms/{room}/read` and `/receipts`: how far I have read, and how far the others have.
+//! `/v1/rooms/{room}/read` and `/receipts`: the caller's read marker and the other members' receipts.
 
 use axum::Json;
 use axum::extract::State;
@@ -6,13 +6,13 @@ use axum::http::StatusCode;
 use schema::rest::{PutRead, Receipts};
 use schema::{RoomId, UserId};
 
-use super::request::{Asked, At, Body, Caller, List, cursor};
+use super::request::{Body, Caller, List, PathParams, QueryParams, cursor};
 use super::{Http, Problem};
 
 pub async fn read(
     State(http): State<Http>,
     Caller(who): Caller,
-    At(room): At<RoomId>,
+    PathParams(room): PathParams<RoomId>,
     Body(PutRead { seq, ordinal }): Body<PutRead>,
 ) -> Result<StatusCode, Problem> {
     http.0.node.read(who.user, room, seq, ordinal).await?;
@@ -22,8 +22,8 @@ pub async fn read(
 pub async fn receipts(
     State(http): State<Http>,
     Caller(who): Caller,
-    At(room): At<RoomId>,
-    Asked(list): Asked<List>,
+    PathParams(room): PathParams<RoomId>,
+    QueryParams(list): QueryParams<List>,
 ) -> Result<Json<Receipts>, Problem> {
     let (limit, after) = (list.limit()?, list.after()?.map(UserId));
     let receipts = http.0.node.receipts(who.user, room, after, limit).await?;

@@ -1,4 +1,4 @@
-//! What handlers take from a request: who asks, a body, a path, a query, an idempotency key. Each refuses in a sentence.
+//! Extractors for the caller, body, path, query and idempotency key. Each rejects an invalid request with a `Problem`.
 
 use axum::extract::{FromRequestParts, Path, Query};
 use axum::http::request::Parts;
@@ -18,7 +18,7 @@ use crate::telemetry::traces::traceparent;
 
 const KEY_BYTES_MAX: usize = 128;
 
-/// Somebody with a valid access token.
+/// A user with a valid access token.
 pub struct Caller(pub Identity);
 
 impl FromRequestParts<Http> for Caller {
@@ -51,16 +51,16 @@ impl FromRequestParts<Http> for Admin {
     }
 }
 
-/// RFC 6750, 2.1; never from the query, where it would end up in logs.
+/// Returns the bearer token (RFC 6750, 2.1). It is never read from the query, where it would end up in logs.
 pub fn bearer(headers: &HeaderMap) -> Option<&str> {
     let (scheme, token) = headers.get(header::AUTHORIZATION)?.to_str().ok()?.split_once(' ')?;
     scheme.eq_ignore_ascii_case("bearer").then_some(token.trim())
 }
 
-/// The ids in the path. One that cannot be an id names nothing.
-pub struct At<T>(pub T);
+/// Path parameters. A malformed id is reported as `not_found`.
+pub struct PathParams<T>(pub T);
 
-impl<T: DeserializeOwned + Send> FromRequestParts<Http> for At<T> {
+impl<T: DeserializeOwned + Send> FromRequestParts<Http> for PathParams<T> {
     type Rejection = Problem;
 
     async fn from_request_parts(parts: &mut Parts, http: &Http) -> Result<Self, Problem> {
@@ -69,9 +69,9 @@ impl<T: DeserializeOwned + Send> FromRequestParts<Http> for At<T> {
     }
 }
 
-pub struct Asked<T>(pub T);
+pub struct QueryParams<T>(pub T);
 
-impl<T: DeserializeOwned> FromRequestParts<Http> for Asked<T> {
+impl<T: DeserializeOwned> FromRequestParts<Http> for QueryParams<T> {
     type Rejection = Problem;
 
     async fn from_request_parts(parts: &mut Parts, http: &Http) -> Result<Self, Problem> {
@@ -80,10 +80,10 @@ impl<T: DeserializeOwned> FromRequestParts<Http> for Asked<T> {
     }
 }
 
-/// The `Idempotency-Key` of an ordered request. Without one the request gets a key that nobody else has.
+/// The `Idempotency-Key` of an ordered request. A request without one gets a unique key.
 pub struct Key {
     given: Option<String>,
-    /// The span of its caller that it belongs to, by `traceparent`.
+    /// The caller's span, from `traceparent`.
     pub parent: Option<Parent>,
 }
 
@@ -118,25 +118,25 @@ impl Key {
         Self { given: Some(key), parent: None }
     }
 
-    /// With `after` the key is the cmid itself, so that one request may go over a socket or over REST. Without, the room
-    /// has to remember it: such cmids are UUIDv8, of the person, the room and the key.
+    /// With `after`, a UUID key is the cmid itself, so the same request can be sent over a socket or REST. Otherwise the room must store
+    /// the key: such a cmid is a UUIDv8 derived from the user, the room and the key.
     pub fn cmid(&self, user: UserId, room: RoomId, after: Option<u64>) -> Cmid {
         let given = self.given.as_deref();
         if let (Some(_), Some(id)) = (after, given.and_then(|key| Uuid::try_parse(key).ok())) {
             return Cmid(id);
         }
-        let made = Uuid::now_v7().to_string();
+        let generated = Uuid::now_v7().to_string();
         let hash = Sha256::new_with_prefix(b"hubbub request key")
             .chain_update(user.as_bytes())
             .chain_update(room.as_bytes())
-            .chain_update(given.unwrap_or(&made));
+            .chain_update(given.unwrap_or(&generated));
         let mut bytes = [0; 16];
         bytes.copy_from_slice(&hash.finalize()[..16]);
         Cmid(Uuid::new_v8(bytes))
     }
 }
 
-/// A list's query: where to go on, and how many.
+/// The pagination parameters of a list.
 #[derive(Debug, Default, serde::Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct List {
@@ -149,7 +149,7 @@ impl List {
         page_limit(self.limit)
     }
 
-    /// The id that the page before ended with.
+    /// Returns the last id of the previous page.
     pub fn after(&self) -> Result<Option<Uuid>, Problem> {
         if self.cursor.is_empty() {
             return Ok(None);
@@ -167,7 +167,7 @@ pub fn page_limit(limit: Option<usize>) -> Result<usize, Problem> {
     }
 }
 
-/// Opaque to clients: what it is made of may change.
+/// Returns the next page's cursor if this page is full. Clients must treat it as opaque, because its format may change.
 pub fn cursor(last: Option<Uuid>, entries: usize, limit: usize) -> Option<String> {
     last.filter(|_| entries == limit).map(|id| URL_SAFE_NO_PAD.encode(id.as_bytes()))
 }

@@ -10,7 +10,7 @@ use futures_util::{StreamExt, stream};
 use schema::{ErrorCode, RoomId};
 use tokio::io::AsyncWriteExt;
 
-use super::request::{Admin, Asked, At, Caller};
+use super::request::{Admin, Caller, PathParams, QueryParams};
 use super::service::Service;
 use super::{Http, Problem};
 
@@ -20,7 +20,7 @@ pub async fn import(
     State(http): State<Http>,
     Admin(admin): Admin,
     Service(transfers): Service<Transfers>,
-    Asked(mut options): Asked<Options>,
+    QueryParams(mut options): QueryParams<Options>,
     body: Body,
 ) -> Result<Response, Problem> {
     if options.owner.is_none() {
@@ -30,7 +30,11 @@ pub async fn import(
     Ok(respond("application/x-ndjson", transfers.import(Input::Upload(file), options)?))
 }
 
-pub async fn export(Caller(who): Caller, Service(transfers): Service<Transfers>, At(room): At<RoomId>) -> Result<Response, Problem> {
+pub async fn export(
+    Caller(who): Caller,
+    Service(transfers): Service<Transfers>,
+    PathParams(room): PathParams<RoomId>,
+) -> Result<Response, Problem> {
     Ok(respond("application/zip", transfers.export(room, Some(who.user)).await?))
 }
 

@@ -1,14 +1,14 @@
-//! *Pure.* Values out of our own page for Prometheus (text format 0.0.4): for each name the sum over its labels.
+//! Pure. Reads values from this process's Prometheus page (text format 0.0.4), summing each metric over its labels.
 
-/// In the order of `names`; those that are not on the page are left out.
+/// Returns the sums in the order of `names`. Metrics that are not on the page are omitted.
 pub fn sums(page: &str, names: &[String]) -> Vec<(String, f64)> {
     let mut sums: Vec<Option<f64>> = vec![None; names.len()];
     for line in page.lines().filter(|line| !line.starts_with('#')) {
         let name = line.split(['{', ' ']).next().unwrap_or_default();
-        let Some(place) = names.iter().position(|wanted| wanted == name) else { continue };
-        // A label's value may hold anything; the number is what stands last.
+        let Some(index) = names.iter().position(|wanted| wanted == name) else { continue };
+        // A label value may contain anything, so the number is taken from the end of the line.
         if let Some(value) = line.rsplit(' ').next().and_then(|value| value.parse::<f64>().ok()) {
-            *sums[place].get_or_insert(0.0) += value;
+            *sums[index].get_or_insert(0.0) += value;
         }
     }
     names.iter().zip(sums).filter_map(|(name, sum)| Some((name.clone(), sum?))).collect()
@@ -19,7 +19,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_metric_is_the_sum_over_its_labels_and_nothing_of_a_longer_name() {
+    fn sums_over_labels_and_matches_names_exactly() {
         let page = "# TYPE a_total counter\na_total{lot=\"0\"} 2\na_total{lot=\"a b\"} 3\na_total_more 9\nb 0.5\n";
         let names = ["b", "none", "a_total"].map(str::to_owned);
         assert_eq!(sums(page, &names), [("b".to_owned(), 0.5), ("a_total".to_owned(), 5.0)]);

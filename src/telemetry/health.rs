@@ -1,5 +1,4 @@
-//! Whether the node has started, may get traffic, and lives: what probes ask. Told by wiring and by those who watch
-//! something; decides nothing itself.
+//! The state behind the start-up, readiness and liveness probes. Other components set the phase and register the checks.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU8, Ordering};
@@ -8,13 +7,13 @@ use metrics::gauge;
 use parking_lot::RwLock;
 use serde::Serialize;
 
-/// Looks at one thing, at once and without waiting: what is wrong with it, in a sentence.
+/// A health check. It must not block, and its error describes the problem.
 pub type Check = Box<dyn Fn() -> Result<(), String> + Send + Sync>;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Phase {
-    /// The store is being opened, slots are taken over: may take a minute after a crash.
+    /// The node is opening the store and taking over slots, which may take a minute after a crash.
     Starting,
     Serving,
     Draining,
@@ -31,14 +30,15 @@ struct Inner {
     notes: RwLock<Vec<(&'static str, Check)>>,
 }
 
-/// An answer to a probe: what is wrong, by name.
+/// A probe's response.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Report {
     pub ok: bool,
     pub phase: Phase,
+    /// The failing checks, as "name: reason".
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub wrong: Vec<String>,
-    /// What is not as it should be and no reason to send people elsewhere.
+    /// Problems that are no reason to route traffic elsewhere.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub notes: Vec<String>,
 }
@@ -58,27 +58,27 @@ impl Health {
         self.0.phase.store(2, Ordering::Release);
     }
 
-    /// While this fails the node should get no new traffic.
-    pub fn ready_while(&self, what: &'static str, check: impl Fn() -> Result<(), String> + Send + Sync + 'static) {
-        self.0.ready.write().push((what, Box::new(check)));
+    /// Adds a readiness check. While it fails, the node should get no new traffic.
+    pub fn ready_while(&self, name: &'static str, check: impl Fn() -> Result<(), String> + Send + Sync + 'static) {
+        self.0.ready.write().push((name, Box::new(check)));
     }
-    /// Once this fails only a restart helps.
-    pub fn live_while(&self, what: &'static str, check: impl Fn() -> Result<(), String> + Send + Sync + 'static) {
-        self.0.live.write().push((what, Box::new(check)));
-    }
-
-    /// While this fails it is said to whoever asks whether the node is ready, which it is all the same.
-    pub fn note_while(&self, what: &'static str, check: impl Fn() -> Result<(), String> + Send + Sync + 'static) {
-        self.0.notes.write().push((what, Box::new(check)));
+    /// Adds a liveness check. Once it fails, only a restart helps.
+    pub fn live_while(&self, name: &'static str, check: impl Fn() -> Result<(), String> + Send + Sync + 'static) {
+        self.0.live.write().push((name, Box::new(check)));
     }
 
-    /// Puts what fails now into the metrics, by name.
+    /// Adds a check whose failure appears in the readiness report but leaves the node ready.
+    pub fn note_while(&self, name: &'static str, check: impl Fn() -> Result<(), String> + Send + Sync + 'static) {
+        self.0.notes.write().push((name, Box::new(check)));
+    }
+
+    /// Publishes each check's current result as a metric.
     pub fn measure(&self) {
         for checks in [&self.0.ready, &self.0.live, &self.0.notes] {
-            for (what, check) in checks.read().iter() {
+            for (name, check) in checks.read().iter() {
                 gauge!(
                     description: "1 while a health check fails. `/readyz` gives the reason.",
-                    "hubbub_health_failing", "check" => *what
+                    "hubbub_health_failing", "check" => *name
                 )
                 .set(f64::from(check().is_err()));
             }
@@ -89,20 +89,20 @@ impl Health {
         self.report(self.phase() != Phase::Starting, Vec::new())
     }
     pub fn ready(&self) -> Report {
-        let notes = wrong(&self.0.notes.read());
-        Report { notes, ..self.report(self.phase() == Phase::Serving, wrong(&self.0.ready.read())) }
+        let notes = failures(&self.0.notes.read());
+        Report { notes, ..self.report(self.phase() == Phase::Serving, failures(&self.0.ready.read())) }
     }
     pub fn live(&self) -> Report {
-        self.report(true, wrong(&self.0.live.read()))
+        self.report(true, failures(&self.0.live.read()))
     }
 
-    fn report(&self, phase_fits: bool, wrong: Vec<String>) -> Report {
-        Report { ok: phase_fits && wrong.is_empty(), phase: self.phase(), wrong, notes: Vec::new() }
+    fn report(&self, is_phase_ok: bool, wrong: Vec<String>) -> Report {
+        Report { ok: is_phase_ok && wrong.is_empty(), phase: self.phase(), wrong, notes: Vec::new() }
     }
 }
 
-fn wrong(checks: &[(&'static str, Check)]) -> Vec<String> {
-    checks.iter().filter_map(|(what, check)| check().err().map(|why| format!("{what}: {why}"))).collect()
+fn failures(checks: &[(&'static str, Check)]) -> Vec<String> {
+    checks.iter().filter_map(|(name, check)| check().err().map(|reason| format!("{name}: {reason}"))).collect()
 }
 
 #[cfg(test)]
@@ -110,14 +110,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_node_is_ready_only_while_it_serves_and_nothing_is_wrong() {
+    fn ready_only_while_serving_with_passing_checks() {
         let health = Health::default();
         assert!(!health.started().ok && !health.ready().ok && health.live().ok);
         health.serving();
         assert!(health.started().ok && health.ready().ok);
         health.ready_while("store", || Err("the disk is nearly full".into()));
         assert_eq!(health.ready().wrong, ["store: the disk is nearly full"]);
-        assert!(health.live().ok, "not ready is no reason to be killed");
+        assert!(health.live().ok, "a readiness failure must not fail liveness");
         health.note_while("group", || Err("no quorum".into()));
         assert_eq!((health.ready().wrong.len(), health.ready().notes), (1, vec!["group: no quorum".to_owned()]));
         health.draining();

@@ -1,4 +1,4 @@
-//! The process's one recorder of metrics, and its page for Prometheus.
+//! The process-wide metrics recorder and its Prometheus page.
 
 use std::time::{Duration, SystemTime};
 
@@ -13,15 +13,15 @@ use super::{VERSION, sums};
 
 static HANDLE: Mutex<Option<PrometheusHandle>> = Mutex::new(None);
 
-/// Without upkeep histograms grow for ever.
-const UPKEEP: Duration = Duration::from_secs(5);
-const TIMER: Duration = Duration::from_millis(100);
+/// Without upkeep, histograms grow without limit.
+const UPKEEP_INTERVAL: Duration = Duration::from_secs(5);
+const LAG_PROBE_INTERVAL: Duration = Duration::from_millis(100);
 
 const SECONDS: &[f64] =
     &[0.000_05, 0.000_1, 0.000_25, 0.000_5, 0.001, 0.002_5, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0];
 const SIZES: &[f64] = &[1.0, 2.0, 4.0, 8.0, 16.0, 32.0, 64.0, 128.0, 256.0, 1024.0, 4096.0, 16384.0, 65536.0, 1_048_576.0];
 
-/// Before the first metric is touched: handles made earlier count into nothing. Again in the same process: the same one.
+/// Must be called before any metric is used, because earlier handles record nothing. Later calls return the same recorder.
 pub fn install() -> Result<PrometheusHandle, BuildError> {
     let mut installed = HANDLE.lock();
     if let Some(handle) = &*installed {
@@ -34,17 +34,17 @@ pub fn install() -> Result<PrometheusHandle, BuildError> {
     Ok(handle)
 }
 
-/// What is only true of the moment in which somebody asks: the process, and its clock.
-pub fn look() {
+/// Updates the metrics that are sampled at scrape time: process statistics and the clock.
+pub fn refresh() {
     Collector::default().collect();
     let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
     gauge!(description: "The node's clock as Unix time. Compare nodes to detect skew.", "hubbub_clock_seconds").set(now.as_secs_f64());
 }
 
-/// Values as they are now, each over all its labels. Of the processor's time the page has whole seconds: too coarse for who looks once a
-/// second.
-pub fn figures(handle: &PrometheusHandle, names: &[String]) -> Vec<(String, f64)> {
-    look();
+/// Returns the current values, each summed over its labels. CPU time is read directly, because the page's whole seconds are too coarse for
+/// sampling once a second.
+pub fn current_values(handle: &PrometheusHandle, names: &[String]) -> Vec<(String, f64)> {
+    refresh();
     let mut sums = sums(&handle.render(), names);
     if let Some((_, seconds)) = sums.iter_mut().find(|(name, _)| name == "process_cpu_seconds_total") {
         let time = clock_gettime(ClockId::ProcessCPUTime);
@@ -53,11 +53,11 @@ pub fn figures(handle: &PrometheusHandle, names: &[String]) -> Vec<(String, f64)
     sums
 }
 
-/// How late the runtime's timers are: work that does not let go of its thread shows here. Runs until it is dropped.
-pub async fn time_the_runtime() {
+/// Measures the runtime's timer delay, which reveals work that blocks its threads. Runs until it is dropped.
+pub async fn measure_runtime_lag() {
     let lag = histogram!(description: "Timer delay in the async runtime. High when its threads are blocked.", "hubbub_runtime_lag_seconds");
     loop {
-        let due = Instant::now() + TIMER;
+        let due = Instant::now() + LAG_PROBE_INTERVAL;
         tokio::time::sleep_until(due).await;
         lag.record(due.elapsed());
     }
@@ -65,7 +65,7 @@ pub async fn time_the_runtime() {
 
 /// Runs until it is dropped.
 pub async fn upkeep(handle: PrometheusHandle) {
-    let mut tick = tokio::time::interval(UPKEEP);
+    let mut tick = tokio::time::interval(UPKEEP_INTERVAL);
     loop {
         tick.tick().await;
         handle.run_upkeep();

@@ -1,6 +1,6 @@
 //! Pure. Timestamp formatting for operator output.
 
-/// RFC 3339 in UTC, to the millisecond: by the calendar algorithm of Hinnant ("days from civil", backwards).
+/// Formats Unix milliseconds as RFC 3339 in UTC, using the inverse of Hinnant's "days from civil" algorithm.
 pub fn date_time(ms: u64) -> String {
     let (days, of_day) = (ms / 86_400_000, ms % 86_400_000);
     let z = days + 719_468;

@@ -1,7 +1,6 @@
-//! How many events a second the embedded store makes durable, and what an append costs: 256 slots, each with one append in
-//! flight, blocks of 1, 32 and 128 events of 200 bytes; alone, and with a row written for every event, as projections do.
-//! The same over a socket, both ends of it in this process.
-//! Prints numbers and asserts none.
+//! Measures the durable throughput and append latency of the embedded store: 256 slots, each with one append in flight, and blocks of 1, 32
+//! and 128 events of 200 bytes. Each case runs with and without one projected row per event, both directly and over a socket with both ends
+//! in this process. The benchmark prints results and asserts none.
 //!
 //! `cargo bench -p hubbub-store [seconds]`
 
@@ -24,7 +23,7 @@ struct Load {
     events: usize,
     has_rows: bool,
     is_remote: bool,
-    time: Duration,
+    duration: Duration,
 }
 
 fn main() {
@@ -37,12 +36,12 @@ fn main() {
     for has_rows in [false, true] {
         for events in [1, 32, 128] {
             for is_remote in [false, true] {
-                let load = Load { events, has_rows, is_remote, time: Duration::from_secs(seconds) };
+                let load = Load { events, has_rows, is_remote, duration: Duration::from_secs(seconds) };
                 runtime.block_on(async {
                     let folder = tempfile::tempdir().expect("a folder is made");
                     let store = Arc::new(Embedded::open(folder.path(), EmbeddedConfig::default()).expect("the store opens"));
                     if is_remote {
-                        let (server, remote) = over_a_socket(store).await;
+                        let (server, remote) = serve_remote(store).await;
                         measure(Arc::new(remote), load).await;
                         server.stop().await;
                     } else {
@@ -54,11 +53,11 @@ fn main() {
     }
 }
 
-async fn over_a_socket(store: Arc<Embedded>) -> (Server, Remote) {
-    let secret = Secret::new(&[7; 32]).expect("it is long enough");
+async fn serve_remote(store: Arc<Embedded>) -> (Server, Remote) {
+    let secret = Secret::new(&[7; 32]).expect("the secret is long enough");
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
-    let server = Server::start(listener, store, ServerConfig::new(secret.clone())).expect("it serves");
-    let remote = Remote::open(RemoteConfig::new(server.address().to_string(), secret)).await.expect("it is let in");
+    let server = Server::start(listener, store, ServerConfig::new(secret.clone())).expect("the server starts");
+    let remote = Remote::open(RemoteConfig::new(server.address().to_string(), secret)).await.expect("the client connects");
     (server, remote)
 }
 
@@ -66,13 +65,13 @@ async fn measure(store: Arc<impl Journal + Records>, load: Load) {
     let block = Bytes::from((0..load.events * EVENT_BYTES).map(|at| (at * 31 % 251) as u8).collect::<Vec<_>>());
     let (started, cpu) = (Instant::now(), cpu_seconds());
     let slots: Vec<_> = (0..SLOTS).map(|slot| tokio::spawn(append_for(store.clone(), SlotId(slot), block.clone(), load))).collect();
-    let mut times = Vec::new();
+    let mut latencies = Vec::new();
     for slot in slots {
-        times.extend(slot.await.expect("a slot ends"));
+        latencies.extend(slot.await.expect("the slot task finishes"));
     }
-    let (wall, cpu, appends) = (started.elapsed().as_secs_f64(), cpu_seconds() - cpu, times.len() as f64);
-    times.sort_unstable();
-    let at = |part: f64| times[((times.len() - 1) as f64 * part) as usize].as_secs_f64() * 1e3;
+    let (wall, cpu, appends) = (started.elapsed().as_secs_f64(), cpu_seconds() - cpu, latencies.len() as f64);
+    latencies.sort_unstable();
+    let percentile_ms = |fraction: f64| latencies[((latencies.len() - 1) as f64 * fraction) as usize].as_secs_f64() * 1e3;
     let (rate, bytes) = (appends / wall, block.len() as f64);
     println!(
         "{:>8} {:>6} {:>5} {rate:>10.0} {:>10.0} {:>8.1} {:>9.2} {:>9.2} {:>14.1}",
@@ -81,22 +80,22 @@ async fn measure(store: Arc<impl Journal + Records>, load: Load) {
         if load.has_rows { "yes" } else { "no" },
         rate * load.events as f64,
         rate * bytes / 1e6,
-        at(0.5),
-        at(0.99),
+        percentile_ms(0.5),
+        percentile_ms(0.99),
         cpu * 1e6 / appends
     );
 }
 
-/// How long each append took. Rows are written beside the next appends, one batch of them at a time.
+/// Returns the latency of each append. Rows are written concurrently with later appends, one batch at a time.
 async fn append_for(store: Arc<impl Journal + Records>, slot: SlotId, block: Bytes, load: Load) -> Vec<Duration> {
-    store.fence(slot, 1 << 16).await.expect("a fence is answered");
-    let (started, mut times, mut rows) = (Instant::now(), Vec::new(), None::<tokio::task::JoinHandle<()>>);
-    while started.elapsed() < load.time {
-        let head = times.len() as u64;
+    store.fence(slot, 1 << 16).await.expect("the fence succeeds");
+    let (started, mut latencies, mut rows) = (Instant::now(), Vec::new(), None::<tokio::task::JoinHandle<()>>);
+    while started.elapsed() < load.duration {
+        let head = latencies.len() as u64;
         let append = Append { slot, epoch: 1 << 16, head, batch: Uuid::from_u128(u128::from(head) + 1), block: block.clone() };
-        let asked = Instant::now();
-        assert_eq!(store.append(append).await.expect("an append is answered"), Appended::Applied);
-        times.push(asked.elapsed());
+        let sent_at = Instant::now();
+        assert_eq!(store.append(append).await.expect("the append succeeds"), Appended::Applied);
+        latencies.push(sent_at.elapsed());
         if load.has_rows {
             if let Some(rows) = rows.take() {
                 rows.await.expect("rows are written");
@@ -107,7 +106,7 @@ async fn append_for(store: Arc<impl Journal + Records>, slot: SlotId, block: Byt
     if let Some(rows) = rows {
         rows.await.expect("rows are written");
     }
-    times
+    latencies
 }
 
 async fn project(store: Arc<impl Records>, slot: SlotId, from: u64, events: usize, event: Bytes) {
@@ -116,10 +115,10 @@ async fn project(store: Arc<impl Records>, slot: SlotId, from: u64, events: usiz
         stamp: seq,
         value: Some(event.clone()),
     };
-    store.put_many((from..from + events as u64).map(row).collect()).await.expect("rows are taken");
+    store.put_many((from..from + events as u64).map(row).collect()).await.expect("rows are written");
 }
 
-/// Of this process, all threads, user and system.
+/// The user and system CPU time of all threads of this process.
 fn cpu_seconds() -> f64 {
     let stat = std::fs::read_to_string("/proc/self/stat").unwrap_or_default();
     let ticks = stat.rsplit(')').next().unwrap_or_default().split_whitespace().skip(11).take(2);

@@ -1,28 +1,26 @@
-//! Pure. Whether a backend is asked at all: after so many failures in a row it is left alone, but for one call now and then
-//! that finds out whether it is back.
+//! Pure. A circuit breaker. After enough consecutive failures it rejects all calls except a periodic probe.
 
-/// Failures in a row after which it is left alone.
+/// Consecutive failures that open the breaker.
 pub const FAILURES_MAX: u32 = 32;
-/// From one call that finds out to the next.
-pub const PAUSE_MS: u64 = 1_000;
+/// The interval between probes while the breaker is open.
+pub const PROBE_INTERVAL_MS: u64 = 1_000;
 
 #[derive(Debug)]
 pub struct Breaker {
     failures: u32,
     failures_max: u32,
-    /// Left alone until then.
+    /// While the breaker is open, the time of the next probe.
     open_until_ms: Option<u64>,
 }
 
 impl Default for Breaker {
     fn default() -> Self {
-        Self::after(FAILURES_MAX)
+        Self::with_failures_max(FAILURES_MAX)
     }
 }
 
 impl Breaker {
-    /// For a backend that is left alone after another number of failures in a row.
-    pub fn after(failures_max: u32) -> Self {
+    pub fn with_failures_max(failures_max: u32) -> Self {
         Self { failures: 0, failures_max, open_until_ms: None }
     }
 
@@ -30,27 +28,27 @@ impl Breaker {
         self.open_until_ms.is_some()
     }
 
-    /// Whether this call may go. The one that may while others may not is the one that finds out; if nobody hears of it, the
-    /// next one after the pause does.
+    /// Returns whether a call may proceed. While the breaker is open, one probe is admitted per interval, even if the outcome of the
+    /// previous probe was never recorded.
     pub fn admits(&mut self, now_ms: u64) -> bool {
         match self.open_until_ms {
             None => true,
             Some(until_ms) if now_ms < until_ms => false,
             Some(_) => {
-                self.open_until_ms = Some(now_ms + PAUSE_MS);
+                self.open_until_ms = Some(now_ms + PROBE_INTERVAL_MS);
                 true
             }
         }
     }
 
-    pub fn answered(&mut self) {
-        *self = Self::after(self.failures_max);
+    pub fn record_success(&mut self) {
+        *self = Self::with_failures_max(self.failures_max);
     }
 
-    pub fn failed(&mut self, now_ms: u64) {
+    pub fn record_failure(&mut self, now_ms: u64) {
         self.failures = self.failures.saturating_add(1);
         if self.failures >= self.failures_max {
-            self.open_until_ms = Some(now_ms + PAUSE_MS);
+            self.open_until_ms = Some(now_ms + PROBE_INTERVAL_MS);
         }
     }
 }
@@ -61,35 +59,35 @@ mod tests {
 
     fn open_at(now_ms: u64) -> Breaker {
         let mut breaker = Breaker::default();
-        (0..FAILURES_MAX).for_each(|_| breaker.failed(now_ms));
+        (0..FAILURES_MAX).for_each(|_| breaker.record_failure(now_ms));
         breaker
     }
 
     #[test]
-    fn failures_between_which_something_was_answered_change_nothing() {
+    fn a_success_resets_the_failure_count() {
         let mut breaker = Breaker::default();
         for _ in 0..3 {
-            (1..FAILURES_MAX).for_each(|_| breaker.failed(0));
+            (1..FAILURES_MAX).for_each(|_| breaker.record_failure(0));
             assert!(breaker.admits(0));
-            breaker.answered();
+            breaker.record_success();
         }
     }
 
     #[test]
-    fn a_backend_that_fails_is_asked_once_a_pause_until_it_answers() {
+    fn open_breaker_admits_one_probe_per_interval_until_a_success() {
         let mut breaker = open_at(0);
-        assert!(!breaker.admits(0) && !breaker.admits(PAUSE_MS - 1));
-        assert!(breaker.admits(PAUSE_MS) && !breaker.admits(PAUSE_MS), "one finds out");
-        breaker.failed(PAUSE_MS + 5);
-        assert!(!breaker.admits(2 * PAUSE_MS) && breaker.admits(2 * PAUSE_MS + 5));
-        breaker.answered();
-        assert!(breaker.admits(2 * PAUSE_MS + 6) && breaker.admits(2 * PAUSE_MS + 6) && !breaker.is_open());
+        assert!(!breaker.admits(0) && !breaker.admits(PROBE_INTERVAL_MS - 1));
+        assert!(breaker.admits(PROBE_INTERVAL_MS) && !breaker.admits(PROBE_INTERVAL_MS), "only one probe is admitted");
+        breaker.record_failure(PROBE_INTERVAL_MS + 5);
+        assert!(!breaker.admits(2 * PROBE_INTERVAL_MS) && breaker.admits(2 * PROBE_INTERVAL_MS + 5));
+        breaker.record_success();
+        assert!(breaker.admits(2 * PROBE_INTERVAL_MS + 6) && breaker.admits(2 * PROBE_INTERVAL_MS + 6) && !breaker.is_open());
     }
 
     #[test]
-    fn a_call_that_was_to_find_out_and_is_given_up_blocks_nobody() {
+    fn an_abandoned_probe_does_not_block_the_next() {
         let mut breaker = open_at(0);
-        assert!(breaker.admits(PAUSE_MS));
-        assert!(breaker.admits(2 * PAUSE_MS));
+        assert!(breaker.admits(PROBE_INTERVAL_MS));
+        assert!(breaker.admits(2 * PROBE_INTERVAL_MS));
     }
 }

@@ -1,4 +1,4 @@
-//! Pure. What a write does to a row, in each of the three modes. Backends fetch the row and carry the answer out.
+//! Pure. The effect of a write on a row in each of the three write modes. Backends fetch the row and apply the decision.
 
 use bytes::Bytes;
 
@@ -12,7 +12,7 @@ pub struct Cell {
     pub value: Option<Bytes>,
 }
 
-/// Whether a stamped write replaces what is there: the higher stamp wins, a delete wins a tie.
+/// Returns whether a stamped write replaces the current row: the higher stamp wins, and a delete wins a tie.
 pub fn stamped_wins(current: Option<&Cell>, stamp: u64, deletes: bool) -> bool {
     match current {
         None => true,
@@ -25,7 +25,7 @@ pub fn max_wins(current: Option<&Cell>, stamp: u64) -> bool {
     current.is_none_or(|cell| stamp > cell.stamp)
 }
 
-/// The outcome of a conditional put; on `Done` the row is to be stored at that version.
+/// Returns the outcome of a conditional put. On `Done`, the caller must store the row at that version.
 pub fn conditional(current: Option<&Cell>, expect: Expect) -> Put {
     let version = current.map_or(0, |cell| cell.stamp);
     let met = match expect {

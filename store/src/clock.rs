@@ -1,4 +1,4 @@
-//! The machine's clock. What is kept by it is never ordered by it.
+//! The wall clock. It drives expiry and retention, never ordering.
 
 use std::time::{SystemTime, UNIX_EPOCH};
 

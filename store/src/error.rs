@@ -1,20 +1,20 @@
-//! What can go wrong in a store, as variants that a caller can act on.
+//! Store errors, as variants that a caller can act on.
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
-    /// The call may or may not have happened. Repeat the identical call; never assume either.
+    /// The call may or may not have taken effect. The caller must assume neither, and should retry the identical call.
     #[error("outcome unknown: {0}")]
     Unknown(String),
-    /// The store takes no writes for now (a nearly full disk); reads go on. Nothing was written.
+    /// The store temporarily rejects writes, for example on a nearly full disk. Reads still work. Nothing was written.
     #[error("read-only: {0}")]
     ReadOnly(String),
-    /// What was read is not what was written.
+    /// The data that was read differs from what was written.
     #[error("{0}")]
     Corrupt(String),
-    /// The store cannot be opened or used as it is; one sentence that says what to do.
+    /// The store cannot be opened or used in its current state. The message is one sentence that says what to do.
     #[error("{0}")]
     Unusable(String),
-    /// A segment that should be there is absent.
+    /// An untrimmed part of the journal is missing.
     #[error("slot {slot}: block {block} is neither in the journal nor trimmed")]
     MissingBlock { slot: u16, block: u64 },
 }

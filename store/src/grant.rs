@@ -1,13 +1,14 @@
-//! A grant for a process that takes slots for itself, where no Raft log gives grants: counted in a row of the store, so that
-//! no two processes on it ever have the same one, and so never the same epoch.
+//! Allocates a grant for a process that assigns slots to itself, without a Raft log. The counter is a row in the store, so no two processes
+//! ever share a grant, and therefore never an epoch.
 //!
-//! With a group this grant is not used: a slot's epoch is `grant << 16 | activation` of the grant in the table of owners.
+//! A cluster does not use this grant: a slot's epoch is `grant << 16 | activation`, with the grant from the ownership table.
 
 use schema::record::LastGrant;
 
 use crate::{Error, Expect, Put, Records, RecordsExt};
 
-/// Above `above` and above every one that was taken. A take whose outcome is unknown leaves one out: nobody misses it.
+/// Returns a grant higher than `above` and than every earlier grant. An attempt with an unknown outcome may skip a number, which is
+/// harmless.
 pub async fn take_grant(records: &impl Records, above: u64) -> Result<u64, Error> {
     loop {
         let last = match records.fetch::<LastGrant>(LastGrant::key_of()).await {

@@ -1,35 +1,49 @@
-//! The journal of a slot: an ordered, fenced log of blocks. It is the authority on what happened; see ARCHITECTURE.
+//! The journal of a slot: an ordered, fenced log of blocks, and the authority on what happened (`docs/internals/journal.md`).
 //!
-//! `head` counts the slot's blocks: the first append expects head 0 and writes block 1.
+//! Blocks are numbered from 1 without gaps. The *head* is the last block's number: the first append expects head 0 and writes block 1.
+//!
+//! - **Fence.** An owner first fences the slot with its epoch and learns the head. From then on the store rejects every lower epoch.
+//! - **Conditional append.** An append succeeds only if its epoch is the fenced one, its head is current, and its batch is not the last one
+//!   again. A rejected append writes nothing and returns `Moved` with the slot's epoch, head and last batch.
+//! - **Unknown outcomes.** After `Error::Unknown` a call may have taken effect, or may still do so. The caller must retry the identical
+//!   append until the result is definite. `Moved` with the caller's own batch as `last_batch` means that an earlier attempt committed, even
+//!   if the epoch has risen. Once a new owner has appended, the result no longer shows this.
+//! - **Read.** A read returns consecutive blocks and sees every acknowledged append. A page may be short; only an empty one marks the end.
+//! - **Trim.** A trim drops whole sealed segments at or below a block number, so it may keep more than asked. It changes neither the epoch
+//!   nor the head. The caller must first project those blocks and write the watermark.
 
 use bytes::Bytes;
 use schema::SlotId;
 use uuid::Uuid;
 
-use crate::{Answer, Error};
+use crate::{Error, StoreFuture};
 
-/// Four calls. Each is atomic and durable when it answers `Ok`; `Err(Error::Unknown)` says that it may still happen later.
+/// Each call is atomic, and durable once it returns `Ok`. After `Err(Error::Unknown)` it may still take effect later.
 pub trait Journal: Send + Sync + 'static {
-    /// Makes `epoch` the only one whose appends are taken, unless a higher one was fenced. Fencing the current epoch again is allowed.
-    fn fence(&self, slot: SlotId, epoch: u64) -> Answer<'_, Result<Fenced, Error>>;
+    /// Makes `epoch` the only epoch whose appends are accepted, unless a higher one was fenced. Fencing the current epoch again is allowed.
+    fn fence(&self, slot: SlotId, epoch: u64) -> StoreFuture<'_, Result<Fenced, Error>>;
 
-    /// Writes block `head + 1` if the slot's epoch is `epoch` and its head is `head`. A repeat of the identical call after
-    /// it was applied answers `Moved` with `last_batch` = its own batch, as long as it is the last block.
-    /// Errors: `Unknown`, `ReadOnly`. A block above `limits::BLOCK_BYTES_MAX` is a bug of the caller and panics.
-    fn append(&self, append: Append) -> Answer<'_, Result<Appended, Error>>;
+    /// Writes block `head + 1` if the slot's epoch is `epoch` and its head is `head`. A retry of an applied append returns `Moved` with its
+    /// own batch as `last_batch`, as long as its block is the last one.
+    ///
+    /// Errors: `Unknown`, `ReadOnly`. Panics if the block exceeds `limits::BLOCK_BYTES_MAX`, which is a bug in the caller.
+    fn append(&self, append: Append) -> StoreFuture<'_, Result<Appended, Error>>;
 
-    /// Up to `limit` blocks from block number `from` on, in order, as of now (never stale). It may be fewer though more are
-    /// there (a backend bounds a page); none means that there is none from `from` on.
-    fn read(&self, slot: SlotId, from: u64, limit: usize) -> Answer<'_, Result<Vec<StoredBlock>, Error>>;
+    /// Returns up to `limit` blocks in order, starting at block `from`. The read is never stale. A backend may limit the page size, so only
+    /// an empty result means that there are no further blocks.
+    fn read(&self, slot: SlotId, from: u64, limit: usize) -> StoreFuture<'_, Result<Vec<StoredBlock>, Error>>;
 
-    /// Drops whole segments all of whose blocks are ≤ `upto`. Reading a trimmed block answers from the first kept one.
-    /// Records written before this call are durable before a block is dropped: a watermark never falls below what was trimmed.
-    /// On a store with a write barrier, the caller must have written the watermark behind one.
-    fn trim(&self, slot: SlotId, upto: u64) -> Answer<'_, Result<(), Error>>;
+    /// Drops whole segments whose blocks are all ≤ `upto`. A read of a trimmed block starts at the first retained block instead.
+    ///
+    /// Records written before this call are durable before any block is dropped, so a watermark never falls below the trimmed blocks. On a
+    /// store with a write barrier, the caller must have written the watermark behind one.
+    fn trim(&self, slot: SlotId, upto: u64) -> StoreFuture<'_, Result<(), Error>>;
 
-    /// The grant from which epochs are made (`grant << 16 | activation`) while no Raft log gives one: it rises with every
-    /// start of a process on this data. Where a group gives grants an owner takes its slot's from the table of owners, and the
-    /// group's begin above this one; of `Fenced::Stale { epoch }` it is told, to grant above `epoch >> 16`.
+    /// Returns the grant from which a standalone node builds its epochs (`grant << 16 | activation`). It rises each time a process starts
+    /// on this data.
+    ///
+    /// In a cluster, an owner takes its slot's grant from the ownership table, whose grants start above this one. An owner that gets
+    /// `Fenced::Stale { epoch }` reports it, so that the cluster issues a grant above `epoch >> 16`.
     fn grant(&self) -> u64;
 }
 
@@ -48,7 +62,7 @@ pub enum Fenced {
 pub struct Append {
     pub slot: SlotId,
     pub epoch: u64,
-    /// The block before this one.
+    /// The expected head: the number of the block before this one.
     pub head: u64,
     pub batch: Uuid,
     pub block: Bytes,
@@ -57,7 +71,7 @@ pub struct Append {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Appended {
     Applied,
-    /// Refused. `last_batch` equal to one's own: an earlier try landed; look at this before the epoch.
+    /// The append was rejected. If `last_batch` is the caller's own batch, an earlier attempt committed; check that before the epoch.
     Moved {
         epoch: u64,
         head: u64,

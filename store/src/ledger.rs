@@ -1,5 +1,5 @@
-//! Pure. The rules of one slot's journal: which epoch may append, what the next block is, where segments begin, what may
-//! be trimmed. Every backend that decides by itself (embedded, sim) decides here. Holds no block and touches no disk.
+//! Pure. The rules of one slot's journal: which epoch may append, the next block number, where segments start, and what may be trimmed. The
+//! embedded and simulated backends both use it. It holds no blocks and performs no I/O.
 
 use std::collections::VecDeque;
 use std::ops::RangeInclusive;
@@ -8,7 +8,7 @@ use uuid::Uuid;
 
 use crate::{Append, Appended, Fenced, SegmentLimits};
 
-/// Invariant: `segments` are in order and without a gap; the last one ends at `head`. Epoch 0: nobody fenced the slot yet.
+/// Invariant: `segments` are ordered and contiguous, and the last one ends at `head`. Epoch 0 means that the slot was never fenced.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Ledger {
     epoch: u64,
@@ -21,11 +21,11 @@ pub struct Ledger {
 pub struct Segment {
     /// Number of its first block.
     pub first: u64,
-    /// Milliseconds since 1970, of the clock of whoever appended its first block.
+    /// Milliseconds since 1970, by the clock of the process that appended the first block.
     pub opened_at: u64,
 }
 
-/// An append that was taken: the block's number, and whether a new segment begins with it.
+/// An accepted append: the block's number, and the segment that it opens, if any.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Entry {
     pub number: u64,
@@ -40,7 +40,7 @@ pub struct Trimmed {
 }
 
 impl Ledger {
-    /// As read back from a disk.
+    /// Restores a ledger from its stored state.
     pub fn load(epoch: u64, head: u64, last_batch: Option<Uuid>, segments: VecDeque<Segment>) -> Self {
         Self { epoch, head, last_batch, segments }
     }
@@ -55,11 +55,11 @@ impl Ledger {
         self.last_batch
     }
     /// The first block that was not trimmed; `head + 1` if there is none.
-    pub fn kept(&self) -> u64 {
+    pub fn first_retained(&self) -> u64 {
         self.segments.front().map_or(self.head + 1, |segment| segment.first)
     }
 
-    /// Panics: epoch 0, which means "nobody".
+    /// Panics on epoch 0, which means "never fenced".
     pub fn fence(&mut self, epoch: u64) -> Fenced {
         assert_ne!(epoch, 0, "epochs start at 1");
         if epoch < self.epoch {
@@ -69,11 +69,11 @@ impl Ledger {
         Fenced::Ok { head: self.head }
     }
 
-    /// `Err` is the refusal to answer with.
+    /// `Err` holds the rejection to return to the caller.
     pub fn append(&mut self, append: &Append, now_ms: u64) -> Result<Entry, Appended> {
-        let owner = self.epoch != 0 && append.epoch == self.epoch;
-        let expected = append.head == self.head && self.last_batch != Some(append.batch);
-        if !(owner && expected) {
+        let is_owner = self.epoch != 0 && append.epoch == self.epoch;
+        let is_next = append.head == self.head && self.last_batch != Some(append.batch);
+        if !(is_owner && is_next) {
             return Err(Appended::Moved { epoch: self.epoch, head: self.head, last_batch: self.last_batch });
         }
         let number = self.head + 1;
@@ -89,7 +89,7 @@ impl Ledger {
 
     /// Drops the whole sealed segments all of whose blocks are ≤ `upto`.
     pub fn trim(&mut self, upto: u64, now_ms: u64) -> Option<Trimmed> {
-        let first = self.kept();
+        let first = self.first_retained();
         let mut segments = Vec::new();
         while let Some(front) = self.segments.front() {
             let (end, sealed) = match self.segments.get(1) {
@@ -101,10 +101,10 @@ impl Ledger {
             }
             segments.extend(self.segments.pop_front().map(|segment| segment.first));
         }
-        (!segments.is_empty()).then(|| Trimmed { blocks: first..=self.kept() - 1, segments })
+        (!segments.is_empty()).then(|| Trimmed { blocks: first..=self.first_retained() - 1, segments })
     }
 
-    /// Asked of the last segment: full, or too old (a clock that went back keeps it open).
+    /// Returns whether the last segment is full or too old. A clock that was set back keeps it open.
     fn is_sealed(&self, last: &Segment, now_ms: u64) -> bool {
         let limits = SegmentLimits::current();
         self.head + 1 - last.first >= limits.blocks || now_ms.saturating_sub(last.opened_at) >= limits.age_ms

@@ -3,7 +3,7 @@
 use schema::level::FeatureLevel;
 use schema::record::StoredLevel;
 
-use crate::{Error, Expect, Put, Records, RecordsExt, insist};
+use crate::{Error, Expect, Put, Records, RecordsExt, retry_unknown};
 
 /// Errors: `Unusable` if this build is too old for the data.
 pub async fn read(records: &dyn Records) -> Result<FeatureLevel, Error> {
@@ -20,19 +20,19 @@ pub async fn read(records: &dyn Records) -> Result<FeatureLevel, Error> {
 /// Records the level durably, unless a higher one is stored. From then on, releases with a lower level cannot open the store.
 pub async fn raise(records: &dyn Records, level: FeatureLevel) -> Result<(), Error> {
     if level > FeatureLevel::BASE {
-        insist(|| records.refuse_base_level()).await?;
+        retry_unknown(|| records.refuse_base_level()).await?;
     }
     let row = StoredLevel { level };
     loop {
         let (stored, expect) = fetch(records).await?;
-        if stored >= level || matches!(insist(|| records.store(&row, expect)).await?, Put::Done { .. }) {
+        if stored >= level || matches!(retry_unknown(|| records.store(&row, expect)).await?, Put::Done { .. }) {
             return Ok(());
         }
     }
 }
 
 async fn fetch(records: &dyn Records) -> Result<(FeatureLevel, Expect), Error> {
-    let row = insist(|| records.fetch::<StoredLevel>(StoredLevel::key_of())).await?;
+    let row = retry_unknown(|| records.fetch::<StoredLevel>(StoredLevel::key_of())).await?;
     Ok(row.map_or((FeatureLevel::BASE, Expect::Absent), |(row, version)| (row.level, Expect::Version(version))))
 }
 

@@ -1,9 +1,9 @@
-//! State behind two small traits, `Journal` and `Records`, and what may be forgotten behind a third, `Ephemeral`; backends that keep
-//! their promises, and the suites that say so.
-//! Knows nothing of rooms' rules, of actors or of sockets. No driver type is in a public signature.
+//! Durable state behind the `Journal` and `Records` traits, disposable state behind `Ephemeral`, their backends, and the conformance suites
+//! that test them.
+//!
+//! This crate knows nothing about room rules, actors or client connections. No driver type appears in a public signature.
 
 pub mod breaker;
-pub mod calls;
 pub mod cell;
 mod clock;
 pub mod conformance;
@@ -14,31 +14,32 @@ pub mod encryption;
 pub mod ephemeral;
 pub mod error;
 mod grant;
-mod insist;
 pub mod journal;
 pub mod ledger;
 pub mod level;
+pub mod limited;
 mod metrics;
 pub mod op;
 pub mod records;
 pub mod remote;
+mod retry;
 mod segment_limits;
 pub mod sim;
 
 use std::future::Future;
 use std::pin::Pin;
 
-pub use calls::Calls;
 pub use cql::{Cql, CqlConfig};
 pub use embedded::{BackupSummary, Embedded, EmbeddedConfig, restore};
 pub use ephemeral::Ephemeral;
 pub use error::Error;
-pub use insist::insist;
 pub use journal::{Append, Appended, Fenced, Journal, StoredBlock};
+pub use limited::LimitedRecords;
 pub use records::{Barrier, Expect, Put, Range, Records, RecordsExt, Row, Write};
 pub use remote::{Remote, RemoteConfig};
+pub use retry::retry_unknown;
 pub use segment_limits::SegmentLimits;
 pub use sim::SimStore;
 
-/// What the traits' calls return: they are used behind `Arc<dyn …>`.
-pub type Answer<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
+/// The future that store calls return. It is boxed because the traits are used behind `Arc<dyn …>`.
+pub type StoreFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;

@@ -1,4 +1,4 @@
-//! The store's numbers, as handles made once: the writer counts a group, never looks a name up.
+//! Store metrics. The handles are created once, so that the writer never looks up a name.
 
 use metrics::{Counter, Gauge, Histogram, counter, gauge, histogram};
 use schema::cql::table_name;
@@ -55,10 +55,10 @@ impl Default for Metrics {
     }
 }
 
-/// What is read, by table: a row or a range of rows each.
-pub struct Reads(Vec<Counter>);
+/// Read counters by table. A row read and a range read each count once.
+pub struct ReadCounters(Vec<Counter>);
 
-impl Reads {
+impl ReadCounters {
     pub fn new() -> Self {
         Self(
             Table::ALL
@@ -85,12 +85,12 @@ mod tests {
     use std::sync::Arc;
     use std::sync::atomic::{AtomicU64, Ordering};
 
-    use super::{Counter, Reads, Table};
+    use super::{Counter, ReadCounters, Table};
 
     #[test]
     fn each_table_has_its_own_read_counter() {
         let counts: Vec<Arc<AtomicU64>> = Table::ALL.iter().map(|_| Arc::default()).collect();
-        let reads = Reads(counts.iter().cloned().map(Counter::from_arc).collect());
+        let reads = ReadCounters(counts.iter().cloned().map(Counter::from_arc).collect());
         for (table, count) in Table::ALL.iter().zip(&counts) {
             reads.count(*table);
             assert_eq!(count.load(Ordering::Relaxed), 1, "{}", table.name());

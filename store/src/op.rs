@@ -1,4 +1,4 @@
-//! Every writing call of the two traits as a value: what a queue, a log of faults or a simulated network carries.
+//! The write calls of `Journal` and `Records` as values, for queues, fault injection and simulated networks.
 
 use bytes::Bytes;
 use schema::SlotId;
@@ -7,12 +7,12 @@ use schema::record::{Key, Mode};
 
 use crate::{Append, Appended, Error, Expect, Fenced, Put, Write};
 
-/// Partition and sort key together. No name that people choose comes near it.
+/// The limit for the partition and sort key together. It is far above any user-chosen name.
 pub const KEY_BYTES_MAX: usize = 32 * 1024;
-/// Of one row.
+/// The limit for one row's value.
 pub const VALUE_BYTES_MAX: usize = 1024 * 1024;
 
-/// Whether a row can lie under this key; under another there is none.
+/// Returns whether the key is within the size limit. No row exists under a larger key.
 pub fn fits(key: &Key) -> bool {
     key.partition.len() + key.sort.len() <= KEY_BYTES_MAX
 }
@@ -29,7 +29,7 @@ pub enum Op {
     Sync,
 }
 
-/// What an op answers when it was carried out.
+/// The result of a completed operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Done {
     Fenced(Fenced),
@@ -39,7 +39,7 @@ pub enum Done {
 }
 
 impl Op {
-    /// Bytes that the op holds while it waits, its own struct included.
+    /// The memory that the operation occupies while queued, including its own struct.
     pub fn bytes(&self) -> usize {
         let row = |key: &Key, value: usize| key.partition.len() + key.sort.len() + value + 64;
         64 + match self {
@@ -51,13 +51,13 @@ impl Op {
         }
     }
 
-    /// Work behind the scenes, which nobody's message waits for.
+    /// Returns whether this is background work, which no message waits for.
     pub fn is_plain(&self) -> bool {
         matches!(self, Self::PutMany(_) | Self::PutMax { .. } | Self::Trim { .. })
     }
 
-    /// Refuses what is too large to be stored. Panics where the caller broke the contract: a block over its bound, a write in
-    /// another mode than its table's.
+    /// Rejects rows that are too large to store. Panics if the caller broke the contract with an oversized block, or with a write in the
+    /// wrong mode for its table.
     pub fn check(&self) -> Result<(), Error> {
         match self {
             Self::Append(append) => {
@@ -87,15 +87,15 @@ fn check_row(key: &Key, mode: Mode, value_bytes: usize) -> Result<(), Error> {
 
 impl Done {
     pub fn fenced(self) -> Fenced {
-        let Self::Fenced(fenced) = self else { unreachable!("a fence answered {self:?}") };
+        let Self::Fenced(fenced) = self else { unreachable!("a fence returned {self:?}") };
         fenced
     }
     pub fn appended(self) -> Appended {
-        let Self::Appended(appended) = self else { unreachable!("an append answered {self:?}") };
+        let Self::Appended(appended) = self else { unreachable!("an append returned {self:?}") };
         appended
     }
     pub fn put(self) -> Put {
-        let Self::Put(put) = self else { unreachable!("a put answered {self:?}") };
+        let Self::Put(put) = self else { unreachable!("a put returned {self:?}") };
         put
     }
 }

@@ -1,55 +1,55 @@
-//! Records: rows under (table, partition, sort), written in one of three modes that the table fixes (`schema::record::Mode`).
+//! Records: rows addressed by (table, partition, sort key). Each table has one of three write modes (`schema::record::Mode`).
 
 use bytes::Bytes;
 use futures_util::future::try_join_all;
 use schema::record::{Key, Record};
 
-use crate::{Answer, Error};
+use crate::{Error, StoreFuture};
 
 /// Resolves when the plain writes made between its creation and its first poll are durable, which can take many seconds.
 /// After an error any of them may be lost, and the caller must repeat them.
-pub type Barrier<'a> = Answer<'a, Result<(), Error>>;
+pub type Barrier<'a> = StoreFuture<'a, Result<(), Error>>;
 
-/// The raw calls, over bytes; `RecordsExt` gives them types. A row above `op::{KEY_BYTES_MAX, VALUE_BYTES_MAX}` is refused as
-/// `Unusable`, and the whole call with it; to read under such a key finds nothing.
+/// Untyped access to rows; `RecordsExt` adds types. A row above `op::{KEY_BYTES_MAX, VALUE_BYTES_MAX}` fails the whole call with
+/// `Unusable`. A read with an oversized key finds nothing.
 pub trait Records: Send + Sync + 'static {
-    fn get(&self, key: Key) -> Answer<'_, Result<Option<Row>, Error>>;
+    fn get(&self, key: Key) -> StoreFuture<'_, Result<Option<Row>, Error>>;
 
     /// Rows of one partition in the order of their sort keys; at most `range.limit`.
-    fn scan(&self, range: Range) -> Answer<'_, Result<Vec<Row>, Error>>;
+    fn scan(&self, range: Range) -> StoreFuture<'_, Result<Vec<Row>, Error>>;
 
-    /// The rows of each range, in the order of the ranges, each as `scan` would answer it; not of one moment. For who needs
-    /// several at once: a backend whose calls cost more than its rows makes one call of them.
-    fn scan_all(&self, ranges: Vec<Range>) -> Answer<'_, Result<Vec<Vec<Row>>, Error>> {
+    /// Returns the result of `scan` for each range, in the order of the ranges. The results are not one snapshot. A backend with a high
+    /// per-call cost serves all ranges in one call.
+    fn scan_all(&self, ranges: Vec<Range>) -> StoreFuture<'_, Result<Vec<Vec<Row>>, Error>> {
         Box::pin(try_join_all(ranges.into_iter().map(|range| self.scan(range))))
     }
 
     /// Conditional tables only.
-    fn put(&self, key: Key, value: Bytes, expect: Expect) -> Answer<'_, Result<Put, Error>>;
+    fn put(&self, key: Key, value: Bytes, expect: Expect) -> StoreFuture<'_, Result<Put, Error>>;
 
-    /// Stamped tables only: puts and deletes, each kept only where its stamp is the highest of its row (a delete wins a tie).
-    /// Plain and idempotent: repeating it, or a part of it, changes nothing. Durable by the next `sync` at the latest.
-    fn put_many(&self, writes: Vec<Write>) -> Answer<'_, Result<(), Error>>;
+    /// Stamped tables only. Each put or delete takes effect only if its stamp is the row's highest; a delete wins a tie. The call is a
+    /// plain write and idempotent, in whole or in part. It is durable by the next `sync` at the latest.
+    fn put_many(&self, writes: Vec<Write>) -> StoreFuture<'_, Result<(), Error>>;
 
-    /// `Max` tables only: kept if `stamp` is above the stored one. Durable by the next `sync` at the latest.
-    fn put_max(&self, key: Key, value: Bytes, stamp: u64) -> Answer<'_, Result<(), Error>>;
+    /// `Max` tables only. Takes effect if `stamp` is above the stored one. Durable by the next `sync` at the latest.
+    fn put_max(&self, key: Key, value: Bytes, stamp: u64) -> StoreFuture<'_, Result<(), Error>>;
 
     /// Conditional tables only: removes the row whatever it holds.
-    fn delete(&self, key: Key) -> Answer<'_, Result<(), Error>>;
+    fn delete(&self, key: Key) -> StoreFuture<'_, Result<(), Error>>;
 
-    /// Everything written before this call survives a power cut once it answers, unless the store has a [`Self::write_barrier`].
-    fn sync(&self) -> Answer<'_, Result<(), Error>>;
+    /// Once this call returns, all earlier writes survive a power cut, unless the store has a [`Self::write_barrier`].
+    fn sync(&self) -> StoreFuture<'_, Result<(), Error>>;
 
     /// Returns a barrier if the store syncs plain writes on its own schedule, and `None` if [`Self::sync`] is enough.
     /// The caller must take the barrier before its writes and await it after them. A decorator must forward this call.
-    fn write_barrier(&self) -> Answer<'_, Result<Option<Barrier<'_>>, Error>> {
+    fn write_barrier(&self) -> StoreFuture<'_, Result<Option<Barrier<'_>>, Error>> {
         Box::pin(async { Ok(None) })
     }
 
     /// Makes the store refuse nodes of the base feature level, which do not read the stored level. Use [`crate::level::raise`].
     ///
     /// Only a database has to act: the embedded store has its format number, and the store process checks during its handshake.
-    fn refuse_base_level(&self) -> Answer<'_, Result<(), Error>> {
+    fn refuse_base_level(&self) -> StoreFuture<'_, Result<(), Error>> {
         Box::pin(async { Ok(()) })
     }
 }
@@ -62,10 +62,10 @@ pub struct Row {
     pub stamp: u64,
 }
 
-/// A part of one partition: sort keys in `[from, to)`; an empty `to` has no end.
+/// A range of one partition: sort keys in `[from, to)`. An empty `to` means no upper limit.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Range {
-    /// `sort` of this key is not looked at.
+    /// The `sort` field of this key is ignored.
     pub partition: Key,
     pub from: Bytes,
     pub to: Bytes,
@@ -77,7 +77,7 @@ impl Range {
     pub fn all(partition: Key, limit: usize) -> Self {
         Self { partition, from: Bytes::new(), to: Bytes::new(), limit, newest_first: false }
     }
-    /// This row, or none.
+    /// Returns the range that contains only this key.
     pub fn one(key: Key) -> Self {
         let (from, to) = (key.sort.clone(), [&key.sort[..], &[0]].concat().into());
         Self { partition: key, from, to, limit: 1, newest_first: false }
@@ -108,7 +108,7 @@ pub enum Put {
     Done {
         version: u64,
     },
-    /// The row is there, at this version (0: it is not).
+    /// The condition failed. `version` is the row's current version, or 0 if the row is absent.
     Conflict {
         version: u64,
     },

@@ -1,11 +1,11 @@
-//! What happens in a workspace reaches its channels.
+//! The workspace cascade: removals and archiving reach the channels, and a deleted channel loses its members.
 
 use loadtest::client::{Api, Target};
 use schema::{RoomId, UserId};
 use serde_json::{Value, json};
 
 use super::{User, eventually, start_node};
-use crate::group::nodes::Group;
+use crate::support::cluster::ProcessCluster;
 
 struct Team {
     owner: User,
@@ -118,7 +118,7 @@ async fn a_deleted_channel_loses_its_members_and_stays_deleted_after_a_restart()
     };
     check().await;
     node.terminate().await.unwrap();
-    node.start_again().await.unwrap();
+    node.restart().await.unwrap();
     check().await;
 }
 
@@ -137,9 +137,9 @@ async fn a_guest_lists_only_the_channels_they_were_added_to() {
 #[tokio::test]
 async fn the_cascade_completes_on_three_nodes_when_one_is_killed() {
     let folder = tempfile::tempdir().unwrap();
-    let mut cluster = Group::start(folder.path(), 3);
-    let victim = cluster.nodes[2].number();
-    eventually("the third node has its slots", async || cluster.nodes[0].sees(victim).is_some_and(|(_, slots)| slots >= 80)).await;
+    let mut cluster = ProcessCluster::start(folder.path(), 3);
+    let victim = cluster.nodes[2].id();
+    eventually("the third node has its slots", async || cluster.nodes[0].view_of(victim).is_some_and(|(_, slots)| slots >= 80)).await;
     let team = Team::new(Target::new(cluster.nodes[0].http)).await;
     let mut channels = Vec::new();
     for creator in [&team.owner, &team.member].repeat(12) {

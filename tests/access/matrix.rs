@@ -42,7 +42,7 @@ struct Team {
 impl Team {
     async fn sign_up(target: Target) -> Self {
         let admin = User::sign_up(target, "first").await;
-        let mut roles = vec![User { id: UserId::default(), api: Api::nobody(target) }, User::sign_up(target, "outsider").await, admin];
+        let mut roles = vec![User { id: UserId::default(), api: Api::anonymous(target) }, User::sign_up(target, "outsider").await, admin];
         for number in 0..8 {
             roles.push(User::sign_up(target, &format!("user{number}")).await);
         }

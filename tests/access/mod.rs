@@ -5,7 +5,7 @@ mod matrix;
 
 use std::time::{Duration, Instant};
 
-use loadtest::client::{Api, Error, Heard, Socket, Target};
+use loadtest::client::{Api, Error, Received, Socket, Target};
 use loadtest::process::{Process, quiet_keys};
 use schema::wire::Format;
 use schema::{DeviceId, RoomId, UserId};
@@ -35,7 +35,7 @@ pub struct User {
 
 impl User {
     async fn sign_up(target: Target, name: &str) -> Self {
-        let tokens = Api::nobody(target).sign_up(name, "a long password", DeviceId(Uuid::now_v7())).await.unwrap();
+        let tokens = Api::anonymous(target).sign_up(name, "a long password", DeviceId(Uuid::now_v7())).await.unwrap();
         Self { id: tokens.user, api: Api::signed_in(target, &tokens.access) }
     }
 
@@ -94,9 +94,9 @@ impl Connection {
     /// The first frame that matches. `None` if the socket is closed first.
     async fn until(&mut self, mut matches: impl FnMut(&Value) -> bool) -> Option<Value> {
         loop {
-            match tokio::time::timeout(TIMEOUT, self.0.turn()).await.expect("no frame arrived").ok()? {
-                Some(Heard::Event(event)) if matches(&json!(event)) => return Some(json!(event)),
-                Some(Heard::Closed(_)) => return None,
+            match tokio::time::timeout(TIMEOUT, self.0.receive()).await.expect("no frame arrived").ok()? {
+                Some(Received::Event(event)) if matches(&json!(event)) => return Some(json!(event)),
+                Some(Received::Closed(_)) => return None,
                 _ => {}
             }
         }

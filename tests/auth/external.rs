@@ -5,7 +5,7 @@ use schema::ErrorCode;
 use schema::record::User;
 use schema::rest::Reauthentication;
 
-use super::{Door, code, origin};
+use crate::support::auth::{TestAuth, code, origin};
 
 fn external() -> ExternalUser {
     ExternalUser { issuer: "shop".into(), subject: "ada".into(), ..ExternalUser::default() }
@@ -13,7 +13,7 @@ fn external() -> ExternalUser {
 
 #[tokio::test]
 async fn a_new_exchange_counts_as_a_recent_sign_in_and_a_refresh_does_not() {
-    let node = Door::new().await;
+    let node = TestAuth::new().await;
     let (user, device, proof) = (node.auth.upsert_external(external()).await.unwrap().0.id, origin(), Reauthentication::default());
     let browser = node.auth.start_login(user, origin()).await.unwrap();
     let app = node.auth.check(&node.auth.issue_access(user, device.clone()).await.unwrap().access).unwrap();
@@ -30,7 +30,7 @@ async fn a_new_exchange_counts_as_a_recent_sign_in_and_a_refresh_does_not() {
 
 #[tokio::test]
 async fn an_unfinished_account_is_completed_even_if_it_lost_its_name() {
-    let node = Door::new().await;
+    let node = TestAuth::new().await;
     let id = node.auth.upsert_external(external()).await.unwrap().0.id;
     node.records.delete(User::key_of(id)).await.unwrap();
     node.advance_ms(61_000);

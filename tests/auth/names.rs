@@ -13,7 +13,7 @@ use schema::rest::UpdateProfile;
 use store::{Expect, Put, RecordsExt};
 use uuid::Uuid;
 
-use super::{Door, PASSWORD};
+use crate::support::auth::{PASSWORD, TestAuth};
 
 async fn search(auth: &Auth, text: &str) -> Vec<String> {
     let query = UserQuery { text: text.into(), among: None, order: UserOrder::Relevance, limit: 2_000 };
@@ -26,7 +26,7 @@ async fn rename(auth: &Auth, user: UserId, name: &str) -> Result<(), Error> {
 
 #[tokio::test]
 async fn a_rename_moves_the_sign_in_name_and_frees_the_old_one() {
-    let node = Door::new().await;
+    let node = TestAuth::new().await;
     let ada = node.sign_up("ada").await.unwrap();
     for name in ["countess", "ada", "lovelace", "Lovelace"] {
         rename(&node.auth, ada.identity.user, name).await.unwrap();
@@ -42,8 +42,8 @@ async fn a_rename_moves_the_sign_in_name_and_frees_the_old_one() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
 async fn one_of_several_racing_renames_gets_the_name() {
-    let node = Door::new().await;
-    let users = join_all(["u1", "u2", "u3", "u4"].map(|name| node.auth.imported(name))).await;
+    let node = TestAuth::new().await;
+    let users = join_all(["u1", "u2", "u3", "u4"].map(|name| node.auth.ensure_imported_user(name))).await;
     for round in 0..15 {
         let tasks = users.iter().flatten().map(|&user| {
             let auth = node.auth.clone();
@@ -57,8 +57,8 @@ async fn one_of_several_racing_renames_gets_the_name() {
 
 #[tokio::test]
 async fn taking_over_the_claim_of_a_stalled_rename_fences_it() {
-    let node = Door::new().await;
-    let id = node.auth.imported("slow").await.unwrap();
+    let node = TestAuth::new().await;
+    let id = node.auth.ensure_imported_user("slow").await.unwrap();
     let (user, version) = node.records.fetch::<User>(User::key_of(id)).await.unwrap().unwrap();
     node.records.store(&Username { name: "wanted".into(), user: id }, Expect::Absent).await.unwrap();
     node.sign_up("wanted").await.unwrap();
@@ -68,7 +68,7 @@ async fn taking_over_the_claim_of_a_stalled_rename_fences_it() {
 
 #[tokio::test]
 async fn any_part_of_a_name_matches_regardless_of_case_and_accents() {
-    let node = Door::new().await;
+    let node = TestAuth::new().await;
     let other = node.restarted().await;
     for (name, display, queries) in [
         ("u1", "Renée Großmann", &["renee", "RENE\u{301}E", "ossm", "mann ren", " @U1 "][..]),
@@ -82,8 +82,8 @@ async fn any_part_of_a_name_matches_regardless_of_case_and_accents() {
             assert_eq!(search(&other, query).await, [name], "{query}");
         }
     }
-    let imported = node.auth.imported("karen").await.unwrap();
-    node.auth.imported("rena").await.unwrap();
+    let imported = node.auth.ensure_imported_user("karen").await.unwrap();
+    node.auth.ensure_imported_user("rena").await.unwrap();
     assert_eq!(search(&other, "ren").await, ["rena", "u1", "karen"]);
     rename(&node.auth, imported, "kim").await.unwrap();
     assert_eq!(search(&other, "ren").await, ["rena", "u1"]);
@@ -93,7 +93,7 @@ async fn any_part_of_a_name_matches_regardless_of_case_and_accents() {
 
 #[tokio::test]
 async fn users_stored_before_the_directory_are_found() {
-    let node = Door::new().await;
+    let node = TestAuth::new().await;
     for n in 0..1_100 {
         // All in one shard, so that both the backfill and the cache read several pages.
         let (id, name) = (UserId(Uuid::from_u128((n + 1) << 8)), format!("old{n}"));
@@ -106,15 +106,15 @@ async fn users_stored_before_the_directory_are_found() {
 
 #[tokio::test]
 async fn a_node_that_learns_of_the_upgrade_late_indexes_its_users() {
-    let node = Door::new().await;
+    let node = TestAuth::new().await;
     let (late, level) = (node.restarted().await, Arc::new(AtomicU16::new(0)));
     let seen = level.clone();
-    late.follow_feature_level(move || FeatureLevel(seen.load(Ordering::SeqCst)));
+    late.set_feature_level_source(move || FeatureLevel(seen.load(Ordering::SeqCst)));
     assert!(search(&node.auth, "race").await.is_empty());
-    late.imported("grace").await.unwrap();
+    late.ensure_imported_user("grace").await.unwrap();
     assert_eq!(search(&late, "gr").await, ["grace"]);
     level.store(FeatureLevel::CURRENT.0, Ordering::SeqCst);
-    late.tidy().await.unwrap();
+    late.maintain().await.unwrap();
     let found = async {
         while search(&node.auth, "race").await.is_empty() {
             tokio::task::yield_now().await;

@@ -5,17 +5,17 @@ use schema::RoomId;
 use schema::level::FeatureLevel;
 use schema::rest::UpdateUser;
 
-use super::{Door, PASSWORD};
+use crate::support::auth::{PASSWORD, TestAuth};
 
 const DAY_MS: u64 = 24 * 3600 * 1000;
 
 #[tokio::test]
 async fn a_password_works_in_either_normal_form_whichever_was_hashed() {
-    let node = Door::new().await;
+    let node = TestAuth::new().await;
     node.sign_up("ada").await.unwrap();
     // At the base level a password is hashed exactly as typed.
     let old = node.restarted().await;
-    old.follow_feature_level(|| FeatureLevel::BASE);
+    old.set_feature_level_source(|| FeatureLevel::BASE);
     let (nfc, nfd, mixed) = ("ma\u{f1}ana caf\u{e9}", "man\u{303}ana cafe\u{301}", "ma\u{f1}ana cafe\u{301}");
     let (long_nfc, long_nfd) = ("\u{e9}".repeat(128), "e\u{301}".repeat(128));
     for (setter, set, typed) in
@@ -29,8 +29,8 @@ async fn a_password_works_in_either_normal_form_whichever_was_hashed() {
 
 #[tokio::test]
 async fn a_reset_code_ends_with_time_a_password_change_or_its_issuers_demotion() {
-    let node = Door::new().await;
-    let (ada, bob) = (node.sign_up("ada").await.unwrap().identity.user, node.auth.imported("bob").await.unwrap());
+    let node = TestAuth::new().await;
+    let (ada, bob) = (node.sign_up("ada").await.unwrap().identity.user, node.auth.ensure_imported_user("bob").await.unwrap());
     for cause in ["used", "expired", "changed", "demoted"] {
         let code = node.auth.create_password_reset(ada, bob).await.unwrap().code;
         match cause {
@@ -45,8 +45,8 @@ async fn a_reset_code_ends_with_time_a_password_change_or_its_issuers_demotion()
 
 #[tokio::test]
 async fn an_invitation_link_expires() {
-    let node = Door::new().await;
-    let (ada, workspace) = (node.auth.imported("ada").await.unwrap(), RoomId::from_bytes([7; 16]));
+    let node = TestAuth::new().await;
+    let (ada, workspace) = (node.auth.ensure_imported_user("ada").await.unwrap(), RoomId::from_bytes([7; 16]));
     let (_, code) = node.auth.create_link(ada, workspace, serde_json::from_str(r#"{"days":2}"#).unwrap()).await.unwrap();
     node.advance_ms(DAY_MS);
     assert!(node.auth.link_by_code(&code).await.is_ok());

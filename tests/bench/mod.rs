@@ -1,5 +1,5 @@
-//! The load harness against a real node: green when the node keeps its promises, red, with the message named, when something
-//! between them breaks one. The broken servers are a proxy's doing; the product has no such code.
+//! Runs the load harness against a real node. A run must pass on a correct node, and must fail and name the message when a guarantee is
+//! violated. A proxy injects the bugs, so the server contains no code for them.
 
 mod proxy;
 mod realistic;
@@ -9,9 +9,9 @@ use std::path::Path;
 use loadtest::client::Trust;
 use loadtest::process::{self, Process};
 use loadtest::report::{Offending, RunReport, Verdict};
-use loadtest::run::{self, Guests, Hiring, News, Options, Watched, WorkerKind};
+use loadtest::run::{self, MonitoredNode, Options, RemoteWorkers, RunEvent, WorkerKind, WorkerOptions};
 use loadtest::scenario::Scenario;
-use proxy::{Mischief, Proxy};
+use proxy::{InjectedBug, Proxy};
 
 const SCENARIO: &str = r#"
 name = "small"
@@ -36,8 +36,8 @@ async fn start(folder: &Path) -> Process {
     Process::start(Path::new(env!("CARGO_BIN_EXE_hubbub")), folder, &process::unbounded_keys(), None).await.unwrap()
 }
 
-fn several(workers: u32) -> Hiring {
-    Hiring { workers, kind: WorkerKind::Thread, guests: None }
+fn thread_workers(workers: u32) -> WorkerOptions {
+    WorkerOptions { workers, kind: WorkerKind::Thread, guests: None }
 }
 
 async fn run(scenario: &Scenario, options: &Options) -> RunReport {
@@ -45,7 +45,7 @@ async fn run(scenario: &Scenario, options: &Options) -> RunReport {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_that_is_cut_off_killed_and_paused_keeps_every_promise() {
+async fn run_passes_through_cut_kill_and_pause_faults() {
     let folder = tempfile::tempdir().unwrap();
     let process = start(&folder.path().join("node")).await;
     let address = process.target().node;
@@ -54,25 +54,34 @@ async fn a_node_that_is_cut_off_killed_and_paused_keeps_every_promise() {
     let mut scenario = scenario(faults);
     scenario.codec = loadtest::scenario::Codec::Mixed;
     let mut options = Options::new("run", address);
-    options.nodes = vec![Watched::started(process).await];
+    options.nodes = vec![MonitoredNode::started(process).await];
     options.history = Some(folder.path().join("history"));
     let report = run(&scenario, &options).await;
     assert_eq!(report.verdict, Verdict::Green, "{:#?}", report.integrity);
-    let it = &report.integrity;
-    assert!(it.asked > 50 && it.acked == it.asked && it.delivered == it.due && it.due >= it.acked * 6, "{it:#?}");
-    assert_eq!((it.rooms_audited, report.faults.len(), report.faults.iter().filter(|fault| fault.until_s.is_some()).count()), (3, 3, 2));
-    assert!(it.checker.as_ref().is_some_and(|said| said.contains("every rule holds")), "{:?}", it.checker);
+    let integrity = &report.integrity;
+    assert!(
+        integrity.asked > 50
+            && integrity.acked == integrity.asked
+            && integrity.delivered == integrity.due
+            && integrity.due >= integrity.acked * 6,
+        "{integrity:#?}"
+    );
+    assert_eq!(
+        (integrity.rooms_audited, report.faults.len(), report.faults.iter().filter(|fault| fault.until_s.is_some()).count()),
+        (3, 3, 2)
+    );
+    assert!(integrity.checker.as_ref().is_some_and(|output| output.contains("every rule holds")), "{:?}", integrity.checker);
     let read: RunReport = serde_json::from_str(&serde_json::to_string(&report).unwrap()).unwrap();
-    assert_eq!((&read.integrity, read.actions.len(), read.timeline.len()), (it, report.actions.len(), report.timeline.len()));
+    assert_eq!((&read.integrity, read.actions.len(), read.timeline.len()), (integrity, report.actions.len(), report.timeline.len()));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn several_workers_count_what_one_would_count() {
+async fn several_workers_report_the_same_counts_as_one() {
     let folder = tempfile::tempdir().unwrap();
     let process = start(folder.path()).await;
     let mut options = Options::new("run", process.target().node);
     let one = run(&scenario(""), &options).await;
-    options.hiring = several(3);
+    options.hiring = thread_workers(3);
     options.history = Some(folder.path().join("history"));
     let three = run(&scenario(""), &options).await;
     assert_eq!((one.verdict, three.verdict), (Verdict::Green, Verdict::Green), "{:#?}", three.integrity);
@@ -80,122 +89,127 @@ async fn several_workers_count_what_one_would_count() {
         |report: &RunReport| (report.integrity.asked, report.integrity.due, report.integrity.delivered, report.integrity.receivers);
     assert_eq!(counts(&one), counts(&three));
     assert_eq!(three.generator.workers, 3);
-    // Who received with one worker what another's users posted is one history.
-    assert!(three.integrity.checker.as_ref().is_some_and(|said| said.contains("every rule holds")), "{:?}", three.integrity.checker);
+    // The histories of all workers are checked together, including deliveries across workers.
+    assert!(three.integrity.checker.as_ref().is_some_and(|output| output.contains("every rule holds")), "{:?}", three.integrity.checker);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn over_tls_everything_is_counted_as_well_and_who_is_not_believed_is_not_spoken_to() {
+async fn tls_run_passes_and_untrusted_certificates_are_rejected() {
     let folder = tempfile::tempdir().unwrap();
-    let (own, other) = (folder.path().join("own"), folder.path().join("other"));
-    for folder in [&own, &other] {
+    let (trusted, other) = (folder.path().join("own"), folder.path().join("other"));
+    for folder in [&trusted, &other] {
         std::fs::create_dir(folder).unwrap();
-        crate::certificate::write_certificate(folder);
+        crate::support::certificate::write_certificate(folder);
     }
     let mut keys = process::unbounded_keys();
     for (key, file) in [("tls_cert", "chain.pem"), ("tls_key", "key.pem")] {
-        keys.push(("listen", key, format!("{:?}", own.join(file).display().to_string())));
+        keys.push(("listen", key, format!("{:?}", trusted.join(file).display().to_string())));
     }
     let process = Process::start(Path::new(env!("CARGO_BIN_EXE_hubbub")), &folder.path().join("node"), &keys, None).await.unwrap();
     let mut options = Options::new("run", process.target().node);
     let mut scenario = scenario("[[fault]]\ndo = \"cut\"\nat = \"500ms\"\naway = \"200ms\"\n");
     scenario.tls = true;
-    let why = run::run(&scenario, &options, &|_| {}).await.unwrap_err().to_string();
-    assert_eq!(why, "the scenario requires TLS; use an https:// node URL");
-    for trust in [Trust::of("localhost", Some(&own.join("chain.pem"))).unwrap(), Trust::anybody("localhost")] {
+    let error = run::run(&scenario, &options, &|_| {}).await.unwrap_err().to_string();
+    assert_eq!(error, "the scenario requires TLS; use an https:// node URL");
+    for trust in [Trust::of("localhost", Some(&trusted.join("chain.pem"))).unwrap(), Trust::insecure("localhost")] {
         options.trust = Some(trust);
-        let it = run(&scenario, &options).await;
-        assert_eq!(it.verdict, Verdict::Green, "{:#?}", it.integrity);
-        assert!(it.integrity.acked > 50 && it.integrity.delivered == it.integrity.due, "{:#?}", it.integrity);
+        let report = run(&scenario, &options).await;
+        assert_eq!(report.verdict, Verdict::Green, "{:#?}", report.integrity);
+        assert!(report.integrity.acked > 50 && report.integrity.delivered == report.integrity.due, "{:#?}", report.integrity);
     }
-    for refused in
-        [Trust::of("localhost", Some(&other.join("chain.pem"))).unwrap(), Trust::of("else.where", Some(&own.join("chain.pem"))).unwrap()]
-    {
-        options.trust = Some(refused);
-        let why = format!("{:#}", run::run(&scenario, &options, &|_| {}).await.unwrap_err());
-        assert!(why.contains("TLS verification of the node failed"), "{why}");
+    for untrusted in [
+        Trust::of("localhost", Some(&other.join("chain.pem"))).unwrap(),
+        Trust::of("else.where", Some(&trusted.join("chain.pem"))).unwrap(),
+    ] {
+        options.trust = Some(untrusted);
+        let error = format!("{:#}", run::run(&scenario, &options, &|_| {}).await.unwrap_err());
+        assert!(error.contains("TLS verification of the node failed"), "{error}");
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn people_and_rooms_are_dealt_out_among_nodes_that_share_nothing() {
+async fn users_and_rooms_are_divided_among_independent_nodes() {
     let folder = tempfile::tempdir().unwrap();
     let (first, second) = (start(&folder.path().join("1")).await, start(&folder.path().join("2")).await);
     let mut options = Options::new("run", first.target().node);
     options.addresses.push(second.target().node);
-    (options.nodes, options.hiring) = (vec![Watched::started(first).await, Watched::started(second).await], several(2));
+    (options.nodes, options.hiring) = (vec![MonitoredNode::started(first).await, MonitoredNode::started(second).await], thread_workers(2));
     let report = run(&scenario(""), &options).await;
-    let it = &report.integrity;
-    assert_eq!((report.verdict, it.rooms, it.receivers, it.rooms_audited), (Verdict::Green, 3, 12, 3), "{it:#?}");
-    assert!(it.acked > 50 && it.delivered == it.due && it.due >= it.acked * 6, "{it:#?}");
+    let integrity = &report.integrity;
+    assert_eq!(
+        (report.verdict, integrity.rooms, integrity.receivers, integrity.rooms_audited),
+        (Verdict::Green, 3, 12, 3),
+        "{integrity:#?}"
+    );
+    assert!(integrity.acked > 50 && integrity.delivered == integrity.due && integrity.due >= integrity.acked * 6, "{integrity:#?}");
     assert!(report.server.nodes.len() == 2 && report.server.nodes.iter().all(|node| node.memory_bytes_before > 0));
     let too_large = SCENARIO.replace("members = 6", "members = 7");
-    let why = run::run(&Scenario::read(&too_large).unwrap(), &options, &|_| {}).await.unwrap_err().to_string();
-    assert_eq!(why, "cannot choose 7 members from 6 accounts on each of 2 nodes");
+    let error = run::run(&Scenario::read(&too_large).unwrap(), &options, &|_| {}).await.unwrap_err().to_string();
+    assert_eq!(error, "cannot choose 7 members from 6 accounts on each of 2 nodes");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_worker_that_dies_ends_the_run_with_a_sentence() {
+async fn lost_worker_fails_the_run_with_a_clear_error() {
     let folder = tempfile::tempdir().unwrap();
     let process = start(folder.path()).await;
     let mut options = Options::new("run", process.target().node);
-    options.hiring = Hiring { guests: Some(Guests { listen: ([127, 0, 0, 1], 0).into(), count: 1 }), ..several(1) };
-    // The guest lives in a runtime of its own, and goes with it.
-    let guest = std::sync::Mutex::new(None);
-    let tell = |news| match news {
-        News::Wanted(how) => {
-            let words: Vec<_> = how.split_whitespace().collect();
+    options.hiring = WorkerOptions { guests: Some(RemoteWorkers { listen: ([127, 0, 0, 1], 0).into(), count: 1 }), ..thread_workers(1) };
+    // The remote worker runs in its own runtime and is dropped with it.
+    let remote_worker = std::sync::Mutex::new(None);
+    let on_event = |event| match event {
+        RunEvent::Wanted(instruction) => {
+            let words: Vec<_> = instruction.split_whitespace().collect();
             let after = |flag| words[words.iter().position(|word| *word == flag).unwrap() + 1].trim_end_matches('`').to_owned();
             let (coordinator, key) = (after("--coordinator").parse().unwrap(), after("--key"));
-            let (die, died) = tokio::sync::oneshot::channel::<()>();
+            let (kill, killed) = tokio::sync::oneshot::channel::<()>();
             std::thread::spawn(move || {
                 let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
                 runtime.block_on(async {
                     tokio::select! {
-                        _ = died => {}
+                        _ = killed => {}
                         joined = run::join(coordinator, &key) => joined.unwrap(),
                     }
                 });
             });
-            *guest.lock().unwrap() = Some(die);
+            *remote_worker.lock().unwrap() = Some(kill);
         }
-        News::Second(_) => drop(guest.lock().unwrap().take()),
+        RunEvent::Second(_) => drop(remote_worker.lock().unwrap().take()),
         _ => {}
     };
-    let why = run::run(&scenario(""), &options, &tell).await.unwrap_err().to_string();
-    assert!(why.starts_with("worker 1 lost its connection to the coordinator during the run"), "{why}");
+    let error = run::run(&scenario(""), &options, &on_event).await.unwrap_err().to_string();
+    assert!(error.starts_with("worker 1 lost its connection to the coordinator during the run"), "{error}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn every_broken_promise_makes_the_run_red_and_names_the_message() {
+async fn every_injected_bug_fails_the_run_and_names_the_message() {
     let folder = tempfile::tempdir().unwrap();
     let process = start(folder.path()).await;
     let node = process.target().node;
-    let broken = [
-        (Mischief::AckWithoutKeeping, Offending::Lost),
-        (Mischief::TakeTwice, Offending::Doubled),
-        (Mischief::SendTwice, Offending::Doubled),
-        (Mischief::Swap, Offending::Reordered),
-        (Mischief::SwapLandings, Offending::Reordered),
-        (Mischief::Leave, Offending::Lost),
-        (Mischief::Leak, Offending::Unauthorised),
-        (Mischief::OpenDoor, Offending::Unauthorised),
+    let cases = [
+        (InjectedBug::AckWithoutPersisting, Offending::Lost),
+        (InjectedBug::CommitTwice, Offending::Doubled),
+        (InjectedBug::DeliverTwice, Offending::Doubled),
+        (InjectedBug::SwapDeliveries, Offending::Reordered),
+        (InjectedBug::SwapCommits, Offending::Reordered),
+        (InjectedBug::DropDelivery, Offending::Lost),
+        (InjectedBug::LeakEvent, Offending::Unauthorised),
+        (InjectedBug::LeakHistory, Offending::Unauthorised),
     ];
-    // Also when sender and receivers belong to different workers.
-    let runs = broken.iter().flat_map(|it| [1, 2].map(|workers| (*it, workers))).map(|((mischief, kind), workers)| async move {
-        let proxy = Proxy::start(node, mischief).await;
-        let options = Options { hiring: several(workers), ..Options::new("run", proxy.address) };
+    // Two workers cover the case in which sender and recipients belong to different workers.
+    let runs = cases.iter().flat_map(|it| [1, 2].map(|workers| (*it, workers))).map(|((bug, kind), workers)| async move {
+        let proxy = Proxy::start(node, bug).await;
+        let options = Options { hiring: thread_workers(workers), ..Options::new("run", proxy.address) };
         let report = run(&scenario(""), &options).await;
-        let blamed = proxy.blamed().unwrap_or_else(|| panic!("{mischief:?} found no occasion"));
-        assert_eq!((report.verdict, report.exit_code), (Verdict::Red, 1), "{mischief:?}");
-        let offences = &report.integrity.offences;
-        assert!(offences.iter().any(|it| it.kind == kind && it.what.contains(&blamed)), "{mischief:?} with {blamed}: {offences:#?}");
+        let expected = proxy.expected_violation().unwrap_or_else(|| panic!("{bug:?} was never injected"));
+        assert_eq!((report.verdict, report.exit_code), (Verdict::Red, 1), "{bug:?}");
+        let violations = &report.integrity.offences;
+        assert!(violations.iter().any(|it| it.kind == kind && it.what.contains(&expected)), "{bug:?} with {expected}: {violations:#?}");
     });
     futures_util::future::join_all(runs).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_run_that_is_ended_by_hand_is_audited_and_reported_as_far_as_it_came() {
+async fn interrupted_run_is_audited_and_reported() {
     let folder = tempfile::tempdir().unwrap();
     let process = start(&folder.path().join("node")).await;
     let mut options = Options::new("run", process.target().node);
@@ -203,17 +217,17 @@ async fn a_run_that_is_ended_by_hand_is_audited_and_reported_as_far_as_it_came()
     let fault = "[[fault]]\ndo = \"cut\"\nat = \"59m\"\n";
     let scenario = Scenario::read(&format!("{}{fault}", SCENARIO.replace("\"2s\"", "\"1h\""))).unwrap();
     let stop = options.stop.clone();
-    let at_the_first_second = |news: run::News| {
-        if let run::News::Second(_) = news {
-            stop.now();
+    let stop_at_first_second = |event: run::RunEvent| {
+        if let run::RunEvent::Second(_) = event {
+            stop.request();
         }
     };
-    let report = run::run(&scenario, &options, &at_the_first_second).await.unwrap();
+    let report = run::run(&scenario, &options, &stop_at_first_second).await.unwrap();
     assert_eq!((report.verdict, report.faults.len()), (Verdict::Green, 0), "{:#?}", report.integrity);
-    let stopped_s = report.stopped_s.expect("it says where it was ended");
+    let stopped_s = report.stopped_s.expect("the report has the stop time");
     assert!((1.0..3_000.0).contains(&stopped_s), "{stopped_s}");
-    let it = &report.integrity;
-    assert!(it.acked > 5 && it.delivered == it.due && it.rooms_audited == 3, "{it:#?}");
-    let told: f64 = report.phases.iter().map(|phase| phase.to_s - phase.from_s).sum();
-    assert!((told - stopped_s).abs() < 1.0 && !report.slices.is_empty(), "{told} of {stopped_s}");
+    let integrity = &report.integrity;
+    assert!(integrity.acked > 5 && integrity.delivered == integrity.due && integrity.rooms_audited == 3, "{integrity:#?}");
+    let phases_s: f64 = report.phases.iter().map(|phase| phase.to_s - phase.from_s).sum();
+    assert!((phases_s - stopped_s).abs() < 1.0 && !report.slices.is_empty(), "{phases_s} of {stopped_s}");
 }

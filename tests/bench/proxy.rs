@@ -1,11 +1,11 @@
-//! Stands between clients and a node, passes everything on, and breaks one promise once.
+//! A proxy between clients and a node that forwards all traffic and violates one guarantee once.
 
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
 
 use bytes::{Buf, BytesMut};
 use loadtest::client::frame::{Incoming, Message};
-use loadtest::run::text::Mark;
+use loadtest::run::text::Marker;
 use schema::client::Post;
 use schema::server::Done;
 use schema::wire::Format;
@@ -16,23 +16,22 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Mischief {
-    /// A post is acknowledged and thrown away: a server that acknowledges before it persists, and then dies.
-    AckWithoutKeeping,
-    /// A post lands twice: a server that does not look for the cmid.
-    TakeTwice,
-    /// An event is sent to somebody twice.
-    SendTwice,
-    /// Two events are sent to somebody in the wrong order.
-    Swap,
-    /// Two posts of one person land in the wrong order.
-    SwapLandings,
-    /// An event is never sent to somebody.
-    Leave,
-    /// An event is sent to somebody who is no member of its room.
-    Leak,
-    /// The history of a room is given to whoever asks.
-    OpenDoor,
+pub enum InjectedBug {
+    /// A post is acknowledged and discarded, like a server that acknowledges before persisting and then crashes.
+    AckWithoutPersisting,
+    /// A post is committed twice, like a server that does not deduplicate by cmid.
+    CommitTwice,
+    DeliverTwice,
+    /// Two events are delivered to one client in the wrong order.
+    SwapDeliveries,
+    /// Two posts of one user are committed in the wrong order.
+    SwapCommits,
+    /// An event is never delivered to one client.
+    DropDelivery,
+    /// An event is delivered to a user who is not a member of its room.
+    LeakEvent,
+    /// A room's history is served to any user.
+    LeakHistory,
 }
 
 pub struct Proxy {
@@ -41,61 +40,61 @@ pub struct Proxy {
 }
 
 struct Shared {
-    mischief: Mischief,
+    bug: InjectedBug,
     state: Mutex<State>,
 }
 
 #[derive(Default)]
 struct State {
-    /// The message that was wronged, as a report would name it; once there is one, all else is passed on as it is.
-    blamed: Option<String>,
-    /// A message of some room, to be leaked to somebody who is not in it.
+    /// Text that the reported violation must contain. Once it is set, all traffic is forwarded unchanged.
+    expected_violation: Option<String>,
+    /// A message to leak to a user who is not in its room.
     leak: Option<(RoomId, bytes::Bytes)>,
-    /// By the path of a page: what its first reader, who may, said about who they are.
+    /// By history path, the `Authorization` header of its first reader, who is a member.
     readers: std::collections::HashMap<String, String>,
-    /// A post is held back; one is enough.
-    holding: bool,
-    /// The highest seq that went by, of any room.
+    /// Only one post is held back at a time.
+    is_holding_post: bool,
+    /// The highest seq forwarded in each room.
     heads: std::collections::HashMap<RoomId, u64>,
 }
 
-/// Of one connection: what is held back.
+/// Per-connection state, including any message that is held back.
 #[derive(Default)]
-struct Held {
+struct ConnectionState {
     event: Option<(Event, bytes::Bytes)>,
     post: Option<Post>,
-    /// Answers that the client must not see.
+    /// IDs of the responses that the client must not receive.
     hidden: Vec<u32>,
-    /// Rooms that this connection was told of.
+    /// The rooms that `ready` listed.
     rooms: Vec<RoomId>,
 }
 
 impl Proxy {
-    pub async fn start(node: SocketAddr, mischief: Mischief) -> Self {
+    pub async fn start(node: SocketAddr, bug: InjectedBug) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
-        let shared = Arc::new(Shared { mischief, state: Mutex::default() });
-        let own = Arc::clone(&shared);
+        let shared = Arc::new(Shared { bug, state: Mutex::default() });
+        let proxy_state = Arc::clone(&shared);
         tokio::spawn(async move {
             while let Ok((client, _)) = listener.accept().await {
-                tokio::spawn(pass(client, node, Arc::clone(&own)));
+                tokio::spawn(proxy_connection(client, node, Arc::clone(&proxy_state)));
             }
         });
         Self { address, shared }
     }
 
-    pub fn blamed(&self) -> Option<String> {
-        self.shared.state.lock().unwrap().blamed.clone()
+    pub fn expected_violation(&self) -> Option<String> {
+        self.shared.state.lock().unwrap().expected_violation.clone()
     }
 }
 
-/// One connection. What is not a WebSocket is copied.
-async fn pass(mut client: TcpStream, node: SocketAddr, shared: Arc<Shared>) {
+/// Traffic other than WebSocket is copied unchanged.
+async fn proxy_connection(mut client: TcpStream, node: SocketAddr, shared: Arc<Shared>) {
     let Ok(mut upstream) = TcpStream::connect(node).await else { return };
     client.set_nodelay(true).unwrap();
     upstream.set_nodelay(true).unwrap();
-    let Some(head) = head(&mut client).await else { return };
-    let head = if shared.mischief == Mischief::OpenDoor { shared.let_in(head) } else { head };
+    let Some(head) = read_head(&mut client).await else { return };
+    let head = if shared.bug == InjectedBug::LeakHistory { shared.impersonate_first_reader(head) } else { head };
     if upstream.write_all(&head).await.is_err() {
         return;
     }
@@ -103,26 +102,26 @@ async fn pass(mut client: TcpStream, node: SocketAddr, shared: Arc<Shared>) {
         tokio::io::copy_bidirectional(&mut client, &mut upstream).await.ok();
         return;
     }
-    let Some(answer) = head_and_more(&mut upstream).await else { return };
-    let split = answer.windows(4).position(|four| four == b"\r\n\r\n").unwrap() + 4;
-    if client.write_all(&answer[..split]).await.is_err() {
+    let Some(response) = read_at_least_head(&mut upstream).await else { return };
+    let split = response.windows(4).position(|four| four == b"\r\n\r\n").unwrap() + 4;
+    if client.write_all(&response[..split]).await.is_err() {
         return;
     }
-    let (client_reads, client_writes) = client.into_split();
-    let (node_reads, node_writes) = upstream.into_split();
-    let held = Arc::new(Mutex::new(Held::default()));
-    let (down, waiting) = mpsc::unbounded_channel();
-    tokio::spawn(write_down(waiting, client_writes));
-    tokio::spawn(from_client(client_reads, node_writes, down.clone(), Arc::clone(&held), Arc::clone(&shared)));
-    from_node(node_reads, BytesMut::from(&answer[split..]), down, held, shared).await;
+    let (client_reader, client_writer) = client.into_split();
+    let (node_reader, node_writer) = upstream.into_split();
+    let connection = Arc::new(Mutex::new(ConnectionState::default()));
+    let (to_client, queue) = mpsc::unbounded_channel();
+    tokio::spawn(write_to_client(queue, client_writer));
+    tokio::spawn(from_client(client_reader, node_writer, to_client.clone(), Arc::clone(&connection), Arc::clone(&shared)));
+    from_node(node_reader, BytesMut::from(&response[split..]), to_client, connection, shared).await;
 }
 
-async fn head(stream: &mut TcpStream) -> Option<Vec<u8>> {
-    head_and_more(stream).await
+async fn read_head(stream: &mut TcpStream) -> Option<Vec<u8>> {
+    read_at_least_head(stream).await
 }
 
-/// At least a whole HTTP head.
-async fn head_and_more(stream: &mut TcpStream) -> Option<Vec<u8>> {
+/// Reads a complete HTTP head and returns it with any bytes that follow.
+async fn read_at_least_head(stream: &mut TcpStream) -> Option<Vec<u8>> {
     let mut bytes = Vec::new();
     while !bytes.windows(4).any(|four| four == b"\r\n\r\n") {
         if stream.read_buf(&mut bytes).await.ok()? == 0 {
@@ -132,8 +131,8 @@ async fn head_and_more(stream: &mut TcpStream) -> Option<Vec<u8>> {
     Some(bytes)
 }
 
-async fn write_down(mut waiting: mpsc::UnboundedReceiver<Vec<u8>>, mut client: OwnedWriteHalf) {
-    while let Some(bytes) = waiting.recv().await {
+async fn write_to_client(mut queue: mpsc::UnboundedReceiver<Vec<u8>>, mut client: OwnedWriteHalf) {
+    while let Some(bytes) = queue.recv().await {
         if client.write_all(&bytes).await.is_err() {
             return;
         }
@@ -142,20 +141,22 @@ async fn write_down(mut waiting: mpsc::UnboundedReceiver<Vec<u8>>, mut client: O
 
 async fn from_node(
     mut node: OwnedReadHalf,
-    begun: BytesMut,
-    down: mpsc::UnboundedSender<Vec<u8>>,
-    held: Arc<Mutex<Held>>,
+    buffered: BytesMut,
+    to_client: mpsc::UnboundedSender<Vec<u8>>,
+    connection: Arc<Mutex<ConnectionState>>,
     shared: Arc<Shared>,
 ) {
-    let mut incoming = Incoming::after(begun);
+    let mut incoming = Incoming::with_buffer(buffered);
     loop {
         while let Ok(Some(message)) = incoming.next_message() {
             let frames = match message {
-                Message::Text(body) => shared.down(&body, &mut held.lock().unwrap()).iter().map(|body| frame(1, body)).collect(),
+                Message::Text(body) => {
+                    shared.on_node_message(&body, &mut connection.lock().unwrap()).iter().map(|body| frame(1, body)).collect()
+                }
                 Message::Close(code) => vec![frame(8, &code.to_be_bytes())],
                 _ => Vec::new(),
             };
-            if frames.into_iter().any(|frame| down.send(frame).is_err()) {
+            if frames.into_iter().any(|frame| to_client.send(frame).is_err()) {
                 return;
             }
         }
@@ -168,23 +169,23 @@ async fn from_node(
 async fn from_client(
     mut client: OwnedReadHalf,
     mut node: OwnedWriteHalf,
-    down: mpsc::UnboundedSender<Vec<u8>>,
-    held: Arc<Mutex<Held>>,
+    to_client: mpsc::UnboundedSender<Vec<u8>>,
+    connection: Arc<Mutex<ConnectionState>>,
     shared: Arc<Shared>,
 ) {
     let mut buffer = BytesMut::new();
     loop {
-        while let Some((opcode, body)) = unmasked(&mut buffer) {
-            let up = match opcode {
+        while let Some((opcode, body)) = next_client_frame(&mut buffer) {
+            let to_node = match opcode {
                 1 => {
-                    let (up, answers) = shared.up(&body, &mut held.lock().unwrap());
-                    answers.iter().for_each(|answer| drop(down.send(frame(1, answer))));
-                    up
+                    let (to_node, responses) = shared.on_client_message(&body, &mut connection.lock().unwrap());
+                    responses.iter().for_each(|response| drop(to_client.send(frame(1, response))));
+                    to_node
                 }
                 _ => vec![body],
             };
             let mut out = BytesMut::new();
-            up.iter().for_each(|body| loadtest::client::frame::write(&mut out, opcode, body, [1, 2, 3, 4]));
+            to_node.iter().for_each(|body| loadtest::client::frame::write(&mut out, opcode, body, [1, 2, 3, 4]));
             if node.write_all(&out).await.is_err() {
                 return;
             }
@@ -196,116 +197,118 @@ async fn from_client(
 }
 
 impl Shared {
-    /// Whoever asks for a room's history asks as the first who did.
-    fn let_in(&self, head: Vec<u8>) -> Vec<u8> {
+    /// Replaces the credentials of a history request with those of the room's first reader.
+    fn impersonate_first_reader(&self, head: Vec<u8>) -> Vec<u8> {
         let text = String::from_utf8(head).unwrap();
         let path = text.split(['?', ' ']).nth(1).unwrap_or_default().to_owned();
-        let who = text.lines().find(|line| line.to_lowercase().starts_with("authorization:")).map(str::to_owned);
-        let (true, Some(who)) = (path.starts_with("/v1/rooms/") && path.ends_with("/messages"), who) else { return text.into_bytes() };
+        let authorization = text.lines().find(|line| line.to_lowercase().starts_with("authorization:")).map(str::to_owned);
+        let (true, Some(authorization)) = (path.starts_with("/v1/rooms/") && path.ends_with("/messages"), authorization) else {
+            return text.into_bytes();
+        };
         let mut state = self.state.lock().unwrap();
-        let first = state.readers.entry(path).or_insert_with(|| who.clone()).clone();
-        if first != who {
-            state.blamed.get_or_insert_with(|| "could read".to_owned());
+        let first = state.readers.entry(path).or_insert_with(|| authorization.clone()).clone();
+        if first != authorization {
+            state.expected_violation.get_or_insert_with(|| "could read".to_owned());
         }
-        text.replace(&who, &first).into_bytes()
+        text.replace(&authorization, &first).into_bytes()
     }
 
-    /// What goes up instead of a client's message, and what is answered at once.
-    fn up(&self, body: &[u8], held: &mut Held) -> (Vec<Vec<u8>>, Vec<Vec<u8>>) {
-        let as_it_is = (vec![body.to_vec()], Vec::new());
+    /// Returns the messages to forward to the node and the responses to send straight back.
+    fn on_client_message(&self, body: &[u8], connection: &mut ConnectionState) -> (Vec<Vec<u8>>, Vec<Vec<u8>>) {
+        let unchanged = (vec![body.to_vec()], Vec::new());
         let mut state = self.state.lock().unwrap();
-        let Ok(ClientEvent::Post(post)) = Format::Json.decode::<ClientEvent>(body) else { return as_it_is };
-        let Some(mark) = Mark::of(&post.text) else { return as_it_is };
-        // Not the very first: so that there is something before and after.
-        if state.blamed.is_some() || mark.number < 3 {
-            return as_it_is;
+        let Ok(ClientEvent::Post(post)) = Format::Json.decode::<ClientEvent>(body) else { return unchanged };
+        let Some(marker) = Marker::parse(&post.text) else { return unchanged };
+        // The first posts are skipped, so that the affected one has posts before and after it.
+        if state.expected_violation.is_some() || marker.number < 3 {
+            return unchanged;
         }
-        let name = format!("message {} of user {}", mark.number, mark.sender);
+        let name = format!("message {} of user {}", marker.number, marker.sender);
         let json = |event: &ClientEvent| Format::Json.encode(event).to_vec();
-        match self.mischief {
-            Mischief::AckWithoutKeeping => {
-                state.blamed = Some(name);
+        match self.bug {
+            InjectedBug::AckWithoutPersisting => {
+                state.expected_violation = Some(name);
                 let seq = state.heads.get(&post.room).copied().unwrap_or(1) + 1;
                 let done = Done { id: post.id, room: Some(post.room), seq: Some(seq), ordinal: Some(seq), at: Some(1) };
                 (Vec::new(), vec![Format::Json.encode(&ServerEvent::Ok(done)).to_vec()])
             }
-            Mischief::TakeTwice => {
-                state.blamed = Some(name);
-                let again = Post { id: 4_000_000_000, cmid: other(post.cmid), prev: None, ..post.clone() };
-                held.hidden.push(again.id);
-                (vec![json(&ClientEvent::Post(post)), json(&ClientEvent::Post(again))], Vec::new())
+            InjectedBug::CommitTwice => {
+                state.expected_violation = Some(name);
+                let duplicate = Post { id: 4_000_000_000, cmid: different_cmid(post.cmid), prev: None, ..post.clone() };
+                connection.hidden.push(duplicate.id);
+                (vec![json(&ClientEvent::Post(post)), json(&ClientEvent::Post(duplicate))], Vec::new())
             }
-            // The first is held until the second has gone; both without `prev`, which would undo it.
-            Mischief::SwapLandings => match held.post.take() {
-                None if state.holding => as_it_is,
+            // The first post is held until the second is sent. Both lose `prev`, which would restore the order.
+            InjectedBug::SwapCommits => match connection.post.take() {
+                None if state.is_holding_post => unchanged,
                 None => {
-                    (state.holding, held.post) = (true, Some(post));
+                    (state.is_holding_post, connection.post) = (true, Some(post));
                     (Vec::new(), Vec::new())
                 }
                 Some(first) if first.room == post.room => {
-                    let mark = Mark::of(&first.text).unwrap();
-                    state.blamed = Some(format!("message {} of user {}", mark.number, mark.sender));
+                    let marker = Marker::parse(&first.text).unwrap();
+                    state.expected_violation = Some(format!("message {} of user {}", marker.number, marker.sender));
                     let late = Post { prev: None, ..first };
                     (vec![json(&ClientEvent::Post(Post { prev: None, ..post })), json(&ClientEvent::Post(late))], Vec::new())
                 }
                 Some(first) => {
-                    state.holding = false;
+                    state.is_holding_post = false;
                     (vec![json(&ClientEvent::Post(first)), json(&ClientEvent::Post(post))], Vec::new())
                 }
             },
-            _ => as_it_is,
+            _ => unchanged,
         }
     }
 
-    /// What goes down instead of a node's message.
-    fn down(&self, body: &bytes::Bytes, held: &mut Held) -> Vec<bytes::Bytes> {
+    /// Returns the messages to forward to the client.
+    fn on_node_message(&self, body: &bytes::Bytes, connection: &mut ConnectionState) -> Vec<bytes::Bytes> {
         let mut state = self.state.lock().unwrap();
         let event = match Format::Json.decode::<ServerEvent>(body) {
             Ok(ServerEvent::Event(event)) => event,
-            Ok(ServerEvent::Ok(done)) if held.hidden.contains(&done.id) => return Vec::new(),
+            Ok(ServerEvent::Ok(done)) if connection.hidden.contains(&done.id) => return Vec::new(),
             Ok(ServerEvent::Ready(ready)) => {
-                held.rooms = ready.rooms.iter().map(|room| room.room).collect();
+                connection.rooms = ready.rooms.iter().map(|room| room.room).collect();
                 return vec![body.clone()];
             }
-            _ => return self.with_held(vec![body.clone()], held),
+            _ => return self.prepend_held_event(vec![body.clone()], connection),
         };
         let head = state.heads.entry(event.room).or_default();
         *head = (*head).max(event.seq);
-        let EventBody::Message(message) = &event.body else { return self.with_held(vec![body.clone()], held) };
-        let mark = Mark::of(&message.text);
-        let Some(mark) = mark.filter(|mark| mark.number >= 3 && state.blamed.is_none()) else {
-            return self.with_held(vec![body.clone()], held);
+        let EventBody::Message(message) = &event.body else { return self.prepend_held_event(vec![body.clone()], connection) };
+        let marker = Marker::parse(&message.text);
+        let Some(marker) = marker.filter(|marker| marker.number >= 3 && state.expected_violation.is_none()) else {
+            return self.prepend_held_event(vec![body.clone()], connection);
         };
-        let name = format!("message {} of user {}", mark.number, mark.sender);
-        match self.mischief {
-            Mischief::SendTwice => {
-                state.blamed = Some(name);
+        let name = format!("message {} of user {}", marker.number, marker.sender);
+        match self.bug {
+            InjectedBug::DeliverTwice => {
+                state.expected_violation = Some(name);
                 vec![body.clone(), body.clone()]
             }
-            Mischief::Leave => {
-                state.blamed = Some(format!("seq {} was not sent", event.seq));
+            InjectedBug::DropDelivery => {
+                state.expected_violation = Some(format!("seq {} was not sent", event.seq));
                 Vec::new()
             }
-            Mischief::Swap => match held.event.take() {
+            InjectedBug::SwapDeliveries => match connection.event.take() {
                 None => {
-                    held.event = Some((event, body.clone()));
+                    connection.event = Some((event, body.clone()));
                     Vec::new()
                 }
                 Some((first, first_body)) if first.room == event.room && first.seq + 1 == event.seq => {
                     let EventBody::Message(message) = &first.body else { return vec![first_body, body.clone()] };
-                    let mark = Mark::of(&message.text).unwrap();
-                    state.blamed = Some(format!("message {} of user {}", mark.number, mark.sender));
+                    let marker = Marker::parse(&message.text).unwrap();
+                    state.expected_violation = Some(format!("message {} of user {}", marker.number, marker.sender));
                     vec![body.clone(), first_body]
                 }
                 Some((_, first_body)) => vec![first_body, body.clone()],
             },
-            Mischief::Leak => {
+            InjectedBug::LeakEvent => {
                 if let Some((room, leaked)) = &state.leak
-                    && !held.rooms.contains(room)
-                    && !held.rooms.is_empty()
+                    && !connection.rooms.contains(room)
+                    && !connection.rooms.is_empty()
                 {
                     let leaked = leaked.clone();
-                    state.blamed = Some("who is not a member".to_owned());
+                    state.expected_violation = Some("who is not a member".to_owned());
                     return vec![leaked, body.clone()];
                 }
                 state.leak = Some((event.room, body.clone()));
@@ -315,22 +318,22 @@ impl Shared {
         }
     }
 
-    /// What is held back goes out before anything that is not its successor.
-    fn with_held(&self, mut bodies: Vec<bytes::Bytes>, held: &mut Held) -> Vec<bytes::Bytes> {
-        if let Some((_, first)) = held.event.take() {
+    /// A held event is sent before any message other than its successor.
+    fn prepend_held_event(&self, mut bodies: Vec<bytes::Bytes>, connection: &mut ConnectionState) -> Vec<bytes::Bytes> {
+        if let Some((_, first)) = connection.event.take() {
             bodies.insert(0, first);
         }
         bodies
     }
 }
 
-fn other(cmid: Cmid) -> Cmid {
+fn different_cmid(cmid: Cmid) -> Cmid {
     let mut bytes = *cmid.as_bytes();
     bytes[15] ^= 0xff;
     Cmid::from_bytes(bytes)
 }
 
-/// One unmasked frame.
+/// Encodes an unmasked frame.
 fn frame(opcode: u8, body: &[u8]) -> Vec<u8> {
     let mut frame = vec![0x80 | opcode];
     match body.len() {
@@ -348,8 +351,8 @@ fn frame(opcode: u8, body: &[u8]) -> Vec<u8> {
     frame
 }
 
-/// The next whole frame of a client, which never fragments.
-fn unmasked(buffer: &mut BytesMut) -> Option<(u8, Vec<u8>)> {
+/// Decodes the next complete client frame. Clients never fragment messages.
+fn next_client_frame(buffer: &mut BytesMut) -> Option<(u8, Vec<u8>)> {
     let (opcode, length) = (buffer.first()? & 0x0f, usize::from(buffer.get(1)? & 0x7f));
     let (head, length) = match length {
         126 => (4, usize::from(u16::from_be_bytes([*buffer.get(2)?, *buffer.get(3)?]))),
@@ -362,6 +365,6 @@ fn unmasked(buffer: &mut BytesMut) -> Option<(u8, Vec<u8>)> {
     let mask: [u8; 4] = buffer[head..head + 4].try_into().ok()?;
     buffer.advance(head + 4);
     let mut body = buffer.split_to(length).to_vec();
-    body.iter_mut().enumerate().for_each(|(place, byte)| *byte ^= mask[place % 4]);
+    body.iter_mut().enumerate().for_each(|(index, byte)| *byte ^= mask[index % 4]);
     Some((opcode, body))
 }

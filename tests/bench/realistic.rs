@@ -7,7 +7,7 @@ use loadtest::scenario::Span;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_realistic_benchmark_proves_that_each_feature_worked() {
-    let second = Span::of_us(1_000_000);
+    let second = Span::from_us(1_000_000);
     let options = Options {
         server: env!("CARGO_BIN_EXE_hubbub").into(),
         server_core: None,

@@ -1,4 +1,4 @@
-//! The binary as an operator uses it: on data at rest, beside a running node, and with mistakes.
+//! Runs the CLI as an operator would: on offline data, beside a running node, and with invalid input.
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
@@ -10,9 +10,9 @@ use loadtest::canary::{self, Log};
 use serde_json::Value;
 use tempfile::TempDir;
 
-struct Desk(TempDir);
+struct Workdir(TempDir);
 
-impl Desk {
+impl Workdir {
     fn new() -> Self {
         Self(tempfile::tempdir().unwrap())
     }
@@ -28,8 +28,8 @@ impl Desk {
     }
     fn run(&self, arguments: &[&str]) -> Output {
         let output = self.command(arguments).output().unwrap();
-        let complaint = String::from_utf8_lossy(&output.stderr);
-        assert_eq!(canary::secret(&complaint), None, "{complaint}");
+        let stderr = String::from_utf8_lossy(&output.stderr);
+        assert_eq!(canary::secret(&stderr), None, "{stderr}");
         output
     }
     fn json(&self, arguments: &[&str]) -> Value {
@@ -37,8 +37,8 @@ impl Desk {
         assert!(output.status.success(), "{output:?}");
         serde_json::from_slice(&output.stdout).unwrap()
     }
-    /// The sentence of a refusal.
-    fn refusal(&self, arguments: &[&str]) -> String {
+    /// Runs a command that must fail, and returns its one-line error message.
+    fn error(&self, arguments: &[&str]) -> String {
         let output = self.run(arguments);
         assert_eq!(output.status.code(), Some(1), "{output:?}");
         let text = String::from_utf8(output.stderr).unwrap();
@@ -47,41 +47,41 @@ impl Desk {
     }
 }
 
-/// A node that serves; ended when it is dropped.
-struct Running {
+/// A running node, which is killed on drop.
+struct RunningNode {
     child: Child,
     http: String,
     admin: String,
     _log: Log,
 }
 
-impl Running {
-    fn start(desk: &Desk) -> Self {
-        let (mut command, log) = (desk.command(&["serve"]), Log::open(desk.0.path()).unwrap());
-        log.take(&mut command).unwrap();
-        let said = log.text().len();
+impl RunningNode {
+    fn start(workdir: &Workdir) -> Self {
+        let (mut command, log) = (workdir.command(&["serve"]), Log::open(workdir.0.path()).unwrap());
+        log.capture(&mut command).unwrap();
+        let log_offset = log.text().len();
         let mut child = command.spawn().unwrap();
-        let serving: Value = serde_json::from_str(&log.hear("\"serving\"", said, &mut child).unwrap()).unwrap();
+        let serving: Value = serde_json::from_str(&log.wait_for_line("\"serving\"", log_offset, &mut child).unwrap()).unwrap();
         let address = |name: &str| serving[name].as_str().unwrap().trim_start_matches("http://").to_owned();
         Self { http: address("address"), admin: address("admin"), child, _log: log }
     }
     fn get(&self, address: &str, path: &str, token: &str) -> String {
         let mut stream = TcpStream::connect(address).unwrap();
         write!(stream, "GET {path} HTTP/1.1\r\nhost: {address}\r\nauthorization: Bearer {token}\r\nconnection: close\r\n\r\n").unwrap();
-        let mut answer = String::new();
-        stream.read_to_string(&mut answer).unwrap();
-        answer
+        let mut response = String::new();
+        stream.read_to_string(&mut response).unwrap();
+        response
     }
     fn log_in(&self, name: &str, password: &str) -> String {
         let body = serde_json::json!({ "name": name, "password": password, "device": uuid::Uuid::nil(), "label": "" }).to_string();
         let mut stream = TcpStream::connect(&self.http).unwrap();
         write!(stream, "POST /v1/auth/login HTTP/1.1\r\nhost: {}\r\nhubbub-client: native\r\nconnection: close\r\n", self.http).unwrap();
         write!(stream, "content-type: application/json\r\ncontent-length: {}\r\n\r\n{body}", body.len()).unwrap();
-        let mut answer = String::new();
-        stream.read_to_string(&mut answer).unwrap();
-        answer
+        let mut response = String::new();
+        stream.read_to_string(&mut response).unwrap();
+        response
     }
-    /// Tells it to go, as an init system does.
+    /// Sends SIGTERM, as an init system does, and returns the exit code.
     fn stop(mut self) -> Option<i32> {
         let pid = rustix::process::Pid::from_child(&self.child);
         rustix::process::kill_process(pid, rustix::process::Signal::TERM).unwrap();
@@ -89,7 +89,7 @@ impl Running {
     }
 }
 
-impl Drop for Running {
+impl Drop for RunningNode {
     fn drop(&mut self) {
         let _ = self.child.kill();
         let _ = self.child.wait();
@@ -97,103 +97,103 @@ impl Drop for Running {
 }
 
 #[test]
-fn accounts_and_rooms_are_made_on_data_at_rest_and_seen_by_the_node_that_starts_later() {
-    let desk = Desk::new();
-    let ada = desk.json(&["user", "add", "ada", "--display", "Ada"]);
+fn accounts_and_rooms_created_offline_are_visible_after_the_node_starts() {
+    let workdir = Workdir::new();
+    let ada = workdir.json(&["user", "add", "ada", "--display", "Ada"]);
     assert_eq!((&ada["admin"], ada["password"].as_str().unwrap().len()), (&Value::Bool(true), 20));
-    std::fs::write(desk.path("password"), "a long enough one\n").unwrap();
-    assert!(desk.json(&["user", "add", "bob", "--password-file", "password"]).get("password").is_none());
-    let room = desk.json(&["room", "create", "Tea", "--owner", "ada", "--member", "bob"]);
-    assert_eq!(desk.json(&["room", "list"])["rooms"][0]["room"], room["room"]);
+    std::fs::write(workdir.path("password"), "a long enough one\n").unwrap();
+    assert!(workdir.json(&["user", "add", "bob", "--password-file", "password"]).get("password").is_none());
+    let room = workdir.json(&["room", "create", "Tea", "--owner", "ada", "--member", "bob"]);
+    assert_eq!(workdir.json(&["room", "list"])["rooms"][0]["room"], room["room"]);
 
-    let node = Running::start(&desk);
-    let users = desk.json(&["user", "list"]);
+    let node = RunningNode::start(&workdir);
+    let users = workdir.json(&["user", "list"]);
     assert_eq!(users["users"].as_array().unwrap().len(), 2);
-    let token = desk.json(&["token", "bob"]);
+    let token = workdir.json(&["token", "bob"]);
     let rooms = node.get(&node.http, "/v1/rooms", token["access"].as_str().unwrap());
     assert!(rooms.contains(room["room"].as_str().unwrap()), "{rooms}");
     assert_eq!(node.stop(), Some(0));
 }
 
 #[test]
-fn data_at_rest_is_for_its_owner_alone() {
-    let desk = Desk::new();
-    desk.json(&["user", "add", "ada"]);
+fn the_data_directory_is_accessible_only_to_its_owner() {
+    let workdir = Workdir::new();
+    workdir.json(&["user", "add", "ada"]);
     for folder in ["data", "data/store"] {
-        let mode = std::fs::metadata(desk.path(folder)).unwrap().permissions().mode();
+        let mode = std::fs::metadata(workdir.path(folder)).unwrap().permissions().mode();
         assert_eq!(mode & 0o777, 0o700, "{folder} holds keys and password hashes");
     }
 }
 
 #[test]
-fn where_no_data_is_nothing_is_listed_or_saved_and_none_is_begun() {
-    let desk = Desk::new();
+fn commands_that_need_data_fail_without_creating_any() {
+    let workdir = Workdir::new();
     let room = uuid::Uuid::nil().to_string();
-    for order in
+    for arguments in
         [&["user", "list"][..], &["room", "list"], &["backup", "saved"], &["export", &room], &["token", "ada"], &["keys", "rotate"]]
     {
-        assert!(desk.refusal(order).starts_with("there is no data in"), "{order:?}");
-        assert!(!desk.path("data").exists() && !desk.path("saved").exists(), "{order:?}");
+        assert!(workdir.error(arguments).starts_with("there is no data in"), "{arguments:?}");
+        assert!(!workdir.path("data").exists() && !workdir.path("saved").exists(), "{arguments:?}");
     }
-    desk.json(&["user", "add", "ada"]);
-    desk.json(&["backup", "saved"]);
+    workdir.json(&["user", "add", "ada"]);
+    workdir.json(&["backup", "saved"]);
 }
 
 #[test]
-fn orders_go_to_the_running_node_over_a_socket_that_only_its_user_can_open() {
-    let desk = Desk::new();
-    let node = Running::start(&desk);
-    let mode = |name: &str| std::fs::metadata(desk.path(name)).unwrap().permissions().mode() & 0o777;
+fn commands_reach_the_running_node_over_a_private_socket() {
+    let workdir = Workdir::new();
+    let node = RunningNode::start(&workdir);
+    let mode = |name: &str| std::fs::metadata(workdir.path(name)).unwrap().permissions().mode() & 0o777;
     assert_eq!((mode("data/admin"), mode("data/admin/socket")), (0o700, 0o600));
 
-    desk.json(&["user", "add", "ada"]);
-    let token = desk.json(&["token", "ada"]);
+    workdir.json(&["user", "add", "ada"]);
+    let token = workdir.json(&["token", "ada"]);
     let access = token["access"].as_str().unwrap();
-    desk.json(&["keys", "rotate"]);
-    assert!(node.get(&node.http, "/v1/me", access).starts_with("HTTP/1.1 200"), "what the old key signed goes on");
-    desk.json(&["user", "password", "ada"]);
+    workdir.json(&["keys", "rotate"]);
+    assert!(node.get(&node.http, "/v1/me", access).starts_with("HTTP/1.1 200"), "a token signed by the old key stays valid");
+    workdir.json(&["user", "password", "ada"]);
     assert!(node.get(&node.http, "/v1/me", access).contains("login_revoked"));
-    desk.json(&["log", "debug"]);
+    workdir.json(&["log", "debug"]);
     assert!(node.get(&node.admin, "/log", "").contains("debug"));
-    assert_eq!(desk.refusal(&["user", "add", "ADA"]), "that name is taken");
-    let invited = desk.json(&["user", "invite", "--uses", "3", "--note", "the team"]);
+    assert_eq!(workdir.error(&["user", "add", "ADA"]), "that name is taken");
+    let invited = workdir.json(&["user", "invite", "--uses", "3", "--note", "the team"]);
     assert!(invited["code"].as_str().unwrap().starts_with("hi_") && invited["invite"]["uses_max"] == 3, "{invited}");
-    let again = desk.json(&["token", "ada"])["access"].as_str().unwrap().to_owned();
-    desk.json(&["user", "disable", "ada"]);
+    let again = workdir.json(&["token", "ada"])["access"].as_str().unwrap().to_owned();
+    workdir.json(&["user", "disable", "ada"]);
     assert!(node.get(&node.http, "/v1/me", &again).contains("login_revoked"));
-    assert!(desk.refusal(&["token", "ada"]).starts_with("this account is disabled"));
-    for order in [&["user", "disable", "nobody"], &["user", "enable", "nobody"], &["user", "password", "nobody"]] {
-        assert_eq!(desk.refusal(order), "there is no user \"nobody\"; run `hubbub user list` to see all users", "{order:?}");
+    assert!(workdir.error(&["token", "ada"]).starts_with("this account is disabled"));
+    for arguments in [&["user", "disable", "nobody"], &["user", "enable", "nobody"], &["user", "password", "nobody"]] {
+        assert_eq!(workdir.error(arguments), "there is no user \"nobody\"; run `hubbub user list` to see all users", "{arguments:?}");
     }
-    desk.json(&["user", "enable", "ada"]);
-    desk.json(&["token", "ada"]);
-    assert!(desk.refusal(&["log", "loud"]).starts_with("\"loud\" is not a log level"));
+    workdir.json(&["user", "enable", "ada"]);
+    workdir.json(&["token", "ada"]);
+    assert!(workdir.error(&["log", "loud"]).starts_with("\"loud\" is not a log level"));
 }
 
 #[test]
-fn a_backup_of_a_running_node_is_restored_into_empty_data_only() {
-    let desk = Desk::new();
-    let node = Running::start(&desk);
-    desk.json(&["user", "add", "ada"]);
-    desk.json(&["backup", "saved"]);
-    assert!(desk.refusal(&["restore", "saved"]).contains("a node is running on"));
+fn an_online_backup_restores_only_into_an_empty_directory() {
+    let workdir = Workdir::new();
+    let node = RunningNode::start(&workdir);
+    workdir.json(&["user", "add", "ada"]);
+    workdir.json(&["backup", "saved"]);
+    assert!(workdir.error(&["restore", "saved"]).contains("a node is running on"));
     node.stop();
-    assert!(desk.refusal(&["restore", "saved"]).contains("not empty"), "what is there stays");
-    std::fs::rename(desk.path("data"), desk.path("gone")).unwrap();
-    desk.json(&["restore", "saved"]);
-    assert_eq!(desk.json(&["user", "list"])["users"][0]["name"], "ada");
+    assert!(workdir.error(&["restore", "saved"]).contains("not empty"), "existing data is not overwritten");
+    std::fs::rename(workdir.path("data"), workdir.path("gone")).unwrap();
+    workdir.json(&["restore", "saved"]);
+    assert_eq!(workdir.json(&["user", "list"])["users"][0]["name"], "ada");
 }
 
 #[test]
-fn a_second_node_on_the_same_data_is_told_who_has_it() {
-    let desk = Desk::new();
-    let node = Running::start(&desk);
-    let refusal = desk.refusal_of_serve();
-    assert!(refusal.contains("in use by process") && refusal.contains(&node.child.id().to_string()), "{refusal}");
+fn a_second_node_on_the_same_data_reports_the_owning_process() {
+    let workdir = Workdir::new();
+    let node = RunningNode::start(&workdir);
+    let error = workdir.serve_error();
+    assert!(error.contains("in use by process") && error.contains(&node.child.id().to_string()), "{error}");
 }
 
-impl Desk {
-    fn refusal_of_serve(&self) -> String {
+impl Workdir {
+    fn serve_error(&self) -> String {
         let output = self.run(&["serve"]);
         assert_eq!(output.status.code(), Some(1));
         String::from_utf8(output.stderr).unwrap()
@@ -201,9 +201,9 @@ impl Desk {
 }
 
 #[test]
-fn the_operators_port_answers_probes_and_metrics() {
-    let desk = Desk::new();
-    let node = Running::start(&desk);
+fn the_admin_port_serves_probes_and_metrics() {
+    let workdir = Workdir::new();
+    let node = RunningNode::start(&workdir);
     for path in ["/livez", "/readyz", "/startupz", "/version"] {
         assert!(node.get(&node.admin, path, "").starts_with("HTTP/1.1 200"), "{path}");
     }
@@ -212,39 +212,39 @@ fn the_operators_port_answers_probes_and_metrics() {
 }
 
 #[test]
-fn mistakes_are_told_in_one_sentence() {
-    let desk = Desk::new();
-    std::fs::write(desk.path("hubbub.toml"), "[limits]\nheart_beat_ms = 1\n").unwrap();
-    let refusal = desk.refusal(&["config", "check"]);
-    assert_eq!(refusal, "hubbub.toml:2: unknown [limits] key \"heart_beat_ms\": did you mean \"heartbeat_ms\"?");
+fn errors_are_reported_in_one_line() {
+    let workdir = Workdir::new();
+    std::fs::write(workdir.path("hubbub.toml"), "[limits]\nheart_beat_ms = 1\n").unwrap();
+    let error = workdir.error(&["config", "check"]);
+    assert_eq!(error, "hubbub.toml:2: unknown [limits] key \"heart_beat_ms\": did you mean \"heartbeat_ms\"?");
     for (text, start) in [
         ("[log]\nlevel = \"loud\"\n", "\"loud\" is not a log level"),
         ("[node]\nweb_dir = \"nowhere\"\n", "node.web_dir: nowhere is not a directory"),
         ("[listen]\ntls_cert = \"a.pem\"\n", "tls_key"),
     ] {
-        std::fs::write(desk.path("hubbub.toml"), text).unwrap();
-        let refusal = desk.refusal(&["config", "check"]);
-        assert!(refusal.contains(start), "{refusal}");
+        std::fs::write(workdir.path("hubbub.toml"), text).unwrap();
+        let error = workdir.error(&["config", "check"]);
+        assert!(error.contains(start), "{error}");
     }
-    std::fs::remove_file(desk.path("hubbub.toml")).unwrap();
-    assert!(desk.refusal(&["--config", "none.toml", "serve"]).starts_with("cannot read the configuration none.toml"));
-    desk.json(&["user", "add", "ada"]);
-    assert_eq!(desk.refusal(&["token", "nobody"]), "there is no user named \"nobody\"");
-    assert!(desk.refusal(&["log", "debug"]).starts_with("no node is running on"));
-    assert_eq!(desk.run(&["sevre"]).status.code(), Some(2));
-    let output = desk.run(&["--json", "token", "nobody"]);
+    std::fs::remove_file(workdir.path("hubbub.toml")).unwrap();
+    assert!(workdir.error(&["--config", "none.toml", "serve"]).starts_with("cannot read the configuration none.toml"));
+    workdir.json(&["user", "add", "ada"]);
+    assert_eq!(workdir.error(&["token", "nobody"]), "there is no user named \"nobody\"");
+    assert!(workdir.error(&["log", "debug"]).starts_with("no node is running on"));
+    assert_eq!(workdir.run(&["sevre"]).status.code(), Some(2));
+    let output = workdir.run(&["--json", "token", "nobody"]);
     let error: Value = serde_json::from_slice(&output.stderr).unwrap();
     assert_eq!(error["error"]["code"], "not_found");
 }
 
 #[test]
-fn many_people_are_added_from_a_file_or_stdin_once_and_signed_in() {
-    let desk = Desk::new();
-    let node = Running::start(&desk);
-    desk.json(&["user", "add", "ada"]);
-    // More than one order takes.
+fn add_all_creates_each_user_once_and_can_issue_tokens() {
+    let workdir = Workdir::new();
+    let node = RunningNode::start(&workdir);
+    workdir.json(&["user", "add", "ada"]);
+    // More users than fit in one batch.
     let names: String = (0..600).map(|n| format!("person{n}\n")).collect();
-    std::fs::write(desk.path("people"), names + "{\"name\": \"bob\", \"display\": \"Bob B.\"}\nADA\n").unwrap();
+    std::fs::write(workdir.path("people"), names + "{\"name\": \"bob\", \"display\": \"Bob B.\"}\nADA\n").unwrap();
     let lines = |output: &Output| -> Vec<Value> {
         assert!(output.status.success(), "{output:?}");
         output
@@ -254,93 +254,95 @@ fn many_people_are_added_from_a_file_or_stdin_once_and_signed_in() {
             .map(|line| serde_json::from_slice(line).unwrap())
             .collect()
     };
-    let first = lines(&desk.run(&["user", "add-all", "people", "--tokens", "--label", "test"]));
+    let first = lines(&workdir.run(&["user", "add-all", "people", "--tokens", "--label", "test"]));
     assert_eq!(first.len(), 602);
-    assert!(first[..601].iter().all(|person| person["made"] == true));
+    assert!(first[..601].iter().all(|user| user["made"] == true));
     assert_eq!((&first[601]["name"], &first[601]["made"]), (&Value::from("ada"), &Value::Bool(false)));
-    let token = |person: &Value| person["access"].as_str().unwrap().to_owned();
+    let token = |user: &Value| user["access"].as_str().unwrap().to_owned();
     assert!(node.get(&node.http, "/v1/me", &token(&first[600])).contains("Bob B."));
     assert!(node.get(&node.http, "/v1/devices", &token(&first[0])).contains("\"test\""));
 
-    let mut again = desk.command(&["user", "add-all", "-"]).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
+    let mut again = workdir.command(&["user", "add-all", "-"]).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
     again.stdin.take().unwrap().write_all(b"bob\n").unwrap();
     let again = lines(&again.wait_with_output().unwrap());
     assert_eq!((&again[0]["id"], &again[0]["made"]), (&first[600]["id"], &Value::Bool(false)));
-    assert!(again[0].get("access").is_none(), "tokens have to be asked for");
+    assert!(again[0].get("access").is_none(), "tokens are issued only with --tokens");
     assert_eq!(node.stop(), Some(0));
 }
 
 #[test]
-fn a_bad_line_of_a_file_of_people_is_named_and_everybody_before_it_is_there() {
-    let desk = Desk::new();
-    std::fs::write(desk.path("people"), "ada\nb@d\ncleo\n").unwrap();
-    let refusal = desk.refusal(&["user", "add-all", "people"]);
-    assert!(refusal.contains("line 2") && refusal.contains("username may contain only"), "{refusal}");
-    assert_eq!(desk.json(&["user", "list"])["users"].as_array().unwrap().len(), 1);
-    assert!(desk.refusal(&["user", "add-all", "nowhere"]).starts_with("cannot read nowhere"));
+fn add_all_reports_an_invalid_line_and_keeps_earlier_users() {
+    let workdir = Workdir::new();
+    std::fs::write(workdir.path("people"), "ada\nb@d\ncleo\n").unwrap();
+    let error = workdir.error(&["user", "add-all", "people"]);
+    assert!(error.contains("line 2") && error.contains("username may contain only"), "{error}");
+    assert_eq!(workdir.json(&["user", "list"])["users"].as_array().unwrap().len(), 1);
+    assert!(workdir.error(&["user", "add-all", "nowhere"]).starts_with("cannot read nowhere"));
 }
 
 #[test]
-fn nobody_signs_in_with_a_password_to_an_account_that_was_added_without_one() {
-    let desk = Desk::new();
-    std::fs::write(desk.path("people"), "ada\n").unwrap();
-    desk.run(&["user", "add-all", "people"]);
-    let first = desk.json(&["user", "add", "bob"]);
-    assert_eq!(first["admin"], true, "an account that nobody can sign in to administers nothing");
-    let node = Running::start(&desk);
+fn an_account_without_a_password_cannot_sign_in() {
+    let workdir = Workdir::new();
+    std::fs::write(workdir.path("people"), "ada\n").unwrap();
+    workdir.run(&["user", "add-all", "people"]);
+    let first = workdir.json(&["user", "add", "bob"]);
+    assert_eq!(first["admin"], true, "an account without a password does not become the first administrator");
+    let node = RunningNode::start(&workdir);
     for password in ["", "password", "ada"] {
         assert!(node.log_in("ada", password).contains("wrong_password"));
     }
 }
 
 #[test]
-fn a_node_is_a_group_of_one_from_its_first_start_and_itself_ever_after() {
-    let desk = Desk::new();
-    desk.json(&["cluster", "init"]);
-    assert!(desk.refusal(&["cluster", "init"]).contains("already contains a cluster certificate authority"));
-    let key = std::fs::read(desk.path("data/cluster/authority.key")).unwrap();
+fn a_single_node_keeps_its_cluster_identity_across_restarts() {
+    let workdir = Workdir::new();
+    workdir.json(&["cluster", "init"]);
+    assert!(workdir.error(&["cluster", "init"]).contains("already contains a cluster certificate authority"));
+    let key = std::fs::read(workdir.path("data/cluster/authority.key")).unwrap();
     let mut version = 0;
     for _ in 0..2 {
-        let running = Running::start(&desk);
-        let status = desk.json(&["cluster", "status"])["status"].take();
+        let running = RunningNode::start(&workdir);
+        let status = workdir.json(&["cluster", "status"])["status"].take();
         let node = &status["nodes"][0];
         assert_eq!((&status["node"], &status["leader"], &status["slots"]), (&1.into(), &1.into(), &256.into()));
         assert_eq!((&node["status"], &node["votes"], &node["slots"]), (&"active".into(), &true.into(), &256.into()));
-        assert!(status["version"].as_u64().unwrap() > version, "each process of a node is known by another entry");
+        assert!(status["version"].as_u64().unwrap() > version, "each restart registers a new incarnation");
         version = status["version"].as_u64().unwrap();
-        let text = String::from_utf8(desk.run(&["cluster", "status"]).stdout).unwrap();
+        let text = String::from_utf8(workdir.run(&["cluster", "status"]).stdout).unwrap();
         assert!(text.contains("leader") && text.contains("256 slots, 0 moving"), "{text}");
-        assert!(desk.refusal(&["cluster", "token"]).contains("uses the embedded store"));
-        assert!(desk.refusal(&["cluster", "drain", "1"]).contains("no other node"));
-        assert!(desk.refusal(&["cluster", "remove", "9"]).contains("node 9 does not exist"));
+        assert!(workdir.error(&["cluster", "token"]).contains("uses the embedded store"));
+        assert!(workdir.error(&["cluster", "drain", "1"]).contains("no other node"));
+        assert!(workdir.error(&["cluster", "remove", "9"]).contains("node 9 does not exist"));
         drop(running);
     }
-    assert_eq!(std::fs::read(desk.path("data/cluster/authority.key")).unwrap(), key);
+    assert_eq!(std::fs::read(workdir.path("data/cluster/authority.key")).unwrap(), key);
 }
 
 #[test]
-fn a_node_that_may_not_join_is_told_why_in_one_sentence() {
-    let desk = Desk::new();
-    assert!(desk.refusal(&["cluster", "status"]).contains("no node is running on"));
+fn a_failed_join_is_explained_in_one_line() {
+    let workdir = Workdir::new();
+    assert!(workdir.error(&["cluster", "status"]).contains("no node is running on"));
     let last = |output: Output| String::from_utf8(output.stderr).unwrap().lines().last().unwrap().to_owned();
-    let refused = |token: &str| {
-        std::fs::write(desk.path("token"), token).unwrap();
-        let output = desk.run(&["serve", "--join", "127.0.0.1:1", "--token-file", "token"]);
+    let join_error = |token: &str| {
+        std::fs::write(workdir.path("token"), token).unwrap();
+        let output = workdir.run(&["serve", "--join", "127.0.0.1:1", "--token-file", "token"]);
         assert_eq!(output.status.code(), Some(1), "{output:?}");
         last(output)
     };
-    assert!(refused("let me in").contains("invalid join token"));
+    assert!(join_error("let me in").contains("invalid join token"));
     let token = format!("hubbub-join 127.0.0.1:1 {} {}\n", "00".repeat(32), "11".repeat(32));
-    let told = refused(&token);
-    assert!(told.contains("this node uses the embedded store") && !told.contains("1111"), "{told}");
-    assert!(!desk.path("data/cluster").exists(), "it may still begin a group of its own");
-    assert!(last(desk.command(&["serve"]).env("HUBBUB_CLUSTER_JOIN", "127.0.0.1:1").output().unwrap()).contains("uses the embedded store"));
-    assert!(desk.refusal(&["serve", "--token-file", "nowhere"]).contains("cannot read the token file nowhere"));
-    let listen = desk.command(&["config", "check"]).env("HUBBUB_CLUSTER_LISTEN", "here").output().unwrap();
+    let message = join_error(&token);
+    assert!(message.contains("this node uses the embedded store") && !message.contains("1111"), "{message}");
+    assert!(!workdir.path("data/cluster").exists(), "the node can still create its own cluster");
+    assert!(
+        last(workdir.command(&["serve"]).env("HUBBUB_CLUSTER_JOIN", "127.0.0.1:1").output().unwrap()).contains("uses the embedded store")
+    );
+    assert!(workdir.error(&["serve", "--token-file", "nowhere"]).contains("cannot read the token file nowhere"));
+    let listen = workdir.command(&["config", "check"]).env("HUBBUB_CLUSTER_LISTEN", "here").output().unwrap();
     assert!(last(listen).contains("is not an IP address and port"));
 }
 
-/// A load run of ten seconds, as the harness writes it.
+/// Returns the report of a ten-second load test, in the harness's format.
 fn load_run(cpu_percent: f64) -> Vec<u8> {
     use loadtest::report::{Beat, Machine, Moment, Node, NodeMoment, Phase, RunReport, Server};
     let beat = |count| Beat { count, ..Beat::default() };
@@ -362,22 +364,22 @@ fn load_run(cpu_percent: f64) -> Vec<u8> {
 }
 
 #[test]
-fn a_plan_goes_by_what_was_measured_and_says_so_where_nothing_was() {
-    let desk = Desk::new();
-    let crowd = ["plan", "--users", "1000", "--rate", "500", "--online", "10"];
-    assert!(desk.refusal(&crowd).contains("so there are no measurements"));
-    let node = Running::start(&desk);
-    assert!(desk.refusal(&crowd).starts_with("not enough data for an estimate: 0 messages"));
-    std::fs::write(desk.path("run.json"), load_run(50.0)).unwrap();
-    std::fs::write(desk.path("dearer.json"), load_run(90.0)).unwrap();
-    let by_run = |more: &[&'static str]| [&crowd[..], &["--run", "run.json"], more].concat();
-    let planned = desk.json(&by_run(&["--spare", "0"]));
+fn plan_uses_measurements_and_reports_when_there_are_none() {
+    let workdir = Workdir::new();
+    let workload = ["plan", "--users", "1000", "--rate", "500", "--online", "10"];
+    assert!(workdir.error(&workload).contains("so there are no measurements"));
+    let node = RunningNode::start(&workdir);
+    assert!(workdir.error(&workload).starts_with("not enough data for an estimate: 0 messages"));
+    std::fs::write(workdir.path("run.json"), load_run(50.0)).unwrap();
+    std::fs::write(workdir.path("dearer.json"), load_run(90.0)).unwrap();
+    let by_run = |more: &[&'static str]| [&workload[..], &["--run", "run.json"], more].concat();
+    let planned = workdir.json(&by_run(&["--spare", "0"]));
     assert_eq!((&planned["nodes"]["likely"], &planned["reach"]), (&1.0.into(), &10.0.into()), "{planned}");
-    let text = String::from_utf8(desk.run(&by_run(&[])).stdout).unwrap();
+    let text = String::from_utf8(workdir.run(&by_run(&[])).stdout).unwrap();
     assert!(text.contains("the store has 0 messages") && text.contains("including 1 spare"), "{text}");
-    desk.json(&["plan", "--run", "run.json", "--check", "run.json"]);
-    let off = desk.run(&["plan", "--run", "run.json", "--check", "dearer.json"]);
+    workdir.json(&["plan", "--run", "run.json", "--check", "run.json"]);
+    let off = workdir.run(&["plan", "--run", "run.json", "--check", "dearer.json"]);
     assert!(off.status.code() == Some(1) && String::from_utf8_lossy(&off.stdout).contains("-44 % off"), "{off:?}");
-    assert_eq!(desk.run(&["plan", "--users", "1000"]).status.code(), Some(2), "nobody knows how much they say");
+    assert_eq!(workdir.run(&["plan", "--users", "1000"]).status.code(), Some(2), "a message rate is required");
     assert_eq!(node.stop(), Some(0));
 }

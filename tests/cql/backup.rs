@@ -1,4 +1,4 @@
-//! A backup is of one moment, though the database goes on.
+//! A backup is consistent even while the database takes writes.
 
 use std::path::Path;
 use std::process::Command;
@@ -8,64 +8,64 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use loadtest::client::Client;
 use schema::RoomId;
 
-use super::{BINARY, connect, node, people};
+use super::{BINARY, connect, start_node, users};
 
-const TALKERS: u32 = 4;
-const BEFORE: usize = 100;
+const POSTERS: u32 = 4;
+const POSTS_BEFORE_BACKUP: usize = 100;
 
-/// Says numbers in a room of its own, each when the one before was acknowledged.
-struct Talker {
+/// Posts consecutive numbers to its own room, each after the previous one is acknowledged.
+struct Poster {
     room: RoomId,
-    said: Arc<AtomicUsize>,
-    talk: tokio::task::JoinHandle<()>,
+    acked: Arc<AtomicUsize>,
+    task: tokio::task::JoinHandle<()>,
 }
 
-impl Talker {
-    async fn start(client: Client, is_over: Arc<AtomicBool>) -> Self {
-        let (room, said) = (client.make_group("a room", Vec::new()).await.unwrap(), Arc::<AtomicUsize>::default());
-        let count = said.clone();
-        let say = move |number: usize| format!("{number}");
-        for number in 0..BEFORE {
-            client.post(room, say(number)).await.unwrap().unwrap();
+impl Poster {
+    async fn start(client: Client, should_stop: Arc<AtomicBool>) -> Self {
+        let (room, acked) = (client.create_group("a room", Vec::new()).await.unwrap(), Arc::<AtomicUsize>::default());
+        let count = acked.clone();
+        let text = move |number: usize| format!("{number}");
+        for number in 0..POSTS_BEFORE_BACKUP {
+            client.post(room, text(number)).await.unwrap().unwrap();
         }
-        count.store(BEFORE, Ordering::Release);
-        let talk = tokio::spawn(async move {
-            while !is_over.load(Ordering::Acquire) {
-                client.post(room, say(count.load(Ordering::Acquire))).await.unwrap().unwrap();
+        count.store(POSTS_BEFORE_BACKUP, Ordering::Release);
+        let task = tokio::spawn(async move {
+            while !should_stop.load(Ordering::Acquire) {
+                client.post(room, text(count.load(Ordering::Acquire))).await.unwrap().unwrap();
                 count.fetch_add(1, Ordering::AcqRel);
             }
         });
-        Self { room, said, talk }
+        Self { room, acked, task }
     }
 }
 
-/// Of a data directory that no node runs on.
-fn on(data: &Path, arguments: &[&str]) -> String {
-    let done = Command::new(BINARY).args(arguments).env("HUBBUB_NODE_DATA_DIR", data).output().unwrap();
-    assert!(done.status.success(), "{arguments:?}: {}", String::from_utf8_lossy(&done.stderr));
-    String::from_utf8(done.stdout).unwrap()
+/// Runs a command on a data directory that no node is using.
+fn run_offline(data: &Path, arguments: &[&str]) -> String {
+    let output = Command::new(BINARY).args(arguments).env("HUBBUB_NODE_DATA_DIR", data).output().unwrap();
+    assert!(output.status.success(), "{arguments:?}: {}", String::from_utf8_lossy(&output.stderr));
+    String::from_utf8(output.stdout).unwrap()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_backup_has_all_that_was_said_before_it_began_and_no_gap_though_nobody_stops_talking() {
+async fn a_backup_under_load_has_all_earlier_messages_without_gaps() {
     let folder = tempfile::tempdir().unwrap();
-    let node = node(&folder.path().join("node")).await;
-    let is_over = Arc::<AtomicBool>::default();
-    let mut talkers = Vec::new();
-    for person in people::sign_up(node.target(), None, "person", TALKERS, &|_| {}).await.unwrap() {
-        talkers.push(Talker::start(connect(node.target(), &person).await, is_over.clone()).await);
+    let node = start_node(&folder.path().join("node")).await;
+    let should_stop = Arc::<AtomicBool>::default();
+    let mut posters = Vec::new();
+    for user in users::sign_up(node.target(), None, "person", POSTERS, &|_| {}).await.unwrap() {
+        posters.push(Poster::start(connect(node.target(), &user).await, should_stop.clone()).await);
     }
-    let before: Vec<usize> = talkers.iter().map(|talker| talker.said.load(Ordering::Acquire)).collect();
+    let before: Vec<usize> = posters.iter().map(|poster| poster.acked.load(Ordering::Acquire)).collect();
     let copy = folder.path().join("copy");
     let mut backup = node.command(&["backup", copy.to_str().unwrap()]);
-    let taken = tokio::task::spawn_blocking(move || backup.output().unwrap()).await.unwrap();
-    assert!(taken.status.success(), "{}", String::from_utf8_lossy(&taken.stderr));
-    is_over.store(true, Ordering::Release);
+    let output = tokio::task::spawn_blocking(move || backup.output().unwrap()).await.unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    should_stop.store(true, Ordering::Release);
     let restored = folder.path().join("restored");
-    on(&restored, &["restore", copy.to_str().unwrap()]);
-    for (talker, before) in talkers.into_iter().zip(before) {
-        talker.talk.await.unwrap();
-        let lines = on(&restored, &["export", &talker.room.to_string()]);
+    run_offline(&restored, &["restore", copy.to_str().unwrap()]);
+    for (poster, before) in posters.into_iter().zip(before) {
+        poster.task.await.unwrap();
+        let lines = run_offline(&restored, &["export", &poster.room.to_string()]);
         let texts: Vec<String> =
             lines.lines().map(|line| serde_json::from_str::<serde_json::Value>(line).unwrap()["text"].to_string()).collect();
         let expected: Vec<String> = (0..texts.len()).map(|number| format!("\"{number}\"")).collect();

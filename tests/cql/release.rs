@@ -6,7 +6,7 @@ mod fixture;
 use std::process::Command;
 
 use fixture::{BINARY, Fixture, RELEASES, read_json, succeed};
-use loadtest::group::Database;
+use loadtest::cluster::Database;
 use scylla::client::session_builder::SessionBuilder;
 
 #[tokio::test]

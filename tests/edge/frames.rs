@@ -1,22 +1,22 @@
-//! The table of raw frames (`frames.txt`), against the parser in every cut and against a real lot.
+//! Runs the raw frame cases in `frames.txt` against the parser, with many splits, and against a real I/O worker.
 
 use std::io::Write;
 
-use hubbub::edge::Voice;
+use hubbub::config::limits::Limits;
+use hubbub::edge::WorkerMode;
 use hubbub::edge::frame::Violation;
 use hubbub::edge::heartbeat::Tick;
-use hubbub::edge::parser::{Bounds, Item, Parser};
-use hubbub::limits::Limits;
+use hubbub::edge::parser::{Item, Parser, ParserLimits};
 use schema::CloseCode;
 use schema::wire::Format;
 
-use crate::edge::client::{Came, Client, frame};
-use crate::edge::world::World;
+use crate::support::edge::TestEdge;
+use crate::support::ws_client::{Client, Received, frame};
 
 pub struct Case {
-    pub promise: &'static str,
+    pub description: &'static str,
     pub bytes: Vec<u8>,
-    comes: Vec<Came>,
+    expected: Vec<Received>,
 }
 
 pub fn cases() -> Vec<Case> {
@@ -25,14 +25,14 @@ pub fn cases() -> Vec<Case> {
         .map(|line| {
             let mut parts = line.split('|').map(str::trim);
             let mut part = || parts.next().unwrap();
-            let (promise, sent, comes) = (part(), part(), part());
+            let (description, sent, expected) = (part(), part(), part());
             let bytes = sent.split(' ').filter(|word| !word.is_empty()).flat_map(client_frame).collect();
-            Case { promise, bytes, comes: comes.split(' ').map(server_frame).collect() }
+            Case { description, bytes, expected: expected.split(' ').map(server_frame).collect() }
         })
         .collect()
 }
 
-/// `a*5` and `\xNN` to bytes.
+/// Expands `a*5` and `\xNN` to bytes.
 fn body(text: &str) -> Vec<u8> {
     if let Some((byte, count)) = text.split_once('*') {
         return byte.repeat(count.parse().unwrap()).into_bytes();
@@ -47,9 +47,9 @@ fn body(text: &str) -> Vec<u8> {
 }
 
 fn close_body(text: &str) -> Vec<u8> {
-    let (code, sentence) = text.split_once('+').unwrap_or((text, ""));
+    let (code, reason) = text.split_once('+').unwrap_or((text, ""));
     let mut bytes = code.parse::<u16>().map_or(Vec::new(), |code| code.to_be_bytes().to_vec());
-    bytes.extend(body(sentence));
+    bytes.extend(body(reason));
     bytes
 }
 
@@ -73,54 +73,54 @@ fn client_frame(word: &str) -> Vec<u8> {
     frame(first, &body(text))
 }
 
-fn server_frame(word: &str) -> Came {
+fn server_frame(word: &str) -> Received {
     let (kind, text) = word.split_once(':').unwrap();
     match kind {
-        "T" => Came::Text(body(text)),
-        "B" => Came::Binary(body(text)),
-        "O" => Came::Pong(body(text)),
-        _ => Came::Close(text.parse().ok(), String::new()),
+        "T" => Received::Text(body(text)),
+        "B" => Received::Binary(body(text)),
+        "O" => Received::Pong(body(text)),
+        _ => Received::Close(text.parse().ok(), String::new()),
     }
 }
 
-/// What an echo over the bare parser answers when the bytes come in these pieces.
-pub fn echo<'a>(pieces: impl Iterator<Item = &'a [u8]>) -> Vec<Came> {
-    let bounds = Bounds { message_bytes_max: 65536, fragments_max: 64 };
-    let (mut parser, mut came) = (Parser::default(), Vec::new());
+/// Returns what an echo server on the bare parser would send for input in these pieces.
+pub fn echo<'a>(pieces: impl Iterator<Item = &'a [u8]>) -> Vec<Received> {
+    let limits = ParserLimits { message_bytes_max: 65536, fragments_max: 64 };
+    let (mut parser, mut received) = (Parser::default(), Vec::new());
     for piece in pieces {
         let mut piece = piece.to_vec();
         let mut rest = &mut piece[..];
         loop {
-            let item = match parser.step(&mut rest, &bounds, Tick(1)) {
+            let item = match parser.step(&mut rest, &limits, Tick(1)) {
                 Ok(Some(item)) => item,
                 Ok(None) => break,
                 Err(violation) => {
-                    came.push(Came::Close(Some(violation.close_code().number()), String::new()));
-                    return came;
+                    received.push(Received::Close(Some(violation.close_code().number()), String::new()));
+                    return received;
                 }
             };
-            came.push(match item {
-                Item::Message { text: true, bytes } => Came::Text(bytes.to_vec()),
-                Item::Message { text: false, bytes } => Came::Binary(bytes.to_vec()),
-                Item::Ping(body) => Came::Pong(body.to_vec()),
+            received.push(match item {
+                Item::Message { text: true, bytes } => Received::Text(bytes.to_vec()),
+                Item::Message { text: false, bytes } => Received::Binary(bytes.to_vec()),
+                Item::Ping(body) => Received::Pong(body.to_vec()),
                 Item::Pong => continue,
                 Item::Close(code) => {
-                    came.push(Came::Close(code, String::new()));
-                    return came;
+                    received.push(Received::Close(code, String::new()));
+                    return received;
                 }
             });
         }
-        assert!(rest.is_empty(), "what is unfinished is kept by the parser");
+        assert!(rest.is_empty(), "the parser must buffer incomplete input");
     }
-    came
+    received
 }
 
 #[test]
-fn every_case_holds_for_the_parser_however_the_bytes_are_cut() {
+fn parser_passes_every_case_for_any_split() {
     let cases = cases();
     assert!(cases.len() >= 120);
     for case in cases {
-        let check = |pieces: Vec<&[u8]>, how: &str| assert_eq!(echo(pieces.into_iter()), case.comes, "{}, {how}", case.promise);
+        let check = |pieces: Vec<&[u8]>, how: &str| assert_eq!(echo(pieces.into_iter()), case.expected, "{}, {how}", case.description);
         check(vec![&case.bytes], "whole");
         check(case.bytes.chunks(1).collect(), "byte by byte");
         check(case.bytes.chunks(7).collect(), "in sevens");
@@ -131,65 +131,65 @@ fn every_case_holds_for_the_parser_however_the_bytes_are_cut() {
 }
 
 #[test]
-fn every_case_holds_for_a_lot_whole_and_byte_by_byte() {
+fn worker_passes_every_case_whole_and_byte_by_byte() {
     let limits = Limits { connections_per_address_max: 2000, unauthenticated_per_address_max: 2000, ..Limits::default() };
-    let world = World::start(limits, Voice::Echo, None);
+    let edge = TestEdge::start(limits, WorkerMode::Echo, None);
     for case in cases() {
         for piece in [usize::MAX, 1] {
             if case.bytes.len() > 2000 && piece == 1 {
                 continue;
             }
-            let mut client = Client::connect(world.address, Format::Json);
+            let mut client = Client::connect(edge.address, Format::Json);
             for part in case.bytes.chunks(piece.min(case.bytes.len())) {
-                // After a violation nobody takes the rest.
+                // After a violation, the worker may not accept the rest.
                 if client.socket.write_all(part).is_err() {
                     break;
                 }
             }
-            for wanted in &case.comes {
-                let came = match client.next() {
-                    Came::Close(code, _) => Came::Close(code, String::new()),
-                    came => came,
+            for expected in &case.expected {
+                let received = match client.next() {
+                    Received::Close(code, _) => Received::Close(code, String::new()),
+                    received => received,
                 };
-                assert_eq!(&came, wanted, "{}", case.promise);
+                assert_eq!(&received, expected, "{}", case.description);
             }
-            if matches!(case.comes.last(), Some(Came::Close(..))) {
-                assert_eq!(client.next(), Came::End, "{}", case.promise);
+            if matches!(case.expected.last(), Some(Received::Close(..))) {
+                assert_eq!(client.next(), Received::End, "{}", case.description);
             }
         }
     }
 }
 
 #[test]
-fn a_connection_with_nothing_unfinished_keeps_nothing() {
-    let bounds = Bounds { message_bytes_max: 65536, fragments_max: 64 };
+fn parser_holds_no_memory_between_messages() {
+    let limits = ParserLimits { message_bytes_max: 65536, fragments_max: 64 };
     let mut parser = Parser::default();
     let whole: Vec<u8> = [frame(0x01, b"a"), frame(0x89, b"ping"), frame(0x80, b"b"), frame(0x81, b"c")].concat();
     for piece in whole.chunks(3) {
         let mut piece = piece.to_vec();
         let mut rest = &mut piece[..];
-        while parser.step(&mut rest, &bounds, Tick(1)).unwrap().is_some() {}
+        while parser.step(&mut rest, &limits, Tick(1)).unwrap().is_some() {}
     }
-    assert!(!parser.has_tail());
+    assert!(!parser.has_partial());
 }
 
 #[test]
-fn a_flood_of_fragments_and_a_message_that_never_ends_are_cut_off() {
-    let world = World::start(Limits { message_ms: 200, ..Limits::default() }, Voice::Echo, None);
-    let mut flood = Client::connect(world.address, Format::Json);
+fn fragment_floods_and_unfinished_messages_close_the_connection() {
+    let edge = TestEdge::start(Limits { message_ms: 200, ..Limits::default() }, WorkerMode::Echo, None);
+    let mut flood = Client::connect(edge.address, Format::Json);
     let mut first = frame(0x01, b"");
     (0..10_000).for_each(|_| first.extend(frame(0x00, b"")));
-    // The lot may hang up in the middle of it.
+    // The worker may close the connection during the write.
     drop(flood.socket.write_all(&first));
-    assert!(matches!(flood.next(), Came::Close(Some(code), _) if code == CloseCode::Policy.number()));
+    assert!(matches!(flood.next(), Received::Close(Some(code), _) if code == CloseCode::Policy.number()));
 
-    let mut endless = Client::connect(world.address, Format::Json);
+    let mut endless = Client::connect(edge.address, Format::Json);
     endless.write(&frame(0x01, b"one fragment, and never another"));
-    assert_eq!(endless.closed(), CloseCode::Policy.number());
+    assert_eq!(endless.close_code(), CloseCode::Policy.number());
 
-    let mut half = Client::connect(world.address, Format::Json);
+    let mut half = Client::connect(edge.address, Format::Json);
     half.write(&frame(0x81, &[b'x'; 100])[..50]);
-    assert_eq!(half.closed(), CloseCode::Policy.number());
+    assert_eq!(half.close_code(), CloseCode::Policy.number());
 }
 
 #[test]

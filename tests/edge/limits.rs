@@ -1,73 +1,73 @@
-//! Bounds at work: requests in flight, rates, sockets of a user and of an address, silence, drain.
+//! Limits on requests in flight, rates and sockets per user and address; heartbeat timeouts; draining.
 
-use actors::outlet::{Down, Drain, Encoded};
-use hubbub::edge::Up;
-use hubbub::limits::Limits;
+use actors::worker_queue::{Drain, EncodedEvent, WorkerCommand};
+use hubbub::config::limits::Limits;
+use hubbub::edge::WorkerEvent;
 use schema::server::Done;
 use schema::wire::Format;
 use schema::{CloseCode, ErrorCode, ServerEvent};
 
-use crate::edge::client::{Client, UPGRADE, open_from, request};
-use crate::edge::world::{World, message, room, user};
+use crate::support::edge::{TestEdge, message, room, user};
+use crate::support::ws_client::{Client, UPGRADE, open_from, request};
 
 fn history(id: u32) -> String {
     format!(r#"{{"history":{{"id":{id},"room":"{}"}}}}"#, room(1))
 }
-fn ok(id: u32) -> Encoded {
-    Encoded::new(ServerEvent::Ok(Done { id, room: None, seq: None, ordinal: None, at: None }))
+fn ok(id: u32) -> EncodedEvent {
+    EncodedEvent::new(ServerEvent::Ok(Done { id, room: None, seq: None, ordinal: None, at: None }))
 }
 
 #[test]
-fn with_sixteen_requests_under_way_a_connection_is_not_read_until_one_is_answered() {
-    let world = World::new();
-    let (mut client, connection) = world.member(user(1), &[]);
-    (1..=20).for_each(|id| client.say(&history(id)));
-    client.say(r#"{"ping":{"id":99}}"#);
+fn reading_pauses_at_sixteen_requests_in_flight() {
+    let edge = TestEdge::new();
+    let (mut client, connection) = edge.member(user(1), &[]);
+    (1..=20).for_each(|id| client.send_text(&history(id)));
+    client.send_text(r#"{"ping":{"id":99}}"#);
     for _ in 1..=16 {
-        world.event();
+        edge.next_client_event();
     }
-    // Another client's request passes, so the lot has had its turn.
-    let (mut other, _) = world.member(user(2), &[]);
-    other.say(r#"{"ping":{"id":1}}"#);
+    // Another client's round trip proves that the worker has run an iteration.
+    let (mut other, _) = edge.member(user(2), &[]);
+    other.send_text(r#"{"ping":{"id":1}}"#);
     assert!(matches!(other.event(), ServerEvent::Pong(_)));
-    assert!(world.says_nothing());
+    assert!(edge.has_no_events());
     for id in 1..=4 {
-        world.down(Down::Send { connection, event: ok(id) });
-        world.event();
+        edge.send_command(WorkerCommand::Send { connection, event: ok(id) });
+        edge.next_client_event();
         assert!(matches!(client.event(), ServerEvent::Ok(done) if done.id == id));
     }
-    assert!(world.says_nothing());
-    world.down(Down::Send { connection, event: ok(5) });
+    assert!(edge.has_no_events());
+    edge.send_command(WorkerCommand::Send { connection, event: ok(5) });
     assert!(matches!(client.event(), ServerEvent::Ok(_)));
     assert!(matches!(client.event(), ServerEvent::Pong(pong) if pong.id == 99));
 }
 
 #[test]
-fn the_silence_clock_stands_still_while_a_connection_is_not_read() {
-    let world = World::with(Limits { requests_in_flight_max: 1, heartbeat_ms: 1_000, ..Limits::default() });
-    let (mut waits, connection) = world.member(user(1), &[]);
-    waits.say(&history(1));
-    world.event();
-    // This one is silent from later on, and is gone while the other still waits.
-    let (mut silent, _) = world.member(user(2), &[]);
-    assert_eq!(silent.closed(), CloseCode::Silent.number());
-    assert!(matches!(world.up(), Up::Closed { user: Some(gone), .. } if gone == user(2)));
-    world.down(Down::Send { connection, event: ok(1) });
-    assert!(matches!(waits.event(), ServerEvent::Ok(_)));
-    assert_eq!(waits.closed(), CloseCode::Silent.number());
+fn heartbeat_timeout_is_suspended_while_reading_is_paused() {
+    let edge = TestEdge::with(Limits { requests_in_flight_max: 1, heartbeat_ms: 1_000, ..Limits::default() });
+    let (mut paused, connection) = edge.member(user(1), &[]);
+    paused.send_text(&history(1));
+    edge.next_client_event();
+    // This client falls silent later, yet times out while the first one is still waiting.
+    let (mut silent, _) = edge.member(user(2), &[]);
+    assert_eq!(silent.close_code(), CloseCode::Silent.number());
+    assert!(matches!(edge.next_worker_event(), WorkerEvent::Closed { user: Some(closed_user), .. } if closed_user == user(2)));
+    edge.send_command(WorkerCommand::Send { connection, event: ok(1) });
+    assert!(matches!(paused.event(), ServerEvent::Ok(_)));
+    assert_eq!(paused.close_code(), CloseCode::Silent.number());
 }
 
 #[test]
-fn who_asks_too_fast_is_told_when_to_come_again_but_may_page_and_ping() {
-    let world = World::with(Limits { user_events_burst: 3, user_events_per_minute: 1, ..Limits::default() });
-    let (mut client, connection) = world.member(user(1), &[]);
-    let (mut second, _) = world.member(user(1), &[]);
+fn rate_limited_user_gets_a_retry_delay_but_may_page_and_ping() {
+    let edge = TestEdge::with(Limits { user_events_burst: 3, user_events_per_minute: 1, ..Limits::default() });
+    let (mut client, connection) = edge.member(user(1), &[]);
+    let (mut second, _) = edge.member(user(1), &[]);
     let watch = |id: u32| format!(r#"{{"watch":{{"id":{id},"users":[]}}}}"#);
-    (1..=2).for_each(|id| client.say(&watch(id)));
-    assert_eq!((world.event().0, world.event().0), (connection, connection));
-    second.say(&watch(3));
-    world.event();
-    client.say(&watch(4));
+    (1..=2).for_each(|id| client.send_text(&watch(id)));
+    assert_eq!((edge.next_client_event().0, edge.next_client_event().0), (connection, connection));
+    second.send_text(&watch(3));
+    edge.next_client_event();
+    client.send_text(&watch(4));
     match client.event() {
         ServerEvent::Error(refusal) => {
             assert_eq!((refusal.id, refusal.code), (4, ErrorCode::RateLimited));
@@ -75,85 +75,85 @@ fn who_asks_too_fast_is_told_when_to_come_again_but_may_page_and_ping() {
         }
         other => panic!("{other:?}"),
     }
-    client.say(&history(5));
-    world.event();
-    client.say(r#"{"ping":{"id":6}}"#);
+    client.send_text(&history(5));
+    edge.next_client_event();
+    client.send_text(r#"{"ping":{"id":6}}"#);
     assert!(matches!(client.event(), ServerEvent::Pong(_)));
 }
 
 #[test]
-fn one_socket_more_than_a_user_may_have_replaces_the_idle_one() {
-    let world = World::with(Limits { connections_per_user_max: 2, ..Limits::default() });
-    let (mut first, _) = world.member(user(1), &[]);
-    let (_second, _) = world.member(user(1), &[]);
-    let (_third, _) = world.member(user(1), &[]);
-    assert_eq!(first.closed(), CloseCode::Replaced.number());
+fn socket_over_the_user_limit_replaces_the_idlest() {
+    let edge = TestEdge::with(Limits { connections_per_user_max: 2, ..Limits::default() });
+    let (mut first, _) = edge.member(user(1), &[]);
+    let (_second, _) = edge.member(user(1), &[]);
+    let (_third, _) = edge.member(user(1), &[]);
+    assert_eq!(first.close_code(), CloseCode::Replaced.number());
 }
 
 #[test]
-fn one_socket_more_than_an_address_may_have_is_refused_with_429_until_another_goes() {
-    let world = World::with(Limits { connections_per_address_max: 2, ..Limits::default() });
-    let (first, _) = world.member(user(1), &[]);
-    let (_second, _) = world.member(user(2), &[]);
-    let mut third = Client::open(world.address);
-    third.write(request(world.address, "/v1/ws", &UPGRADE).as_bytes());
+fn socket_over_the_address_limit_gets_429_until_another_closes() {
+    let edge = TestEdge::with(Limits { connections_per_address_max: 2, ..Limits::default() });
+    let (first, _) = edge.member(user(1), &[]);
+    let (_second, _) = edge.member(user(2), &[]);
+    let mut third = Client::open(edge.address);
+    third.write(request(edge.address, "/v1/ws", &UPGRADE).as_bytes());
     let head = third.read_head();
     assert!(head.starts_with("HTTP/1.1 429 ") && head.contains("retry-after: "), "{head}");
     drop((first, third));
-    assert!(matches!(world.up(), Up::Closed { .. }));
-    while world.lots.connections() > 1 {
+    assert!(matches!(edge.next_worker_event(), WorkerEvent::Closed { .. }));
+    while edge.workers.connections() > 1 {
         std::thread::yield_now();
     }
-    world.member(user(3), &[]);
+    edge.member(user(3), &[]);
 }
 
 #[test]
-fn strangers_of_one_address_are_bounded_and_one_who_signs_on_makes_room() {
-    let world = World::with(Limits { unauthenticated_per_address_max: 3, ..Limits::default() });
-    let (mut known, connection) = world.hello(Format::Json);
-    let strangers: Vec<Client> = (0..2).map(|_| Client::connect(world.address, Format::Json)).collect();
-    let mut refused = Client::open(world.address);
+fn unauthenticated_sockets_are_limited_per_address_until_one_authenticates() {
+    let edge = TestEdge::with(Limits { unauthenticated_per_address_max: 3, ..Limits::default() });
+    let (mut known, connection) = edge.hello(Format::Json);
+    let unauthenticated: Vec<Client> = (0..2).map(|_| Client::connect(edge.address, Format::Json)).collect();
+    let mut refused = Client::open(edge.address);
     let head = refused.read_head();
     assert!(head.starts_with("HTTP/1.1 503 ") && head.contains("retry-after: "), "{head}");
-    world.greet(connection, user(1));
+    edge.complete_sync(connection, user(1));
     assert!(matches!(known.event(), ServerEvent::Ready(_)));
-    // The door counts a socket twice for a moment: as one that asks, and as one that has not said hello.
-    let mut enters = Client::open(world.address);
-    enters.write(request(world.address, "/hi", &[]).as_bytes());
-    assert!(enters.read_head().starts_with("HTTP/1.1 200 "));
-    drop(strangers);
+    // An upgrade briefly needs two permits: one for the HTTP connection, and one for the socket that has not sent `hello`.
+    let mut admitted = Client::open(edge.address);
+    admitted.write(request(edge.address, "/hi", &[]).as_bytes());
+    assert!(admitted.read_head().starts_with("HTTP/1.1 200 "));
+    drop(unauthenticated);
 }
 
 #[test]
 fn a_pool_may_open_all_its_connections_before_it_sends_requests() {
-    let world = World::with(Limits::default());
-    let mut pool: Vec<Client> = (0..100).map(|_| Client::open(world.address)).collect();
+    let edge = TestEdge::with(Limits::default());
+    let mut pool: Vec<Client> = (0..100).map(|_| Client::open(edge.address)).collect();
     for client in pool.iter_mut().rev() {
-        client.write(request(world.address, "/hi", &[]).as_bytes());
+        client.write(request(edge.address, "/hi", &[]).as_bytes());
         assert!(client.read_head().starts_with("HTTP/1.1 200 "));
     }
 }
 
 #[test]
-fn one_http_connection_more_than_the_node_may_have_is_told_to_come_later() {
-    let world = World::with(Limits { http_connections_max: 1, ..Limits::default() });
-    let mut first = Client::open(world.address);
-    first.write(request(world.address, "/hi", &[]).as_bytes());
+fn http_connection_over_the_node_limit_gets_503() {
+    let edge = TestEdge::with(Limits { http_connections_max: 1, ..Limits::default() });
+    let mut first = Client::open(edge.address);
+    first.write(request(edge.address, "/hi", &[]).as_bytes());
     assert!(first.read_head().starts_with("HTTP/1.1 200 "));
-    let head = Client::open(world.address).read_head();
+    let head = Client::open(edge.address).read_head();
     assert!(head.starts_with("HTTP/1.1 503 ") && head.contains("retry-after: "), "{head}");
 }
 
 #[test]
-fn a_flood_that_nobody_waits_an_answer_for_is_refused_once_a_second_and_each_request_every_time() {
+fn flood_without_ids_gets_one_error_per_second_and_requests_one_each() {
     const FLOOD: usize = 5_000;
-    let world = World::with(Limits { user_events_burst: 1, user_events_per_minute: 1, ..Limits::default() });
-    let (mut client, _) = world.member(user(1), &[]);
-    let begun = std::time::Instant::now();
+    let edge = TestEdge::with(Limits { user_events_burst: 1, user_events_per_minute: 1, ..Limits::default() });
+    let (mut client, _) = edge.member(user(1), &[]);
+    let started = std::time::Instant::now();
     let typing = format!(r#"{{"typing":{{"room":"{}","on":true}}}}"#, room(1));
-    client.write(&crate::edge::client::frame(0x81, typing.as_bytes()).repeat(FLOOD));
-    (1..=3).for_each(|id| client.say(&format!(r#"{{"watch":{{"id":{id},"users":[]}}}}"#)));
-    client.say(r#"{"ping":{"id":9}}"#);
+    client.write(&crate::support::ws_client::frame(0x81, typing.as_bytes()).repeat(FLOOD));
+    (1..=3).for_each(|id| client.send_text(&format!(r#"{{"watch":{{"id":{id},"users":[]}}}}"#)));
+    client.send_text(r#"{"ping":{"id":9}}"#);
     let mut refused = Vec::new();
     loop {
         match client.event() {
@@ -162,99 +162,99 @@ fn a_flood_that_nobody_waits_an_answer_for_is_refused_once_a_second_and_each_req
             other => panic!("{other:?}"),
         }
     }
-    let without_number = refused.iter().filter(|id| **id == 0).count();
-    assert!((1..=2 + begun.elapsed().as_secs() as usize).contains(&without_number), "{without_number} refusals of a flood of {FLOOD}");
-    assert_eq!(refused[without_number..], [1, 2, 3]);
+    let without_id = refused.iter().filter(|id| **id == 0).count();
+    assert!((1..=2 + started.elapsed().as_secs() as usize).contains(&without_id), "{without_id} refusals of a flood of {FLOOD}");
+    assert_eq!(refused[without_id..], [1, 2, 3]);
 }
 
 #[test]
-fn who_comes_faster_than_the_node_accepts_is_told_to_come_later() {
-    // Who is let in and says nothing is closed without a word after `head_ms`. Some two of these come within a second.
-    let world = World::with(Limits { accepts_per_second_max: 1, head_ms: 100, ..Limits::default() });
-    let is_refused = |answer: String| answer.starts_with("HTTP/1.1 503 ") && answer.contains("retry-after: ");
-    assert!((0..20).any(|_| is_refused(Client::open(world.address).end())));
+fn connections_above_the_accept_rate_get_503() {
+    // An accepted but silent connection is closed without a response after `head_ms`, so two of these attempts fall within one second.
+    let edge = TestEdge::with(Limits { accepts_per_second_max: 1, head_ms: 100, ..Limits::default() });
+    let is_refused = |response: String| response.starts_with("HTTP/1.1 503 ") && response.contains("retry-after: ");
+    assert!((0..20).any(|_| is_refused(Client::open(edge.address).read_to_end())));
 }
 
 #[test]
-fn a_drain_says_so_to_everybody_waits_for_answers_and_lets_nobody_in() {
-    let world = World::new();
-    let (mut idle, _) = world.member(user(1), &[]);
-    let (mut busy, connection) = world.member(user(2), &[]);
-    busy.say(&history(1));
-    world.event();
-    world.door.drain();
-    let asks = |path| {
-        let mut socket = Client::open(world.address);
-        socket.write(request(world.address, path, &UPGRADE).as_bytes());
+fn drain_notifies_clients_waits_for_responses_and_rejects_upgrades() {
+    let edge = TestEdge::new();
+    let (mut idle, _) = edge.member(user(1), &[]);
+    let (mut busy, connection) = edge.member(user(2), &[]);
+    busy.send_text(&history(1));
+    edge.next_client_event();
+    edge.listener.drain();
+    let status_of = |path| {
+        let mut socket = Client::open(edge.address);
+        socket.write(request(edge.address, path, &UPGRADE).as_bytes());
         socket.read_head()[9..12].to_owned()
     };
-    assert_eq!([asks("/v1/ws"), asks("/elsewhere")], ["503", "404"], "sockets are refused, other requests answered");
-    world.down(Down::Drain(Drain { within_ms: 60_000, spread_ms: 60_000, in_turn: false }));
-    let told = |client: &mut Client| {
+    assert_eq!([status_of("/v1/ws"), status_of("/elsewhere")], ["503", "404"], "sockets are refused, other requests answered");
+    edge.send_command(WorkerCommand::Drain(Drain { within_ms: 60_000, spread_ms: 60_000, in_turn: false }));
+    let expect_drain = |client: &mut Client| {
         assert!(matches!(client.event(), ServerEvent::Draining {}));
         assert!(matches!(client.event(), ServerEvent::Reconnect(hint) if hint.delay_ms <= 60_000));
     };
-    told(&mut idle);
-    assert_eq!(idle.closed(), CloseCode::Drain.number());
-    told(&mut busy);
-    world.down(Down::Send { connection, event: ok(1) });
+    expect_drain(&mut idle);
+    assert_eq!(idle.close_code(), CloseCode::Drain.number());
+    expect_drain(&mut busy);
+    edge.send_command(WorkerCommand::Send { connection, event: ok(1) });
     assert!(matches!(busy.event(), ServerEvent::Ok(_)));
-    assert_eq!(busy.closed(), CloseCode::Drain.number());
+    assert_eq!(busy.close_code(), CloseCode::Drain.number());
 }
 
 #[test]
-fn where_others_take_them_each_is_served_until_its_turn_and_comes_back_at_once() {
-    let in_turn = |spread_ms| Down::Drain(Drain { within_ms: 600_000, spread_ms, in_turn: true });
-    // Nothing but a turn wakes the lot.
-    let world = World::with(Limits { hello_ms: 600_000, ..Limits::default() });
-    let (mut client, connection) = world.member(user(1), &[room(1)]);
-    let (mut other, _) = world.member(user(2), &[]);
-    world.down(in_turn(600_000));
+fn staggered_drain_serves_clients_until_they_must_reconnect() {
+    let staggered = |spread_ms| WorkerCommand::Drain(Drain { within_ms: 600_000, spread_ms, in_turn: true });
+    // Only the drain schedule wakes the worker.
+    let edge = TestEdge::with(Limits { hello_ms: 600_000, ..Limits::default() });
+    let (mut client, connection) = edge.member(user(1), &[room(1)]);
+    let (mut other, _) = edge.member(user(2), &[]);
+    edge.send_command(staggered(600_000));
     assert!(matches!(client.event(), ServerEvent::Draining {}));
-    world.batch(room(1), vec![message(room(1), 1, "still here")]);
+    edge.broadcast(room(1), vec![message(room(1), 1, "still here")]);
     assert!(matches!(client.event(), ServerEvent::Event(event) if event.seq == 1));
-    client.say(&history(1));
-    world.event();
-    world.down(Down::Send { connection, event: ok(1) });
+    client.send_text(&history(1));
+    edge.next_client_event();
+    edge.send_command(WorkerCommand::Send { connection, event: ok(1) });
     assert!(matches!(client.event(), ServerEvent::Ok(_)));
     assert!(matches!(other.event(), ServerEvent::Draining {}));
-    world.down(in_turn(100));
+    edge.send_command(staggered(100));
     for mut client in [client, other] {
         assert!(matches!(client.event(), ServerEvent::Draining {}));
         assert!(matches!(client.event(), ServerEvent::Reconnect(hint) if hint.delay_ms == 0));
-        assert_eq!(client.closed(), CloseCode::Drain.number());
+        assert_eq!(client.close_code(), CloseCode::Drain.number());
     }
 }
 
 #[test]
-fn behind_a_proxy_clients_are_counted_by_their_own_address_and_others_may_not_claim_one() {
-    let world = World::with(Limits { connections_per_address_max: 1, unauthenticated_per_address_max: 2, ..Limits::default() });
-    let ask = |from: [u8; 4], client: &str| {
-        let mut socket = open_from(from, world.address);
-        socket.write(request(world.address, "/v1/ws", &[&UPGRADE[..], &[("X-Forwarded-For", client)]].concat()).as_bytes());
+fn only_trusted_proxies_set_the_address_that_is_counted() {
+    let edge = TestEdge::with(Limits { connections_per_address_max: 1, unauthenticated_per_address_max: 2, ..Limits::default() });
+    let upgrade = |from: [u8; 4], client: &str| {
+        let mut socket = open_from(from, edge.address);
+        socket.write(request(edge.address, "/v1/ws", &[&UPGRADE[..], &[("X-Forwarded-For", client)]].concat()).as_bytes());
         let status = socket.read_head()[9..12].to_owned();
         (socket, status)
     };
-    let proxied: Vec<_> = ["203.0.113.1", "203.0.113.2", "203.0.113.3"].map(|client| ask([127, 0, 0, 9], client)).into();
+    let proxied: Vec<_> = ["203.0.113.1", "203.0.113.2", "203.0.113.3"].map(|client| upgrade([127, 0, 0, 9], client)).into();
     assert!(proxied.iter().all(|(_, status)| status == "101"));
-    assert_eq!(ask([127, 0, 0, 9], "203.0.113.1").1, "429");
-    let (_kept, first) = ask([127, 0, 0, 8], "203.0.113.7");
-    assert_eq!((first.as_str(), ask([127, 0, 0, 8], "203.0.113.8").1.as_str()), ("101", "429"));
+    assert_eq!(upgrade([127, 0, 0, 9], "203.0.113.1").1, "429");
+    let (_open, first) = upgrade([127, 0, 0, 8], "203.0.113.7");
+    assert_eq!((first.as_str(), upgrade([127, 0, 0, 8], "203.0.113.8").1.as_str()), ("101", "429"));
 }
 
 #[test]
-fn thousands_of_half_open_handshakes_keep_nobody_out_and_are_cut_off() {
-    let world = World::with(Limits { head_ms: 1_000, ..Limits::default() });
+fn half_open_handshakes_time_out_and_block_no_client() {
+    let edge = TestEdge::with(Limits { head_ms: 1_000, ..Limits::default() });
     let mut half_open = Vec::new();
     for host in 1..=100 {
         for _ in 0..20 {
-            let mut client = open_from([127, 0, 1, host], world.address);
+            let mut client = open_from([127, 0, 1, host], edge.address);
             client.write(b"GET /v1/ws HTTP/1.1\r\nHost: a\r\nUpg");
             half_open.push(client);
         }
     }
-    world.member(user(1), &[]);
+    edge.member(user(1), &[]);
     for mut client in half_open {
-        assert_eq!(client.end(), "", "nothing is said to half a request");
+        assert_eq!(client.read_to_end(), "", "an incomplete request gets no response");
     }
 }

@@ -1,11 +1,11 @@
-//! Any value of JSON or MessagePack, so that noise can change what a value says and not only how it is spelt.
+//! A generic JSON or MessagePack value, so that mutations can change its structure and content while it stays well-formed.
 
 use std::fmt;
 
 use serde::de::{Deserialize, Deserializer, MapAccess, SeqAccess, Visitor};
 use serde::ser::{Serialize, SerializeMap, Serializer};
 
-use super::mutate::{Dice, TELLING_TEXT};
+use super::mutate::{INTERESTING_TEXT, Rng};
 
 #[derive(Clone, Debug, PartialEq)]
 pub enum Tree {
@@ -21,12 +21,12 @@ pub enum Tree {
 }
 
 #[derive(Clone, Copy, Debug)]
-pub enum Writing {
+pub enum Encoding {
     Json,
     MessagePack,
 }
 
-impl Writing {
+impl Encoding {
     pub fn read(self, bytes: &[u8]) -> Option<Tree> {
         match self {
             Self::Json => serde_json::from_slice(bytes).ok(),
@@ -42,25 +42,25 @@ impl Writing {
 }
 
 impl Tree {
-    /// One change somewhere in it; `other` is where grafts come from.
-    pub fn change(&mut self, dice: &mut Dice, other: &Tree) {
+    /// Applies one mutation to a random node. Grafted subtrees come from `other`.
+    pub fn mutate(&mut self, rng: &mut Rng, other: &Tree) {
         let graft = other.nodes();
-        let graft = (*dice.one(&graft)).clone();
+        let graft = (*rng.choose(&graft)).clone();
         let count = self.nodes().len();
-        let Some(node) = self.nth(&mut dice.below(count)) else { return };
-        match dice.below(8) {
-            0 => *node = telling(dice),
+        let Some(node) = self.nth(&mut rng.below(count)) else { return };
+        match rng.below(8) {
+            0 => *node = interesting_value(rng),
             1 => *node = graft,
-            2 => node.drop_child(dice),
-            3 => node.double_child(dice),
-            4 => node.rename_child(dice, &graft),
+            2 => node.drop_child(rng),
+            3 => node.double_child(rng),
+            4 => node.rename_child(rng, &graft),
             5 => {
-                for _ in 0..dice.below(40) {
+                for _ in 0..rng.below(40) {
                     let inner = std::mem::replace(node, Tree::Nil);
-                    *node = if dice.below(2) == 0 { Tree::List(vec![inner]) } else { Tree::Map(vec![(Tree::Text("a".into()), inner)]) };
+                    *node = if rng.below(2) == 0 { Tree::List(vec![inner]) } else { Tree::Map(vec![(Tree::Text("a".into()), inner)]) };
                 }
             }
-            _ => node.nudge(dice),
+            _ => node.nudge(rng),
         }
     }
 
@@ -74,7 +74,7 @@ impl Tree {
         found
     }
 
-    /// In the order of `nodes`; counts `n` down on the way.
+    /// Returns the `n`th node in the order of `nodes`, decrementing `n` during the traversal.
     fn nth(&mut self, n: &mut usize) -> Option<&mut Tree> {
         if *n == 0 {
             return Some(self);
@@ -87,69 +87,69 @@ impl Tree {
         }
     }
 
-    fn drop_child(&mut self, dice: &mut Dice) {
+    fn drop_child(&mut self, rng: &mut Rng) {
         match self {
-            Tree::List(items) if !items.is_empty() => drop(items.remove(dice.below(items.len()))),
-            Tree::Map(pairs) if !pairs.is_empty() => drop(pairs.remove(dice.below(pairs.len()))),
+            Tree::List(items) if !items.is_empty() => drop(items.remove(rng.below(items.len()))),
+            Tree::Map(pairs) if !pairs.is_empty() => drop(pairs.remove(rng.below(pairs.len()))),
             _ => *self = Tree::Nil,
         }
     }
 
-    fn double_child(&mut self, dice: &mut Dice) {
+    fn double_child(&mut self, rng: &mut Rng) {
         match self {
             Tree::List(items) if !items.is_empty() => {
-                let item = dice.one(items).clone();
-                let times = 1 + dice.below(80);
+                let item = rng.choose(items).clone();
+                let times = 1 + rng.below(80);
                 items.extend(std::iter::repeat_n(item, times));
             }
             Tree::Map(pairs) if !pairs.is_empty() => {
-                let pair = dice.one(pairs).clone();
+                let pair = rng.choose(pairs).clone();
                 pairs.push(pair);
             }
             _ => {}
         }
     }
 
-    fn rename_child(&mut self, dice: &mut Dice, graft: &Tree) {
+    fn rename_child(&mut self, rng: &mut Rng, graft: &Tree) {
         let Tree::Map(pairs) = self else { return };
         let names = match graft {
             Tree::Map(others) if !others.is_empty() => others.iter().map(|(name, _)| name.clone()).collect(),
             _ => vec![Tree::Text("nobody_knows".into()), Tree::Text(String::new()), Tree::Unsigned(0)],
         };
-        let name = dice.one(&names).clone();
+        let name = rng.choose(&names).clone();
         match pairs.len() {
             0 => pairs.push((name, Tree::Nil)),
-            count => pairs[dice.below(count)].0 = name,
+            count => pairs[rng.below(count)].0 = name,
         }
     }
 
-    fn nudge(&mut self, dice: &mut Dice) {
-        let by = dice.below(3);
+    fn nudge(&mut self, rng: &mut Rng) {
+        let by = rng.below(3);
         match self {
             Tree::Unsigned(number) => *number = [number.wrapping_add(1), number.wrapping_sub(1), number.wrapping_mul(1 << 31)][by],
             Tree::Signed(number) => *number = [number.wrapping_add(1), number.wrapping_neg(), number.wrapping_mul(1 << 31)][by],
-            Tree::Bool(is) => *is = !*is,
+            Tree::Bool(flag) => *flag = !*flag,
             Tree::Bytes(bytes) => bytes.resize([0, 15, 17][by], 7),
-            Tree::Text(text) if by == 0 => *text = text.repeat(2 + dice.below(200)),
+            Tree::Text(text) if by == 0 => *text = text.repeat(2 + rng.below(200)),
             Tree::Text(text) => {
-                let at = text.char_indices().map(|(at, _)| at).nth(dice.below(text.chars().count())).unwrap_or(0);
-                text.insert_str(at, dice.one::<&str>(TELLING_TEXT));
+                let at = text.char_indices().map(|(at, _)| at).nth(rng.below(text.chars().count())).unwrap_or(0);
+                text.insert_str(at, rng.choose::<&str>(INTERESTING_TEXT));
             }
-            other => *other = telling(dice),
+            other => *other = interesting_value(rng),
         }
     }
 }
 
-fn telling(dice: &mut Dice) -> Tree {
-    let number = *dice.one(&[0, 1, 127, 128, 255, 256, 0xffff, 0x1_0000, u64::from(u32::MAX), 1 << 32, 1 << 53, 1 << 63, u64::MAX]);
-    match dice.below(10) {
+fn interesting_value(rng: &mut Rng) -> Tree {
+    let number = *rng.choose(&[0, 1, 127, 128, 255, 256, 0xffff, 0x1_0000, u64::from(u32::MAX), 1 << 32, 1 << 53, 1 << 63, u64::MAX]);
+    match rng.below(10) {
         0 => Tree::Nil,
-        1 => Tree::Bool(dice.below(2) == 0),
-        2 => Tree::Signed(*dice.one(&[-1, -128, -32_769, i64::MIN])),
-        3 => Tree::Float(*dice.one(&[0.5, -0.0, 1e300, f64::NAN, f64::INFINITY])),
-        4 => Tree::Text(dice.one::<&str>(TELLING_TEXT).to_string()),
-        5 => Tree::Text("x".repeat(*dice.one(&[32, 33, 80, 81, 4096, 40_000, 70_000]))),
-        6 => Tree::Bytes(vec![7; *dice.one(&[0, 15, 16, 17, 300])]),
+        1 => Tree::Bool(rng.below(2) == 0),
+        2 => Tree::Signed(*rng.choose(&[-1, -128, -32_769, i64::MIN])),
+        3 => Tree::Float(*rng.choose(&[0.5, -0.0, 1e300, f64::NAN, f64::INFINITY])),
+        4 => Tree::Text(rng.choose::<&str>(INTERESTING_TEXT).to_string()),
+        5 => Tree::Text("x".repeat(*rng.choose(&[32, 33, 80, 81, 4096, 40_000, 70_000]))),
+        6 => Tree::Bytes(vec![7; *rng.choose(&[0, 15, 16, 17, 300])]),
         7 => Tree::List(Vec::new()),
         8 => Tree::Map(Vec::new()),
         _ => Tree::Unsigned(number),
@@ -160,7 +160,7 @@ impl Serialize for Tree {
     fn serialize<S: Serializer>(&self, s: S) -> Result<S::Ok, S::Error> {
         match self {
             Tree::Nil => s.serialize_unit(),
-            Tree::Bool(is) => s.serialize_bool(*is),
+            Tree::Bool(flag) => s.serialize_bool(*flag),
             Tree::Unsigned(number) => s.serialize_u64(*number),
             Tree::Signed(number) => s.serialize_i64(*number),
             Tree::Float(number) => s.serialize_f64(*number),
@@ -195,8 +195,8 @@ impl<'de> Visitor<'de> for Any {
     fn visit_unit<E>(self) -> Result<Tree, E> {
         Ok(Tree::Nil)
     }
-    fn visit_bool<E>(self, is: bool) -> Result<Tree, E> {
-        Ok(Tree::Bool(is))
+    fn visit_bool<E>(self, flag: bool) -> Result<Tree, E> {
+        Ok(Tree::Bool(flag))
     }
     fn visit_u64<E>(self, number: u64) -> Result<Tree, E> {
         Ok(Tree::Unsigned(number))

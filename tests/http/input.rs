@@ -1,14 +1,14 @@
-//! Input that no client of ours sends (attacks 5, 10, 13, 14): refused in the one form, and the node goes on.
+//! Malformed and malicious requests are rejected with problem documents, and the node keeps serving.
 
 use serde_json::json;
 use uuid::Uuid;
 
-use super::House;
+use crate::support::api::TestApi;
 
 #[tokio::test]
 async fn broken_requests_are_refused_and_the_next_one_is_served() {
-    let house = House::new().await;
-    let host = house.address;
+    let server = TestApi::new().await;
+    let host = server.address;
     let long = "x".repeat(64 * 1024);
     let many: String = (0..5000).map(|n| format!("h{n}: x\r\n")).collect();
     for (what, head) in [
@@ -19,26 +19,26 @@ async fn broken_requests_are_refused_and_the_next_one_is_served() {
         ("a control character in a name", format!("GET /v1/me HTTP/1.1\r\nhost: {host}\r\nbad\u{1}name: x\r\n\r\n")),
         ("no HTTP at all", "\u{16}\u{3}\u{1}hello\r\n\r\n".into()),
     ] {
-        let answer = house.raw(head.as_bytes()).await;
-        assert!(answer.status == 0 || (400..500).contains(&answer.status), "{what}: {answer:?}");
+        let response = server.send_raw(head.as_bytes()).await;
+        assert!(response.status == 0 || (400..500).contains(&response.status), "{what}: {response:?}");
     }
-    assert_eq!(house.ask("GET", "/v1/me", &[], None).await.code(), "unauthenticated");
+    assert_eq!(server.request("GET", "/v1/me", &[], None).await.code(), "unauthenticated");
 }
 
 #[tokio::test]
-async fn a_length_and_chunks_together_smuggle_nothing() {
-    let house = House::new().await;
+async fn content_length_with_chunked_encoding_smuggles_no_request() {
+    let server = TestApi::new().await;
     let bytes = format!(
         "POST /v1/auth/login HTTP/1.1\r\nhost: {}\r\ncontent-type: application/json\r\ncontent-length: 4\r\ntransfer-encoding: chunked\r\n\r\n0\r\n\r\nGET /docs HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n",
-        house.address
+        server.address
     );
-    let answer = house.raw(bytes.as_bytes()).await;
-    assert!(!answer.body.contains("Hubbub API"), "the second request must not be taken for one: {answer:?}");
+    let response = server.send_raw(bytes.as_bytes()).await;
+    assert!(!response.body.contains("Hubbub API"), "the smuggled request must not be served: {response:?}");
 }
 
 #[tokio::test]
-async fn odd_headers_do_no_harm() {
-    let house = House::new().await;
+async fn malformed_headers_get_a_client_error() {
+    let server = TestApi::new().await;
     for bytes in [
         &b"user-agent: \xff\xfe\xfd"[..],
         b"user-agent: ",
@@ -48,18 +48,18 @@ async fn odd_headers_do_no_harm() {
         b"origin: \xff",
     ] {
         let head = [b"GET /v1/me HTTP/1.1\r\nconnection: close\r\nhost: x\r\n", bytes, b"\r\n\r\n"].concat();
-        let answer = house.raw(&head).await;
-        assert!(matches!(answer.status, 400 | 401 | 403), "{answer:?}");
-        answer.code();
+        let response = server.send_raw(&head).await;
+        assert!(matches!(response.status, 400 | 401 | 403), "{response:?}");
+        response.code();
     }
 }
 
 #[tokio::test]
-async fn bodies_that_are_not_what_is_asked_for_are_refused_in_a_sentence() {
-    let house = House::new().await;
-    let ada = house.sign_up("ada").await;
+async fn invalid_bodies_are_rejected_with_a_problem_document() {
+    let server = TestApi::new().await;
+    let ada = server.sign_up("ada").await;
     let token = format!("Bearer {}", ada.access);
-    let room = house.make_room(&ada, "group", json!({}), &[]).await;
+    let room = server.create_room(&ada, "group", json!({}), &[]).await;
     let path = format!("/v1/rooms/{room}/messages");
     let deep = format!("{{\"text\":{}1{}}}", "[".repeat(10_000), "]".repeat(10_000));
     let too_long = format!("{{\"text\":\"{}\"}}", "x".repeat(16 * 1024 + 1));
@@ -83,71 +83,71 @@ async fn bodies_that_are_not_what_is_asked_for_are_refused_in_a_sentence() {
             "POST {path} HTTP/1.1\r\nhost: x\r\nconnection: close\r\nauthorization: {token}\r\ncontent-type: {kind}\r\ncontent-length: {}\r\n\r\n{body}",
             body.len()
         );
-        let answer = house.raw(head.as_bytes()).await;
-        assert_eq!(answer.code(), code, "{kind} {}: {answer:?}", &body[..body.len().min(40)]);
+        let response = server.send_raw(head.as_bytes()).await;
+        assert_eq!(response.code(), code, "{kind} {}: {response:?}", &body[..body.len().min(40)]);
     }
-    assert_eq!(house.page(&ada, room).await.head, 1, "nothing of it was said");
+    assert_eq!(server.page(&ada, room).await.head, 1, "nothing was posted");
 }
 
 #[tokio::test]
 async fn names_that_hide_or_reorder_text_are_refused_everywhere() {
-    let house = House::new().await;
-    let ada = house.sign_up("ada").await;
+    let server = TestApi::new().await;
+    let ada = server.sign_up("ada").await;
     for name in ["a\u{202e}gpj.exe", "a\u{0}b", "a\u{2066}b", "a\r\nb", "\u{1b}[31mred"] {
-        let sign_up = json!({ "name": "bob", "display": name, "password": super::PASSWORD, "device": Uuid::now_v7() });
-        assert_eq!(house.ask("POST", "/v1/auth/signup", &[], Some(&sign_up)).await.code(), "bad_request", "{name:?}");
-        assert_eq!(house.by(&ada, "PATCH", "/v1/me", Some(&json!({ "display": name }))).await.code(), "bad_request", "{name:?}");
+        let sign_up = json!({ "name": "bob", "display": name, "password": crate::support::auth::PASSWORD, "device": Uuid::now_v7() });
+        assert_eq!(server.request("POST", "/v1/auth/signup", &[], Some(&sign_up)).await.code(), "bad_request", "{name:?}");
+        assert_eq!(server.request_as(&ada, "PATCH", "/v1/me", Some(&json!({ "display": name }))).await.code(), "bad_request", "{name:?}");
         let room = json!({ "room": Uuid::now_v7(), "kind": "group", "settings": { "name": name } });
-        assert_eq!(house.by(&ada, "POST", "/v1/rooms", Some(&room)).await.code(), "bad_request", "{name:?}");
+        assert_eq!(server.request_as(&ada, "POST", "/v1/rooms", Some(&room)).await.code(), "bad_request", "{name:?}");
         let room = json!({ "room": Uuid::now_v7(), "kind": "group", "settings": { "topic": name } });
-        assert_eq!(house.by(&ada, "POST", "/v1/rooms", Some(&room)).await.code(), "bad_request", "{name:?}");
+        assert_eq!(server.request_as(&ada, "POST", "/v1/rooms", Some(&room)).await.code(), "bad_request", "{name:?}");
     }
     for name in ["../x", "a/b", "CON ", &"x".repeat(4096), "<script>"] {
-        let sign_up = json!({ "name": name, "password": super::PASSWORD, "device": Uuid::now_v7() });
-        assert_eq!(house.ask("POST", "/v1/auth/signup", &[], Some(&sign_up)).await.code(), "bad_request", "{name:?}");
+        let sign_up = json!({ "name": name, "password": crate::support::auth::PASSWORD, "device": Uuid::now_v7() });
+        assert_eq!(server.request("POST", "/v1/auth/signup", &[], Some(&sign_up)).await.code(), "bad_request", "{name:?}");
     }
 }
 
 #[tokio::test]
-async fn markup_in_names_and_texts_comes_back_as_the_text_it_is() {
-    let house = House::new().await;
-    let ada = house.sign_up("ada").await;
+async fn markup_in_names_and_messages_is_returned_as_plain_data() {
+    let server = TestApi::new().await;
+    let ada = server.sign_up("ada").await;
     let evil = "<img src=x onerror=alert(1)>";
-    assert_eq!(house.by(&ada, "PATCH", "/v1/me", Some(&json!({ "display": evil }))).await.json()["display"], evil);
-    let room = house.make_room(&ada, "group", json!({ "name": evil, "topic": "javascript:alert(1)" }), &[]).await;
-    house.say(&ada, room, evil).await.landed();
-    let answer = house.by(&ada, "GET", &format!("/v1/rooms/{room}/messages"), None).await;
-    assert_eq!(answer.header("content-type"), Some("application/json"));
-    assert_eq!(answer.header("x-content-type-options"), Some("nosniff"));
+    assert_eq!(server.request_as(&ada, "PATCH", "/v1/me", Some(&json!({ "display": evil }))).await.json()["display"], evil);
+    let room = server.create_room(&ada, "group", json!({ "name": evil, "topic": "javascript:alert(1)" }), &[]).await;
+    server.post(&ada, room, evil).await.committed();
+    let response = server.request_as(&ada, "GET", &format!("/v1/rooms/{room}/messages"), None).await;
+    assert_eq!(response.header("content-type"), Some("application/json"));
+    assert_eq!(response.header("x-content-type-options"), Some("nosniff"));
 }
 
 #[tokio::test]
-async fn unknown_addresses_and_methods_are_refused_in_the_one_form() {
-    let house = House::new().await;
-    assert_eq!(house.ask("GET", "/v1/nothing", &[], None).await.code(), "not_found");
-    let answer = house.ask("PUT", "/v1/me", &[], None).await;
-    assert_eq!((answer.status, answer.code().as_str()), (405, "bad_request"));
-    assert!(answer.header("allow").unwrap().contains("patch"));
+async fn unknown_paths_and_methods_get_a_problem_document() {
+    let server = TestApi::new().await;
+    assert_eq!(server.request("GET", "/v1/nothing", &[], None).await.code(), "not_found");
+    let response = server.request("PUT", "/v1/me", &[], None).await;
+    assert_eq!((response.status, response.code().as_str()), (405, "bad_request"));
+    assert!(response.header("allow").unwrap().contains("patch"));
 }
 
 #[tokio::test]
-async fn a_body_that_is_announced_longer_than_it_may_be_is_refused_before_it_is_sent() {
-    let house = House::new().await;
-    let ada = house.sign_up("ada").await;
-    let room = house.make_room(&ada, "group", json!({}), &[]).await;
+async fn an_oversized_content_length_is_rejected_before_the_body_is_sent() {
+    let server = TestApi::new().await;
+    let ada = server.sign_up("ada").await;
+    let room = server.create_room(&ada, "group", json!({}), &[]).await;
     let head = format!(
         "POST /v1/rooms/{room}/messages HTTP/1.1\r\nhost: x\r\nauthorization: Bearer {}\r\ncontent-type: application/json\r\ncontent-length: 99999999999\r\n\r\n",
         ada.access
     );
-    // Not one byte of it follows.
-    assert_eq!(house.raw(head.as_bytes()).await.code(), "too_long");
+    // The body is never sent.
+    assert_eq!(server.send_raw(head.as_bytes()).await.code(), "too_long");
 }
 
 #[tokio::test]
-async fn a_body_of_ten_megabytes_is_read_away_and_answered() {
-    let house = House::new().await;
-    let ada = house.sign_up("ada").await;
-    let room = house.make_room(&ada, "group", json!({}), &[]).await;
+async fn a_ten_megabyte_body_is_drained_before_the_response() {
+    let server = TestApi::new().await;
+    let ada = server.sign_up("ada").await;
+    let room = server.create_room(&ada, "group", json!({}), &[]).await;
     let body = format!("{{\"text\":\"{}\"}}", "x".repeat(10 << 20));
     for (path, token, code) in [
         (format!("/v1/rooms/{room}/messages"), ada.access.as_str(), "too_long"),
@@ -159,7 +159,7 @@ async fn a_body_of_ten_megabytes_is_read_away_and_answered() {
             "POST {path} HTTP/1.1\r\nhost: x\r\nconnection: close\r\nauthorization: Bearer {token}\r\ncontent-type: application/json\r\ncontent-length: {}\r\n\r\n{body}",
             body.len()
         );
-        let answer = house.raw_whole(head.as_bytes()).await;
-        assert_eq!(answer.code(), code, "{path}");
+        let response = server.send_raw_fully(head.as_bytes()).await;
+        assert_eq!(response.code(), code, "{path}");
     }
 }

@@ -6,53 +6,55 @@ use schema::{Role, RoomId, UserId};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use super::{Answer, House, PASSWORD, Person};
+use crate::support::api::{Response, TestApi, User};
+use crate::support::auth::PASSWORD;
 
 struct Team {
-    server: House,
+    server: TestApi,
     /// Also the server administrator.
-    owner: Person,
+    owner: User,
     workspace: RoomId,
     general: RoomId,
 }
 
 impl Team {
     async fn new(signup: SignUpPolicy) -> Self {
-        let server = House::with(|auth, _| auth.signup = signup).await;
+        let server = TestApi::with(|auth, _| auth.signup = signup).await;
         let owner = server.add_user("olga").await;
-        let workspace = server.make_room(&owner, "workspace", json!({ "name": "Acme" }), &[]).await;
-        let general = server.make_room(&owner, "channel", json!({ "name": "general", "workspace": workspace, "public": true }), &[]).await;
+        let workspace = server.create_room(&owner, "workspace", json!({ "name": "Acme" }), &[]).await;
+        let general =
+            server.create_room(&owner, "channel", json!({ "name": "general", "workspace": workspace, "public": true }), &[]).await;
         Self { server, owner, workspace, general }
     }
     async fn private_channel(&self) -> RoomId {
-        self.server.make_room(&self.owner, "channel", json!({ "name": "private", "workspace": self.workspace }), &[]).await
+        self.server.create_room(&self.owner, "channel", json!({ "name": "private", "workspace": self.workspace }), &[]).await
     }
-    async fn member(&self, name: &str, role: &str) -> Person {
+    async fn member(&self, name: &str, role: &str) -> User {
         let user = self.server.add_user(name).await;
         self.change_member("PUT", &user, json!({ "role": role })).await;
         user
     }
-    async fn change_member(&self, method: &str, user: &Person, body: Value) {
+    async fn change_member(&self, method: &str, user: &User, body: Value) {
         self.server.ok(&self.owner, method, &format!("/v1/rooms/{}/members/{}", self.workspace, user.id), body).await;
     }
     fn path(&self) -> String {
         format!("/v1/workspaces/{}/invites", self.workspace)
     }
-    async fn link(&self, by: &Person, body: Value) -> Value {
+    async fn link(&self, by: &User, body: Value) -> Value {
         self.server.ok(by, "POST", &self.path(), body).await["code"].take()
     }
     async fn list(&self) -> Value {
         self.server.get(&self.owner, &self.path()).await["invites"].take()
     }
-    async fn preview(&self, code: &Value) -> Answer {
-        self.server.ask("POST", "/v1/invites/preview", &[], Some(&json!({ "code": code }))).await
+    async fn preview(&self, code: &Value) -> Response {
+        self.server.request("POST", "/v1/invites/preview", &[], Some(&json!({ "code": code }))).await
     }
-    async fn accept(&self, user: &Person, code: &Value) -> Answer {
-        self.server.by(user, "POST", "/v1/invites/accept", Some(&json!({ "code": code }))).await
+    async fn accept(&self, user: &User, code: &Value) -> Response {
+        self.server.request_as(user, "POST", "/v1/invites/accept", Some(&json!({ "code": code }))).await
     }
-    async fn sign_up(&self, name: &str, code: &Value) -> Answer {
+    async fn sign_up(&self, name: &str, code: &Value) -> Response {
         let body = json!({ "name": name, "password": PASSWORD, "device": Uuid::now_v7(), "invite": code });
-        self.server.ask("POST", "/v1/auth/signup", &[], Some(&body)).await
+        self.server.request("POST", "/v1/auth/signup", &[], Some(&body)).await
     }
     async fn role(&self, room: RoomId, user: UserId) -> Option<Role> {
         self.server.node.role(room, user).await.unwrap()
@@ -101,10 +103,10 @@ async fn racing_and_repeated_requests_admit_exactly_the_use_count() {
     let team = Team::new(SignUpPolicy::Open).await;
     let code = team.link(&team.owner, json!({ "uses": 3, "channels": [team.general] })).await;
     let users = join_all(["u1", "u2", "u3", "u4", "u5", "u6"].map(|name| team.server.add_user(name))).await;
-    let answers = join_all(users.iter().flat_map(|user| [team.accept(user, &code), team.accept(user, &code)])).await;
+    let responses = join_all(users.iter().flat_map(|user| [team.accept(user, &code), team.accept(user, &code)])).await;
     let accepted = json!({ "workspace": team.workspace, "channels": [team.general] });
-    assert_eq!(answers.iter().filter(|answer| answer.json() == accepted).count(), 6, "{answers:?}");
-    assert_eq!(answers.iter().filter(|answer| answer.status == 404).count(), 6);
+    assert_eq!(responses.iter().filter(|response| response.json() == accepted).count(), 6, "{responses:?}");
+    assert_eq!(responses.iter().filter(|response| response.status == 404).count(), 6);
     for room in [team.workspace, team.general] {
         assert_eq!(team.server.node.head(room).await, Ok(4), "the creation, and one event per new member");
     }
@@ -175,7 +177,7 @@ async fn an_archived_workspace_suspends_links_and_an_archived_channel_is_skipped
 async fn a_link_cannot_grant_more_than_its_creator_may() {
     let team = Team::new(SignUpPolicy::Open).await;
     let (moderator, member) = (team.member("mo", "moderator").await, team.member("meg", "member").await);
-    let group = team.server.make_room(&team.owner, "group", json!({}), &[]).await;
+    let group = team.server.create_room(&team.owner, "group", json!({}), &[]).await;
     for (creator, body, error) in [
         (&member, json!({}), "forbidden"),
         (&moderator, json!({ "role": "moderator" }), "forbidden"),
@@ -186,7 +188,7 @@ async fn a_link_cannot_grant_more_than_its_creator_may() {
         (&team.owner, json!({ "uses": 0 }), "bad_request"),
         (&team.owner, json!({ "days": 366 }), "bad_request"),
     ] {
-        assert_eq!(team.server.by(creator, "POST", &team.path(), Some(&body)).await.code(), error, "{body}");
+        assert_eq!(team.server.request_as(creator, "POST", &team.path(), Some(&body)).await.code(), error, "{body}");
     }
     let code = team.link(&moderator, json!({ "channels": [team.general] })).await;
     for wrong in ["", "hw_", "hw_é", &code.as_str().unwrap()[..63]] {
@@ -205,6 +207,6 @@ async fn only_workspace_members_preview_public_channels() {
     assert_eq!(json!([preview["settings"]["name"], preview["members"], preview["joined"]]), json!(["general", 1, false]));
     assert_eq!(team.server.get(&team.owner, &path(private)).await["joined"], true);
     for (user, room) in [(&member, private), (&member, team.workspace), (&guest, team.general), (&outsider, team.general)] {
-        assert_eq!(team.server.by(user, "GET", &path(room), None).await.code(), "not_found");
+        assert_eq!(team.server.request_as(user, "GET", &path(room), None).await.code(), "not_found");
     }
 }

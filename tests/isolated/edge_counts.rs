@@ -1,9 +1,9 @@
-//! What a delivery costs, in counts that no machine changes: writes to sockets, frames, encodings. Alone in its
-//! process: the counters are the process's.
+//! Measures a delivery's cost in machine-independent counts: socket writes, frames and encodings. The counters are process-wide, so the
+//! test runs in its own process.
 
-use crate::client::{Client, frame};
-use crate::world::{World, message, room, user};
-use actors::outlet::{Down, Encoded};
+use crate::support::edge::{TestEdge, message, room, user};
+use crate::support::ws_client::{Client, frame};
+use actors::worker_queue::{EncodedEvent, WorkerCommand};
 use schema::server::Done;
 use schema::wire::Format;
 use schema::{ConnectionId, ServerEvent};
@@ -11,27 +11,28 @@ use schema::{ConnectionId, ServerEvent};
 const MEMBERS: u8 = 12;
 const POSTS: u64 = 4;
 
-/// Of lot 0, as of the end of its last turn.
-fn counted(name: &str) -> u64 {
+/// Returns worker 0's counter as of the end of its last iteration.
+fn counter(name: &str) -> u64 {
     let page = hubbub::admin::metrics::install().unwrap().render();
     let line = page.lines().find_map(|line| line.strip_prefix(&format!("{name}{{lot=\"0\"}} ")));
     line.map_or(0, |count| count.parse().unwrap())
 }
 
-/// Waits until every turn so far is counted: one that makes nothing but received bytes, more than any before it, has been.
+/// Waits until all earlier iterations are counted. It sends a pong larger than any earlier input, which causes no output, and waits for its
+/// bytes to be counted.
 fn settle(client: &mut Client) {
-    let heard = "hubbub_edge_received_bytes_total";
-    let before = counted(heard);
-    let unasked = frame(0x8a, &[0; 125]);
-    client.write(&unasked);
-    while counted(heard) < before + unasked.len() as u64 {
+    let received = "hubbub_edge_received_bytes_total";
+    let before = counter(received);
+    let pong = frame(0x8a, &[0; 125]);
+    client.write(&pong);
+    while counter(received) < before + pong.len() as u64 {
         std::thread::yield_now();
     }
 }
 
-fn ok(connection: ConnectionId, id: u32) -> Down {
+fn ok(connection: ConnectionId, id: u32) -> WorkerCommand {
     let done = Done { id, room: None, seq: None, ordinal: None, at: None };
-    Down::Send { connection, event: Encoded::new(ServerEvent::Ok(done)) }
+    WorkerCommand::Send { connection, event: EncodedEvent::new(ServerEvent::Ok(done)) }
 }
 
 #[test]
@@ -40,22 +41,22 @@ fn a_burst_costs_one_write_to_each_member_and_one_encoding() {
         return;
     }
     hubbub::admin::metrics::install().unwrap();
-    let world = World::new();
-    let mut members: Vec<_> = (1..=MEMBERS).map(|n| world.member(user(n), &[room(1)])).collect();
+    let edge = TestEdge::new();
+    let mut members: Vec<_> = (1..=MEMBERS).map(|n| edge.member(user(n), &[room(1)])).collect();
     settle(&mut members[0].0);
-    let (writes, frames) = (counted("hubbub_edge_writes_total"), counted("hubbub_edge_frames_total"));
+    let (writes, frames) = (counter("hubbub_edge_writes_total"), counter("hubbub_edge_frames_total"));
 
-    let posts: Vec<Encoded> = (1..=POSTS).map(|seq| message(room(1), seq, "hello")).collect();
+    let posts: Vec<EncodedEvent> = (1..=POSTS).map(|seq| message(room(1), seq, "hello")).collect();
     let poster = members[0].1;
-    let batch = Down::Batch { room: room(1), events: posts.clone(), removed: None };
-    world.outlets[0].push_all((1..=POSTS as u32).map(|id| ok(poster, id)).chain([batch]));
+    let batch = WorkerCommand::Batch { room: room(1), events: posts.clone(), removed: None };
+    edge.queues[0].push_all((1..=POSTS as u32).map(|id| ok(poster, id)).chain([batch]));
     for (client, connection) in &mut members {
         let own = if *connection == poster { POSTS } else { 0 };
         (0..own + POSTS).for_each(|_| drop(client.event()));
     }
     let poster = &mut members[0].0;
     settle(poster);
-    let (writes, frames) = (counted("hubbub_edge_writes_total") - writes, counted("hubbub_edge_frames_total") - frames);
+    let (writes, frames) = (counter("hubbub_edge_writes_total") - writes, counter("hubbub_edge_frames_total") - frames);
     assert_eq!((writes, frames), (u64::from(MEMBERS), u64::from(MEMBERS) * POSTS + POSTS));
     assert!(posts.iter().all(|post| post.is_encoded(Format::Json) && !post.is_encoded(Format::MessagePack)));
 }

@@ -1,21 +1,19 @@
 //! Tests that use process-wide state (the heap, metrics, the logger). Each one reruns itself in a process of its own.
 
-#[path = "../logs/catcher.rs"]
-#[allow(dead_code)]
-mod catcher;
-#[path = "../edge/certificate.rs"]
-mod certificate;
-#[path = "../edge/client.rs"]
-#[allow(dead_code)]
-mod client;
 mod edge_counts;
 mod idle_memory;
 mod panic_report;
-#[path = "../edge/secure.rs"]
-mod secure;
-#[path = "../edge/world.rs"]
 #[allow(dead_code)]
-mod world;
+#[path = "../support"]
+mod support {
+    pub mod auth;
+    pub mod certificate;
+    pub mod collector;
+    pub mod edge;
+    pub mod server;
+    pub mod tls_client;
+    pub mod ws_client;
+}
 
 use parking_lot::Mutex;
 

@@ -1,4 +1,4 @@
-//! Lines are found by the ids that clients and connections have, and cost nobody anything but a reader.
+//! Log lines can be found by request ID, and a node keeps working when its log has no reader.
 
 use std::io::{BufRead, BufReader};
 use std::net::SocketAddr;
@@ -6,32 +6,32 @@ use std::process::{Command, Stdio};
 
 use serde_json::Value;
 
-use super::{BINARY, get, node};
+use super::{BINARY, get, start_node};
 
-/// Lines of a log that is JSON, with this in a field.
-fn with(log: &str, field: &str, value: &str) -> Vec<Value> {
+/// Returns the lines of a JSON log whose `field` equals `value`.
+fn lines_with(log: &str, field: &str, value: &str) -> Vec<Value> {
     let lines = log.lines().map(|line| serde_json::from_str::<Value>(line).unwrap_or_else(|error| panic!("{error}: {line}")));
     lines.filter(|line| line[field] == value).collect()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_request_is_in_the_log_by_the_id_that_its_answer_has() {
+async fn request_is_logged_with_the_id_in_its_response() {
     let folder = tempfile::tempdir().unwrap();
-    let node = node(folder.path(), "info,hubbub=debug", Vec::new()).await;
+    let node = start_node(folder.path(), "info,hubbub=debug", Vec::new()).await;
     let address = node.target().node;
-    let answer = get(address, "/v1/me?secret=canary-q7x", "x-request-id: from-a-proxy\r\n");
-    assert!(answer.contains("x-request-id: from-a-proxy\r\n") && answer.contains("\"request\":\"from-a-proxy\""), "{answer}");
-    let turned_away = get(address, "/v1/ws", "x-request-id: to-the-door\r\n");
-    assert!(turned_away.contains("x-request-id: to-the-door\r\n") && turned_away.contains("\"request\":\"to-the-door\""), "{turned_away}");
+    let response = get(address, "/v1/me?secret=canary-q7x", "x-request-id: from-a-proxy\r\n");
+    assert!(response.contains("x-request-id: from-a-proxy\r\n") && response.contains("\"request\":\"from-a-proxy\""), "{response}");
+    let rejected = get(address, "/v1/ws", "x-request-id: to-the-door\r\n");
+    assert!(rejected.contains("x-request-id: to-the-door\r\n") && rejected.contains("\"request\":\"to-the-door\""), "{rejected}");
     let log = std::fs::read_to_string(folder.path().join("log")).unwrap();
-    let lines = with(&log, "request", "from-a-proxy");
+    let lines = lines_with(&log, "request", "from-a-proxy");
     assert_eq!((lines.len(), &lines[0]["route"], &lines[0]["status"]), (1, &"/v1/me".into(), &401.into()), "{log}");
-    assert_eq!(with(&log, "request", "to-the-door").len(), 1, "{log}");
+    assert_eq!(lines_with(&log, "request", "to-the-door").len(), 1, "{log}");
 }
 
-/// As when a collector of logs dies.
+/// Simulates a crashed log collector.
 #[test]
-fn a_node_whose_log_nobody_reads_any_more_goes_on() {
+fn node_keeps_running_when_its_log_reader_exits() {
     let folder = tempfile::tempdir().unwrap();
     let mut command = Command::new(BINARY);
     command.arg("serve").env("HUBBUB_NODE_DATA_DIR", folder.path().join("data")).env("HUBBUB_LOG_LEVEL", "debug");

@@ -6,15 +6,15 @@ use schema::record::ImportCursor;
 use schema::{EventBody, RoomId};
 use store::{Expect, RecordsExt};
 
-use super::House;
+use crate::support::server::TestServer;
 
-async fn import(server: &House, lines: &[Line]) -> Result<Progress, Error> {
+async fn import(server: &TestServer, lines: &[Line]) -> Result<Progress, Error> {
     let (auth, node) = (&server.node.auth, &server.node.node);
     let batch = Batch { import: "history".into(), room: "general".into(), workspace: "acme".into(), lines: lines.to_vec() };
     Importer { auth, node, records: &*node.reader().records }.import(batch).await
 }
 
-async fn texts(server: &House, room: RoomId) -> Vec<String> {
+async fn texts(server: &TestServer, room: RoomId) -> Vec<String> {
     let host = features::Host::new(server.node.node.clone());
     let head = host.room(room).await.unwrap().unwrap().head;
     let events = host.events(room, 1, head).await.unwrap();
@@ -34,7 +34,7 @@ fn lines(count: u64) -> Vec<Line> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn repeated_and_overlapping_batches_add_each_line_once() {
-    let (server, lines) = (House::new().await, lines(300));
+    let (server, lines) = (TestServer::new().await, lines(300));
     let first = import(&server, &lines[..140]).await.unwrap();
     assert_eq!((first.room.to_string().as_str(), first.lines), ("92a8eb2b-f0c3-4be8-841e-57c9a3ea84d5", 140));
     assert_eq!(import(&server, &lines[..140]).await.unwrap(), first);
@@ -50,7 +50,7 @@ async fn repeated_and_overlapping_batches_add_each_line_once() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn refused_line_stops_the_import_and_keeps_the_order() {
-    let (server, mut lines) = (House::new().await, lines(5));
+    let (server, mut lines) = (TestServer::new().await, lines(5));
     lines[2].text = "x".repeat(TEXT_BYTES_MAX + 1);
     assert!(matches!(import(&server, &lines).await, Err(Error::Refused { line: 3, .. })));
 

@@ -1,37 +1,45 @@
-//! Signing in at a socket, and being signed out of it.
+//! Socket authentication, and closing sockets when a login ends.
 
 use hubbub::auth::{self, SignedIn};
 use loadtest::client::{Api, Socket};
 use schema::CloseCode;
 
-use super::{House, PASSWORD, by_ticket, by_token, close_code, is_greeted, origin};
+use crate::support::auth::{PASSWORD, origin};
+use crate::support::server::{TestServer, close_code, hello_with_ticket, hello_with_token, receives_ready};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_socket_opens_with_an_access_token_or_a_fresh_ticket_and_with_nothing_else() {
-    let house = House::new().await;
+async fn only_an_access_token_or_unused_ticket_authenticates_a_socket() {
+    let house = TestServer::new().await;
     let ada = house.sign_up("ada").await;
     house.connect(&ada).await;
     let ticket = house.node.auth.ticket(ada.identity).await.unwrap();
-    assert!(is_greeted(&mut house.hello(by_ticket(&ticket)).await).await);
+    assert!(receives_ready(&mut house.hello(hello_with_ticket(&ticket)).await).await);
 
     let unspent = house.node.auth.ticket(ada.identity).await.unwrap();
-    for hello in [by_ticket(&ticket), by_token(&unspent), by_ticket(&ada.access), by_token(&ada.refresh), by_token(""), by_token("a.b.c")] {
+    for hello in [
+        hello_with_ticket(&ticket),
+        hello_with_token(&unspent),
+        hello_with_ticket(&ada.access),
+        hello_with_token(&ada.refresh),
+        hello_with_token(""),
+        hello_with_token("a.b.c"),
+    ] {
         assert_eq!(close_code(house.hello(hello).await).await, CloseCode::Unauthenticated.number());
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn whatever_ends_a_login_closes_its_sockets() {
-    let house = House::new().await;
+async fn every_way_of_ending_a_login_closes_its_sockets() {
+    let house = TestServer::new().await;
     house.sign_up("ada").await;
     let auth = &house.node.auth;
-    for way in
+    for cause in
         ["revoked", "logged out", "refresh token used twice", "logged out everywhere", "password set by an administrator", "disabled"]
     {
         let phone = house.log_in("ada").await;
         let socket = house.connect(&phone).await;
         let user = phone.identity.user;
-        match way {
+        match cause {
             "revoked" => auth.revoke(user, phone.identity.login).await.unwrap(),
             "logged out" => auth.log_out(phone.identity).await.unwrap(),
             "logged out everywhere" => auth.log_out_all(user, None).await.unwrap(),
@@ -42,44 +50,48 @@ async fn whatever_ends_a_login_closes_its_sockets() {
                 assert_eq!(auth.refresh(&phone.refresh, origin().address, None).await.err(), Some(auth::Error::LoginRevoked));
             }
         }
-        assert_eq!(close_code(socket).await, CloseCode::Revoked.number(), "{way}");
-        assert_ne!(close_code(house.hello(by_token(&phone.access)).await).await, CloseCode::Normal.number(), "{way}: and stays out");
+        assert_eq!(close_code(socket).await, CloseCode::Revoked.number(), "{cause}");
+        assert_ne!(
+            close_code(house.hello(hello_with_token(&phone.access)).await).await,
+            CloseCode::Normal.number(),
+            "{cause}: reconnecting must fail"
+        );
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_new_password_closes_the_sockets_of_the_other_devices_only() {
-    let house = House::new().await;
+    let house = TestServer::new().await;
     let (phone, laptop) = (house.sign_up("ada").await, house.log_in("ada").await);
     let bob = house.sign_up("bob").await;
     let (on_phone, mut on_laptop, mut bobs) = (house.connect(&phone).await, house.connect(&laptop).await, house.connect(&bob).await);
     house.node.auth.change_password(laptop.identity, PASSWORD, "another password").await.unwrap();
     assert_eq!(close_code(on_phone).await, CloseCode::Revoked.number());
-    assert!(answers(&mut on_laptop).await && answers(&mut bobs).await);
+    assert!(responds_to_ping(&mut on_laptop).await && responds_to_ping(&mut bobs).await);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_device_signed_out_over_rest_loses_its_socket() {
-    let house = House::new().await;
+    let house = TestServer::new().await;
     let (phone, laptop) = (house.sign_up("ada").await, house.log_in("ada").await);
     let socket = house.connect(&phone).await;
     sign_out(&house, &laptop, &phone).await;
     assert_eq!(close_code(socket).await, CloseCode::Revoked.number());
 }
 
-async fn sign_out(house: &House, by: &SignedIn, whom: &SignedIn) {
-    let path = format!("/v1/devices/{}", whom.identity.login);
+async fn sign_out(house: &TestServer, by: &SignedIn, target: &SignedIn) {
+    let path = format!("/v1/devices/{}", target.identity.login);
     let api = Api::signed_in(house.target(), &by.access);
-    // 204 has no body to read as anything.
+    // The 204 response has no body, so the decoding error is ignored.
     let _ = api.call::<serde_json::Value>(hyper::Method::DELETE, &path, None).await;
 }
 
-async fn answers(socket: &mut Socket) -> bool {
+async fn responds_to_ping(socket: &mut Socket) -> bool {
     socket.push(&schema::ClientEvent::Ping(schema::client::Ping { id: 7 }));
     loop {
-        match socket.turn().await.unwrap() {
-            Some(loadtest::client::Heard::Event(event)) if matches!(*event, schema::ServerEvent::Pong(_)) => return true,
-            Some(loadtest::client::Heard::Closed(_)) => return false,
+        match socket.receive().await.unwrap() {
+            Some(loadtest::client::Received::Event(event)) if matches!(*event, schema::ServerEvent::Pong(_)) => return true,
+            Some(loadtest::client::Received::Closed(_)) => return false,
             _ => {}
         }
     }

@@ -1,5 +1,5 @@
-//! Two nodes' sign-in with a Redis between them that is killed, stopped, emptied and filled up: people notice nothing of it. Runs only
-//! when it is asked for, `cargo test --test services redis::`, since it needs the program `redis-server` (or what `REDIS_SERVER` names).
+//! Sign-in on two nodes keeps working while their shared Redis is killed, stopped, flushed or full. The tests run only on request, with
+//! `cargo test --test services redis::`, because they need `redis-server` (or the program that `REDIS_SERVER` names).
 
 use std::io::{BufRead, BufReader, Write};
 use std::net::{IpAddr, Ipv4Addr, TcpStream};
@@ -8,13 +8,12 @@ use std::sync::Arc;
 
 use hubbub::auth::{Auth, Config, Error, Identity, Origin, SignedIn};
 use rustix::process::{Pid, Signal, kill_process};
-use schema::rest::SignUp;
 use schema::{DeviceId, ErrorCode, InstallationId};
-use store::ephemeral::{Memory, Redis, RedisConfig, Soft};
+use store::ephemeral::{FallbackEphemeral, Memory, Redis, RedisConfig};
 use store::{Records, SimStore};
 use uuid::Uuid;
 
-const PASSWORD: &str = "correct horse battery";
+use crate::support::auth::{PASSWORD, origin, sign_up_request};
 
 struct Server {
     port: u16,
@@ -24,21 +23,21 @@ struct Server {
 impl Server {
     fn start() -> Self {
         let free = loadtest::process::free_address().expect("a free port");
-        Self { port: free.port(), process: run(free.port()) }
+        Self { port: free.port(), process: spawn_redis(free.port()) }
     }
     fn signal(&self, signal: Signal) {
-        kill_process(Pid::from_child(&self.process), signal).expect("it is there");
+        kill_process(Pid::from_child(&self.process), signal).expect("the process exists");
     }
     fn kill(&mut self) {
-        self.process.kill().and_then(|()| self.process.wait()).expect("it ends");
+        self.process.kill().and_then(|()| self.process.wait()).expect("the process exits");
     }
-    /// As a line: Redis understands that too.
-    fn tell(&self, command: &str) {
-        let mut line = TcpStream::connect(("127.0.0.1", self.port)).expect("Redis is there");
-        writeln!(line, "{command}\r").expect("it listens");
-        let mut answer = String::new();
-        BufReader::new(line).read_line(&mut answer).expect("it answers");
-        assert_eq!(answer, "+OK\r\n", "{command}");
+    /// Sends an inline command.
+    fn send_command(&self, command: &str) {
+        let mut stream = TcpStream::connect(("127.0.0.1", self.port)).expect("Redis is reachable");
+        writeln!(stream, "{command}\r").expect("the command is sent");
+        let mut response = String::new();
+        BufReader::new(stream).read_line(&mut response).expect("Redis responds");
+        assert_eq!(response, "+OK\r\n", "{command}");
     }
 }
 
@@ -48,118 +47,112 @@ impl Drop for Server {
     }
 }
 
-/// Answers when it listens.
-fn run(port: u16) -> Child {
+/// Starts Redis and returns once it is listening.
+fn spawn_redis(port: u16) -> Child {
     let program = std::env::var("REDIS_SERVER").unwrap_or_else(|_| "redis-server".into());
-    let keeps_nothing = ["--save", "", "--appendonly", "no"];
+    let no_persistence = ["--save", "", "--appendonly", "no"];
     let mut command = Command::new(&program);
-    command.args(["--bind", "127.0.0.1", "--port", &port.to_string()]).args(keeps_nothing).stdout(Stdio::piped());
+    command.args(["--bind", "127.0.0.1", "--port", &port.to_string()]).args(no_persistence).stdout(Stdio::piped());
     let mut process = command.spawn().unwrap_or_else(|error| panic!("{program} cannot be started ({error}): install redis-server"));
-    let mut says = BufReader::new(process.stdout.take().expect("it is piped")).lines();
-    assert!(says.any(|line| line.is_ok_and(|line| line.contains("Ready to accept connections"))), "{program} does not start");
-    // Who does not read on would end it.
-    std::thread::spawn(move || says.for_each(drop));
+    let mut output = BufReader::new(process.stdout.take().expect("stdout is piped")).lines();
+    assert!(output.any(|line| line.is_ok_and(|line| line.contains("Ready to accept connections"))), "{program} does not start");
+    // Keep draining stdout, because a closed pipe would kill Redis.
+    std::thread::spawn(move || output.for_each(drop));
     process
 }
 
 struct Node {
     auth: Auth,
-    soft: Arc<Soft>,
+    ephemeral: Arc<FallbackEphemeral>,
 }
 
 impl Node {
     async fn start(server: &Server, records: &Arc<dyn Records>, installation: InstallationId) -> Self {
         let url = format!("redis://127.0.0.1:{}", server.port);
         let config = RedisConfig { url, password: String::new(), authority: None, cluster: false, installation };
-        let redis = Redis::new(&config).expect("the address is one");
-        let soft = Arc::new(Soft::new(Arc::new(redis), Memory::new()));
-        // So long that nobody is let in again while a test runs, however slow.
+        let redis = Redis::new(&config).expect("the URL is valid");
+        let ephemeral = Arc::new(FallbackEphemeral::new(Arc::new(redis), Memory::new()));
+        // Long enough that the budget never refills during a test, however slow.
         let config = Config { account_interval_ms: 3_600_000, ..Config::default() };
-        let auth = Auth::open_among(records.clone(), soft.clone(), config).await.expect("sign-in opens");
-        let node = Self { auth, soft };
-        node.see_redis().await;
+        let auth = Auth::open_with_ephemeral(records.clone(), ephemeral.clone(), config).await.expect("sign-in opens");
+        let node = Self { auth, ephemeral };
+        node.wait_for_redis().await;
         node
     }
-    async fn see_redis(&self) {
-        self.soft.look().await;
-        while self.soft.check().is_err() {
-            self.soft.look().await;
+    async fn wait_for_redis(&self) {
+        self.ephemeral.probe().await;
+        while self.ephemeral.check().is_err() {
+            self.ephemeral.probe().await;
         }
     }
     async fn log_in(&self, password: &str) -> Result<SignedIn, Error> {
         self.auth.log_in("ada", password, origin()).await
     }
-    /// Somebody signs in, and opens one socket with a ticket.
-    async fn serves(&self) {
+    /// Checks that a user can sign in and redeem a ticket once.
+    async fn assert_serves(&self) {
         let ada = self.log_in(PASSWORD).await.expect("ada signs in").identity;
-        let ticket = self.auth.ticket(ada).await.expect("a ticket is given");
-        self.takes_once(&ticket, ada).await;
+        let ticket = self.auth.ticket(ada).await.expect("a ticket is issued");
+        self.assert_single_use(&ticket, ada).await;
     }
-    async fn takes_once(&self, ticket: &str, identity: Identity) {
+    async fn assert_single_use(&self, ticket: &str, identity: Identity) {
         assert_eq!(self.auth.check_ticket(ticket).await, Ok(identity));
         assert_eq!(self.auth.check_ticket(ticket).await, Err(ErrorCode::Unauthenticated));
     }
-}
-
-fn origin() -> Origin {
-    Origin { address: IpAddr::V4(Ipv4Addr::LOCALHOST), device: DeviceId(Uuid::now_v7()), label: String::new() }
 }
 
 async fn cluster() -> (Server, [Node; 2], Identity) {
     let (server, installation) = (Server::start(), InstallationId(Uuid::now_v7()));
     let records: Arc<dyn Records> = Arc::new(SimStore::default());
     let nodes = [Node::start(&server, &records, installation).await, Node::start(&server, &records, installation).await];
-    let (name, display, password) = ("ada".into(), String::new(), PASSWORD.into());
-    let request = SignUp { name, display, password, device: DeviceId(Uuid::now_v7()), label: String::new(), invite: None };
-    let ada = nodes[0].auth.sign_up(request, origin()).await.expect("ada signs up").identity;
+    let ada = nodes[0].auth.sign_up(sign_up_request("ada"), origin()).await.expect("ada signs up").identity;
     (server, nodes, ada)
 }
 
-/// A ticket of either node works on the other.
-async fn share(nodes: &[Node; 2], ada: Identity) {
-    for (giver, taker) in [(0, 1), (1, 0)] {
-        let ticket = nodes[giver].auth.ticket(ada).await.expect("a ticket is given");
-        nodes[taker].takes_once(&ticket, ada).await;
-        assert_eq!(nodes[giver].auth.check_ticket(&ticket).await, Err(ErrorCode::Unauthenticated));
+/// Checks that a ticket from either node works on the other.
+async fn assert_tickets_shared(nodes: &[Node; 2], ada: Identity) {
+    for (issuer, redeemer) in [(0, 1), (1, 0)] {
+        let ticket = nodes[issuer].auth.ticket(ada).await.expect("a ticket is issued");
+        nodes[redeemer].assert_single_use(&ticket, ada).await;
+        assert_eq!(nodes[issuer].auth.check_ticket(&ticket).await, Err(ErrorCode::Unauthenticated));
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_guesser_has_one_budget_on_all_nodes() {
+async fn password_guesses_share_one_budget_across_nodes() {
     let (_server, nodes, _) = cluster().await;
     let mut guesses = Vec::new();
     for node in nodes.iter().cycle().take(12) {
-        guesses.push(node.log_in("a guess").await.err().expect("it is wrong").code());
+        guesses.push(node.log_in("a guess").await.err().expect("the password is wrong").code());
     }
     assert_eq!(guesses.iter().filter(|code| **code == ErrorCode::WrongPassword).count(), 10, "{guesses:?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn nobody_notices_what_becomes_of_redis() {
-    type Act = fn(&mut Server);
-    let troubles: [(&str, Act, Act); 4] = [
-        ("killed", Server::kill, |server| server.process = run(server.port)),
+async fn sign_in_survives_redis_faults() {
+    type Action = fn(&mut Server);
+    let faults: [(&str, Action, Action); 4] = [
+        ("killed", Server::kill, |server| server.process = spawn_redis(server.port)),
         ("stopped", |server| server.signal(Signal::STOP), |server| server.signal(Signal::CONT)),
-        ("emptied", |server| server.tell("FLUSHALL"), |_| {}),
-        ("full", |server| server.tell("CONFIG SET maxmemory 1"), |server| server.tell("CONFIG SET maxmemory 0")),
+        ("emptied", |server| server.send_command("FLUSHALL"), |_| {}),
+        ("full", |server| server.send_command("CONFIG SET maxmemory 1"), |server| server.send_command("CONFIG SET maxmemory 0")),
     ];
     let (mut server, nodes, ada) = cluster().await;
-    for (name, begin, end) in troubles {
+    for (name, inject, heal) in faults {
         println!("{name}");
-        share(&nodes, ada).await;
-        let given_before = nodes[0].auth.ticket(ada).await.expect("a ticket is given");
-        begin(&mut server);
-        nodes[0].takes_once(&given_before, ada).await;
+        assert_tickets_shared(&nodes, ada).await;
+        let issued_before = nodes[0].auth.ticket(ada).await.expect("a ticket is issued");
+        inject(&mut server);
+        nodes[0].assert_single_use(&issued_before, ada).await;
         for node in &nodes {
-            node.serves().await;
-            node.soft.look().await;
-            assert_eq!(node.soft.check().is_err(), name != "emptied", "{name}: {:?}", node.soft.check());
+            node.assert_serves().await;
+            node.ephemeral.probe().await;
+            assert_eq!(node.ephemeral.check().is_err(), name != "emptied", "{name}: {:?}", node.ephemeral.check());
         }
-        end(&mut server);
+        heal(&mut server);
         for node in &nodes {
-            node.see_redis().await;
-            node.serves().await;
+            node.wait_for_redis().await;
+            node.assert_serves().await;
         }
     }
-    share(&nodes, ada).await;
+    assert_tickets_shared(&nodes, ada).await;
 }

@@ -10,7 +10,7 @@ use std::process::Command;
 
 use hyper::Method;
 use loadtest::client::Api;
-use loadtest::process::{self, Key, Place, Process};
+use loadtest::process::{self, Key, LaunchOptions, Process};
 use schema::{RoomId, UserId};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -83,7 +83,7 @@ impl Fixture {
     }
 
     pub async fn start(&self) -> Process {
-        let place = Place { environment: self.environment(), ..Place::free().unwrap() };
+        let place = LaunchOptions { environment: self.environment(), ..LaunchOptions::free().unwrap() };
         Process::start_at(Path::new(BINARY), self.directory.path(), &self.keys, place).await.unwrap()
     }
 
@@ -94,7 +94,7 @@ impl Fixture {
     async fn access_token(&self, node: &Process, name: &str) -> String {
         let code = self.manifest.totp_secrets.get(name).map(|secret| totp(secret));
         let body = json!({ "name": name, "password": PASSWORD, "device": Uuid::now_v7().to_string(), "code": code }).to_string();
-        let tokens: Value = Api::nobody(node.target()).call(Method::POST, "/v1/auth/login", Some(body.into())).await.unwrap();
+        let tokens: Value = Api::anonymous(node.target()).call(Method::POST, "/v1/auth/login", Some(body.into())).await.unwrap();
         assert_eq!(tokens["user"], json!(self.user(name)));
         tokens["access"].as_str().unwrap().to_owned()
     }
@@ -120,7 +120,7 @@ impl Fixture {
     /// Checks that logins and all recorded responses are intact, and that new messages continue each room and survive a crash.
     pub async fn verify(&self) {
         let mut node = self.start().await;
-        let tokens = Api::nobody(node.target()).refresh(&self.manifest.refresh).await.unwrap();
+        let tokens = Api::anonymous(node.target()).refresh(&self.manifest.refresh).await.unwrap();
         let ben = Api::signed_in(node.target(), &tokens.access);
         for (path, recorded) in &self.manifest.responses {
             let current: Value = ben.call(Method::GET, path, None).await.unwrap_or_else(|error| panic!("{path}: {error}\n{}", self.log()));
@@ -142,7 +142,7 @@ impl Fixture {
             heads.push((room, head));
         }
         node.kill().unwrap();
-        node.start_again().await.unwrap();
+        node.restart().await.unwrap();
         for (room, head) in heads {
             let page: Value = ben.call(Method::GET, &format!("/v1/rooms/{room}/messages?after={head}"), None).await.unwrap();
             assert_eq!(page["events"][0]["body"]["message"]["text"], "after the upgrade");

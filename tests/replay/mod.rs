@@ -7,107 +7,108 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use flate2::read::GzDecoder;
-use loadtest::audit::{self, Audited};
+use loadtest::audit::{self, AuditTarget};
 use loadtest::client::{Client, Core, Outcome, Target};
 use loadtest::history::{Clock, Recorder};
-use loadtest::people::{self, Person};
 use loadtest::process::{self, Process};
-use schema::client::Act;
+use loadtest::users::{self, TestUser};
+use schema::client::RoomCommand;
 use schema::wire::Format;
 use schema::{EventBody, RoomId};
 use serde::Deserialize;
 use tokio::sync::oneshot;
 
-const PAUSE_MAX: Duration = Duration::from_millis(2);
-/// People named when the room is made; the others are invited.
-const AT_FIRST: usize = 20;
+const POST_INTERVAL: Duration = Duration::from_millis(2);
+/// The number of users added when the room is created. The others are invited.
+const INITIAL_MEMBERS: usize = 20;
 
 #[derive(Deserialize)]
-struct Said {
+struct Line {
     user: String,
     text: String,
 }
 
-fn channel() -> Vec<Said> {
+fn load_conversation() -> Vec<Line> {
     let directory = tempfile::tempdir().unwrap();
     let file = std::fs::File::open(crate::import::conversation::file(directory.path(), 1_500)).unwrap();
     BufReader::new(GzDecoder::new(file)).lines().map(|line| serde_json::from_str(&line.unwrap()).unwrap()).collect()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_conversation_replayed_through_a_kill_is_the_same_to_all_who_listen() {
+async fn all_clients_see_the_same_conversation_across_a_kill() {
     process::raise_open_files();
-    let said = channel();
+    let conversation = load_conversation();
     let mut authors: HashMap<&str, usize> = HashMap::new();
-    for line in &said {
+    for line in &conversation {
         let next = authors.len();
         authors.entry(&line.user).or_insert(next);
     }
     let folder = tempfile::tempdir().unwrap();
     let keys = process::unbounded_keys();
     let mut node = Process::start(Path::new(env!("CARGO_BIN_EXE_hubbub")), folder.path(), &keys, None).await.unwrap();
-    let people = people::sign_up(node.target(), Some(0), "author", authors.len() as u32, &|_| {}).await.unwrap();
-    let clients: Vec<_> = people.iter().enumerate().map(|(n, person)| start(n, person, node.target())).collect();
-    let room = gather(&people, &clients).await;
-    let before = people.len().saturating_sub(AT_FIRST) as u64 + 1;
+    let users = users::sign_up(node.target(), Some(0), "author", authors.len() as u32, &|_| {}).await.unwrap();
+    let clients: Vec<_> = users.iter().enumerate().map(|(n, user)| start_client(n, user, node.target())).collect();
+    let room = create_room(&users, &clients).await;
+    let before = users.len().saturating_sub(INITIAL_MEMBERS) as u64 + 1;
 
-    let begun = Instant::now();
-    let mut pace = tokio::time::interval(PAUSE_MAX);
+    let started = Instant::now();
+    let mut pace = tokio::time::interval(POST_INTERVAL);
     pace.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-    let mut waiting: Vec<oneshot::Receiver<Outcome>> = Vec::with_capacity(said.len());
-    for (number, line) in said.iter().enumerate() {
-        let post = Act::Post { text: line.text.clone(), reply: None, origin: None };
+    let mut waiting: Vec<oneshot::Receiver<Outcome>> = Vec::with_capacity(conversation.len());
+    for (number, line) in conversation.iter().enumerate() {
+        let post = RoomCommand::Post { text: line.text.clone(), reply: None, origin: None };
         waiting.push(clients[authors[line.user.as_str()]].submit(room, post).await.unwrap());
-        if number == said.len() / 2 {
+        if number == conversation.len() / 2 {
             node.kill().unwrap();
-            let down = node.start_again().await.unwrap();
-            eprintln!("killed after {number} messages, ready again in {down:.1?}");
+            let downtime = node.restart().await.unwrap();
+            eprintln!("killed after {number} messages, ready again in {downtime:.1?}");
         }
         if number.is_multiple_of(2000) {
-            eprintln!("{number} messages after {:.0?}", begun.elapsed());
+            eprintln!("{number} messages after {:.0?}", started.elapsed());
         }
         pace.tick().await;
     }
-    for ended in waiting {
-        assert!(matches!(ended.await.unwrap(), Outcome::Landed { seq: Some(_) }));
+    for response in waiting {
+        assert!(matches!(response.await.unwrap(), Outcome::Landed { seq: Some(_) }));
     }
-    let head = before + said.len() as u64;
+    let head = before + conversation.len() as u64;
     let mut chains = Vec::new();
     for client in &clients {
-        let whole = client.until(move |core: &Core| core.have(room) == head);
-        tokio::time::timeout(Duration::from_secs(120), whole).await.expect("every listener has everything in the end").unwrap();
-        chains.push(client.look(move |core| core.room(room).map(|log| log.chain())).await.unwrap());
+        let caught_up = client.wait_until(move |core: &Core| core.last_seq(room) == head);
+        tokio::time::timeout(Duration::from_secs(120), caught_up).await.expect("every client catches up").unwrap();
+        chains.push(client.inspect(move |core| core.room(room).map(|log| log.chain())).await.unwrap());
     }
-    eprintln!("{} messages to {} listeners in {:.0?}", said.len(), clients.len(), begun.elapsed());
+    eprintln!("{} messages to {} listeners in {:.0?}", conversation.len(), clients.len(), started.elapsed());
     chains.dedup();
-    assert_eq!(chains.len(), 1, "every listener ended with the same sequence");
-    same_as_said(&said, &authors, &people, &node, room).await;
+    assert_eq!(chains.len(), 1, "every client ends with the same sequence");
+    assert_history_matches(&conversation, &authors, &users, &node, room).await;
     for client in clients {
         client.end().await.unwrap();
     }
 }
 
-fn start(n: usize, person: &Person, target: Target) -> Client {
-    let mut settings = person.settings(Target { source: Some(people::source(0, n as u32)), ..target });
+fn start_client(n: usize, user: &TestUser, target: Target) -> Client {
+    let mut settings = user.settings(Target { source: Some(users::source(0, n as u32)), ..target });
     settings.reconnect_max = Duration::from_millis(200);
     settings.format = if n.is_multiple_of(2) { Format::Json } else { Format::MessagePack };
-    Client::start(settings, Clock::start(), Recorder::nowhere())
+    Client::start(settings, Clock::start(), Recorder::disabled())
 }
 
-/// All of them in one room.
-async fn gather(people: &[Person], clients: &[Client]) -> RoomId {
+/// Creates a room that contains all users.
+async fn create_room(users: &[TestUser], clients: &[Client]) -> RoomId {
     let owner = &clients[0];
-    let others: Vec<_> = people[1..].iter().map(|person| person.tokens.user).collect();
-    let (first, later) = others.split_at(others.len().min(AT_FIRST - 1));
-    let room = owner.make_group("general", first.to_vec()).await.unwrap();
+    let others: Vec<_> = users[1..].iter().map(|user| user.tokens.user).collect();
+    let (first, later) = others.split_at(others.len().min(INITIAL_MEMBERS - 1));
+    let room = owner.create_group("general", first.to_vec()).await.unwrap();
     for user in later {
-        owner.ask(room, Act::Invite { user: *user }).await.unwrap();
+        owner.request(room, RoomCommand::Invite { user: *user }).await.unwrap();
     }
     let head = later.len() as u64 + 1;
     for (number, client) in clients.iter().enumerate() {
-        let there = client.until(move |core| core.have(room) == head);
-        if tokio::time::timeout(Duration::from_secs(60), there).await.is_err() {
-            let state = client.look(move |core| (core.is_ready(), core.have(room), core.rooms().count(), core.delivered, core.given_up));
+        let caught_up = client.wait_until(move |core| core.last_seq(room) == head);
+        if tokio::time::timeout(Duration::from_secs(60), caught_up).await.is_err() {
+            let state =
+                client.inspect(move |core| (core.is_ready(), core.last_seq(room), core.rooms().count(), core.delivered, core.given_up));
             let state = state.await.unwrap();
             panic!("author {number} of {} never got all of the room (ready, have, rooms, delivered, given up): {state:?}", clients.len());
         }
@@ -115,20 +116,20 @@ async fn gather(people: &[Person], clients: &[Client]) -> RoomId {
     room
 }
 
-/// History has every message once, each author's in the order in which they said them.
-async fn same_as_said(said: &[Said], authors: &HashMap<&str, usize>, people: &[Person], node: &Process, room: RoomId) {
-    let reader = people[0].reader(node.target()).await.unwrap();
-    let events = audit::read(&Audited { room, reader }).await.unwrap();
-    let number: HashMap<_, _> = people.iter().enumerate().map(|(n, person)| (person.tokens.user, n)).collect();
-    let mut kept: Vec<Vec<&str>> = vec![Vec::new(); people.len()];
+/// Checks that history has every message once, and each author's messages in the order they were posted.
+async fn assert_history_matches(conversation: &[Line], authors: &HashMap<&str, usize>, users: &[TestUser], node: &Process, room: RoomId) {
+    let reader = users[0].fresh_api(node.target()).await.unwrap();
+    let events = audit::read(&AuditTarget { room, reader }).await.unwrap();
+    let number: HashMap<_, _> = users.iter().enumerate().map(|(n, user)| (user.tokens.user, n)).collect();
+    let mut stored: Vec<Vec<&str>> = vec![Vec::new(); users.len()];
     for event in &events {
         if let EventBody::Message(message) = &event.body {
-            kept[number[&event.user]].push(&message.text);
+            stored[number[&event.user]].push(&message.text);
         }
     }
-    let mut meant: Vec<Vec<&str>> = vec![Vec::new(); people.len()];
-    for line in said {
-        meant[authors[line.user.as_str()]].push(&line.text);
+    let mut expected: Vec<Vec<&str>> = vec![Vec::new(); users.len()];
+    for line in conversation {
+        expected[authors[line.user.as_str()]].push(&line.text);
     }
-    assert!(kept == meant, "history is what was said");
+    assert!(stored == expected, "history matches the conversation");
 }

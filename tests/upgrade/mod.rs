@@ -7,9 +7,9 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
-use loadtest::group::Database;
+use loadtest::cluster::Database;
 use loadtest::report::Verdict;
-use loadtest::run::{self, Hiring, News, Options, WorkerKind};
+use loadtest::run::{self, Options, RunEvent, WorkerKind, WorkerOptions};
 use loadtest::scenario::Scenario;
 use rollout::Rollout;
 use tokio::sync::Notify;
@@ -33,7 +33,7 @@ async fn check_upgrade(database: Database) {
         rollout.check_downgrade().await
     };
     if let Err(error) = result.await {
-        panic!("{error:#}\nlogs and history are in {}\n{}", directory.keep().display(), rollout.cluster.last_words().await);
+        panic!("{error:#}\nlogs and history are in {}\n{}", directory.keep().display(), rollout.cluster.log_tail().await);
     }
 }
 
@@ -44,29 +44,29 @@ async fn upgrade_under_load(rollout: &Rollout, history: &Path) -> Result<()> {
         // The harness would take the restart of a node that it watches for a crash.
         nodes: Vec::new(),
         group: Some(rollout.cluster.clone()),
-        hiring: Hiring { workers: 1, kind: WorkerKind::Thread, guests: None },
+        hiring: WorkerOptions { workers: 1, kind: WorkerKind::Thread, guests: None },
         history: Some(history.to_owned()),
         converge: Duration::from_secs(60),
         ..Options::new("upgrade", addresses[0])
     };
     let scenario = Scenario::read(include_str!("load.toml")).unwrap();
     let load_started = Notify::new();
-    let on_progress = |news| {
-        if matches!(news, News::Begun { .. }) {
+    let on_progress = |progress| {
+        if matches!(progress, RunEvent::Begun { .. }) {
             load_started.notify_one();
         }
     };
     let upgrade = async {
         load_started.notified().await;
         rollout.upgrade().await?;
-        options.stop.now();
+        options.stop.request();
         Ok(())
     };
     let (report, ()) = tokio::try_join!(run::run(&scenario, &options, &on_progress), upgrade)?;
 
     let counts = &report.integrity;
     ensure!(report.verdict == Verdict::Green && counts.acked == counts.asked && counts.unknown == 0, "{counts:#?}");
-    let verdict = loadtest::check::check(&loadtest::history::Run::read(history)?, loadtest::check::Bounds::of_a_group());
+    let verdict = loadtest::check::check(&loadtest::history::Run::read(history)?, loadtest::check::Tolerances::for_cluster());
     ensure!(verdict.is_clean(), "{verdict}");
     println!("{} requests acknowledged, {} deliveries; {verdict}", counts.acked, counts.delivered);
     Ok(())

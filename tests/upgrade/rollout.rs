@@ -5,9 +5,9 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
-use loadtest::group::{Database, Group, Plan};
+use loadtest::cluster::{ClusterSpec, Database, LocalCluster};
 use loadtest::process;
-use loadtest::run::Watched;
+use loadtest::run::MonitoredNode;
 use loadtest::scenario::{Fault, FaultKind};
 use schema::level::FeatureLevel;
 
@@ -19,7 +19,7 @@ const MESSAGES_PER_STEP: f64 = 20.0;
 const TIMEOUT: Duration = Duration::from_secs(120);
 
 pub struct Rollout {
-    pub cluster: Arc<Group>,
+    pub cluster: Arc<LocalCluster>,
     released: PathBuf,
     /// The symbolic link that every process starts from. Repointing it is like installing a package.
     installed: PathBuf,
@@ -35,8 +35,9 @@ impl Rollout {
         let installed = directory.join("hubbub");
         std::os::unix::fs::symlink(&released, &installed)?;
         let keys = process::unbounded_keys().into_iter().map(|(section, key, value)| (section.into(), key.into(), value)).collect();
-        let uses_cql = database.is_named();
-        let cluster = Group::start(&installed, directory, Plan { nodes: 3, keys, database, ..Plan::default() }).await?;
+        let uses_cql = database.is_configured();
+        let cluster =
+            LocalCluster::start(&installed, directory, ClusterSpec { nodes: 3, keys, database, ..ClusterSpec::default() }).await?;
         Ok(Self { cluster: Arc::new(cluster), released, installed, released_level, uses_cql })
     }
 
@@ -54,7 +55,7 @@ impl Rollout {
             let highest = f64::from(self.released_level.0) * nodes.len() as f64;
             ensure!(self.cluster.metric(FEATURE_LEVEL).await? <= highest, "the feature level rose before the step: {step}");
             self.install(binary)?;
-            nodes[node].break_it(stop, Duration::ZERO).await.context(step)?;
+            nodes[node].inject_fault(stop, Duration::ZERO).await.context(step)?;
             self.wait_for_load(step).await?;
         }
         for node in &nodes {
@@ -68,7 +69,7 @@ impl Rollout {
         let mut node = self.cluster.nodes()[2].process().await?;
         node.terminate().await?;
         self.install(&self.released)?;
-        match (node.start_again().await, self.released_level < FeatureLevel::CURRENT) {
+        match (node.restart().await, self.released_level < FeatureLevel::CURRENT) {
             (Err(process::Error::Ended { log, .. }), true) => {
                 println!("the release is refused: {}", log.lines().last().unwrap_or_default())
             }
@@ -80,9 +81,9 @@ impl Rollout {
             }
         }
         self.install(Path::new(CURRENT))?;
-        node.start_again().await?;
+        node.restart().await?;
         drop(node);
-        self.cluster.settle().await
+        self.cluster.wait_until_settled().await
     }
 
     async fn upgrade_store(&self) -> Result<()> {
@@ -93,7 +94,7 @@ impl Rollout {
             ensure!(output.status.success(), "schema migrate: {}", String::from_utf8_lossy(&output.stderr));
         } else {
             let (at, away, node) = Default::default();
-            self.cluster.carry_out(&Fault { kind: FaultKind::StoreKill, times: 1, every: None, share: 1.0, at, away, node }, 0).await?;
+            self.cluster.inject(&Fault { kind: FaultKind::StoreKill, times: 1, every: None, share: 1.0, at, away, node }, 0).await?;
         }
         self.wait_for_load("store upgraded").await
     }
@@ -104,7 +105,7 @@ impl Rollout {
     }
 
     async fn wait_for_load(&self, step: &'static str) -> Result<()> {
-        self.cluster.settle().await.context(step)?;
+        self.cluster.wait_until_settled().await.context(step)?;
         let waits = self.cluster.nodes().into_iter().map(async |node| {
             let before = node.process().await?.metric(MESSAGES).await?;
             wait_for_metric(&node, MESSAGES, before + MESSAGES_PER_STEP).await
@@ -115,7 +116,7 @@ impl Rollout {
     }
 }
 
-async fn wait_for_metric(node: &Watched, name: &str, minimum: f64) -> Result<()> {
+async fn wait_for_metric(node: &MonitoredNode, name: &str, minimum: f64) -> Result<()> {
     let started = Instant::now();
     while !node.process().await?.metric(name).await.is_ok_and(|value| value >= minimum) {
         ensure!(started.elapsed() < TIMEOUT, "{name} did not reach {minimum}");

@@ -1,5 +1,4 @@
-//! `cargo xtask bench`: what one node carries on this machine, from counted and checked deliveries. The measuring is
-//! `hubbub-bench` of `loadtest`; this builds both programs optimised and starts it.
+//! `cargo xtask bench`: builds optimised binaries of the server and `hubbub-bench`, and runs the benchmarks on this machine.
 
 pub mod peers;
 
@@ -30,8 +29,8 @@ pub struct Options {
 }
 
 pub fn run(options: &Options) -> Result<()> {
-    let programs = programs()?;
-    let mut bench = programs.bench();
+    let binaries = build_binaries()?;
+    let mut bench = binaries.bench();
     match &options.peers {
         Some(only) => bench.arg("peers").args(peers::arguments(only)?),
         None if options.guards => bench.arg("guards").args(peers::arguments(&["bun".to_owned()])?),
@@ -42,17 +41,17 @@ pub fn run(options: &Options) -> Result<()> {
     if let Some(file) = &options.json {
         bench.arg("--json").arg(file);
     }
-    ensure!(run::through(&mut bench)?, "the benchmark failed");
+    ensure!(run::inherit(&mut bench)?, "the benchmark failed");
     Ok(())
 }
 
-/// The node and the program that measures it, optimised.
-pub struct Programs {
+/// The optimised server and load harness.
+pub struct Binaries {
     folder: PathBuf,
 }
 
-impl Programs {
-    /// `hubbub-bench`, told where the node is.
+impl Binaries {
+    /// Returns a `hubbub-bench` command that uses the server built with it.
     pub fn bench(&self) -> Command {
         let mut bench = Command::new(self.folder.join("hubbub-bench"));
         bench.env("HUBBUB_BIN", self.folder.join("hubbub"));
@@ -60,16 +59,16 @@ impl Programs {
     }
 }
 
-/// Builds both with the profile of published packages.
-pub fn programs() -> Result<Programs> {
-    doctor::require(&doctor::TO_RUN[..3])?;
+/// Builds the binaries with the profile of published packages.
+pub fn build_binaries() -> Result<Binaries> {
+    doctor::require(&doctor::REQUIRED[..3])?;
     for (package, kind, program) in
         [("hubbub", "--bin", "hubbub"), ("hubbub", "--example", "echo"), ("hubbub-loadtest", "--bin", "hubbub-bench")]
     {
-        let built = run::through(
+        let built = run::inherit(
             run::cargo().args(["build", "--profile=dist", "--package", package, kind, program]).env("HUBBUB_EMBED_WEB", "none"),
         )?;
         ensure!(built, "{program} does not build");
     }
-    Ok(Programs { folder: std::path::absolute(run::target_folder()?.join("dist"))? })
+    Ok(Binaries { folder: std::path::absolute(run::target_folder()?.join("dist"))? })
 }

@@ -1,30 +1,30 @@
-//! `check` looks and writes nothing; `fix` mends what a machine can mend. Both run every part and tell all that is wrong.
+//! `cargo xtask check` runs every check without changing files and reports all failures. `cargo xtask fix` applies automatic fixes.
 
 use anyhow::{Result, bail};
 
 use crate::{doctor, r#gen, licences, linters, run, tidy};
 
 pub fn check() -> Result<()> {
-    let mut wrong = Vec::new();
-    let mut note = |name: &str, outcome: Result<()>| {
+    let mut failed = Vec::new();
+    let mut record = |name: &str, outcome: Result<()>| {
         if let Err(error) = outcome {
             eprintln!("{name}: {error:#}");
-            wrong.push(name.to_owned());
+            failed.push(name.to_owned());
         }
     };
-    note("format", format());
-    note("tidy", tidy::run());
-    note("licences", licences::run());
-    note("web-lints", linters::typescript());
+    record("format", format());
+    record("tidy", tidy::run());
+    record("licences", licences::run());
+    record("web-lints", linters::typescript());
     match doctor::missing(&["Python"]) {
         Some(reason) => println!("skipped python-lints: {reason}"),
-        None => note("python-lints", linters::python()),
+        None => record("python-lints", linters::python()),
     }
-    note("lints", lints());
-    if wrong.is_empty() {
+    record("lints", lints());
+    if failed.is_empty() {
         return Ok(());
     }
-    bail!("failed: {}. `cargo xtask fix` applies automatic fixes.", wrong.join(", "))
+    bail!("failed: {}. `cargo xtask fix` applies automatic fixes.", failed.join(", "))
 }
 
 pub fn fix() -> Result<()> {

@@ -1,5 +1,5 @@
-//! A program that a chore keeps running as its child: started in a group of its own, so that Ctrl-C reaches it once, from us,
-//! as SIGTERM. Programs that run to their end are in `run`.
+//! A long-running child process. It runs in its own process group, so Ctrl-C reaches it only once, as a SIGTERM from xtask. `run` handles
+//! programs that run to completion.
 
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
@@ -10,43 +10,42 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, bail, ensure};
 
 /// A store that was killed may take some seconds to open.
-const READY_WITHIN: Duration = Duration::from_secs(90);
-/// A drain ends by itself within a minute.
-const ENDED_WITHIN: Duration = Duration::from_secs(75);
-const POLL: Duration = Duration::from_millis(100);
-const LOG_END_LINES: usize = 20;
+const READY_TIMEOUT: Duration = Duration::from_secs(90);
+/// A drain finishes within a minute.
+const STOP_TIMEOUT: Duration = Duration::from_secs(75);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+const LOG_TAIL_LINES: usize = 20;
 
-/// How a node ends whose group has removed it: starting it again does not help.
-pub const REMOVED: i32 = 3;
-/// How Java ends after SIGTERM, however well the program closed its files.
-const JAVA_TOLD: i32 = 143;
+/// The exit code of a node that was removed from its cluster. Restarting it does not help.
+pub const EXIT_REMOVED: i32 = 3;
+/// Java's exit code after SIGTERM, even after a clean shutdown.
+const EXIT_JAVA_SIGTERM: i32 = 143;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Came {
+pub enum Startup {
     Ready,
-    /// It was told to stop before.
-    Told,
-    /// Its group has removed it.
+    /// A stop was requested first.
+    Interrupted,
+    /// The node was removed from its cluster.
     Removed,
 }
 
-/// A message for every Ctrl-C or SIGTERM: the children get their own, from us, so that they end in order.
-pub fn on_stop() -> Result<mpsc::Receiver<()>> {
-    let (say, heard) = mpsc::channel();
+/// Returns a channel that receives a message for every Ctrl-C or SIGTERM. The caller then stops its children in order.
+pub fn stop_signals() -> Result<mpsc::Receiver<()>> {
+    let (sender, receiver) = mpsc::channel();
     ctrlc::set_handler(move || {
-        let _ = say.send(());
+        let _ = sender.send(());
     })
     .context("cannot listen for Ctrl-C")?;
-    Ok(heard)
+    Ok(receiver)
 }
 
 pub struct Child {
-    /// As a sentence calls it: "the node".
+    /// The name used in messages, such as "the node".
     name: String,
     child: std::process::Child,
     log: PathBuf,
-    /// To stop.
-    told: bool,
+    stop_requested: bool,
 }
 
 impl Child {
@@ -54,30 +53,29 @@ impl Child {
         let log_file = std::fs::File::create(log).with_context(|| format!("cannot write {}", log.display()))?;
         command.stdin(Stdio::null()).stdout(log_file.try_clone()?).stderr(log_file).process_group(0);
         let child = command.spawn().with_context(|| format!("cannot start {}", command.get_program().display()))?;
-        Ok(Self { name: name.into(), child, log: log.to_owned(), told: false })
+        Ok(Self { name: name.into(), child, log: log.to_owned(), stop_requested: false })
     }
 
-    /// Waits until it is ready.
-    pub fn wait_ready(&mut self, stop: &mpsc::Receiver<()>, is_ready: impl Fn() -> bool) -> Result<Came> {
-        let deadline = Instant::now() + READY_WITHIN;
+    pub fn wait_ready(&mut self, stop: &mpsc::Receiver<()>, is_ready: impl Fn() -> bool) -> Result<Startup> {
+        let deadline = Instant::now() + READY_TIMEOUT;
         while Instant::now() < deadline {
             if is_ready() {
-                return Ok(Came::Ready);
+                return Ok(Startup::Ready);
             }
-            if let Some(status) = self.ended()? {
-                if status.code() == Some(REMOVED) {
-                    return Ok(Came::Removed);
+            if let Some(status) = self.try_wait()? {
+                if status.code() == Some(EXIT_REMOVED) {
+                    return Ok(Startup::Removed);
                 }
-                bail!("{} did not start ({status}); the end of its log:\n{}", self.name, self.log_end());
+                bail!("{} did not start ({status}); the end of its log:\n{}", self.name, self.log_tail());
             }
-            if stop.recv_timeout(POLL).is_ok() {
-                return Ok(Came::Told);
+            if stop.recv_timeout(POLL_INTERVAL).is_ok() {
+                return Ok(Startup::Interrupted);
             }
         }
-        bail!("{} does not answer after {} s; the end of its log:\n{}", self.name, READY_WITHIN.as_secs(), self.log_end())
+        bail!("{} does not answer after {} s; the end of its log:\n{}", self.name, READY_TIMEOUT.as_secs(), self.log_tail())
     }
 
-    pub fn ended(&mut self) -> Result<Option<ExitStatus>> {
+    pub fn try_wait(&mut self) -> Result<Option<ExitStatus>> {
         Ok(self.child.try_wait()?)
     }
 
@@ -94,50 +92,50 @@ impl Child {
         self.child.id()
     }
 
-    /// SIGTERM; [`Self::stopped`] waits for what comes of it.
-    pub fn begin_stop(&mut self) -> Result<()> {
-        if self.ended()?.is_none()
+    /// Sends SIGTERM. [`Self::wait_stopped`] waits for the exit.
+    pub fn request_stop(&mut self) -> Result<()> {
+        if self.try_wait()?.is_none()
             && let Some(pid) = rustix::process::Pid::from_raw(self.child.id().cast_signed())
         {
             rustix::process::kill_process(pid, rustix::process::Signal::TERM)?;
-            self.told = true;
+            self.stop_requested = true;
         }
         Ok(())
     }
 
-    /// Waits for the drain; one that does not end is killed, which its store survives. One that ended before it was told to is
-    /// not asked why.
-    pub fn stopped(&mut self) -> Result<()> {
-        if !self.told {
+    /// Waits for the drain and kills the process on timeout, which its store survives. Ignores a process that exited before the stop
+    /// request.
+    pub fn wait_stopped(&mut self) -> Result<()> {
+        if !self.stop_requested {
             return Ok(());
         }
-        let deadline = Instant::now() + ENDED_WITHIN;
+        let deadline = Instant::now() + STOP_TIMEOUT;
         while Instant::now() < deadline {
-            if let Some(status) = self.ended()? {
-                let in_order = status.success() || status.code() == Some(JAVA_TOLD);
-                ensure!(in_order, "{} ended with {status}; the end of its log:\n{}", self.name, self.log_end());
+            if let Some(status) = self.try_wait()? {
+                let is_clean = status.success() || status.code() == Some(EXIT_JAVA_SIGTERM);
+                ensure!(is_clean, "{} ended with {status}; the end of its log:\n{}", self.name, self.log_tail());
                 return Ok(());
             }
-            std::thread::sleep(POLL);
+            std::thread::sleep(POLL_INTERVAL);
         }
         self.child.kill()?;
         self.child.wait()?;
-        bail!("{} did not end within {} s and was killed", self.name, ENDED_WITHIN.as_secs())
+        bail!("{} did not end within {} s and was killed", self.name, STOP_TIMEOUT.as_secs())
     }
 
-    /// What it said last, for whoever is told that it ended by itself.
-    pub fn last_words(&self) -> String {
-        format!("the end of its log:\n{}", self.log_end())
+    /// Formats the end of the log for a message about an unexpected exit.
+    pub fn describe_log_tail(&self) -> String {
+        format!("the end of its log:\n{}", self.log_tail())
     }
 
-    fn log_end(&self) -> String {
+    fn log_tail(&self) -> String {
         let log = std::fs::read_to_string(&self.log).unwrap_or_default();
         let lines: Vec<_> = log.lines().collect();
-        lines[lines.len().saturating_sub(LOG_END_LINES)..].join("\n")
+        lines[lines.len().saturating_sub(LOG_TAIL_LINES)..].join("\n")
     }
 }
 
-/// An early return must not leave it behind.
+/// Kills the process, so that an early return does not leave it running.
 impl Drop for Child {
     fn drop(&mut self) {
         if matches!(self.child.try_wait(), Ok(None)) {

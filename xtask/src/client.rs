@@ -7,10 +7,10 @@ use std::sync::{Mutex, PoisonError};
 
 use anyhow::{Result, ensure};
 
-use crate::{doctor, house, run};
+use crate::{doctor, repo, run};
 
-/// Where a build lands, for the node to serve.
-pub const BUILT: &str = "web/app/dist";
+/// The build's output directory, which the node serves.
+pub const DIST_DIR: &str = "web/app/dist";
 const WEB: &str = "web";
 const STAMP: &str = ".hubbub-stamp";
 
@@ -21,9 +21,9 @@ pub fn install() -> Result<()> {
     install_in(WEB)
 }
 
-/// `npm ci` in a folder, unless its lock file is the one it was done for.
+/// Runs `npm ci` in a directory, unless its lock file is unchanged since the last run.
 pub fn install_in(folder: &str) -> Result<()> {
-    doctor::require(&doctor::TO_RUN[3..5])?;
+    doctor::require(&doctor::REQUIRED[3..5])?;
     let _npm = NPM.lock().unwrap_or_else(PoisonError::into_inner);
     let mut hash = DefaultHasher::new();
     std::fs::read(format!("{folder}/package-lock.json"))?.hash(&mut hash);
@@ -33,7 +33,7 @@ pub fn install_in(folder: &str) -> Result<()> {
         return Ok(());
     }
     let arguments = ["ci", "--ignore-scripts", "--no-audit", "--no-fund", "--fetch-retries=2", "--fetch-timeout=30000"];
-    ensure!(run::show(run::npm(folder).args(arguments))?.success, "npm could not install what {folder}/package-lock.json names");
+    ensure!(run::stream(run::npm(folder).args(arguments))?.success, "npm could not install what {folder}/package-lock.json names");
     std::fs::write(stamp_file, stamp)?;
     Ok(())
 }
@@ -43,20 +43,20 @@ pub fn build() -> Result<()> {
     install()?;
     let _npm = NPM.lock().unwrap_or_else(PoisonError::into_inner);
     let mut hash = DefaultHasher::new();
-    for source in house::sources()?.iter().filter(|source| source.path.starts_with("web/") && !source.path.starts_with("web/e2e/")) {
+    for source in repo::sources()?.iter().filter(|source| source.path.starts_with("web/") && !source.path.starts_with("web/e2e/")) {
         (&source.path, &source.text).hash(&mut hash);
     }
     let stamp = format!("{:x}", hash.finish());
-    let stamp_file = format!("{BUILT}/{STAMP}");
+    let stamp_file = format!("{DIST_DIR}/{STAMP}");
     if is_stamped(&stamp_file, &stamp) {
         return Ok(());
     }
     let arguments = ["run", "--silent", "build", "--workspace=app", "--", "--logLevel=error"];
-    ensure!(run::show(run::npm(WEB).args(arguments))?.success, "the web client does not build");
+    ensure!(run::stream(run::npm(WEB).args(arguments))?.success, "the web client does not build");
     std::fs::write(stamp_file, stamp)?;
     Ok(())
 }
 
 fn is_stamped(path: &str, stamp: &str) -> bool {
-    Path::new(path).exists() && std::fs::read_to_string(path).is_ok_and(|had| had == stamp)
+    Path::new(path).exists() && std::fs::read_to_string(path).is_ok_and(|stored| stored == stamp)
 }

@@ -7,207 +7,243 @@ use anyhow::{Result, bail};
 
 use crate::run;
 
-/// One program that a chore needs.
-pub struct Need {
+/// An external program that a task needs.
+pub struct Tool {
     pub name: &'static str,
-    /// Any of these will do.
+    /// Alternative names of the executable.
     programs: &'static [&'static str],
     arguments: &'static [&'static str],
-    at_least: &'static [u32],
-    get: &'static str,
+    min_version: &'static [u32],
+    install_hint: &'static str,
 }
 
 const BROWSERS: &[&str] = &["chromium", "chromium-browser", "google-chrome"];
 
-/// For `up`: all that a person has to have.
-pub const TO_RUN: &[Need] = &[
-    Need {
+/// The tools that `up` needs, and the only ones that a new user must have.
+pub const REQUIRED: &[Tool] = &[
+    Tool {
         name: "Rust",
         programs: &["cargo"],
         arguments: &["--version"],
-        at_least: &[1, 95],
-        get: "install Rust with rustup, or `rustup update stable`",
+        min_version: &[1, 95],
+        install_hint: "install Rust with rustup, or `rustup update stable`",
     },
-    Need {
+    Tool {
         name: "C compiler",
         programs: &["cc"],
         arguments: &["--version"],
-        at_least: &[],
-        get: "install a C compiler: `apt-get install gcc`, or Xcode's command line tools",
+        min_version: &[],
+        install_hint: "install a C compiler: `apt-get install gcc`, or Xcode's command line tools",
     },
-    Need {
+    Tool {
         name: "make",
         programs: &["make", "gmake"],
         arguments: &["--version"],
-        at_least: &[],
-        get: "install make: `apt-get install make`",
+        min_version: &[],
+        install_hint: "install make: `apt-get install make`",
     },
-    Need {
+    Tool {
         name: "Node",
         programs: &["node"],
         arguments: &["--version"],
-        at_least: &[20, 19],
-        get: "install Node 20.19 or newer, from its home page or your package manager",
+        min_version: &[20, 19],
+        install_hint: "install Node 20.19 or newer, from its home page or your package manager",
     },
-    Need { name: "npm", programs: &["npm"], arguments: &["--version"], at_least: &[], get: "install npm: it comes with Node" },
+    Tool { name: "npm", programs: &["npm"], arguments: &["--version"], min_version: &[], install_hint: "install npm: it comes with Node" },
 ];
 
-/// For `test`, besides.
-pub const TO_PROVE: &[Need] = &[
-    Need { name: "rustfmt", programs: &["cargo"], arguments: &["fmt", "--version"], at_least: &[], get: "`rustup component add rustfmt`" },
-    Need { name: "clippy", programs: &["cargo"], arguments: &["clippy", "--version"], at_least: &[], get: "`rustup component add clippy`" },
-    Need {
+/// Additional tools for `test`.
+pub const FOR_TESTS: &[Tool] = &[
+    Tool {
+        name: "rustfmt",
+        programs: &["cargo"],
+        arguments: &["fmt", "--version"],
+        min_version: &[],
+        install_hint: "`rustup component add rustfmt`",
+    },
+    Tool {
+        name: "clippy",
+        programs: &["cargo"],
+        arguments: &["clippy", "--version"],
+        min_version: &[],
+        install_hint: "`rustup component add clippy`",
+    },
+    Tool {
         name: "Chromium",
         programs: BROWSERS,
         arguments: &["--version"],
-        at_least: &[],
-        get: "install Chromium: `apt-get install chromium fonts-dejavu-core fonts-noto-color-emoji`",
+        min_version: &[],
+        install_hint: "install Chromium: `apt-get install chromium fonts-dejavu-core fonts-noto-color-emoji`",
     },
-    Need {
+    Tool {
         name: "Python",
         programs: &["python3"],
         // Debian packages ensurepip, which venv needs, separately.
         arguments: &["-c", "import ensurepip, platform; print(platform.python_version())"],
-        at_least: &[3, 11],
-        get: "install Python 3.11 or newer with venv: `apt-get install python3 python3-venv`",
+        min_version: &[3, 11],
+        install_hint: "install Python 3.11 or newer with venv: `apt-get install python3 python3-venv`",
     },
-    Need { name: "git", programs: &["git"], arguments: &["--version"], at_least: &[2], get: "install git: `apt-get install git`" },
-    Need {
+    Tool {
+        name: "git",
+        programs: &["git"],
+        arguments: &["--version"],
+        min_version: &[2],
+        install_hint: "install git: `apt-get install git`",
+    },
+    Tool {
         name: "ffmpeg",
         programs: &["ffmpeg"],
         arguments: &["-version"],
-        at_least: &[],
-        get: "install ffmpeg: `apt-get install ffmpeg`",
+        min_version: &[],
+        install_hint: "install ffmpeg: `apt-get install ffmpeg`",
     },
-    Need {
+    Tool {
         name: "coturn",
         programs: &["turnserver"],
         arguments: &["--version"],
-        at_least: &[],
-        get: "install coturn: `apt-get install coturn`",
+        min_version: &[],
+        install_hint: "install coturn: `apt-get install coturn`",
     },
-    Need { name: "nginx", programs: &["nginx"], arguments: &["-v"], at_least: &[], get: "install nginx: `apt-get install nginx`" },
-    Need { name: "HAProxy", programs: &["haproxy"], arguments: &["-v"], at_least: &[], get: "install HAProxy: `apt-get install haproxy`" },
-    Need {
+    Tool {
+        name: "nginx",
+        programs: &["nginx"],
+        arguments: &["-v"],
+        min_version: &[],
+        install_hint: "install nginx: `apt-get install nginx`",
+    },
+    Tool {
+        name: "HAProxy",
+        programs: &["haproxy"],
+        arguments: &["-v"],
+        min_version: &[],
+        install_hint: "install HAProxy: `apt-get install haproxy`",
+    },
+    Tool {
         name: "OpenSSL",
         programs: &["openssl"],
         arguments: &["version"],
-        at_least: &[],
-        get: "install OpenSSL: `apt-get install openssl`",
+        min_version: &[],
+        install_hint: "install OpenSSL: `apt-get install openssl`",
     },
-    Need {
+    Tool {
         name: "systemd",
         programs: &["systemd-analyze"],
         arguments: &["--version"],
-        at_least: &[],
-        get: "install systemd: `apt-get install systemd` (Linux alone has it; nothing of it has to run)",
+        min_version: &[],
+        install_hint: "install systemd: `apt-get install systemd` (Linux alone has it; nothing of it has to run)",
     },
-    Need {
+    Tool {
         name: "ip",
         programs: &["ip"],
         arguments: &["-V"],
-        at_least: &[],
-        get: "install iproute2: `apt-get install iproute2` (Linux alone has network namespaces)",
+        min_version: &[],
+        install_hint: "install iproute2: `apt-get install iproute2` (Linux alone has network namespaces)",
     },
-    Need {
+    Tool {
         name: "nft",
         programs: &["nft"],
         arguments: &["--version"],
-        at_least: &[],
-        get: "install nftables: `apt-get install nftables` (Linux alone has it)",
+        min_version: &[],
+        install_hint: "install nftables: `apt-get install nftables` (Linux alone has it)",
     },
-    Need {
+    Tool {
         name: "faketime",
         programs: &["faketime"],
         arguments: &["-f", "+0", "true"],
-        at_least: &[],
-        get: "install faketime: `apt-get install faketime`",
+        min_version: &[],
+        install_hint: "install faketime: `apt-get install faketime`",
     },
-    Need {
+    Tool {
         name: "actionlint",
         programs: &["actionlint"],
         arguments: &["-version"],
-        at_least: &[],
-        get: "install actionlint with Go, Homebrew or conda",
+        min_version: &[],
+        install_hint: "install actionlint with Go, Homebrew or conda",
     },
 ];
 
 /// For `up --observe`, and for `test`.
-pub const TO_OBSERVE: &[Need] = &[Need {
+pub const FOR_OBSERVE: &[Tool] = &[Tool {
     name: "Prometheus",
     programs: &["prometheus"],
     arguments: &["--version"],
-    at_least: &[2, 42],
-    get: "install Prometheus: `apt-get install prometheus`",
+    min_version: &[2, 42],
+    install_hint: "install Prometheus: `apt-get install prometheus`",
 }];
 
-/// For `cassandra`, by itself or as a part of `test`.
-pub const TO_RUN_CASSANDRA: &[Need] = &[
-    Need {
+/// For `cassandra`, and for the test stages that use it.
+pub const FOR_CASSANDRA: &[Tool] = &[
+    Tool {
         name: "Java",
         programs: &["java"],
         arguments: &["--version"],
-        at_least: &[17],
-        get: "install Java 17 or 21 (24 is too new for Cassandra 5): `apt-get install default-jdk-headless`",
+        min_version: &[17],
+        install_hint: "install Java 17 or 21 (24 is too new for Cassandra 5): `apt-get install default-jdk-headless`",
     },
-    Need { name: "Maven", programs: &["mvn"], arguments: &["--version"], at_least: &[], get: "install Maven: `apt-get install maven`" },
+    Tool {
+        name: "Maven",
+        programs: &["mvn"],
+        arguments: &["--version"],
+        min_version: &[],
+        install_hint: "install Maven: `apt-get install maven`",
+    },
 ];
 
-/// For `up --redis`, and a part of `test`.
-pub const TO_SHARE_REDIS: &[Need] = &[Need {
+/// For `up --redis` and the `redis` test stage.
+pub const FOR_REDIS: &[Tool] = &[Tool {
     name: "Redis",
     programs: &["redis-server"],
     arguments: &["--version"],
-    at_least: &[],
-    get: "install Redis: `apt-get install redis-server`",
+    min_version: &[],
+    install_hint: "install Redis: `apt-get install redis-server`",
 }];
 
 /// For `fuzz`, besides what `up` needs to build the node.
-pub const TO_FUZZ: &[Need] = &[Need {
+pub const FOR_FUZZ: &[Tool] = &[Tool {
     name: "C++ compiler",
     programs: &["c++"],
     arguments: &["--version"],
-    at_least: &[],
-    get: "install a C++ compiler: `apt-get install g++`, or Xcode's command line tools",
+    min_version: &[],
+    install_hint: "install a C++ compiler: `apt-get install g++`, or Xcode's command line tools",
 }];
 
-/// What is wrong with one need on this machine, as a sentence.
-pub fn lack(need: &Need) -> Option<String> {
-    match found(need) {
-        None => Some(format!("{} is missing: {}.", need.name, need.get)),
-        Some(said) if !new_enough(&said, need.at_least) => {
-            let wanted = need.at_least.iter().map(u32::to_string).collect::<Vec<_>>().join(".");
-            Some(format!("{} is too old (`{said}`); {wanted} is required: {}.", need.name, need.get))
+/// Returns a message if the tool is missing or too old.
+pub fn problem(tool: &Tool) -> Option<String> {
+    match version_output(tool) {
+        None => Some(format!("{} is missing: {}.", tool.name, tool.install_hint)),
+        Some(output) if !new_enough(&output, tool.min_version) => {
+            let wanted = tool.min_version.iter().map(u32::to_string).collect::<Vec<_>>().join(".");
+            Some(format!("{} is too old (`{output}`); {wanted} is required: {}.", tool.name, tool.install_hint))
         }
         Some(_) => None,
     }
 }
 
-/// Refuses in one sentence a thing if this machine cannot do the chore.
-pub fn require(needs: &[Need]) -> Result<()> {
-    let lacks: Vec<_> = needs.iter().filter_map(lack).collect();
-    if lacks.is_empty() {
+/// Fails with one line for each tool that is missing or too old.
+pub fn require(tools: &[Tool]) -> Result<()> {
+    let problems: Vec<_> = tools.iter().filter_map(problem).collect();
+    if problems.is_empty() {
         return Ok(());
     }
-    bail!("{}", lacks.join("\n"))
+    bail!("{}", problems.join("\n"))
 }
 
-const GROUPS: &[(&str, &[Need])] = &[
-    ("Required:", TO_RUN),
-    ("Optional, for individual stages of `cargo xtask test`:", TO_PROVE),
-    ("Optional, for `up --observe` and `test --all`:", TO_OBSERVE),
-    ("Optional, for `cassandra`, `compat` and `test --services`:", TO_RUN_CASSANDRA),
-    ("Optional, for `up --redis` and `test --services`:", TO_SHARE_REDIS),
-    ("Optional, for `fuzz`:", TO_FUZZ),
+const GROUPS: &[(&str, &[Tool])] = &[
+    ("Required:", REQUIRED),
+    ("Optional, for individual stages of `cargo xtask test`:", FOR_TESTS),
+    ("Optional, for `up --observe` and `test --all`:", FOR_OBSERVE),
+    ("Optional, for `cassandra`, `compat` and `test --services`:", FOR_CASSANDRA),
+    ("Optional, for `up --redis` and `test --services`:", FOR_REDIS),
+    ("Optional, for `fuzz`:", FOR_FUZZ),
 ];
 
-pub fn known() -> impl Iterator<Item = &'static Need> {
-    GROUPS.iter().flat_map(|(_, needs)| *needs)
+pub fn all_tools() -> impl Iterator<Item = &'static Tool> {
+    GROUPS.iter().flat_map(|(_, tools)| *tools)
 }
 
 /// Says which of the named tools are missing and how to install them.
 pub fn missing(names: &[&str]) -> Option<String> {
-    let reasons: Vec<_> = known().filter(|need| names.contains(&need.name)).filter_map(lack).collect();
+    let reasons: Vec<_> = all_tools().filter(|tool| names.contains(&tool.name)).filter_map(problem).collect();
     (!reasons.is_empty()).then(|| reasons.join(" "))
 }
 
@@ -220,34 +256,34 @@ pub fn chromium() -> Option<PathBuf> {
 
 /// Fails only if a required tool is missing.
 pub fn run() -> Result<()> {
-    for (title, needs) in GROUPS {
+    for (title, tools) in GROUPS {
         println!("{title}");
-        for need in *needs {
-            match lack(need) {
-                None => println!("  ok       {:<12} {}", need.name, found(need).unwrap_or_default()),
-                Some(sentence) => println!("  missing  {sentence}"),
+        for tool in *tools {
+            match problem(tool) {
+                None => println!("  ok       {:<12} {}", tool.name, version_output(tool).unwrap_or_default()),
+                Some(message) => println!("  missing  {message}"),
             }
         }
     }
-    require(TO_RUN)
+    require(REQUIRED)
 }
 
-fn found(need: &Need) -> Option<String> {
-    if need.programs == BROWSERS {
-        return run::read(Command::new(chromium()?).args(need.arguments)).ok();
+fn version_output(tool: &Tool) -> Option<String> {
+    if tool.programs == BROWSERS {
+        return run::capture(Command::new(chromium()?).args(tool.arguments)).ok();
     }
-    need.programs.iter().find_map(|program| {
-        let said = run::read(Command::new(program).args(need.arguments)).ok()?;
-        Some(said.lines().next().unwrap_or_default().to_owned())
+    tool.programs.iter().find_map(|program| {
+        let output = run::capture(Command::new(program).args(tool.arguments)).ok()?;
+        Some(output.lines().next().unwrap_or_default().to_owned())
     })
 }
 
-/// Compares the first dotted number in what the program says of itself.
-fn new_enough(said: &str, at_least: &[u32]) -> bool {
-    let Some(start) = said.find(|c: char| c.is_ascii_digit()) else { return at_least.is_empty() };
-    let number = said[start..].split(|c: char| !c.is_ascii_digit() && c != '.').next().unwrap_or_default();
-    let have: Vec<u32> = number.split('.').filter_map(|part| part.parse().ok()).collect();
-    have.as_slice() >= at_least
+/// Compares the first dotted number in a program's version output with the minimum.
+fn new_enough(output: &str, min_version: &[u32]) -> bool {
+    let Some(start) = output.find(|c: char| c.is_ascii_digit()) else { return min_version.is_empty() };
+    let number = output[start..].split(|c: char| !c.is_ascii_digit() && c != '.').next().unwrap_or_default();
+    let version: Vec<u32> = number.split('.').filter_map(|part| part.parse().ok()).collect();
+    version.as_slice() >= min_version
 }
 
 #[cfg(test)]
@@ -255,7 +291,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn versions_are_compared_as_numbers_and_not_as_text() {
+    fn versions_are_compared_numerically() {
         assert!(new_enough("v20.19.0", &[20, 19]));
         assert!(new_enough("cargo 1.100.0 (abc 2027-01-01)", &[1, 95]));
         assert!(!new_enough("v20.9.1", &[20, 19]));
@@ -265,8 +301,9 @@ mod tests {
     }
 
     #[test]
-    fn a_missing_program_is_named_with_the_way_to_get_it() {
-        let need = Need { name: "Lute", programs: &["a-program-nobody-has"], arguments: &[], at_least: &[], get: "build a lute" };
-        assert_eq!(lack(&need).as_deref(), Some("Lute is missing: build a lute."));
+    fn missing_tool_is_reported_with_its_install_hint() {
+        let tool =
+            Tool { name: "Lute", programs: &["a-program-nobody-has"], arguments: &[], min_version: &[], install_hint: "build a lute" };
+        assert_eq!(problem(&tool).as_deref(), Some("Lute is missing: build a lute."));
     }
 }

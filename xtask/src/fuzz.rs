@@ -1,6 +1,6 @@
-//! `cargo xtask fuzz`: noise against every decoder, guided by which code it reaches. Builds `fuzz/`, a workspace of its own,
-//! with the compiler's coverage counters, and runs libFuzzer on one target after the other. What a run learnt stays under
-//! the target folder for the next one. The targets themselves are in `tests/fuzz`, where every test run feeds them too.
+//! `cargo xtask fuzz`: coverage-guided fuzzing of every decoder. Builds the separate `fuzz/` workspace with coverage counters and runs
+//! libFuzzer on each target in turn. The corpus stays in the target directory for the next run. The targets are in `tests/fuzz`, where
+//! ordinary test runs exercise them too.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -9,16 +9,16 @@ use anyhow::{Context, Result, bail, ensure};
 
 use crate::{doctor, run};
 
-/// Counters at every edge and at every comparison, by the stable compiler's own passes.
+/// Instruments every edge and comparison, using passes of the stable compiler.
 const FLAGS: &str = "-Cpasses=sancov-module -Cllvm-args=-sanitizer-coverage-level=4 \
     -Cllvm-args=-sanitizer-coverage-inline-8bit-counters -Cllvm-args=-sanitizer-coverage-pc-table \
     -Cllvm-args=-sanitizer-coverage-trace-compares";
-/// A message has 64 KiB; some decoders look at a little more before they refuse.
+/// A message has at most 64 KiB, and some decoders read slightly more before they reject it.
 const INPUT_BYTES_MAX: u32 = 70_000;
 const MEMORY_MB_MAX: u32 = 2_048;
-/// One input.
-const SECONDS_MAX: u32 = 10;
-/// Of what libFuzzer says, when it found something.
+/// The timeout for one input.
+const INPUT_TIMEOUT_SECONDS: u32 = 10;
+/// Lines of libFuzzer's output to print after a failure.
 const LINES_SHOWN: usize = 40;
 
 #[derive(clap::Args)]
@@ -37,11 +37,11 @@ pub struct Options {
 }
 
 pub fn run(options: &Options) -> Result<()> {
-    doctor::require(&doctor::TO_RUN[..3])?;
-    doctor::require(doctor::TO_FUZZ)?;
-    let home = std::path::absolute(run::target_folder()?.join("fuzz"))?;
-    let program = build(&home)?;
-    let all = run::read(Command::new(&program).env("FUZZ_TARGET", "list"))?;
+    doctor::require(&doctor::REQUIRED[..3])?;
+    doctor::require(doctor::FOR_FUZZ)?;
+    let work_dir = std::path::absolute(run::target_folder()?.join("fuzz"))?;
+    let program = build(&work_dir)?;
+    let all = run::capture(Command::new(&program).env("FUZZ_TARGET", "list"))?;
     if options.list {
         println!("{all}");
         return Ok(());
@@ -49,51 +49,51 @@ pub fn run(options: &Options) -> Result<()> {
     for name in &options.targets {
         ensure!(all.lines().any(|known| known == name), "unknown target `{name}`; see `cargo xtask fuzz --list`");
     }
-    let asked = |name: &&str| options.targets.is_empty() || options.targets.iter().any(|asked| asked == name);
-    let names: Vec<&str> = all.lines().filter(asked).collect();
+    let is_selected = |name: &&str| options.targets.is_empty() || options.targets.iter().any(|is_selected| is_selected == name);
+    let names: Vec<&str> = all.lines().filter(is_selected).collect();
     if let Some(input) = &options.input {
         ensure!(names.len() == 1, "--input requires exactly one target");
-        let fed = run::through(Command::new(&program).env("FUZZ_TARGET", names[0]).arg(input))?;
-        ensure!(fed, "{} breaks on {}", names[0], input.display());
+        let passed = run::inherit(Command::new(&program).env("FUZZ_TARGET", names[0]).arg(input))?;
+        ensure!(passed, "{} breaks on {}", names[0], input.display());
         return Ok(());
     }
-    let mut broken = Vec::new();
+    let mut failed = Vec::new();
     for name in names {
-        if !hold(&program, &home, name, options.seconds)? {
-            broken.push(name);
+        if !fuzz_target(&program, &work_dir, name, options.seconds)? {
+            failed.push(name);
         }
     }
-    if !broken.is_empty() {
-        bail!("broke: {}", broken.join(", "));
+    if !failed.is_empty() {
+        bail!("broke: {}", failed.join(", "));
     }
     Ok(())
 }
 
-fn build(home: &Path) -> Result<PathBuf> {
-    let host = run::read(Command::new("rustc").arg("-vV"))?;
+fn build(work_dir: &Path) -> Result<PathBuf> {
+    let host = run::capture(Command::new("rustc").arg("-vV"))?;
     let host = host.lines().find_map(|line| line.strip_prefix("host: ")).context("rustc does not say its host")?.to_owned();
-    // The versions are the product's; what only noise needs is added to them.
+    // Use the product's dependency versions. Cargo adds those that only fuzzing needs.
     std::fs::copy("Cargo.lock", "fuzz/Cargo.lock")?;
     let mut build = run::cargo();
-    // With a target named, what runs while building (macros, scripts) is built without the counters.
-    build.args(["build", "--release", "--manifest-path", "fuzz/Cargo.toml", "--target", &host]).arg("--target-dir").arg(home);
-    ensure!(run::through(build.env("RUSTFLAGS", FLAGS).env("HUBBUB_EMBED_WEB", "none"))?, "the fuzz targets do not build");
-    Ok(home.join(host).join("release/hubbub-fuzz"))
+    // With an explicit target, macros and build scripts are compiled without the counters.
+    build.args(["build", "--release", "--manifest-path", "fuzz/Cargo.toml", "--target", &host]).arg("--target-dir").arg(work_dir);
+    ensure!(run::inherit(build.env("RUSTFLAGS", FLAGS).env("HUBBUB_EMBED_WEB", "none"))?, "the fuzz targets do not build");
+    Ok(work_dir.join(host).join("release/hubbub-fuzz"))
 }
 
-/// Whether a target held for so long; if not, what broke it is told.
-fn hold(program: &Path, home: &Path, name: &str, seconds: u32) -> Result<bool> {
-    let (corpus, found) = (home.join("corpus").join(name), home.join("found"));
+/// Fuzzes one target and returns whether it passed. Prints the failing input otherwise.
+fn fuzz_target(program: &Path, work_dir: &Path, name: &str, seconds: u32) -> Result<bool> {
+    let (corpus, artifacts) = (work_dir.join("corpus").join(name), work_dir.join("found"));
     std::fs::create_dir_all(&corpus)?;
-    std::fs::create_dir_all(&found)?;
+    std::fs::create_dir_all(&artifacts)?;
     let mut fuzzer = Command::new(program);
     fuzzer.env("FUZZ_TARGET", name).env("FUZZ_CORPUS", &corpus).arg(&corpus);
     fuzzer.args([format!("-max_total_time={seconds}"), format!("-max_len={INPUT_BYTES_MAX}"), format!("-rss_limit_mb={MEMORY_MB_MAX}")]);
-    fuzzer.args([format!("-timeout={SECONDS_MAX}"), format!("-artifact_prefix={}/{name}-", found.display())]);
+    fuzzer.args([format!("-timeout={INPUT_TIMEOUT_SECONDS}"), format!("-artifact_prefix={}/{name}-", artifacts.display())]);
     fuzzer.arg("-print_final_stats=1").stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped());
     let output = fuzzer.spawn().and_then(std::process::Child::wait_with_output).context("the fuzz program does not start")?;
-    let said = String::from_utf8_lossy(&output.stderr);
-    let lines: Vec<&str> = said.lines().collect();
+    let log = String::from_utf8_lossy(&output.stderr);
+    let lines: Vec<&str> = log.lines().collect();
     if output.status.success() {
         println!("{name:<16} {}", summary(&lines));
         return Ok(true);
@@ -105,7 +105,7 @@ fn hold(program: &Path, home: &Path, name: &str, seconds: u32) -> Result<bool> {
     Ok(false)
 }
 
-/// Inputs and the edges they reached, from libFuzzer's closing lines.
+/// Extracts the numbers of inputs and covered edges from libFuzzer's final lines.
 fn summary(lines: &[&str]) -> String {
     let inputs = lines.iter().find_map(|line| line.strip_prefix("stat::number_of_executed_units:")).unwrap_or("?").trim();
     let edges = lines.iter().rev().find_map(|line| line.split(" cov: ").nth(1)?.split(' ').next()).unwrap_or("?");
@@ -117,13 +117,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_run_is_told_in_one_line() {
-        let said = [
+    fn summary_reports_inputs_and_edges() {
+        let log = [
             "#2 INITED cov: 12 ft: 13 corp: 1/1b exec/s: 0 rss: 30Mb",
             "#99 NEW    cov: 40 ft: 60 corp: 2/9b",
             "Done 99 runs",
             "stat::number_of_executed_units: 99",
         ];
-        assert_eq!(summary(&said), "99 inputs, 40 edges reached, nothing found");
+        assert_eq!(summary(&log), "99 inputs, 40 edges reached, nothing found");
     }
 }

@@ -1,12 +1,12 @@
-//! Every dependency's licence against one list, from what `cargo metadata` and the npm lock file say. It trusts those
-//! words; it does not read licence texts.
+//! Checks every dependency's licence against an allowlist. It trusts `cargo metadata` and the npm lock file, and does not read licence
+//! texts.
 
 use anyhow::{Context, Result, bail};
 use serde_json::Value;
 
 use crate::run;
 
-/// Licences that let Hubbub be given away under Apache-2.0 without conditions on its users' own work.
+/// Licences that allow distributing Hubbub under Apache-2.0 without conditions on its users' own work.
 const ALLOWED: &[&str] = &[
     "0BSD",
     "Apache-2.0",
@@ -29,13 +29,13 @@ const ALLOWED: &[&str] = &[
     "bzip2-1.0.6",
 ];
 
-/// Packages outside the list, each with the reason it may stay.
+/// Packages that are exempt from the list, each with the reason.
 const EXCEPTIONS: &[(&str, &str)] =
     &[("@fontsource-variable/inter", "a font under OFL-1.1: may be bundled with software under any licence, and is not sold by itself")];
 
-/// A package and what its manifest says.
+/// A package and its declared licence.
 #[derive(Debug)]
-struct Licensed {
+struct Package {
     name: String,
     licence: Option<String>,
 }
@@ -45,97 +45,97 @@ pub fn run() -> Result<()> {
     if std::path::Path::new("web/package-lock.json").exists() {
         packages.extend(npm(&std::fs::read_to_string("web/package-lock.json")?)?);
     }
-    let wrong: Vec<_> = packages.iter().filter_map(refusal).collect();
-    for sentence in &wrong {
-        println!("{sentence}");
+    let violations: Vec<_> = packages.iter().filter_map(violation).collect();
+    for message in &violations {
+        println!("{message}");
     }
-    if !wrong.is_empty() {
-        bail!("{} dependencies have licences that are not on the list in xtask/src/licences.rs", wrong.len());
+    if !violations.is_empty() {
+        bail!("{} dependencies have licences that are not on the list in xtask/src/licences.rs", violations.len());
     }
     println!("licences: {} packages, all on the list", packages.len());
     Ok(())
 }
 
-fn refusal(package: &Licensed) -> Option<String> {
+fn violation(package: &Package) -> Option<String> {
     if EXCEPTIONS.iter().any(|(name, _)| *name == package.name) {
         return None;
     }
     match &package.licence {
         None => Some(format!("{} states no licence", package.name)),
-        Some(licence) if !allowed(licence) => Some(format!("{} is under {licence}", package.name)),
+        Some(licence) if !is_allowed(licence) => Some(format!("{} is under {licence}", package.name)),
         Some(_) => None,
     }
 }
 
-/// What is built for this machine's platform; other platforms' crates are not even fetched.
-fn crates() -> Result<Vec<Licensed>> {
-    let host = run::read(std::process::Command::new("rustc").arg("-vV"))?;
+/// Returns the crates for this machine's platform. Those of other platforms are not fetched.
+fn crates() -> Result<Vec<Package>> {
+    let host = run::capture(std::process::Command::new("rustc").arg("-vV"))?;
     let host = host.lines().find_map(|line| line.strip_prefix("host: ")).context("rustc does not say its host")?.to_owned();
-    let told = run::read(run::cargo().args(["metadata", "--format-version", "1", "--locked", "--filter-platform", &host]))?;
-    let told: Value = serde_json::from_str(&told)?;
-    let packages = told["packages"].as_array().context("cargo metadata lists no packages")?;
+    let metadata = run::capture(run::cargo().args(["metadata", "--format-version", "1", "--locked", "--filter-platform", &host]))?;
+    let metadata: Value = serde_json::from_str(&metadata)?;
+    let packages = metadata["packages"].as_array().context("cargo metadata lists no packages")?;
     Ok(packages
         .iter()
-        .map(|package| Licensed {
+        .map(|package| Package {
             name: package["name"].as_str().unwrap_or_default().to_owned(),
             licence: package["license"].as_str().map(str::to_owned),
         })
         .collect())
 }
 
-/// What the browser gets: development tools of npm never leave the machine that builds.
-fn npm(lock: &str) -> Result<Vec<Licensed>> {
+/// Returns the packages that ship to the browser. Development dependencies are never distributed.
+fn npm(lock: &str) -> Result<Vec<Package>> {
     let lock: Value = serde_json::from_str(lock).context("the npm lock file is not JSON")?;
     let packages = lock["packages"].as_object().context("the npm lock file lists no packages")?;
     Ok(packages
         .iter()
         .filter(|(path, package)| path.contains("node_modules/") && package["dev"] != true && package["link"] != true)
-        .map(|(path, package)| Licensed {
+        .map(|(path, package)| Package {
             name: path.rsplit("node_modules/").next().unwrap_or(path).to_owned(),
             licence: package["license"].as_str().map(str::to_owned),
         })
         .collect())
 }
 
-/// An SPDX expression: allowed if one side of every OR and all sides of every AND are. `/` is the old way to write OR.
-fn allowed(expression: &str) -> bool {
+/// Evaluates an SPDX expression: one side of every OR and both sides of every AND must be allowed. `/` is the legacy spelling of OR.
+fn is_allowed(expression: &str) -> bool {
     let spaced = expression.replace('(', " ( ").replace(')', " ) ").replace('/', " OR ").replace(" WITH ", "\u{1}");
-    let words: Vec<&str> = spaced.split_whitespace().collect();
+    let tokens: Vec<&str> = spaced.split_whitespace().collect();
     let mut at = 0;
-    let verdict = either(&words, &mut at);
-    verdict && at == words.len()
+    let verdict = parse_or(&tokens, &mut at);
+    verdict && at == tokens.len()
 }
 
-fn either(words: &[&str], at: &mut usize) -> bool {
-    let mut verdict = both(words, at);
-    while words.get(*at) == Some(&"OR") {
+fn parse_or(tokens: &[&str], at: &mut usize) -> bool {
+    let mut verdict = parse_and(tokens, at);
+    while tokens.get(*at) == Some(&"OR") {
         *at += 1;
-        verdict |= both(words, at);
+        verdict |= parse_and(tokens, at);
     }
     verdict
 }
 
-fn both(words: &[&str], at: &mut usize) -> bool {
-    let mut verdict = one(words, at);
-    while words.get(*at) == Some(&"AND") {
+fn parse_and(tokens: &[&str], at: &mut usize) -> bool {
+    let mut verdict = parse_term(tokens, at);
+    while tokens.get(*at) == Some(&"AND") {
         *at += 1;
-        verdict &= one(words, at);
+        verdict &= parse_term(tokens, at);
     }
     verdict
 }
 
-fn one(words: &[&str], at: &mut usize) -> bool {
-    let Some(word) = words.get(*at) else {
-        // The expression breaks off: past its end, so that no verdict on its other half counts.
+fn parse_term(tokens: &[&str], at: &mut usize) -> bool {
+    let Some(token) = tokens.get(*at) else {
+        // The expression is truncated. Move past its end, so that the whole expression is rejected.
         *at = usize::MAX;
         return false;
     };
     *at += 1;
-    if *word != "(" {
-        return ALLOWED.contains(&word.replace('\u{1}', " WITH ").as_str());
+    if *token != "(" {
+        return ALLOWED.contains(&token.replace('\u{1}', " WITH ").as_str());
     }
-    let verdict = either(words, at);
-    let closed = words.get(*at) == Some(&")");
+    let verdict = parse_or(tokens, at);
+    let closed = tokens.get(*at) == Some(&")");
     *at = at.saturating_add(1);
     verdict && closed
 }
@@ -145,25 +145,25 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_choice_needs_one_allowed_licence_and_a_sum_all() {
-        assert!(allowed("MIT OR GPL-3.0"));
-        assert!(allowed("MIT/Apache-2.0"));
-        assert!(allowed("(MIT OR GPL-2.0) AND Unicode-3.0"));
-        assert!(allowed("Apache-2.0 WITH LLVM-exception OR MIT"));
-        assert!(!allowed("MIT AND GPL-3.0"));
-        assert!(!allowed("AGPL-3.0"));
-        assert!(!allowed("MIT OR"));
-        assert!(!allowed(""));
+    fn or_needs_one_allowed_licence_and_and_needs_all() {
+        assert!(is_allowed("MIT OR GPL-3.0"));
+        assert!(is_allowed("MIT/Apache-2.0"));
+        assert!(is_allowed("(MIT OR GPL-2.0) AND Unicode-3.0"));
+        assert!(is_allowed("Apache-2.0 WITH LLVM-exception OR MIT"));
+        assert!(!is_allowed("MIT AND GPL-3.0"));
+        assert!(!is_allowed("AGPL-3.0"));
+        assert!(!is_allowed("MIT OR"));
+        assert!(!is_allowed(""));
     }
 
     #[test]
-    fn a_planted_copyleft_dependency_is_named() {
+    fn copyleft_and_unlicensed_dependencies_are_reported() {
         let lock = r#"{"packages": {"": {"name": "web"},
             "node_modules/good": {"license": "MIT"},
             "node_modules/a/node_modules/sticky": {"license": "GPL-3.0-only"},
             "node_modules/silent": {},
             "node_modules/tool": {"license": "GPL-3.0-only", "dev": true}}}"#;
-        let said: Vec<_> = npm(lock).unwrap().iter().filter_map(refusal).collect();
-        assert_eq!(said, ["sticky is under GPL-3.0-only", "silent states no licence"]);
+        let messages: Vec<_> = npm(lock).unwrap().iter().filter_map(violation).collect();
+        assert_eq!(messages, ["sticky is under GPL-3.0-only", "silent states no licence"]);
     }
 }

@@ -4,7 +4,7 @@ use std::process::Command;
 
 use anyhow::Result;
 
-use crate::proof::prepare;
+use crate::test::venv;
 use crate::{client, doctor, run};
 
 pub fn typescript() -> Result<()> {
@@ -16,7 +16,7 @@ pub fn typescript() -> Result<()> {
 pub fn python() -> Result<()> {
     let lint = run::checked(python_tool("ruff")?.arg("check"));
     let format = run::checked(python_tool("ruff")?.args(["format", "--check"]));
-    let files = run::read(python_tool("ruff")?.args(["check", "--show-files"]))?;
+    let files = run::capture(python_tool("ruff")?.args(["check", "--show-files"]))?;
     let sources = files.lines().filter(|file| file.ends_with(".py") && !file.ends_with("_test.py"));
     lint.and(format).and(run::checked(python_tool("mypy")?.arg("--strict").args(sources)))
 }
@@ -37,7 +37,7 @@ pub fn format() -> Result<()> {
 
 fn python_tool(name: &str) -> Result<Command> {
     let target = run::target_folder()?;
-    let mut command = Command::new(prepare::python("xtask/requirements.txt")?);
+    let mut command = Command::new(venv::python("xtask/requirements.txt")?);
     command.args(["-m", name]).env("RUFF_CACHE_DIR", target.join("ruff")).env("MYPY_CACHE_DIR", target.join("mypy"));
     Ok(command)
 }

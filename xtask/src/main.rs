@@ -1,7 +1,6 @@
-//! `cargo xtask`: the one door to every chore of the house.
+//! `cargo xtask`: the entry point for the repository's development tasks.
 //!
-//! Each chore is one file or folder beside this one. It deliberately holds nothing that the product needs to run:
-//! a chore builds, starts, checks or describes Hubbub, and is gone afterwards.
+//! Each task is one module. Tasks build, start, check or document Hubbub; the product needs none of this code to run.
 
 use clap::{Parser, Subcommand};
 
@@ -11,33 +10,33 @@ mod check;
 mod child;
 mod client;
 mod doctor;
-mod family;
 mod fuzz;
 mod r#gen;
-mod house;
 mod licences;
 mod linters;
 mod monitoring;
 mod ports;
-mod proof;
+mod process_tree;
 mod redis;
+mod repo;
 mod run;
+mod test;
 mod tidy;
 mod up;
 
 #[derive(Parser)]
 #[command(name = "cargo xtask", about = "Development tasks for Hubbub", arg_required_else_help = true)]
-struct Door {
+struct Cli {
     #[command(subcommand)]
-    chore: Chore,
+    chore: Task,
 }
 
 #[derive(Subcommand)]
-enum Chore {
+enum Task {
     /// Build and start a local demo; Ctrl-C stops it
     Up(up::Options),
     /// Run the checks and tests (see --services, --all and --list)
-    Test(proof::Options),
+    Test(test::Options),
     /// Test against every release: its SDK, its load harness and a rolling upgrade
     Compat,
     /// Run formatters, linters and repository checks without changing files
@@ -59,18 +58,18 @@ enum Chore {
 }
 
 fn main() -> std::process::ExitCode {
-    let outcome = house::enter().and_then(|()| match Door::parse().chore {
-        Chore::Up(options) => up::run(&options),
-        Chore::Test(options) => proof::run(&options),
-        Chore::Compat => proof::compat::run(),
-        Chore::Check => check::check(),
-        Chore::Fix => check::fix(),
-        Chore::Tidy => tidy::run(),
-        Chore::Gen(options) => r#gen::chore(&options),
-        Chore::Bench(options) => bench::run(&options),
-        Chore::Cassandra(options) => cassandra::run(&options),
-        Chore::Fuzz(options) => fuzz::run(&options),
-        Chore::Doctor => doctor::run(),
+    let outcome = repo::enter().and_then(|()| match Cli::parse().chore {
+        Task::Up(options) => up::run(&options),
+        Task::Test(options) => test::run(&options),
+        Task::Compat => test::compat::run(),
+        Task::Check => check::check(),
+        Task::Fix => check::fix(),
+        Task::Tidy => tidy::run(),
+        Task::Gen(options) => r#gen::run_task(&options),
+        Task::Bench(options) => bench::run(&options),
+        Task::Cassandra(options) => cassandra::run(&options),
+        Task::Fuzz(options) => fuzz::run(&options),
+        Task::Doctor => doctor::run(),
     });
     match outcome {
         Ok(()) => std::process::ExitCode::SUCCESS,

@@ -1,5 +1,4 @@
-//! Ports on the loopback addresses: which are free, and those that have to be the same at every start. Reserves none: who
-//! listens first has it.
+//! Finds free loopback ports, and persists those that must stay the same across starts. Ports are not reserved.
 
 use std::net::{Ipv4Addr, TcpListener};
 use std::path::Path;
@@ -14,7 +13,7 @@ use uuid::Uuid;
 const FIRST: u16 = 24_000;
 const COUNT: u16 = 6_000;
 
-/// The program would say it too, but into its log.
+/// Fails early, because the server would report the conflict only in its log.
 pub fn ensure_free(port: u16) -> Result<()> {
     ensure!(is_free(port), "port {port} is taken: stop the process that uses it, or choose another with `--port N`");
     Ok(())
@@ -37,9 +36,9 @@ pub fn free() -> Result<u16> {
 
 /// The port in this file, or a free one that is written to it. `near` spreads servers that start at the same time; the search begins
 /// half the range away from it, clear of the next results of [`free`].
-pub fn kept(file: &Path, near: u16, is_free: impl Fn(u16) -> bool) -> Result<u16> {
-    let kept = std::fs::read_to_string(file).ok().and_then(|port| port.trim().parse::<u16>().ok());
-    let Some(port) = kept else {
+pub fn persistent(file: &Path, near: u16, is_free: impl Fn(u16) -> bool) -> Result<u16> {
+    let saved = std::fs::read_to_string(file).ok().and_then(|port| port.trim().parse::<u16>().ok());
+    let Some(port) = saved else {
         let mut ports = (0..COUNT).map(|step| FIRST + (near % COUNT + COUNT / 2 + step) % COUNT);
         let port = ports.find(|port| is_free(*port)).context("no free port for cluster traffic")?;
         std::fs::write(file, port.to_string())?;

@@ -1,4 +1,4 @@
-//! A Redis for nodes that share one, on a port of its own: keeps nothing, and is started again when it ends.
+//! A Redis for local nodes to share. It runs on a free port without persistence and is restarted when it exits.
 
 use std::net::{Ipv4Addr, TcpStream};
 use std::path::{Path, PathBuf};
@@ -8,27 +8,26 @@ use std::time::{Duration, Instant};
 
 use anyhow::Result;
 
-use crate::child::{Came, Child};
+use crate::child::{Child, Startup};
 use crate::ports;
 
-/// One that was killed stays away for so long: to see that chat continues without it.
-const AWAY: Duration = Duration::from_secs(15);
+/// The outage after a kill lasts this long, to show that chat continues without Redis.
+const RESTART_DELAY: Duration = Duration::from_secs(15);
 
 pub struct Redis {
     child: Child,
     port: u16,
     log: PathBuf,
-    /// When it is started again.
-    away: Option<Instant>,
+    restart_at: Option<Instant>,
 }
 
 impl Redis {
-    /// `None`: it was told to stop before it was ready.
+    /// Returns `None` if a stop was requested before Redis was ready.
     pub fn start(log: &Path, stop: &mpsc::Receiver<()>) -> Result<Option<Self>> {
         let port = ports::free()?;
-        let mut redis = Self { child: spawn(port, log)?, port, log: log.to_owned(), away: None };
-        let came = redis.child.wait_ready(stop, || TcpStream::connect((Ipv4Addr::LOCALHOST, port)).is_ok())?;
-        Ok((came == Came::Ready).then_some(redis))
+        let mut redis = Self { child: spawn(port, log)?, port, log: log.to_owned(), restart_at: None };
+        let startup = redis.child.wait_ready(stop, || TcpStream::connect((Ipv4Addr::LOCALHOST, port)).is_ok())?;
+        Ok((startup == Startup::Ready).then_some(redis))
     }
 
     pub fn url(&self) -> String {
@@ -38,17 +37,17 @@ impl Redis {
         self.child.id()
     }
 
-    /// Says so if it ended, and starts it again after a while.
-    pub fn look_after(&mut self) -> Result<()> {
-        match self.away {
+    /// Reports an exit, and restarts Redis after `RESTART_DELAY`.
+    pub fn supervise(&mut self) -> Result<()> {
+        match self.restart_at {
             Some(when) if when <= Instant::now() => {
-                (self.child, self.away) = (spawn(self.port, &self.log)?, None);
+                (self.child, self.restart_at) = (spawn(self.port, &self.log)?, None);
                 println!("Redis restarted: process {}", self.id());
             }
             None => {
-                if let Some(status) = self.child.ended()? {
-                    self.away = Some(Instant::now() + AWAY);
-                    println!("Redis ended ({status}); nodes use local rate limits until it restarts in {} s", AWAY.as_secs());
+                if let Some(status) = self.child.try_wait()? {
+                    self.restart_at = Some(Instant::now() + RESTART_DELAY);
+                    println!("Redis ended ({status}); nodes use local rate limits until it restarts in {} s", RESTART_DELAY.as_secs());
                 }
             }
             Some(_) => {}
@@ -57,7 +56,7 @@ impl Redis {
     }
 
     pub fn stop(&mut self) -> Result<()> {
-        self.child.begin_stop().and(self.child.stopped())
+        self.child.request_stop().and(self.child.wait_stopped())
     }
 }
 

@@ -1,4 +1,4 @@
-//! Starting other programs: shown as they run, or kept for reading. No shell in between, so no quoting to get wrong.
+//! Runs other programs and streams or captures their output. No shell is involved, so arguments need no quoting.
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::path::PathBuf;
@@ -8,22 +8,22 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 
-use crate::family;
+use crate::process_tree;
 
-/// What a program that was shown left behind.
+/// The result of a program whose output was streamed.
 #[derive(Debug)]
-pub struct Ran {
+pub struct Output {
     pub success: bool,
-    /// `None`: ended by a signal.
+    /// `None` if a signal ended the program.
     pub code: Option<i32>,
-    /// Both streams, line by line, in the order they came.
+    /// The lines of stdout and stderr, in arrival order.
     pub lines: Vec<String>,
 }
 
-/// Lines kept of one program: the runners' closing lines are at the end, so the oldest go first.
+/// Maximum lines captured per program. The oldest are dropped, because test runners print their summaries last.
 const LINES_MAX: usize = 20_000;
 
-/// Cargo itself. In CI its target folder is the user's cache, so that a machine that is warm builds only what changed.
+/// Returns a Cargo command. In CI the target directory is in the user's cache, so that a warm machine rebuilds only what changed.
 pub fn cargo() -> Command {
     let mut command = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     if let Some(folder) = cached_target() {
@@ -32,30 +32,30 @@ pub fn cargo() -> Command {
     command
 }
 
-/// For a program that calls cargo by itself: the same target folder.
+/// Passes the target directory to a program that calls Cargo itself.
 pub fn with_target(command: &mut Command) -> Result<&mut Command> {
     Ok(command.env("CARGO_TARGET_DIR", target_folder()?))
 }
 
 fn cached_target() -> Option<PathBuf> {
-    if !crate::proof::in_ci() || std::env::var_os("CARGO_TARGET_DIR").is_some() {
+    if !crate::test::in_ci() || std::env::var_os("CARGO_TARGET_DIR").is_some() {
         return None;
     }
     Some(cache_folder()?.join("target"))
 }
 
-/// Ours in the user's cache: for what takes long to get and can be got again.
+/// Returns Hubbub's directory in the user's cache, for files that are slow to obtain but replaceable.
 pub fn cache_folder() -> Option<PathBuf> {
     let cache = std::env::var_os("XDG_CACHE_HOME").map(PathBuf::from);
     let cache = cache.or_else(|| Some(PathBuf::from(std::env::var_os("HOME")?).join(".cache")))?;
     Some(cache.join("hubbub"))
 }
 
-/// Where cargo puts what it builds.
+/// Returns Cargo's target directory.
 pub fn target_folder() -> Result<PathBuf> {
-    let told = read(cargo().args(["metadata", "--format-version", "1", "--no-deps", "--offline"]))?;
-    let told: serde_json::Value = serde_json::from_str(&told)?;
-    Ok(told["target_directory"].as_str().context("cargo does not say where it builds")?.into())
+    let metadata = capture(cargo().args(["metadata", "--format-version", "1", "--no-deps", "--offline"]))?;
+    let metadata: serde_json::Value = serde_json::from_str(&metadata)?;
+    Ok(metadata["target_directory"].as_str().context("cargo does not say where it builds")?.into())
 }
 
 pub fn npm(folder: &str) -> Command {
@@ -64,13 +64,13 @@ pub fn npm(folder: &str) -> Command {
     command
 }
 
-/// Of programs that are shown. Three times as long as any of them is silent by right on two processors, which is the compiler.
-const SILENT_MAX: Duration = Duration::from_secs(30 * 60);
+/// Three times the longest legitimate silence of a streamed program, which is the compiler's on two CPUs.
+const SILENCE_TIMEOUT: Duration = Duration::from_secs(30 * 60);
 
-/// Runs to the end, showing every line as it comes and keeping it. One that says nothing any more is ended: a test that hangs fails, and the
-/// others are run.
-pub fn show(command: &mut Command) -> Result<Ran> {
-    show_while_it_speaks(command, SILENT_MAX)
+/// Runs a program to completion, printing and capturing every line. A program that stays silent for `SILENCE_TIMEOUT` is killed, so that a
+/// hanging test fails and the others still run.
+pub fn stream(command: &mut Command) -> Result<Output> {
+    stream_with_timeout(command, SILENCE_TIMEOUT)
 }
 
 /// Prints a line. On a named thread other than the main one, the name comes first, to tell concurrent test stages apart.
@@ -81,16 +81,16 @@ pub fn print_line(line: &str) {
     };
 }
 
-/// Like `show`, but a non-zero exit status is an error.
+/// Like `stream`, but a non-zero exit status is an error.
 pub fn checked(command: &mut Command) -> Result<()> {
-    if show(command)?.success {
+    if stream(command)?.success {
         return Ok(());
     }
     let arguments: Vec<_> = command.get_args().map(|argument| argument.to_string_lossy()).collect();
     bail!("`{} {}` failed", command.get_program().display(), arguments.join(" "))
 }
 
-fn show_while_it_speaks(command: &mut Command, silent_max: Duration) -> Result<Ran> {
+fn stream_with_timeout(command: &mut Command, silence_timeout: Duration) -> Result<Output> {
     let program = command.get_program().to_string_lossy().into_owned();
     let mut child = command
         .stdin(Stdio::null())
@@ -100,17 +100,17 @@ fn show_while_it_speaks(command: &mut Command, silent_max: Duration) -> Result<R
         .with_context(|| format!("cannot start {program}: `cargo xtask doctor` tells what is missing"))?;
     let (lines, incoming) = mpsc::sync_channel(1024);
     let readers = [
-        child.stdout.take().map(|stream| Box::new(stream) as Box<dyn Read + Send>),
-        child.stderr.take().map(|stream| Box::new(stream) as Box<dyn Read + Send>),
+        child.stdout.take().map(|pipe| Box::new(pipe) as Box<dyn Read + Send>),
+        child.stderr.take().map(|pipe| Box::new(pipe) as Box<dyn Read + Send>),
     ]
     .into_iter()
     .flatten()
-    .map(|stream| {
+    .map(|pipe| {
         let lines = lines.clone();
         std::thread::spawn(move || {
-            let mut stream = BufReader::new(stream);
+            let mut pipe = BufReader::new(pipe);
             let mut line = Vec::new();
-            while matches!(stream.read_until(b'\n', &mut line), Ok(1..)) {
+            while matches!(pipe.read_until(b'\n', &mut line), Ok(1..)) {
                 if lines.send(String::from_utf8_lossy(&line).trim_end().to_owned()).is_err() {
                     break;
                 }
@@ -120,40 +120,40 @@ fn show_while_it_speaks(command: &mut Command, silent_max: Duration) -> Result<R
     })
     .collect::<Vec<_>>();
     drop(lines);
-    let mut kept = std::collections::VecDeque::new();
+    let mut captured = std::collections::VecDeque::new();
     let mut is_silent = false;
     while !is_silent {
-        let line = match incoming.recv_timeout(silent_max) {
+        let line = match incoming.recv_timeout(silence_timeout) {
             Ok(line) => line,
             Err(RecvTimeoutError::Disconnected) => break,
             Err(RecvTimeoutError::Timeout) => {
                 is_silent = true;
-                family::kill(child.id());
-                format!("{program} produced no output for {} s and was killed", silent_max.as_secs())
+                process_tree::kill(child.id());
+                format!("{program} produced no output for {} s and was killed", silence_timeout.as_secs())
             }
         };
         print_line(&line);
-        if kept.len() == LINES_MAX {
-            kept.pop_front();
+        if captured.len() == LINES_MAX {
+            captured.pop_front();
         }
-        kept.push_back(line);
+        captured.push_back(line);
     }
     let status = child.wait()?;
-    // Who left the family may hold its end of a silent one.
+    // After a timeout, an orphaned descendant may still hold the pipe open.
     for reader in readers.into_iter().filter(|_| !is_silent) {
         let _ = reader.join();
     }
-    Ok(Ran { success: status.success(), code: status.code(), lines: kept.into() })
+    Ok(Output { success: status.success(), code: status.code(), lines: captured.into() })
 }
 
-/// Runs to the end on this very terminal, with the progress that the program draws there; whether it succeeded.
-pub fn through(command: &mut Command) -> Result<bool> {
+/// Runs a program to completion on this terminal, so that it can draw its own progress. Returns whether it succeeded.
+pub fn inherit(command: &mut Command) -> Result<bool> {
     let program = command.get_program().to_string_lossy().into_owned();
     Ok(command.stdin(Stdio::null()).status().with_context(|| format!("{program} is missing"))?.success())
 }
 
-/// Runs to the end in silence; its output is the answer, or the reason it failed.
-pub fn read(command: &mut Command) -> Result<String> {
+/// Runs a program to completion and returns its stdout. On failure, the error contains its stderr.
+pub fn capture(command: &mut Command) -> Result<String> {
     let program = command.get_program().to_string_lossy().into_owned();
     let output = command.stdin(Stdio::null()).output().with_context(|| format!("{program} is missing"))?;
     if !output.status.success() {
@@ -167,8 +167,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_program_that_hangs_fails_and_says_why() {
-        let ran = show_while_it_speaks(Command::new("sleep").arg("600"), Duration::from_millis(1)).unwrap();
-        assert_eq!((ran.success, ran.lines), (false, vec!["sleep produced no output for 0 s and was killed".to_owned()]));
+    fn silent_program_is_killed_and_reported() {
+        let output = stream_with_timeout(Command::new("sleep").arg("600"), Duration::from_millis(1)).unwrap();
+        assert_eq!((output.success, output.lines), (false, vec!["sleep produced no output for 0 s and was killed".to_owned()]));
     }
 }

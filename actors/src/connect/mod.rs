@@ -1,7 +1,7 @@
 //! Connecting and disconnecting: the initial sync of a connection, and the cleanup after it.
 
-pub mod depart;
-pub mod greet;
+pub mod disconnect;
+pub mod initial_sync;
 
 use std::sync::Arc;
 
@@ -16,9 +16,9 @@ use crate::history::Reader;
 use crate::routing::{Peers, Router};
 use crate::session::Sessions;
 
-/// A connection whose `hello` was checked.
+/// A connection whose `hello` has been authenticated.
 #[derive(Debug)]
-pub struct Attach {
+pub struct ConnectRequest {
     pub user: UserId,
     pub device: DeviceId,
     pub login: LoginId,

@@ -16,7 +16,7 @@ use crate::clock::now_ms;
 const SETTINGS_TIMEOUT: Duration = Duration::from_millis(500);
 
 impl Delivery {
-    /// The time to publish with a change to `status` that became due at `due`. `None` if the user hides it, if nobody would receive it,
+    /// The time to publish with a change to `status` that became due at `due`. `None` if the user hides it, if no watcher would receive it,
     /// or if the setting cannot be read in time.
     pub async fn last_seen(&self, user: UserId, status: Status, due: Instant) -> Option<u64> {
         if self.ring.feature_level() < FeatureLevel::WORKSPACES {

@@ -1,14 +1,14 @@
 //! Fan-out to connections: room subscriptions, presence and ephemeral events.
 
-mod acquaintance;
 mod last_seen;
 mod notices;
-pub mod outlet;
 pub mod presence;
 pub mod relay;
+mod room_sets;
 pub mod rpc;
 mod service;
 pub mod subscribers;
 mod topics;
+pub mod worker_queue;
 
 pub use service::{Delivery, room_state, unavailable};

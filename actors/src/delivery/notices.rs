@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use schema::level::FeatureLevel;
-use schema::peer::{Audience, Word};
+use schema::peer::{Audience, PeerMessage};
 use schema::server::Signal;
 use schema::{RoomId, ServerEvent, SlotId, UserId};
 
@@ -12,13 +12,13 @@ use super::Delivery;
 impl Delivery {
     pub fn send_notice(&self, to: Audience, kind: String, data: String) {
         let remote: Vec<_> = match to {
-            Audience::User(user) => self.router.home(user).into_iter().collect(),
+            Audience::User(user) => self.router.session_owner(user).into_iter().collect(),
             Audience::Room(room) => self.reader.owner(room).into_iter().collect(),
-            Audience::Nodes => self.peers.up(),
+            Audience::Nodes => self.peers.reachable_nodes(),
         };
         if self.ring.feature_level() >= FeatureLevel::WORKSPACES {
             for node in &remote {
-                self.peers.say(*node, &Word::Notice { to, kind: kind.clone(), data: data.clone() });
+                self.peers.send(*node, &PeerMessage::Notice { to, kind: kind.clone(), data: data.clone() });
             }
         }
         if remote.is_empty() || to == Audience::Nodes {
@@ -33,7 +33,7 @@ impl Delivery {
             if owner == self.ring.node() {
                 self.receive_notice(Audience::Nodes, kind.to_owned(), data.to_owned());
             } else if self.ring.feature_level() >= FeatureLevel::WORKSPACES {
-                self.peers.say(owner, &Word::Notice { to: Audience::Nodes, kind: kind.to_owned(), data: data.to_owned() });
+                self.peers.send(owner, &PeerMessage::Notice { to: Audience::Nodes, kind: kind.to_owned(), data: data.to_owned() });
             }
         }
     }
@@ -46,7 +46,7 @@ impl Delivery {
                     self.subscribers.send(attachment.connection, signal(RoomId::default()));
                 }
             }
-            Audience::Room(room) => self.subscribers.tell(room, signal(room), None),
+            Audience::Room(room) => self.subscribers.broadcast_ephemeral(room, signal(room), None),
             Audience::Nodes => self.topics.publish(&kind, data),
         }
     }

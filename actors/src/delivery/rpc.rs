@@ -7,7 +7,7 @@ use futures_util::future::BoxFuture;
 use parking_lot::RwLock;
 use schema::ErrorCode;
 use schema::level::FeatureLevel;
-use schema::peer::{Answer, Question, RoomRpc};
+use schema::peer::{PeerRequest, PeerResponse, RoomRpc};
 use schema::server::Refusal;
 
 use super::Delivery;
@@ -32,33 +32,33 @@ impl Delivery {
             return Err(Refusal::new(0, ErrorCode::TooLong));
         }
         match tokio::time::timeout(TIMEOUT, self.route_rpc(request)).await {
-            Ok(Some(Answer::Rpc { data })) => Ok(data),
-            Ok(Some(Answer::RpcFailed { refusal })) => Err(refusal),
+            Ok(Some(PeerResponse::Rpc { data })) => Ok(data),
+            Ok(Some(PeerResponse::RpcFailed { refusal })) => Err(refusal),
             _ => Err(Refusal::new(0, ErrorCode::Unavailable)),
         }
     }
 
     /// Resends only a request that is known not to have run.
-    async fn route_rpc(&self, request: RoomRpc) -> Option<Answer> {
+    async fn route_rpc(&self, request: RoomRpc) -> Option<PeerResponse> {
         loop {
-            let answer = match self.reader.owner(request.room) {
+            let response = match self.reader.owner(request.room) {
                 None => self.serve_rpc(request.clone(), self.ring.version()).await,
-                Some(owner) if !self.peers.up().contains(&owner) => Answer::Elsewhere,
-                Some(owner) => self.peers.ask_within(owner, &Question::Rpc { request: request.clone() }, TIMEOUT).await?,
+                Some(owner) if !self.peers.reachable_nodes().contains(&owner) => PeerResponse::Elsewhere,
+                Some(owner) => self.peers.call_with_timeout(owner, &PeerRequest::Rpc { request: request.clone() }, TIMEOUT).await?,
             };
-            if !matches!(answer, Answer::Elsewhere) {
-                return Some(answer);
+            if !matches!(response, PeerResponse::Elsewhere) {
+                return Some(response);
             }
             tokio::time::sleep(REROUTE_DELAY).await;
         }
     }
 
     /// `table` is the version of the slot table that the sender routed by.
-    pub async fn serve_rpc(&self, request: RoomRpc, table: u64) -> Answer {
-        if !self.reader.serves(self.reader.slot(request.room), table, TAKEOVER_WAIT).await {
-            return Answer::Elsewhere;
+    pub async fn serve_rpc(&self, request: RoomRpc, table: u64) -> PeerResponse {
+        if !self.reader.wait_until_served(self.reader.slot(request.room), table, TAKEOVER_WAIT).await {
+            return PeerResponse::Elsewhere;
         }
-        let failed = |code| Answer::RpcFailed { refusal: Refusal::new(0, code) };
+        let failed = |code| PeerResponse::RpcFailed { refusal: Refusal::new(0, code) };
         // A separate task, so that a caller's timeout cannot cancel the handler halfway.
         let task = match self.rpc_handlers.read().get(request.service.as_str()) {
             Some(handler) => tokio::spawn(handler(request)),
@@ -66,8 +66,8 @@ impl Delivery {
         };
         match task.await {
             Ok(Ok(data)) if data.len() > FRAME_BYTES => failed(ErrorCode::TooLong),
-            Ok(Ok(data)) => Answer::Rpc { data },
-            Ok(Err(refusal)) => Answer::RpcFailed { refusal },
+            Ok(Ok(data)) => PeerResponse::Rpc { data },
+            Ok(Err(refusal)) => PeerResponse::RpcFailed { refusal },
             Err(_) => failed(ErrorCode::Internal),
         }
     }

@@ -3,16 +3,16 @@
 use std::sync::Arc;
 
 use cluster::{NodeId, Ring};
-use schema::peer::{OwnRoom, Word};
+use schema::peer::{PeerMessage, SessionRoom};
 use schema::server::{Refusal, RoomState};
 use schema::{CloseCode, ConnectionId, ErrorCode, LoginId, RoomId, ServerEvent, UserId};
 
-use crate::delivery::presence::{Counts, Presence};
+use crate::delivery::presence::{OnlineDeltas, Presence};
 use crate::delivery::relay::Relay;
 use crate::delivery::subscribers::Subscribers;
 use crate::history::{Reader, View};
 use crate::limits::RETRY_MS;
-use crate::routing::{GIVE_UP_MS, Peers, Remarks, Router};
+use crate::routing::{FORWARD_TIMEOUT_MS, Peers, PendingSessionRequests, Router};
 use crate::telemetry::metrics::metrics;
 
 /// Sends events to this node's connections.
@@ -29,71 +29,76 @@ pub struct Delivery {
 }
 
 impl Delivery {
-    /// Closes the sockets that a revoked login has here.
+    /// Closes the local connections of a revoked login.
     pub fn close_login(&self, user: UserId, login: LoginId) {
         for attachment in self.presence.attachments(user).into_iter().filter(|attachment| attachment.login == login) {
-            if self.peers.abroad(attachment.connection).is_none() {
+            if self.peers.remote_connection(attachment.connection).is_none() {
                 self.subscribers.close(attachment.connection, CloseCode::Revoked);
             }
         }
     }
-    /// Members of rooms came, or went, whose home is here.
-    pub fn count(&self, counts: Counts) {
-        counts.into_iter().for_each(|(room, came)| self.relay.online(room, came));
+    /// Applies changes in the online counts of rooms, caused by users whose sessions this node owns.
+    pub fn update_online_counts(&self, counts: OnlineDeltas) {
+        counts.into_iter().for_each(|(room, is_online)| self.relay.update_online(room, is_online));
     }
-    /// Somebody has the room who was not told how many are here. Its owner says it.
-    pub fn count_soon(&self, room: RoomId) {
+    /// Schedules a broadcast of the room's online count for a new subscriber. Only the room's owner broadcasts it.
+    pub fn schedule_online_count(&self, room: RoomId) {
         if self.reader.owner(room).is_none() {
-            self.relay.count_soon(room);
+            self.relay.schedule_count(room);
         }
     }
-    /// How far a member of a room has read, for the others.
-    pub fn receipt(&self, room: RoomId, user: UserId, seq: u64, delivered: u64) {
+    /// Sends a member's read receipt to the room's other members.
+    pub fn send_receipt(&self, room: RoomId, user: UserId, seq: u64, delivered: u64) {
         match self.reader.owner(room) {
             None => {
-                self.subscribers.tracer.read(room, user, seq);
+                self.subscribers.tracer.record_read(room, user, seq);
                 self.relay.receipt(room, user, seq, delivered);
             }
-            Some(owner) if self.peers.say(owner, &Word::Receipt { room, user, seq, delivered }) => {}
-            // Until somebody is heard who has the room.
+            Some(owner) if self.peers.send(owner, &PeerMessage::Receipt { room, user, seq, delivered }) => {}
+            // The relay holds the receipt until the room's owner is reachable.
             Some(_) => self.relay.receipt(room, user, seq, delivered),
         }
     }
-    /// From the answered view on the connection gets the room's events. `None`: there is no such room, or the user is not
-    /// in it any more.
-    pub async fn join(&self, user: UserId, own: &OwnRoom, connection: ConnectionId) -> Result<Option<View>, store::Error> {
-        let view = self.subscribers.join(&self.reader, (user, own.since), own.room, connection).await?;
+    /// Subscribes the connection to the events after the returned view. Returns `None` if the room does not exist or the user is no longer
+    /// a member.
+    pub async fn join(&self, user: UserId, session_room: &SessionRoom, connection: ConnectionId) -> Result<Option<View>, store::Error> {
+        let view = self.subscribers.join(&self.reader, (user, session_room.since), session_room.room, connection).await?;
         if view.as_ref().is_some_and(|view| view.online == 0) {
-            self.count_soon(own.room);
+            self.schedule_online_count(session_room.room);
         }
         Ok(view)
     }
-    /// Returns `own` with the mentions as of what subscribers have received. Looks again if the room advances meanwhile.
-    pub async fn with_mentions(&self, user: UserId, mut own: OwnRoom) -> OwnRoom {
+    /// Returns `session_room` with its mentions as of the broadcast head. Repeats the lookup if the room advances meanwhile.
+    pub async fn with_mentions(&self, user: UserId, mut session_room: SessionRoom) -> SessionRoom {
         const ATTEMPTS: usize = 3;
         let mut head = 0;
         for _ in 0..ATTEMPTS {
-            let Some(view) = self.subscribers.view(own.room).filter(|view| view.head != head) else { break };
+            let Some(view) = self.subscribers.view(session_room.room).filter(|view| view.head != head) else { break };
             head = view.head;
-            own = self.reader.with_mentions(user, own, &view).await;
+            session_room = self.reader.with_mentions(user, session_room, &view).await;
         }
-        own
+        session_room
     }
-    /// These connections of theirs get one room more, and hear of it.
-    pub async fn bring(&self, user: UserId, own: &OwnRoom, connections: Vec<ConnectionId>) {
+    /// Subscribes the user's connections to a room and sends them its state.
+    pub async fn add_room_to_connections(&self, user: UserId, session_room: &SessionRoom, connections: Vec<ConnectionId>) {
         for connection in connections {
-            match self.join(user, own, connection).await {
+            match self.join(user, session_room, connection).await {
                 Ok(Some(view)) => {
                     // Sent before any lookup, because clients drop events of rooms they do not know yet.
-                    self.subscribers.send(connection, ServerEvent::Room(room_state(user, own, &view)));
-                    if self.reader.with_mentions(user, own.clone(), &view).await.mentions != own.mentions {
-                        self.subscribers.tell_state(user, &self.with_mentions(user, own.clone()).await, connection, view.removed);
+                    self.subscribers.send(connection, ServerEvent::Room(room_state(user, session_room, &view)));
+                    if self.reader.with_mentions(user, session_room.clone(), &view).await.mentions != session_room.mentions {
+                        self.subscribers.send_room_state(
+                            user,
+                            &self.with_mentions(user, session_room.clone()).await,
+                            connection,
+                            view.removed,
+                        );
                     }
                 }
                 Ok(None) => {}
-                // It comes with the next greeting.
+                // The client gets the room with its next initial sync.
                 Err(error) => {
-                    tracing::warn!(%error, room = %own.room, "failed to subscribe a connection to a room; closing the connection");
+                    tracing::warn!(%error, room = %session_room.room, "failed to subscribe a connection to a room; closing the connection");
                     self.subscribers.close(connection, CloseCode::Busy);
                 }
             }
@@ -105,9 +110,9 @@ impl Delivery {
     }
     pub(crate) fn signal(self: &Arc<Self>, signal: schema::server::Signal, from: ConnectionId) {
         let (room, user) = (signal.room, signal.user);
-        self.if_member(room, user, move |ctx| ctx.subscribers.tell(room, ServerEvent::Signal(signal), Some(from)));
+        self.if_member(room, user, move |ctx| ctx.subscribers.broadcast_ephemeral(room, ServerEvent::Signal(signal), Some(from)));
     }
-    /// Where nobody has the room, nobody is to be told.
+    /// Runs `then` if the user may signal in the room. Does nothing if the room has no subscribers.
     fn if_member(self: &Arc<Self>, room: RoomId, user: UserId, then: impl FnOnce(&Arc<Self>) + Send + 'static) {
         let Some(view) = self.subscribers.view(room) else { return };
         let ctx = self.clone();
@@ -118,20 +123,21 @@ impl Delivery {
         });
     }
 
-    /// Says to a home what a connection here says to its session. `asked`: by whom, as which request; it is answered, whatever comes.
-    pub(crate) fn remark(&self, home: NodeId, asked: Option<(ConnectionId, u32)>, word: &Word) {
-        if let Some((connection, id)) = asked {
-            self.peers.remarks.lock().said(connection, id, home, self.router.elapsed_ms() + GIVE_UP_MS);
+    /// Forwards a local connection's message to the session owner. `request` identifies the connection and request ID that await a
+    /// response; they get one even if the message is lost.
+    pub(crate) fn forward_to_session_owner(&self, owner: NodeId, request: Option<(ConnectionId, u32)>, message: &PeerMessage) {
+        if let Some((connection, id)) = request {
+            self.peers.session_requests.lock().add(connection, id, owner, self.router.elapsed_ms() + FORWARD_TIMEOUT_MS);
         }
-        if !self.peers.say(home, word)
-            && let Some((connection, id)) = asked
+        if !self.peers.send(owner, message)
+            && let Some((connection, id)) = request
         {
-            self.give_up(|remarks, _| remarks.answered(connection, id).then_some((connection, id)).into_iter().collect());
+            self.fail_forwarded(|pending, _| pending.complete(connection, id).then_some((connection, id)).into_iter().collect());
         }
     }
-    /// These are told that nobody knows what became of what they said.
-    pub(crate) fn give_up(&self, which: impl FnOnce(&mut Remarks, u64) -> Vec<(ConnectionId, u32)>) {
-        let lost = which(&mut self.peers.remarks.lock(), self.router.elapsed_ms());
+    /// Responds `unavailable` to the selected forwarded requests, whose outcome is unknown.
+    pub(crate) fn fail_forwarded(&self, select: impl FnOnce(&mut PendingSessionRequests, u64) -> Vec<(ConnectionId, u32)>) {
+        let lost = select(&mut self.peers.session_requests.lock(), self.router.elapsed_ms());
         metrics().forwards_lost.increment(lost.len() as u64);
         lost.into_iter().for_each(|(connection, id)| self.subscribers.send(connection, unavailable(id)));
     }
@@ -141,21 +147,21 @@ pub fn unavailable(id: u32) -> ServerEvent {
     ServerEvent::Error(Refusal { retry_after_ms: Some(RETRY_MS), ..Refusal::new(id, ErrorCode::Unavailable) })
 }
 
-/// A room as one member is told of it.
-pub fn room_state(user: UserId, own: &OwnRoom, view: &View) -> RoomState {
+/// Builds the state of a room as it is sent to one member.
+pub fn room_state(user: UserId, session_room: &SessionRoom, view: &View) -> RoomState {
     RoomState {
-        room: own.room,
+        room: session_room.room,
         kind: view.kind,
         settings: (*view.settings).clone(),
-        role: own.role,
+        role: session_room.role,
         head: view.head,
         ordinal: view.ordinal,
         at: view.at,
-        read_seq: own.mark.seq.min(view.head),
-        read_ordinal: own.mark.ordinal.min(view.ordinal),
-        unread_from: own.unread_from,
-        mentions: own.mentions.clone(),
-        draft: own.draft.clone(),
+        read_seq: session_room.mark.seq.min(view.head),
+        read_ordinal: session_room.mark.ordinal.min(view.ordinal),
+        unread_from: session_room.unread_from,
+        mentions: session_room.mentions.clone(),
+        draft: session_room.draft.clone(),
         peer: view.peer(user),
         members: view.members,
         online: view.online,

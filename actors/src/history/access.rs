@@ -6,24 +6,24 @@ use schema::record::{RoomTombstone, SettingsRow};
 use schema::{EventBody, Role, RoomId, RoomKind, UserId};
 use store::Error;
 
-use super::{Reader, Sure};
+use super::{Confirmation, Reader};
 
 impl Reader {
     /// Has the room's owner confirm its ownership with the store, so that later reads include everything committed so far.
     pub async fn read_barrier(&self, room: RoomId) -> Result<(), Error> {
-        self.told(room, Sure::Now).await.map(drop)
+        self.fetch_tail(room, Confirmation::Now).await.map(drop)
     }
 
     /// The role of each user, in the same order.
     pub async fn roles(&self, room: RoomId, users: &[UserId]) -> Result<Vec<Option<Role>>, Error> {
         let tail = self.tail(room).await?;
-        try_join_all(users.iter().map(|user| self.role_by(room, *user, &tail))).await
+        try_join_all(users.iter().map(|user| self.role_with_tail(room, *user, &tail))).await
     }
 
     /// The user's current role in a workspace, and whether the room really is a workspace.
     pub(crate) async fn workspace(&self, workspace: RoomId, user: UserId) -> Result<(Workspace, bool), Error> {
-        let tail = self.told(workspace, Sure::Now).await?.tail;
-        let (role, view) = tokio::try_join!(self.role_by(workspace, user, &tail), self.kept_view(workspace))?;
+        let tail = self.fetch_tail(workspace, Confirmation::Now).await?.tail;
+        let (role, view) = tokio::try_join!(self.role_with_tail(workspace, user, &tail), self.cached_view(workspace))?;
         let archived = view.as_ref().is_some_and(|view| view.settings.archived);
         Ok((Workspace { role, archived }, view.is_some_and(|view| view.kind == RoomKind::Workspace)))
     }

@@ -1,4 +1,4 @@
-//! The channels of a workspace, as one of its members may see them.
+//! Lists the channels of a workspace that one of its members may see.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use store::{Range, RecordsExt};
 use super::Reader;
 
 impl Reader {
-    /// Public channels and those that the user is in, in the order of their ids, from `after` on.
+    /// Returns the public channels and those that the user is in, ordered by ID and starting after `after`.
     pub async fn channels(
         &self,
         user: UserId,
@@ -45,7 +45,7 @@ impl Reader {
                     entries.push(entry.remove());
                 }
                 fresh.remove(&room);
-                // A channel that changed a moment ago is shown as it is now.
+                // The row may be stale if the channel has unprojected events.
                 let settings = match self.tail(room).await?.is_empty() {
                     true => settings,
                     false if self.is_deleted(room).await? => continue,
@@ -64,7 +64,7 @@ impl Reader {
         Ok(entries)
     }
 
-    /// Those that the user came to a moment ago, as who made one did: the rows may not have them yet.
+    /// Returns the channels that the user has just joined or created, which may not be projected yet.
     async fn fresh_channels(
         &self,
         user: UserId,

@@ -13,7 +13,7 @@ use super::{PageQuery, Reader, View};
 use crate::error::{Refused, code_of};
 use crate::journal::weight;
 
-/// Events per read, at most. If so many contain nothing wanted, the scan jumps to the nearest message.
+/// Maximum events per read. If a full read contains no wanted event, the scan jumps to the nearest message.
 const CHUNK_MAX: u64 = 500;
 /// Reads per scan. After that the page is returned short and the client continues from its end.
 const CHUNKS_MAX: usize = 32;
@@ -25,7 +25,7 @@ enum Direction {
 }
 
 impl Reader {
-    /// Up to `limit` timeline events with their latest marks. `from..=to` is the range covered, and contains no other messages.
+    /// Up to `limit` timeline events with their latest annotations. `from..=to` is the range covered, and contains no other messages.
     pub(crate) async fn compact_page(&self, view: &View, user: UserId, query: PageQuery) -> Result<rest::Page, Refused> {
         let span = self.span_for(view, user, query).await?;
         let limit = query.limit.map_or(limits::PAGE_DEFAULT, usize::from);
@@ -47,11 +47,11 @@ impl Reader {
         let (from, to) = (below.end() + 1, above.start() - 1);
         let (mut marks, mut next) = (Vec::new(), from);
         for range in &expired {
-            marks.extend(self.all_marks(room, next, to.min(range.after), &tail).await?);
+            marks.extend(self.all_annotations(room, next, to.min(range.after), &tail).await?);
             next = next.max(range.seq + 1);
         }
-        marks.extend(self.all_marks(room, next, to, &tail).await?);
-        marks.sort_by_key(|mark| mark.seq);
+        marks.extend(self.all_annotations(room, next, to, &tail).await?);
+        marks.sort_by_key(|annotation| annotation.seq);
         Ok(rest::Page { room, from, to, head: view.head, ordinal: view.ordinal, events, marks })
     }
 
@@ -62,7 +62,7 @@ impl Reader {
         while low <= high {
             let middle = low.midpoint(high);
             match self.scan(room, &expired, middle..=high, Direction::Newer, 1, EventBody::is_message).await?.0.first() {
-                Some(message) if said_at(message) < at => low = message.seq + 1,
+                Some(message) if sent_at(message) < at => low = message.seq + 1,
                 Some(message) => (first, high) = (message.seq, middle - 1),
                 None => high = middle - 1,
             }
@@ -141,8 +141,8 @@ fn is_in_timeline(body: &EventBody) -> bool {
     body.target().is_none() && *body != EventBody::Erased
 }
 
-/// When an event was said: imported messages say it themselves.
-fn said_at(event: &Event) -> u64 {
+/// Returns the event's time, or the original time of an imported message.
+fn sent_at(event: &Event) -> u64 {
     match &event.body {
         EventBody::Message(message) => message.origin.as_ref().map_or(event.at, |origin| origin.at),
         _ => event.at,

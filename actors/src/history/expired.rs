@@ -1,7 +1,7 @@
 //! Skips history that retention has removed: it is not unread, and compact pages do not scan it.
 
 use schema::RoomId;
-use schema::peer::Mark;
+use schema::peer::ReadMarker;
 use schema::record::{ExpiredRange, ExpiredRanges, Record};
 use store::{Error, RecordsExt};
 
@@ -15,7 +15,7 @@ impl Reader {
 }
 
 /// Moves a read position past the expired messages that directly follow it. The stored marker and the receipts do not change.
-pub(super) fn skip_expired(mark: Mark, ranges: &[ExpiredRange], head: u64) -> Mark {
-    let follows = |range: &&ExpiredRange| range.after_ordinal <= mark.ordinal && mark.seq < range.seq && range.seq <= head;
-    ranges.iter().find(follows).map_or(mark, |range| Mark { seq: range.seq, ordinal: range.ordinal, ..mark })
+pub(super) fn skip_expired(marker: ReadMarker, ranges: &[ExpiredRange], head: u64) -> ReadMarker {
+    let follows = |range: &&ExpiredRange| range.after_ordinal <= marker.ordinal && marker.seq < range.seq && range.seq <= head;
+    ranges.iter().find(follows).map_or(marker, |range| ReadMarker { seq: range.seq, ordinal: range.ordinal, ..marker })
 }

@@ -1,75 +1,75 @@
-//! How far rooms are: by their tails, by what is known of a slot, by whoever had it before, and last by the store.
+//! Looks up room heads: in the tail, then in the slot's head cache (which includes the previous owner's heads), and last in the store.
 
 use std::time::Duration;
 
 use cluster::NodeId;
-use schema::peer::{Answer, AwakeRoom, Question};
+use schema::peer::{PeerRequest, PeerResponse, RoomSnapshot};
 use schema::record::{RoomHead, Watermark};
 use schema::{RoomId, SlotId};
 use store::RecordsExt;
 use tokio::time::Instant;
 
-use super::{By, Reader, Sure, Told};
+use super::{Confirmation, FetchedTail, Reader, TailSource};
 
-/// For whoever had a slot before; what they do not say by then is read.
-const HANDED_OVER_WITHIN: Duration = Duration::from_millis(50);
+/// How long to wait for a slot's previous owner before reading from the store.
+const HANDOVER_TIMEOUT: Duration = Duration::from_millis(50);
 
 impl Reader {
-    /// How far the room is by whoever has it. Errors: `Unknown`, nobody can say now.
-    pub(crate) async fn head(&self, room: RoomId, sure: Sure) -> Result<u64, store::Error> {
-        let told = self.told(room, sure).await?;
-        self.head_of(room, &told).await
+    /// Returns the room's head according to its owner. Fails with `Unknown` if the owner is unavailable.
+    pub(crate) async fn head(&self, room: RoomId, confirmation: Confirmation) -> Result<u64, store::Error> {
+        let fetched = self.fetch_tail(room, confirmation).await?;
+        self.head_of(room, &fetched).await
     }
 
-    pub(super) async fn head_of(&self, room: RoomId, told: &Told) -> Result<u64, store::Error> {
-        match (told.by, told.tail.last()) {
-            (By::Owner { shown: Some(head) }, _) => Ok(head),
+    pub(super) async fn head_of(&self, room: RoomId, fetched: &FetchedTail) -> Result<u64, store::Error> {
+        match (fetched.source, fetched.tail.last()) {
+            (TailSource::Remote { broadcast_head: Some(head) }, _) => Ok(head),
             (_, Some(last)) => Ok(last.seq),
-            (By::Us, None) => self.head_here(room).await,
-            (By::Owner { .. }, None) => self.stored_head(room).await,
+            (TailSource::Local, None) => self.local_head(room).await,
+            (TailSource::Remote { .. }, None) => self.stored_head(room).await,
         }
     }
 
-    /// Of a room of ours: read once, for nobody else adds to it.
-    async fn head_here(&self, room: RoomId) -> Result<u64, store::Error> {
+    /// Returns a local room's head. It is read once and cached, because no other node appends to the room.
+    async fn local_head(&self, room: RoomId) -> Result<u64, store::Error> {
         let slot = self.slot(room);
         let (grant, tail) = (self.ring.placement(slot).grant, self.slot_tail(slot));
-        let (known, turn) = tail.head(room, grant);
-        if let Some(head) = known {
+        let (cached, generation) = tail.head(room, grant);
+        if let Some(head) = cached {
             return Ok(head);
         }
         let head = self.stored_head(room).await?;
-        tail.learn(grant, turn, (room, head));
+        tail.cache_head(grant, generation, (room, head));
         Ok(head)
     }
 
-    /// What a room's owner says of it, which it will not be much longer.
-    pub fn take_awake(&self, room: RoomId, state: AwakeRoom) {
-        self.peers.handed.lock().put(room, state, Instant::now());
+    /// Stores a room snapshot from an owner that is about to hand the room over.
+    pub fn store_handover(&self, room: RoomId, state: RoomSnapshot) {
+        self.peers.handovers.lock().put(room, state, Instant::now());
     }
 
-    /// A room of ours that was awake at its owner before, as that one said it, and how far it is now.
-    pub fn handed_over(&self, room: RoomId) -> Option<(AwakeRoom, u64)> {
-        let before = self.peers.handed.lock().take(room)?;
+    /// Takes the snapshot that the previous owner sent of a local room, with the room's current head.
+    pub fn take_handover(&self, room: RoomId) -> Option<(RoomSnapshot, u64)> {
+        let snapshot = self.peers.handovers.lock().take(room)?;
         let slot = self.slot(room);
         let (head, _) = self.slot_tail(slot).head(room, self.ring.placement(slot).grant);
-        Some((before, head?))
+        Some((snapshot, head?))
     }
 
     async fn stored_head(&self, room: RoomId) -> Result<u64, store::Error> {
         Ok(self.records.fetch::<RoomHead>(RoomHead::key_of(self.slot(room), room)).await?.map_or(0, |(row, _)| row.head))
     }
 
-    async fn known_by(&self, before: Option<NodeId>, slot: SlotId) -> Option<Answer> {
-        let question = Question::HandOver { slot };
-        tokio::time::timeout(HANDED_OVER_WITHIN, self.peers.ask(before?, &question)).await.ok()?
+    async fn request_handover(&self, previous_owner: Option<NodeId>, slot: SlotId) -> Option<PeerResponse> {
+        let request = PeerRequest::HandOver { slot };
+        tokio::time::timeout(HANDOVER_TIMEOUT, self.peers.call(previous_owner?, &request)).await.ok()?
     }
 
-    /// Up to which block a slot is in the projections that is about to be served here: by `before`, who had it, or else by the store. What
-    /// they know of its rooms is there as soon as it is served. Errors: the store's.
-    pub async fn watermark(&self, slot: SlotId, before: Option<NodeId>) -> Result<u64, store::Error> {
-        if let Some(Answer::HandOver { block, heads, watermark }) = self.known_by(before, slot).await {
-            self.slot_tail(slot).take_over(block, heads);
+    /// Returns the watermark of a slot that this node is taking over, from `previous_owner` or else from the store. Room heads from the
+    /// previous owner become available when the slot is served.
+    pub async fn watermark(&self, slot: SlotId, previous_owner: Option<NodeId>) -> Result<u64, store::Error> {
+        if let Some(PeerResponse::HandOver { block, heads, watermark }) = self.request_handover(previous_owner, slot).await {
+            self.slot_tail(slot).store_handover(block, heads);
             if let Some(watermark) = watermark {
                 return Ok(watermark);
             }

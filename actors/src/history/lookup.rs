@@ -1,23 +1,23 @@
 //! Finds a user's unprojected membership changes without asking every node.
 //!
-//! Room owners notify the user's session owner of each change, so the session owner knows which nodes to ask (`routing/named.rs`).
+//! Room owners notify the user's session owner of each change, so the session owner knows which nodes to ask.
 
 use cluster::{Kind, NodeId};
 use futures_util::future::{join, join_all};
-use schema::peer::{Answer, Question};
+use schema::peer::{PeerRequest, PeerResponse};
 use schema::{SlotId, UserId};
 use tokio::time::timeout;
 
-use super::rooms::SAID_WITHIN;
-use super::{Reader, Sure};
-use crate::journal::Change;
+use super::rooms::MEMBERSHIPS_TIMEOUT;
+use super::{Confirmation, Reader};
+use crate::journal::MembershipChange;
 
 impl Reader {
     /// Asks every owner only if the session owner gives no complete answer in time.
-    pub(super) async fn lookup_memberships(&self, user: UserId) -> Vec<Change> {
+    pub(super) async fn lookup_memberships(&self, user: UserId) -> Vec<MembershipChange> {
         if self.is_upgraded()
             && self.has_remote_slots()
-            && let Ok(Some(changes)) = timeout(SAID_WITHIN, self.memberships_via_session_owner(user)).await
+            && let Ok(Some(changes)) = timeout(MEMBERSHIPS_TIMEOUT, self.memberships_via_session_owner(user)).await
         {
             return changes;
         }
@@ -25,18 +25,20 @@ impl Reader {
     }
 
     /// `None` if this node does not own the session, or a slot did not answer.
-    pub(crate) async fn memberships_as_session_owner(&self, user: UserId) -> Option<Vec<Change>> {
+    pub(crate) async fn memberships_as_session_owner(&self, user: UserId) -> Option<Vec<MembershipChange>> {
         // A replaced owner receives no notifications, and may not know that it was replaced.
-        if self.session_owner(user) != self.ring.node() || !self.confirm(self.session_slot(user), Sure::Lately).await.ok()? {
+        if self.session_owner(user) != self.ring.node()
+            || !self.confirm_ownership(self.session_slot(user), Confirmation::Lately).await.ok()?
+        {
             return None;
         }
         let (changes, is_complete) = self.collect_memberships(user, true).await;
         is_complete.then_some(changes)
     }
 
-    async fn memberships_via_session_owner(&self, user: UserId) -> Option<Vec<Change>> {
+    async fn memberships_via_session_owner(&self, user: UserId) -> Option<Vec<MembershipChange>> {
         // The session owner may not yet know of a change that was acknowledged through this node, from its own slots or a remote one.
-        let mut changes = self.memberships().of([user]).0.pop()?;
+        let mut changes = self.memberships().for_users([user]).0.pop()?;
         let forwarded = join_all(self.peers.forwarded_slots(user).into_iter().map(|slot| self.memberships_in(slot, user)));
         let (notified, forwarded) = join(self.ask_session_owner(user), forwarded).await;
         for found in forwarded.into_iter().chain([notified]) {
@@ -48,21 +50,21 @@ impl Reader {
         Some(changes)
     }
 
-    async fn ask_session_owner(&self, user: UserId) -> Option<Vec<Change>> {
+    async fn ask_session_owner(&self, user: UserId) -> Option<Vec<MembershipChange>> {
         let owner = self.session_owner(user);
         if owner == self.ring.node() {
             return self.memberships_as_session_owner(user).await;
         }
-        match self.peers.ask(owner, &Question::RecentMemberships { user }).await? {
-            Answer::Memberships { changes, .. } => Some(changes),
+        match self.peers.call(owner, &PeerRequest::RecentMemberships { user }).await? {
+            PeerResponse::Memberships { changes, .. } => Some(changes),
             _ => None,
         }
     }
 
     /// The changes in all tails of the slot's owner. `None` if it does not serve the slot.
-    async fn memberships_in(&self, slot: SlotId, user: UserId) -> Option<Vec<Change>> {
+    async fn memberships_in(&self, slot: SlotId, user: UserId) -> Option<Vec<MembershipChange>> {
         let (changes, served) = self.memberships_at(self.ring.placement(slot).owner, user, None).await?;
-        served.is_none_or(|served| served.has(slot)).then_some(changes)
+        served.is_none_or(|served| served.contains(slot)).then_some(changes)
     }
 
     fn has_remote_slots(&self) -> bool {

@@ -7,7 +7,7 @@ use std::time::Duration;
 use futures_util::future::try_join_all;
 use quick_cache::sync::Cache;
 use schema::mention::Mentions;
-use schema::peer::OwnRoom;
+use schema::peer::SessionRoom;
 use schema::record::{Annotation, ExpiredRange, ExpiredRanges, HistoryRow, Key, MentionRow};
 use schema::{Event, EventBody, RoomId, UserId};
 use store::records::decode;
@@ -39,40 +39,41 @@ impl Default for MentionCache {
 }
 
 impl Reader {
-    /// Returns `own` with the mentions as of `view`. Keeps the session's list if the lookup fails: a badge must not prevent connecting.
-    pub(crate) async fn with_mentions(&self, user: UserId, own: OwnRoom, view: &View) -> OwnRoom {
-        if own.mentions.is_empty() && own.mark.ordinal >= view.ordinal {
-            return own;
+    /// Returns `session_room` with the mentions as of `view`. Keeps the session's list if the lookup fails: a badge must not prevent
+    /// connecting.
+    pub(crate) async fn with_mentions(&self, user: UserId, session_room: SessionRoom, view: &View) -> SessionRoom {
+        if session_room.mentions.is_empty() && session_room.mark.ordinal >= view.ordinal {
+            return session_room;
         }
         // Boxed so that rooms without unread messages do not pay for the size of this future.
-        let found = Box::pin(tokio::time::timeout(LOOKUP_TIMEOUT, self.unread(user, &own, view.head))).await;
+        let found = Box::pin(tokio::time::timeout(LOOKUP_TIMEOUT, self.unread(user, &session_room, view.head))).await;
         match found.unwrap_or_else(|_| Err(Error::Unknown("timed out".into()))) {
             Ok(current) => current,
             Err(error) => {
-                tracing::debug!(%error, room = %own.room, "failed to look up mentions; using the session's list");
-                own
+                tracing::debug!(%error, room = %session_room.room, "failed to look up mentions; using the session's list");
+                session_room
             }
         }
     }
 
-    async fn unread(&self, user: UserId, own: &OwnRoom, head: u64) -> Result<OwnRoom, Error> {
-        let (latest, expired) = self.latest_mention(own.room, head).await?;
-        let own = OwnRoom { mark: skip_expired(own.mark, &expired, head), ..own.clone() };
-        Ok(OwnRoom { mentions: self.unread_mentions(user, &own, head, latest).await?, ..own })
+    async fn unread(&self, user: UserId, session_room: &SessionRoom, head: u64) -> Result<SessionRoom, Error> {
+        let (latest, expired) = self.latest_mention(session_room.room, head).await?;
+        let session_room = SessionRoom { mark: skip_expired(session_room.mark, &expired, head), ..session_room.clone() };
+        Ok(SessionRoom { mentions: self.unread_mentions(user, &session_room, head, latest).await?, ..session_room })
     }
 
-    async fn unread_mentions(&self, user: UserId, own: &OwnRoom, head: u64, latest: u64) -> Result<Vec<u64>, Error> {
-        let (room, read) = (own.room, own.mark.seq);
-        if read >= head || (own.mentions.is_empty() && latest <= read) {
+    async fn unread_mentions(&self, user: UserId, session_room: &SessionRoom, head: u64, latest: u64) -> Result<Vec<u64>, Error> {
+        let (room, read) = (session_room.room, session_room.mark.seq);
+        if read >= head || (session_room.mentions.is_empty() && latest <= read) {
             return Ok(Vec::new());
         }
         let tail = self.tail(room).await?;
-        let applies = |mentions: &Mentions| mentions.includes(user, own.since);
+        let applies = |mentions: &Mentions| mentions.includes(user, session_room.since);
         let recent = tail.iter().filter_map(|event| Mentions::of(event)).filter(applies).map(|mentions| mentions.seq);
-        let mut candidates: BTreeSet<u64> = recent.chain(own.mentions.iter().copied()).collect();
+        let mut candidates: BTreeSet<u64> = recent.chain(session_room.mentions.iter().copied()).collect();
         let mut ranges = vec![between(MentionRow::key_of(user, room, read + 1), MentionRow::key_of(user, room, u64::MAX))];
         ranges.extend(buckets(read + 1, head, |seq| MentionRow::index_key(user, room, seq)));
-        ranges.extend(buckets(read.max(own.since) + 1, head, |seq| MentionRow::channel_key(room, seq)));
+        ranges.extend(buckets(read.max(session_room.since) + 1, head, |seq| MentionRow::channel_key(room, seq)));
         for row in self.records.scan_all(ranges).await?.iter().flatten() {
             candidates.insert(decode::<MentionRow>(row)?.seq);
         }

@@ -1,15 +1,16 @@
-//! Reading rooms without waking them: what the slot's tail holds, then history. Used for pages, resumes, wakings and views.
+//! Reads rooms from the slot's tail and from history, without activating them. Serves pages, resumes, room activations and views.
 //!
-//! Always the tail first: what leaves it in between is in history by then. The other order would miss events.
+//! Invariant: the tail is read first. An event that leaves the tail between the two reads is in history by then; the other order would miss
+//! it.
 
 mod access;
+mod annotations;
+mod cache;
 mod channels;
 mod compact;
 mod expired;
 mod heads;
-mod kept;
 mod lookup;
-mod marks;
 mod mentions;
 mod owner;
 mod page;
@@ -31,33 +32,33 @@ use store::ephemeral::Cache;
 use store::{Journal, Range, Records, RecordsExt};
 
 use crate::config::PAGES_BYTES_MAX;
-use crate::journal::{Above, Commits, Memberships, Tail};
+use crate::journal::{Commits, Memberships, Tail, TailBudget};
 use crate::restrictions::SourceSlot;
 use crate::routing::Peers;
-use kept::Kept;
+use cache::PageCache;
 
-pub use owner::Sure;
-use owner::{By, Told};
+pub use owner::Confirmation;
+use owner::{FetchedTail, TailSource};
 pub use page::{EncodedPage, PageQuery};
 pub use pins::Pinned;
 pub(crate) use rooms::{ROOMS_MAX, room_list, rooms_in};
 pub use view::View;
 
-/// A hole between history and tail that did not close: the store does not hold what it was given.
+/// Attempts to close a gap between history and the tail. A gap that remains means that the store has lost data.
 const READS_MAX: usize = 8;
 
 #[derive(Clone)]
 pub struct Reader {
     pub records: Arc<dyn Records>,
-    /// Who decides whose a slot is. `None`: nobody else is there.
+    /// Confirms slot ownership. `None` if there are no other nodes.
     journal: Option<Arc<dyn Journal>>,
     ring: Arc<Ring>,
     peers: Arc<Peers>,
-    /// By slot number.
+    /// Indexed by slot number.
     tails: Arc<[Arc<Tail>]>,
     memberships: Arc<Memberships>,
-    above: Arc<Above>,
-    kept: Arc<Kept>,
+    tail_budget: Arc<TailBudget>,
+    cache: Arc<PageCache>,
     commits: Arc<Commits>,
     mentions: Arc<mentions::MentionCache>,
     pub(crate) restrictions: SourceSlot,
@@ -65,9 +66,9 @@ pub struct Reader {
 
 impl Reader {
     pub fn new(records: Arc<dyn Records>, ring: Arc<Ring>) -> Self {
-        let (memberships, above) = (Arc::<Memberships>::default(), Arc::<Above>::default());
-        let tails = (0..ring.slots()).map(|slot| Arc::new(Tail::new(SlotId(slot), memberships.clone(), above.clone()))).collect();
-        let kept = Arc::new(Kept::new(PAGES_BYTES_MAX, None));
+        let (memberships, tail_budget) = (Arc::<Memberships>::default(), Arc::<TailBudget>::default());
+        let tails = (0..ring.slots()).map(|slot| Arc::new(Tail::new(SlotId(slot), memberships.clone(), tail_budget.clone()))).collect();
+        let cache = Arc::new(PageCache::new(PAGES_BYTES_MAX, None));
         Self {
             records,
             journal: None,
@@ -76,30 +77,29 @@ impl Reader {
             peers: Arc::default(),
             tails,
             memberships,
-            above,
-            kept,
+            tail_budget,
+            cache,
             commits: Arc::default(),
             mentions: Arc::default(),
         }
     }
-    /// With the other nodes, who have the tails of their slots.
-    pub fn among(mut self, peers: Arc<Peers>) -> Self {
+    /// Sets the peers from which the tails of remote slots are fetched.
+    pub fn with_peers(mut self, peers: Arc<Peers>) -> Self {
         self.peers = peers;
         self
     }
-    /// Asks there whose a slot is.
-    pub(crate) fn confirmed_by(mut self, journal: Arc<dyn Journal>) -> Self {
+    /// Sets the journal that confirms slot ownership.
+    pub(crate) fn with_journal(mut self, journal: Arc<dyn Journal>) -> Self {
         self.journal = Some(journal);
         self
     }
-    /// Keeps so many bytes of pages in memory, and forgets those it kept. `shared`: where other nodes find them, and this one theirs.
-    pub fn keeping(mut self, pages_bytes_max: usize, shared: Option<Arc<Cache>>) -> Self {
-        self.kept = Arc::new(Kept::new(pages_bytes_max, shared));
+    /// Replaces the page cache with an empty one of this size. `shared` is a second level that all nodes use.
+    pub fn with_page_cache(mut self, pages_bytes_max: usize, shared: Option<Arc<Cache>>) -> Self {
+        self.cache = Arc::new(PageCache::new(pages_bytes_max, shared));
         self
     }
-    /// Bytes of pages that are kept.
-    pub fn kept_bytes(&self) -> u64 {
-        self.kept.page_bytes()
+    pub fn cached_bytes(&self) -> u64 {
+        self.cache.page_bytes()
     }
     pub fn commits(&self) -> &Commits {
         &self.commits
@@ -116,39 +116,37 @@ impl Reader {
     pub fn slot_tail(&self, slot: SlotId) -> &Arc<Tail> {
         &self.tails[usize::from(slot.0)]
     }
-    /// What all tails hold.
-    pub fn above(&self) -> &Arc<Above> {
-        &self.above
+    pub fn tail_budget(&self) -> &Arc<TailBudget> {
+        &self.tail_budget
     }
-    /// The bytes of the fullest tail.
-    pub fn tail_bytes_most(&self) -> usize {
+    pub fn largest_tail_bytes(&self) -> usize {
         self.tails.iter().map(|tail| tail.bytes()).max().unwrap_or(0)
     }
-    /// What the room list of a user may not show yet.
+    /// Returns the membership changes that users' room lists may not contain yet.
     pub fn memberships(&self) -> &Memberships {
         &self.memberships
     }
-    /// Who has the room; `None`: this node.
+    /// Returns the room's owner, or `None` if it is this node.
     pub fn owner(&self, room: RoomId) -> Option<NodeId> {
         let owner = self.ring.placement(self.slot(room)).owner;
         (owner != self.ring.node()).then_some(owner)
     }
 
-    /// The events `from..=to`, contiguous, with what was deleted erased; `to` is at most a head that was applied.
-    /// Errors: the store's; `Corrupt` when a hole stays.
+    /// Returns the contiguous events `from..=to`, with deleted content erased. `to` must not exceed the applied head. Fails with the
+    /// store's error, or with `Corrupt` if a gap persists.
     pub async fn events(&self, room: RoomId, from: u64, to: u64) -> Result<Vec<Arc<Event>>, store::Error> {
         for _ in 0..READS_MAX {
             let tail = self.tail(room).await?;
             let mut events = BTreeMap::new();
-            let history_ends = tail.first().map_or(to, |e| to.min(e.seq - 1));
-            for event in self.history(room, from, history_ends).await? {
+            let history_end = tail.first().map_or(to, |e| to.min(e.seq - 1));
+            for event in self.stored_events(room, from, history_end).await? {
                 events.insert(event.seq, Arc::new(event));
             }
             for event in tail.iter().filter(|e| (from..=to).contains(&e.seq)) {
                 events.entry(event.seq).or_insert_with(|| event.clone());
             }
-            let whole = events.keys().zip(from..).all(|(seq, expected)| *seq == expected);
-            if whole && events.len() as u64 == (to + 1).saturating_sub(from) {
+            let is_contiguous = events.keys().zip(from..).all(|(seq, expected)| *seq == expected);
+            if is_contiguous && events.len() as u64 == (to + 1).saturating_sub(from) {
                 return Ok(erase_deleted(events, &tail));
             }
             tokio::task::yield_now().await;
@@ -156,8 +154,8 @@ impl Reader {
         Err(store::Error::Corrupt(format!("history of room {room} is missing events in {from}..={to}")))
     }
 
-    /// Rows of history alone.
-    async fn history(&self, room: RoomId, from: u64, to: u64) -> Result<Vec<Event>, store::Error> {
+    /// Reads history rows only, up to the first incomplete bucket.
+    async fn stored_events(&self, room: RoomId, from: u64, to: u64) -> Result<Vec<Event>, store::Error> {
         let mut events = Vec::new();
         let mut next = from.max(1);
         while next <= to {
@@ -178,7 +176,7 @@ impl Reader {
     }
 }
 
-/// Deletions that history does not know yet hide their messages and the edits of them.
+/// Erases the messages, and their edits, that an unprojected deletion targets.
 fn erase_deleted(events: BTreeMap<u64, Arc<Event>>, tail: &[Arc<Event>]) -> Vec<Arc<Event>> {
     let deleted: HashSet<u64> = tail
         .iter()
@@ -195,7 +193,7 @@ fn erase_deleted(events: BTreeMap<u64, Arc<Event>>, tail: &[Arc<Event>]) -> Vec<
     events.into_values().map(|event| if is_erased(&event) { Arc::new(erased(&event)) } else { event }).collect()
 }
 
-/// What stays of an event: who and when, and the cmid, so that a late resend does not bring it back.
+/// Returns the event without its body. The author, time and cmid remain, so that a late retry cannot restore it.
 pub fn erased(event: &Event) -> Event {
     Event { body: EventBody::Erased, ..event.clone() }
 }

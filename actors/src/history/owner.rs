@@ -1,112 +1,114 @@
-//! Who has a room, and what they say of it: what lies above its slot's watermark is asked of its owner, who knows that it is by the store's word.
+//! Fetches a room's tail from its owner, and confirms slot ownership with the store.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use cluster::NodeId;
-use schema::peer::{Answer, Question};
+use schema::peer::{PeerRequest, PeerResponse};
 use schema::{Event, RoomId, SlotId, UserId};
 use store::Fenced;
 use tokio::time::Instant;
 
 use super::Reader;
-use super::view::last_word;
+use super::view::last_membership;
 
-/// For the tail of a room whose owner changes, and between two looks at the table.
-const TAIL_WITHIN: Duration = Duration::from_secs(4);
-const TAIL_AGAIN: Duration = Duration::from_millis(20);
-/// Whoever is asked and does not have it either is asked again ever later, up to this.
-const TAIL_AGAIN_MAX: Duration = Duration::from_millis(160);
-/// How long a node believes that a slot is still its own without asking the store; less than what others may be behind.
-const CONFIRMED_FOR: Duration = Duration::from_secs(3);
-/// An epoch below every grant's: to fence by it only asks.
-const NO_GRANT: u64 = 1;
+/// How long a tail fetch is retried while the room changes owner.
+const TAIL_TIMEOUT: Duration = Duration::from_secs(4);
+const RETRY_DELAY: Duration = Duration::from_millis(20);
+/// Limit of the exponential backoff.
+const RETRY_DELAY_MAX: Duration = Duration::from_millis(160);
+/// How long a node trusts an ownership confirmation. It must be shorter than the staleness that reads are allowed.
+const CONFIRMATION_TTL: Duration = Duration::from_secs(3);
+/// Lower than any grant's epoch, so a fence with it only queries the current epoch.
+const PROBE_EPOCH: u64 = 1;
 
-/// How well a node has to know that a slot is its own, before it says what is in it.
+/// How recent the store's confirmation of slot ownership must be before the owner responds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Sure {
-    /// The store said so within `CONFIRMED_FOR`: good for a read.
+pub enum Confirmation {
+    /// Within `CONFIRMATION_TTL`. Sufficient for reads.
     Lately,
-    /// The store says so now: good for an answer that nobody asks for again.
+    /// After the request arrived. Required for final responses, which clients do not retry.
     Now,
 }
 
-impl Sure {
-    /// The store's word is good if it was asked after this; `None`: whenever.
+impl Confirmation {
+    /// Returns the time after which a confirmation must have been requested, or `None` if any will do.
     fn since(self) -> Option<Instant> {
         match self {
-            Self::Lately => Instant::now().checked_sub(CONFIRMED_FOR),
+            Self::Lately => Instant::now().checked_sub(CONFIRMATION_TTL),
             Self::Now => Some(Instant::now()),
         }
     }
 }
 
-/// What is above the watermark of a room, and who said so.
-pub(super) struct Told {
+/// A room's unprojected events and where they came from.
+pub(super) struct FetchedTail {
     pub tail: Vec<Arc<Event>>,
-    pub by: By,
+    pub source: TailSource,
 }
 
 #[derive(Clone, Copy)]
-pub(super) enum By {
-    Us,
-    /// Another node; `shown`: how far it has shown the room, if to anybody.
-    Owner {
-        shown: Option<u64>,
+pub(super) enum TailSource {
+    Local,
+    /// The remote owner. `broadcast_head` is `None` if the room has no view there.
+    Remote {
+        broadcast_head: Option<u64>,
     },
 }
 
-/// Of a member who is to be shown a room from now on: this node has it, or another one does; and how far it has to be shown here before
-/// they are. What was said while they were out of it comes before that.
-pub(crate) struct Standing {
-    pub is_ours: bool,
+/// Where a member's subscription may start. The local broadcast head must first reach `since`, so that the member receives no event from
+/// before their join.
+pub(crate) struct JoinPoint {
+    pub is_local: bool,
     pub since: u64,
 }
 
 impl Reader {
-    /// Waits until this node serves the slot. `table`: the newest that is known to whoever takes this node for its owner. False: it does
-    /// not, and will not soon.
-    pub async fn serves(&self, slot: SlotId, table: u64, within: Duration) -> bool {
-        let deadline = Instant::now() + within;
+    /// Waits until this node serves the slot. `table` is the table version that the caller routed by. Returns false if the slot belongs to
+    /// another node or is not served in time.
+    pub async fn wait_until_served(&self, slot: SlotId, table: u64, timeout: Duration) -> bool {
+        let deadline = Instant::now() + timeout;
         loop {
-            let ours = self.ring.table();
-            let is_ours = ours.slots[usize::from(slot.0)].owner == self.ring.node();
-            if is_ours && self.opens(slot).await {
+            let local_table = self.ring.table();
+            let is_local = local_table.slots[usize::from(slot.0)].owner == self.ring.node();
+            if is_local && self.wait_until_open(slot).await {
                 return true;
             }
-            // They asked by a table from before, when it was ours.
-            let is_known_to_be_anothers = !is_ours && ours.version >= table;
-            if is_known_to_be_anothers || Instant::now() >= deadline {
+            // The caller routed by an older table.
+            let has_moved = !is_local && local_table.version >= table;
+            if has_moved || Instant::now() >= deadline {
                 return false;
             }
-            if !is_ours {
-                tokio::time::sleep(TAIL_AGAIN).await;
+            if !is_local {
+                tokio::time::sleep(RETRY_DELAY).await;
             }
         }
     }
 
-    /// The room's applied events above the watermark, by its owner. Errors: `Unknown`, nobody can say now.
+    /// Returns the room's applied events above the watermark, from its owner. Fails with `Unknown` if the owner is unavailable.
     pub async fn tail(&self, room: RoomId) -> Result<Vec<Arc<Event>>, store::Error> {
-        Ok(self.told(room, Sure::Lately).await?.tail)
+        Ok(self.fetch_tail(room, Confirmation::Lately).await?.tail)
     }
 
-    pub(super) async fn told(&self, room: RoomId, sure: Sure) -> Result<Told, store::Error> {
-        let (slot, deadline, mut again) = (self.slot(room), Instant::now() + TAIL_WITHIN, TAIL_AGAIN);
+    pub(super) async fn fetch_tail(&self, room: RoomId, confirmation: Confirmation) -> Result<FetchedTail, store::Error> {
+        let (slot, deadline, mut delay) = (self.slot(room), Instant::now() + TAIL_TIMEOUT, RETRY_DELAY);
         loop {
             match self.owner(room) {
-                // Not open: ours since a moment ago, and it is being read.
-                None if self.tail_here(room).is_some() || self.opens(slot).await => match self.confirm(slot, sure).await? {
-                    true => match self.tail_here(room) {
-                        Some(tail) => return Ok(Told { tail, by: By::Us }),
-                        None => continue,
-                    },
-                    // A table says so in a moment, where one can be heard.
-                    false => pause(&mut again).await,
-                },
+                // A slot that is not open yet is still being taken over.
+                None if self.local_tail(room).is_some() || self.wait_until_open(slot).await => {
+                    match self.confirm_ownership(slot, confirmation).await? {
+                        true => match self.local_tail(room) {
+                            Some(tail) => return Ok(FetchedTail { tail, source: TailSource::Local }),
+                            None => continue,
+                        },
+                        // This node was replaced. Wait for the new table.
+                        false => back_off(&mut delay).await,
+                    }
+                }
                 None => {}
-                Some(owner) => match self.tail_of(owner, room, sure).await {
-                    Some(told) => return Ok(told),
-                    None => pause(&mut again).await,
+                Some(owner) => match self.fetch_remote_tail(owner, room, confirmation).await {
+                    Some(fetched) => return Ok(fetched),
+                    None => back_off(&mut delay).await,
                 },
             }
             if Instant::now() >= deadline {
@@ -115,95 +117,96 @@ impl Reader {
         }
     }
 
-    async fn opens(&self, slot: SlotId) -> bool {
+    async fn wait_until_open(&self, slot: SlotId) -> bool {
         let grant = self.ring.placement(slot).grant;
-        tokio::time::timeout(TAIL_AGAIN, self.slot_tail(slot).opened(grant)).await.is_ok()
+        tokio::time::timeout(RETRY_DELAY, self.slot_tail(slot).wait_until_open(grant)).await.is_ok()
     }
 
-    /// Whether nobody else has the room, as of when this is asked. Errors: `Unknown`, nobody can say now.
-    pub(crate) async fn is_ours_now(&self, room: RoomId) -> Result<bool, store::Error> {
-        Ok(matches!(self.told(room, Sure::Now).await?.by, By::Us))
+    /// Returns whether this node owns the room, confirmed after the call. Fails with `Unknown` if ownership cannot be determined.
+    pub(crate) async fn is_confirmed_local(&self, room: RoomId) -> Result<bool, store::Error> {
+        Ok(matches!(self.fetch_tail(room, Confirmation::Now).await?.source, TailSource::Local))
     }
 
-    /// `None`: the user is not in the room, as of everything applied. `is_member`: they are, unless the room's tail says otherwise.
-    pub(crate) async fn standing(&self, room: RoomId, user: UserId, is_member: bool) -> Result<Option<Standing>, store::Error> {
-        let told = self.told(room, Sure::Lately).await?;
-        let word = last_word(user, &told.tail);
-        let is_known = is_member && word.is_none();
-        if !is_known && self.role_after(room, user, word).await?.is_none() {
+    /// Returns `None` if the user is not a member as of the applied events. If `is_member` is true, only the tail is checked.
+    pub(crate) async fn join_point(&self, room: RoomId, user: UserId, is_member: bool) -> Result<Option<JoinPoint>, store::Error> {
+        let fetched = self.fetch_tail(room, Confirmation::Lately).await?;
+        let membership = last_membership(user, &fetched.tail);
+        let is_known = is_member && membership.is_none();
+        if !is_known && self.role_or_stored(room, user, membership).await?.is_none() {
             return Ok(None);
         }
-        let (is_ours, since) = match told.by {
-            By::Us => (true, word.map_or(0, |(_, seq)| seq)),
-            By::Owner { .. } => (false, self.head_of(room, &told).await?),
+        let (is_local, since) = match fetched.source {
+            TailSource::Local => (true, membership.map_or(0, |(_, seq)| seq)),
+            TailSource::Remote { .. } => (false, self.head_of(room, &fetched).await?),
         };
-        Ok(Some(Standing { is_ours, since }))
+        Ok(Some(JoinPoint { is_local, since }))
     }
 
-    /// Whether the room is ours, and what is shown of it here is all there is of it, as far as this node knows.
-    pub fn is_shown(&self, room: RoomId) -> bool {
+    /// Returns whether this node owns the room and has broadcast all events from before its takeover. Does not confirm ownership.
+    pub fn is_room_caught_up(&self, room: RoomId) -> bool {
         self.is_caught_up(self.slot(room))
     }
     fn is_caught_up(&self, slot: SlotId) -> bool {
         let placement = self.ring.placement(slot);
         placement.owner == self.ring.node() && self.slot_tail(slot).is_caught_up(placement.grant)
     }
-    /// The same as far as the store said lately. Asks nobody.
-    pub(crate) fn is_certain(&self, slot: SlotId) -> bool {
+    /// Returns whether the slot is caught up and its ownership was confirmed recently. Performs no I/O.
+    pub(crate) fn is_ownership_confirmed(&self, slot: SlotId) -> bool {
         let grant = self.ring.placement(slot).grant;
-        self.is_caught_up(slot) && (self.journal.is_none() || self.slot_tail(slot).is_confirmed(grant, Sure::Lately.since()))
+        self.is_caught_up(slot) && (self.journal.is_none() || self.slot_tail(slot).is_confirmed(grant, Confirmation::Lately.since()))
     }
-    /// The same by asking the store. Errors: it does not say.
-    pub(crate) async fn makes_certain(&self, slot: SlotId) -> Result<bool, store::Error> {
-        Ok(self.is_certain(slot) || self.is_caught_up(slot) && self.confirm(slot, Sure::Lately).await? && self.is_certain(slot))
+    /// Like `is_ownership_confirmed`, but asks the store if the confirmation has expired.
+    pub(crate) async fn ensure_ownership_confirmed(&self, slot: SlotId) -> Result<bool, store::Error> {
+        Ok(self.is_ownership_confirmed(slot)
+            || self.is_caught_up(slot) && self.confirm_ownership(slot, Confirmation::Lately).await? && self.is_ownership_confirmed(slot))
     }
 
-    /// Of a slot that is this node's by the table: it may have been given to another while this node was cut off, or stopped. Whoever
-    /// reads after this sees all that was acknowledged up to `CONFIRMED_FOR` before, or up to now. False: it was. Errors: the
-    /// store does not say.
-    pub(crate) async fn confirm(&self, slot: SlotId, sure: Sure) -> Result<bool, store::Error> {
-        let (Some(journal), tail, since) = (&self.journal, self.slot_tail(slot), sure.since()) else { return Ok(true) };
-        let said = || match self.ring.placement(slot).grant {
-            grant if tail.is_outgrown(grant) => Some(false),
+    /// Confirms with the store that this node still owns a slot, which may have been reassigned while the node was partitioned or paused.
+    /// Returns false if it was. After true, a read sees everything acknowledged up to `CONFIRMATION_TTL` ago, or up to the call for
+    /// `Confirmation::Now`.
+    pub(crate) async fn confirm_ownership(&self, slot: SlotId, confirmation: Confirmation) -> Result<bool, store::Error> {
+        let (Some(journal), tail, since) = (&self.journal, self.slot_tail(slot), confirmation.since()) else { return Ok(true) };
+        let cached_result = || match self.ring.placement(slot).grant {
+            grant if tail.is_superseded(grant) => Some(false),
             grant => tail.is_confirmed(grant, since).then_some(true),
         };
-        if let Some(said) = said() {
-            return Ok(said);
+        if let Some(result) = cached_result() {
+            return Ok(result);
         }
-        let _one_asks = tail.confirming().await;
-        if let Some(said) = said() {
-            return Ok(said);
+        let _guard = tail.lock_confirmation().await;
+        if let Some(result) = cached_result() {
+            return Ok(result);
         }
-        let (grant, asked) = (self.ring.placement(slot).grant, Instant::now());
-        match journal.fence(slot, NO_GRANT).await {
+        let (grant, requested_at) = (self.ring.placement(slot).grant, Instant::now());
+        match journal.fence(slot, PROBE_EPOCH).await {
             Ok(Fenced::Stale { epoch }) if epoch >> 16 > grant => {
-                tail.outgrow(grant);
+                tail.mark_superseded(grant);
                 Ok(false)
             }
-            // A full disk is there to be read, and nobody can take a slot meanwhile.
+            // A read-only store still serves reads, and no other node can take the slot over meanwhile.
             Ok(Fenced::Stale { .. } | Fenced::Ok { .. }) | Err(store::Error::ReadOnly(_)) => {
-                tail.confirm(grant, asked);
+                tail.confirm(grant, requested_at);
                 Ok(true)
             }
             Err(error) => Err(error),
         }
     }
 
-    async fn tail_of(&self, owner: NodeId, room: RoomId, sure: Sure) -> Option<Told> {
+    async fn fetch_remote_tail(&self, owner: NodeId, room: RoomId, confirmation: Confirmation) -> Option<FetchedTail> {
         let mut tail: Vec<Arc<Event>> = Vec::new();
         loop {
             let after = tail.last().map_or(0, |event| event.seq);
-            let question = Question::Tail { room, after, sure: sure == Sure::Now };
-            let Answer::Tail { events, more, head } = self.peers.ask(owner, &question).await? else { return None };
+            let request = PeerRequest::Tail { room, after, sure: confirmation == Confirmation::Now };
+            let PeerResponse::Tail { events, more, head } = self.peers.call(owner, &request).await? else { return None };
             tail.extend(events.into_iter().map(Arc::new));
             if !more {
-                return Some(Told { tail, by: By::Owner { shown: head } });
+                return Some(FetchedTail { tail, source: TailSource::Remote { broadcast_head: head } });
             }
         }
     }
 
     pub fn is_serving(&self, slot: SlotId) -> bool {
-        self.ring.is_ours(slot) && self.slot_tail(slot).is_open(self.ring.placement(slot).grant)
+        self.ring.is_local(slot) && self.slot_tail(slot).is_open(self.ring.placement(slot).grant)
     }
 
     /// The heads of the slot's rooms that have events above the watermark. `None`: this node does not serve the slot.
@@ -211,15 +214,15 @@ impl Reader {
         self.slot_tail(slot).room_heads(self.ring.placement(slot).grant)
     }
 
-    /// The tail of a room that this node serves; `None`: it does not.
-    pub fn tail_here(&self, room: RoomId) -> Option<Vec<Arc<Event>>> {
+    /// Returns the room's tail, or `None` if this node does not serve the room.
+    pub fn local_tail(&self, room: RoomId) -> Option<Vec<Arc<Event>>> {
         let slot = self.slot(room);
         let placement = self.ring.placement(slot);
-        self.slot_tail(slot).look(room, placement.grant).filter(|_| placement.owner == self.ring.node())
+        self.slot_tail(slot).room_events(room, placement.grant).filter(|_| placement.owner == self.ring.node())
     }
 }
 
-async fn pause(again: &mut Duration) {
-    tokio::time::sleep(*again).await;
-    *again = (*again * 2).min(TAIL_AGAIN_MAX);
+async fn back_off(delay: &mut Duration) {
+    tokio::time::sleep(*delay).await;
+    *delay = (*delay * 2).min(RETRY_DELAY_MAX);
 }

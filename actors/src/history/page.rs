@@ -1,4 +1,4 @@
-//! Pages of a room: where they begin and end, their events, and what was said about their messages later.
+//! History pages: their range, their events and the later annotations of their messages.
 
 use std::sync::Arc;
 
@@ -10,64 +10,65 @@ use schema::{ErrorCode, Event, RoomId, UserId, limits, rest};
 use super::{Reader, View};
 use crate::error::{Refused, code_of};
 
-/// Which page; at most one of `before`, `after`, `around`, `at`.
+/// Selects a page. At most one of `before`, `after`, `around` and `at` may be set.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct PageQuery {
     pub room: RoomId,
     pub before: Option<u64>,
     pub after: Option<u64>,
     pub around: Option<u64>,
-    /// Milliseconds since 1970: the page around the first event at or after it.
+    /// Selects the page around the first message at or after this time, in milliseconds since the Unix epoch.
     pub at: Option<u64>,
     pub limit: Option<u16>,
 }
 
-/// A page of a room as one reader may have it, encoded once for all who ask for it in this format.
+/// A page that is encoded once and shared by all readers of this format.
 #[derive(Clone, Debug)]
 pub struct EncodedPage {
     pub room: RoomId,
-    /// Its last event, and the room's.
+    /// The seq of the page's last event.
     pub to: u64,
     pub head: u64,
     pub format: Format,
-    /// As REST has it; over a socket the number of the request goes before its fields (`schema::wire::around_page`).
+    /// The REST body. On a WebSocket, the request ID is inserted before its fields (`schema::wire::around_page`).
     pub bytes: Bytes,
 }
 
 impl Reader {
-    /// Errors: `not_found` to those who may not read it or name no room, `bad_request` for the limit or more than one place.
+    /// Fails with `not_found` if the room does not exist or the user may not read it, and with `bad_request` for an invalid limit or more
+    /// than one position.
     pub async fn page(&self, user: UserId, query: PageQuery) -> Result<Arc<rest::Page>, Refused> {
         let view = self.view(query.room).await.map_err(code_of)?.ok_or(ErrorCode::NotFound)?;
         self.page_of(&view, user, query).await
     }
 
-    /// The same of a room that one has a view of.
+    /// Like `page`, for a caller that already has the room's view.
     pub async fn page_of(&self, view: &View, user: UserId, query: PageQuery) -> Result<Arc<rest::Page>, Refused> {
         let room = query.room;
         let span = self.span_for(view, user, query).await?;
-        Ok(self.kept.page(room, view, span, self.read_page(room, view, span)).await.map_err(code_of)?)
+        Ok(self.cache.page(room, view, span, self.read_page(room, view, span)).await.map_err(code_of)?)
     }
 
-    /// The same as bytes.
+    /// Like `page_of`, but returns the encoded page.
     pub async fn encoded_page_of(&self, view: &View, user: UserId, query: PageQuery, format: Format) -> Result<EncodedPage, Refused> {
         let room = query.room;
         let span = self.span_for(view, user, query).await?;
-        Ok(self.kept.encoded(room, view, span, format, self.read_page(room, view, span)).await.map_err(code_of)?)
+        Ok(self.cache.encoded(room, view, span, format, self.read_page(room, view, span)).await.map_err(code_of)?)
     }
 
-    /// The same if nothing has to be read or made for it: `None` says only that it is to be asked for.
-    pub fn page_at_hand(&self, view: &View, user: UserId, query: PageQuery, format: Format) -> Option<EncodedPage> {
+    /// Returns the encoded page if it needs no read or encoding. After `None`, call `encoded_page_of`.
+    pub fn cached_page(&self, view: &View, user: UserId, query: PageQuery, format: Format) -> Option<EncodedPage> {
         let span = span(view, query).ok()??;
-        self.kept.at_hand(query.room, view, user, span, format)
+        self.cache.cached_page(query.room, view, user, span, format)
     }
 
-    /// Whether the user is in a room that one has a view of.
+    /// Returns whether the user may read the room, using the role cache.
     pub(crate) async fn has_member(&self, room: RoomId, view: &View, user: UserId) -> Result<bool, store::Error> {
-        let role = self.kept.right(room, view, user, self.role(room, user)).await?;
+        let role = self.cache.role(room, view, user, self.role(room, user)).await?;
         Ok(decide(Principal::of(user), Action::Read, &Facts::of(Context::member(role))).is_ok())
     }
 
-    /// Which events this one gets. Errors: `not_found` if they may read none.
+    /// Authorises the user and resolves the query to a span. Fails with `not_found` if the user may not read the room.
     pub(super) async fn span_for(&self, view: &View, user: UserId, query: PageQuery) -> Result<Span, Refused> {
         let room = query.room;
         if !self.has_member(room, view, user).await.map_err(code_of)? {
@@ -78,12 +79,12 @@ impl Reader {
             (None, at) => {
                 let middle = self.first_at(room, view.head, at.unwrap_or(0)).await.map_err(code_of)?;
                 let query = PageQuery { around: Some(middle), at: None, ..query };
-                Ok(span(view, query)?.expect("a page around an event needs nothing else"))
+                Ok(span(view, query)?.expect("an `around` query needs no lookup"))
             }
         }
     }
 
-    /// The page of at most `limit` events after `after`, whoever asks. `None`: there is no such room.
+    /// Returns at most `limit` events after `after`, without authorisation. Returns `None` if the room does not exist.
     pub async fn page_after(&self, room: RoomId, after: u64, limit: u64) -> Result<Option<rest::Page>, store::Error> {
         let Some(view) = self.view(room).await? else { return Ok(None) };
         let from = after.saturating_add(1);
@@ -98,16 +99,16 @@ impl Reader {
         }
         let tail = self.tail(room).await?;
         let events = self.events(room, from, to).await?;
-        let events = fitting(&events, focus);
+        let events = trim_to_fit(&events, focus);
         page.from = events.first().map_or(from, |e| e.seq);
         page.to = events.last().map_or(from - 1, |e| e.seq);
-        page.marks = self.marks(room, page.from, page.to, &tail).await?;
+        page.marks = self.annotations(room, page.from, page.to, &tail).await?;
         page.events = events.iter().map(|event| (**event).clone()).collect();
         Ok(page)
     }
 }
 
-/// `None`: that of a time has to be looked up.
+/// Returns `None` for an `at` query, which needs a lookup.
 fn span(view: &View, query: PageQuery) -> Result<Option<Span>, Refused> {
     let limit = query.limit.map_or(limits::PAGE_DEFAULT, usize::from);
     if limit == 0 || limit > limits::PAGE_MAX {
@@ -129,7 +130,7 @@ fn span(view: &View, query: PageQuery) -> Result<Option<Span>, Refused> {
     }
 }
 
-/// Which events, and which of them matters most if not all fit.
+/// A range of seqs. If the page is too large, the events nearest to `focus` are retained.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Span {
     pub from: u64,
@@ -137,10 +138,10 @@ pub(super) struct Span {
     pub focus: u64,
 }
 
-/// Bytes of a page's events; what is farther from the focus is left for another page.
+/// Maximum bytes of events in a page.
 pub(super) const PAGE_BYTES_MAX: usize = 512 * 1024;
 
-fn fitting(mut events: &[Arc<Event>], focus: u64) -> &[Arc<Event>] {
+fn trim_to_fit(mut events: &[Arc<Event>], focus: u64) -> &[Arc<Event>] {
     let mut bytes: usize = events.iter().map(|event| crate::journal::weight(event)).sum();
     while let [first, .., last] = events
         && bytes > PAGE_BYTES_MAX

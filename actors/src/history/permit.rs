@@ -22,7 +22,7 @@ impl Reader {
         if matches!(action, Action::Read | Action::Export | Action::Report) {
             return decide(Principal::of(user), action, &Facts::of(Context::member(role))).map_err(|denial| refusal(denial.code()));
         }
-        let view = self.kept_view(room).await.map_err(failure)?.ok_or_else(|| refusal(ErrorCode::NotFound))?;
+        let view = self.cached_view(room).await.map_err(failure)?.ok_or_else(|| refusal(ErrorCode::NotFound))?;
         let deleted = view.kind != RoomKind::Direct && self.is_deleted(room).await.map_err(failure)?;
         // Boxed, so that the callers' futures stay small.
         Box::pin(self.decide(user, room, &view, Context { deleted, ..Context::room(view.kind, &view.settings, role) }, action)).await
@@ -30,7 +30,7 @@ impl Reader {
 
     /// Answers from memory. The cached role can be out of date, but every member may signal.
     pub(crate) async fn may_signal(&self, user: UserId, room: RoomId, view: &View) -> bool {
-        let Ok(role) = self.kept.right(room, view, user, self.role(room, user)).await else { return false };
+        let Ok(role) = self.cache.role(room, view, user, self.role(room, user)).await else { return false };
         self.decide(user, room, view, Context::room(view.kind, &view.settings, role), Action::Signal).await.is_ok()
     }
 

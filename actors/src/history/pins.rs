@@ -1,4 +1,4 @@
-//! The pinned messages of a room, wherever in it they are, each as it is now.
+//! Reads the current state of a room's pinned messages.
 
 use std::collections::BTreeSet;
 
@@ -8,20 +8,20 @@ use store::{Range, RecordsExt};
 
 use super::Reader;
 
-/// Messages, and what was said about them later: apply both, as with a page.
+/// Pinned messages and their annotations (`marks`). Apply both, as with a page.
 #[derive(Debug, Default)]
 pub struct Pinned {
     pub events: Vec<Event>,
     pub marks: Vec<Event>,
-    /// The message that the next page begins after; none: there is no more.
+    /// The `after` value for the next page, or `None` on the last page.
     pub next: Option<u64>,
 }
 
 impl Reader {
-    /// Those with a seq above `after`, rising; what the tail says is folded in.
+    /// Returns the pinned messages with a seq above `after`, in ascending order, including changes in the tail.
     pub async fn pins(&self, room: RoomId, after: u64, limit: usize) -> Result<Pinned, store::Error> {
         let tail = self.tail(room).await?;
-        // What the tail says may remove rows of the page: read that many more.
+        // Each tail event may remove one row from the page, so that many extra rows are read.
         let rows_max = limit + tail.len();
         let range = Range::all(Annotation::pins(room), rows_max).from(after.saturating_add(1).to_be_bytes().to_vec());
         let rows = self.records.list::<Annotation>(range).await?;
@@ -44,7 +44,7 @@ impl Reader {
             let events = self.events(room, target, target).await?;
             for event in events.iter().filter(|event| matches!(event.body, EventBody::Message(_))) {
                 found.events.push((**event).clone());
-                found.marks.extend(self.marks(room, target, target, &tail).await?);
+                found.marks.extend(self.annotations(room, target, target, &tail).await?);
             }
         }
         Ok(found)

@@ -17,7 +17,7 @@ impl Reader {
     /// The undeleted messages among `seqs`, in that order, and their latest edits, reactions and pins.
     pub async fn messages_at(&self, room: RoomId, seqs: &[u64]) -> Result<(Vec<Event>, Vec<Event>), store::Error> {
         let tail = self.tail(room).await?;
-        let (mut messages, mut marks) = (Vec::new(), Vec::new());
+        let (mut messages, mut annotations) = (Vec::new(), Vec::new());
         for chunk in seqs.chunks(CHUNK) {
             let ranges: Vec<Range> = chunk.iter().map(|seq| Range::one(HistoryRow::key_of(room, *seq))).collect();
             let stored = self.records.scan_all(ranges).await?;
@@ -29,15 +29,15 @@ impl Reader {
                 };
                 if let Some(event) = event.filter(|event| event.body.is_message()) {
                     messages.push(event);
-                    reads.push(self.all_marks(room, *seq, *seq, &tail));
+                    reads.push(self.all_annotations(room, *seq, *seq, &tail));
                 }
             }
-            marks.extend(try_join_all(reads).await?.into_iter().flatten());
+            annotations.extend(try_join_all(reads).await?.into_iter().flatten());
         }
-        let (deletions, marks): (Vec<Event>, Vec<Event>) =
-            marks.into_iter().partition(|mark: &Event| matches!(mark.body, EventBody::Delete { .. }));
+        let (deletions, annotations): (Vec<Event>, Vec<Event>) =
+            annotations.into_iter().partition(|annotation: &Event| matches!(annotation.body, EventBody::Delete { .. }));
         let deleted: HashSet<u64> = deletions.iter().filter_map(|deletion| deletion.body.target()).collect();
         messages.retain(|message| !deleted.contains(&message.seq));
-        Ok((messages, marks))
+        Ok((messages, annotations))
     }
 }

@@ -1,15 +1,15 @@
-//! A room as one looks at it from outside: kind, settings, size, head. And who may look.
+//! Reads a room's summary (kind, settings, size and head) and its members' roles.
 
 use std::sync::Arc;
 
 use futures_util::future::try_join_all;
-use schema::peer::{Answer, Question, RoomView};
+use schema::peer::{PeerRequest, PeerResponse, RoomView};
 use schema::record::{LastRemoval, MemberRow, RoomEncryption, RoomHead, RoomRow, RoomSize, SettingsRow};
 use schema::{Event, EventBody, Role, RoomId, RoomKind, RoomSettings, UserId};
 use store::records::decode;
 use store::{Range, RecordsExt};
 
-use super::{By, Reader, Sure};
+use super::{Confirmation, Reader, TailSource};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct View {
@@ -20,7 +20,7 @@ pub struct View {
     pub head: u64,
     pub ordinal: u64,
     pub at: u64,
-    /// As in `RoomView`.
+    /// The seq of the last member removal, as in `RoomView`.
     pub removed: Option<u64>,
     pub online: u32,
     /// The seq of the event that turned on end-to-end encryption.
@@ -42,12 +42,12 @@ impl From<View> for RoomView {
 }
 
 impl View {
-    /// The other one of a direct room; oneself in one's own.
+    /// Returns the other user of a direct room, or `user` in a direct room with oneself.
     pub fn peer(&self, user: UserId) -> Option<UserId> {
         self.pair.map(|(a, b)| if a == user { b } else { a })
     }
-    /// Whether whoever was a member by the event `since` still is, as far as this goes; false says nothing.
-    pub fn still_has(&self, since: u64) -> bool {
+    /// Returns true if a user who joined at seq `since` is certainly still a member as of this view; false is inconclusive.
+    pub fn is_still_member(&self, since: u64) -> bool {
         since <= self.head && self.removed.is_some_and(|removed| removed < since)
     }
     pub fn apply(&mut self, event: &Event) {
@@ -74,17 +74,17 @@ impl View {
     }
 }
 
-/// What a room's tail says last of somebody: their role, `None` if they are out of it, and the seq that said so.
-pub(super) fn last_word(user: UserId, tail: &[Arc<Event>]) -> Option<(Option<Role>, u64)> {
+/// Returns the user's latest role in the tail (`None` for a non-member) and the seq that set it.
+pub(super) fn last_membership(user: UserId, tail: &[Arc<Event>]) -> Option<(Option<Role>, u64)> {
     tail.iter().rev().find_map(|event| match &event.body {
-        EventBody::Member { user: who, role, .. } if *who == user => Some((*role, event.seq)),
+        EventBody::Member { user: member, role, .. } if *member == user => Some((*role, event.seq)),
         EventBody::Created { members, .. } => Some((members.iter().find(|m| m.user == user).map(|m| m.role), event.seq)),
         _ => None,
     })
 }
 
 impl Reader {
-    /// `None`: there is no such room.
+    /// Returns `None` if the room does not exist.
     pub async fn view(&self, room: RoomId) -> Result<Option<View>, store::Error> {
         let tail = self.tail(room).await?;
         let stored = match tail.first().map(|e| &e.body) {
@@ -103,29 +103,28 @@ impl Reader {
         Ok(Some(view))
     }
 
-    /// The same, looked for once while nothing happens in the room. One that its owner shows to others need not be read.
-    pub(crate) async fn kept_view(&self, room: RoomId) -> Result<Option<View>, store::Error> {
-        let told = self.told(room, Sure::Lately).await?;
-        let head = self.head_of(room, &told).await?;
-        let is_shown = matches!(told.by, By::Owner { shown: Some(_) });
-        let look = async {
-            let shown = if is_shown { self.shown_view(room).await } else { None };
-            if shown.is_some() { Ok(shown) } else { self.view(room).await }
+    /// Like `view`, but cached per head. If a remote owner has the view in memory, it is fetched from there instead of the store.
+    pub(crate) async fn cached_view(&self, room: RoomId) -> Result<Option<View>, store::Error> {
+        let fetched = self.fetch_tail(room, Confirmation::Lately).await?;
+        let head = self.head_of(room, &fetched).await?;
+        let has_remote_view = matches!(fetched.source, TailSource::Remote { broadcast_head: Some(_) });
+        let load = async {
+            let remote = if has_remote_view { self.fetch_remote_view(room).await } else { None };
+            if remote.is_some() { Ok(remote) } else { self.view(room).await }
         };
-        self.kept.view(room, head, look).await
+        self.cache.view(room, head, load).await
     }
 
-    /// As another node shows it that has the room.
-    async fn shown_view(&self, room: RoomId) -> Option<View> {
-        match self.peers.ask(self.owner(room)?, &Question::View { room }).await? {
-            // It is kept for longer than as many are here.
-            Answer::View { view } => Some(View { online: 0, ..view.into() }),
+    async fn fetch_remote_view(&self, room: RoomId) -> Option<View> {
+        match self.peers.call(self.owner(room)?, &PeerRequest::View { room }).await? {
+            // The view is cached for longer than its online count stays valid.
+            PeerResponse::View { view } => Some(View { online: 0, ..view.into() }),
             _ => None,
         }
     }
 
     async fn stored_view(&self, room: RoomId) -> Result<Option<View>, store::Error> {
-        // Before the others: what is newer than this head in them is said again by the events that follow it.
+        // The head is read first. If the other rows are newer, the events after this head set the same values again.
         let Some((head, _)) = self.records.fetch::<RoomHead>(RoomHead::key_of(self.slot(room), room)).await? else { return Ok(None) };
         let rows = [SettingsRow::key_of(room), RoomSize::key_of(room), LastRemoval::key_of(room)].map(Range::one);
         // The room's row is followed by its encryption marker, if it has one.
@@ -145,40 +144,40 @@ impl Reader {
         Ok(Some(View { kind: row.kind, pair: row.pair, settings, members, head, ordinal, at, removed, online: 0, encrypted_since }))
     }
 
-    /// The user's role, as of everything applied.
+    /// Returns the user's role as of all applied events.
     pub async fn role(&self, room: RoomId, user: UserId) -> Result<Option<Role>, store::Error> {
-        self.role_by(room, user, &self.tail(room).await?).await
+        self.role_with_tail(room, user, &self.tail(room).await?).await
     }
 
-    /// Whether all of them are members, by an owner who is so sure that they are.
-    pub(crate) async fn are_members(&self, room: RoomId, users: &[UserId], sure: Sure) -> Result<bool, store::Error> {
-        let tail = self.told(room, sure).await?.tail;
-        let roles = try_join_all(users.iter().map(|user| self.role_by(room, *user, &tail))).await?;
+    /// Returns whether all `users` are members, according to an owner with this level of confirmation.
+    pub(crate) async fn are_members(&self, room: RoomId, users: &[UserId], confirmation: Confirmation) -> Result<bool, store::Error> {
+        let tail = self.fetch_tail(room, confirmation).await?.tail;
+        let roles = try_join_all(users.iter().map(|user| self.role_with_tail(room, *user, &tail))).await?;
         Ok(roles.iter().all(Option::is_some))
     }
 
-    pub(super) async fn role_by(&self, room: RoomId, user: UserId, tail: &[Arc<Event>]) -> Result<Option<Role>, store::Error> {
-        self.role_after(room, user, last_word(user, tail)).await
+    pub(super) async fn role_with_tail(&self, room: RoomId, user: UserId, tail: &[Arc<Event>]) -> Result<Option<Role>, store::Error> {
+        self.role_or_stored(room, user, last_membership(user, tail)).await
     }
 
-    /// `word`: the last one of the room's tail about them.
-    pub(super) async fn role_after(
+    /// Returns the role in `membership`, which is the result of `last_membership`, or else the stored role.
+    pub(super) async fn role_or_stored(
         &self,
         room: RoomId,
         user: UserId,
-        word: Option<(Option<Role>, u64)>,
+        membership: Option<(Option<Role>, u64)>,
     ) -> Result<Option<Role>, store::Error> {
-        match word {
+        match membership {
             Some((role, _)) => Ok(role),
             None => Ok(self.records.fetch::<MemberRow>(MemberRow::key_of(room, user)).await?.map(|(row, _)| row.role)),
         }
     }
 
-    /// Members in the order of their ids, from `after` on; those of the tail are folded in.
+    /// Returns the members after `after`, ordered by ID, including changes in the tail.
     pub async fn members(&self, room: RoomId, after: Option<UserId>, limit: usize) -> Result<Vec<(UserId, Role)>, store::Error> {
         let tail = self.tail(room).await?;
         let from = after.map(|user| [user.as_bytes().as_slice(), &[0]].concat()).unwrap_or_default();
-        // What the tail says may remove rows of the page: read that many more.
+        // Each tail event may remove one row from the page, so that many extra rows are read.
         let range = Range::all(MemberRow::key_of(room, UserId::default()), limit + tail.len()).from(from);
         let rows = self.records.list::<MemberRow>(range).await?;
         let complete = rows.len() < limit + tail.len();

@@ -1,4 +1,4 @@
-//! Pure. What waits for the next append of a slot, in order, cut into blocks that fit.
+//! Pure. The events that wait for a slot's next append, in order.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -19,7 +19,7 @@ impl OpenBlock {
     pub fn is_empty(&self) -> bool {
         self.events.is_empty()
     }
-    /// The longest beginning within both bounds, at least one event; and its weight.
+    /// Removes the longest prefix within both limits, but at least one event. Returns it with its weight.
     pub fn take(&mut self, events_max: usize, bytes_max: usize) -> (Vec<Arc<Event>>, usize) {
         let mut taken = Vec::with_capacity(self.events.len().min(events_max));
         let mut bytes = 0;
@@ -33,7 +33,7 @@ impl OpenBlock {
         self.bytes -= bytes;
         (taken, bytes)
     }
-    pub fn forget(&mut self, room: RoomId) {
+    pub fn remove_room(&mut self, room: RoomId) {
         self.events.retain(|event| event.room != room);
         self.bytes = self.events.iter().map(|event| weight(event)).sum();
     }

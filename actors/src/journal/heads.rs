@@ -1,48 +1,48 @@
-//! Pure. How far the rooms of a slot are, for who has it: nobody else adds to them, so what was found out once stays true until they do.
-//! Of so many rooms that the busy ones are among them; the others are read again.
+//! Pure. A bounded cache of room heads for a slot's owner. Only the owner appends to the rooms, so a cached head stays valid. The cache is
+//! large enough for the busy rooms; other heads are read again.
 
 use std::collections::HashMap;
 
 use schema::RoomId;
 
-/// Of each half.
+/// Capacity of each of the two maps.
 const ROOMS_MAX: usize = 256;
 
 #[derive(Clone, Debug, Default)]
-pub struct Heads {
-    /// Those that were heard of last. When they are as many as may be, they are the older ones, and those are forgotten.
+pub struct HeadCache {
+    /// The most recently updated rooms. When this map is full it replaces `older`, whose entries are evicted.
     newer: HashMap<RoomId, u64>,
     older: HashMap<RoomId, u64>,
-    turn: u64,
+    generation: u64,
 }
 
-impl Heads {
-    /// None are known, and what was asked for before is not believed.
-    pub fn after(before: &Self) -> Self {
-        Self { turn: before.turn + 1, ..Self::default() }
+impl HeadCache {
+    /// Returns an empty cache that ignores the results of lookups started under `previous`.
+    pub fn next_generation(previous: &Self) -> Self {
+        Self { generation: previous.generation + 1, ..Self::default() }
     }
 
     pub fn get(&self, room: RoomId) -> Option<u64> {
         self.newer.get(&room).or_else(|| self.older.get(&room)).copied()
     }
 
-    /// An event of the room is there, with this seq.
+    /// Records that the room has an event with this seq.
     pub fn raise(&mut self, room: RoomId, seq: u64) {
         let head = seq.max(self.get(room).unwrap_or(0));
         if self.newer.len() >= ROOMS_MAX && !self.newer.contains_key(&room) {
             self.older = std::mem::take(&mut self.newer);
-            self.turn += 1;
+            self.generation += 1;
         }
         self.newer.insert(room, head);
     }
 
-    /// To be asked before a head is looked up elsewhere.
-    pub fn turn(&self) -> u64 {
-        self.turn
+    /// Read this before looking up a head in the store, and pass it to `insert_loaded`.
+    pub fn generation(&self) -> u64 {
+        self.generation
     }
-    /// What was found elsewhere, since `turn` was this. Where more happened since than is remembered it may be old, and is not taken.
-    pub fn learn(&mut self, room: RoomId, head: u64, turn: u64) {
-        if turn == self.turn {
+    /// Caches a head from the store. Ignores it if entries were evicted since `generation`, because it may then be stale.
+    pub fn insert_loaded(&mut self, room: RoomId, head: u64, generation: u64) {
+        if generation == self.generation {
             self.raise(room, head);
         }
     }
@@ -65,25 +65,25 @@ mod tests {
         RoomId::from_bytes(bytes)
     }
 
-    /// Each look-up ends many events after it began.
+    /// Each lookup completes many events after it started.
     #[test]
-    fn what_is_known_of_a_room_is_how_far_it_is_whatever_was_looked_up_meanwhile() {
-        let (mut heads, mut truth, mut looks) = (Heads::default(), HashMap::<RoomId, u64>::new(), VecDeque::new());
+    fn cached_head_is_correct_despite_slow_lookups() {
+        let (mut heads, mut truth, mut lookups) = (HeadCache::default(), HashMap::<RoomId, u64>::new(), VecDeque::new());
         let (mut learned, mut refused) = (0, 0);
         for n in 0..200_000_usize {
             let mixed = n.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 40;
             let id = room(mixed % if mixed % 7 == 0 { 8 * ROOMS_MAX } else { 40 });
             if mixed % 3 == 0 {
-                looks.push_back((id, truth.get(&id).copied().unwrap_or(0), heads.turn()));
+                lookups.push_back((id, truth.get(&id).copied().unwrap_or(0), heads.generation()));
             } else {
                 let head = truth.entry(id).or_default();
                 *head += 1;
                 heads.raise(id, *head);
             }
-            if looks.len() > 500 {
-                let (id, head, turn) = looks.pop_front().expect("there are many");
-                *if turn == heads.turn() { &mut learned } else { &mut refused } += 1;
-                heads.learn(id, head, turn);
+            if lookups.len() > 500 {
+                let (id, head, generation) = lookups.pop_front().expect("the queue is not empty");
+                *if generation == heads.generation() { &mut learned } else { &mut refused } += 1;
+                heads.insert_loaded(id, head, generation);
             }
             assert!(heads.get(id).is_none_or(|head| head == truth.get(&id).copied().unwrap_or(0)), "{id} after {n}");
         }
@@ -91,8 +91,8 @@ mod tests {
     }
 
     #[test]
-    fn as_many_rooms_are_remembered_as_were_heard_of_last_and_no_more_than_twice_that() {
-        let mut heads = Heads::default();
+    fn cache_retains_the_latest_rooms_and_at_most_twice_its_capacity() {
+        let mut heads = HeadCache::default();
         (0..10 * ROOMS_MAX).for_each(|n| heads.raise(room(n), 1));
         assert!((9 * ROOMS_MAX..10 * ROOMS_MAX).all(|n| heads.get(room(n)) == Some(1)));
         assert!(heads.all().count() <= 2 * ROOMS_MAX);

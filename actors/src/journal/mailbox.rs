@@ -8,7 +8,7 @@ use schema::{Event, RoomId, UserId};
 use store::{Appended, Error};
 use tokio::sync::{oneshot, watch};
 
-use super::above::Reserved;
+use super::budget::Reservation;
 use super::core::Input;
 
 pub enum SlotMessage {
@@ -16,33 +16,36 @@ pub enum SlotMessage {
         activation: u16,
         input: Box<Input>,
     },
-    /// What became of the append under way, and the place that it held above the watermark.
+    /// The result of the append in flight, with its reservation in the tail budget.
     Appended {
         activation: u16,
         answer: Result<Appended, Error>,
-        reserved: Reserved,
+        reserved: Reservation,
     },
     Submit {
         activation: u16,
-        /// The room's actor. A failure is heard of before what the failed one had sent: that must not be journaled any more.
+        /// The room's actor. Its failure is reported before its queued messages, whose events must then not be journalled.
         from: ActorId,
         room: RoomId,
         events: Vec<Arc<Event>>,
     },
+    /// Activates a room.
     WakeRoom(RoomId),
+    /// Activates a session.
     WakeSession(UserId),
+    /// The watermark has risen to this block.
     Projected(u64),
-    /// Begins the next activation, unless that has happened since by another table.
+    /// Starts the next activation, unless a table change has already replaced `activation`.
     Restart {
         activation: u16,
     },
-    /// The table has another owner or grant for the slot.
+    /// The table may have a new owner or grant for the slot. `before` is the previous owner.
     Placed {
         before: NodeId,
     },
-    /// Answers once the slot serves, or says why it cannot.
+    /// Responds once the slot is served, or with the reason why it cannot be.
     WhenServing(oneshot::Sender<Result<(), String>>),
-    /// What the answer watches ends when the sessions of this grant have.
+    /// Responds with a channel that closes when all sessions of this grant have stopped.
     WhenLeft {
         grant: u64,
         answer: oneshot::Sender<watch::Receiver<()>>,

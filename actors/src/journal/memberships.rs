@@ -1,79 +1,83 @@
-//! What the tails of a node say of who is in which room, by user, and of which slots that is: a user's room list may not show it yet.
+//! Indexes the membership changes in the node's tails by user, and tracks which slots the index covers. Users' room lists may not contain
+//! these changes yet.
 
 use std::collections::HashMap;
 
 use parking_lot::Mutex;
 use schema::{Event, EventBody, Role, RoomId, SlotId, UserId};
 
-/// Room, role (`None`: left), and the seq that said so.
-pub type Change = (RoomId, Option<Role>, u64);
+/// The room, the new role (`None` after a removal) and the event's seq.
+pub type MembershipChange = (RoomId, Option<Role>, u64);
 
-/// People whom the rooms of a node name, as it says to others; more are not listed.
-pub const NAMED_MAX: usize = 1_024;
-
-#[derive(Debug, Default)]
-pub struct Memberships(Mutex<Said>);
+/// Maximum users that this node lists to its peers as having unprojected changes. With more, it sends no list.
+pub const LISTED_USERS_MAX: usize = 1_024;
 
 #[derive(Debug, Default)]
-struct Said {
-    changes: HashMap<UserId, Vec<Change>>,
-    /// All that is above their watermarks is in `changes`.
-    served: Slots,
+pub struct Memberships(Mutex<Index>);
+
+#[derive(Debug, Default)]
+struct Index {
+    changes: HashMap<UserId, Vec<MembershipChange>>,
+    /// The slots whose whole tail is in `changes`.
+    served: SlotSet,
 }
 
 /// A set of slots: a bit for each, the lowest slot in the lowest bit of the first word.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Slots(pub Vec<u64>);
+pub struct SlotSet(pub Vec<u64>);
 
-impl Slots {
-    fn place(slot: SlotId) -> (usize, u64) {
+impl SlotSet {
+    fn position(slot: SlotId) -> (usize, u64) {
         (usize::from(slot.0 / 64), 1 << (slot.0 % 64))
     }
-    pub fn has(&self, slot: SlotId) -> bool {
-        let (word, bit) = Self::place(slot);
+    pub fn contains(&self, slot: SlotId) -> bool {
+        let (word, bit) = Self::position(slot);
         self.0.get(word).is_some_and(|bits| bits & bit != 0)
     }
-    fn set(&mut self, slot: SlotId, is_in: bool) {
-        let (word, bit) = Self::place(slot);
+    fn set(&mut self, slot: SlotId, is_present: bool) {
+        let (word, bit) = Self::position(slot);
         if self.0.len() <= word {
             self.0.resize(word + 1, 0);
         }
-        self.0[word] = if is_in { self.0[word] | bit } else { self.0[word] & !bit };
+        self.0[word] = if is_present { self.0[word] | bit } else { self.0[word] & !bit };
     }
 }
 
-impl Said {
-    fn of(&self, users: impl IntoIterator<Item = UserId>) -> (Vec<Vec<Change>>, Slots) {
-        let of = |user| self.changes.get(&user).cloned().unwrap_or_default();
-        (users.into_iter().map(of).collect(), self.served.clone())
+impl Index {
+    fn for_users(&self, users: impl IntoIterator<Item = UserId>) -> (Vec<Vec<MembershipChange>>, SlotSet) {
+        let changes_of = |user| self.changes.get(&user).cloned().unwrap_or_default();
+        (users.into_iter().map(changes_of).collect(), self.served.clone())
     }
 }
 
 impl Memberships {
-    /// Of each of these users, in their order.
-    pub fn of(&self, users: impl IntoIterator<Item = UserId>) -> (Vec<Vec<Change>>, Slots) {
-        self.0.lock().of(users)
+    /// Returns each user's changes, in the order given, and the slots covered.
+    pub fn for_users(&self, users: impl IntoIterator<Item = UserId>) -> (Vec<Vec<MembershipChange>>, SlotSet) {
+        self.0.lock().for_users(users)
     }
-    /// The same, and everybody of whom anything is said, unless they are too many.
-    pub fn of_and_named(&self, users: impl IntoIterator<Item = UserId>) -> (Vec<Vec<Change>>, Slots, Option<Vec<UserId>>) {
-        let said = self.0.lock();
-        let (changes, served) = said.of(users);
-        let named = (said.changes.len() <= NAMED_MAX).then(|| said.changes.keys().copied().collect());
-        (changes, served, named)
+    /// Like `for_users`, and also lists all users who have changes, unless there are more than `LISTED_USERS_MAX`.
+    pub fn for_users_with_listing(
+        &self,
+        users: impl IntoIterator<Item = UserId>,
+    ) -> (Vec<Vec<MembershipChange>>, SlotSet, Option<Vec<UserId>>) {
+        let index = self.0.lock();
+        let (changes, served) = index.for_users(users);
+        let listed = (index.changes.len() <= LISTED_USERS_MAX).then(|| index.changes.keys().copied().collect());
+        (changes, served, listed)
     }
-    /// Those of these users.
-    pub fn all(&self, which: impl Fn(UserId) -> bool) -> Vec<(UserId, Change)> {
-        let said = self.0.lock();
-        let theirs = said.changes.iter().filter(|(user, _)| which(**user));
-        theirs.flat_map(|(user, changes)| changes.iter().map(|change| (*user, *change))).collect()
+    /// Returns the changes of the users who match `filter`.
+    pub fn matching(&self, filter: impl Fn(UserId) -> bool) -> Vec<(UserId, MembershipChange)> {
+        let index = self.0.lock();
+        let matches = index.changes.iter().filter(|(user, _)| filter(**user));
+        matches.flat_map(|(user, changes)| changes.iter().map(|change| (*user, *change))).collect()
     }
 
-    /// When all that the slot's tail says was added.
-    pub(super) fn serve(&self, slot: SlotId) {
+    /// Must be called after the slot's whole tail has been added.
+    pub(super) fn mark_served(&self, slot: SlotId) {
         self.0.lock().served.set(slot, true);
     }
-    /// Before anything of it is removed that is not carried.
-    pub(super) fn give_up(&self, slot: SlotId) {
+    /// Must be called before any of the slot's unprojected changes are removed.
+    pub(super) fn mark_unserved(&self, slot: SlotId) {
         self.0.lock().served.set(slot, false);
     }
     pub(super) fn add(&self, event: &Event) {
@@ -83,7 +87,7 @@ impl Memberships {
         for_each_change(event, |user, change| {
             let users = &mut self.0.lock().changes;
             if let Some(changes) = users.get_mut(&user) {
-                changes.retain(|known| *known != change);
+                changes.retain(|other| *other != change);
                 if changes.is_empty() {
                     users.remove(&user);
                 }
@@ -92,11 +96,11 @@ impl Memberships {
     }
 }
 
-/// Whom the event takes into a room, or out of it.
-pub fn for_each_change(event: &Event, mut each: impl FnMut(UserId, Change)) {
+/// Calls `visit` for each user whose membership the event changes.
+pub fn for_each_change(event: &Event, mut visit: impl FnMut(UserId, MembershipChange)) {
     match &event.body {
-        EventBody::Created { members, .. } => members.iter().for_each(|m| each(m.user, (event.room, Some(m.role), event.seq))),
-        EventBody::Member { user, role, .. } => each(*user, (event.room, *role, event.seq)),
+        EventBody::Created { members, .. } => members.iter().for_each(|m| visit(m.user, (event.room, Some(m.role), event.seq))),
+        EventBody::Member { user, role, .. } => visit(*user, (event.room, *role, event.seq)),
         _ => {}
     }
 }
@@ -106,10 +110,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_set_has_the_slots_that_were_put_there_and_not_taken_away() {
-        let mut slots = Slots::default();
+    fn slot_set_contains_inserted_slots_until_they_are_removed() {
+        let mut slots = SlotSet::default();
         [3, 64, 255].into_iter().for_each(|slot| slots.set(SlotId(slot), true));
         slots.set(SlotId(64), false);
-        assert!((0..300).filter(|slot| slots.has(SlotId(*slot))).eq([3, 255]));
+        assert!((0..300).filter(|slot| slots.contains(SlotId(*slot))).eq([3, 255]));
     }
 }

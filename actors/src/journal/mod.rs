@@ -1,7 +1,22 @@
-//! A slot's journal in memory: the append and takeover state machine, and the tail of events that are not projected yet.
+//! A slot's journal in memory: the append and takeover state machine (`core`), and the tail of unprojected events.
+//!
+//! The journal is a fenced append-only log of blocks in the store, with one writer at a time.
+//!
+//! 1. **Append.** An append carries the writer's epoch, the expected head and a batch ID derived from both. The store accepts it only if
+//!    the epoch and the head match. No event is acknowledged or broadcast before that.
+//! 2. **Group commit.** One append per slot is in flight. Events submitted meanwhile form the next block, so batching needs no timer.
+//! 3. **Unknown outcomes.** An append that times out may still commit, so it is resent unchanged until the result is definite. If the store
+//!    names its batch ID as the last batch, an earlier attempt committed. Any other mismatch, or a higher epoch, ends the activation, and
+//!    the senders of uncommitted events retry.
+//! 4. **Tail.** A committed block joins the in-memory [`Tail`]. Readers take the tail first and history second, so they miss no event that
+//!    is projected in between. Appends wait while the slot's tail or the node's [`TailBudget`] is full.
+//! 5. **Watermark.** The projector writes the tail's rows, waits until they are durable, and then raises the stored watermark. Blocks up to
+//!    the watermark leave the tail and are trimmed from the journal, which makes the rows the only copy.
+//!
+//! The `slot` module describes how a journal passes to a new writer.
 
-pub mod above;
 mod block;
+pub mod budget;
 mod commits;
 pub mod core;
 mod failures;
@@ -10,9 +25,9 @@ mod mailbox;
 mod memberships;
 mod tail;
 
-pub use above::Above;
 pub use block::weight;
+pub use budget::TailBudget;
 pub use commits::{CommitListener, Commits};
 pub use mailbox::SlotMessage;
-pub use memberships::{Change, Memberships, NAMED_MAX, Slots, for_each_change};
+pub use memberships::{LISTED_USERS_MAX, MembershipChange, Memberships, SlotSet, for_each_change};
 pub use tail::Tail;

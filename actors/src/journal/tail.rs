@@ -1,60 +1,60 @@
-//! What a slot's journal holds above the watermark, by room, for everybody on the node who reads: pages, resumes, wakings.
+//! A slot's blocks above the watermark, indexed by room. Pages, resumes and room activations read it.
 //!
-//! Readers take from here first and from history then: what has left the tail in between is in history.
+//! Readers take the tail first and history second: an event that leaves the tail in between is in history by then.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::RwLock;
-use schema::peer::Answer;
+use schema::peer::PeerResponse;
 use schema::{Event, RoomId, SlotId};
 use tokio::sync::{MutexGuard, watch};
 use tokio::time::Instant;
 
-use super::above::Above;
 use super::block::weight;
+use super::budget::TailBudget;
 use super::failures::LastFailure;
-use super::heads::Heads;
+use super::heads::HeadCache;
 use super::memberships::Memberships;
 
-/// Whoever had a slot for the last time longer ago says nothing of its watermark: others may have written much since.
-const KNOWN_FOR: Duration = Duration::from_secs(10);
+/// A former owner reports its watermark only for this long, because other owners may have written much since.
+const WATERMARK_TTL: Duration = Duration::from_secs(10);
 
 #[derive(Debug)]
 pub struct Tail {
     inner: RwLock<Inner>,
-    /// What `Inner::grant` is, for those who wait.
+    /// Mirrors `Inner::grant` for tasks that wait for it.
     open: watch::Sender<Option<u64>>,
     slot: SlotId,
     memberships: Arc<Memberships>,
-    above: Arc<Above>,
-    /// One asks the store, whoever else wants to know waits for its answer.
-    confirming: tokio::sync::Mutex<()>,
+    budget: Arc<TailBudget>,
+    /// Lets concurrent ownership confirmations share one store call.
+    confirmation_lock: tokio::sync::Mutex<()>,
     pub(crate) projection_failure: LastFailure,
     pub(crate) trim_failure: LastFailure,
 }
 
 #[derive(Debug, Default)]
 struct Inner {
-    /// By which the slot is served: it is that of its owner, whole. `None`: it is not served here.
+    /// The grant under which this node serves the slot and holds its complete tail. `None` if it does not serve the slot.
     grant: Option<u64>,
-    /// When the store was last asked who answered that the slot is served by no higher grant. `None`: not by this grant.
+    /// The request time of the last store call that showed no higher grant. `None` if there was none under this grant.
     confirmed: Option<Instant>,
-    /// By which grant the store was told that the slot is served next, and when that was asked.
+    /// The grant and request time of the last fence.
     fenced: Option<(u64, Instant)>,
-    /// The highest that the store knew of a grant above.
-    outgrown: Option<u64>,
-    /// Whoever watches a room of the slot here was shown all that happened before it was served by this grant.
+    /// The highest grant that the store has reported as superseded.
+    superseded: Option<u64>,
+    /// Whether local subscribers have received all events from before this grant.
     is_caught_up: bool,
-    /// The newest block, carried or not: the heads are those behind it. Kept when somebody else has the slot, who may ask for them.
+    /// The newest block, projected or not; `heads` is current as of it. Both outlive ownership, because the next owner may request them.
     upto: u64,
-    heads: Heads,
-    /// Everything up to this block is in the projections, and when the slot was served here for the last time, if it is not.
+    heads: HeadCache,
+    /// The last projected block, and the time when this node stopped serving the slot.
     watermark: u64,
     closed: Option<Instant>,
-    /// A block, and how far rooms are behind it, as whoever had the slot before said it to this node, which is to serve it next.
-    handed: Option<(u64, Vec<(RoomId, u64)>)>,
+    /// A block number and the room heads as of that block, received from the previous owner for the next `open`.
+    handover: Option<(u64, Vec<(RoomId, u64)>)>,
     blocks: BTreeMap<u64, Vec<Arc<Event>>>,
     rooms: HashMap<RoomId, Vec<Arc<Event>>>,
     events: usize,
@@ -62,106 +62,105 @@ struct Inner {
 }
 
 impl Tail {
-    pub fn new(slot: SlotId, memberships: Arc<Memberships>, above: Arc<Above>) -> Self {
-        let (inner, open, confirming) = (RwLock::default(), watch::Sender::new(None), tokio::sync::Mutex::default());
+    pub fn new(slot: SlotId, memberships: Arc<Memberships>, budget: Arc<TailBudget>) -> Self {
+        let (inner, open, confirmation_lock) = (RwLock::default(), watch::Sender::new(None), tokio::sync::Mutex::default());
         Self {
             inner,
             open,
             slot,
             memberships,
-            above,
-            confirming,
+            budget,
+            confirmation_lock,
             projection_failure: LastFailure::default(),
             trim_failure: LastFailure::default(),
         }
     }
 
-    /// Waits until the slot is served by this grant.
-    pub async fn opened(&self, grant: u64) {
+    /// Waits until the slot is served under this grant.
+    pub async fn wait_until_open(&self, grant: u64) {
         // Never closed: `self` has the sender.
         let _ = self.open.subscribe().wait_for(|open| *open == Some(grant)).await;
     }
-    /// The slot is served here: this is all there is above the watermark, and nobody sees less of it.
+    /// Starts serving the slot. `blocks` is the complete tail, and is installed atomically.
     pub fn open(&self, grant: u64, watermark: u64, blocks: Vec<(u64, Vec<Arc<Event>>)>) {
         let mut inner = self.inner.write();
-        // Where less was known than was carried since, it is nothing.
-        let handed = inner.handed.take().filter(|(block, _)| *block >= watermark);
-        self.empty(&mut inner);
-        (inner.upto, inner.watermark, inner.heads) = (watermark, watermark, Heads::after(&inner.heads));
-        handed.into_iter().flat_map(|(_, heads)| heads).for_each(|(room, head)| inner.heads.raise(room, head));
+        // Heads from below the watermark may miss projected events, so they are discarded.
+        let handover = inner.handover.take().filter(|(block, _)| *block >= watermark);
+        self.clear(&mut inner);
+        (inner.upto, inner.watermark, inner.heads) = (watermark, watermark, HeadCache::next_generation(&inner.heads));
+        handover.into_iter().flat_map(|(_, heads)| heads).for_each(|(room, head)| inner.heads.raise(room, head));
         blocks.into_iter().for_each(|(block, events)| self.add(&mut inner, block, events));
-        self.memberships.serve(self.slot);
+        self.memberships.mark_served(self.slot);
         inner.grant = Some(grant);
-        inner.confirmed = inner.fenced.take().filter(|(by, _)| *by == grant).map(|(_, asked)| asked);
+        inner.confirmed = inner.fenced.take().filter(|(fenced_grant, _)| *fenced_grant == grant).map(|(_, requested_at)| requested_at);
         self.open.send_replace(Some(grant));
     }
-    /// Somebody else has the slot.
+    /// Stops serving the slot and drops its tail.
     pub fn close(&self) {
         let mut inner = self.inner.write();
         inner.closed = if inner.grant.is_some() { Some(Instant::now()) } else { inner.closed };
-        self.empty(&mut inner);
+        self.clear(&mut inner);
         self.open.send_replace(None);
     }
 
-    /// The store was told at this time that the slot is served by this grant: it knows of no higher one.
-    pub fn fence(&self, grant: u64, asked: Instant) {
-        self.inner.write().fenced = Some((grant, asked));
+    /// Records a fence request. If the takeover succeeds, it counts as the first ownership confirmation.
+    pub fn record_fence(&self, grant: u64, requested_at: Instant) {
+        self.inner.write().fenced = Some((grant, requested_at));
     }
-    /// The store was asked at this time, and knew of no higher grant.
-    pub fn confirm(&self, grant: u64, asked: Instant) {
+    /// Records that a store call made at `requested_at` showed no higher grant.
+    pub fn confirm(&self, grant: u64, requested_at: Instant) {
         let mut inner = self.inner.write();
         if inner.grant == Some(grant) {
-            inner.confirmed = inner.confirmed.max(Some(asked));
+            inner.confirmed = inner.confirmed.max(Some(requested_at));
         }
     }
-    /// Whether that was after this time: another owner, if there is one, is not older than that.
+    /// Returns whether the grant was confirmed after `since`. If so, any other owner took over after that time.
     pub fn is_confirmed(&self, grant: u64, since: Option<Instant>) -> bool {
         let inner = self.inner.read();
-        inner.grant == Some(grant) && inner.confirmed.is_some_and(|asked| since.is_none_or(|since| asked > since))
+        inner.grant == Some(grant) && inner.confirmed.is_some_and(|requested_at| since.is_none_or(|since| requested_at > since))
     }
-    /// The store knew of a grant above this one. It does not forget it.
-    pub fn outgrow(&self, grant: u64) {
+    /// Records that the store knows a higher grant, which is permanent.
+    pub fn mark_superseded(&self, grant: u64) {
         let mut inner = self.inner.write();
-        inner.outgrown = inner.outgrown.max(Some(grant));
+        inner.superseded = inner.superseded.max(Some(grant));
     }
-    pub fn is_outgrown(&self, grant: u64) -> bool {
-        self.inner.read().outgrown.is_some_and(|outgrown| grant <= outgrown)
+    pub fn is_superseded(&self, grant: u64) -> bool {
+        self.inner.read().superseded.is_some_and(|superseded| grant <= superseded)
     }
-    /// What was missed is shown, to all who watch rooms of the slot here.
-    pub fn catch_up(&self, grant: u64) {
+    /// Records that local subscribers have received the events that they missed during the takeover.
+    pub fn mark_caught_up(&self, grant: u64) {
         let mut inner = self.inner.write();
         inner.is_caught_up |= inner.grant == Some(grant);
     }
-    /// What is shown here of the slot's rooms is all there is of them.
     pub fn is_caught_up(&self, grant: u64) -> bool {
         let inner = self.inner.read();
         inner.is_caught_up && inner.grant == Some(grant)
     }
-    pub async fn confirming(&self) -> MutexGuard<'_, ()> {
-        self.confirming.lock().await
+    pub async fn lock_confirmation(&self) -> MutexGuard<'_, ()> {
+        self.confirmation_lock.lock().await
     }
 
-    /// How far a room is, if the slot is served by this grant and that is known; and what `learn` is to be told if it is not.
+    /// Returns the room's cached head if the slot is served under this grant, and the generation to pass to `cache_head`.
     pub fn head(&self, room: RoomId, grant: u64) -> (Option<u64>, u64) {
         let inner = self.inner.read();
-        (inner.heads.get(room).filter(|_| inner.grant == Some(grant)), inner.heads.turn())
+        (inner.heads.get(room).filter(|_| inner.grant == Some(grant)), inner.heads.generation())
     }
-    /// What the store said since.
-    pub fn learn(&self, grant: u64, turn: u64, (room, head): (RoomId, u64)) {
+    /// Caches a head that was read from the store after `head` returned `generation`.
+    pub fn cache_head(&self, grant: u64, generation: u64, (room, head): (RoomId, u64)) {
         let mut inner = self.inner.write();
         if inner.grant == Some(grant) {
-            inner.heads.learn(room, head, turn);
+            inner.heads.insert_loaded(room, head, generation);
         }
     }
-    /// What this node knows of the slot, for who has it next.
-    pub fn hand_over(&self) -> Answer {
+    /// Returns the heads and the watermark for the slot's next owner.
+    pub fn handover_state(&self) -> PeerResponse {
         let inner = self.inner.read();
-        let had_it = inner.grant.is_some() || inner.closed.is_some_and(|closed| closed.elapsed() < KNOWN_FOR);
-        Answer::HandOver { block: inner.upto, heads: inner.heads.all().collect(), watermark: had_it.then_some(inner.watermark) }
+        let had_it = inner.grant.is_some() || inner.closed.is_some_and(|closed| closed.elapsed() < WATERMARK_TTL);
+        PeerResponse::HandOver { block: inner.upto, heads: inner.heads.all().collect(), watermark: had_it.then_some(inner.watermark) }
     }
-    /// The same, as this node was told it.
-    pub fn take_over(&self, block: u64, heads: Vec<(RoomId, u64)>) {
-        self.inner.write().handed = Some((block, heads));
+    /// Stores the previous owner's heads for the next `open`.
+    pub fn store_handover(&self, block: u64, heads: Vec<(RoomId, u64)>) {
+        self.inner.write().handover = Some((block, heads));
     }
 
     pub fn watermark(&self) -> u64 {
@@ -173,7 +172,7 @@ impl Tail {
     pub fn events(&self) -> usize {
         self.inner.read().events
     }
-    /// Numbers of the oldest and the newest block; `None`: everything is in the projections.
+    /// Returns the numbers of the oldest and newest block, or `None` if everything is projected.
     pub fn span(&self) -> Option<(u64, u64)> {
         let inner = self.inner.read();
         Some((*inner.blocks.first_key_value()?.0, *inner.blocks.last_key_value()?.0))
@@ -184,7 +183,7 @@ impl Tail {
     }
     fn add(&self, inner: &mut Inner, block: u64, events: Vec<Arc<Event>>) {
         let bytes = bytes_of(&events);
-        self.above.add(bytes);
+        self.budget.add(bytes);
         inner.bytes += bytes;
         inner.events += events.len();
         for event in &events {
@@ -196,8 +195,8 @@ impl Tail {
         inner.blocks.insert(block, events);
     }
 
-    /// A room's events above the watermark, applied ones only, in order; if the slot is served by this grant.
-    pub fn look(&self, room: RoomId, grant: u64) -> Option<Vec<Arc<Event>>> {
+    /// Returns the room's applied events above the watermark, in order, if the slot is served under this grant.
+    pub fn room_events(&self, room: RoomId, grant: u64) -> Option<Vec<Arc<Event>>> {
         let inner = self.inner.read();
         (inner.grant == Some(grant)).then(|| inner.rooms.get(&room).cloned().unwrap_or_default())
     }
@@ -212,7 +211,7 @@ impl Tail {
         (inner.grant == Some(grant)).then(|| inner.rooms.iter().filter_map(|(room, events)| Some((*room, events.last()?.seq))).collect())
     }
 
-    /// The oldest blocks, at least one, until they have `events_min` events: the number of the last one, and all their events.
+    /// Returns the events of the oldest blocks and the number of the last of them. Takes whole blocks until it has `events_min` events.
     pub fn oldest(&self, events_min: usize) -> Option<(u64, Vec<Arc<Event>>)> {
         let inner = self.inner.read();
         let mut events = Vec::new();
@@ -227,17 +226,17 @@ impl Tail {
         last.map(|number| (number, events))
     }
 
-    /// Everything up to this block is in the projections.
+    /// Raises the watermark to `block` and drops the blocks up to it, which must be projected.
     pub fn drop_upto(&self, block: u64) {
         let mut inner = self.inner.write();
         inner.watermark = inner.watermark.max(block);
-        let kept = inner.blocks.split_off(&(block + 1));
-        let gone = std::mem::replace(&mut inner.blocks, kept);
-        let bytes = gone.values().map(|events| bytes_of(events)).sum();
+        let remaining = inner.blocks.split_off(&(block + 1));
+        let projected = std::mem::replace(&mut inner.blocks, remaining);
+        let bytes = projected.values().map(|events| bytes_of(events)).sum();
         inner.bytes -= bytes;
-        inner.events -= gone.values().map(Vec::len).sum::<usize>();
+        inner.events -= projected.values().map(Vec::len).sum::<usize>();
         let mut last: HashMap<RoomId, u64> = HashMap::new();
-        for event in gone.into_values().flatten() {
+        for event in projected.into_values().flatten() {
             self.memberships.remove(&event);
             last.insert(event.room, event.seq);
         }
@@ -250,15 +249,15 @@ impl Tail {
             }
         }
         drop(inner);
-        self.above.take_off(bytes);
+        self.budget.release(bytes);
     }
 
-    fn empty(&self, inner: &mut Inner) {
-        self.memberships.give_up(self.slot);
+    fn clear(&self, inner: &mut Inner) {
+        self.memberships.mark_unserved(self.slot);
         let Inner { blocks, bytes, upto, heads, watermark, closed, fenced, .. } = std::mem::take(inner);
         *inner = Inner { upto, heads, watermark, closed, fenced, ..Inner::default() };
         blocks.into_values().flatten().for_each(|event| self.memberships.remove(&event));
-        self.above.take_off(bytes);
+        self.budget.release(bytes);
     }
 }
 
@@ -271,12 +270,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_tail_is_looked_at_by_the_grant_that_it_was_opened_for_and_by_no_other() {
+    fn tail_is_readable_only_under_the_grant_that_opened_it() {
         let (tail, room) = (Tail::new(SlotId(0), Arc::default(), Arc::default()), RoomId::default());
-        assert_eq!(tail.look(room, 7), None);
+        assert_eq!(tail.room_events(room, 7), None);
         tail.open(7, 0, Vec::new());
-        assert_eq!((tail.look(room, 7), tail.look(room, 8)), (Some(Vec::new()), None));
+        assert_eq!((tail.room_events(room, 7), tail.room_events(room, 8)), (Some(Vec::new()), None));
         tail.close();
-        assert_eq!(tail.look(room, 7), None);
+        assert_eq!(tail.room_events(room, 7), None);
     }
 }

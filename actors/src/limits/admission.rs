@@ -1,8 +1,7 @@
-//! Places for requests that have no answer yet: of a room, of its slot, of the node. Who finds none is told `busy` at once,
-//! before a room hears of it.
+//! Limits pending requests per room, slot and node. A request that gets no permit is rejected as `busy` before it reaches its room.
 //!
-//! A request takes its places here and carries them in its answer-to-be. They are given back when that is answered or
-//! dropped, whatever becomes of the room and the slot. Does not know what is asked for.
+//! The permit travels with the request's reply handle and is released when that responds or is dropped, whatever happens to the room or
+//! slot. Admission does not inspect requests.
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -14,27 +13,27 @@ use schema::{ErrorCode, RoomId, SlotId};
 use crate::error::Refused;
 
 #[derive(Clone, Copy, Debug)]
-pub struct Bounds {
+pub struct AdmissionLimits {
     pub room_requests_max: usize,
     pub room_bytes_max: usize,
     pub slot_bytes_max: usize,
     pub node_bytes_max: usize,
 }
 
-/// Which bound was met.
+/// The limit that was reached.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Full {
+pub enum QueueFull {
     Room,
     Slot,
     Node,
 }
 
-impl From<Full> for Refused {
-    fn from(full: Full) -> Self {
+impl From<QueueFull> for Refused {
+    fn from(full: QueueFull) -> Self {
         let why = match full {
-            Full::Room => ErrorCode::Busy.sentence(),
-            Full::Slot => "slot queue is full; retry later",
-            Full::Node => "node queue is full; retry later",
+            QueueFull::Room => ErrorCode::Busy.sentence(),
+            QueueFull::Slot => "slot queue is full; retry later",
+            QueueFull::Node => "node queue is full; retry later",
         };
         Self { code: ErrorCode::Busy, why }
     }
@@ -42,87 +41,87 @@ impl From<Full> for Refused {
 
 #[derive(Debug)]
 pub struct Admission {
-    bounds: Bounds,
-    rooms: Rooms,
+    limits: AdmissionLimits,
+    rooms: RoomGates,
     slots: Vec<Arc<Gate>>,
     node: Arc<Gate>,
 }
 
-/// The places of one request.
+/// One request's share of the room, slot and node limits.
 #[derive(Debug)]
 pub struct Permit {
-    _room: Place,
-    _slot: Place,
-    _node: Place,
+    _room: GatePermit,
+    _slot: GatePermit,
+    _node: GatePermit,
 }
 
 impl Admission {
-    pub fn new(bounds: Bounds, slots: u16) -> Self {
-        Self { bounds, rooms: Rooms::default(), slots: (0..slots).map(|_| Arc::default()).collect(), node: Arc::default() }
+    pub fn new(limits: AdmissionLimits, slots: u16) -> Self {
+        Self { limits, rooms: RoomGates::default(), slots: (0..slots).map(|_| Arc::default()).collect(), node: Arc::default() }
     }
 
-    pub fn enter(&self, room: RoomId, slot: SlotId, bytes: usize) -> Result<Permit, Full> {
-        let Bounds { room_requests_max, room_bytes_max, slot_bytes_max, node_bytes_max } = self.bounds;
+    pub fn try_acquire(&self, room: RoomId, slot: SlotId, bytes: usize) -> Result<Permit, QueueFull> {
+        let AdmissionLimits { room_requests_max, room_bytes_max, slot_bytes_max, node_bytes_max } = self.limits;
         Ok(Permit {
-            _room: self.rooms.of(room).enter(bytes, room_requests_max, room_bytes_max).ok_or(Full::Room)?,
-            _slot: self.slots[usize::from(slot.0)].enter(bytes, usize::MAX, slot_bytes_max).ok_or(Full::Slot)?,
-            _node: self.node.enter(bytes, usize::MAX, node_bytes_max).ok_or(Full::Node)?,
+            _room: self.rooms.gate(room).try_acquire(bytes, room_requests_max, room_bytes_max).ok_or(QueueFull::Room)?,
+            _slot: self.slots[usize::from(slot.0)].try_acquire(bytes, usize::MAX, slot_bytes_max).ok_or(QueueFull::Slot)?,
+            _node: self.node.try_acquire(bytes, usize::MAX, node_bytes_max).ok_or(QueueFull::Node)?,
         })
     }
 
-    /// Bytes of what waits on the node.
+    /// Returns the bytes of all pending requests.
     pub fn node_bytes(&self) -> usize {
         self.node.bytes.load(Ordering::Relaxed)
     }
-    /// The same of the slot that has the most.
-    pub fn slot_bytes_most(&self) -> usize {
+    /// Returns the pending bytes of the fullest slot.
+    pub fn largest_slot_bytes(&self) -> usize {
         self.slots.iter().map(|slot| slot.bytes.load(Ordering::Relaxed)).max().unwrap_or(0)
     }
 }
 
-/// What waits for one room, or slot, or on the node.
+/// Counts the pending requests of one room, one slot or the node.
 #[derive(Debug, Default)]
 struct Gate {
     requests: AtomicUsize,
     bytes: AtomicUsize,
 }
 
-/// A place behind a gate; dropping it gives it back.
+/// One request's share of a gate, released on drop.
 #[derive(Debug)]
-struct Place {
+struct GatePermit {
     gate: Arc<Gate>,
     bytes: usize,
 }
 
 impl Gate {
-    /// Exact: whoever fits comes in, and the bounds are never passed.
-    fn enter(self: &Arc<Self>, bytes: usize, requests_max: usize, bytes_max: usize) -> Option<Place> {
-        raise(&self.requests, 1, requests_max)?;
-        if raise(&self.bytes, bytes, bytes_max).is_none() {
+    /// Admits exactly the requests that fit, and never exceeds a limit.
+    fn try_acquire(self: &Arc<Self>, bytes: usize, requests_max: usize, bytes_max: usize) -> Option<GatePermit> {
+        try_add(&self.requests, 1, requests_max)?;
+        if try_add(&self.bytes, bytes, bytes_max).is_none() {
             self.requests.fetch_sub(1, Ordering::Relaxed);
             return None;
         }
-        Some(Place { gate: self.clone(), bytes })
+        Some(GatePermit { gate: self.clone(), bytes })
     }
 }
 
-fn raise(count: &AtomicUsize, by: usize, max: usize) -> Option<()> {
-    let raised = count.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |now| now.checked_add(by).filter(|next| *next <= max));
+fn try_add(count: &AtomicUsize, by: usize, max: usize) -> Option<()> {
+    let raised = count.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |current| current.checked_add(by).filter(|next| *next <= max));
     raised.ok().map(drop)
 }
 
-impl Drop for Place {
+impl Drop for GatePermit {
     fn drop(&mut self) {
         self.gate.requests.fetch_sub(1, Ordering::Relaxed);
         self.gate.bytes.fetch_sub(self.bytes, Ordering::Relaxed);
     }
 }
 
-/// The gates of the rooms that have something waiting.
+/// The gates of the rooms that have pending requests.
 #[derive(Debug)]
-struct Rooms(Vec<Mutex<HashMap<RoomId, Weak<Gate>>>>);
+struct RoomGates(Vec<Mutex<HashMap<RoomId, Weak<Gate>>>>);
 
-impl Default for Rooms {
+impl Default for RoomGates {
     fn default() -> Self {
         Self((0..SHARDS).map(|_| Mutex::default()).collect())
     }
@@ -130,8 +129,8 @@ impl Default for Rooms {
 
 const SHARDS: usize = 64;
 
-impl Rooms {
-    fn of(&self, room: RoomId) -> Arc<Gate> {
+impl RoomGates {
+    fn gate(&self, room: RoomId) -> Arc<Gate> {
         let id = room.as_bytes();
         let mut shard = self.0[(usize::from(id[15]) ^ usize::from(id[7])) % SHARDS].lock();
         if let Some(gate) = shard.get(&room).and_then(Weak::upgrade) {
@@ -150,51 +149,51 @@ impl Rooms {
 mod tests {
     use super::*;
 
-    const BOUNDS: Bounds = Bounds { room_requests_max: 4, room_bytes_max: 100, slot_bytes_max: 150, node_bytes_max: 200 };
+    const LIMITS: AdmissionLimits = AdmissionLimits { room_requests_max: 4, room_bytes_max: 100, slot_bytes_max: 150, node_bytes_max: 200 };
 
     fn room(n: u8) -> RoomId {
         RoomId::from_bytes([n; 16])
     }
 
     #[test]
-    fn each_bound_is_met_exactly_and_named() {
-        let admission = Admission::new(BOUNDS, 2);
-        let enter = |n, slot, bytes| admission.enter(room(n), SlotId(slot), bytes);
-        let _full_room = enter(1, 0, 100).unwrap();
-        assert_eq!(enter(1, 0, 1).unwrap_err(), Full::Room);
-        let _full_slot = enter(2, 0, 50).unwrap();
-        assert_eq!(enter(3, 0, 1).unwrap_err(), Full::Slot);
-        let _full_node = enter(4, 1, 50).unwrap();
-        assert_eq!(enter(5, 1, 1).unwrap_err(), Full::Node);
-        assert_eq!((admission.slot_bytes_most(), admission.node_bytes()), (150, 200), "who was turned away left nothing behind");
+    fn each_limit_is_exact_and_reported() {
+        let admission = Admission::new(LIMITS, 2);
+        let acquire = |n, slot, bytes| admission.try_acquire(room(n), SlotId(slot), bytes);
+        let _full_room = acquire(1, 0, 100).unwrap();
+        assert_eq!(acquire(1, 0, 1).unwrap_err(), QueueFull::Room);
+        let _full_slot = acquire(2, 0, 50).unwrap();
+        assert_eq!(acquire(3, 0, 1).unwrap_err(), QueueFull::Slot);
+        let _full_node = acquire(4, 1, 50).unwrap();
+        assert_eq!(acquire(5, 1, 1).unwrap_err(), QueueFull::Node);
+        assert_eq!((admission.largest_slot_bytes(), admission.node_bytes()), (150, 200), "rejected requests hold no permits");
     }
 
     #[test]
-    fn a_room_takes_so_many_requests_however_small() {
-        let admission = Admission::new(BOUNDS, 1);
-        let mut held: Vec<Permit> = (0..4).map(|_| admission.enter(room(1), SlotId(0), 1).unwrap()).collect();
-        assert_eq!(admission.enter(room(1), SlotId(0), 1).unwrap_err(), Full::Room);
+    fn room_limits_its_request_count_regardless_of_size() {
+        let admission = Admission::new(LIMITS, 1);
+        let mut held: Vec<Permit> = (0..4).map(|_| admission.try_acquire(room(1), SlotId(0), 1).unwrap()).collect();
+        assert_eq!(admission.try_acquire(room(1), SlotId(0), 1).unwrap_err(), QueueFull::Room);
         held.pop();
-        held.push(admission.enter(room(1), SlotId(0), 1).unwrap());
+        held.push(admission.try_acquire(room(1), SlotId(0), 1).unwrap());
         drop(held);
-        assert_eq!((admission.slot_bytes_most(), admission.node_bytes()), (0, 0));
+        assert_eq!((admission.largest_slot_bytes(), admission.node_bytes()), (0, 0));
     }
 
     #[test]
-    fn many_at_once_never_pass_a_bound_and_leave_nothing() {
-        let admission = Admission::new(Bounds { room_requests_max: usize::MAX, ..BOUNDS }, 2);
+    fn concurrent_requests_never_exceed_a_limit_or_leak_permits() {
+        let admission = Admission::new(AdmissionLimits { room_requests_max: usize::MAX, ..LIMITS }, 2);
         std::thread::scope(|threads| {
             for n in 0..4 {
                 let admission = &admission;
                 threads.spawn(move || {
-                    for turn in 0..10_000 {
-                        let permit = admission.enter(room(n), SlotId(turn % 2), 30);
-                        assert!(admission.node_bytes() <= 200 && admission.slot_bytes_most() <= 150);
+                    for iteration in 0..10_000 {
+                        let permit = admission.try_acquire(room(n), SlotId(iteration % 2), 30);
+                        assert!(admission.node_bytes() <= 200 && admission.largest_slot_bytes() <= 150);
                         drop(permit);
                     }
                 });
             }
         });
-        assert_eq!((admission.slot_bytes_most(), admission.node_bytes()), (0, 0));
+        assert_eq!((admission.largest_slot_bytes(), admission.node_bytes()), (0, 0));
     }
 }

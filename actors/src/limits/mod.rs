@@ -3,14 +3,14 @@
 pub mod admission;
 pub mod shed;
 
-use schema::client::Act;
+use schema::client::RoomCommand;
 
-/// When somebody who was refused for now may try again.
+/// The retry delay suggested to a client after a temporary rejection.
 pub const RETRY_MS: u32 = 250;
-/// The same where the whole node is short of something.
+/// The suggested retry delay when the whole node is overloaded.
 pub const RETRY_NODE_MS: u32 = 1_000;
 
-/// Bytes that a request counts for while it waits: no less than those of the event it becomes.
-pub(crate) fn weight(act: &Act) -> usize {
-    act.size_bound()
+/// Returns the bytes that a pending request counts for, which are at least those of the resulting event.
+pub(crate) fn weight(command: &RoomCommand) -> usize {
+    command.size_bound()
 }

@@ -1,5 +1,5 @@
-//! What a node that is short of memory does not serve for now: the least important first. Acks and resumes always go on.
-//! Decides nothing: who watches the memory says how far it has to go.
+//! Load shedding under memory pressure, least important requests first. Acknowledgements and resumes are never shed. The memory monitor
+//! sets the level; this module only enforces it.
 
 use std::sync::atomic::{AtomicU8, Ordering};
 
@@ -8,14 +8,14 @@ use schema::ErrorCode;
 use crate::error::Refused;
 use crate::telemetry::metrics::metrics;
 
-/// Kinds of requests, the first to go first.
+/// Request classes, in the order in which they are shed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Class {
-    /// Who is here, who types, signals.
+    /// Presence, typing and signals.
     Presence,
-    /// Pages, hashes, lists of people.
+    /// Pages, hashes and user lists.
     History,
-    /// Everything that has an order in a room.
+    /// Requests that append an event to a room.
     Send,
 }
 
@@ -23,7 +23,7 @@ impl Class {
     pub const ALL: [Class; 3] = [Self::Presence, Self::History, Self::Send];
 }
 
-/// How many classes are not served.
+/// The number of classes being shed.
 #[derive(Debug, Default)]
 pub struct Shed(AtomicU8);
 
@@ -32,7 +32,7 @@ impl Shed {
         self.0.store(classes, Ordering::Relaxed);
     }
 
-    /// Errors: `busy` while requests of this class are not served.
+    /// Fails with `busy` while this class is being shed.
     pub fn check(&self, class: Class) -> Result<(), Refused> {
         if class as u8 >= self.0.load(Ordering::Relaxed) {
             return Ok(());

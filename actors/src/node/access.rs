@@ -38,7 +38,7 @@ impl Node {
 
     /// Has the room's online count sent again, if this node owns the room.
     pub fn refresh_online_count(&self, room: RoomId) {
-        self.services.delivery.count_soon(room);
+        self.services.delivery.schedule_online_count(room);
     }
 
     /// Makes this node's rooms consult the policy for as long as it exists. Only the first call has an effect.
@@ -46,9 +46,9 @@ impl Node {
         let _ = self.services.rooms.policy.set(policy);
     }
 
-    /// Answers from memory while the room has no new event.
+    /// Returns the view from the cache as long as the room has no new event.
     pub async fn cached_view(&self, room: RoomId) -> Result<Option<View>, store::Error> {
-        self.reader().kept_view(room).await
+        self.reader().cached_view(room).await
     }
 
     pub fn set_rpc_handler(&self, service: &'static str, handler: RpcHandler) {

@@ -1,20 +1,20 @@
-//! How much of what is bounded is in use, and what is not served while the node is short of memory.
+//! Queue and cache utilisation, and load shedding under memory pressure.
 
 use super::Node;
 use crate::telemetry::metrics::metrics;
 
-/// Of now; sums of the node, and the slot that has the most.
+/// Current utilisation. The `slot` fields are for the fullest slot, and the others are node totals.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Load {
-    /// Requests that are not answered, bytes.
+    /// Bytes of requests that await a response.
     pub waiting_bytes: usize,
     pub waiting_slot_bytes: usize,
-    /// Above the watermarks, bytes.
+    /// Bytes of unprojected events.
     pub tail_bytes: usize,
     pub tail_slot_bytes: usize,
-    /// Appends that wait for the projections.
+    /// Appends that are blocked until projection frees tail space.
     pub appends_waiting: usize,
-    /// Of history, as events and encoded.
+    /// Bytes of cached history pages, decoded and encoded.
     pub pages_kept_bytes: u64,
 }
 
@@ -23,25 +23,25 @@ impl Node {
         let (admission, reader) = (&self.services.rooms.admission, &self.services.reader);
         Load {
             waiting_bytes: admission.node_bytes(),
-            waiting_slot_bytes: admission.slot_bytes_most(),
-            tail_bytes: reader.above().bytes(),
-            tail_slot_bytes: reader.tail_bytes_most(),
-            appends_waiting: reader.above().waiting(),
-            pages_kept_bytes: reader.kept_bytes(),
+            waiting_slot_bytes: admission.largest_slot_bytes(),
+            tail_bytes: reader.tail_budget().bytes(),
+            tail_slot_bytes: reader.largest_tail_bytes(),
+            appends_waiting: reader.tail_budget().waiting(),
+            pages_kept_bytes: reader.cached_bytes(),
         }
     }
 
-    /// Puts the load into the metrics; somebody has to call it every few seconds.
+    /// Publishes the load as metrics. Must be called every few seconds.
     pub fn measure(&self) {
         let (load, metrics) = (self.load(), metrics());
         metrics.waiting_bytes.set(load.waiting_bytes as f64);
         metrics.waiting_slot_bytes.set(load.waiting_slot_bytes as f64);
         metrics.tail_bytes.set(load.tail_bytes as f64);
         metrics.tail_slot_bytes.set(load.tail_slot_bytes as f64);
-        metrics.pages_kept_bytes.set(load.pages_kept_bytes as f64);
+        metrics.page_cache_bytes.set(load.pages_kept_bytes as f64);
         metrics.appends_waiting.set(load.appends_waiting as f64);
         let config = &self.services.config;
-        metrics.queues([
+        metrics.set_queue_usage([
             (load.waiting_slot_bytes, config.slot_bytes_max),
             (load.waiting_bytes, config.node_bytes_max),
             (load.tail_slot_bytes, config.tail_bytes_max),
@@ -49,7 +49,7 @@ impl Node {
         ]);
     }
 
-    /// From now on the first so many of `Class::ALL` are `busy`.
+    /// Makes the first `classes` entries of `Class::ALL` fail with `busy`.
     pub fn shed(&self, classes: u8) {
         self.services.shed.set(classes);
     }

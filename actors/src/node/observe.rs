@@ -1,109 +1,110 @@
-//! What an operator may ask of all nodes at once: where a message was, what to follow, and how the nodes are.
+//! Cluster-wide operator queries: message traces and node metrics.
 
 use std::cmp::Reverse;
 use std::collections::HashMap;
 
 use futures_util::future::join_all;
-use schema::client::Order;
-use schema::peer::trace::{Parent, Step, Trace, Which, Whose};
-use schema::peer::{Answer, Question};
+use schema::client::RequestHeader;
+use schema::peer::trace::{Parent, Step, Trace, TraceQuery, TraceTarget};
+use schema::peer::{PeerRequest, PeerResponse};
 use schema::{Cmid, RoomId, UserId};
 
 use super::Node;
-use crate::telemetry::trace::{Journey, join};
+use crate::telemetry::trace::{MergedTrace, merge};
 
-/// Followed messages of a list.
+/// Maximum traces in one listing.
 const TRACES_MAX: u16 = 50;
 
-/// One node as it says it is.
+/// The metrics that one node reports.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Figures {
+pub struct NodeMetrics {
     pub node: u64,
     /// Metrics by name, each the sum over its labels.
     pub figures: Vec<(String, f64)>,
-    /// The busiest rooms, with their events of ten seconds.
+    /// The busiest rooms, each with its number of events in the last ten seconds.
     pub rooms: Vec<(RoomId, u32)>,
 }
 
 impl Node {
-    /// As the group knows it.
+    /// This node's ID in the cluster.
     pub fn id(&self) -> u64 {
         self.services.ring.node().0
     }
-    /// `None`: no node that can be heard has followed it.
-    pub async fn trace(&self, message: Which) -> Option<Journey> {
-        let noted = self.noted(message).await;
-        // Who only passed it on knows it by its id alone.
-        match (message, noted.first()) {
-            (Which::Place { .. }, Some((_, Trace { cmid, .. }))) => join(&self.noted(Which::Id { cmid: *cmid }).await),
-            _ => join(&noted),
+    /// Returns `None` if no reachable node traced the message.
+    pub async fn trace(&self, message: TraceQuery) -> Option<MergedTrace> {
+        let traces = self.traces_by_node(message).await;
+        // A node that only forwarded the message knows it by its cmid alone.
+        match (message, traces.first()) {
+            (TraceQuery::Place { .. }, Some((_, Trace { cmid, .. }))) => merge(&self.traces_by_node(TraceQuery::Id { cmid: *cmid }).await),
+            _ => merge(&traces),
         }
     }
 
-    /// By node.
-    async fn noted(&self, message: Which) -> Vec<(u64, Trace)> {
-        let ours = self.services.subscribers.tracer.find(message).map(|trace| (self.services.ring.node().0, trace));
-        let theirs = self.ask_all(&Question::Trace { message }).await.into_iter().filter_map(|(node, answer)| match answer {
-            Answer::Trace { trace } => trace.map(|trace| (node, trace)),
+    async fn traces_by_node(&self, message: TraceQuery) -> Vec<(u64, Trace)> {
+        let local = self.services.subscribers.tracer.find(message).map(|trace| (self.services.ring.node().0, trace));
+        let remote = self.call_all(&PeerRequest::Trace { message }).await.into_iter().filter_map(|(node, response)| match response {
+            PeerResponse::Trace { trace } => trace.map(|trace| (node, trace)),
             _ => None,
         });
-        ours.into_iter().chain(theirs).collect()
+        local.into_iter().chain(remote).collect()
     }
 
-    /// The newest messages that are followed, to whatever node they came; the newest first.
-    pub async fn traces(&self) -> Vec<Journey> {
-        let ours = self.services.subscribers.tracer.newest(TRACES_MAX.into());
-        let theirs = self.ask_all(&Question::Traces { max: TRACES_MAX }).await.into_iter().filter_map(|(node, answer)| match answer {
-            Answer::Traces { traces } => Some((node, traces)),
-            _ => None,
-        });
-        let mut noted: HashMap<Cmid, Vec<(u64, Trace)>> = HashMap::new();
-        for (node, traces) in theirs.chain([(self.id(), ours)]) {
-            traces.into_iter().for_each(|trace| noted.entry(trace.cmid).or_default().push((node, trace)));
+    /// The most recently traced messages of all nodes, newest first.
+    pub async fn traces(&self) -> Vec<MergedTrace> {
+        let local = self.services.subscribers.tracer.newest(TRACES_MAX.into());
+        let remote =
+            self.call_all(&PeerRequest::Traces { max: TRACES_MAX }).await.into_iter().filter_map(|(node, response)| match response {
+                PeerResponse::Traces { traces } => Some((node, traces)),
+                _ => None,
+            });
+        let mut by_cmid: HashMap<Cmid, Vec<(u64, Trace)>> = HashMap::new();
+        for (node, traces) in remote.chain([(self.id(), local)]) {
+            traces.into_iter().for_each(|trace| by_cmid.entry(trace.cmid).or_default().push((node, trace)));
         }
-        // Whose beginning is not there any more is older than what is listed.
-        let is_begun = |journey: &Journey| journey.legs.first().is_some_and(|leg| leg.step == Step::Received {});
-        let mut journeys: Vec<Journey> = noted.values().filter_map(|noted| join(noted)).filter(is_begun).collect();
+        // A trace whose first step has been evicted is older than the listed ones.
+        let has_first_step = |journey: &MergedTrace| journey.legs.first().is_some_and(|leg| leg.step == Step::Received {});
+        let mut journeys: Vec<MergedTrace> = by_cmid.values().filter_map(|traces| merge(traces)).filter(has_first_step).collect();
         journeys.sort_by_key(|journey| Reverse(journey.at_us));
         journeys.truncate(TRACES_MAX.into());
         journeys
     }
 
-    /// Everything that is said in a room, or by somebody, from now on. The answer: by how many nodes, this one among them.
-    pub async fn follow(&self, whose: Whose, for_s: u32) -> usize {
-        self.services.subscribers.tracer.follow(whose, for_s);
-        let answers = self.ask_all(&Question::Follow { whose, for_s }).await;
-        1 + answers.iter().filter(|(_, answer)| *answer == Answer::Follows).count()
+    /// Traces all messages of a room or user for `for_s` seconds. Returns the number of nodes that started tracing, including this one.
+    pub async fn start_tracing(&self, target: TraceTarget, for_s: u32) -> usize {
+        self.services.subscribers.tracer.start_tracing(target, for_s);
+        let responses = self.call_all(&PeerRequest::Follow { whose: target, for_s }).await;
+        1 + responses.iter().filter(|(_, response)| *response == PeerResponse::Follows).count()
     }
 
-    /// A request that is about to come belongs to a span of its caller, who wants it to be followed.
-    pub fn belongs(&self, user: UserId, order: &Order, parent: Parent) {
-        self.services.subscribers.tracer.belongs(user, order, parent);
+    /// Marks an upcoming request for tracing, as part of the caller's span.
+    pub fn set_trace_parent(&self, user: UserId, order: &RequestHeader, parent: Parent) {
+        self.services.subscribers.tracer.set_parent(user, order, parent);
     }
-    /// What was followed since, each message once, for who passes it on. `before_us`: when it began, microseconds since 1970.
+    /// Takes up to `max` traces for export, each only once. Only traces that started before `before_us` (microseconds since the Unix epoch)
+    /// are taken.
     pub fn take_traces(&self, before_us: u64, max: usize) -> Vec<Trace> {
-        self.services.subscribers.tracer.take(before_us, max)
+        self.services.subscribers.tracer.take_for_export(before_us, max)
     }
 
-    /// Once, by wiring: where this node's metrics are read.
-    pub fn on_figures(&self, read: impl Fn(&[String]) -> Vec<(String, f64)> + Send + Sync + 'static) {
-        let _ = self.services.inbound.on_figures.set(Box::new(read));
+    /// Sets the callback that reads this node's metrics. Only the first call has an effect.
+    pub fn on_metrics(&self, read: impl Fn(&[String]) -> Vec<(String, f64)> + Send + Sync + 'static) {
+        let _ = self.services.inbound.on_metrics.set(Box::new(read));
     }
-    /// Of all nodes that answer, this one first.
-    pub async fn figures(&self, names: &[&str]) -> Vec<Figures> {
+    /// The metrics of all nodes that respond, this node first.
+    pub async fn node_metrics(&self, names: &[&str]) -> Vec<NodeMetrics> {
         let names: Vec<String> = names.iter().map(|name| (*name).to_owned()).collect();
-        let ours = (self.services.ring.node().0, self.services.inbound.figures(&names));
-        let theirs = self.ask_all(&Question::Figures { names }).await;
-        let all = std::iter::once(ours).chain(theirs).filter_map(|(node, answer)| match answer {
-            Answer::Figures { figures, rooms } => Some(Figures { node, figures, rooms }),
+        let local = (self.services.ring.node().0, self.services.inbound.metrics_response(&names));
+        let remote = self.call_all(&PeerRequest::Figures { names }).await;
+        let all = std::iter::once(local).chain(remote).filter_map(|(node, response)| match response {
+            PeerResponse::Figures { figures, rooms } => Some(NodeMetrics { node, figures, rooms }),
             _ => None,
         });
         all.collect()
     }
 
-    async fn ask_all(&self, question: &Question) -> Vec<(u64, Answer)> {
+    async fn call_all(&self, request: &PeerRequest) -> Vec<(u64, PeerResponse)> {
         let peers = &self.services.peers;
-        let asked = peers.up().into_iter().map(async |node| Some((node.0, peers.ask(node, question).await?)));
-        join_all(asked).await.into_iter().flatten().collect()
+        let calls = peers.reachable_nodes().into_iter().map(async |node| Some((node.0, peers.call(node, request).await?)));
+        join_all(calls).await.into_iter().flatten().collect()
     }
 }

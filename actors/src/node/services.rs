@@ -11,12 +11,12 @@ use tokio::sync::Notify;
 use crate::config::Config;
 use crate::connect::Connector;
 use crate::delivery::Delivery;
-use crate::delivery::outlet::Outlet;
 use crate::delivery::presence::Presence;
 use crate::delivery::relay::Relay;
 use crate::delivery::subscribers::Subscribers;
+use crate::delivery::worker_queue::WorkerQueue;
 use crate::history::Reader;
-use crate::limits::admission::{Admission, Bounds};
+use crate::limits::admission::{Admission, AdmissionLimits};
 use crate::limits::shed::Shed;
 use crate::remote::Inbound;
 use crate::room::Rooms;
@@ -24,7 +24,7 @@ use crate::routing::directory::Directory;
 use crate::routing::{Peers, Router};
 use crate::session::Sessions;
 use crate::slot::SlotContext;
-use crate::telemetry::hot::Hot;
+use crate::telemetry::hot::HotRooms;
 use crate::telemetry::trace::Tracer;
 
 /// What the node facade and the supervisor call into.
@@ -53,23 +53,24 @@ impl Services {
         config: Config,
         journal: Arc<dyn Journal>,
         records: Arc<dyn Records>,
-        outlets: Vec<Outlet>,
+        worker_queues: Vec<WorkerQueue>,
     ) -> Self {
         let config = Arc::new(config);
         let slots = ring.slots();
-        let reader = Reader::new(records, ring.clone()).among(peers.clone()).keeping(config.pages_bytes_max, config.cache.clone());
-        // Alone on its store, its slots are its own: a read costs no question.
-        let reader = if peers.are_any() { reader.confirmed_by(journal.clone()) } else { reader };
-        let bell = Arc::new(Notify::new());
-        let bounds = Bounds {
+        let reader =
+            Reader::new(records, ring.clone()).with_peers(peers.clone()).with_page_cache(config.pages_bytes_max, config.cache.clone());
+        // A standalone node owns all slots, so its reads need no ownership confirmation.
+        let reader = if peers.is_clustered() { reader.with_journal(journal.clone()) } else { reader };
+        let projector_wakeup = Arc::new(Notify::new());
+        let limits = AdmissionLimits {
             room_requests_max: config.room_requests_max,
             room_bytes_max: config.room_bytes_max,
             slot_bytes_max: config.slot_bytes_max,
             node_bytes_max: config.node_bytes_max,
         };
         let tracer = Tracer::new(config.trace);
-        let subscribers = Arc::new(Subscribers::new(outlets, peers.clone()).traced(tracer));
-        let (presence, relay, hot) = (Arc::<Presence>::default(), Arc::<Relay>::default(), Arc::<Mutex<Hot>>::default());
+        let subscribers = Arc::new(Subscribers::new(worker_queues, peers.clone()).with_tracer(tracer));
+        let (presence, relay, hot) = (Arc::<Presence>::default(), Arc::<Relay>::default(), Arc::<Mutex<HotRooms>>::default());
         let router = Arc::new(Router { ring: ring.clone(), peers: peers.clone(), slots: Default::default() });
         let delivery = Arc::new(Delivery {
             ring: ring.clone(),
@@ -107,7 +108,7 @@ impl Services {
             directory: Directory::new(),
             forwards: Default::default(),
             policy: Default::default(),
-            admission: Admission::new(bounds, slots),
+            admission: Admission::new(limits, slots),
         });
         let slot_context = Arc::new(SlotContext {
             config: config.clone(),
@@ -121,7 +122,7 @@ impl Services {
             sessions: sessions.clone(),
             rooms: rooms.clone(),
             activations: (0..slots).map(|_| AtomicU16::new(0)).collect(),
-            bell,
+            bell: projector_wakeup,
         });
         let connector = Arc::new(Connector {
             config: config.clone(),
@@ -147,11 +148,11 @@ impl Services {
             rooms: rooms.clone(),
             connector: connector.clone(),
             early: Default::default(),
-            questions: Default::default(),
-            looks_soon: Default::default(),
-            looks: Default::default(),
+            subscribes: Default::default(),
+            is_rescan_scheduled: Default::default(),
+            rescans: Default::default(),
             on_revoked: Default::default(),
-            on_figures: Default::default(),
+            on_metrics: Default::default(),
         });
         Self {
             config,

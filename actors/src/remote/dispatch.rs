@@ -3,62 +3,64 @@
 use std::sync::Arc;
 
 use cluster::NodeId;
-use schema::peer::{Answer, Change, Question, Word};
+use schema::peer::{PeerMessage, PeerRequest, PeerResponse, UserChange};
 use schema::wire::{DecodeError, to_msgpack};
 use tokio::time::Instant;
 
-use super::{hear, reply, resume};
+use super::{messages, resync, rpc};
 use crate::remote::Inbound;
-use crate::routing::{Heard, PeerReceiver};
+use crate::routing::{LinkEvent, PeerReceiver};
 use crate::telemetry::metrics::metrics;
 
 impl PeerReceiver for Inbound {
-    fn handle(self: Arc<Self>, heard: Heard) {
-        carry_out(&self, heard);
+    fn handle(self: Arc<Self>, event: LinkEvent) {
+        dispatch(&self, event);
     }
     fn unreachable(&self, node: NodeId) {
-        self.rooms.forwards.unsaid(|to, _| to == node);
+        self.rooms.forwards.mark_for_resend(|to, _| to == node);
     }
     fn owns_slots(&self, node: NodeId) -> bool {
         self.ring.table().slots.iter().any(|slot| slot.owner == node)
     }
 }
 
-fn carry_out(ctx: &Arc<Inbound>, heard: Heard) {
-    match heard {
-        Heard::Said(said) => match Word::from_msgpack(&said.body) {
-            Ok(word @ Word::Requests { room, .. }) => ctx.early.hear(ctx, ctx.reader.slot(room), said, word),
-            Ok(word @ Word::Changed { user, change, .. }) => {
-                if !matches!(change, Change::Mentioned { .. }) {
-                    ctx.peers.named.lock().heard(said.from.node, said.table, user);
+fn dispatch(ctx: &Arc<Inbound>, event: LinkEvent) {
+    match event {
+        LinkEvent::Message(received) => match PeerMessage::from_msgpack(&received.body) {
+            Ok(message @ PeerMessage::Requests { room, .. }) => ctx.early.handle_or_hold(ctx, ctx.reader.slot(room), received, message),
+            Ok(message @ PeerMessage::Changed { user, change, .. }) => {
+                if !matches!(change, UserChange::Mentioned { .. }) {
+                    ctx.peers.tail_users.lock().on_notification(received.from.node, received.table, user);
                 }
-                ctx.early.hear(ctx, ctx.router.session_slot(user), said, word);
+                ctx.early.handle_or_hold(ctx, ctx.router.session_slot(user), received, message);
             }
-            Ok(word @ Word::Marked { user, .. }) => ctx.early.hear(ctx, ctx.router.session_slot(user), said, word),
-            Ok(word) => hear::hear(ctx, said.from.node, said.table, word),
-            Err(error) => not_understood(said.from.node, &error),
+            Ok(message @ PeerMessage::Marked { user, .. }) => {
+                ctx.early.handle_or_hold(ctx, ctx.router.session_slot(user), received, message)
+            }
+            Ok(message) => messages::handle_message(ctx, received.from.node, received.table, message),
+            Err(error) => report_undecodable(received.from.node, &error),
         },
-        Heard::Asked(asked) => {
+        LinkEvent::Request(received) => {
             let ctx = ctx.clone();
             tokio::spawn(async move {
-                let answer = match Question::from_msgpack(&asked.body) {
-                    // Nobody waits for it any more. What was begun goes on: whoever asks again finds what it has read.
-                    Ok(_) if Instant::now() >= asked.until => return,
-                    Ok(question) => reply::reply(&ctx, asked.from.node, asked.table, question).await,
+                let response = match PeerRequest::from_msgpack(&received.body) {
+                    // The caller has timed out. Requests that have already started keep running, so that a retry benefits from their reads.
+                    Ok(_) if Instant::now() >= received.until => return,
+                    Ok(request) => rpc::handle_request(&ctx, received.from.node, received.table, request).await,
                     Err(error) => {
-                        not_understood(asked.from.node, &error);
-                        Answer::Unavailable
+                        report_undecodable(received.from.node, &error);
+                        PeerResponse::Unavailable
                     }
                 };
-                asked.answer(Ok(to_msgpack(&answer)), ctx.ring.version());
+                received.respond(Ok(to_msgpack(&response)), ctx.ring.version());
             });
         }
-        Heard::Up(node) => resume::up(ctx, node),
-        Heard::Gone(node) => resume::gone(ctx, node),
+        LinkEvent::OutboundUp(node) => resync::on_link_up(ctx, node),
+        LinkEvent::InboundEnded(node) => resync::on_link_session_ended(ctx, node),
     }
 }
 
-fn not_understood(node: NodeId, error: &DecodeError) {
-    metrics().words_unknown.increment(1);
+fn report_undecodable(node: NodeId, error: &DecodeError) {
+    metrics().unknown_peer_messages.increment(1);
     tracing::warn!(node = node.0, %error, "failed to decode peer message");
 }

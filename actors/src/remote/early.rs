@@ -1,60 +1,60 @@
-//! What is said to rooms and people that are about to be ours, by nodes that have a newer table. It waits for that here, in its order; each holds
-//! its place in what the other side may have under way, which is their bound in bytes.
+//! Holds messages from peers with a newer table until this node owns their room or session, in arrival order. A held message keeps its
+//! share of the sender's flow-control window, which limits the bytes held.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cluster::link::Said;
+use cluster::link::ReceivedMessage;
 use parking_lot::Mutex;
 use schema::SlotId;
-use schema::peer::Word;
+use schema::peer::PeerMessage;
 use tokio::time::Instant;
 
-use super::hear::hear;
+use super::messages::handle_message;
 use crate::remote::Inbound;
 
-/// Words; of more whoever says them is told what this node knows, and says them again.
-const WAITING_MAX: usize = 1_024;
-/// For the table; then it is the same.
-const WAIT_MAX: Duration = Duration::from_millis(500);
+/// Further messages are handled under the current table, and their senders resend them.
+const HELD_MAX: usize = 1_024;
+/// How long a message waits for the table before it is handled under the current one.
+const HOLD_TIMEOUT: Duration = Duration::from_millis(500);
 
-struct Waiting {
+struct HeldMessage {
     since: Instant,
     slot: SlotId,
-    said: Said,
-    word: Word,
+    received: ReceivedMessage,
+    message: PeerMessage,
 }
 
 #[derive(Default)]
-pub struct Early(Mutex<VecDeque<Waiting>>);
+pub struct EarlyMessages(Mutex<VecDeque<HeldMessage>>);
 
-impl Early {
-    /// Heard now, or kept until it can be understood.
-    pub fn hear(&self, ctx: &Arc<Inbound>, slot: SlotId, said: Said, word: Word) {
-        let mut waiting = self.0.lock();
-        let is_early = is_early(ctx, slot, &said) && waiting.len() < WAITING_MAX;
-        // Nothing overtakes what is here of the same slot.
-        if is_early || waiting.iter().any(|early| early.slot == slot) {
-            return waiting.push_back(Waiting { since: Instant::now(), slot, said, word });
+impl EarlyMessages {
+    pub fn handle_or_hold(&self, ctx: &Arc<Inbound>, slot: SlotId, received: ReceivedMessage, message: PeerMessage) {
+        let mut held = self.0.lock();
+        let is_early = is_early(ctx, slot, &received) && held.len() < HELD_MAX;
+        // A message must not overtake held messages of the same slot.
+        if is_early || held.iter().any(|early| early.slot == slot) {
+            return held.push_back(HeldMessage { since: Instant::now(), slot, received, message });
         }
-        drop(waiting);
-        hear(ctx, said.from.node, said.table, word);
+        drop(held);
+        handle_message(ctx, received.from.node, received.table, message);
     }
 
-    /// There may be a newer table, or some wait for too long. Under the lock: what is heard next comes behind.
-    pub fn look(&self, ctx: &Arc<Inbound>) {
-        let mut waiting = self.0.lock();
-        for early in std::mem::take(&mut *waiting) {
-            if early.since.elapsed() < WAIT_MAX && is_early(ctx, early.slot, &early.said) {
-                waiting.push_back(early);
+    /// Handles the messages whose table has arrived or whose wait has expired. Holds the lock meanwhile so that new messages stay behind
+    /// them.
+    pub fn release_ready(&self, ctx: &Arc<Inbound>) {
+        let mut held = self.0.lock();
+        for early in std::mem::take(&mut *held) {
+            if early.since.elapsed() < HOLD_TIMEOUT && is_early(ctx, early.slot, &early.received) {
+                held.push_back(early);
             } else {
-                hear(ctx, early.said.from.node, early.said.table, early.word);
+                handle_message(ctx, early.received.from.node, early.received.table, early.message);
             }
         }
     }
 }
 
-fn is_early(ctx: &Inbound, slot: SlotId, said: &Said) -> bool {
-    said.table > ctx.ring.version() && !ctx.ring.is_ours(slot)
+fn is_early(ctx: &Inbound, slot: SlotId, received: &ReceivedMessage) -> bool {
+    received.table > ctx.ring.version() && !ctx.ring.is_local(slot)
 }

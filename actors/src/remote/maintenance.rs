@@ -7,51 +7,51 @@ use tokio::time::Instant;
 
 use crate::remote::Inbound;
 
-/// Between two tries to say what is not said, or not to whoever has the room.
-const AGAIN: Duration = Duration::from_millis(20);
+/// The delay before forwarded requests are sent again after a failed or misdirected send.
+const RESEND_DELAY: Duration = Duration::from_millis(20);
 
-/// For as long as the node lives.
-pub(super) fn keep(ctx: &Arc<Inbound>) {
+/// The task runs until the node is dropped.
+pub(super) fn spawn(ctx: &Arc<Inbound>) {
     let ctx = Arc::downgrade(ctx);
     tokio::spawn(async move {
-        let mut every = tokio::time::interval(Duration::from_secs(1));
-        let mut is_left = false;
+        let mut interval = tokio::time::interval(Duration::from_secs(1));
+        let mut has_unsent = false;
         loop {
             let Some(strong) = ctx.upgrade() else { return };
             let rooms = strong.rooms.clone();
             drop(strong);
             tokio::select! {
-                _ = every.tick() => {
+                _ = interval.tick() => {
                     let Some(strong) = ctx.upgrade() else { return };
-                    look(&strong);
+                    tick(&strong);
                     continue;
                 }
-                () = rooms.forwards.bell.notified() => {}
-                () = rooms.forwards.soon.notified(), if !is_left => {
-                    is_left = true;
+                () = rooms.forwards.resend_now.notified() => {}
+                () = rooms.forwards.resend_soon.notified(), if !has_unsent => {
+                    has_unsent = true;
                     continue;
                 }
-                () = tokio::time::sleep(AGAIN), if is_left => {}
+                () = tokio::time::sleep(RESEND_DELAY), if has_unsent => {}
             }
-            is_left = rooms.forwards.say_again(&rooms);
+            has_unsent = rooms.forwards.resend(&rooms);
         }
     });
 }
 
-fn look(ctx: &Arc<Inbound>) {
+fn tick(ctx: &Arc<Inbound>) {
     let (peers, subscribers) = (&ctx.peers, &ctx.subscribers);
-    subscribers.forget_left(Instant::now());
-    ctx.sessions.asleep.forget(Instant::now());
-    peers.handed.lock().forget(Instant::now());
-    peers.marks.lock().forget(Instant::now().into_std());
+    subscribers.evict_idle(Instant::now());
+    ctx.sessions.asleep.expire(Instant::now());
+    peers.handovers.lock().expire(Instant::now());
+    peers.forwarded_markers.lock().expire(Instant::now().into_std());
     peers.expire_forwards();
-    ctx.early.look(ctx);
+    ctx.early.release_ready(ctx);
     ctx.rooms.forwards.expire();
-    ctx.delivery.give_up(|remarks, now_ms| remarks.expired(now_ms));
-    if peers.are_any() {
-        subscribers.ask_again();
-        if peers.changes.lock().can_ask(&peers.up()) {
-            super::resume::look_soon(ctx);
+    ctx.delivery.fail_forwarded(|requests, now_ms| requests.expired(now_ms));
+    if peers.is_clustered() {
+        subscribers.retry_subscriptions();
+        if peers.notifications.lock().take_reachable(&peers.reachable_nodes()) {
+            super::resync::schedule_rescan(ctx);
         }
     }
 }

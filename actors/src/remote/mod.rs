@@ -2,19 +2,19 @@
 
 mod dispatch;
 mod early;
-mod hear;
 mod maintenance;
-mod questions;
-mod reply;
-mod resume;
-mod turns;
+mod messages;
+mod resync;
+mod rpc;
+mod subscribe_requests;
+mod table_diff;
 
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 
 use cluster::Ring;
 use parking_lot::Mutex;
-use schema::peer::Answer;
+use schema::peer::PeerResponse;
 use schema::{LoginId, UserId};
 
 use crate::clock::now_ms;
@@ -27,21 +27,21 @@ use crate::history::Reader;
 use crate::room::Rooms;
 use crate::routing::{PeerReceiver, Peers, Router};
 use crate::session::Sessions;
-use crate::telemetry::hot::Hot;
-use early::Early;
-use questions::Questions;
-pub use reply::{hand_over, tail};
-pub use resume::placed;
-pub use turns::Turns;
+use crate::telemetry::hot::HotRooms;
+use early::EarlyMessages;
+pub use resync::apply_table;
+pub use rpc::{serve_handover, serve_tail};
+use subscribe_requests::InFlightSubscribes;
+pub use table_diff::TableDiff;
 
-/// Rooms that a node names as its busiest.
-const ROOMS_NAMED: usize = 10;
+/// The number of busiest rooms that a node reports.
+const BUSIEST_ROOMS_MAX: usize = 10;
 
-/// Told of a login that another node revoked.
+/// Called for a login that another node revoked.
 pub type OnRevoked = Box<dyn Fn(LoginId) + Send + Sync>;
 
-/// The sum of each metric of these names.
-pub type OnFigures = Box<dyn Fn(&[String]) -> Vec<(String, f64)> + Send + Sync>;
+/// Returns each named metric, summed over its labels.
+pub type OnMetrics = Box<dyn Fn(&[String]) -> Vec<(String, f64)> + Send + Sync>;
 
 /// Handles what other nodes send.
 pub struct Inbound {
@@ -51,20 +51,20 @@ pub struct Inbound {
     pub subscribers: Arc<Subscribers>,
     pub presence: Arc<Presence>,
     pub relay: Arc<Relay>,
-    pub hot: Arc<Mutex<Hot>>,
+    pub hot: Arc<Mutex<HotRooms>>,
     pub router: Arc<Router>,
     pub delivery: Arc<Delivery>,
     pub sessions: Arc<Sessions>,
     pub rooms: Arc<Rooms>,
     pub connector: Arc<Connector>,
-    pub early: Early,
-    pub questions: Questions,
+    pub early: EarlyMessages,
+    pub subscribes: InFlightSubscribes,
     /// A rescan of connected users' room lists is scheduled.
-    pub looks_soon: AtomicBool,
+    pub is_rescan_scheduled: AtomicBool,
     /// Held during a rescan; counts the rescans started.
-    pub looks: tokio::sync::Mutex<u64>,
+    pub rescans: tokio::sync::Mutex<u64>,
     pub on_revoked: OnceLock<OnRevoked>,
-    pub on_figures: OnceLock<OnFigures>,
+    pub on_metrics: OnceLock<OnMetrics>,
 }
 
 impl Inbound {
@@ -72,17 +72,16 @@ impl Inbound {
     pub fn start(self: &Arc<Self>) {
         let handler: Arc<dyn PeerReceiver> = self.clone();
         self.peers.start(&handler);
-        maintenance::keep(self);
+        maintenance::spawn(self);
     }
-    /// Another node revoked it.
-    pub fn revoked(&self, user: UserId, login: LoginId) {
-        if let Some(tell) = self.on_revoked.get() {
-            tell(login);
+    pub fn handle_revoked(&self, user: UserId, login: LoginId) {
+        if let Some(callback) = self.on_revoked.get() {
+            callback(login);
         }
         self.delivery.close_login(user, login);
     }
-    pub(crate) fn figures(&self, names: &[String]) -> Answer {
-        let figures = self.on_figures.get().map_or_else(Vec::new, |read| read(names));
-        Answer::Figures { figures, rooms: self.hot.lock().top(ROOMS_NAMED, now_ms()) }
+    pub(crate) fn metrics_response(&self, names: &[String]) -> PeerResponse {
+        let values = self.on_metrics.get().map_or_else(Vec::new, |read| read(names));
+        PeerResponse::Figures { figures: values, rooms: self.hot.lock().top(BUSIEST_ROOMS_MAX, now_ms()) }
     }
 }

@@ -1,80 +1,84 @@
-//! The shell of a room: wakes its core, brings it requests and what it needs to know, and carries out what it decides.
+//! The I/O layer of a room: loads the core, feeds it requests and facts, and performs its effects.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use ractor::{Actor, ActorProcessingErr, ActorRef};
-use schema::client::{Act, Order};
+use schema::client::{RequestHeader, RoomCommand};
 use schema::peer::trace::Step;
 use schema::{ErrorCode, Event, RoomId, UserId};
 use tokio::time::Instant;
 
-use super::core::{Ask, Core, Effect, Fact, Input, Need};
+use super::core::{Core, Effect, Fact, Input, Need, RoomRequest};
 use super::policy::{Gate, Review};
-use super::{learn, wake};
+use super::{facts, load};
 use crate::clock::now_ms;
 use crate::error::code_of;
 use crate::journal::SlotMessage;
 use crate::limits::RETRY_MS;
 use crate::room::Rooms;
-use crate::room::reply::Answering;
-use crate::routing::HANDED_FOR;
+use crate::room::reply::Responder;
+use crate::routing::HANDOVER_TTL;
 use crate::telemetry::metrics::metrics;
 
 pub enum RoomMessage {
-    /// In the order in which they came.
+    /// In arrival order.
     Requests(Vec<Request>),
     Applied(Vec<Arc<Event>>),
+    /// The result of a fact lookup for the request with this token.
     Learned {
         token: u64,
         fact: Result<Fact, ErrorCode>,
     },
-    /// The slot stopped: nothing that is not applied will be.
+    /// The slot stopped, so admitted events will not be applied.
     Dropped(ErrorCode),
-    /// Somebody else has the room, or another activation: what is not applied is for them.
+    /// The room moved to another node or activation, which takes over the uncommitted requests.
     Moved,
-    /// The last that it is told after that.
+    /// Stops the actor. The last message after `Moved`.
     End,
     Tick,
+    /// Passivates the actor if it is still idle.
     Park,
 }
 
 impl RoomMessage {
-    /// Answers requests that no room will see.
+    /// Rejects the requests in a message that no room will handle.
     pub fn refuse(self, code: ErrorCode) {
         if let Self::Requests(requests) = self {
             requests.into_iter().for_each(|request| request.answering.refuse(code, code.is_temporary().then_some(RETRY_MS)));
         }
     }
 
-    /// The requests of people here that no room of this node will see.
-    pub fn moved(self) -> Vec<Request> {
+    /// For a room that has moved: returns the requests of local users for rerouting, and responds `Moved` to forwarded ones.
+    pub fn into_local_requests(self) -> Vec<Request> {
         let Self::Requests(requests) = self else { return Vec::new() };
-        let moved = |Request { user, order, act, answering }| answering.moved().map(|answering| Request { user, order, act, answering });
-        requests.into_iter().filter_map(moved).collect()
+        let keep_local = |Request { user, order, act, answering: responder }| {
+            responder.keep_if_local().map(|responder| Request { user, order, act, answering: responder })
+        };
+        requests.into_iter().filter_map(keep_local).collect()
     }
 }
 
-/// What one person wants done, and where the answer goes.
+/// A user's room request, with its responder.
 pub struct Request {
     pub user: UserId,
-    pub order: Order,
-    pub act: Act,
-    pub answering: Answering,
+    pub order: RequestHeader,
+    pub act: RoomCommand,
+    pub answering: Responder,
 }
 
-/// A request without an answer.
-struct Waiting {
-    answering: Answering,
-    /// What was asked, for whoever has the room next; not where its node keeps it, nor where there are no others.
-    again: Option<(UserId, Order, Act)>,
+struct PendingRequest {
+    responder: Responder,
+    /// A copy for resending to the room's next owner. `None` for a forwarded request, whose entry node has a copy, and on a standalone
+    /// node.
+    resend: Option<(UserId, RequestHeader, RoomCommand)>,
 }
 
-impl Waiting {
-    fn again(self) -> Option<Request> {
-        let (answering, (user, order, act)) = (self.answering.moved()?, self.again?);
-        Some(Request { user, order, act, answering })
+impl PendingRequest {
+    fn into_resend(self) -> Option<Request> {
+        let (responder, (user, order, act)) = (self.responder.keep_if_local()?, self.resend?);
+        Some(Request { user, order, act, answering: responder })
     }
 }
 
@@ -85,17 +89,17 @@ pub struct State {
     room: RoomId,
     activation: u16,
     slot: ActorRef<SlotMessage>,
-    /// `None` until the room has woken.
+    /// `None` until the room has loaded.
     core: Option<Core>,
-    answers: HashMap<u64, Waiting>,
+    pending: HashMap<u64, PendingRequest>,
     has_moved: bool,
     next_token: u64,
     last_used: Instant,
 }
 
-/// Store errors while waking are tried again this often, after this long.
-const WAKE_TRIES: usize = 5;
-const WAKE_PAUSE: Duration = Duration::from_millis(100);
+/// How often a load is retried after a store error.
+const LOAD_RETRIES_MAX: usize = 5;
+const LOAD_RETRY_DELAY: Duration = Duration::from_millis(100);
 
 impl Actor for RoomActor {
     type Msg = RoomMessage;
@@ -107,75 +111,75 @@ impl Actor for RoomActor {
         myself: ActorRef<RoomMessage>,
         (ctx, room, activation, slot): Self::Arguments,
     ) -> Result<State, ActorProcessingErr> {
-        let every = (ctx.config.room_idle / 4).max(Duration::from_millis(50));
-        myself.send_interval(every, || RoomMessage::Tick);
-        let (answers, last_used) = (HashMap::new(), Instant::now());
-        Ok(State { ctx, room, activation, slot, core: None, answers, has_moved: false, next_token: 1, last_used })
+        let tick_interval = (ctx.config.room_idle / 4).max(Duration::from_millis(50));
+        myself.send_interval(tick_interval, || RoomMessage::Tick);
+        let (pending, last_used) = (HashMap::new(), Instant::now());
+        Ok(State { ctx, room, activation, slot, core: None, pending, has_moved: false, next_token: 1, last_used })
     }
 
     async fn post_start(&self, _: ActorRef<RoomMessage>, state: &mut State) -> Result<(), ActorProcessingErr> {
         let mut tries = 0;
-        let woken = loop {
-            match wake::wake(&state.ctx.reader, state.room).await {
-                Ok(woken) => break woken,
-                Err(error) if tries >= WAKE_TRIES => return Err(format!("failed to load room {}: {error}", state.room).into()),
+        let loaded = loop {
+            match load::load_room(&state.ctx.reader, state.room).await {
+                Ok(loaded) => break loaded,
+                Err(error) if tries >= LOAD_RETRIES_MAX => return Err(format!("failed to load room {}: {error}", state.room).into()),
                 Err(_) => tries += 1,
             }
-            tokio::time::sleep(WAKE_PAUSE).await;
+            tokio::time::sleep(LOAD_RETRY_DELAY).await;
         };
-        let Some(woken) = woken else {
-            // Whoever sent it away tells it so; until then nothing is decided.
+        let Some(loaded) = loaded else {
+            // The slot is about to send `Moved`. Until then the room makes no decisions.
             state.has_moved = true;
             return Ok(());
         };
-        let core = Core::new(state.room, woken);
-        state.core = Some(if state.ctx.peers.are_any() { core.among_others() } else { core });
-        metrics().rooms_awake.increment(1.0);
+        let core = Core::new(state.room, loaded);
+        state.core = Some(if state.ctx.peers.is_clustered() { core.clustered() } else { core });
+        metrics().rooms_active.increment(1.0);
         Ok(())
     }
 
     async fn post_stop(&self, _: ActorRef<RoomMessage>, state: &mut State) -> Result<(), ActorProcessingErr> {
         if state.core.is_some() {
-            metrics().rooms_awake.decrement(1.0);
+            metrics().rooms_active.decrement(1.0);
         }
         Ok(())
     }
 
     async fn handle(&self, myself: ActorRef<RoomMessage>, message: RoomMessage, state: &mut State) -> Result<(), ActorProcessingErr> {
         match message {
-            RoomMessage::Requests(_) if state.has_moved => state.ctx.requests(state.room, message.moved()),
+            RoomMessage::Requests(_) if state.has_moved => state.ctx.route_requests(state.room, message.into_local_requests()),
             RoomMessage::End => myself.stop(None),
             _ if state.has_moved => {}
             RoomMessage::Requests(requests) => {
                 state.last_used = Instant::now();
-                let asks: Vec<Ask> = requests.into_iter().map(|request| state.ask(request)).collect();
-                state.step(&myself, asks.into_iter().map(Input::Ask));
+                let inputs: Vec<RoomRequest> = requests.into_iter().map(|request| state.register(request)).collect();
+                state.step(&myself, inputs.into_iter().map(Input::Ask));
             }
             RoomMessage::Applied(events) => state.step(&myself, [Input::Applied(events)]),
             RoomMessage::Learned { token, fact: Ok(fact) } => state.step(&myself, [Input::Learned { token, fact }]),
             RoomMessage::Learned { token, fact: Err(code) } => state.step(&myself, [Input::NotLearned { token, code }]),
             RoomMessage::Dropped(code) => {
-                state.answers.drain().for_each(|(_, waiting)| waiting.answering.refuse(code, Some(RETRY_MS)));
+                state.pending.drain().for_each(|(_, request)| request.responder.refuse(code, Some(RETRY_MS)));
                 myself.stop(None);
             }
             RoomMessage::Moved => {
                 state.hand_over();
                 state.has_moved = true;
-                // In their order.
-                let mut waiting: Vec<(u64, Waiting)> = state.answers.drain().collect();
-                waiting.sort_unstable_by_key(|(token, _)| *token);
-                let again = waiting.into_iter().filter_map(|(_, waiting)| waiting.again()).collect();
-                state.ctx.requests(state.room, again);
+                // Tokens give the arrival order.
+                let mut pending: Vec<(u64, PendingRequest)> = state.pending.drain().collect();
+                pending.sort_unstable_by_key(|(token, _)| *token);
+                let resends = pending.into_iter().filter_map(|(_, request)| request.into_resend()).collect();
+                state.ctx.route_requests(state.room, resends);
             }
             RoomMessage::Tick => {
                 let idle = state.core.as_ref().is_some_and(Core::is_idle);
                 if idle && state.last_used.elapsed() >= state.ctx.config.room_idle {
-                    state.ctx.directory.park(state.room, RoomMessage::Park);
+                    state.ctx.directory.start_passivation(state.room, RoomMessage::Park);
                 }
             }
             RoomMessage::Park => {
                 let idle = state.core.as_ref().is_some_and(Core::is_idle);
-                if state.ctx.directory.parked(state.room, idle) {
+                if state.ctx.directory.finish_passivation(state.room, idle) {
                     myself.stop(None);
                 }
             }
@@ -185,57 +189,58 @@ impl Actor for RoomActor {
 }
 
 impl State {
-    fn ask(&mut self, request: Request) -> Ask {
-        let Request { user, order, act, answering } = request;
+    fn register(&mut self, request: Request) -> RoomRequest {
+        let Request { user, order, act, answering: responder } = request;
         let token = self.next_token;
         self.next_token += 1;
-        let again = (self.ctx.peers.are_any() && answering.is_kept_here()).then(|| (user, order, act.clone()));
-        self.answers.insert(token, Waiting { answering, again });
-        Ask { token, user, order, act }
+        let resend = (self.ctx.peers.is_clustered() && responder.is_local()).then(|| (user, order, act.clone()));
+        self.pending.insert(token, PendingRequest { responder, resend });
+        RoomRequest { token, user, order, act }
     }
 
-    /// Whoever has the room next hears how it is before anything that waits for it.
+    /// Sends a snapshot of a recently used room to its new owner, ahead of the pending requests.
     fn hand_over(&self) {
         let (ctx, room) = (&self.ctx, self.room);
-        let Some(owner) = ctx.reader.owner(room).filter(|_| self.last_used.elapsed() < HANDED_FOR) else { return };
-        if let Some(state) = self.core.as_ref().and_then(Core::going) {
-            ctx.peers.hand(owner, room, state);
+        let Some(owner) = ctx.reader.owner(room).filter(|_| self.last_used.elapsed() < HANDOVER_TTL) else { return };
+        if let Some(state) = self.core.as_ref().and_then(Core::snapshot) {
+            ctx.peers.send_room_snapshot(owner, room, state);
         }
     }
 
-    /// What the inputs lead to goes out together: what was admitted to the slot, answers and events to the lots.
+    /// Runs the inputs through the core and batches the effects: admitted events go to the slot, and responses and events to the I/O
+    /// workers.
     fn step(&mut self, myself: &ActorRef<RoomMessage>, inputs: impl IntoIterator<Item = Input>) {
-        let (mut effects, mut admitted, mut answers, mut elsewhere) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
-        let core = self.core.as_mut().expect("a room handles nothing before it has woken");
+        let (mut effects, mut admitted, mut responses, mut direct_responses) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+        let core = self.core.as_mut().expect("a room handles no message before it has loaded");
         let now_ms = now_ms();
         let (policy, source) = (self.ctx.policy.get().and_then(Weak::upgrade), self.ctx.reader.restrictions.get());
-        let waiting = &mut self.answers;
-        let mut apply = |review: Review, token: u64, retries: &[u64]| apply_review(review, token, retries, waiting, myself);
+        let pending = &mut self.pending;
+        let mut apply = |review: Review, token: u64, retries: &[u64]| apply_review(review, token, retries, pending, myself);
         let mut gate = Gate { source: source.as_deref(), policy: policy.as_deref(), apply: &mut apply };
         inputs.into_iter().for_each(|input| core.handle_gated(input, now_ms, &mut gate, &mut effects));
         for effect in effects {
             match effect {
-                Effect::Learn { token, need } => self.learn(myself, token, need),
+                Effect::Learn { token, need } => self.fetch_fact(myself, token, need),
                 Effect::Submit(event) => {
-                    self.ctx.subscribers.tracer.event(&event, || Step::Admitted {});
+                    self.ctx.subscribers.tracer.record_event(&event, || Step::Admitted {});
                     admitted.push(event);
                 }
                 Effect::Answer { token, outcome } => {
                     if matches!(outcome, super::Outcome::Refused(_)) {
                         metrics().refused.increment(1);
                     }
-                    match self.answers.remove(&token).map(|waiting| waiting.answering) {
-                        Some(answering) if answering.goes_with_events() => answers.extend(answering.word(outcome)),
-                        Some(answering) => elsewhere.push((answering, outcome)),
+                    match self.pending.remove(&token).map(|request| request.responder) {
+                        Some(responder) if responder.is_ordered_with_events() => responses.extend(responder.into_response(outcome)),
+                        Some(responder) => direct_responses.push((responder, outcome)),
                         None => {}
                     }
                 }
-                Effect::Show(events) => self.ctx.show_answered(self.room, &events, std::mem::take(&mut answers)),
+                Effect::Show(events) => self.ctx.publish_with_responses(self.room, &events, std::mem::take(&mut responses)),
             }
         }
-        self.ctx.subscribers.answer(answers);
-        // Who waits elsewhere may read the room at once: by now it shows what they asked for.
-        elsewhere.into_iter().for_each(|(answering, outcome)| drop(answering.word(outcome)));
+        self.ctx.subscribers.respond(responses);
+        // These callers may read the room immediately, so they get their responses only after the broadcast.
+        direct_responses.into_iter().for_each(|(responder, outcome)| drop(responder.into_response(outcome)));
         if !admitted.is_empty() {
             metrics().admitted.increment(admitted.len() as u64);
             let _ = self.slot.cast(SlotMessage::Submit {
@@ -247,23 +252,23 @@ impl State {
         }
     }
 
-    fn learn(&self, myself: &ActorRef<RoomMessage>, token: u64, need: Need) {
+    fn fetch_fact(&self, myself: &ActorRef<RoomMessage>, token: u64, need: Need) {
         let (ctx, room, myself) = (self.ctx.clone(), self.room, myself.clone());
         tokio::spawn(async move {
-            let fact = learn::learn(&ctx.reader, room, need).await.map_err(code_of);
+            let fact = facts::fetch_fact(&ctx.reader, room, need).await.map_err(code_of);
             let _ = myself.cast(RoomMessage::Learned { token, fact });
         });
     }
 }
 
-/// Performs the parts of a review that the core cannot: attaching a denial's text to the answers, and running the policy's future.
-fn apply_review(review: Review, token: u64, retries: &[u64], waiting: &mut HashMap<u64, Waiting>, room: &ActorRef<RoomMessage>) {
+/// Performs the parts of a review that the core cannot: attaching a denial's text to the responses, and running the policy's future.
+fn apply_review(review: Review, token: u64, retries: &[u64], pending: &mut HashMap<u64, PendingRequest>, room: &ActorRef<RoomMessage>) {
     match review {
         Review::Allow | Review::NeedRole => {}
         Review::Deny(denial) => {
             for token in retries.iter().copied().chain([token]) {
-                if let Some(request) = waiting.get_mut(&token) {
-                    request.answering.explain(denial.clone());
+                if let Some(request) = pending.get_mut(&token) {
+                    request.responder.explain(denial.clone());
                 }
             }
         }

@@ -1,43 +1,43 @@
-//! Pure. A room's decisions: exactly once, in order, by the rules; and what became of each request.
+//! Pure. A room's decisions: deduplication, ordering and authorisation, and the outcome of each request.
 //!
-//! Checks count what is *admitted*, answers only what is *applied*: an answer that depends on an admitted event waits
-//! until the journal has it. When the slot stops, the core is thrown away: nothing unapplied was ever shown.
+//! Checks take *admitted* events into account, but a response that depends on an admitted event waits until it is *applied*. When the slot
+//! stops the core is discarded, which is safe because no unapplied event was ever visible.
 
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::sync::Arc;
 
-use schema::client::{Act, Order};
-use schema::peer::AwakeRoom;
+use schema::client::{RequestHeader, RoomCommand};
+use schema::peer::RoomSnapshot;
 use schema::{Cmid, ErrorCode, Event, EventBody, RoomId, RoomKind, UserId};
 
-use super::exactly_once::{self, LookUp};
+use super::exactly_once::{self, Lookup};
 use super::policy::{Candidate, DENIED, Gate, Policy, Review};
 use super::rules::{self, Rules, Verdict};
 use super::state::State;
 use crate::error::Refused;
 use crate::restrictions::LOADS_MAX;
 
-/// A request, with the shell's number for it.
+/// A request, with the token that the actor assigned to it.
 #[derive(Clone, Debug)]
-pub struct Ask {
+pub struct RoomRequest {
     pub token: u64,
     pub user: UserId,
-    pub order: Order,
-    pub act: Act,
+    pub order: RequestHeader,
+    pub act: RoomCommand,
 }
 
-/// What a decision had to learn from elsewhere.
+/// Information from outside the room that a decision needs: the result of a [`Need`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Fact {
-    /// Whether all of them are members of the workspace.
+    /// Whether all `users` are members of the workspace.
     Colleagues { workspace: RoomId, users: Vec<UserId>, are: bool },
-    /// Who wrote the message at `seq`; `None`: no message, or deleted.
+    /// The author of the message at `seq`. `None`: it is not a message, or it is deleted.
     Target { seq: u64, author: Option<UserId> },
-    /// Whether all of them have accounts.
+    /// Whether all `users` have accounts.
     People { users: Vec<UserId>, known: bool },
-    /// History up to `upto` was searched: the event of the cmid, and whether `prev` was met.
+    /// History was searched up to `upto`. `found` is the event with the request's cmid, and `prev_found` tells whether its `prev` was seen.
     Searched { upto: u64, found: Option<Arc<Event>>, prev_found: bool },
-    /// The store said after the request had come that nobody else has the room.
+    /// The store confirmed this node's ownership after the request arrived.
     Ours,
     /// The sender's access to the channel's workspace, and whether that room is a workspace.
     Workspace { access: schema::authz::Workspace, is_workspace: bool },
@@ -49,6 +49,7 @@ pub enum Fact {
 
 pub type Facts = Vec<Fact>;
 
+/// A lookup that the core needs before it can decide. Its result is the corresponding [`Fact`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Need {
     Colleagues {
@@ -61,7 +62,7 @@ pub enum Need {
     People {
         users: Vec<UserId>,
     },
-    /// Look for the cmid in the room's events `from..=upto`, and by the key of a REST caller (a version 8 cmid).
+    /// Searches the events `from..=upto` for the cmid, or with `by_key` looks up a REST caller's idempotency key (a version 8 cmid).
     Search {
         from: u64,
         upto: u64,
@@ -70,7 +71,7 @@ pub enum Need {
         prev: Option<Cmid>,
         by_key: bool,
     },
-    /// Whether nobody else has the room: what it knows may be old otherwise.
+    /// Confirms that this node still owns the room; otherwise its state may be stale.
     Ours,
     Workspace {
         workspace: RoomId,
@@ -84,28 +85,30 @@ pub enum Need {
 
 #[derive(Debug)]
 pub enum Input {
-    Ask(Ask),
-    Learned {
-        token: u64,
-        fact: Fact,
-    },
-    /// What was needed cannot be had now.
-    NotLearned {
-        token: u64,
-        code: ErrorCode,
-    },
-    /// Journaled: these are the oldest admitted ones.
+    /// A new request.
+    Ask(RoomRequest),
+    /// The result of an [`Effect::Learn`].
+    Learned { token: u64, fact: Fact },
+    /// An [`Effect::Learn`] failed.
+    NotLearned { token: u64, code: ErrorCode },
+    /// The oldest admitted events are now in the journal.
     Applied(Vec<Arc<Event>>),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    Landed { seq: u64, ordinal: u64, at: u64 },
+    /// The request's event is committed.
+    Landed {
+        seq: u64,
+        ordinal: u64,
+        at: u64,
+    },
     Refused(Refused),
 }
 
 #[derive(Debug, PartialEq, Eq)]
 pub enum Effect {
+    /// Fetch a fact for the request with this token.
     Learn {
         token: u64,
         need: Need,
@@ -115,29 +118,29 @@ pub enum Effect {
         token: u64,
         outcome: Outcome,
     },
-    /// Show these to everybody who watches the room.
+    /// Broadcast these events to the room's subscribers.
     Show(Vec<Arc<Event>>),
 }
 
-/// A request that waits for facts; those of the same person behind it wait too, so that nothing overtakes.
+/// A request that waits for facts. The same user's later requests wait behind it, to preserve their order.
 #[derive(Debug)]
 struct Parked {
-    ask: Ask,
+    request: RoomRequest,
     facts: Facts,
-    /// Tokens of the same request that was said again meanwhile: each gets its answer.
-    again: Vec<u64>,
+    /// The tokens of retries that arrived meanwhile. Each gets the same response.
+    retries: Vec<u64>,
 }
 
 impl Parked {
-    fn new(ask: Ask) -> Self {
-        Self { ask, facts: Facts::new(), again: Vec::new() }
+    fn new(request: RoomRequest) -> Self {
+        Self { request, facts: Facts::new(), retries: Vec::new() }
     }
-    /// Whether the other one is this one, resent: verbatim but for its number on the connection.
-    fn is(&self, other: &Ask) -> bool {
-        self.ask.order == Order { id: self.ask.order.id, ..other.order } && self.ask.act == other.act
+    /// Whether `other` is a retry of this request: identical except for its per-connection ID.
+    fn is_same_request(&self, other: &RoomRequest) -> bool {
+        self.request.order == RequestHeader { id: self.request.order.id, ..other.order } && self.request.act == other.act
     }
     fn tokens(&self) -> impl Iterator<Item = u64> {
-        std::iter::once(self.ask.token).chain(self.again.iter().copied())
+        std::iter::once(self.request.token).chain(self.retries.iter().copied())
     }
 }
 
@@ -145,25 +148,25 @@ impl Parked {
 pub struct Core {
     room: RoomId,
     state: State,
-    /// Invariant: `applied ≤ state.head`; answers that depend on more wait.
+    /// Invariant: `applied ≤ state.head`. Responses that depend on later events wait.
     applied: u64,
-    /// (seq that must be applied first, token, outcome), rising in seq.
+    /// Deferred responses as (seq that must be applied first, token, outcome), sorted by seq.
     waiting: VecDeque<(u64, u64, Outcome)>,
     parked: HashMap<UserId, VecDeque<Parked>>,
     parked_by_token: HashMap<u64, UserId>,
-    /// Others may have the room, and this node not know it: then what it knows is good for no answer that is the last one.
-    is_among_others: bool,
+    /// Another node may have taken over the room unnoticed, so a permanent rejection needs an ownership confirmation.
+    is_clustered: bool,
 }
 
 impl Core {
-    /// A room as it woke: `state` is durable up to its head.
+    /// `state` must be durable up to its head.
     pub fn new(room: RoomId, state: State) -> Self {
         let (waiting, parked, parked_by_token) = (VecDeque::new(), HashMap::new(), HashMap::new());
-        Self { room, applied: state.head, state, waiting, parked, parked_by_token, is_among_others: false }
+        Self { room, applied: state.head, state, waiting, parked, parked_by_token, is_clustered: false }
     }
-    /// One that refuses for good only what it learned to be [ours](Need::Ours) since it was asked.
-    pub fn among_others(self) -> Self {
-        Self { is_among_others: true, ..self }
+    /// Makes the core [confirm its ownership](Need::Ours) before each permanent rejection.
+    pub fn clustered(self) -> Self {
+        Self { is_clustered: true, ..self }
     }
     pub fn is_idle(&self) -> bool {
         self.waiting.is_empty() && self.parked.is_empty() && self.applied == self.state.head
@@ -171,9 +174,9 @@ impl Core {
     pub fn state(&self) -> &State {
         &self.state
     }
-    /// For whoever has the room next: what is applied, if it can be said.
-    pub fn going(&self) -> Option<AwakeRoom> {
-        self.state.at(self.applied)
+    /// The applied state for the room's next owner, if it can be handed over.
+    pub fn snapshot(&self) -> Option<RoomSnapshot> {
+        self.state.snapshot_at(self.applied)
     }
 
     pub fn handle(&mut self, input: Input, now_ms: u64, effects: &mut Vec<Effect>) {
@@ -183,26 +186,28 @@ impl Core {
     /// Like `handle`, but admits only the events that `gate` allows.
     pub(super) fn handle_gated(&mut self, input: Input, now_ms: u64, gate: &mut Gate<'_>, effects: &mut Vec<Effect>) {
         match input {
-            Input::Ask(ask) => {
-                let Some(queue) = self.parked.get_mut(&ask.user) else { return self.try_admit(Parked::new(ask), now_ms, gate, effects) };
-                // Behind itself it would wait for its turn again, be resent for that, and so for ever.
-                match queue.iter_mut().find(|parked| parked.is(&ask)) {
-                    Some(parked) => parked.again.push(ask.token),
-                    None => queue.push_back(Parked::new(ask)),
+            Input::Ask(request) => {
+                let Some(queue) = self.parked.get_mut(&request.user) else {
+                    return self.try_admit(Parked::new(request), now_ms, gate, effects);
+                };
+                // A retry queued behind the original would wait again and cause further retries, without end.
+                match queue.iter_mut().find(|parked| parked.is_same_request(&request)) {
+                    Some(parked) => parked.retries.push(request.token),
+                    None => queue.push_back(Parked::new(request)),
                 }
             }
             Input::Learned { token, fact } => {
                 if let Some(mut parked) = self.unpark(token) {
                     parked.facts.push(fact);
-                    let user = parked.ask.user;
+                    let user = parked.request.user;
                     self.try_admit(parked, now_ms, gate, effects);
-                    self.go_on(user, now_ms, gate, effects);
+                    self.resume_parked(user, now_ms, gate, effects);
                 }
             }
             Input::NotLearned { token, code } => {
                 if let Some(parked) = self.unpark(token) {
-                    self.answer(&parked, Outcome::Refused(code.into()), effects);
-                    self.go_on(parked.ask.user, now_ms, gate, effects);
+                    self.respond(&parked, Outcome::Refused(code.into()), effects);
+                    self.resume_parked(parked.request.user, now_ms, gate, effects);
                 }
             }
             Input::Applied(events) => self.apply(events, effects),
@@ -215,8 +220,8 @@ impl Core {
         queue.pop_front()
     }
 
-    /// After the first of a person's parked requests was decided: the next ones, until one has to wait.
-    fn go_on(&mut self, user: UserId, now_ms: u64, gate: &mut Gate<'_>, effects: &mut Vec<Effect>) {
+    /// Decides the user's parked requests in order, until one has to wait.
+    fn resume_parked(&mut self, user: UserId, now_ms: u64, gate: &mut Gate<'_>, effects: &mut Vec<Effect>) {
         loop {
             let Some(queue) = self.parked.get_mut(&user) else { return };
             match queue.front() {
@@ -224,9 +229,9 @@ impl Core {
                     self.parked.remove(&user);
                     return;
                 }
-                Some(parked) if self.parked_by_token.contains_key(&parked.ask.token) => return,
+                Some(parked) if self.parked_by_token.contains_key(&parked.request.token) => return,
                 Some(_) => {
-                    let next = queue.pop_front().expect("looked at");
+                    let next = queue.pop_front().expect("the queue is not empty");
                     self.try_admit(next, now_ms, gate, effects);
                 }
             }
@@ -234,10 +239,10 @@ impl Core {
     }
 
     fn try_admit(&mut self, parked: Parked, now_ms: u64, gate: &mut Gate<'_>, effects: &mut Vec<Effect>) {
-        let Parked { ask, facts, .. } = &parked;
-        let is_ours = !self.is_among_others || facts.contains(&Fact::Ours);
-        let decision = match self.decide(ask, facts, now_ms, Rules { source: gate.source, is_final: is_ours }) {
-            Decision::Admit(event) => self.review(&parked, event, !is_ours, gate.policy),
+        let Parked { request, facts, .. } = &parked;
+        let is_ownership_confirmed = !self.is_clustered || facts.contains(&Fact::Ours);
+        let decision = match self.decide(request, facts, now_ms, Rules { source: gate.source, is_final: is_ownership_confirmed }) {
+            Decision::Admit(event) => self.review(&parked, event, !is_ownership_confirmed, gate.policy),
             decision => decision,
         };
         let decision = match decision {
@@ -245,38 +250,40 @@ impl Core {
                 Decision::Done(Outcome::Refused(ErrorCode::Busy.into()))
             }
             Decision::Review(denial @ Review::Deny(_)) => {
-                (gate.apply)(denial, ask.token, &parked.again);
+                (gate.apply)(denial, request.token, &parked.retries);
                 Decision::Done(Outcome::Refused(DENIED))
             }
             decision => decision,
         };
         let decision = match decision {
-            Decision::Done(Outcome::Refused(refused)) if !is_ours && !refused.code.is_temporary() => Decision::Need(Need::Ours),
+            Decision::Done(Outcome::Refused(refused)) if !is_ownership_confirmed && !refused.code.is_temporary() => {
+                Decision::Need(Need::Ours)
+            }
             decision => decision,
         };
         match decision {
-            Decision::Done(outcome) => self.answer(&parked, outcome, effects),
-            Decision::DoneAt(seq, outcome) => self.answer_at(seq, &parked, outcome, effects),
+            Decision::Done(outcome) => self.respond(&parked, outcome, effects),
+            Decision::DoneAt(seq, outcome) => self.respond_at(seq, &parked, outcome, effects),
             Decision::Need(need) => {
-                effects.push(Effect::Learn { token: ask.token, need });
+                effects.push(Effect::Learn { token: request.token, need });
                 self.park(parked);
             }
             Decision::Review(wait) => {
-                (gate.apply)(wait, ask.token, &parked.again);
+                (gate.apply)(wait, request.token, &parked.retries);
                 self.park(parked);
             }
             Decision::Admit(event) => {
-                let (seq, outcome) = (event.seq, landed(&event));
-                self.state.take(event.clone(), self.applied);
+                let (seq, outcome) = (event.seq, committed_outcome(&event));
+                self.state.push_event(event.clone(), self.applied);
                 effects.push(Effect::Submit(event));
-                self.answer_at(seq, &parked, outcome, effects);
+                self.respond_at(seq, &parked, outcome, effects);
             }
         }
     }
 
     fn park(&mut self, parked: Parked) {
-        self.parked_by_token.insert(parked.ask.token, parked.ask.user);
-        self.parked.entry(parked.ask.user).or_default().push_front(parked);
+        self.parked_by_token.insert(parked.request.token, parked.request.user);
+        self.parked.entry(parked.request.user).or_default().push_front(parked);
     }
 
     fn review(&self, parked: &Parked, event: Arc<Event>, is_provisional: bool, policy: Option<&dyn Policy>) -> Decision {
@@ -285,8 +292,8 @@ impl Core {
         loop {
             match policy.review(&Candidate { event: &event, room: &self.state, is_moderator, is_provisional }) {
                 Review::Allow => return Decision::Admit(event),
-                Review::NeedRole if is_moderator.is_none() => match rules::is_moderator(&self.state, &parked.ask, &parked.facts) {
-                    Ok(known) => is_moderator = Some(known),
+                Review::NeedRole if is_moderator.is_none() => match rules::is_moderator(&self.state, &parked.request, &parked.facts) {
+                    Ok(value) => is_moderator = Some(value),
                     Err(need) => return Decision::Need(need),
                 },
                 Review::NeedRole => return Decision::Done(Outcome::Refused(DENIED)),
@@ -295,77 +302,83 @@ impl Core {
         }
     }
 
-    fn event(&self, ask: &Ask, body: EventBody, now_ms: u64) -> Arc<Event> {
+    fn event(&self, request: &RoomRequest, body: EventBody, now_ms: u64) -> Arc<Event> {
         Arc::new(Event {
             room: self.room,
             seq: self.state.head + 1,
             ordinal: self.state.ordinal + u64::from(body.is_message()),
             at: now_ms.max(self.state.at + 1),
-            user: ask.user,
-            cmid: ask.order.cmid,
+            user: request.user,
+            cmid: request.order.cmid,
             body,
         })
     }
 
-    fn decide(&self, ask: &Ask, facts: &Facts, now_ms: u64, rules: Rules<'_>) -> Decision {
-        // More than one when the room forgot more while history was searched; each went on where the one before ended.
+    fn decide(&self, request: &RoomRequest, facts: &Facts, now_ms: u64, rules: Rules<'_>) -> Decision {
+        // There are several searches if recent events were evicted during a search. Each continues where the previous one ended.
         let searches = || {
             facts.iter().filter_map(|fact| match fact {
                 Fact::Searched { upto, found, prev_found } => Some((*upto, found, *prev_found)),
                 _ => None,
             })
         };
-        let found = self.state.find(ask.order.cmid).or_else(|| searches().find_map(|(_, found, _)| found.as_ref()));
+        let found = self.state.find(request.order.cmid).or_else(|| searches().find_map(|(_, found, _)| found.as_ref()));
         if let Some(event) = found {
-            let outcome = if exactly_once::is_same(event, ask) { landed(event) } else { Outcome::Refused(ErrorCode::IdConflict.into()) };
+            let outcome = if exactly_once::is_same(event, request) {
+                committed_outcome(event)
+            } else {
+                Outcome::Refused(ErrorCode::IdConflict.into())
+            };
             return Decision::DoneAt(event.seq, outcome);
         }
-        match exactly_once::look_up(&self.state, ask, searches().map(|(upto, ..)| upto).max()) {
-            LookUp::Enough => {}
-            LookUp::Need(need) => return Decision::Need(need),
-            LookUp::Refuse(code) => return Decision::Done(Outcome::Refused(code.into())),
+        match exactly_once::look_up(&self.state, request, searches().map(|(upto, ..)| upto).max()) {
+            Lookup::Enough => {}
+            Lookup::Need(need) => return Decision::Need(need),
+            Lookup::Refuse(code) => return Decision::Done(Outcome::Refused(code.into())),
         }
-        if let Some(prev) = ask.order.prev
+        if let Some(prev) = request.order.prev
             && self.state.find(prev).is_none()
             && !searches().any(|(_, _, prev_found)| prev_found)
         {
             return Decision::Done(Outcome::Refused(ErrorCode::OutOfOrder.into()));
         }
-        match rules.judge(&self.state, ask, facts) {
-            Err(Verdict::Refuse(Refused { code: ErrorCode::IdConflict, .. })) if self.opens_the_same(ask) => self.opened(),
+        match rules.evaluate(&self.state, request, facts) {
+            Err(Verdict::Refuse(Refused { code: ErrorCode::IdConflict, .. })) if self.reopens_direct_room(request) => {
+                self.already_created()
+            }
             Err(Verdict::Refuse(refused)) => Decision::Done(Outcome::Refused(refused)),
-            // The client knows of more than we hold: another room's head, or a lie. Judged first: a stranger who guesses
-            // heads must not learn from it that there is such a room.
-            _ if ask.order.after > self.state.head => Decision::Done(Outcome::Refused(Refused::bad(rules::AFTER_ABOVE))),
-            Ok(body) => Decision::Admit(self.event(ask, body, now_ms)),
+            // The client claims a head above the room's: another room's head, or a forged one. The rules run first, so that a non-member
+            // cannot discover a room by guessing heads.
+            _ if request.order.after > self.state.head => Decision::Done(Outcome::Refused(Refused::bad(rules::AFTER_EXCEEDS_HEAD))),
+            Ok(body) => Decision::Admit(self.event(request, body, now_ms)),
             Err(Verdict::Need(need)) => Decision::Need(need),
             Err(Verdict::Review(review)) => Decision::Review(review),
         }
     }
 
-    /// Both sides may open their direct room: the second finds it open.
-    fn opens_the_same(&self, ask: &Ask) -> bool {
-        matches!(ask.act, Act::Create { kind: RoomKind::Direct, .. })
+    /// Both users may create their direct room. The second request succeeds without a new event.
+    fn reopens_direct_room(&self, request: &RoomRequest) -> bool {
+        matches!(request.act, RoomCommand::Create { kind: RoomKind::Direct, .. })
             && self.state.kind == Some(RoomKind::Direct)
-            && self.state.members.role(ask.user).is_some()
+            && self.state.members.role(request.user).is_some()
     }
 
-    fn opened(&self) -> Decision {
+    fn already_created(&self) -> Decision {
         Decision::DoneAt(1, Outcome::Landed { seq: 1, ordinal: 0, at: self.state.recent(1).map_or(self.state.at, |e| e.at) })
     }
 
-    fn answer(&mut self, parked: &Parked, outcome: Outcome, effects: &mut Vec<Effect>) {
-        self.answer_at(self.state.head, parked, outcome, effects);
+    fn respond(&mut self, parked: &Parked, outcome: Outcome, effects: &mut Vec<Effect>) {
+        self.respond_at(self.state.head, parked, outcome, effects);
     }
 
-    fn answer_at(&mut self, seq: u64, parked: &Parked, outcome: Outcome, effects: &mut Vec<Effect>) {
+    fn respond_at(&mut self, seq: u64, parked: &Parked, outcome: Outcome, effects: &mut Vec<Effect>) {
         for token in parked.tokens() {
             let outcome = outcome.clone();
             if seq <= self.applied {
                 effects.push(Effect::Answer { token, outcome });
             } else {
-                let place = self.waiting.partition_point(|(at, ..)| *at <= seq);
-                self.waiting.insert(place, (seq, token, outcome));
+                let index = self.waiting.partition_point(|(at, ..)| *at <= seq);
+                self.waiting.insert(index, (seq, token, outcome));
             }
         }
     }
@@ -375,15 +388,15 @@ impl Core {
             assert_eq!(event.seq, self.applied + 1, "events are applied in the order in which they were admitted");
             self.applied = event.seq;
         }
-        // Acks first: nobody should see their own message as somebody's before they know it landed.
+        // Acknowledgements go first, so that a sender knows its message is committed before it receives the event.
         while self.waiting.front().is_some_and(|(seq, ..)| *seq <= self.applied) {
-            let (_, token, outcome) = self.waiting.pop_front().expect("looked at");
+            let (_, token, outcome) = self.waiting.pop_front().expect("the queue is not empty");
             effects.push(Effect::Answer { token, outcome });
         }
         effects.push(Effect::Show(events));
     }
 
-    /// Tokens of everything that will not be answered by this core any more.
+    /// The tokens of all requests that have no response yet.
     pub fn unanswered(&self) -> HashSet<u64> {
         let parked = self.parked.values().flatten().flat_map(Parked::tokens);
         self.waiting.iter().map(|(_, token, _)| *token).chain(parked).collect()
@@ -394,13 +407,13 @@ enum Decision {
     Admit(Arc<Event>),
     /// A denial, or a wait after which the gate supplies [`Fact::PolicyReady`].
     Review(Review),
-    /// Known as things are admitted now.
+    /// The outcome holds once all admitted events are applied.
     Done(Outcome),
-    /// Known once the event at this seq is applied.
+    /// The outcome holds once the event at this seq is applied.
     DoneAt(u64, Outcome),
     Need(Need),
 }
 
-fn landed(event: &Event) -> Outcome {
+fn committed_outcome(event: &Event) -> Outcome {
     Outcome::Landed { seq: event.seq, ordinal: event.ordinal, at: event.at }
 }

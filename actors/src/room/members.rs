@@ -1,4 +1,4 @@
-//! Pure. Who is in a room, with which role, and since which event.
+//! Pure. A room's members, each with a role and the seq of the event that set it.
 
 use std::collections::HashMap;
 
@@ -6,7 +6,7 @@ use schema::{Event, EventBody, Role, UserId};
 
 #[derive(Clone, Debug, Default)]
 pub struct Members {
-    /// The seq is that of the event that said so; a row never goes back to an older one.
+    /// The role and the seq that set it. An older event never overwrites a row.
     rows: HashMap<UserId, (Option<Role>, u64)>,
     present: u32,
     owners: u32,
@@ -25,14 +25,14 @@ impl Members {
     pub fn iter(&self) -> impl Iterator<Item = (UserId, Role)> + '_ {
         self.rows.iter().filter_map(|(user, (role, _))| role.map(|role| (*user, role)))
     }
-    /// With the seq that said so.
+    /// Each member with the seq that set the role.
     pub fn rows(&self) -> impl Iterator<Item = (UserId, Role, u64)> + '_ {
         self.rows.iter().filter_map(|(user, (role, seq))| role.map(|role| (*user, role, *seq)))
     }
 
     pub fn set(&mut self, user: UserId, role: Option<Role>, seq: u64) {
         let before = self.rows.get(&user).copied();
-        if before.is_some_and(|(_, known)| known > seq) {
+        if before.is_some_and(|(_, current_seq)| current_seq > seq) {
             return;
         }
         let before = before.and_then(|(role, _)| role);
@@ -49,8 +49,8 @@ impl Members {
         }
     }
 
-    /// Those who left need not be remembered once nothing older can come any more.
-    pub fn forget_gone(&mut self) {
+    /// Drops the rows of former members. Safe once no older event can arrive.
+    pub fn prune_former_members(&mut self) {
         self.rows.retain(|_, (role, _)| role.is_some());
     }
 }

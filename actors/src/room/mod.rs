@@ -1,16 +1,18 @@
-//! A room: gives every event its number, exactly once, and decides who may do what.
+//! The room actor: assigns each event its seq exactly once, and authorises requests.
 //!
-//! A room exists always, by its id; its actor lives while it is used. It wakes from what the slot's journal holds above
-//! the watermark and from history, and is dropped without a word when the slot stops: everything that was shown is durable.
-//! One that moves tells its next owner how it was, and need not be read there.
-//! It shows nothing before the journal has it: *admitted is not applied*.
+//! A room always exists by its ID, and its actor lives while it is in use. It loads its state from the slot's tail and from history. It
+//! needs no clean-up when the slot stops, because everything it has broadcast is durable. A room that moves sends a snapshot to its new
+//! owner, which then need not read the store.
+//!
+//! Invariant: nothing is visible before the journal has it. *Admitted is not applied.*
 
 pub mod actor;
 pub mod core;
 mod encryption;
 mod exactly_once;
+pub mod facts;
 pub(crate) mod forward;
-pub mod learn;
+pub mod load;
 mod members;
 pub mod policy;
 mod publish;
@@ -21,10 +23,9 @@ mod rules;
 mod service;
 mod state;
 mod validate;
-pub mod wake;
 
 pub use actor::{Request, RoomActor, RoomMessage};
-pub use core::{Ask, Core, Effect, Fact, Input, Need, Outcome};
+pub use core::{Core, Effect, Fact, Input, Need, Outcome, RoomRequest};
 pub use members::Members;
 pub(crate) use service::Rooms;
 pub use state::State;

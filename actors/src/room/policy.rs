@@ -42,6 +42,6 @@ pub enum Review {
 pub(super) struct Gate<'a> {
     pub source: Option<&'a dyn RestrictionSource>,
     pub policy: Option<&'a dyn Policy>,
-    /// Attaches a denial to the answers of a request and of the retries that wait with it, or runs a future for the request.
+    /// Attaches a denial to the responses of a request and of the retries that wait with it, or runs a future for the request.
     pub apply: &'a mut dyn FnMut(Review, u64, &[u64]),
 }

@@ -3,27 +3,28 @@
 use std::sync::Arc;
 
 use schema::mention::Mentions;
-use schema::peer::Change;
+use schema::peer::UserChange;
 use schema::{Event, RoomId};
 
-use crate::delivery::subscribers::Answered;
+use crate::delivery::subscribers::AddressedResponse;
 use crate::room::Rooms;
 
 impl Rooms {
-    /// Shows applied events of a room to everybody who watches, and tells the people whose rooms change by them.
-    pub fn show(self: &Arc<Self>, room: RoomId, events: &[Arc<Event>]) {
-        self.show_answered(room, events, Vec::new());
+    /// Broadcasts applied events to the room's subscribers, and notifies the sessions of the affected users.
+    pub fn publish(self: &Arc<Self>, room: RoomId, events: &[Arc<Event>]) {
+        self.publish_with_responses(room, events, Vec::new());
     }
 
-    /// The same behind the answers to those who asked for these events.
-    pub fn show_answered(self: &Arc<Self>, room: RoomId, events: &[Arc<Event>], answers: Vec<Answered>) {
-        // First: whoever is answered may come to another node at once, and is to find the room there.
-        self.sessions.tell_members(events, |user| self.router.home(user).is_some());
-        self.subscribers.show_answered(room, events, answers);
-        self.sessions.tell_members(events, |user| self.router.home(user).is_none());
+    /// Like [`Self::publish`], but sends the senders' responses ahead of the events.
+    pub fn publish_with_responses(self: &Arc<Self>, room: RoomId, events: &[Arc<Event>], responses: Vec<AddressedResponse>) {
+        // Remote sessions are notified first, because an acknowledged client may connect to another node at once and must find the room
+        // there.
+        self.sessions.notify_members(events, |user| self.router.session_owner(user).is_some());
+        self.subscribers.broadcast_with_responses(room, events, responses);
+        self.sessions.notify_members(events, |user| self.router.session_owner(user).is_none());
         self.remove_other_spellings(room, events);
         for Mentions { seq, author, users, .. } in events.iter().filter_map(|event| Mentions::of(event)) {
-            users.into_iter().for_each(|user| self.sessions.change(user, room, seq, Change::Mentioned { by: author }));
+            users.into_iter().for_each(|user| self.sessions.notify(user, room, seq, UserChange::Mentioned { by: author }));
         }
     }
 }

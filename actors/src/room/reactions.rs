@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use schema::client::{Act, Order};
+use schema::client::{RequestHeader, RoomCommand};
 use schema::emoji::{same, without_selectors};
 use schema::record::Annotation;
 use schema::{Cmid, Event, EventBody, RoomId, UserId};
@@ -11,7 +11,7 @@ use store::{Range, RecordsExt};
 use tokio::sync::oneshot;
 use uuid::Uuid;
 
-use super::reply::{Answering, Reply};
+use super::reply::{Reply, Responder};
 use super::{Request, Rooms};
 use crate::history::Reader;
 
@@ -52,7 +52,7 @@ impl Rooms {
         tokio::spawn(async move {
             for removal in removals {
                 match rooms.follow_up_requests(&removal).await {
-                    Ok(requests) => rooms.requests(room, requests),
+                    Ok(requests) => rooms.route_requests(room, requests),
                     Err(error) => return tracing::warn!(%error, %room, "failed to look up other spellings of a removed reaction"),
                 }
             }
@@ -71,9 +71,14 @@ impl Rooms {
                 && spelling != *emoji
                 && same(&spelling, emoji)
             {
-                let order = Order { id: 0, room, cmid: Cmid(Uuid::now_v7()), after: seq, prev: None };
-                let answering = Answering::new(Reply::Once(oneshot::channel().0), room, order.cmid, self.subscribers.clone());
-                requests.push(Request { user, order, act: Act::React { target, emoji: spelling, on: false }, answering });
+                let order = RequestHeader { id: 0, room, cmid: Cmid(Uuid::now_v7()), after: seq, prev: None };
+                let responder = Responder::new(Reply::Once(oneshot::channel().0), room, order.cmid, self.subscribers.clone());
+                requests.push(Request {
+                    user,
+                    order,
+                    act: RoomCommand::React { target, emoji: spelling, on: false },
+                    answering: responder,
+                });
             }
         }
         Ok(requests)

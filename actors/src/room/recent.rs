@@ -1,4 +1,4 @@
-//! Pure. A room's newest events, admitted and applied, and where each cmid is among them.
+//! Pure. A room's newest events, admitted or applied, indexed by cmid.
 
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
@@ -7,10 +7,9 @@ use schema::{Cmid, Event};
 
 use crate::journal::weight;
 
-/// Always remembered.
+/// This many events are retained regardless of age.
 const EVENTS_MIN: usize = 128;
-/// Remembered at the most, and for this long: a client's head lags by its way here and back, and in a busy room much
-/// happens meanwhile.
+/// The limits on retained events. A client's head lags by a round trip, during which a busy room adds many events.
 const EVENTS_MAX: usize = 4_096;
 const BYTES_MAX: usize = 1 << 20;
 const AGE_MS: u64 = 10_000;
@@ -24,7 +23,7 @@ pub struct Recent {
 }
 
 impl Recent {
-    /// Forgets the oldest over the bounds, but never one that is not applied.
+    /// Evicts the oldest events while a limit is exceeded, but never an unapplied one.
     pub fn push(&mut self, event: Arc<Event>, applied: u64) {
         if let Some(last) = self.events.back() {
             assert_eq!(event.seq, last.seq + 1, "a room's events are contiguous");
@@ -32,16 +31,16 @@ impl Recent {
         self.bytes += weight(&event);
         self.by_cmid.insert(event.cmid, event.seq);
         self.events.push_back(event);
-        while self.is_over() && self.events.front().is_some_and(|e| e.seq <= applied) {
-            let gone = self.events.pop_front().expect("looked at");
-            self.bytes -= weight(&gone);
-            if self.by_cmid.get(&gone.cmid) == Some(&gone.seq) {
-                self.by_cmid.remove(&gone.cmid);
+        while self.is_over_limit() && self.events.front().is_some_and(|e| e.seq <= applied) {
+            let evicted = self.events.pop_front().expect("the queue is not empty");
+            self.bytes -= weight(&evicted);
+            if self.by_cmid.get(&evicted.cmid) == Some(&evicted.seq) {
+                self.by_cmid.remove(&evicted.cmid);
             }
         }
     }
 
-    fn is_over(&self) -> bool {
+    fn is_over_limit(&self) -> bool {
         let (Some(first), Some(last)) = (self.events.front(), self.events.back()) else { return false };
         let is_old = last.at.saturating_sub(first.at) > AGE_MS;
         self.bytes > BYTES_MAX || self.events.len() > EVENTS_MAX || (self.events.len() > EVENTS_MIN && is_old)
@@ -53,7 +52,7 @@ impl Recent {
     pub fn find(&self, cmid: Cmid) -> Option<&Arc<Event>> {
         self.by_cmid.get(&cmid).and_then(|seq| self.get(*seq))
     }
-    /// The first seq that is here; everything from it to the head is.
+    /// The oldest retained seq. All events from it to the head are retained.
     pub fn first(&self) -> Option<u64> {
         self.events.front().map(|e| e.seq)
     }

@@ -1,4 +1,4 @@
-//! The one answer that every ordered request gets, and the places that it holds while it has none.
+//! The single response that every room request gets, and the permits that the request holds until then.
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -10,7 +10,7 @@ use schema::server::{Done, Refusal};
 use schema::{Cmid, ConnectionId, ErrorCode, RoomId, ServerEvent, rest};
 use tokio::sync::oneshot;
 
-use crate::delivery::subscribers::{Answered, Subscribers};
+use crate::delivery::subscribers::{AddressedResponse, Subscribers};
 use crate::error::Refused;
 use crate::limits::RETRY_MS;
 use crate::limits::admission::Permit;
@@ -18,94 +18,96 @@ use crate::room::Outcome;
 use crate::room::policy::{DENIED, Denial};
 use crate::telemetry::metrics::metrics;
 
-/// Where the answer goes.
+/// Where the response goes.
 #[derive(Debug)]
 pub enum Reply {
     Connection {
         connection: ConnectionId,
         id: u32,
     },
-    Once(oneshot::Sender<Result<rest::Landed, Refusal>>),
-    /// Another node passes it on, who knows it by this.
+    Once(oneshot::Sender<Result<rest::Committed, Refusal>>),
+    /// The entry node that forwarded the request, and its token for it.
     Node {
         node: NodeId,
         token: u64,
     },
 }
 
-/// A request's answer-to-be. Dropped unanswered it says `unavailable`: the outcome is not known, resend verbatim.
-pub struct Answering {
+/// Sends a request's response. If dropped without one it responds `unavailable`: the outcome is unknown, and the client must retry
+/// unchanged.
+pub struct Responder {
     reply: Option<Reply>,
     room: RoomId,
     cmid: Cmid,
     subscribers: Arc<Subscribers>,
     permit: Option<Permit>,
-    asked: Instant,
+    received_at: Instant,
     denial: Option<Box<Denial>>,
 }
 
-impl Answering {
+impl Responder {
     pub fn new(reply: Reply, room: RoomId, cmid: Cmid, subscribers: Arc<Subscribers>) -> Self {
-        Self { reply: Some(reply), room, cmid, subscribers, permit: None, asked: Instant::now(), denial: None }
+        Self { reply: Some(reply), room, cmid, subscribers, permit: None, received_at: Instant::now(), denial: None }
     }
     pub fn hold(&mut self, permit: Permit) {
         self.permit = Some(permit);
     }
-    /// Whether nobody else knows what was asked.
-    pub fn is_kept_here(&self) -> bool {
+    /// Whether the request entered at this node, so that no other node has a copy.
+    pub fn is_local(&self) -> bool {
         matches!(self.reply, Some(Reply::Connection { .. } | Reply::Once(_)))
     }
-    /// Whether its answer goes the way that events go, and before them.
-    pub fn goes_with_events(&self) -> bool {
+    /// Whether the response takes the same path as the room's events, and must precede them.
+    pub fn is_ordered_with_events(&self) -> bool {
         matches!(self.reply, Some(Reply::Connection { .. } | Reply::Node { .. }))
     }
-    /// What a connection or a node is to be told; whoever waits elsewhere is told at once.
-    pub fn word(mut self, outcome: Outcome) -> Option<Answered> {
-        self.say(outcome, None)
+    /// Returns the response for a connection or a node. A [`Reply::Once`] caller gets its response immediately instead.
+    pub fn into_response(mut self, outcome: Outcome) -> Option<AddressedResponse> {
+        self.build_response(outcome, None)
     }
     pub fn refuse(mut self, why: impl Into<Refused>, retry_after_ms: Option<u32>) {
         self.send(Outcome::Refused(why.into()), retry_after_ms);
     }
 
-    /// The answer of the node that decided it.
-    pub fn pass_on(mut self, outcome: peer::Outcome) -> Option<Answered> {
+    /// Like [`Self::into_response`], for an outcome that a remote owner decided.
+    pub fn relay(mut self, outcome: peer::Outcome) -> Option<AddressedResponse> {
         let (room, cmid) = (self.room, self.cmid);
         self.permit = None;
         let refused = match &outcome {
             peer::Outcome::Refused(refusal) => Some(refusal.code),
             peer::Outcome::Landed(_) | peer::Outcome::Moved => None,
         };
-        self.count(refused);
+        self.record_response(refused);
         match (self.reply.take()?, outcome) {
-            (Reply::Connection { connection, id }, peer::Outcome::Landed(rest::Landed { room, seq, ordinal, at, .. })) => {
+            (Reply::Connection { connection, id }, peer::Outcome::Landed(rest::Committed { room, seq, ordinal, at, .. })) => {
                 let done = Done { id, room: Some(room), seq: Some(seq), ordinal: Some(ordinal), at: Some(at) };
-                Some(Answered::Connection(connection, ServerEvent::Ok(done)))
+                Some(AddressedResponse::Connection(connection, ServerEvent::Ok(done)))
             }
             (Reply::Connection { connection, id }, peer::Outcome::Refused(refusal)) => {
-                Some(Answered::Connection(connection, ServerEvent::Error(Refusal { id, ..refusal })))
+                Some(AddressedResponse::Connection(connection, ServerEvent::Error(Refusal { id, ..refusal })))
             }
-            (Reply::Once(once), peer::Outcome::Landed(landed)) => {
-                debug_assert_eq!((landed.room, landed.cmid), (room, cmid));
-                let _ = once.send(Ok(landed));
+            (Reply::Once(sender), peer::Outcome::Landed(committed)) => {
+                debug_assert_eq!((committed.room, committed.cmid), (room, cmid));
+                let _ = sender.send(Ok(committed));
                 None
             }
-            (Reply::Once(once), peer::Outcome::Refused(refusal)) => {
-                let _ = once.send(Err(refusal));
+            (Reply::Once(sender), peer::Outcome::Refused(refusal)) => {
+                let _ = sender.send(Err(refusal));
                 None
             }
             (reply, outcome) => {
                 self.reply = Some(reply);
-                debug_assert!(outcome == peer::Outcome::Moved, "a node passes on what people here wait for");
+                debug_assert!(outcome == peer::Outcome::Moved, "only responses to local requests are relayed");
                 None
             }
         }
     }
 
-    /// The room is not here any more, and what became of this one its next owner finds out. `Some`: whoever waits for it is here.
-    pub fn moved(mut self) -> Option<Self> {
+    /// For a room that has moved: responds `Moved` to a forwarded request, and returns a local one for rerouting. The next owner determines
+    /// the outcome.
+    pub fn keep_if_local(mut self) -> Option<Self> {
         match self.reply.take() {
             Some(Reply::Node { node, token }) => {
-                self.subscribers.answer(vec![Answered::Node(node, token, peer::Outcome::Moved)]);
+                self.subscribers.respond(vec![AddressedResponse::Node(node, token, peer::Outcome::Moved)]);
                 None
             }
             reply => {
@@ -115,11 +117,11 @@ impl Answering {
         }
     }
 
-    /// Who waits on another node is counted there.
-    fn count(&self, refused: Option<ErrorCode>) {
-        if self.is_kept_here() {
-            metrics().answered(refused, self.asked.elapsed());
-            self.subscribers.tracer.note(self.cmid, Step::Answered { refused });
+    /// A forwarded request is counted by its entry node.
+    fn record_response(&self, refused: Option<ErrorCode>) {
+        if self.is_local() {
+            metrics().record_request(refused, self.received_at.elapsed());
+            self.subscribers.tracer.record_step(self.cmid, Step::Answered { refused });
         }
     }
 
@@ -136,51 +138,51 @@ impl Answering {
     }
 
     fn send(&mut self, outcome: Outcome, retry_after_ms: Option<u32>) {
-        let answered = self.say(outcome, retry_after_ms);
-        self.subscribers.answer(answered.into_iter().collect());
+        let response = self.build_response(outcome, retry_after_ms);
+        self.subscribers.respond(response.into_iter().collect());
     }
 
-    fn say(&mut self, outcome: Outcome, retry_after_ms: Option<u32>) -> Option<Answered> {
+    fn build_response(&mut self, outcome: Outcome, retry_after_ms: Option<u32>) -> Option<AddressedResponse> {
         let (room, cmid) = (self.room, self.cmid);
-        // Free before anybody hears of it: who asks again at once finds the place.
+        // The permit is released before the response, so that an immediate next request finds room in the queue.
         self.permit = None;
         let refused = match &outcome {
             Outcome::Refused(refused) => Some(refused.code),
             Outcome::Landed { .. } => None,
         };
-        self.count(refused);
+        self.record_response(refused);
         match (self.reply.take()?, outcome) {
             (Reply::Connection { connection, id }, Outcome::Landed { seq, ordinal, at }) => {
                 let done = Done { id, room: Some(room), seq: Some(seq), ordinal: Some(ordinal), at: Some(at) };
-                return Some(Answered::Connection(connection, ServerEvent::Ok(done)));
+                return Some(AddressedResponse::Connection(connection, ServerEvent::Ok(done)));
             }
             (Reply::Connection { connection, id }, Outcome::Refused(refused)) => {
-                return Some(Answered::Connection(connection, ServerEvent::Error(self.refusal(refused, id, retry_after_ms))));
+                return Some(AddressedResponse::Connection(connection, ServerEvent::Error(self.refusal(refused, id, retry_after_ms))));
             }
             (Reply::Node { node, token }, Outcome::Landed { seq, ordinal, at }) => {
-                return Some(Answered::Node(node, token, peer::Outcome::Landed(rest::Landed { room, cmid, seq, ordinal, at })));
+                return Some(AddressedResponse::Node(node, token, peer::Outcome::Landed(rest::Committed { room, cmid, seq, ordinal, at })));
             }
-            // Its node keeps it, and says it again.
+            // The entry node still holds the request and resends it.
             (Reply::Node { node, token }, Outcome::Refused(refused)) if refused.code == ErrorCode::Unavailable => {
-                return Some(Answered::Node(node, token, peer::Outcome::Moved));
+                return Some(AddressedResponse::Node(node, token, peer::Outcome::Moved));
             }
             (Reply::Node { node, token }, Outcome::Refused(refused)) => {
                 let refusal = self.refusal(refused, 0, retry_after_ms);
-                return Some(Answered::Node(node, token, peer::Outcome::Refused(refusal)));
+                return Some(AddressedResponse::Node(node, token, peer::Outcome::Refused(refusal)));
             }
-            // Nobody may wait any more; then nobody is told.
-            (Reply::Once(once), Outcome::Landed { seq, ordinal, at }) => {
-                let _ = once.send(Ok(rest::Landed { room, cmid, seq, ordinal, at }));
+            // The caller may have stopped waiting.
+            (Reply::Once(sender), Outcome::Landed { seq, ordinal, at }) => {
+                let _ = sender.send(Ok(rest::Committed { room, cmid, seq, ordinal, at }));
             }
-            (Reply::Once(once), Outcome::Refused(refused)) => {
-                let _ = once.send(Err(self.refusal(refused, 0, retry_after_ms)));
+            (Reply::Once(sender), Outcome::Refused(refused)) => {
+                let _ = sender.send(Err(self.refusal(refused, 0, retry_after_ms)));
             }
         }
         None
     }
 }
 
-impl Drop for Answering {
+impl Drop for Responder {
     fn drop(&mut self) {
         self.send(Outcome::Refused(ErrorCode::Unavailable.into()), Some(RETRY_MS));
     }

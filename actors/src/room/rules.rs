@@ -1,11 +1,11 @@
 //! Pure. Turns a command into an event or a refusal. `schema::authz` decides who may do what, and `validate` checks the fields.
 
 use schema::authz::{self, Action, Context, Denial, Impact, Principal, Restrictions, Workspace};
-use schema::client::Act;
+use schema::client::RoomCommand;
 use schema::event::{Member, Message};
 use schema::{ErrorCode, EventBody, Role, RoomId, RoomKind, RoomSettings, UserId, limits, mention};
 
-use super::core::{Ask, Fact, Facts, Need};
+use super::core::{Fact, Facts, Need, RoomRequest};
 use super::encryption;
 use super::policy::Review;
 use super::state::State;
@@ -13,10 +13,10 @@ use super::validate::{self, limit, require};
 use crate::error::Refused;
 use crate::restrictions::{RestrictionSource, Subject};
 
-/// Why a request is not admitted as things stand.
+/// Why a request cannot be admitted now.
 pub enum Verdict {
     Refuse(Refused),
-    /// Something has to be known first.
+    /// A fact must be fetched first.
     Need(Need),
     /// A restriction refuses it, or the restrictions must be loaded first.
     Review(Review),
@@ -30,8 +30,8 @@ impl From<Refused> for Verdict {
 
 type Check<T> = Result<T, Verdict>;
 
-/// The client knows of more than the room holds: another room's head, or a lie.
-pub const AFTER_ABOVE: &str = "field `after`: exceeds the room's head";
+/// The client claims a head above the room's: another room's head, or a forged one.
+pub const AFTER_EXCEEDS_HEAD: &str = "field `after`: exceeds the room's head";
 
 fn refuse<T>(why: impl Into<Refused>) -> Check<T> {
     Err(Verdict::Refuse(why.into()))
@@ -46,99 +46,101 @@ pub struct Rules<'a> {
 }
 
 impl Rules<'_> {
-    pub fn judge(self, state: &State, ask: &Ask, facts: &Facts) -> Check<EventBody> {
-        Request { state, facts, ask, user: ask.user, rules: self }.event()
+    pub fn evaluate(self, state: &State, request: &RoomRequest, facts: &Facts) -> Check<EventBody> {
+        Evaluation { state, facts, request, user: request.user, rules: self }.event()
     }
 }
 
 /// Errors: the fact that must be fetched first.
-pub fn is_moderator(state: &State, ask: &Ask, facts: &Facts) -> Result<bool, Need> {
-    match (Request { state, facts, ask, user: ask.user, rules: Rules { source: None, is_final: false } }).allow(Action::ReviewModeration) {
+pub fn is_moderator(state: &State, request: &RoomRequest, facts: &Facts) -> Result<bool, Need> {
+    match (Evaluation { state, facts, request, user: request.user, rules: Rules { source: None, is_final: false } })
+        .allow(Action::ReviewModeration)
+    {
         Err(Verdict::Need(need)) => Err(need),
         decision => Ok(decision.is_ok()),
     }
 }
 
 /// Each rule authorises first, so that a non-member learns nothing from a refusal, not even whether the room exists.
-struct Request<'a> {
+struct Evaluation<'a> {
     state: &'a State,
     facts: &'a Facts,
-    ask: &'a Ask,
+    request: &'a RoomRequest,
     user: UserId,
     rules: Rules<'a>,
 }
 
-impl Request<'_> {
+impl Evaluation<'_> {
     fn event(&self) -> Check<EventBody> {
-        let Self { state, facts, ask, user: sender, .. } = *self;
-        match &ask.act {
-            Act::Create { kind, settings, members } => self.create(*kind, settings, members),
-            Act::Post { text, reply, origin } => {
+        let Self { state, facts, request, user: sender, .. } = *self;
+        match &request.act {
+            RoomCommand::Create { kind, settings, members } => self.create(*kind, settings, members),
+            RoomCommand::Post { text, reply, origin } => {
                 self.post(Message { text: text.clone(), reply: *reply, origin: origin.clone(), ..Default::default() })
             }
-            Act::PostMessage(message) => self.post((**message).clone()),
-            Act::Edit { target, text } => {
+            RoomCommand::PostMessage(message) => self.post((**message).clone()),
+            RoomCommand::Edit { target, text } => {
                 self.allow(Action::EditMessage { own: true })?;
                 encryption::check(state, None)?;
                 self.typed_text(text)?;
-                self.allow(Action::EditMessage { own: message(state, facts, *target)? == sender })?;
+                self.allow(Action::EditMessage { own: message_author(state, facts, *target)? == sender })?;
                 Ok(EventBody::Edit { target: *target, text: text.clone() })
             }
-            Act::EditEncrypted { target, encrypted } => {
+            RoomCommand::EditEncrypted { target, encrypted } => {
                 self.allow(Action::EditMessage { own: true })?;
-                self.allow(Action::EditMessage { own: message(state, facts, *target)? == sender })?;
+                self.allow(Action::EditMessage { own: message_author(state, facts, *target)? == sender })?;
                 encryption::check(state, Some(encrypted))?;
                 Ok(EventBody::EncryptedEdit { target: *target, encrypted: encrypted.clone() })
             }
-            Act::EnableEncryption => {
+            RoomCommand::EnableEncryption => {
                 self.allow(Action::EnableEncryption)?;
                 // A user has only one direct room with the assistant, and would lose its use for good.
                 let is_assistant_chat = state.kind == Some(RoomKind::Direct) && state.members.role(UserId::ASSISTANT).is_some();
                 require(!is_assistant_chat, "direct messages to the assistant cannot be end-to-end encrypted")?;
                 Ok(encryption::enable(state, sender))
             }
-            Act::AnnounceDevices { user } => {
+            RoomCommand::AnnounceDevices { user } => {
                 self.allow(Action::AnnounceDevices)?;
                 Ok(encryption::announce(state, sender, *user)?)
             }
-            Act::Delete { target, reason } => {
+            RoomCommand::Delete { target, reason } => {
                 self.allow(Action::DeleteMessage { own: state.members.role(sender).is_some() })?;
                 limit(reason.as_ref().map_or(0, String::len), limits::REASON_BYTES_MAX, "field `reason`: exceeds `reason_bytes_max`")?;
-                if message(state, facts, *target)? != sender {
+                if message_author(state, facts, *target)? != sender {
                     self.allow(Action::DeleteMessage { own: false })?;
                 }
                 // Released clients may send a reason with any deletion, so it is dropped instead of refused.
                 let keeps_reason = reason.is_some() && self.is_allowed(Action::GiveReason)?;
                 Ok(EventBody::Delete { target: *target, reason: reason.clone().filter(|_| keeps_reason) })
             }
-            Act::React { target, emoji, on } => self.react(*target, emoji, *on),
-            Act::Pin { target, on } => {
+            RoomCommand::React { target, emoji, on } => self.react(*target, emoji, *on),
+            RoomCommand::Pin { target, on } => {
                 self.allow(Action::Pin)?;
-                message(state, facts, *target)?;
+                message_author(state, facts, *target)?;
                 Ok(EventBody::Pin { target: *target, on: *on })
             }
-            Act::Join => {
+            RoomCommand::Join => {
                 // For a member the event repeats the role, so that the response is an ordinary one.
                 let role = state.members.role(sender);
                 self.allow(if role.is_some() { Action::Signal } else { Action::Join })?;
-                Ok(member(state, sender, role.or(Some(Role::Member))))
+                Ok(member_event(state, sender, role.or(Some(Role::Member))))
             }
-            Act::Leave => {
+            RoomCommand::Leave => {
                 self.allow(Action::Leave)?;
-                keeps_an_owner(state, sender)?;
-                Ok(member(state, sender, None))
+                require_another_owner(state, sender)?;
+                Ok(member_event(state, sender, None))
             }
-            Act::Invite { user } => self.invite(*user, Role::Member),
-            Act::Kick { user } => {
+            RoomCommand::Invite { user } => self.invite(*user, Role::Member),
+            RoomCommand::Kick { user } => {
                 let Some(target) = state.members.role(*user) else { return refuse(ErrorCode::NotFound) };
                 self.allow(Action::Remove { target })?;
-                Ok(member(state, *user, None))
+                Ok(member_event(state, *user, None))
             }
-            Act::Role { user, role } => self.set_role(*user, *role),
-            Act::Settings { settings } => self.change_settings(settings),
-            Act::DeleteRoom => {
+            RoomCommand::Role { user, role } => self.set_role(*user, *role),
+            RoomCommand::Settings { settings } => self.change_settings(settings),
+            RoomCommand::DeleteRoom => {
                 self.allow(Action::DeleteRoom)?;
-                Ok(EventBody::RoomDeleted { workspace: state.settings.workspace.unwrap_or(ask.order.room) })
+                Ok(EventBody::RoomDeleted { workspace: state.settings.workspace.unwrap_or(request.order.room) })
             }
         }
     }
@@ -158,15 +160,15 @@ impl Request<'_> {
     }
 
     fn subject<'a>(&self, action: Action, added: &'a [UserId]) -> Subject<'a> {
-        let (state, user, room) = (self.state, self.user, self.ask.order.room);
-        let workspace = match &self.ask.act {
-            Act::Create { settings, .. } => settings.workspace,
+        let (state, user, room) = (self.state, self.user, self.request.order.room);
+        let workspace = match &self.request.act {
+            RoomCommand::Create { settings, .. } => settings.workspace,
             _ if state.kind == Some(RoomKind::Workspace) => Some(room),
             _ => state.settings.workspace,
         };
         let is_direct = state.kind == Some(RoomKind::Direct);
         let peer = if is_direct { state.members.iter().find_map(|(other, _)| authz::peer(user, other)) } else { None };
-        Subject { user, room, workspace, action, peer, added, cmid: Some(self.ask.order.cmid) }
+        Subject { user, room, workspace, action, peer, added, cmid: Some(self.request.order.cmid) }
     }
 
     fn require(&self, action: Action, context: Context, added: &[UserId]) -> Check<()> {
@@ -242,7 +244,7 @@ impl Request<'_> {
         context.role = context.role.or(exists.then_some(Role::Guest));
         self.require(if on || is_text && !exists { Action::React } else { Action::RemoveReaction }, context, &[])?;
         validate::emoji(emoji)?;
-        message(self.state, self.facts, target)?;
+        message_author(self.state, self.facts, target)?;
         if is_text && !exists {
             let others = self.reactions(target)?.iter().filter(|(other, _)| other != emoji && schema::emoji::is_text(other)).count();
             limit(others + 1, limits::TEXT_REACTIONS_MAX, "field `emoji`: you have used too many custom reactions on this message")?;
@@ -261,10 +263,10 @@ impl Request<'_> {
         self.require(Action::Invite { role }, self.context()?, current.is_none().then_some(user).as_slice())?;
         match (current, self.state.settings.workspace) {
             (Some(_), _) => {}
-            (None, Some(workspace)) => in_workspace(self.facts, workspace, vec![user])?,
-            (None, None) => exist(self.facts, &[user], "field `user`: no such user")?,
+            (None, Some(workspace)) => require_workspace_members(self.facts, workspace, vec![user])?,
+            (None, None) => require_accounts(self.facts, &[user], "field `user`: no such user")?,
         }
-        Ok(member(self.state, user, current.or(Some(role))))
+        Ok(member_event(self.state, user, current.or(Some(role))))
     }
 
     fn set_role(&self, user: UserId, to: Role) -> Check<EventBody> {
@@ -275,9 +277,9 @@ impl Request<'_> {
             None => return self.invite(user, to),
         }
         if to < Role::Owner {
-            keeps_an_owner(self.state, user)?;
+            require_another_owner(self.state, user)?;
         }
-        Ok(member(self.state, user, Some(to)))
+        Ok(member_event(self.state, user, Some(to)))
     }
 
     fn change_settings(&self, settings: &RoomSettings) -> Check<EventBody> {
@@ -296,17 +298,17 @@ impl Request<'_> {
     }
 
     fn create(&self, kind: RoomKind, settings: &RoomSettings, others: &[UserId]) -> Check<EventBody> {
-        let Self { state, facts, ask, .. } = *self;
-        // First, so that the answer is the same whether the two have opened theirs or not.
-        require(kind == RoomKind::Direct || !ask.order.room.is_direct(), "field `room`: this id is reserved for a direct room")?;
+        let Self { state, facts, request, .. } = *self;
+        // Checked first, so that the response does not reveal whether the two users have a direct room.
+        require(kind == RoomKind::Direct || !request.order.room.is_direct(), "field `room`: this id is reserved for a direct room")?;
         if state.kind.is_some() {
             return refuse(ErrorCode::IdConflict);
         }
         limit(others.len(), limits::CREATE_MEMBERS_MAX, "field `members`: exceeds `create_members_max`")?;
         validate::settings(kind, settings)?;
         // A room that the server API creates without an owner has only the listed members.
-        let has_owner = ask.user != UserId::SYSTEM || kind == RoomKind::Direct;
-        let mut members = Vec::from_iter(has_owner.then_some(Member { user: ask.user, role: Role::Owner }));
+        let has_owner = request.user != UserId::SYSTEM || kind == RoomKind::Direct;
+        let mut members = Vec::from_iter(has_owner.then_some(Member { user: request.user, role: Role::Owner }));
         for user in others {
             if !members.iter().any(|m| m.user == *user) {
                 let role = if kind == RoomKind::Direct { Role::Owner } else { Role::Member };
@@ -315,17 +317,17 @@ impl Request<'_> {
         }
         if kind == RoomKind::Direct {
             require(members.len() <= 2, "field `members`: a direct room has one other member")?;
-            require(is_direct(ask.order.room, &members), "field `room`: the id of a direct room is derived from its two users")?;
+            require(is_direct(request.order.room, &members), "field `room`: the id of a direct room is derived from its two users")?;
             require(settings.name.is_empty(), "field `settings.name`: a direct room has no name")?;
         }
         if let Some(id) = settings.workspace {
-            let (Workspace { role, archived }, is_workspace) = workspace(facts, id, ask.user)?;
+            let (Workspace { role, archived }, is_workspace) = workspace(facts, id, request.user)?;
             self.require(Action::CreateChannel, Context { archived, ..Context::member(role) }, others)?;
             require(is_workspace, "field `settings.workspace`: this room is not a workspace")?;
-            in_workspace(facts, id, members.iter().map(|member| member.user).collect())?;
+            require_workspace_members(facts, id, members.iter().map(|member| member.user).collect())?;
         } else {
             self.require(Action::CreateRoom, Context::member(Some(Role::Owner)), others)?;
-            exist(facts, others, "field `members`: no such user")?;
+            require_accounts(facts, others, "field `members`: no such user")?;
         }
         Ok(EventBody::Created { kind, settings: settings.clone(), members })
     }
@@ -344,13 +346,13 @@ fn workspace(facts: &Facts, workspace: RoomId, user: UserId) -> Check<(Workspace
     known.ok_or(Verdict::Need(Need::Workspace { workspace, user }))
 }
 
-/// Whoever is put into a room must be there: a mistyped id would be a member for ever. Members of a workspace are.
-fn exist(facts: &Facts, users: &[UserId], why: &'static str) -> Check<()> {
+/// Added users must have accounts, or a mistyped ID would stay a member for ever. Workspace members need no such check.
+fn require_accounts(facts: &Facts, users: &[UserId], why: &'static str) -> Check<()> {
     if users.is_empty() {
         return Ok(());
     }
     match facts.iter().find_map(|fact| match fact {
-        Fact::People { users: asked, known } if asked == users => Some(*known),
+        Fact::People { users: queried, known } if queried == users => Some(*known),
         _ => None,
     }) {
         Some(true) => Ok(()),
@@ -359,10 +361,12 @@ fn exist(facts: &Facts, users: &[UserId], why: &'static str) -> Check<()> {
     }
 }
 
-/// Errors: one of them is no member of the workspace (so there is no such room for them), or it must be asked.
-fn in_workspace(facts: &Facts, workspace: RoomId, users: Vec<UserId>) -> Check<()> {
+/// Errors: `not_found` if a user is not in the workspace, or the fact that must be fetched first.
+fn require_workspace_members(facts: &Facts, workspace: RoomId, users: Vec<UserId>) -> Check<()> {
     match facts.iter().find_map(|fact| match fact {
-        Fact::Colleagues { workspace: of, users: asked, are } if *of == workspace && *asked == users => Some(*are),
+        Fact::Colleagues { workspace: queried_workspace, users: queried, are } if *queried_workspace == workspace && *queried == users => {
+            Some(*are)
+        }
         _ => None,
     }) {
         Some(true) => Ok(()),
@@ -371,8 +375,8 @@ fn in_workspace(facts: &Facts, workspace: RoomId, users: Vec<UserId>) -> Check<(
     }
 }
 
-/// The author of the message at `target`, as far as it still stands.
-fn message(state: &State, facts: &Facts, target: u64) -> Check<UserId> {
+/// The author of the message at `target`. Errors: `not_found` if there is no such message or it is deleted.
+fn message_author(state: &State, facts: &Facts, target: u64) -> Check<UserId> {
     if target == 0 || target > state.head {
         return refuse(ErrorCode::NotFound);
     }
@@ -392,13 +396,13 @@ fn message(state: &State, facts: &Facts, target: u64) -> Check<UserId> {
     }
 }
 
-fn member(state: &State, user: UserId, role: Option<Role>) -> EventBody {
+fn member_event(state: &State, user: UserId, role: Option<Role>) -> EventBody {
     let before = state.members.role(user).is_some();
     let members = state.members.count() + u32::from(role.is_some()) - u32::from(before);
     EventBody::Member { user, role, members }
 }
 
-fn keeps_an_owner(state: &State, user: UserId) -> Check<()> {
+fn require_another_owner(state: &State, user: UserId) -> Check<()> {
     let last = state.members.role(user) == Some(Role::Owner) && state.members.owners() == 1 && state.members.count() > 1;
     if last { refuse(ErrorCode::LastOwner) } else { Ok(()) }
 }

@@ -1,4 +1,4 @@
-//! Routes requests to rooms, waking them or forwarding to their owner as needed.
+//! Routes requests to rooms, activating them or forwarding to their owner as needed.
 
 use std::sync::{Arc, OnceLock, Weak};
 
@@ -13,7 +13,7 @@ use crate::limits::admission::Admission;
 use crate::room::forward::Forwards;
 use crate::room::policy::Policy;
 use crate::room::{Request, RoomMessage};
-use crate::routing::directory::{Directory, Told};
+use crate::routing::directory::{Directory, SendOutcome};
 use crate::routing::{Peers, Router};
 use crate::session::Sessions;
 
@@ -34,28 +34,28 @@ pub struct Rooms {
 }
 
 impl Rooms {
-    pub fn tell_room(&self, room: RoomId, message: RoomMessage) {
-        if self.directory.tell(room, message) == Told::Wake {
+    pub fn send_to_room(&self, room: RoomId, message: RoomMessage) {
+        if self.directory.send(room, message) == SendOutcome::Wake {
             let _ = self.router.slot(self.reader.slot(room)).cast(SlotMessage::WakeRoom(room));
         }
     }
-    /// What people here want of a room, in their order, wherever the room is.
-    pub fn requests(&self, room: RoomId, requests: Vec<Request>) {
-        if requests.is_empty() {
+    /// Sends local users' requests to the room, in order, wherever it is owned.
+    pub fn route_requests(&self, room: RoomId, route_requests: Vec<Request>) {
+        if route_requests.is_empty() {
             return;
         }
         match self.reader.owner(room) {
-            None => self.requests_here(room, requests),
-            Some(_) => self.forwards.take(self, room, requests),
+            None => self.submit_local(room, route_requests),
+            Some(_) => self.forwards.forward(self, room, route_requests),
         }
     }
-    /// The same of a room that is ours.
-    pub fn requests_here(&self, room: RoomId, requests: Vec<Request>) {
-        self.tell_room(room, RoomMessage::Requests(requests));
+    /// Sends requests to a room that this node owns.
+    pub fn submit_local(&self, room: RoomId, requests: Vec<Request>) {
+        self.send_to_room(room, RoomMessage::Requests(requests));
     }
-    /// What waits for a room that somebody else has now.
-    pub fn give_back(&self, room: RoomId) {
-        let requests: Vec<Request> = self.directory.lost(room).into_iter().flat_map(RoomMessage::moved).collect();
-        self.requests(room, requests);
+    /// Reroutes the requests that were queued for a room that has moved.
+    pub fn reroute_queued(&self, room: RoomId) {
+        let requests: Vec<Request> = self.directory.remove(room).into_iter().flat_map(RoomMessage::into_local_requests).collect();
+        self.route_requests(room, requests);
     }
 }

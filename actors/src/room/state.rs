@@ -1,21 +1,21 @@
-//! Pure. What is known of a room: the rows that history adds up to, and its newest events.
+//! Pure. A room's state: its projected rows combined with its newest events.
 
 use std::collections::{HashSet, VecDeque};
 use std::sync::Arc;
 
-use schema::peer::AwakeRoom;
+use schema::peer::RoomSnapshot;
 use schema::{Cmid, Event, EventBody, RoomKind, RoomSettings};
 
 use super::members::Members;
 use super::recent::Recent;
 use crate::journal::weight;
 
-/// Of a room that goes to another node: its newest events, at most so many and about so many bytes of them. One with more members is read.
-const GOING_EVENTS_MAX: usize = 64;
-const GOING_BYTES_MAX: usize = 64 << 10;
-const GOING_MEMBERS_MAX: u32 = 1_000;
+/// The limits of a handover snapshot. The byte limit is approximate. A room with more members is loaded from the store instead.
+const SNAPSHOT_EVENTS_MAX: usize = 64;
+const SNAPSHOT_BYTES_MAX: usize = 64 << 10;
+const SNAPSHOT_MEMBERS_MAX: u32 = 1_000;
 
-/// What the rules look at: the room as admitted.
+/// The state that the rules see, including admitted events.
 #[derive(Debug, Default)]
 pub struct State {
     pub kind: Option<RoomKind>,
@@ -28,10 +28,10 @@ pub struct State {
     pub room_deleted: bool,
     /// The seq of the event that turned on end-to-end encryption.
     pub encrypted_since: Option<u64>,
-    /// No member or device has changed after this seq. After a wake it may be later than the last change.
+    /// No member or device has changed after this seq. After activation it may be later than the last change.
     pub recipients_changed: u64,
     recent: Recent,
-    /// Invariant: the deletions in `recent`, by their own seq, and their targets. History says the same of older ones.
+    /// Invariant: holds (seq, target) of each deletion in `recent`. History records the older ones.
     deletions: VecDeque<(u64, u64)>,
     deleted: HashSet<u64>,
 }
@@ -43,15 +43,15 @@ impl State {
     pub fn find(&self, cmid: Cmid) -> Option<&Arc<Event>> {
         self.recent.find(cmid)
     }
-    /// The first seq that is remembered; everything from it to the head is.
+    /// The oldest seq in memory. All events from it to the head are in memory.
     pub fn recent_first(&self) -> Option<u64> {
         self.recent.first()
     }
     pub fn is_deleted(&self, seq: u64) -> bool {
         self.deleted.contains(&seq)
     }
-    /// Takes an event as it comes, admitted now or read at waking.
-    pub fn take(&mut self, event: Arc<Event>, applied: u64) {
+    /// Adds the next event, either newly admitted or read during activation.
+    pub fn push_event(&mut self, event: Arc<Event>, applied: u64) {
         match &event.body {
             EventBody::Created { kind, settings, .. } => {
                 self.kind = Some(*kind);
@@ -75,41 +75,42 @@ impl State {
         self.ordinal = event.ordinal;
         self.at = event.at;
         self.recent.push(event, applied);
-        // A deletion comes after its target: with it the ring has forgotten the message too.
+        // A deletion follows its target, so the target has been evicted by the time the deletion is.
         let first = self.recent.first().unwrap_or(0);
         while let Some((_, target)) = self.deletions.pop_front_if(|(seq, _)| *seq < first) {
             self.deleted.remove(&target);
         }
     }
-    /// As it was at `applied`, for whoever has the room next. `None`: it changed since by more than messages, or is too much to say.
-    pub fn at(&self, applied: u64) -> Option<AwakeRoom> {
+    /// The state as of `applied`, for the room's next owner. `None` if a later event changed more than messages, or if the room is deleted,
+    /// encrypted or too large.
+    pub fn snapshot_at(&self, applied: u64) -> Option<RoomSnapshot> {
         let has_changed = (applied + 1..=self.head).any(|seq| self.recent(seq).is_none_or(|event| event.body.changes_room()));
-        if has_changed || self.room_deleted || self.encrypted_since.is_some() || self.members.count() > GOING_MEMBERS_MAX {
+        if has_changed || self.room_deleted || self.encrypted_since.is_some() || self.members.count() > SNAPSHOT_MEMBERS_MAX {
             return None;
         }
         let mut bytes = 0;
-        let newest = (1..=applied).rev().map_while(|seq| self.recent(seq)).take(GOING_EVENTS_MAX);
+        let newest = (1..=applied).rev().map_while(|seq| self.recent(seq)).take(SNAPSHOT_EVENTS_MAX);
         let newest = newest.take_while(|event| {
             bytes += weight(event);
-            bytes <= GOING_BYTES_MAX
+            bytes <= SNAPSHOT_BYTES_MAX
         });
         let mut events: Vec<Event> = newest.map(|event| Event::clone(event)).collect();
         events.reverse();
         events.last()?;
-        Some(AwakeRoom { kind: self.kind?, settings: self.settings.clone(), members: self.members.rows().collect(), events })
+        Some(RoomSnapshot { kind: self.kind?, settings: self.settings.clone(), members: self.members.rows().collect(), events })
     }
 
-    /// A room as its owner before said it, and what the tail has since; up to its head. `None`: something is missing in between.
-    pub fn after(before: AwakeRoom, tail: &[Arc<Event>], head: u64) -> Option<Self> {
-        let known = before.events.last()?.seq;
-        let newer = tail.iter().filter(|event| event.seq > known).cloned();
-        let events: Vec<Arc<Event>> = before.events.into_iter().map(Arc::new).chain(newer).collect();
+    /// Builds the state at `head` from the previous owner's snapshot and the tail. `None` if events are missing between them.
+    pub fn from_snapshot(snapshot: RoomSnapshot, tail: &[Arc<Event>], head: u64) -> Option<Self> {
+        let snapshot_head = snapshot.events.last()?.seq;
+        let newer = tail.iter().filter(|event| event.seq > snapshot_head).cloned();
+        let events: Vec<Arc<Event>> = snapshot.events.into_iter().map(Arc::new).chain(newer).collect();
         if !events.iter().rev().map(|event| event.seq).eq((1..=head).rev().take(events.len())) {
             return None;
         }
-        let mut state = Self { kind: Some(before.kind), settings: before.settings, ..Self::default() };
-        before.members.into_iter().for_each(|(user, role, seq)| state.members.set(user, Some(role), seq));
-        events.into_iter().for_each(|event| state.take(event, head));
+        let mut state = Self { kind: Some(snapshot.kind), settings: snapshot.settings, ..Self::default() };
+        snapshot.members.into_iter().for_each(|(user, role, seq)| state.members.set(user, Some(role), seq));
+        events.into_iter().for_each(|event| state.push_event(event, head));
         Some(state)
     }
 }

@@ -1,7 +1,7 @@
-//! Where the virtual actors of one kind are on this node: awake, waking, or falling asleep. Of one that sleeps nothing is here.
+//! Tracks this node's virtual actors of one kind: active, activating or passivating. A passive actor has no entry.
 //!
-//! Everything for an actor goes through here under one lock per shard, so that nothing overtakes and nothing is lost
-//! between two lives of it: what comes while it wakes or falls asleep waits here and is handed on in order.
+//! Every message passes through here under its shard's lock, so none is reordered or lost between two activations. Messages that arrive
+//! during activation or passivation are queued and delivered in order.
 
 use std::collections::HashMap;
 use std::hash::Hash;
@@ -11,30 +11,30 @@ use ractor::{ActorId, ActorRef, Message};
 
 const SHARDS: usize = 64;
 
-/// After a rush a table does not keep its size.
-pub fn let_go<K: Eq + Hash, V>(table: &mut HashMap<K, V>) {
+/// Releases the memory of a map that has mostly emptied after a burst.
+pub fn shrink_if_sparse<K: Eq + Hash, V>(table: &mut HashMap<K, V>) {
     if table.capacity() > 64 && table.len() * 4 < table.capacity() {
         table.shrink_to(table.len() * 2);
     }
 }
 
 pub struct Directory<K, M> {
-    shards: Vec<Mutex<HashMap<K, Place<M>>>>,
+    shards: Vec<Mutex<HashMap<K, Entry<M>>>>,
 }
 
-enum Place<M> {
-    Awake(ActorRef<M>),
-    /// Somebody was asked to wake it; what it will be told first.
-    Waking(Vec<M>),
-    /// It was told to fall asleep, as its last message so far.
-    Parking(ActorRef<M>, Vec<M>),
+enum Entry<M> {
+    Active(ActorRef<M>),
+    /// Activation was requested. Holds the actor's first messages.
+    Activating(Vec<M>),
+    /// The actor was asked to passivate. Holds the messages that arrived since.
+    Passivating(ActorRef<M>, Vec<M>),
 }
 
-/// What the caller of `tell` has to do.
+/// What the caller of `send` must do next.
 #[derive(Debug, PartialEq, Eq)]
-pub enum Told {
+pub enum SendOutcome {
     Done,
-    /// The first word to a sleeping actor: have it woken, then call `woken`.
+    /// The actor is passive: activate it, then call `finish_activation`.
     Wake,
 }
 
@@ -42,114 +42,113 @@ impl<K: Eq + Hash + Copy + AsRef<[u8]>, M: Message> Directory<K, M> {
     pub fn new() -> Self {
         Self { shards: (0..SHARDS).map(|_| Mutex::default()).collect() }
     }
-    fn shard(&self, key: K) -> &Mutex<HashMap<K, Place<M>>> {
+    fn shard(&self, key: K) -> &Mutex<HashMap<K, Entry<M>>> {
         let id = key.as_ref();
         &self.shards[(usize::from(id[15]) ^ usize::from(id[7])) % SHARDS]
     }
 
-    pub fn tell(&self, key: K, message: M) -> Told {
+    pub fn send(&self, key: K, message: M) -> SendOutcome {
         let mut shard = self.shard(key).lock();
         match shard.get_mut(&key) {
-            // A dead one is told too: its end is on the way to its supervisor, and what it is told is answered by being dropped.
-            Some(Place::Awake(actor)) => drop(actor.cast(message)),
-            Some(Place::Waking(queue) | Place::Parking(_, queue)) => queue.push(message),
+            // A dead actor's supervisor is about to be notified. Its messages are dropped, which responds to them.
+            Some(Entry::Active(actor)) => drop(actor.cast(message)),
+            Some(Entry::Activating(queue) | Entry::Passivating(_, queue)) => queue.push(message),
             None => {
-                shard.insert(key, Place::Waking(vec![message]));
-                return Told::Wake;
+                shard.insert(key, Entry::Activating(vec![message]));
+                return SendOutcome::Wake;
             }
         }
-        Told::Done
+        SendOutcome::Done
     }
 
-    /// Like `tell`, but only if that wakes nobody: a sleeping actor learns it from the store when it wakes.
-    pub fn tell_awake(&self, key: K, message: M) -> bool {
+    /// Like `send`, but returns false for a passive actor, which reads the change from the store when it activates.
+    pub fn send_if_active(&self, key: K, message: M) -> bool {
         let mut shard = self.shard(key).lock();
         match shard.get_mut(&key) {
-            Some(Place::Awake(actor)) => drop(actor.cast(message)),
-            Some(Place::Waking(queue) | Place::Parking(_, queue)) => queue.push(message),
+            Some(Entry::Active(actor)) => drop(actor.cast(message)),
+            Some(Entry::Activating(queue) | Entry::Passivating(_, queue)) => queue.push(message),
             None => return false,
         }
         true
     }
 
-    /// Nobody is awake, waking, or on the way to sleep.
-    pub fn is_asleep(&self, key: K) -> bool {
+    pub fn is_passive(&self, key: K) -> bool {
         !self.shard(key).lock().contains_key(&key)
     }
 
-    pub fn woken(&self, key: K, actor: ActorRef<M>) {
+    pub fn finish_activation(&self, key: K, actor: ActorRef<M>) {
         let mut shard = self.shard(key).lock();
-        if let Some(Place::Waking(queue)) = shard.get_mut(&key) {
+        if let Some(Entry::Activating(queue)) = shard.get_mut(&key) {
             for message in std::mem::take(queue) {
                 let _ = actor.cast(message);
             }
-            shard.insert(key, Place::Awake(actor));
+            shard.insert(key, Entry::Active(actor));
         }
     }
 
-    /// The actor wants to sleep: `last` is the last it is told before it does.
-    pub fn park(&self, key: K, last: M) {
+    /// Sends `last` to the actor and queues later messages until `finish_passivation`.
+    pub fn start_passivation(&self, key: K, last: M) {
         let mut shard = self.shard(key).lock();
-        if let Some(Place::Awake(actor)) = shard.get(&key) {
+        if let Some(Entry::Active(actor)) = shard.get(&key) {
             let actor = actor.clone();
             let _ = actor.cast(last);
-            shard.insert(key, Place::Parking(actor, Vec::new()));
+            shard.insert(key, Entry::Passivating(actor, Vec::new()));
         }
     }
 
-    /// The actor was told its last word, and has work again or is idle. True: it may stop now.
-    pub fn parked(&self, key: K, is_idle: bool) -> bool {
+    /// Called by the actor when it handles that last message. Returns true if it may stop; otherwise it becomes active again.
+    pub fn finish_passivation(&self, key: K, is_idle: bool) -> bool {
         let mut shard = self.shard(key).lock();
-        let Some(Place::Parking(actor, queue)) = shard.get_mut(&key) else { return false };
+        let Some(Entry::Passivating(actor, queue)) = shard.get_mut(&key) else { return false };
         if is_idle && queue.is_empty() {
             shard.remove(&key);
-            let_go(&mut shard);
+            shrink_if_sparse(&mut shard);
             return true;
         }
         let actor = actor.clone();
         for message in std::mem::take(queue) {
             let _ = actor.cast(message);
         }
-        shard.insert(key, Place::Awake(actor));
+        shard.insert(key, Entry::Active(actor));
         false
     }
 
-    /// The actor is gone: whatever waits for it is handed back, to be answered or dropped.
-    pub fn lost(&self, key: K) -> Vec<M> {
+    /// Removes a stopped actor and returns its queued messages, for the caller to respond to or drop.
+    pub fn remove(&self, key: K) -> Vec<M> {
         match self.shard(key).lock().remove(&key) {
-            Some(Place::Waking(queue) | Place::Parking(_, queue)) => queue,
+            Some(Entry::Activating(queue) | Entry::Passivating(_, queue)) => queue,
             _ => Vec::new(),
         }
     }
 
-    /// Whether the place is still that of this actor, and not of one that followed it.
-    pub fn is_place_of(&self, key: K, actor: ActorId) -> bool {
+    /// Whether the entry still belongs to this actor rather than a successor.
+    pub fn is_current(&self, key: K, actor: ActorId) -> bool {
         match self.shard(key).lock().get(&key) {
-            Some(Place::Awake(known) | Place::Parking(known, _)) => known.get_id() == actor,
+            Some(Entry::Active(current) | Entry::Passivating(current, _)) => current.get_id() == actor,
             _ => false,
         }
     }
 
-    /// All actors of these keys are gone, or somebody else's from now on, and what waited for them is dropped. The answer are those for
-    /// whom something did.
-    pub fn forget(&self, is_gone: impl Fn(&K) -> bool) -> Vec<K> {
-        let mut unheard = Vec::new();
+    /// Removes the matching actors, which have stopped or moved, and drops their queued messages. Returns the keys that had any.
+    pub fn remove_where(&self, filter: impl Fn(&K) -> bool) -> Vec<K> {
+        let mut with_dropped_messages = Vec::new();
         for shard in &self.shards {
             let mut shard = shard.lock();
-            let gone = shard.extract_if(|key, _| is_gone(key)).collect::<Vec<_>>();
-            let_go(&mut shard);
+            let removed = shard.extract_if(|key, _| filter(key)).collect::<Vec<_>>();
+            shrink_if_sparse(&mut shard);
             drop(shard);
-            let waited = |place: &Place<M>| matches!(place, Place::Waking(queue) | Place::Parking(_, queue) if !queue.is_empty());
-            unheard.extend(gone.iter().filter(|(_, place)| waited(place)).map(|(key, _)| *key));
+            let has_queued =
+                |entry: &Entry<M>| matches!(entry, Entry::Activating(queue) | Entry::Passivating(_, queue) if !queue.is_empty());
+            with_dropped_messages.extend(removed.iter().filter(|(_, entry)| has_queued(entry)).map(|(key, _)| *key));
         }
-        unheard
+        with_dropped_messages
     }
 
-    pub fn for_each_awake(&self, mut tell: impl FnMut(K, &ActorRef<M>)) {
+    pub fn for_each_active(&self, mut visit: impl FnMut(K, &ActorRef<M>)) {
         for shard in &self.shards {
-            for (key, place) in shard.lock().iter() {
-                if let Place::Awake(actor) = place {
-                    tell(*key, actor);
+            for (key, entry) in shard.lock().iter() {
+                if let Entry::Active(actor) = entry {
+                    visit(*key, actor);
                 }
             }
         }
@@ -161,13 +160,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_table_that_emptied_is_small_again_and_one_in_use_is_left_alone() {
+    fn only_a_mostly_empty_map_is_shrunk() {
         let mut table: HashMap<u32, u32> = (0..10_000).map(|n| (n, n)).collect();
         table.retain(|n, _| *n < 5_000);
-        let_go(&mut table);
+        shrink_if_sparse(&mut table);
         assert!(table.capacity() >= 10_000);
         table.retain(|n, _| *n < 100);
-        let_go(&mut table);
+        shrink_if_sparse(&mut table);
         assert!(table.capacity() < 500 && table.len() == 100);
     }
 }

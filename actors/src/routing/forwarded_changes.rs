@@ -5,35 +5,35 @@
 
 use std::collections::HashMap;
 
-use schema::client::Act;
+use schema::client::RoomCommand;
 use schema::{SlotId, UserId};
 
-use super::directory::let_go;
+use super::directory::shrink_if_sparse;
 
 /// Longer than a request waits for its response (5 s) plus the time in which a stalled link is closed (3 s).
-const KEPT_MS: u64 = 10_000;
+const TTL_MS: u64 = 10_000;
 
 /// Each slot with the time at which it expires.
 #[derive(Debug, Default)]
 pub struct ForwardedChanges(HashMap<UserId, Vec<(SlotId, u64)>>);
 
 /// The users whose membership a request of `sender` can change.
-pub fn affected_users(sender: UserId, act: &Act) -> Vec<UserId> {
+pub fn affected_users(sender: UserId, act: &RoomCommand) -> Vec<UserId> {
     match act {
-        Act::Join | Act::Leave => vec![sender],
-        Act::Invite { user } | Act::Kick { user } | Act::Role { user, .. } => vec![*user],
-        Act::Create { members, .. } => members.iter().copied().chain([sender]).collect(),
-        Act::Post { .. }
-        | Act::PostMessage(_)
-        | Act::Edit { .. }
-        | Act::EditEncrypted { .. }
-        | Act::Delete { .. }
-        | Act::React { .. }
-        | Act::Pin { .. }
-        | Act::Settings { .. }
-        | Act::DeleteRoom
-        | Act::EnableEncryption
-        | Act::AnnounceDevices { .. } => Vec::new(),
+        RoomCommand::Join | RoomCommand::Leave => vec![sender],
+        RoomCommand::Invite { user } | RoomCommand::Kick { user } | RoomCommand::Role { user, .. } => vec![*user],
+        RoomCommand::Create { members, .. } => members.iter().copied().chain([sender]).collect(),
+        RoomCommand::Post { .. }
+        | RoomCommand::PostMessage(_)
+        | RoomCommand::Edit { .. }
+        | RoomCommand::EditEncrypted { .. }
+        | RoomCommand::Delete { .. }
+        | RoomCommand::React { .. }
+        | RoomCommand::Pin { .. }
+        | RoomCommand::Settings { .. }
+        | RoomCommand::DeleteRoom
+        | RoomCommand::EnableEncryption
+        | RoomCommand::AnnounceDevices { .. } => Vec::new(),
     }
 }
 
@@ -41,7 +41,7 @@ impl ForwardedChanges {
     pub fn record(&mut self, user: UserId, slot: SlotId, now_ms: u64) {
         let slots = self.0.entry(user).or_default();
         slots.retain(|(known, _)| *known != slot);
-        slots.push((slot, now_ms + KEPT_MS));
+        slots.push((slot, now_ms + TTL_MS));
     }
 
     pub fn slots_of(&self, user: UserId) -> Vec<SlotId> {
@@ -53,7 +53,7 @@ impl ForwardedChanges {
             slots.retain(|(_, until_ms)| *until_ms > now_ms);
             !slots.is_empty()
         });
-        let_go(&mut self.0);
+        shrink_if_sparse(&mut self.0);
     }
 }
 
@@ -68,9 +68,9 @@ mod tests {
             changes.record(user, SlotId(slot), now_ms);
         }
         assert_eq!(changes.slots_of(user), [SlotId(2), SlotId(1)]);
-        changes.expire(KEPT_MS);
+        changes.expire(TTL_MS);
         assert_eq!(changes.slots_of(user), [SlotId(1)]);
-        changes.expire(KEPT_MS + 5);
+        changes.expire(TTL_MS + 5);
         assert!(changes.0.is_empty());
     }
 }

@@ -1,27 +1,27 @@
 //! Finds the node or actor that a message is for, and sends outbound peer messages. `remote` handles inbound ones.
 //!
-//! Invariant: everything that is said may be lost with its session, and nothing that matters is lost by that: it is said again to
-//! whoever owns the room, or the user, by then.
+//! Invariant: any peer message may be lost with its link session, without losing data. Whatever still matters is resent to the current
+//! owner of the room or session.
 
-mod changes;
 pub mod directory;
-mod foreign;
 mod forwarded_changes;
-mod gathered;
-mod handed;
-mod marks;
-mod named;
+mod forwarded_markers;
+mod handovers;
+mod lookup_batches;
+mod notifications;
+mod outages;
 mod peers;
 mod pending;
-mod reach;
-mod remarks;
+mod remote_connections;
 mod router;
-mod silent;
+mod session_requests;
+mod tail_users;
+mod transport;
 
-pub use handed::HANDED_FOR;
-pub use peers::{FRAME_BYTES, GIVE_UP_MS, Peers, Recent};
-pub(crate) use peers::{Heard, PeerReceiver};
+pub use handovers::HANDOVER_TTL;
+pub use peers::{FORWARD_TIMEOUT_MS, FRAME_BYTES, Peers, RecentMemberships};
+pub(crate) use peers::{LinkEvent, PeerReceiver};
 pub use pending::{Due, Pending};
-pub use reach::Reach;
-pub use remarks::Remarks;
 pub use router::Router;
+pub use session_requests::PendingSessionRequests;
+pub use transport::PeerTransport;

@@ -5,144 +5,145 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use cluster::NodeId;
-use cluster::link::{Asked, Meet, Receive, Said, Whence};
+use cluster::link::{ConnectionObserver, LinkHandler, ReceivedMessage, ReceivedRequest, SenderInfo};
 use parking_lot::Mutex;
-use schema::client::Act;
-use schema::peer::{Answer, AwakeRoom, Mark, Question, Word};
+use schema::client::RoomCommand;
+use schema::peer::{PeerMessage, PeerRequest, PeerResponse, ReadMarker, RoomSnapshot};
 use schema::wire::to_msgpack;
 use schema::{ConnectionId, RoomId, ServerEvent, SlotId, UserId};
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
-use super::changes::Changes;
-use super::foreign::Foreign;
 use super::forwarded_changes::{ForwardedChanges, affected_users};
-use super::gathered::Gathered;
-use super::handed::{Going, Handed};
-use super::marks::Marks;
-use super::named::Named;
-use super::reach::Reach;
-use super::remarks::Remarks;
-use super::silent::Silent;
+use super::forwarded_markers::ForwardedMarkers;
+use super::handovers::{HandoverBudget, RoomHandovers};
+use super::lookup_batches::LookupBatches;
+use super::notifications::NotificationTracker;
+use super::outages::PeerOutages;
+use super::remote_connections::RemoteConnections;
+use super::session_requests::PendingSessionRequests;
+use super::tail_users::TailUsers;
+use super::transport::PeerTransport;
 use crate::clock::Uptime;
 use crate::journal;
 use crate::telemetry::metrics::metrics;
 
-/// A client waits for its answer about as long.
-pub const GIVE_UP_MS: u64 = 5_000;
-/// Of one frame's bodies, bytes; a frame may have twice as many.
+/// How long a forwarded request waits for its response. About the same as a client's timeout.
+pub const FORWARD_TIMEOUT_MS: u64 = 5_000;
+/// The target size of one frame's payload. A frame may be twice as large.
 pub const FRAME_BYTES: usize = 512 << 10;
-/// From asking to giving up; whoever waits for a connection or a page has not given up by then.
-const ANSWER_WITHIN: Duration = Duration::from_secs(2);
+/// Shorter than a client's timeout for a connect or a page.
+const RPC_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// One for a node; hears from the link before the node has started, and keeps that until it has.
+/// One per node. Buffers what the link receives until the node has started.
 #[derive(Default)]
 pub struct Peers {
-    reach: OnceLock<Arc<dyn Reach>>,
-    above: Mutex<Above>,
-    foreign: Foreign,
+    transport: OnceLock<Arc<dyn PeerTransport>>,
+    receiver: Mutex<ReceiverState>,
+    remote_connections: RemoteConnections,
     pub(super) uptime: Uptime,
-    pub(crate) remarks: Mutex<Remarks>,
-    pub(crate) marks: Mutex<Marks>,
-    pub(crate) silent: Mutex<Silent>,
-    pub(crate) changes: Mutex<Changes>,
-    pub(crate) named: Mutex<Named>,
+    pub(crate) session_requests: Mutex<PendingSessionRequests>,
+    pub(crate) forwarded_markers: Mutex<ForwardedMarkers>,
+    pub(crate) outages: Mutex<PeerOutages>,
+    pub(crate) notifications: Mutex<NotificationTracker>,
+    pub(crate) tail_users: Mutex<TailUsers>,
     forwarded_changes: Mutex<ForwardedChanges>,
-    pub(crate) handed: Mutex<Handed>,
-    going: Mutex<Option<Going>>,
-    /// Whose rooms others are asked for.
-    pub(crate) asked_for: Mutex<Gathered<oneshot::Sender<Recent>>>,
+    pub(crate) handovers: Mutex<RoomHandovers>,
+    handover_budget: Mutex<Option<HandoverBudget>>,
+    /// Membership lookups that wait for an RPC to a peer.
+    pub(crate) lookup_batches: Mutex<LookupBatches<oneshot::Sender<RecentMemberships>>>,
 }
 
-/// What the tails of a node say of somebody, and of which slots those are: `None`, of all that are its.
-pub type Recent = (Vec<journal::Change>, Option<journal::Slots>);
+/// A user's membership changes in one node's tails, and the slots that were consulted. `None`: all of that node's slots.
+pub type RecentMemberships = (Vec<journal::MembershipChange>, Option<journal::SlotSet>);
 
 /// Receives what arrives over the link.
 pub(crate) trait PeerReceiver: Send + Sync {
     /// Called in link order. Must not block.
-    fn handle(self: Arc<Self>, heard: Heard);
+    fn handle(self: Arc<Self>, event: LinkEvent);
     /// The outbound link to `node` is down: messages sent to it may be lost.
     fn unreachable(&self, node: NodeId);
     fn owns_slots(&self, node: NodeId) -> bool;
 }
 
-enum Above {
-    /// What came too early; as many bytes as the link lets others have under way.
-    Starting(Vec<Heard>),
+enum ReceiverState {
+    /// Events that arrived before start-up. The link's flow control limits their size.
+    Starting(Vec<LinkEvent>),
     Running(Weak<dyn PeerReceiver>),
 }
 
-/// What the link tells, in the order in which it does.
-pub(crate) enum Heard {
-    Said(Said),
-    Asked(Asked),
-    Up(NodeId),
-    Gone(NodeId),
+pub(crate) enum LinkEvent {
+    Message(ReceivedMessage),
+    Request(ReceivedRequest),
+    OutboundUp(NodeId),
+    InboundEnded(NodeId),
 }
 
-impl Default for Above {
+impl Default for ReceiverState {
     fn default() -> Self {
         Self::Starting(Vec::new())
     }
 }
 
 impl Peers {
-    /// By which others are reached. Without one the node is alone.
-    pub fn reach_by(&self, reach: Arc<dyn Reach>) {
-        assert!(self.reach.set(reach).is_ok(), "the other nodes are reached in one way");
+    /// Must be called at most once. A node without a transport is standalone.
+    pub fn set_transport(&self, transport: Arc<dyn PeerTransport>) {
+        assert!(self.transport.set(transport).is_ok(), "the peer transport is already set");
     }
 
     pub(crate) fn start(&self, handler: &Arc<dyn PeerReceiver>) {
-        let mut above = self.above.lock();
-        let Above::Starting(early) = std::mem::take(&mut *above) else { panic!("node was started twice") };
-        // Under the lock: what is heard next comes behind these.
-        early.into_iter().for_each(|heard| handler.clone().handle(heard));
-        *above = Above::Running(Arc::downgrade(handler));
+        let mut receiver = self.receiver.lock();
+        let ReceiverState::Starting(buffered) = std::mem::take(&mut *receiver) else { panic!("node was started twice") };
+        // The lock is held so that new events stay behind these.
+        buffered.into_iter().for_each(|event| handler.clone().handle(event));
+        *receiver = ReceiverState::Running(Arc::downgrade(handler));
     }
 
-    /// In order behind what was said to this node before. `false`: it was not and will not be heard.
-    pub(crate) fn say(&self, to: NodeId, word: &Word) -> bool {
-        self.say_bytes(to, to_msgpack(word))
+    /// Sends a message, ordered after earlier ones to the same node. `false`: it was not sent and will never arrive.
+    pub(crate) fn send(&self, to: NodeId, message: &PeerMessage) -> bool {
+        self.send_bytes(to, to_msgpack(message))
     }
-    pub(crate) fn say_bytes(&self, to: NodeId, word: Bytes) -> bool {
-        self.reach.get().is_some_and(|reach| reach.say(to, word))
+    pub(crate) fn send_bytes(&self, to: NodeId, message: Bytes) -> bool {
+        self.transport.get().is_some_and(|transport| transport.say(to, message))
     }
 
-    /// What is known of a room, to who has it next; not if much else goes just now.
-    pub(crate) fn hand(&self, to: NodeId, room: RoomId, state: AwakeRoom) {
-        let (word, now) = (to_msgpack(&Word::Awake { room, state }), Instant::now());
-        if self.going.lock().get_or_insert_with(|| Going::new(now)).has_place(word.len(), now) {
-            self.say_bytes(to, word);
+    /// Sends a room's snapshot to its new owner, unless the handover budget is used up.
+    pub(crate) fn send_room_snapshot(&self, to: NodeId, room: RoomId, state: RoomSnapshot) {
+        let (message, now) = (to_msgpack(&PeerMessage::Awake { room, state }), Instant::now());
+        if self.handover_budget.lock().get_or_insert_with(|| HandoverBudget::new(now)).try_spend(message.len(), now) {
+            self.send_bytes(to, message);
         }
     }
 
-    /// `None`: there is no answer, and may never be one.
-    pub(crate) async fn ask(&self, to: NodeId, question: &Question) -> Option<Answer> {
-        self.ask_within(to, question, ANSWER_WITHIN).await
+    /// Returns `None` if no valid response arrives in time.
+    pub(crate) async fn call(&self, to: NodeId, request: &PeerRequest) -> Option<PeerResponse> {
+        self.call_with_timeout(to, request, RPC_TIMEOUT).await
     }
-    pub(crate) async fn ask_within(&self, to: NodeId, question: &Question, timeout: Duration) -> Option<Answer> {
-        let answer = self.reach.get()?.ask(to, to_msgpack(question), timeout).await?;
-        Answer::from_msgpack(&answer).inspect_err(|error| tracing::warn!(node = to.0, %error, "failed to decode peer RPC response")).ok()
+    pub(crate) async fn call_with_timeout(&self, to: NodeId, request: &PeerRequest, timeout: Duration) -> Option<PeerResponse> {
+        let response = self.transport.get()?.ask(to, to_msgpack(request), timeout).await?;
+        PeerResponse::from_msgpack(&response)
+            .inspect_err(|error| tracing::warn!(node = to.0, %error, "failed to decode peer RPC response"))
+            .ok()
     }
 
-    /// How far somebody here has read, as their home is told: until it has saved that.
-    pub(crate) fn mark(&self, user: UserId, room: RoomId, mark: Mark) {
-        if !self.marks.lock().said(user, room, mark, Instant::now().into_std()) {
-            metrics().marks_forgotten.increment(1);
+    /// Retains a marker that was forwarded to a session owner, until the owner has had time to save it.
+    pub(crate) fn record_marker(&self, user: UserId, room: RoomId, record_marker: ReadMarker) {
+        if !self.forwarded_markers.lock().record(user, room, record_marker, Instant::now().into_std()) {
+            metrics().markers_evicted.increment(1);
         }
     }
-    /// False: it is an answer, and whoever asked has one already.
-    pub(crate) fn is_awaited(&self, connection: ConnectionId, event: &ServerEvent) -> bool {
+    /// Completes the session request that `event` responds to. Returns false if that request already has a response.
+    pub(crate) fn should_deliver(&self, connection: ConnectionId, event: &ServerEvent) -> bool {
         let id = match event {
             ServerEvent::Ok(done) => done.id,
             ServerEvent::Error(refusal) => refusal.id,
             _ => return true,
         };
-        self.remarks.lock().answered(connection, id)
+        self.session_requests.lock().complete(connection, id)
     }
 
     /// Must be called before a request is forwarded to the owner of `slot`.
-    pub(crate) fn record_forward(&self, slot: SlotId, sender: UserId, act: &Act) {
+    pub(crate) fn record_forward(&self, slot: SlotId, sender: UserId, act: &RoomCommand) {
         for user in affected_users(sender, act) {
             self.forwarded_changes.lock().record(user, slot, self.uptime.elapsed_ms());
         }
@@ -155,70 +156,68 @@ impl Peers {
         self.forwarded_changes.lock().expire(self.uptime.elapsed_ms());
     }
 
-    /// Whether there may be others at all.
-    pub(crate) fn are_any(&self) -> bool {
-        self.reach.get().is_some()
+    pub(crate) fn is_clustered(&self) -> bool {
+        self.transport.get().is_some()
     }
-    /// Those that can be spoken to.
-    pub(crate) fn up(&self) -> Vec<NodeId> {
-        self.reach.get().map(|reach| reach.up()).unwrap_or_default()
+    pub(crate) fn reachable_nodes(&self) -> Vec<NodeId> {
+        self.transport.get().map(|transport| transport.up()).unwrap_or_default()
     }
-    pub(crate) fn knows_table(&self, version: u64) {
-        self.reach.get().inspect(|reach| reach.knows_table(version));
+    pub(crate) fn set_table_version(&self, version: u64) {
+        self.transport.get().inspect(|transport| transport.knows_table(version));
     }
 
-    /// A connection of another node, by a name that it has here alone.
-    pub(crate) fn foreign(&self, node: NodeId, connection: ConnectionId) -> ConnectionId {
-        self.foreign.name(node, connection)
+    /// Returns the ID under which this node refers to another node's connection.
+    pub(crate) fn local_connection_id(&self, node: NodeId, connection: ConnectionId) -> ConnectionId {
+        self.remote_connections.local_id(node, connection)
     }
-    /// Whose it is, and what it is called there. `None`: it is ours.
-    pub(crate) fn abroad(&self, connection: ConnectionId) -> Option<(NodeId, ConnectionId)> {
-        self.foreign.find(connection)
+    /// Returns a remote connection's node and its ID there. `None` for a local connection.
+    pub(crate) fn remote_connection(&self, connection: ConnectionId) -> Option<(NodeId, ConnectionId)> {
+        self.remote_connections.resolve(connection)
     }
 
-    /// Carried out at once, or kept for a node that has not started.
-    fn hear(&self, heard: Heard) {
-        let handler = match &mut *self.above.lock() {
-            Above::Starting(kept) => return kept.push(heard),
-            Above::Running(handler) => handler.upgrade(),
+    /// Handles the event, or buffers it until the node has started.
+    fn dispatch(&self, event: LinkEvent) {
+        let handler = match &mut *self.receiver.lock() {
+            ReceiverState::Starting(buffered) => return buffered.push(event),
+            ReceiverState::Running(handler) => handler.upgrade(),
         };
         if let Some(handler) = handler {
-            handler.handle(heard);
+            handler.handle(event);
         }
     }
 }
 
-impl Receive for Peers {
-    /// It says so itself, when it can be heard.
-    fn arrived(&self, from: Whence) {
-        self.reach.get().inspect(|reach| reach.call(from.node));
+impl LinkHandler for Peers {
+    /// The peer is evidently up, so it is dialled at once. Resynchronisation waits for its `Begin` message.
+    fn arrived(&self, from: SenderInfo) {
+        self.transport.get().inspect(|transport| transport.call(from.node));
     }
-    fn said(&self, said: Said) {
-        self.hear(Heard::Said(said));
+    fn said(&self, message: ReceivedMessage) {
+        self.dispatch(LinkEvent::Message(message));
     }
-    fn asked(&self, asked: Asked) {
-        self.hear(Heard::Asked(asked));
+    fn asked(&self, request: ReceivedRequest) {
+        self.dispatch(LinkEvent::Request(request));
     }
-    fn gone(&self, from: Whence) {
-        self.hear(Heard::Gone(from.node));
+    fn gone(&self, from: SenderInfo) {
+        self.dispatch(LinkEvent::InboundEnded(from.node));
     }
 }
 
-impl Meet for Peers {
+impl ConnectionObserver for Peers {
     fn up(&self, node: NodeId, _: u64) {
-        self.hear(Heard::Up(node));
+        self.dispatch(LinkEvent::OutboundUp(node));
     }
     fn away(&self, node: NodeId) {
-        let handler = match &*self.above.lock() {
-            Above::Starting(_) => None,
-            Above::Running(handler) => handler.upgrade(),
+        let handler = match &*self.receiver.lock() {
+            ReceiverState::Starting(_) => None,
+            ReceiverState::Running(handler) => handler.upgrade(),
         };
         if let Some(handler) = &handler {
             handler.unreachable(node);
         }
-        // Who is nobody's home is told nothing of anybody.
+        // A node without slots owns no sessions, so it cannot miss a notification.
         if handler.is_none_or(|handler| handler.owns_slots(node)) {
-            self.changes.lock().missed(node);
+            self.notifications.lock().record_missed(node);
         }
     }
 }

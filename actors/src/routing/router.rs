@@ -19,7 +19,7 @@ pub struct Router {
 }
 
 impl Router {
-    /// Milliseconds since this node began, for all that waits: the wall clock may jump.
+    /// Monotonic milliseconds since this node started. Timeouts use this because the wall clock may jump.
     pub fn elapsed_ms(&self) -> u64 {
         self.peers.uptime.elapsed_ms()
     }
@@ -29,17 +29,17 @@ impl Router {
     pub fn session_slot(&self, user: UserId) -> SlotId {
         self.ring.slot(Kind::User, user.as_bytes())
     }
-    /// Who has the user's session; `None`: this node.
-    pub fn home(&self, user: UserId) -> Option<NodeId> {
+    /// The node that owns the user's session. `None`: this node.
+    pub fn session_owner(&self, user: UserId) -> Option<NodeId> {
         let owner = self.ring.placement(self.session_slot(user)).owner;
         (owner != self.ring.node()).then_some(owner)
     }
-    /// The latest by which the user's session is where it is.
-    pub fn home_grant(&self, user: UserId) -> u64 {
+    /// The current grant of the user's session slot.
+    pub fn session_grant(&self, user: UserId) -> u64 {
         self.ring.placement(self.session_slot(user)).grant
     }
-    /// Whether this node has been the user's home since that grant.
-    pub fn is_home(&self, user: UserId, grant: u64) -> bool {
+    /// Whether this node has owned the user's session continuously since `grant`.
+    pub fn owns_session(&self, user: UserId, grant: u64) -> bool {
         let placement = self.ring.placement(self.session_slot(user));
         placement.owner == self.ring.node() && placement.grant == grant
     }

@@ -1,4 +1,4 @@
-//! Pure. A user's own connections, on all devices: who of them is told what. What it is about is not known here.
+//! Pure. A user's connections on all devices, and the fan-out of events to them.
 
 use schema::{ConnectionId, ServerEvent};
 
@@ -8,25 +8,24 @@ pub use crate::delivery::presence::Attachment;
 #[derive(Debug)]
 pub struct Connections {
     all: Vec<ConnectionId>,
-    /// Those that were there when the session woke. What woke it may be in the store already, and they were not told.
-    slept: Vec<ConnectionId>,
+    /// The connections that predate the activation. They may not have seen the change that caused it, even if the loaded state includes it.
+    preexisting: Vec<ConnectionId>,
 }
 
 impl Connections {
-    /// As the node knew them when the session woke.
-    pub fn woken(attachments: Vec<Attachment>) -> Self {
+    pub fn at_activation(attachments: Vec<Attachment>) -> Self {
         let all: Vec<_> = attachments.iter().map(|attachment| attachment.connection).collect();
-        Self { slept: all.clone(), all }
+        Self { preexisting: all.clone(), all }
     }
 
     pub fn attach(&mut self, attachment: Attachment) {
-        // A session that just woke may know it already from the node; and it gets its rooms with `ready`.
+        // A newly activated session may have the connection already. It is no longer preexisting, because it gets its rooms with `ready`.
         self.detach(attachment.connection);
         self.all.push(attachment.connection);
     }
     pub fn detach(&mut self, connection: ConnectionId) {
-        self.all.retain(|known| *known != connection);
-        self.slept.retain(|known| *known != connection);
+        self.all.retain(|other| *other != connection);
+        self.preexisting.retain(|other| *other != connection);
     }
 
     pub fn count(&self) -> usize {
@@ -35,15 +34,14 @@ impl Connections {
     pub fn all(&self) -> Vec<ConnectionId> {
         self.all.clone()
     }
-    pub fn slept(&self) -> Vec<ConnectionId> {
-        self.slept.clone()
+    pub fn preexisting(&self) -> Vec<ConnectionId> {
+        self.preexisting.clone()
     }
-    /// Those that came since.
-    pub fn came(&self) -> impl Iterator<Item = ConnectionId> {
-        self.all.iter().copied().filter(|connection| !self.slept.contains(connection))
+    pub fn attached_since_activation(&self) -> impl Iterator<Item = ConnectionId> {
+        self.all.iter().copied().filter(|connection| !self.preexisting.contains(connection))
     }
 
-    pub fn tell(&self, except: Option<ConnectionId>, event: ServerEvent, effects: &mut Vec<Effect>) {
+    pub fn broadcast(&self, except: Option<ConnectionId>, event: ServerEvent, effects: &mut Vec<Effect>) {
         for connection in self.all.iter().copied().filter(|connection| Some(*connection) != except) {
             effects.push(Effect::Send { connection, event: event.clone() });
         }
@@ -62,18 +60,18 @@ mod tests {
     }
 
     #[test]
-    fn a_connection_that_attaches_to_a_woken_session_is_there_once_and_was_not_asleep() {
-        let mut own = Connections::woken(vec![attachment(1), attachment(2)]);
-        own.attach(attachment(2));
-        assert_eq!(own.all(), [attachment(1).connection, attachment(2).connection]);
-        assert_eq!(own.slept(), [attachment(1).connection]);
+    fn reattached_connection_is_listed_once_and_is_not_preexisting() {
+        let mut connections = Connections::at_activation(vec![attachment(1), attachment(2)]);
+        connections.attach(attachment(2));
+        assert_eq!(connections.all(), [attachment(1).connection, attachment(2).connection]);
+        assert_eq!(connections.preexisting(), [attachment(1).connection]);
     }
 
     #[test]
-    fn everybody_but_the_one_who_said_it_is_told() {
-        let own = Connections::woken(vec![attachment(1), attachment(2)]);
+    fn broadcast_skips_the_originating_connection() {
+        let connections = Connections::at_activation(vec![attachment(1), attachment(2)]);
         let mut effects = Vec::new();
-        own.tell(Some(attachment(1).connection), ServerEvent::Draining {}, &mut effects);
+        connections.broadcast(Some(attachment(1).connection), ServerEvent::Draining {}, &mut effects);
         assert_eq!(effects, [Effect::Send { connection: attachment(2).connection, event: ServerEvent::Draining {} }]);
     }
 }

@@ -1,42 +1,42 @@
-//! Pure. A user's session: what each input means for what the user has in their rooms (`rooms`), for the user's own
-//! connections (`connections`), for others who look (`presence`) and for the store.
+//! Pure. A session's decisions: the effects of each input on the user's rooms (`rooms`), connections (`connections`), presence (`presence`)
+//! and stored rows.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use schema::client::Status;
-use schema::peer::Known;
+use schema::peer::SessionSnapshot;
 use schema::server::{Done, Draft, Notify, Read, ReadMark, Refusal};
 use schema::{ConnectionId, ErrorCode, Role, RoomId, ServerEvent, UserId, limits};
 
 pub use super::connections::Attachment;
 use super::connections::Connections;
-use super::lately::Lately;
-use super::markers::Mark;
-use super::presence::Fold;
-use super::rooms::{Change, Departed, Joined, Rooms};
-pub use super::rooms::{Left, OwnRoom, Personal};
+use super::markers::ReadMarker;
+use super::presence::PresenceState;
+use super::replay::ReplayBuffer;
+pub use super::rooms::{DraftState, SessionRoom, UserState};
+use super::rooms::{JoinOutcome, LeaveOutcome, ReadChange, Rooms};
 use crate::error::Refused;
 
-pub const BEYOND: Refused = Refused { code: ErrorCode::BadRequest, why: "fields `seq`, `ordinal`: must not exceed the room's head" };
+pub const BEYOND_HEAD: Refused = Refused { code: ErrorCode::BadRequest, why: "fields `seq`, `ordinal`: must not exceed the room's head" };
 
-/// What the store and the node said when the session woke.
+/// The state that a session starts with, from the store and the node.
 #[derive(Debug, Default)]
 pub struct Loaded {
     pub attachments: Vec<Attachment>,
-    /// Rooms that those have by now.
+    /// The rooms that those connections are already subscribed to.
     pub told: HashSet<RoomId>,
-    /// Since when there are none, if others still see the user, in milliseconds since the node began.
+    /// When the last connection closed, if the user is still shown as online, in milliseconds since the node started.
     pub gone_at: Option<u64>,
-    /// Role, and the seq that said so.
+    /// The user's role in each room, and the seq that set it.
     pub rooms: BTreeMap<RoomId, (Role, u64)>,
     pub mentions: HashMap<RoomId, BTreeSet<u64>>,
-    pub personal: Personal,
+    pub personal: UserState,
 }
 
 #[derive(Debug)]
 pub enum Input {
     Attached(Attachment),
-    /// The same, of a connection that has the user's rooms, and may not have heard what it was told lately.
+    /// A connection reattached. It has its rooms, but may have missed recent events.
     AttachedAgain(Attachment),
     Detached(ConnectionId),
     Joined {
@@ -60,12 +60,12 @@ pub enum Input {
         seq: u64,
         ordinal: u64,
     },
-    /// They had read up to here, as their home before was told; what they did since stands.
+    /// A read marker that was resent after the session moved. It does not undo the user's later changes.
     HadRead {
         room: RoomId,
-        mark: Mark,
+        mark: ReadMarker,
     },
-    /// A marker beyond the room's head. Who is not in the room is not told that it has one.
+    /// A marker beyond the room's head. A non-member gets `not_found`, which does not reveal that the room exists.
     Misread {
         connection: ConnectionId,
         id: u32,
@@ -92,13 +92,13 @@ pub enum Input {
         id: u32,
         status: Status,
     },
-    /// Time passes: save what changed, fold presence again.
+    /// Saves changed markers and recomputes presence.
     Tick,
 }
 
 impl Input {
-    /// Whom it is answered to, and as which request.
-    pub fn asked_by(&self) -> Option<(ConnectionId, u32)> {
+    /// The connection and request ID to respond to, if any.
+    pub fn requester(&self) -> Option<(ConnectionId, u32)> {
         match *self {
             Self::Read { connection, id, .. } => connection.map(|connection| (connection, id)),
             Self::Misread { connection, id, .. }
@@ -116,32 +116,35 @@ pub enum Effect {
         connection: ConnectionId,
         event: ServerEvent,
     },
-    /// For the room's other members.
+    /// Send a read receipt to the room's other members.
     Receipt {
         room: RoomId,
-        mark: Mark,
+        mark: ReadMarker,
     },
-    /// What the user wants to be seen as, from now on and after every restart.
+    /// Store the presence status that the user chose.
     SaveChosen(Status),
-    SaveMarks(Vec<(RoomId, Mark)>),
+    /// Store read markers.
+    SaveMarks(Vec<(RoomId, ReadMarker)>),
+    /// Store a room's draft and unread flag.
     SaveLeft {
         room: RoomId,
-        left: Left,
+        left: DraftState,
     },
     ForgetMentions {
         room: RoomId,
         seqs: Vec<u64>,
     },
-    /// The user's connections get this room from now on, and hear of it.
+    /// Subscribe these connections to a room that the user joined, and send them its state.
     Enter {
         room: RoomId,
         connections: Vec<ConnectionId>,
     },
-    /// The room is one of the user's no more.
+    /// Unsubscribe these connections from a room that the user left.
     Exit {
         room: RoomId,
         connections: Vec<ConnectionId>,
     },
+    /// Publish the user's presence.
     Seen(Status),
 }
 
@@ -150,201 +153,212 @@ pub struct Core {
     user: UserId,
     offline_after_ms: u64,
     rooms: Rooms,
-    /// Rooms that the connections have which were there when the session woke.
-    told: HashSet<RoomId>,
-    own: Connections,
-    presence: Fold,
-    lately: Lately,
+    /// The rooms that the preexisting connections are subscribed to.
+    subscribed_rooms: HashSet<RoomId>,
+    connections: Connections,
+    presence: PresenceState,
+    replay: ReplayBuffer,
 }
 
 impl Core {
     pub fn new(user: UserId, offline_after_ms: u64, loaded: Loaded) -> Self {
-        let Loaded { attachments, told, gone_at, rooms, mentions, personal: Personal { chosen, marks, left } } = loaded;
-        let presence = Fold { chosen, connections: attachments.len(), gone_at };
+        let Loaded { attachments, told, gone_at, rooms, mentions, personal: UserState { chosen, marks, left } } = loaded;
+        let presence = PresenceState { chosen, connections: attachments.len(), disconnected_at: gone_at };
         let rooms = Rooms::new(rooms, marks, left.into_iter().collect(), mentions);
-        Self { user, offline_after_ms, rooms, told, own: Connections::woken(attachments), presence, lately: Lately::default() }
+        Self {
+            user,
+            offline_after_ms,
+            rooms,
+            subscribed_rooms: told,
+            connections: Connections::at_activation(attachments),
+            presence,
+            replay: ReplayBuffer::default(),
+        }
     }
 
-    pub fn rooms(&self) -> Vec<OwnRoom> {
+    pub fn rooms(&self) -> Vec<SessionRoom> {
         self.rooms.all().collect()
     }
-    pub fn room(&self, room: RoomId) -> Option<OwnRoom> {
-        self.rooms.own(room)
+    pub fn room(&self, room: RoomId) -> Option<SessionRoom> {
+        self.rooms.session_room(room)
     }
-    /// For whoever wakes it next.
-    pub fn known(&self) -> Known {
-        self.rooms.known(self.presence.chosen)
+    pub fn snapshot(&self) -> SessionSnapshot {
+        self.rooms.snapshot(self.presence.chosen)
     }
-    /// What was missed while the session slept, to be handled by it.
-    pub fn untold(&self) -> Vec<Input> {
+    /// The joins that connections missed while the session was passive, as inputs for it to handle.
+    pub fn missed_joins(&self) -> Vec<Input> {
         let joined = |(room, role, seq)| Input::Joined { room, role, seq };
-        let is_untold = |room| !self.own.slept().is_empty() && !self.told.contains(&room);
-        self.rooms.roles().filter(|(room, ..)| is_untold(*room)).map(joined).collect()
+        let is_missed = |room| !self.connections.preexisting().is_empty() && !self.subscribed_rooms.contains(&room);
+        self.rooms.roles().filter(|(room, ..)| is_missed(*room)).map(joined).collect()
     }
-    /// Rooms that are not among these any more, each with a seq at which it was left.
-    pub fn departed(&self, now: &BTreeMap<RoomId, (Role, u64)>) -> BTreeMap<RoomId, u64> {
-        self.rooms.roles().filter(|(room, ..)| !now.contains_key(room)).map(|(room, _, seq)| (room, seq + 1)).collect()
+    /// The session's rooms that are missing from `current`, each with a seq at which to leave it.
+    pub fn departed(&self, current: &BTreeMap<RoomId, (Role, u64)>) -> BTreeMap<RoomId, u64> {
+        self.rooms.roles().filter(|(room, ..)| !current.contains_key(room)).map(|(room, _, seq)| (room, seq + 1)).collect()
     }
-    /// It may sleep: nothing is unsaved and no clock has to run for it.
+    /// Whether the session may passivate: nothing is unsaved and no offline timer is running.
     pub fn is_idle(&self, elapsed_ms: u64) -> bool {
         let settled = self.presence.connections > 0 || self.presence.status(elapsed_ms, self.offline_after_ms) == Status::Offline;
         settled && !self.rooms.is_dirty()
     }
 
     pub fn handle(&mut self, input: Input, elapsed_ms: u64, effects: &mut Vec<Effect>) {
-        self.lately.turn(elapsed_ms);
+        self.replay.advance(elapsed_ms);
         match input {
             Input::Attached(attachment) => {
-                self.own.attach(attachment);
-                self.fold(elapsed_ms, effects);
+                self.connections.attach(attachment);
+                self.update_presence(elapsed_ms, effects);
             }
             Input::AttachedAgain(attachment) => {
                 self.handle(Input::Attached(attachment), elapsed_ms, effects);
                 let connection = attachment.connection;
-                effects.extend(self.lately.told(connection).map(|event| Effect::Send { connection, event }));
+                effects.extend(self.replay.events_for(connection).map(|event| Effect::Send { connection, event }));
             }
             Input::Detached(connection) => {
-                self.own.detach(connection);
-                // Also for a session that slept and wakes to hear of it: there was one more until now.
-                self.presence.connections = self.own.count() + 1;
-                self.fold(elapsed_ms, effects);
+                self.connections.detach(connection);
+                // Counts the closed connection even if the session was activated only to handle its closing.
+                self.presence.connections = self.connections.count() + 1;
+                self.update_presence(elapsed_ms, effects);
             }
-            Input::Joined { room, role, seq } => self.joined(room, role, seq, effects),
-            Input::Left { room, seq } => self.left(room, seq, effects),
-            Input::Mentioned { room, seq, by } if by != self.user && self.rooms.mention(room, seq) && !self.lately.has_named(room, seq) => {
-                self.tell(None, ServerEvent::Notify(Notify { room, seq, user: by }), effects);
+            Input::Joined { room, role, seq } => self.handle_joined(room, role, seq, effects),
+            Input::Left { room, seq } => self.handle_left(room, seq, effects),
+            Input::Mentioned { room, seq, by }
+                if by != self.user && self.rooms.mention(room, seq) && !self.replay.has_mention(room, seq) =>
+            {
+                self.broadcast(None, ServerEvent::Notify(Notify { room, seq, user: by }), effects);
             }
-            // By oneself, or read, or told.
+            // A self-mention, or one that is already read or notified.
             Input::Mentioned { .. } => {}
-            Input::Read { connection, id, room, seq, ordinal } => self.read(connection, id, room, seq, ordinal, effects),
-            Input::HadRead { room, mark: Mark { seq, ordinal, delivered } } => {
+            Input::Read { connection, id, room, seq, ordinal } => self.handle_read(connection, id, room, seq, ordinal, effects),
+            Input::HadRead { room, mark: ReadMarker { seq, ordinal, delivered } } => {
                 match self.rooms.raise(room, seq, ordinal) {
-                    Some(change) if change.rose => self.has_read(None, room, change, effects),
-                    // The session woke with it, and those who were here before that may have been greeted without.
-                    Some(_) if seq > 0 && self.rooms.mark(room).seq == seq => self.tell_mark(None, room, effects),
+                    Some(change) if change.rose => self.publish_read(None, room, change, effects),
+                    // The session loaded this marker, but preexisting connections may have synced without it.
+                    Some(_) if seq > 0 && self.rooms.marker(room).seq == seq => self.broadcast_marker(None, room, effects),
                     _ => {}
                 }
-                self.delivered(room, delivered, effects);
+                self.handle_delivered(room, delivered, effects);
             }
             Input::Misread { connection, id, room } => {
-                let why = if self.rooms.has(room) { BEYOND } else { ErrorCode::NotFound.into() };
+                let why = if self.rooms.has(room) { BEYOND_HEAD } else { ErrorCode::NotFound.into() };
                 effects.push(Effect::Send { connection, event: ServerEvent::Error(why.refusal(id)) });
             }
-            Input::Unread { connection, id, room, from } => self.unread(connection, id, room, from, effects),
-            Input::Delivered { room, seq } => self.delivered(room, seq, effects),
-            Input::Draft { connection, id, room, text } => self.draft(connection, id, room, text, effects),
+            Input::Unread { connection, id, room, from } => self.handle_unread(connection, id, room, from, effects),
+            Input::Delivered { room, seq } => self.handle_delivered(room, seq, effects),
+            Input::Draft { connection, id, room, text } => self.handle_draft(connection, id, room, text, effects),
             Input::Presence { connection, id, status } => {
-                // Offline is not for saying: it is what closing the last connection means.
+                // A user cannot choose `Offline`, which only results from closing the last connection.
                 let chosen = if status == Status::Offline { Status::Invisible } else { status };
                 if std::mem::replace(&mut self.presence.chosen, chosen) != chosen {
                     effects.push(Effect::SaveChosen(chosen));
                 }
-                answer(connection, id, effects);
-                self.fold(elapsed_ms, effects);
+                acknowledge(connection, id, effects);
+                self.update_presence(elapsed_ms, effects);
             }
             Input::Tick => {
                 let marks = self.rooms.take_dirty();
                 if !marks.is_empty() {
                     effects.push(Effect::SaveMarks(marks));
                 }
-                self.fold(elapsed_ms, effects);
+                self.update_presence(elapsed_ms, effects);
             }
         }
     }
 
-    fn fold(&mut self, elapsed_ms: u64, effects: &mut Vec<Effect>) {
-        self.presence.count(self.own.count(), elapsed_ms);
+    fn update_presence(&mut self, elapsed_ms: u64, effects: &mut Vec<Effect>) {
+        self.presence.set_connections(self.connections.count(), elapsed_ms);
         effects.push(Effect::Seen(self.presence.status(elapsed_ms, self.offline_after_ms)));
     }
 
-    fn joined(&mut self, room: RoomId, role: Role, seq: u64, effects: &mut Vec<Effect>) {
-        let lack_it = if self.told.insert(room) { self.own.slept() } else { Vec::new() };
+    fn handle_joined(&mut self, room: RoomId, role: Role, seq: u64, effects: &mut Vec<Effect>) {
+        let unsubscribed = if self.subscribed_rooms.insert(room) { self.connections.preexisting() } else { Vec::new() };
         match self.rooms.join(room, role, seq) {
-            Joined::Came => {
-                let connections = lack_it.into_iter().chain(self.own.came()).collect();
+            JoinOutcome::Added => {
+                let connections = unsubscribed.into_iter().chain(self.connections.attached_since_activation()).collect();
                 effects.push(Effect::Enter { room, connections });
             }
-            Joined::Known | Joined::Role if !lack_it.is_empty() => effects.push(Effect::Enter { room, connections: lack_it }),
-            // One who was in it gets its events already; what changes for them is the role, and that is an event.
-            Joined::Known | Joined::Role | Joined::Stale => {}
+            JoinOutcome::Duplicate | JoinOutcome::RoleChanged if !unsubscribed.is_empty() => {
+                effects.push(Effect::Enter { room, connections: unsubscribed })
+            }
+            // An existing member already receives the room's events, including the role change.
+            JoinOutcome::Duplicate | JoinOutcome::RoleChanged | JoinOutcome::Stale => {}
         }
     }
 
-    fn left(&mut self, room: RoomId, seq: u64, effects: &mut Vec<Effect>) {
+    fn handle_left(&mut self, room: RoomId, seq: u64, effects: &mut Vec<Effect>) {
         let connections = match self.rooms.leave(room, seq) {
-            Departed::Went => self.own.all(),
-            Departed::Known if !self.own.slept().is_empty() => self.own.slept(),
-            Departed::Known | Departed::Stale => return,
+            LeaveOutcome::Removed => self.connections.all(),
+            LeaveOutcome::NotMember if !self.connections.preexisting().is_empty() => self.connections.preexisting(),
+            LeaveOutcome::NotMember | LeaveOutcome::Stale => return,
         };
-        self.told.remove(&room);
-        self.lately.leave(room);
+        self.subscribed_rooms.remove(&room);
+        self.replay.forget_room(room);
         effects.push(Effect::Exit { room, connections });
     }
 
-    fn read(&mut self, from: Option<ConnectionId>, id: u32, room: RoomId, seq: u64, ordinal: u64, effects: &mut Vec<Effect>) {
+    fn handle_read(&mut self, from: Option<ConnectionId>, id: u32, room: RoomId, seq: u64, ordinal: u64, effects: &mut Vec<Effect>) {
         let Some(change) = self.rooms.read(room, seq, ordinal) else {
             return from.into_iter().for_each(|connection| refuse(connection, id, ErrorCode::NotFound, effects));
         };
-        effects.extend(change.left.clone().map(|left| Effect::SaveLeft { room, left }));
-        from.into_iter().for_each(|connection| answer(connection, id, effects));
-        self.has_read(from, room, change, effects);
+        effects.extend(change.draft_state.clone().map(|left| Effect::SaveLeft { room, left }));
+        from.into_iter().for_each(|connection| acknowledge(connection, id, effects));
+        self.publish_read(from, room, change, effects);
     }
 
-    fn has_read(&mut self, from: Option<ConnectionId>, room: RoomId, change: Change, effects: &mut Vec<Effect>) {
-        if !change.rose && change.left.is_none() {
+    fn publish_read(&mut self, from: Option<ConnectionId>, room: RoomId, change: ReadChange, effects: &mut Vec<Effect>) {
+        if !change.rose && change.draft_state.is_none() {
             return;
         }
-        self.tell_mark(from, room, effects);
+        self.broadcast_marker(from, room, effects);
         if change.rose {
-            effects.push(Effect::Receipt { room, mark: self.rooms.mark(room) });
+            effects.push(Effect::Receipt { room, mark: self.rooms.marker(room) });
         }
         if !change.mentions.is_empty() {
             effects.push(Effect::ForgetMentions { room, seqs: change.mentions });
         }
     }
 
-    fn delivered(&mut self, room: RoomId, seq: u64, effects: &mut Vec<Effect>) {
+    fn handle_delivered(&mut self, room: RoomId, seq: u64, effects: &mut Vec<Effect>) {
         if self.rooms.deliver(room, seq) {
-            effects.push(Effect::Receipt { room, mark: self.rooms.mark(room) });
+            effects.push(Effect::Receipt { room, mark: self.rooms.marker(room) });
         }
     }
 
-    fn unread(&mut self, connection: ConnectionId, id: u32, room: RoomId, from: Option<u64>, effects: &mut Vec<Effect>) {
-        let Some(left) = self.rooms.change_left(room, |left| left.unread_from = from) else {
+    fn handle_unread(&mut self, connection: ConnectionId, id: u32, room: RoomId, from: Option<u64>, effects: &mut Vec<Effect>) {
+        let Some(left) = self.rooms.update_draft_state(room, |left| left.unread_from = from) else {
             return refuse(connection, id, ErrorCode::NotFound, effects);
         };
         effects.push(Effect::SaveLeft { room, left });
-        answer(connection, id, effects);
-        self.tell_mark(None, room, effects);
+        acknowledge(connection, id, effects);
+        self.broadcast_marker(None, room, effects);
     }
 
-    fn draft(&mut self, connection: ConnectionId, id: u32, room: RoomId, text: String, effects: &mut Vec<Effect>) {
+    fn handle_draft(&mut self, connection: ConnectionId, id: u32, room: RoomId, text: String, effects: &mut Vec<Effect>) {
         if !self.rooms.has(room) {
             return refuse(connection, id, ErrorCode::NotFound, effects);
         }
         if text.len() > limits::TEXT_BYTES_MAX {
             return refuse(connection, id, ErrorCode::TooLong, effects);
         }
-        let left = self.rooms.change_left(room, |left| left.text.clone_from(&text));
+        let left = self.rooms.update_draft_state(room, |left| left.text.clone_from(&text));
         effects.extend(left.map(|left| Effect::SaveLeft { room, left }));
-        answer(connection, id, effects);
-        // Once: told again it would overwrite what is written by then.
-        self.own.tell(Some(connection), ServerEvent::Draft(Draft { room, text }), effects);
+        acknowledge(connection, id, effects);
+        // Drafts are not replayed, because that would overwrite newer text.
+        self.connections.broadcast(Some(connection), ServerEvent::Draft(Draft { room, text }), effects);
     }
 
-    fn tell_mark(&mut self, except: Option<ConnectionId>, room: RoomId, effects: &mut Vec<Effect>) {
-        let (mark, unread_from) = (self.rooms.mark(room), self.rooms.unread_from(room));
+    fn broadcast_marker(&mut self, except: Option<ConnectionId>, room: RoomId, effects: &mut Vec<Effect>) {
+        let (mark, unread_from) = (self.rooms.marker(room), self.rooms.unread_from(room));
         let mark = ReadMark { user: self.user, seq: mark.seq, delivered: mark.delivered, ordinal: mark.ordinal, unread_from };
-        self.tell(except, ServerEvent::Read(Read { room, marks: vec![mark] }), effects);
+        self.broadcast(except, ServerEvent::Read(Read { room, marks: vec![mark] }), effects);
     }
 
-    fn tell(&mut self, except: Option<ConnectionId>, event: ServerEvent, effects: &mut Vec<Effect>) {
-        self.lately.tell(except, &event);
-        self.own.tell(except, event, effects);
+    fn broadcast(&mut self, except: Option<ConnectionId>, event: ServerEvent, effects: &mut Vec<Effect>) {
+        self.replay.record(except, &event);
+        self.connections.broadcast(except, event, effects);
     }
 }
 
-fn answer(connection: ConnectionId, id: u32, effects: &mut Vec<Effect>) {
+fn acknowledge(connection: ConnectionId, id: u32, effects: &mut Vec<Effect>) {
     let done = Done { id, room: None, seq: None, ordinal: None, at: None };
     effects.push(Effect::Send { connection, event: ServerEvent::Ok(done) });
 }

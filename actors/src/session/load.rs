@@ -1,48 +1,48 @@
-//! How a session wakes: from what it knew when it fell asleep, and from the store for whatever may have changed since. Who signs on to a
-//! session that sleeps waits for it too, so what can be read together is one call of the store's.
+//! Loads a session from its cached snapshot, and from the store for whatever may have changed since. Connects to a passive session wait for
+//! this too, so reads are combined into one store call where possible.
 
 use std::sync::Arc;
 
-use schema::peer::{Known, Told};
-use schema::record::{Chosen, DraftRow, Marker, MentionRow, Receipt};
+use schema::peer::{RoomUpdates, SessionSnapshot};
+use schema::record::{ChosenStatus, DraftRow, Marker, MentionRow, Receipt};
 use schema::{RoomId, UserId};
 use store::records::decode;
 use store::{Error, Range, Row, Write};
 
-use super::core::{Left, Loaded, Personal};
-use super::markers::Mark;
+use super::core::{DraftState, Loaded, UserState};
+use super::markers::ReadMarker;
 use crate::history::{ROOMS_MAX, room_list, rooms_in};
 use crate::session::Sessions;
 use crate::telemetry::metrics::metrics;
 
 const MENTIONS_MAX: usize = 10_000;
-/// Rows of one call.
+/// Maximum receipt rows in one store call.
 const RECEIPTS_MAX: usize = 256;
 
-/// `known`: what need not be read.
-pub async fn load(ctx: &Arc<Sessions>, user: UserId, known: Option<Known>) -> Result<Loaded, Error> {
-    metrics().sessions_recalled.increment(u64::from(known.is_some()));
-    let known = match known {
-        Some(Known { personal, told: Some(told) }) => return Ok(recall(ctx, user, personal, told)),
-        known => known.map(|known| known.personal),
+/// Reads only what `snapshot` lacks.
+pub async fn load(ctx: &Arc<Sessions>, user: UserId, snapshot: Option<SessionSnapshot>) -> Result<Loaded, Error> {
+    metrics().session_cache_hits.increment(u64::from(snapshot.is_some()));
+    let cached = match snapshot {
+        Some(SessionSnapshot { personal, told: Some(told) }) => return Ok(from_snapshot(ctx, user, personal, told)),
+        snapshot => snapshot.map(|snapshot| snapshot.personal),
     };
-    let none = RoomId::default();
-    let mentions = Range::all(MentionRow::key_of(user, none, 0), MENTIONS_MAX);
+    let any_room = RoomId::default();
+    let mentions = Range::all(MentionRow::key_of(user, any_room, 0), MENTIONS_MAX);
     let personal = [
-        Range::one(Chosen::key_of(user)),
-        Range::all(Marker::key_of(user, none), ROOMS_MAX),
-        Range::all(DraftRow::key_of(user, none), ROOMS_MAX),
+        Range::one(ChosenStatus::key_of(user)),
+        Range::all(Marker::key_of(user, any_room), ROOMS_MAX),
+        Range::all(DraftRow::key_of(user, any_room), ROOMS_MAX),
     ];
-    let ranges = [mentions].into_iter().chain(personal.into_iter().filter(|_| known.is_none())).collect();
+    let ranges = [mentions].into_iter().chain(personal.into_iter().filter(|_| cached.is_none())).collect();
     let (mut loaded, found) = load_with(ctx, user, ranges).await?;
     for row in found.first().into_iter().flatten() {
         let row: MentionRow = decode(row)?;
         loaded.mentions.entry(row.room).or_default().insert(row.seq);
     }
-    loaded.personal = match (known, &found[..]) {
-        (Some(known), _) => known,
+    loaded.personal = match (cached, &found[..]) {
+        (Some(cached), _) => cached,
         (None, [_, chosen, markers, drafts]) => {
-            Personal { chosen: status(chosen)?, marks: marks(ctx, user, markers).await?, left: left(drafts)? }
+            UserState { chosen: decode_status(chosen)?, marks: load_markers(ctx, user, markers).await?, left: decode_drafts(drafts)? }
         }
         _ => return Err(Error::Unknown("store returned an unexpected number of results".into())),
     };
@@ -57,67 +57,65 @@ pub async fn load(ctx: &Arc<Sessions>, user: UserId, known: Option<Known>) -> Re
 /// Removes the legacy mention rows at or below the read markers, and returns their deletions.
 fn take_read_mentions(user: UserId, loaded: &mut Loaded) -> Vec<Write> {
     let mut deletions = Vec::new();
-    for (room, mark) in &loaded.personal.marks {
+    for (room, marker) in &loaded.personal.marks {
         let Some(seqs) = loaded.mentions.get_mut(room) else { continue };
-        deletions.extend(seqs.extract_if(..=mark.seq, |_| true).map(|seq| Write::delete(MentionRow::key_of(user, *room, seq), seq)));
+        deletions.extend(seqs.extract_if(..=marker.seq, |_| true).map(|seq| Write::delete(MentionRow::key_of(user, *room, seq), seq)));
     }
     deletions
 }
 
-/// Which rooms are theirs and how they want to be seen; what they have read and left there only if it is known.
-pub async fn load_rooms(ctx: &Arc<Sessions>, user: UserId, known: Option<Known>) -> Result<Loaded, Error> {
-    let known = match known {
-        Some(Known { personal, told: Some(told) }) => return Ok(recall(ctx, user, personal, told)),
-        known => known.map(|known| known.personal),
+/// Loads the user's rooms and chosen status. Read markers and drafts are included only if `snapshot` has them.
+pub async fn load_rooms(ctx: &Arc<Sessions>, user: UserId, snapshot: Option<SessionSnapshot>) -> Result<Loaded, Error> {
+    let cached = match snapshot {
+        Some(SessionSnapshot { personal, told: Some(told) }) => return Ok(from_snapshot(ctx, user, personal, told)),
+        snapshot => snapshot.map(|snapshot| snapshot.personal),
     };
-    let chosen = known.is_none().then(|| Range::one(Chosen::key_of(user)));
+    let chosen = cached.is_none().then(|| Range::one(ChosenStatus::key_of(user)));
     let (mut loaded, found) = load_with(ctx, user, chosen.into_iter().collect()).await?;
-    loaded.personal = match known {
-        Some(known) => known,
-        None => Personal { chosen: status(found.first().map_or(&[], |rows| rows))?, ..Personal::default() },
+    loaded.personal = match cached {
+        Some(cached) => cached,
+        None => UserState { chosen: decode_status(found.first().map_or(&[], |rows| rows))?, ..UserState::default() },
     };
     Ok(loaded)
 }
 
-/// Nothing has to be read.
-fn recall(ctx: &Sessions, user: UserId, personal: Personal, Told { roles, mentions }: Told) -> Loaded {
+fn from_snapshot(ctx: &Sessions, user: UserId, personal: UserState, RoomUpdates { roles, mentions }: RoomUpdates) -> Loaded {
     Loaded {
         rooms: roles.into_iter().map(|(room, role, seq)| (room, (role, seq))).collect(),
         mentions: mentions.into_iter().map(|(room, seqs)| (room, seqs.into_iter().collect())).collect(),
         personal,
-        ..here(ctx, user)
+        ..connection_state(ctx, user)
     }
 }
 
-/// What this node knows of their connections.
-fn here(ctx: &Sessions, user: UserId) -> Loaded {
-    let (attachments, gone_at) = (ctx.presence.attachments(user), ctx.presence.gone_since(user));
+fn connection_state(ctx: &Sessions, user: UserId) -> Loaded {
+    let (attachments, gone_at) = (ctx.presence.attachments(user), ctx.presence.disconnected_since(user));
     Loaded { attachments, gone_at, told: ctx.presence.rooms_of(user).into_iter().collect(), ..Loaded::default() }
 }
 
-/// Their rooms, and the rows of these ranges.
+/// Loads the user's rooms, and scans `ranges` in the same store call.
 async fn load_with(ctx: &Arc<Sessions>, user: UserId, ranges: Vec<Range>) -> Result<(Loaded, Vec<Vec<Row>>), Error> {
-    let here = here(ctx, user);
-    // Tails first: what leaves one in between is in the room list by then.
+    let local = connection_state(ctx, user);
+    // The tails are read first, so that a change projected in between appears in the room list.
     let recent = ctx.reader.recent_memberships(user, true).await;
     let ranges = [room_list(user)].into_iter().chain(ranges).collect();
     let mut found = ctx.reader.records.scan_all(ranges).await?.into_iter();
     let rooms = rooms_in(&found.next().unwrap_or_default(), recent)?;
-    Ok((Loaded { rooms, ..here }, found.collect()))
+    Ok((Loaded { rooms, ..local }, found.collect()))
 }
 
-fn status(chosen: &[Row]) -> Result<schema::client::Status, Error> {
-    Ok(chosen.first().map(decode::<Chosen>).transpose()?.map(|row| row.status).unwrap_or_default())
+fn decode_status(chosen: &[Row]) -> Result<schema::client::Status, Error> {
+    Ok(chosen.first().map(decode::<ChosenStatus>).transpose()?.map(|row| row.status).unwrap_or_default())
 }
 
-fn left(drafts: &[Row]) -> Result<Vec<(RoomId, Left)>, Error> {
-    let left = |row: DraftRow| (row.room, Left { text: row.text, unread_from: row.unread_from });
-    drafts.iter().map(|row| decode(row).map(left)).collect()
+fn decode_drafts(drafts: &[Row]) -> Result<Vec<(RoomId, DraftState)>, Error> {
+    let to_draft = |row: DraftRow| (row.room, DraftState { text: row.text, unread_from: row.unread_from });
+    drafts.iter().map(|row| decode(row).map(to_draft)).collect()
 }
 
-/// How far the user has read, and what was delivered to them in the same rooms.
-async fn marks(ctx: &Sessions, user: UserId, markers: &[Row]) -> Result<Vec<(RoomId, Mark)>, Error> {
-    let mut marks = Vec::new();
+/// Combines the read markers with the delivery receipts of the same rooms.
+async fn load_markers(ctx: &Sessions, user: UserId, markers: &[Row]) -> Result<Vec<(RoomId, ReadMarker)>, Error> {
+    let mut loaded = Vec::new();
     for part in markers.chunks(RECEIPTS_MAX) {
         let markers: Vec<Marker> = part.iter().map(decode).collect::<Result<_, _>>()?;
         let receipts = markers.iter().map(|marker| Range::one(Receipt::key_of(marker.room, user))).collect();
@@ -125,8 +123,8 @@ async fn marks(ctx: &Sessions, user: UserId, markers: &[Row]) -> Result<Vec<(Roo
         for (Marker { room, seq, ordinal, .. }, receipt) in markers.into_iter().zip(receipts) {
             let receipt: Option<Receipt> = receipt.first().map(decode).transpose()?;
             let delivered = receipt.map_or(0, |receipt| receipt.delivered).max(seq);
-            marks.push((room, Mark { seq, ordinal, delivered }));
+            loaded.push((room, ReadMarker { seq, ordinal, delivered }));
         }
     }
-    Ok(marks)
+    Ok(loaded)
 }

@@ -1,51 +1,51 @@
-//! Pure. How far a user has read each room. A marker is a maximum: it cannot fall, so unread cannot stick.
+//! Pure. A user's read marker in each room. A marker only rises, so the unread count cannot get stuck.
 
 use std::collections::{HashMap, HashSet};
 
 use schema::RoomId;
 
-pub use schema::peer::Mark;
+pub use schema::peer::ReadMarker;
 
 #[derive(Debug, Default)]
 pub struct Markers {
-    marks: HashMap<RoomId, Mark>,
+    markers: HashMap<RoomId, ReadMarker>,
     dirty: HashSet<RoomId>,
 }
 
 impl Markers {
-    pub fn get(&self, room: RoomId) -> Mark {
-        self.marks.get(&room).copied().unwrap_or_default()
+    pub fn get(&self, room: RoomId) -> ReadMarker {
+        self.markers.get(&room).copied().unwrap_or_default()
     }
-    pub fn all(&self) -> impl Iterator<Item = (RoomId, Mark)> {
-        self.marks.iter().map(|(room, mark)| (*room, *mark))
+    pub fn all(&self) -> impl Iterator<Item = (RoomId, ReadMarker)> {
+        self.markers.iter().map(|(room, marker)| (*room, *marker))
     }
-    pub fn load(&mut self, room: RoomId, mark: Mark) {
-        self.marks.insert(room, mark);
+    pub fn load(&mut self, room: RoomId, marker: ReadMarker) {
+        self.markers.insert(room, marker);
     }
     /// True if it rose. `ordinal` cannot be above `seq`: every message is an event.
     pub fn read(&mut self, room: RoomId, seq: u64, ordinal: u64) -> bool {
-        let mark = self.marks.entry(room).or_default();
-        if seq <= mark.seq {
+        let marker = self.markers.entry(room).or_default();
+        if seq <= marker.seq {
             return false;
         }
-        *mark = Mark { seq, ordinal: ordinal.min(seq).max(mark.ordinal), delivered: mark.delivered.max(seq) };
+        *marker = ReadMarker { seq, ordinal: ordinal.min(seq).max(marker.ordinal), delivered: marker.delivered.max(seq) };
         self.dirty.insert(room);
         true
     }
     pub fn delivered(&mut self, room: RoomId, seq: u64) -> bool {
-        let mark = self.marks.entry(room).or_default();
-        if seq <= mark.delivered {
+        let marker = self.markers.entry(room).or_default();
+        if seq <= marker.delivered {
             return false;
         }
-        mark.delivered = seq;
+        marker.delivered = seq;
         self.dirty.insert(room);
         true
     }
     pub fn forget(&mut self, room: RoomId) {
-        self.marks.remove(&room);
+        self.markers.remove(&room);
         self.dirty.remove(&room);
     }
-    pub fn take_dirty(&mut self) -> Vec<(RoomId, Mark)> {
+    pub fn take_dirty(&mut self) -> Vec<(RoomId, ReadMarker)> {
         std::mem::take(&mut self.dirty).into_iter().map(|room| (room, self.get(room))).collect()
     }
     pub fn is_dirty(&self) -> bool {

@@ -1,26 +1,26 @@
-//! A session: one user over all their devices. Knows their rooms, how far they have read, their drafts and mentions, and
-//! decides how others see them. Messages do not pass through it.
+//! The session actor: one user's state across all devices. It holds the user's rooms, read markers, drafts and mentions, and decides the
+//! user's presence. Messages do not pass through it.
 //!
-//! It sleeps soon: an idle user is parked connections and rows. Signing on does not wake it.
+//! A session passivates quickly, so an idle user costs only connections and rows. Connecting does not activate it.
 
 pub mod actor;
-mod asleep;
+mod cache;
 mod connections;
 pub mod core;
-pub(crate) mod homes;
-mod lately;
 mod load;
 mod markers;
-pub mod owed;
+pub(crate) mod ownership;
+mod passivation;
+pub mod pending_response;
 mod presence;
-mod recall;
+mod replay;
 mod rooms;
 mod service;
 pub(crate) mod unsaved;
 
 pub use actor::{SessionActor, SessionMessage};
-pub use asleep::{Asleep, Heard};
+pub use cache::{CacheGeneration, SessionCache};
 pub use core::Attachment;
 pub use load::{load, load_rooms};
 pub(crate) use service::Sessions;
-pub use unsaved::Ended;
+pub use unsaved::BackgroundSaves;

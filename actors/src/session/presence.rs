@@ -1,30 +1,30 @@
-//! Pure. How others see a user: folded from their connections and what they chose.
+//! Pure. Derives a user's visible status from their connections and their chosen status.
 
 use schema::client::Status;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Fold {
-    /// What the user wants to be seen as; `Online` unless said otherwise.
+pub struct PresenceState {
+    /// The status that the user chose; `Online` by default.
     pub chosen: Status,
     pub connections: usize,
-    /// When the last connection closed, milliseconds since the node began.
-    pub gone_at: Option<u64>,
+    /// When the last connection closed, in milliseconds since the node started.
+    pub disconnected_at: Option<u64>,
 }
 
-impl Fold {
-    /// So many connections from now on. A session that woke for somebody who has none (over REST) shows nobody.
-    pub fn count(&mut self, connections: usize, elapsed_ms: u64) {
+impl PresenceState {
+    /// A session that was activated without connections, over REST, stays offline.
+    pub fn set_connections(&mut self, connections: usize, elapsed_ms: u64) {
         if connections > 0 {
-            self.gone_at = None;
+            self.disconnected_at = None;
         } else if self.connections > 0 {
-            self.gone_at = Some(elapsed_ms);
+            self.disconnected_at = Some(elapsed_ms);
         }
         self.connections = connections;
     }
 
     /// A user stays visible for `offline_after_ms` after their last connection closed, so that a reconnect is not seen.
     pub fn status(&self, elapsed_ms: u64, offline_after_ms: u64) -> Status {
-        if self.connections == 0 && self.gone_at.is_none_or(|gone| elapsed_ms >= gone + offline_after_ms) {
+        if self.connections == 0 && self.disconnected_at.is_none_or(|disconnected| elapsed_ms >= disconnected + offline_after_ms) {
             return Status::Offline;
         }
         match self.chosen {
@@ -39,22 +39,22 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_short_absence_is_not_seen_and_an_invisible_user_never_is() {
-        let mut fold = Fold::default();
-        fold.count(1, 500);
-        assert_eq!(fold.status(1_000, 20_000), Status::Online);
-        fold.count(0, 1_000);
-        fold.count(0, 15_000);
-        assert_eq!(fold.status(20_999, 20_000), Status::Online);
-        assert_eq!(fold.status(21_000, 20_000), Status::Offline);
-        fold = Fold { chosen: Status::Invisible, connections: 2, gone_at: None };
-        assert_eq!(fold.status(0, 20_000), Status::Offline);
+    fn short_disconnect_is_hidden_and_invisible_user_is_offline() {
+        let mut presence = PresenceState::default();
+        presence.set_connections(1, 500);
+        assert_eq!(presence.status(1_000, 20_000), Status::Online);
+        presence.set_connections(0, 1_000);
+        presence.set_connections(0, 15_000);
+        assert_eq!(presence.status(20_999, 20_000), Status::Online);
+        assert_eq!(presence.status(21_000, 20_000), Status::Offline);
+        presence = PresenceState { chosen: Status::Invisible, connections: 2, disconnected_at: None };
+        assert_eq!(presence.status(0, 20_000), Status::Offline);
     }
 
     #[test]
-    fn who_never_had_a_connection_is_offline() {
-        let mut fold = Fold::default();
-        fold.count(0, 1_000);
-        assert_eq!(fold.status(1_001, 20_000), Status::Offline);
+    fn user_who_never_connected_is_offline() {
+        let mut presence = PresenceState::default();
+        presence.set_connections(0, 1_000);
+        assert_eq!(presence.status(1_001, 20_000), Status::Offline);
     }
 }

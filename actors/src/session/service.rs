@@ -1,9 +1,9 @@
-//! Routes messages to sessions, waking them or forwarding to their owner as needed.
+//! Routes messages to sessions, activating them or forwarding to their owner as needed.
 
 use std::sync::Arc;
 
 use cluster::Ring;
-use schema::peer::{Change, Mark, OwnRoom, Word};
+use schema::peer::{PeerMessage, ReadMarker, SessionRoom, UserChange};
 use schema::{ClientEvent, ConnectionId, ErrorCode, Event, RoomId, UserId};
 use tokio::sync::oneshot;
 
@@ -12,14 +12,14 @@ use crate::delivery::Delivery;
 use crate::delivery::presence::Presence;
 use crate::delivery::subscribers::Subscribers;
 use crate::error::code_of;
-use crate::history::{Reader, Sure};
+use crate::history::{Confirmation, Reader};
 use crate::journal::{SlotMessage, for_each_change};
-use crate::routing::directory::{Directory, Told};
+use crate::routing::directory::{Directory, SendOutcome};
 use crate::routing::{Peers, Router};
 use crate::session::core::Input;
-use crate::session::homes::Homes;
-use crate::session::owed::Owed;
-use crate::session::{Asleep, Ended, SessionMessage};
+use crate::session::ownership::SessionOwnership;
+use crate::session::pending_response::PendingResponse;
+use crate::session::{BackgroundSaves, SessionCache, SessionMessage};
 use crate::telemetry::metrics::metrics;
 
 /// This node's sessions, active or cached. Each session actor holds one pointer to it.
@@ -33,115 +33,115 @@ pub struct Sessions {
     pub router: Arc<Router>,
     pub delivery: Arc<Delivery>,
     pub directory: Directory<UserId, SessionMessage>,
-    pub asleep: Asleep,
-    pub ended: Ended,
-    pub homes: Homes,
+    /// The snapshots of passive sessions.
+    pub asleep: SessionCache,
+    /// The saves that continue after their sessions stopped.
+    pub ended: BackgroundSaves,
+    /// The grants under which this node owns sessions.
+    pub homes: SessionOwnership,
 }
 
 impl Sessions {
-    /// The user's rooms, by their session, which is here.
-    pub async fn own_rooms(&self, user: UserId) -> Result<Vec<OwnRoom>, ErrorCode> {
-        self.check_home(user).await?;
-        let (answer, answered) = oneshot::channel();
-        self.tell_session(user, SessionMessage::Rooms { answer });
-        answered.await.map_err(|_| ErrorCode::Unavailable)
+    /// Returns the rooms of a user whose session is local.
+    pub async fn session_rooms(&self, user: UserId) -> Result<Vec<SessionRoom>, ErrorCode> {
+        self.confirm_ownership(user).await?;
+        let (sender, receiver) = oneshot::channel();
+        self.send_to_session(user, SessionMessage::Rooms { answer: sender });
+        receiver.await.map_err(|_| ErrorCode::Unavailable)
     }
-    /// Errors: `unavailable`, another node may be the user's home by now.
-    pub async fn check_home(&self, user: UserId) -> Result<(), ErrorCode> {
-        match self.reader.confirm(self.router.session_slot(user), Sure::Lately).await.map_err(code_of)? {
+    /// Errors: `unavailable` if another node may own the session by now.
+    pub async fn confirm_ownership(&self, user: UserId) -> Result<(), ErrorCode> {
+        match self.reader.confirm_ownership(self.router.session_slot(user), Confirmation::Lately).await.map_err(code_of)? {
             true => Ok(()),
             false => Err(ErrorCode::Unavailable),
         }
     }
-    /// How far somebody has read, to their session. `again`: it may be known there. False: it will not hear of it.
-    pub fn marked(&self, user: UserId, room: RoomId, mark: Mark, again: bool) -> bool {
-        let Mark { seq, ordinal, delivered } = mark;
-        if let Some(home) = self.router.home(user) {
-            return self.peers.say(home, &Word::Marked { user, room, seq, ordinal, again, delivered });
+    /// Sends a read marker to the user's session, wherever it is. `again` marks a resend. Returns false if it could not be sent.
+    pub fn send_marker(&self, user: UserId, room: RoomId, marker: ReadMarker, again: bool) -> bool {
+        let ReadMarker { seq, ordinal, delivered } = marker;
+        if let Some(session_owner) = self.router.session_owner(user) {
+            return self.peers.send(session_owner, &PeerMessage::Marked { user, room, seq, ordinal, again, delivered });
         }
-        // A session that wakes for this finds the marker already stored, and would not report it.
+        // A session that activates for this finds the marker already stored, and would not report it.
         self.reader.commits().notify(|listener| listener.marker_moved(user, room, seq));
-        let input = if again { Input::HadRead { room, mark } } else { Input::Read { connection: None, id: 0, room, seq, ordinal } };
-        self.tell_session(user, SessionMessage::Event(input));
+        let input = if again { Input::HadRead { room, mark: marker } } else { Input::Read { connection: None, id: 0, room, seq, ordinal } };
+        self.send_to_session(user, SessionMessage::Event(input));
         true
     }
-    /// Not if somebody else has the session: whoever says it says it to them as soon as they know.
-    pub fn tell_session(&self, user: UserId, message: SessionMessage) {
-        if self.router.home(user).is_some() {
+    /// Drops the message if the session is remote. The sender resends it to the owner once it has the new table.
+    pub fn send_to_session(&self, user: UserId, message: SessionMessage) {
+        if self.router.session_owner(user).is_some() {
             return;
         }
-        if self.directory.tell(user, message) == Told::Wake {
+        if self.directory.send(user, message) == SendOutcome::Wake {
             let _ = self.router.slot(self.router.session_slot(user)).cast(SlotMessage::WakeSession(user));
         }
     }
-    /// What a connection, of whatever node, says to the session of its user, whose home is here.
-    pub(crate) fn said(&self, user: UserId, connection: ConnectionId, event: ClientEvent, beyond: bool) {
-        match input(connection, event, beyond) {
+    /// Passes an event from a local or remote connection to a local session.
+    pub(crate) fn handle_client_event(&self, user: UserId, connection: ConnectionId, event: ClientEvent, is_beyond_head: bool) {
+        match to_input(connection, event, is_beyond_head) {
             Some(input) => {
-                let owed = input.asked_by().map(|(connection, id)| Owed::new(connection, id, self.subscribers.clone()));
-                self.tell_session(user, SessionMessage::Said { input, owed });
+                let owed = input.requester().map(|(connection, id)| PendingResponse::new(connection, id, self.subscribers.clone()));
+                self.send_to_session(user, SessionMessage::Said { input, owed });
             }
-            None => metrics().words_unknown.increment(1),
+            None => metrics().unknown_peer_messages.increment(1),
         }
     }
 
-    /// Of these people, whom the events take into a room or out of it.
-    pub(crate) fn tell_members(self: &Arc<Self>, events: &[Arc<Event>], which: impl Fn(UserId) -> bool) {
+    /// Notifies the session owners of the matching users whose membership these events change.
+    pub(crate) fn notify_members(self: &Arc<Self>, events: &[Arc<Event>], filter: impl Fn(UserId) -> bool) {
         for event in events {
             for_each_change(event, |user, change| {
-                if which(user) {
-                    self.is_in(user, change);
+                if filter(user) {
+                    self.notify_membership(user, change);
                 }
             });
         }
     }
-    /// A room's word on whether somebody is in it, to their home.
-    pub(crate) fn is_in(self: &Arc<Self>, user: UserId, (room, role, seq): crate::journal::Change) {
-        self.change(user, room, seq, role.map_or(Change::Left, |role| Change::Joined { role }));
+    pub(crate) fn notify_membership(self: &Arc<Self>, user: UserId, (room, role, seq): crate::journal::MembershipChange) {
+        self.notify(user, room, seq, role.map_or(UserChange::Left, |role| UserChange::Joined { role }));
     }
-    /// What a room says of somebody, to their home.
-    pub(crate) fn change(self: &Arc<Self>, user: UserId, room: RoomId, seq: u64, change: Change) {
-        match self.router.home(user) {
-            None => self.changed(user, room, seq, change),
-            Some(home) if self.peers.say(home, &Word::Changed { user, room, seq, change }) => {}
-            Some(home) => self.peers.changes.lock().missed(home),
+    /// Sends a room's notification to the user's session owner.
+    pub(crate) fn notify(self: &Arc<Self>, user: UserId, room: RoomId, seq: u64, notify: UserChange) {
+        match self.router.session_owner(user) {
+            None => self.handle_notification(user, room, seq, notify),
+            Some(session_owner) if self.peers.send(session_owner, &PeerMessage::Changed { user, room, seq, change: notify }) => {}
+            Some(session_owner) => self.peers.notifications.lock().record_missed(session_owner),
         }
     }
-    /// What a room says of a user whose home is here.
-    pub(crate) fn changed(self: &Arc<Self>, user: UserId, room: RoomId, seq: u64, change: Change) {
-        self.begin_homes();
+    /// Handles a room's notification for a user whose session is local.
+    pub(crate) fn handle_notification(self: &Arc<Self>, user: UserId, room: RoomId, seq: u64, change: UserChange) {
+        self.init_ownership();
         let input = match change {
-            Change::Joined { role } => Input::Joined { room, role, seq },
-            Change::Left => Input::Left { room, seq },
-            Change::Mentioned { by } => Input::Mentioned { room, seq, by },
+            UserChange::Joined { role } => Input::Joined { room, role, seq },
+            UserChange::Left => Input::Left { room, seq },
+            UserChange::Mentioned { by } => Input::Mentioned { room, seq, by },
         };
-        self.tell_attached(user, input);
+        self.send_if_attached(user, input);
     }
-    /// Only those who are here need to hear it, and sessions that are awake for somebody who is not (over REST); the
-    /// others read it when they wake.
-    pub(crate) fn tell_attached(&self, user: UserId, input: Input) {
-        let is_named = matches!(input, Input::Mentioned { .. });
-        // Who went a moment ago may have been lost with a node that is back soon, and who has another home since then comes yet.
-        let may_come = || self.presence.gone_since(user).is_some() || self.homes.may_come(self.router.session_slot(user));
-        let may_be_back = is_named && may_come();
-        if !self.presence.is_attached(user) && !may_be_back {
-            self.unheard(user, is_named);
-            // Who came in between may have been greeted by what was known before.
+    /// Sends the input if the user is connected or the session is active (for REST). Other sessions read the change when they activate.
+    pub(crate) fn send_if_attached(&self, user: UserId, input: Input) {
+        let is_mention = matches!(input, Input::Mentioned { .. });
+        // A user who just disconnected may be on a briefly unreachable node, and one whose session just moved may yet reattach.
+        let may_reconnect = || self.presence.disconnected_since(user).is_some() || self.homes.may_reconnect(self.router.session_slot(user));
+        let should_activate = is_mention && may_reconnect();
+        if !self.presence.is_attached(user) && !should_activate {
+            self.invalidate_cached_updates(user, is_mention);
+            // A user who connected in between may have been synced from the stale snapshot.
             if !self.presence.is_attached(user) {
-                self.directory.tell_awake(user, SessionMessage::Event(input));
+                self.directory.send_if_active(user, SessionMessage::Event(input));
                 return;
             }
         }
-        self.tell_session(user, SessionMessage::Event(input));
+        self.send_to_session(user, SessionMessage::Event(input));
     }
 }
 
-/// As a session takes it. `beyond`: of a marker, that it is beyond the room's head. `None`: it is for a room, for the node or for the lot,
-/// and a node that sends it here knows something that this one does not.
-fn input(connection: ConnectionId, event: ClientEvent, beyond: bool) -> Option<Input> {
+/// Returns `None` for an event that sessions do not handle. A peer that forwards one runs a newer release.
+fn to_input(connection: ConnectionId, event: ClientEvent, is_beyond_head: bool) -> Option<Input> {
     Some(match event {
-        ClientEvent::Read(e) if beyond => Input::Misread { connection, id: e.id, room: e.room },
-        ClientEvent::Unread(e) if beyond => Input::Misread { connection, id: e.id, room: e.room },
+        ClientEvent::Read(e) if is_beyond_head => Input::Misread { connection, id: e.id, room: e.room },
+        ClientEvent::Unread(e) if is_beyond_head => Input::Misread { connection, id: e.id, room: e.room },
         ClientEvent::Read(e) => Input::Read { connection: Some(connection), id: e.id, room: e.room, seq: e.seq, ordinal: e.ordinal },
         ClientEvent::Unread(e) => Input::Unread { connection, id: e.id, room: e.room, from: e.from },
         ClientEvent::Delivered(e) => Input::Delivered { room: e.room, seq: e.seq },

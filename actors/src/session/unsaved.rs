@@ -1,111 +1,110 @@
-//! What a session wants written and the store has not taken yet. It is tried until it is written, by the session or, once that has ended, by the
-//! node: each row says how new it is, so that one that comes late harms no newer one.
+//! Session state that the store has not accepted yet. Writes are retried until they succeed, by the session or by a background task once it
+//! has stopped. Rows are stamped, so a late write cannot overwrite a newer one.
 
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use schema::client::Status;
-use schema::record::{Chosen, DraftRow, Marker, Receipt, Record};
+use schema::record::{ChosenStatus, DraftRow, Marker, Receipt, Record};
 use schema::{RoomId, UserId};
 use store::{Records, RecordsExt, Write};
 use tokio::sync::Semaphore;
 
-use super::core::Left;
-use super::markers::Mark;
+use super::core::DraftState;
+use super::markers::ReadMarker;
 use crate::session::Sessions;
 use crate::telemetry::metrics::metrics;
 
-/// Sessions that have ended and are waited for; what others did not save is lost.
-const ENDED_MAX: usize = 10_000;
-/// Between two tries, doubled with each up to the last.
-const PAUSE_FIRST: Duration = Duration::from_millis(500);
-const PAUSE_LAST: Duration = Duration::from_secs(5);
+/// Maximum stopped sessions with a save in progress. The unsaved state of further ones is lost.
+const BACKGROUND_SAVES_MAX: usize = 10_000;
+/// The delay doubles with each retry, up to the maximum.
+const RETRY_DELAY: Duration = Duration::from_millis(500);
+const RETRY_DELAY_MAX: Duration = Duration::from_secs(5);
 
-/// Of one user. With the time at which it was said, in milliseconds since 1970.
+/// One user's pending writes. Timestamps are the times of the changes, in milliseconds since the Unix epoch.
 #[derive(Debug, Default)]
 pub struct Unsaved {
-    marks: HashMap<RoomId, Mark>,
-    left: HashMap<RoomId, (Left, u64)>,
+    markers: HashMap<RoomId, ReadMarker>,
+    drafts: HashMap<RoomId, (DraftState, u64)>,
     chosen: Option<(Status, u64)>,
 }
 
 impl Unsaved {
-    pub fn read(&mut self, marks: Vec<(RoomId, Mark)>) {
-        self.marks.extend(marks);
+    pub fn add_markers(&mut self, markers: Vec<(RoomId, ReadMarker)>) {
+        self.markers.extend(markers);
     }
-    pub fn leave(&mut self, room: RoomId, left: Left, now_ms: u64) {
-        self.left.insert(room, (left, now_ms));
+    pub fn set_draft_state(&mut self, room: RoomId, draft_state: DraftState, now_ms: u64) {
+        self.drafts.insert(room, (draft_state, now_ms));
     }
-    pub fn choose(&mut self, status: Status, now_ms: u64) {
+    pub fn set_status(&mut self, status: Status, now_ms: u64) {
         self.chosen = Some((status, now_ms));
     }
     pub fn is_empty(&self) -> bool {
-        self.marks.is_empty() && self.left.is_empty() && self.chosen.is_none()
+        self.markers.is_empty() && self.drafts.is_empty() && self.chosen.is_none()
     }
 
-    /// Errors: the store's; what was written before is not written again. So it is if this is dropped half-way.
+    /// Completed writes are not repeated after an error or cancellation.
     pub async fn write(&mut self, records: &dyn Records, user: UserId) -> Result<(), store::Error> {
         let chosen = self.chosen.map(|(status, at_ms)| {
-            let row = Chosen { user, status };
+            let row = ChosenStatus { user, status };
             if status == Status::Online { Write::delete(row.key(), at_ms) } else { Write::put(&row, at_ms) }
         });
-        let left = self.left.iter().map(|(room, (Left { text, unread_from }, at_ms))| {
+        let drafts = self.drafts.iter().map(|(room, (DraftState { text, unread_from }, at_ms))| {
             let row = DraftRow { user, room: *room, text: text.clone(), unread_from: *unread_from };
             Write::put(&row, *at_ms)
         });
-        let writes: Vec<Write> = chosen.into_iter().chain(left).collect();
+        let writes: Vec<Write> = chosen.into_iter().chain(drafts).collect();
         if !writes.is_empty() {
             records.put_many(writes).await?;
-            (self.chosen, self.left) = (None, HashMap::new());
+            (self.chosen, self.drafts) = (None, HashMap::new());
         }
-        while let Some((room, Mark { seq, ordinal, delivered })) = self.marks.iter().next().map(|(room, mark)| (*room, *mark)) {
+        while let Some((room, ReadMarker { seq, ordinal, delivered })) = self.markers.iter().next().map(|(room, marker)| (*room, *marker)) {
             records.raise(&Marker { user, room, seq, ordinal }, seq).await?;
             records.raise(&Receipt { room, user, seq, delivered }, seq + delivered).await?;
-            self.marks.remove(&room);
+            self.markers.remove(&room);
         }
         Ok(())
     }
 }
 
-/// What sessions left that have ended.
-pub struct Ended(Arc<Semaphore>);
+/// Counts and limits the saves that continue after their sessions stopped.
+pub struct BackgroundSaves(Arc<Semaphore>);
 
-impl Ended {
-    /// All of it is written.
-    pub fn are_saved(&self) -> bool {
-        self.0.available_permits() == ENDED_MAX
+impl BackgroundSaves {
+    pub fn is_empty(&self) -> bool {
+        self.0.available_permits() == BACKGROUND_SAVES_MAX
     }
 }
 
-impl Default for Ended {
+impl Default for BackgroundSaves {
     fn default() -> Self {
-        Self(Arc::new(Semaphore::new(ENDED_MAX)))
+        Self(Arc::new(Semaphore::new(BACKGROUND_SAVES_MAX)))
     }
 }
 
 impl Sessions {
-    /// The session ends. As a rule the next one was told what it knew. If not, it has read what is in the store: it is told of the markers when they
-    /// are written, and finds the rest when it wakes again.
+    /// Saves a stopping session's state in the background. Its successor usually has the snapshot. One that loaded from the store instead
+    /// is sent the markers once they are written, and reads the rest on its next activation.
     pub(crate) fn save_later(self: &Arc<Self>, user: UserId, mut unsaved: Unsaved) {
         if unsaved.is_empty() {
             return;
         }
-        let Ok(place) = self.ended.0.clone().try_acquire_owned() else {
+        let Ok(permit) = self.ended.0.clone().try_acquire_owned() else {
             return tracing::warn!(%user, "dropped unsaved read markers and drafts: the store is not accepting writes and the retry queue is full");
         };
-        let (ctx, records, marks) = (Arc::downgrade(self), self.reader.records.clone(), unsaved.marks.clone());
+        let (ctx, records, markers) = (Arc::downgrade(self), self.reader.records.clone(), unsaved.markers.clone());
         tokio::spawn(async move {
-            let (_place, mut pause) = (place, PAUSE_FIRST);
+            let (_permit, mut delay) = (permit, RETRY_DELAY);
             metrics().sessions_unsaved.increment(1.0);
             while unsaved.write(&*records, user).await.is_err() {
-                tokio::time::sleep(pause).await;
-                pause = (pause * 2).min(PAUSE_LAST);
+                tokio::time::sleep(delay).await;
+                delay = (delay * 2).min(RETRY_DELAY_MAX);
             }
             metrics().sessions_unsaved.decrement(1.0);
             let Some(ctx) = ctx.upgrade() else { return };
-            // Where it is not heard, the row is there for whoever wakes the session next.
-            marks.into_iter().for_each(|(room, mark)| _ = ctx.marked(user, room, mark, true));
+            // If the send fails, the session reads the row on its next activation.
+            markers.into_iter().for_each(|(room, marker)| _ = ctx.send_marker(user, room, marker, true));
         });
     }
 }

@@ -15,7 +15,7 @@ use crate::history::Reader;
 use crate::room::Rooms;
 use crate::routing::{Peers, Router};
 use crate::session::Sessions;
-use crate::telemetry::hot::Hot;
+use crate::telemetry::hot::HotRooms;
 
 /// Shared by all slot actors of a node.
 pub struct SlotContext {
@@ -25,18 +25,18 @@ pub struct SlotContext {
     pub journal: Arc<dyn Journal>,
     pub reader: Reader,
     pub subscribers: Arc<Subscribers>,
-    pub hot: Arc<Mutex<Hot>>,
+    pub hot: Arc<Mutex<HotRooms>>,
     pub router: Arc<Router>,
     pub sessions: Arc<Sessions>,
     pub rooms: Arc<Rooms>,
-    /// By slot number: takeovers by this process. No two activations share an epoch.
+    /// Counts this process's takeovers, by slot number, so that no two activations share an epoch.
     pub activations: Vec<AtomicU16>,
     /// Wakes the projector when a tail grows long.
     pub bell: Arc<Notify>,
 }
 
 impl SlotContext {
-    /// A fresh activation of a slot, from 1.
+    /// Returns the slot's next activation number, starting at 1.
     pub fn activate(&self, slot: SlotId) -> u16 {
         let before = self.activations[usize::from(slot.0)].fetch_add(1, Ordering::Relaxed);
         before.checked_add(1).expect("a slot is not taken over 65,535 times by one process")

@@ -1,5 +1,5 @@
-//! *Pure.* The rooms where most is said, without a counter for each (J. Misra, D. Gries, "Finding repeated elements", 1982): a room with
-//! more than a 256th of all events of a window is among them, and is counted short by no more than that.
+//! Pure. Finds the busiest rooms without a counter per room (J. Misra, D. Gries, "Finding repeated elements", 1982). A room with more than
+//! 1/256 of a window's events is always found, and is undercounted by at most that much.
 
 use std::collections::HashMap;
 
@@ -9,16 +9,15 @@ const WINDOW_MS: u64 = 10_000;
 const ROOMS_MAX: usize = 256;
 
 #[derive(Debug, Default)]
-pub struct Hot {
+pub struct HotRooms {
     window: u64,
     counts: HashMap<RoomId, u32>,
-    /// Of the window before.
-    before: HashMap<RoomId, u32>,
+    previous_counts: HashMap<RoomId, u32>,
 }
 
-impl Hot {
+impl HotRooms {
     pub fn count(&mut self, room: RoomId, events: u32, now_ms: u64) {
-        self.turn(now_ms);
+        self.advance_window(now_ms);
         if self.counts.len() < ROOMS_MAX || self.counts.contains_key(&room) {
             *self.counts.entry(room).or_default() += events;
             return;
@@ -29,22 +28,22 @@ impl Hot {
         });
     }
 
-    /// The first `max`, with their events in the last whole window of ten seconds.
+    /// Returns the `max` busiest rooms of the last complete ten-second window, with their event counts.
     pub fn top(&mut self, max: usize, now_ms: u64) -> Vec<(RoomId, u32)> {
-        self.turn(now_ms);
-        let mut top: Vec<(RoomId, u32)> = self.before.iter().map(|(room, count)| (*room, *count)).collect();
+        self.advance_window(now_ms);
+        let mut top: Vec<(RoomId, u32)> = self.previous_counts.iter().map(|(room, count)| (*room, *count)).collect();
         top.sort_by_key(|(room, count)| (std::cmp::Reverse(*count), *room));
         top.truncate(max);
         top
     }
 
-    fn turn(&mut self, now_ms: u64) {
+    fn advance_window(&mut self, now_ms: u64) {
         let window = now_ms / WINDOW_MS;
         if window == self.window {
             return;
         }
         let counts = std::mem::take(&mut self.counts);
-        self.before = if window == self.window + 1 { counts } else { HashMap::new() };
+        self.previous_counts = if window == self.window + 1 { counts } else { HashMap::new() };
         self.window = window;
     }
 }
@@ -56,14 +55,14 @@ mod tests {
 
     #[test]
     fn a_busy_room_is_found_among_any_number_of_quiet_ones() {
-        let (mut hot, room) = (Hot::default(), |n| RoomId(Uuid::from_u128(n)));
+        let (mut hot, room) = (HotRooms::default(), |n| RoomId(Uuid::from_u128(n)));
         for n in 1..=10_000 {
             hot.count(room(n), 1, 5);
             hot.count(room(0), 1, 6);
         }
-        assert!(hot.top(3, 7).is_empty(), "the window is not over");
+        assert!(hot.top(3, 7).is_empty(), "the window is not complete");
         let top = hot.top(1, WINDOW_MS);
         assert!(top[0].0 == room(0) && top[0].1 > 10_000 - 20_000 / 256 && top[0].1 <= 10_000, "{top:?}");
-        assert!(hot.top(1, 3 * WINDOW_MS).is_empty(), "it is long ago");
+        assert!(hot.top(1, 3 * WINDOW_MS).is_empty(), "the window has expired");
     }
 }

@@ -1,4 +1,4 @@
-//! Metrics of this crate: handles are looked up once, since a look-up by name costs eight times an increment.
+//! The crate's metrics. Handles are cached, because a lookup by name costs eight times as much as an increment.
 
 use std::sync::OnceLock;
 use std::time::Duration;
@@ -16,54 +16,54 @@ pub struct Metrics {
     pub tail_bytes: Gauge,
     pub tail_slot_bytes: Gauge,
     pub appends_waiting: Gauge,
-    pub pages_kept_bytes: Gauge,
+    pub page_cache_bytes: Gauge,
     pub pages_read: Counter,
-    pub pages_recalled: Counter,
+    pub shared_page_hits: Counter,
     shed: [Counter; 3],
     pub applied: Counter,
-    pub shown: Counter,
-    pub held_events: Gauge,
-    pub held_bytes: Gauge,
-    pub held_overflows: Counter,
+    pub broadcast: Counter,
+    pub buffered_reactions: Gauge,
+    pub buffered_reaction_bytes: Gauge,
+    pub reaction_buffer_overflows: Counter,
     pub messages: Counter,
     pub append_seconds: Histogram,
     pub append_unknown: Counter,
     pub slot_stops: Counter,
     pub block_events: Histogram,
     pub project_seconds: Histogram,
-    /// Requests to rooms of other nodes, and those that nobody answered in time.
+    /// Requests forwarded to remote rooms, and those that timed out.
     pub forwarded: Counter,
     pub forwards_lost: Counter,
-    pub shown_abroad: Counter,
-    pub follows_lost: Counter,
-    pub rooms_left: Gauge,
-    pub words_unknown: Counter,
-    pub unread_differs: Counter,
-    pub rooms_awake: Gauge,
-    pub rooms_woken: Counter,
-    pub rooms_handed: Counter,
-    pub handed_bytes: Gauge,
-    pub sessions_awake: Gauge,
-    pub sessions_woken: Counter,
-    pub sessions_recalled: Counter,
-    pub sessions_kept_bytes: Gauge,
+    pub remote_frames: Counter,
+    pub subscriptions_lost: Counter,
+    pub idle_rooms: Gauge,
+    pub unknown_peer_messages: Counter,
+    pub unread_mismatches: Counter,
+    pub rooms_active: Gauge,
+    pub rooms_activated: Counter,
+    pub rooms_handed_over: Counter,
+    pub handover_bytes: Gauge,
+    pub sessions_active: Gauge,
+    pub sessions_activated: Counter,
+    pub session_cache_hits: Counter,
+    pub session_cache_bytes: Gauge,
     pub sessions_unsaved: Gauge,
-    pub marks_forgotten: Counter,
-    pub greet_seconds: Histogram,
+    pub markers_evicted: Counter,
+    pub initial_sync_seconds: Histogram,
     resumed: [Counter; 3],
-    pub traces_kept: Gauge,
+    pub traces_stored: Gauge,
     pub trace_steps_dropped: Counter,
     request_seconds: [Histogram; 3],
     queues: [Gauge; 4],
 }
 
-/// What somebody who came back was given of a room.
+/// How a room was resumed after a reconnect.
 #[derive(Clone, Copy)]
 pub enum Resumed {
     /// Nothing was missed.
     Current,
     Events,
-    /// More than is sent at once: the client reads history.
+    /// Too many events were missed, so the client reads history.
     Gap,
 }
 
@@ -80,18 +80,18 @@ impl Metrics {
         &self.resumed[how as usize]
     }
 
-    /// A request that somebody on this node made, and what it was refused with.
-    pub fn answered(&self, refused: Option<ErrorCode>, took: Duration) {
+    /// Records the latency and outcome of a local client's request.
+    pub fn record_request(&self, refused: Option<ErrorCode>, duration: Duration) {
         let outcome = match refused {
             None => 0,
             Some(ErrorCode::Busy | ErrorCode::Unavailable | ErrorCode::Internal) => 2,
             Some(_) => 1,
         };
-        self.request_seconds[outcome].record(took);
+        self.request_seconds[outcome].record(duration);
     }
 
-    /// How full the places for requests and for what history has yet to take over are, 0 to 1: of the fullest slot, and of the node.
-    pub fn queues(&self, used: [(usize, usize); 4]) {
+    /// Sets the utilisation of the request queues and the tails, each for the fullest slot and for the node, from (used, limit) pairs.
+    pub fn set_queue_usage(&self, used: [(usize, usize); 4]) {
         for (gauge, (used, max)) in self.queues.iter().zip(used) {
             gauge.set(used as f64 / max.max(1) as f64);
         }
@@ -120,12 +120,12 @@ pub fn metrics() -> &'static Metrics {
         ),
         tail_slot_bytes: gauge!(description: "Journal bytes not yet projected in the fullest slot.", "hubbub_actors_tail_slot_bytes"),
         appends_waiting: gauge!(description: "Appends waiting for projections to catch up.", "hubbub_actors_appends_waiting"),
-        pages_kept_bytes: gauge!(
+        page_cache_bytes: gauge!(
             description: "Size of the history page cache. Enlarge it if it is full while store reads rise quickly.",
             "hubbub_actors_pages_kept_bytes"
         ),
         pages_read: counter!(description: "History pages read from the store.", "hubbub_actors_pages_read_total"),
-        pages_recalled: counter!(description: "History pages served from Redis.", "hubbub_actors_pages_recalled_total"),
+        shared_page_hits: counter!(description: "History pages served from Redis.", "hubbub_actors_pages_recalled_total"),
         shed: ["presence", "history", "send"].map(|class| {
             counter!(
                 description: "Requests shed under memory pressure.",
@@ -133,10 +133,10 @@ pub fn metrics() -> &'static Metrics {
             )
         }),
         applied: counter!(description: "Events committed by rooms on this node.", "hubbub_actors_events_applied_total"),
-        shown: counter!(description: "Events broadcast to a room's local connections.", "hubbub_actors_events_shown_total"),
-        held_events: gauge!(description: "Reactions waiting to be broadcast in a batch.", "hubbub_actors_reactions_held"),
-        held_bytes: gauge!(description: "Bytes of reactions waiting to be broadcast.", "hubbub_actors_reactions_held_bytes"),
-        held_overflows: counter!(
+        broadcast: counter!(description: "Events broadcast to a room's local connections.", "hubbub_actors_events_shown_total"),
+        buffered_reactions: gauge!(description: "Reactions waiting to be broadcast in a batch.", "hubbub_actors_reactions_held"),
+        buffered_reaction_bytes: gauge!(description: "Bytes of reactions waiting to be broadcast.", "hubbub_actors_reactions_held_bytes"),
+        reaction_buffer_overflows: counter!(
             description: "Reactions broadcast early because the batch buffer was full.",
             "hubbub_actors_reactions_held_overflows_total"
         ),
@@ -163,55 +163,55 @@ pub fn metrics() -> &'static Metrics {
             description: "Forwarded requests that timed out. Rises when an owner is down for over 5 s; clients retry.",
             "hubbub_actors_requests_forwarded_lost_total"
         ),
-        shown_abroad: counter!(
+        remote_frames: counter!(
             description: "Event frames sent to other nodes. One per node, regardless of recipients.",
             "hubbub_actors_frames_shown_abroad_total"
         ),
-        follows_lost: counter!(
+        subscriptions_lost: counter!(
             description: "Room subscriptions that missed too many events to replay. Their clients reconnect.",
             "hubbub_actors_rooms_lost_total"
         ),
-        rooms_left: gauge!(
+        idle_rooms: gauge!(
             description: "Rooms cached for 30 s after their last local client left. At most 65,536.",
             "hubbub_actors_rooms_left"
         ),
-        words_unknown: counter!(
+        unknown_peer_messages: counter!(
             description: "Unrecognised peer messages. Another node runs a newer version.",
             "hubbub_actors_words_unknown_total"
         ),
-        unread_differs: counter!(
+        unread_mismatches: counter!(
             description: "Message count mismatches between a client and its room. That client shows wrong unread counts.",
             "hubbub_actors_unread_differs_total"
         ),
-        rooms_awake: gauge!(
+        rooms_active: gauge!(
             description: "Rooms active in memory. Constant growth means idle rooms are not unloaded.",
             "hubbub_actors_rooms_awake"
         ),
-        rooms_woken: counter!(description: "Rooms loaded from the store.", "hubbub_actors_rooms_woken_total"),
-        rooms_handed: counter!(
+        rooms_activated: counter!(description: "Rooms loaded from the store.", "hubbub_actors_rooms_woken_total"),
+        rooms_handed_over: counter!(
             description: "Rooms activated from their previous owner's state, without a store read.",
             "hubbub_actors_rooms_handed_over_total"
         ),
-        handed_bytes: gauge!(description: "Bytes of handed-over room state not used yet.", "hubbub_actors_rooms_handed_over_bytes"),
-        sessions_awake: gauge!(
+        handover_bytes: gauge!(description: "Bytes of handed-over room state not used yet.", "hubbub_actors_rooms_handed_over_bytes"),
+        sessions_active: gauge!(
             description: "Sessions active in memory. Constant growth means idle sessions are not unloaded.",
             "hubbub_actors_sessions_awake"
         ),
-        sessions_woken: counter!(description: "Session activations.", "hubbub_actors_sessions_woken_total"),
-        sessions_recalled: counter!(
+        sessions_activated: counter!(description: "Session activations.", "hubbub_actors_sessions_woken_total"),
+        session_cache_hits: counter!(
             description: "Sessions restored from the cache instead of the store.",
             "hubbub_actors_sessions_recalled_total"
         ),
-        sessions_kept_bytes: gauge!(description: "Size of the cache of recently unloaded sessions.", "hubbub_actors_sessions_kept_bytes"),
+        session_cache_bytes: gauge!(description: "Size of the cache of recently unloaded sessions.", "hubbub_actors_sessions_kept_bytes"),
         sessions_unsaved: gauge!(
             description: "Ended sessions whose save is being retried. A crash loses their latest read markers and drafts.",
             "hubbub_actors_sessions_unsaved"
         ),
-        marks_forgotten: counter!(
+        markers_evicted: counter!(
             description: "Read markers evicted before their remote session saved them. A node crash could lose these.",
             "hubbub_actors_marks_forgotten_total"
         ),
-        greet_seconds: histogram!(
+        initial_sync_seconds: histogram!(
             description: "Initial sync duration, from an authenticated hello to ready.",
             "hubbub_actors_greet_seconds"
         ),
@@ -221,7 +221,7 @@ pub fn metrics() -> &'static Metrics {
                 "hubbub_actors_resumed_rooms_total", "how" => how
             )
         }),
-        traces_kept: gauge!(description: "Message traces held in memory.", "hubbub_trace_messages_kept"),
+        traces_stored: gauge!(description: "Message traces held in memory.", "hubbub_trace_messages_kept"),
         trace_steps_dropped: counter!(description: "Trace steps dropped over the per-message limit.", "hubbub_trace_steps_dropped_total"),
         request_seconds: ["ok", "refused", "failed"].map(|outcome| {
             histogram!(

@@ -3,98 +3,98 @@
 use std::time::Duration;
 
 use cluster::NodeId;
-use schema::client::Act;
+use schema::client::RoomCommand;
 use schema::level::FeatureLevel;
 use schema::{RoomId, UserId};
 
-use crate::cluster::member::Member;
-use crate::cluster::world::{World, order};
+use crate::support::ClusterNode;
+use crate::support::{TestCluster, header};
 
 /// Nothing is projected, and node 1 owns the user's session and has asked every node once.
-async fn stable_cluster(nodes: u64) -> (World, UserId) {
-    let world = World::uncarried(nodes).await;
-    let user = world.user_of(1);
+async fn stable_cluster(nodes: u64) -> (TestCluster, UserId) {
+    let cluster = TestCluster::without_projection(nodes).await;
+    let user = cluster.user_owned_by(1);
     tokio::time::sleep(Duration::from_secs(2)).await; // poll: paused time, until the rescan that follows new links
-    assert_eq!(rooms(&world, 1, user).await, []);
-    (world, user)
+    assert_eq!(rooms(&cluster, 1, user).await, []);
+    (cluster, user)
 }
 
-async fn rooms(world: &World, node: u64, user: UserId) -> Vec<RoomId> {
-    world.node(node).node.reader().rooms_of(user).await.unwrap().into_keys().collect()
+async fn rooms(cluster: &TestCluster, node: u64, user: UserId) -> Vec<RoomId> {
+    cluster.node(node).node.reader().rooms_of(user).await.unwrap().into_keys().collect()
 }
 
 /// The RPCs of all nodes for one lookup.
-async fn cost(world: &World, node: u64, user: UserId) -> usize {
-    let total = || world.nodes.iter().map(Member::questions).sum::<usize>();
+async fn cost(cluster: &TestCluster, node: u64, user: UserId) -> usize {
+    let total = || cluster.nodes.iter().map(ClusterNode::rpc_count).sum::<usize>();
     let before = total();
-    rooms(world, node, user).await;
+    rooms(cluster, node, user).await;
     total() - before
 }
 
 #[tokio::test(start_paused = true)]
 async fn the_rpcs_per_lookup_do_not_depend_on_the_number_of_nodes() {
     for nodes in [3, 5, 8] {
-        let (world, user) = stable_cluster(nodes).await;
-        assert_eq!([cost(&world, 1, user).await, cost(&world, 2, user).await], [0, 1], "{nodes} nodes");
-        world.group(3, 3, user, &[]).await;
+        let (cluster, user) = stable_cluster(nodes).await;
+        assert_eq!([cost(&cluster, 1, user).await, cost(&cluster, 2, user).await], [0, 1], "{nodes} nodes");
+        cluster.create_group(3, 3, user, &[]).await;
         tokio::time::sleep(Duration::from_millis(10)).await; // poll: paused time, until the notification has arrived
-        assert_eq!([cost(&world, 1, user).await, cost(&world, 2, user).await], [1, 2], "{nodes} nodes, after a join");
+        assert_eq!([cost(&cluster, 1, user).await, cost(&cluster, 2, user).await], [1, 2], "{nodes} nodes, after a join");
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn every_node_sees_an_acknowledged_join_and_leave() {
-    let (world, user) = stable_cluster(4).await;
-    let room = world.group(2, 3, world.user_of(2), &[user]).await;
+    let (cluster, user) = stable_cluster(4).await;
+    let room = cluster.create_group(2, 3, cluster.user_owned_by(2), &[user]).await;
     for node in 1..=4 {
-        assert_eq!(rooms(&world, node, user).await, [room], "node {node}");
+        assert_eq!(rooms(&cluster, node, user).await, [room], "node {node}");
     }
-    world.node(2).act(user, order(room, 1), Act::Leave).await.unwrap();
+    cluster.node(2).execute(user, header(room, 1), RoomCommand::Leave).await.unwrap();
     for node in 1..=4 {
-        assert_eq!(rooms(&world, node, user).await, [], "node {node}");
+        assert_eq!(rooms(&cluster, node, user).await, [], "node {node}");
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn the_entry_node_sees_a_join_whose_notification_is_delayed() {
     for entry in [2, 3] {
-        let (world, user) = stable_cluster(4).await;
-        world.net.cut(NodeId(3), NodeId(1));
-        let room = world.group(entry, 3, user, &[]).await;
-        assert_eq!(rooms(&world, entry, user).await, [room], "through node {entry}");
+        let (cluster, user) = stable_cluster(4).await;
+        cluster.net.cut(NodeId(3), NodeId(1));
+        let room = cluster.create_group(entry, 3, user, &[]).await;
+        assert_eq!(rooms(&cluster, entry, user).await, [room], "through node {entry}");
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_lookup_asks_every_owner_if_the_session_owner_cannot_reach_one() {
-    let (world, user) = stable_cluster(4).await;
-    world.net.cut(NodeId(3), NodeId(1));
-    world.net.break_between(NodeId(3), NodeId(1));
-    let room = world.group(3, 3, user, &[]).await;
-    assert_eq!(rooms(&world, 2, user).await, [room]);
+    let (cluster, user) = stable_cluster(4).await;
+    cluster.net.cut(NodeId(3), NodeId(1));
+    cluster.net.break_between(NodeId(3), NodeId(1));
+    let room = cluster.create_group(3, 3, user, &[]).await;
+    assert_eq!(rooms(&cluster, 2, user).await, [room]);
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_lookup_asks_every_owner_if_the_session_owner_is_down() {
-    let (mut world, user) = stable_cluster(4).await;
-    let room = world.group(3, 3, user, &[]).await;
-    world.lose(1);
-    assert_eq!(rooms(&world, 2, user).await, [room]);
+    let (mut cluster, user) = stable_cluster(4).await;
+    let room = cluster.create_group(3, 3, user, &[]).await;
+    cluster.crash(1);
+    assert_eq!(rooms(&cluster, 2, user).await, [room]);
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_session_owner_with_an_older_table_is_not_trusted() {
-    let (world, user) = stable_cluster(4).await;
+    let (cluster, user) = stable_cluster(4).await;
     let moved = schema::SlotId(2);
-    world.place_unheard(4, |slot, _| slot == moved, 1);
-    world.net.cut(NodeId(4), NodeId(1));
-    let room = world.group(4, 4, user, &[]).await;
-    assert_eq!(rooms(&world, 2, user).await, [room]);
+    cluster.move_slots_without_telling(4, |slot, _| slot == moved, 1);
+    cluster.net.cut(NodeId(4), NodeId(1));
+    let room = cluster.create_group(4, 4, user, &[]).await;
+    assert_eq!(rooms(&cluster, 2, user).await, [room]);
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_cluster_with_older_nodes_asks_every_owner() {
-    let (world, user) = stable_cluster(5).await;
-    world.node(2).ring.set_feature_level(FeatureLevel::BASE);
-    assert_eq!(cost(&world, 2, user).await, 4);
+    let (cluster, user) = stable_cluster(5).await;
+    cluster.node(2).ring.set_feature_level(FeatureLevel::BASE);
+    assert_eq!(cost(&cluster, 2, user).await, 4);
 }

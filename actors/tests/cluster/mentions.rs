@@ -1,16 +1,16 @@
 //! Mentions follow a message's current text on every node, before and after projection.
 
-use schema::client::Act;
+use schema::client::RoomCommand;
 use schema::mention::{mentions, mentions_all};
 use schema::record::MentionRow;
 use schema::{RoomId, ServerEvent, UserId};
 use store::{Range, Records};
 
-use crate::cluster::world::{World, at, order, user};
+use crate::support::{TestCluster, connection_id, header, user};
 
 /// Node 1 owns the room and node 2 the reader's session.
 struct Chat {
-    world: World,
+    cluster: TestCluster,
     room: RoomId,
     author: UserId,
     reader: UserId,
@@ -19,26 +19,26 @@ struct Chat {
 
 impl Chat {
     async fn new() -> Self {
-        let world = World::uncarried(3).await;
-        let (author, reader) = (world.user_of(1), world.user_of(2));
-        let room = world.group(1, 1, author, &[reader]).await;
-        Self { world, room, author, reader, connections: 100 }
+        let cluster = TestCluster::without_projection(3).await;
+        let (author, reader) = (cluster.user_owned_by(1), cluster.user_owned_by(2));
+        let room = cluster.create_group(1, 1, author, &[reader]).await;
+        Self { cluster, room, author, reader, connections: 100 }
     }
-    async fn act(&self, act: Act) {
-        self.world.node(3).act(self.author, order(self.room, 1), act).await.unwrap();
+    async fn act(&self, act: RoomCommand) {
+        self.cluster.node(3).execute(self.author, header(self.room, 1), act).await.unwrap();
     }
     async fn post(&self, text: &str) -> u64 {
-        self.world.node(3).post(self.author, self.room, 1, text).await.unwrap().seq
+        self.cluster.node(3).post(self.author, self.room, 1, text).await.unwrap().seq
     }
     /// Node 3 answers from the tail. The others are first asked after projection, so their caches cannot hide a missing row.
     async fn expect(&mut self, user: UserId, seqs: &[u64]) {
         for n in [3, 2, 1] {
             self.connections += 1;
-            let node = self.world.node(n);
+            let node = self.cluster.node(n);
             assert_eq!(node.attach(user, self.connections, Vec::new()).await.rooms[0].mentions, seqs, "ready on node {n}");
-            node.node.detach(user, at(self.connections));
+            node.node.detach(user, connection_id(self.connections));
             assert_eq!(node.node.room(user, self.room).await.unwrap().mentions, seqs, "room on node {n}");
-            self.world.node(1).node.flush().await.unwrap();
+            self.cluster.node(1).node.flush().await.unwrap();
         }
     }
 }
@@ -50,15 +50,15 @@ async fn edits_and_deletions_change_mentions() {
         let text = if is_channel { "<@channel>".to_owned() } else { format!("<@{}>", chat.reader) };
         let (first, second) = (chat.post(&text).await, chat.post("plain").await);
         chat.expect(chat.reader, &[first]).await;
-        chat.act(Act::Edit { target: second, text: text.clone() }).await;
+        chat.act(RoomCommand::Edit { target: second, text: text.clone() }).await;
         chat.expect(chat.reader, &[first, second]).await;
-        chat.act(Act::Edit { target: first, text: format!("`{text}`") }).await;
+        chat.act(RoomCommand::Edit { target: first, text: format!("`{text}`") }).await;
         chat.expect(chat.reader, &[second]).await;
-        chat.act(Act::Delete { target: second, reason: None }).await;
+        chat.act(RoomCommand::Delete { target: second, reason: None }).await;
         chat.expect(chat.reader, &[]).await;
-        chat.act(Act::Edit { target: first, text }).await;
+        chat.act(RoomCommand::Edit { target: first, text }).await;
         chat.expect(chat.reader, &[first]).await;
-        chat.world.node(2).node.read(chat.reader, chat.room, first, 1).await.unwrap();
+        chat.cluster.node(2).node.read(chat.reader, chat.room, first, 1).await.unwrap();
         chat.expect(chat.reader, &[]).await;
     }
 }
@@ -66,23 +66,24 @@ async fn edits_and_deletions_change_mentions() {
 #[tokio::test]
 async fn an_edit_notifies_a_connected_user() {
     let chat = Chat::new().await;
-    chat.world.node(3).attach(chat.reader, 1, Vec::new()).await;
+    chat.cluster.node(3).attach(chat.reader, 1, Vec::new()).await;
     let target = chat.post("plain").await;
-    chat.act(Act::Edit { target, text: format!("<@{}>", chat.reader) }).await;
-    let notified = chat.world.node(3).sent(1, |event| if let ServerEvent::Notify(notify) = event { Some(notify.seq) } else { None }).await;
+    chat.act(RoomCommand::Edit { target, text: format!("<@{}>", chat.reader) }).await;
+    let notified =
+        chat.cluster.node(3).wait_for_event(1, |event| if let ServerEvent::Notify(notify) = event { Some(notify.seq) } else { None }).await;
     assert_eq!(notified, target);
 }
 
 #[tokio::test]
 async fn channel_mentions_skip_the_author_and_later_members_and_write_nothing_per_member() {
     let mut chat = Chat::new().await;
-    let (seq, newcomer) = (chat.post("<@channel>").await, chat.world.user_of(3));
+    let (seq, newcomer) = (chat.post("<@channel>").await, chat.cluster.user_owned_by(3));
     chat.post("<@here>").await;
-    chat.act(Act::Invite { user: newcomer }).await;
+    chat.act(RoomCommand::Invite { user: newcomer }).await;
     chat.expect(chat.reader, &[seq]).await;
     chat.expect(chat.author, &[]).await;
     chat.expect(newcomer, &[]).await;
-    assert_eq!(chat.world.store.scan(Range::all(MentionRow::index_key(chat.reader, chat.room, 0), 1)).await.unwrap(), []);
+    assert_eq!(chat.cluster.store.scan(Range::all(MentionRow::index_key(chat.reader, chat.room, 0), 1)).await.unwrap(), []);
 }
 
 #[tokio::test]
@@ -90,7 +91,7 @@ async fn deleted_mentions_do_not_hide_a_later_one() {
     let mut chat = Chat::new().await;
     let text = format!("<@{}>", chat.reader);
     for _ in 0..110 {
-        chat.act(Act::Delete { target: chat.post(&text).await, reason: None }).await;
+        chat.act(RoomCommand::Delete { target: chat.post(&text).await, reason: None }).await;
     }
     let seq = chat.post(&text).await;
     chat.expect(chat.reader, &[seq]).await;

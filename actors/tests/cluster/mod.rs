@@ -1,17 +1,15 @@
-//! Several nodes without sockets, over a net in memory and one store: who has what, the test says. Membership is not part of it.
+//! Several complete nodes on an in-memory network and one store. Each test assigns the slots; Raft membership is not involved.
 
-mod comeback;
 mod lookups;
 mod many_rooms;
-mod member;
 mod mentions;
 mod moves;
 mod notices;
 mod orphans;
+mod peer_messages;
+mod presence;
+mod reconnects;
 mod rooms;
 mod seeds;
-mod seen;
 mod sessions;
-mod words;
-mod world;
 mod zombie;

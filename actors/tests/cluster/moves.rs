@@ -1,166 +1,166 @@
-//! Rooms and sessions go to other nodes, on purpose or because theirs is gone, and nobody is told of an error.
+//! Rooms and sessions move by handover or failover, and no client sees an error.
 
 use std::time::Duration;
 
 use schema::client::Read;
-use schema::peer::Word;
+use schema::peer::PeerMessage;
 use schema::{ClientEvent, ServerEvent};
 
-use crate::cluster::world::{World, at, order, post};
+use crate::support::{TestCluster, connection_id, header, post};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_room_that_moves_goes_on_where_it_was_for_everybody() {
-    let world = World::new(3).await;
-    let (ada, bob) = (world.user_of(1), world.user_of(2));
-    let room = world.group(1, 1, ada, &[bob]).await;
-    world.node(1).attach(ada, 1, Vec::new()).await;
-    world.node(2).attach(bob, 1, Vec::new()).await;
+async fn moved_room_continues_without_gaps_on_every_node() {
+    let cluster = TestCluster::new(3).await;
+    let (ada, bob) = (cluster.user_owned_by(1), cluster.user_owned_by(2));
+    let room = cluster.create_group(1, 1, ada, &[bob]).await;
+    cluster.node(1).attach(ada, 1, Vec::new()).await;
+    cluster.node(2).attach(bob, 1, Vec::new()).await;
     let mut head = 1;
     for round in 0..6 {
         for (n, user) in [(1, ada), (2, bob), (3, bob)] {
-            head = world.node(n).post(user, room, head, &format!("{round} at {n}")).await.unwrap().seq;
+            head = cluster.node(n).post(user, room, head, &format!("{round} at {n}")).await.unwrap().seq;
         }
         let owner = round % 3 + 1;
-        world.place(owner, |_, _| true);
+        cluster.move_slots(owner, |_, _| true);
     }
     assert_eq!(head, 19);
     for n in [1, 2] {
-        assert_eq!(world.node(n).shown_upto(room, head).await.len() as u64, head - 1, "node {n}");
+        assert_eq!(cluster.node(n).wait_for_broadcast(room, head).await.len() as u64, head - 1, "node {n}");
     }
-    assert_eq!(world.node(3).events(ada, room).await.unwrap().len() as u64, head);
+    assert_eq!(cluster.node(3).events(ada, room).await.len() as u64, head);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_room_that_moves_awake_takes_the_next_post_without_being_read() {
-    let world = World::new(2).await;
-    let ada = world.user_of(1);
-    let room = world.group(1, 1, ada, &[]).await;
-    world.node(1).post(ada, room, 1, "here").await.unwrap();
-    world.node(1).node.flush().await.unwrap();
-    world.place(2, |_, _| true);
-    world.node(1).says(|to, word| to.0 == 2 && matches!(word, Word::Awake { .. })).await;
-    // Whoever reads there waits until the room is there.
-    assert_eq!(world.node(2).events(ada, room).await.unwrap().len(), 2);
-    world.store.fail_reads(usize::MAX);
-    assert_eq!(world.node(1).post(ada, room, 2, "there").await.map(|landed| landed.seq), Ok(3));
+async fn handed_over_room_accepts_a_post_without_store_reads() {
+    let cluster = TestCluster::new(2).await;
+    let ada = cluster.user_owned_by(1);
+    let room = cluster.create_group(1, 1, ada, &[]).await;
+    cluster.node(1).post(ada, room, 1, "here").await.unwrap();
+    cluster.node(1).node.flush().await.unwrap();
+    cluster.move_slots(2, |_, _| true);
+    cluster.node(1).wait_for_sent(|to, message| to.0 == 2 && matches!(message, PeerMessage::Awake { .. })).await;
+    // This read waits until node 2 serves the room.
+    assert_eq!(cluster.node(2).events(ada, room).await.len(), 2);
+    cluster.store.fail_reads(usize::MAX);
+    assert_eq!(cluster.node(1).post(ada, room, 2, "there").await.map(|committed| committed.seq), Ok(3));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn requests_that_are_under_way_while_a_room_moves_are_answered_once_each() {
-    let world = World::new(3).await;
-    let ada = world.user_of(2);
-    let room = world.group(1, 1, ada, &[]).await;
-    world.node(2).attach(ada, 1, Vec::new()).await;
-    let mut asked = Vec::new();
+async fn requests_in_flight_during_a_move_commit_exactly_once() {
+    let cluster = TestCluster::new(3).await;
+    let ada = cluster.user_owned_by(2);
+    let room = cluster.create_group(1, 1, ada, &[]).await;
+    cluster.node(2).attach(ada, 1, Vec::new()).await;
+    let mut receivers = Vec::new();
     for n in 0..300 {
-        asked.push(world.node(2).ask(ada, order(room, 1), post(&n.to_string())));
+        receivers.push(cluster.node(2).submit(ada, header(room, 1), post(&n.to_string())));
         if n % 50 == 25 {
-            world.place(if n % 100 == 25 { 3 } else { 1 }, |_, _| true);
+            cluster.move_slots(if n % 100 == 25 { 3 } else { 1 }, |_, _| true);
         }
         tokio::task::yield_now().await;
     }
     let mut seqs = Vec::new();
-    for answered in asked {
-        seqs.push(answered.await.expect("answered").expect("no error is seen by anybody").seq);
+    for receiver in receivers {
+        seqs.push(receiver.await.expect("answered").expect("no client sees an error").seq);
     }
     seqs.sort_unstable();
     assert!(seqs.iter().copied().eq(2..=301), "each once: {seqs:?}");
-    world.node(2).shown_upto(room, 301).await;
+    cluster.node(2).wait_for_broadcast(room, 301).await;
 }
 
-/// An activation that reads what it has to show must not wait for the one that comes after it.
+/// An activation that reads missed events must not wait for its successor.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_room_that_goes_to_and_fro_faster_than_it_can_be_read_is_there_in_the_end() {
-    let world = World::new(2).await;
-    let ada = world.user_of(1);
-    let room = world.group(1, 1, ada, &[]).await;
+async fn room_survives_moves_that_are_faster_than_its_load() {
+    let cluster = TestCluster::new(2).await;
+    let ada = cluster.user_owned_by(1);
+    let room = cluster.create_group(1, 1, ada, &[]).await;
     for n in [1, 2] {
-        world.node(n).attach(ada, 1, Vec::new()).await;
+        cluster.node(n).attach(ada, 1, Vec::new()).await;
     }
     let mut head = 1;
     for round in 0..20 {
         for n in 0..60 {
-            world.place(n % 2 + 1, |_, _| true);
+            cluster.move_slots(n % 2 + 1, |_, _| true);
             for _ in 0..n % 7 {
                 tokio::task::yield_now().await;
             }
         }
-        head = world.node(round % 2 + 1).post(ada, room, head, &round.to_string()).await.expect("no error is seen by anybody").seq;
+        head = cluster.node(round % 2 + 1).post(ada, room, head, &round.to_string()).await.expect("no client sees an error").seq;
     }
-    assert_eq!(world.node(2).events(ada, room).await.unwrap().len() as u64, head);
+    assert_eq!(cluster.node(2).events(ada, room).await.len() as u64, head);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_that_is_gone_leaves_nothing_behind_that_was_acknowledged() {
-    let mut world = World::new(3).await;
-    let (ada, bob) = (world.user_of(1), world.user_of(2));
-    let room = world.group(3, 3, ada, &[bob]).await;
-    world.node(1).attach(ada, 1, Vec::new()).await;
-    world.node(2).attach(bob, 1, Vec::new()).await;
+async fn acknowledged_events_survive_a_node_failure() {
+    let mut cluster = TestCluster::new(3).await;
+    let (ada, bob) = (cluster.user_owned_by(1), cluster.user_owned_by(2));
+    let room = cluster.create_group(3, 3, ada, &[bob]).await;
+    cluster.node(1).attach(ada, 1, Vec::new()).await;
+    cluster.node(2).attach(bob, 1, Vec::new()).await;
     let mut head = 1;
     for n in 0..10 {
-        head = world.node(1).post(ada, room, head, &n.to_string()).await.unwrap().seq;
+        head = cluster.node(1).post(ada, room, head, &n.to_string()).await.unwrap().seq;
     }
-    world.kill(3, 2);
-    let after = world.node(1).post(ada, room, head, "and on").await.unwrap();
+    cluster.fail_over(3, 2);
+    let after = cluster.node(1).post(ada, room, head, "and on").await.unwrap();
     assert_eq!(after.seq, head + 1);
     for n in [1, 2] {
-        assert_eq!(world.node(n).shown_upto(room, after.seq).await.len() as u64, after.seq - 1);
-        assert_eq!(world.node(n).events(bob, room).await.unwrap().len() as u64, after.seq);
+        assert_eq!(cluster.node(n).wait_for_broadcast(room, after.seq).await.len() as u64, after.seq - 1);
+        assert_eq!(cluster.node(n).events(bob, room).await.len() as u64, after.seq);
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_its_last_owner_had_carried_already_is_shown_where_the_room_comes_to() {
-    let mut world = World::new(2).await;
-    let (ada, bob) = (world.user_of(1), world.user_of(2));
-    let room = world.group(1, 1, ada, &[bob]).await;
-    world.node(2).attach(bob, 1, Vec::new()).await;
-    world.node(1).post(ada, room, 1, "heard").await.unwrap();
-    world.node(2).shown_upto(room, 2).await;
-    let (one, two) = (world.node(1).id, world.node(2).id);
-    world.net.cut(one, two);
-    world.node(1).post(ada, room, 2, "not heard").await.unwrap();
-    world.node(1).node.flush().await.unwrap();
-    world.kill(1, 2);
-    assert_eq!(world.node(2).shown_upto(room, 3).await.len(), 2);
+async fn new_owner_broadcasts_missed_events_that_were_already_projected() {
+    let mut cluster = TestCluster::new(2).await;
+    let (ada, bob) = (cluster.user_owned_by(1), cluster.user_owned_by(2));
+    let room = cluster.create_group(1, 1, ada, &[bob]).await;
+    cluster.node(2).attach(bob, 1, Vec::new()).await;
+    cluster.node(1).post(ada, room, 1, "heard").await.unwrap();
+    cluster.node(2).wait_for_broadcast(room, 2).await;
+    let (one, two) = (cluster.node(1).id, cluster.node(2).id);
+    cluster.net.cut(one, two);
+    cluster.node(1).post(ada, room, 2, "not heard").await.unwrap();
+    cluster.node(1).node.flush().await.unwrap();
+    cluster.fail_over(1, 2);
+    assert_eq!(cluster.node(2).wait_for_broadcast(room, 3).await.len(), 2);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_session_goes_on_at_another_home_with_the_connections_that_it_had() {
-    let world = World::new(3).await;
-    let user = world.user_of(3);
-    let room = world.group(1, 1, user, &[]).await;
-    world.node(1).attach(user, 1, Vec::new()).await;
-    world.node(2).attach(user, 2, Vec::new()).await;
-    world.node(1).post(user, room, 1, "one").await.unwrap();
-    world.node(1).shown_upto(room, 2).await;
-    world.place(2, |_, owner| owner == world.node(3).id);
-    let invited = world.group(1, 1, user, &[]).await;
+async fn moved_session_keeps_its_connections() {
+    let cluster = TestCluster::new(3).await;
+    let user = cluster.user_owned_by(3);
+    let room = cluster.create_group(1, 1, user, &[]).await;
+    cluster.node(1).attach(user, 1, Vec::new()).await;
+    cluster.node(2).attach(user, 2, Vec::new()).await;
+    cluster.node(1).post(user, room, 1, "one").await.unwrap();
+    cluster.node(1).wait_for_broadcast(room, 2).await;
+    cluster.move_slots(2, |_, owner| owner == cluster.node(3).id);
+    let invited = cluster.create_group(1, 1, user, &[]).await;
     for (n, connection) in [(1, 1), (2, 2)] {
         let entered = |event: &ServerEvent| matches!(event, ServerEvent::Room(state) if state.room == invited).then_some(());
-        world.node(n).sent(connection, entered).await;
+        cluster.node(n).wait_for_event(connection, entered).await;
     }
-    world.node(1).node.say(user, at(1), ClientEvent::Read(Read { id: 4, room, seq: 2, ordinal: 1 }));
-    let marked = |event: &ServerEvent| matches!(event, ServerEvent::Read(read) if read.marks[0].seq == 2).then_some(());
-    world.node(2).sent(2, marked).await;
+    cluster.node(1).node.handle_client_event(user, connection_id(1), ClientEvent::Read(Read { id: 4, room, seq: 2, ordinal: 1 }));
+    let has_marker = |event: &ServerEvent| matches!(event, ServerEvent::Read(read) if read.marks[0].seq == 2).then_some(());
+    cluster.node(2).wait_for_event(2, has_marker).await;
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_somebody_has_read_and_where_they_are_goes_with_their_home_and_is_read_nowhere() {
-    let world = World::new(3).await;
-    let user = world.user_of(3);
-    let room = world.group(1, 1, user, &[]).await;
-    world.node(1).attach(user, 1, Vec::new()).await;
-    // Nodes that have just met look at everybody's rooms once.
-    tokio::time::sleep(Duration::from_secs(2)).await; // poll: paused time, nothing is to be seen
-    world.node(1).post(user, room, 1, "one").await.unwrap();
-    world.node(1).node.say(user, at(1), ClientEvent::Read(Read { id: 4, room, seq: 2, ordinal: 1 }));
-    world.node(1).sent(1, |event| matches!(event, ServerEvent::Ok(done) if done.id == 4).then_some(())).await;
+async fn markers_and_rooms_move_with_the_session_without_lookups() {
+    let cluster = TestCluster::new(3).await;
+    let user = cluster.user_owned_by(3);
+    let room = cluster.create_group(1, 1, user, &[]).await;
+    cluster.node(1).attach(user, 1, Vec::new()).await;
+    // Newly linked nodes rescan all room lists once.
+    tokio::time::sleep(Duration::from_secs(2)).await; // poll: paused time, until the rescan is over
+    cluster.node(1).post(user, room, 1, "one").await.unwrap();
+    cluster.node(1).node.handle_client_event(user, connection_id(1), ClientEvent::Read(Read { id: 4, room, seq: 2, ordinal: 1 }));
+    cluster.node(1).wait_for_event(1, |event| matches!(event, ServerEvent::Ok(done) if done.id == 4).then_some(())).await;
     for to in [2, 3] {
-        world.place(to, |slot, _| slot == world.home(user));
-        let ready = world.node(1).attach(user, to as u32, Vec::new()).await;
+        cluster.move_slots(to, |slot, _| slot == cluster.session_slot(user));
+        let ready = cluster.node(1).attach(user, to as u32, Vec::new()).await;
         assert_eq!(ready.rooms.iter().map(|state| (state.room, state.read_seq)).collect::<Vec<_>>(), [(room, 2)]);
     }
-    assert!(!world.node(2).has_asked_of_rooms_of(user), "their rooms were looked for");
+    assert!(!cluster.node(2).has_looked_up_memberships(user), "the new owner looked up the user's memberships");
 }

@@ -2,19 +2,19 @@
 
 use cluster::NodeId;
 use schema::SlotId;
-use schema::peer::Word;
+use schema::peer::PeerMessage;
 
-use crate::cluster::world::World;
+use crate::support::TestCluster;
 
 #[tokio::test(start_paused = true)]
 async fn a_notice_to_slot_owners_is_not_broadcast() {
-    let world = World::new(4).await;
-    let mut receivers = [1, 2].map(|node| world.node(node).node.subscribe("topic"));
+    let cluster = TestCluster::new(4).await;
+    let mut receivers = [1, 2].map(|node| cluster.node(node).node.subscribe("topic"));
     // Node 1 owns slot 0, and node 2 owns slots 1 and 5.
-    world.node(1).node.send_notice_to_owners(&[0, 1, 5].map(SlotId), "topic", "data");
+    cluster.node(1).node.send_notice_to_owners(&[0, 1, 5].map(SlotId), "topic", "data");
     for receiver in &mut receivers {
         assert_eq!(receiver.recv().await.unwrap(), "data");
     }
-    let sent = world.node(1).said().into_iter().filter(|(_, word)| matches!(word, Word::Notice { .. }));
+    let sent = cluster.node(1).take_sent().into_iter().filter(|(_, message)| matches!(message, PeerMessage::Notice { .. }));
     assert_eq!(sent.map(|(to, _)| to).collect::<Vec<_>>(), [NodeId(2)]);
 }

@@ -1,9 +1,9 @@
-//! The pure cores by themselves: scripts of inputs against printed effects, one `check` a core, and properties over inputs
-//! made by chance. No store, no runtime, no clock.
+//! Tests of the pure cores: scripts that compare inputs with printed effects (one `check` per core), and property tests. They use no real
+//! store, runtime or clock.
 
-mod carry;
 mod fold;
-mod moved;
+mod handover;
+mod projector;
 mod room;
 mod rules;
 mod session;
@@ -13,19 +13,19 @@ mod unread;
 use std::pin::pin;
 use std::task::{Context, Poll, Waker};
 
-/// Compares what was printed, line by line, without the indentation of the test's text.
-fn same(printed: &[String], expected: &str) {
+/// Compares the printed lines with `expected`, ignoring indentation and blank lines.
+fn assert_lines_eq(printed: &[String], expected: &str) {
     let expected: Vec<&str> = expected.lines().map(str::trim).filter(|line| !line.is_empty()).collect();
     assert_eq!(printed, expected, "\n{}\n", printed.join("\n"));
 }
 
-/// Of work that waits for nothing but the simulated store, which answers at once; it may let others pass.
-fn now<T>(work: impl Future<Output = T>) -> T {
-    let mut work = pin!(work);
+/// Polls a future to completion. The future may yield, but may wait only for the simulated store, which responds at once.
+fn run_to_completion<T>(future: impl Future<Output = T>) -> T {
+    let mut future = pin!(future);
     for _ in 0..10_000 {
-        if let Poll::Ready(done) = work.as_mut().poll(&mut Context::from_waker(Waker::noop())) {
-            return done;
+        if let Poll::Ready(output) = future.as_mut().poll(&mut Context::from_waker(Waker::noop())) {
+            return output;
         }
     }
-    panic!("it waits for something")
+    panic!("the future is still pending")
 }

@@ -1,10 +1,11 @@
-//! Scripts of a room's core: exactly once, in order, answered when applied. A line is an input, `->` an effect.
+//! Scripted tests of the room core: requests apply exactly once, in order, and get their response when applied. A line is an input; `->`
+//! marks an effect.
 
 use std::sync::Arc;
 
 use actors::room::core::Input;
-use actors::room::{Ask, Core, Effect, Fact, Need, Outcome, State};
-use schema::client::{Act, Order};
+use actors::room::{Core, Effect, Fact, Need, Outcome, RoomRequest, State};
+use schema::client::{RequestHeader, RoomCommand};
 use schema::event::Message;
 use schema::{Cmid, Event, EventBody, Role, RoomId, RoomKind, UserId};
 use uuid::Uuid;
@@ -14,7 +15,7 @@ const ROOM: RoomId = RoomId::from_bytes([9; 16]);
 pub fn user(n: u8) -> UserId {
     UserId::from_bytes([n; 16])
 }
-/// Version 7, as a client makes them.
+/// Returns a version 7 UUID, as clients generate.
 fn cmid(name: &str) -> Cmid {
     let mut bytes = [0; 16];
     bytes[0] = name.as_bytes()[0];
@@ -29,12 +30,12 @@ fn message(seq: u64, cmid: Cmid, text: &str) -> Arc<Event> {
     Arc::new(Event { room: ROOM, seq, ordinal: seq - 1, at: seq, user: user(1), cmid, body })
 }
 
-/// A group of the users 1 (owner) to 3 that woke with its last events `from..=head`.
-fn woken(from: u64, head: u64) -> State {
+/// Returns a group of users 1 (owner) to 3 that was activated with the recent events `from..=head`.
+fn activated(from: u64, head: u64) -> State {
     let mut state = State::default();
     state.kind = Some(RoomKind::Group);
     [Role::Owner, Role::Member, Role::Member].into_iter().zip(1..).for_each(|(role, n)| state.members.set(user(n), Some(role), 1));
-    (from..=head).for_each(|seq| state.take(message(seq, Cmid::default(), "old"), head));
+    (from..=head).for_each(|seq| state.push_event(message(seq, Cmid::default(), "old"), head));
     state
 }
 
@@ -48,14 +49,15 @@ impl Script {
     /// `ask token user cmid after [prev] text`, `applied n` (of the submitted), `searched token upto nothing|found seq|prev`, `failed token`.
     fn input(&mut self, line: &str) -> Input {
         let words: Vec<&str> = line.split_whitespace().collect();
-        let number = |place: usize| words[place].parse::<u64>().unwrap();
+        let number = |index: usize| words[index].parse::<u64>().unwrap();
         match words[0] {
             "ask" => {
                 let prev = words[5].strip_prefix("prev=").map(cmid);
-                let order = Order { id: 0, room: ROOM, cmid: cmid(words[3]), after: number(4), prev };
+                let order = RequestHeader { id: 0, room: ROOM, cmid: cmid(words[3]), after: number(4), prev };
                 let text = words[words.len() - 1];
-                let act = if text == "join!" { Act::Join } else { Act::Post { text: text.into(), reply: None, origin: None } };
-                Input::Ask(Ask { token: number(1), user: user(number(2) as u8), order, act })
+                let act =
+                    if text == "join!" { RoomCommand::Join } else { RoomCommand::Post { text: text.into(), reply: None, origin: None } };
+                Input::Ask(RoomRequest { token: number(1), user: user(number(2) as u8), order, act })
             }
             "applied" => Input::Applied(self.submitted.drain(..number(1) as usize).collect()),
             "searched" => {
@@ -101,13 +103,13 @@ fn run(core: Core, text: &str) {
             script.printed.push(line);
         }
     }
-    crate::core::same(&script.printed, text);
+    crate::core::assert_lines_eq(&script.printed, text);
 }
 
 #[test]
-fn a_request_is_answered_and_shown_when_it_is_applied_and_not_before() {
+fn request_is_acknowledged_and_broadcast_only_when_applied() {
     check(
-        woken(1, 5),
+        activated(1, 5),
         "ask 1 1 a 5 hello
          -> submit a as 6
          ask 2 2 b 5 hi
@@ -120,9 +122,9 @@ fn a_request_is_answered_and_shown_when_it_is_applied_and_not_before() {
 }
 
 #[test]
-fn a_repeat_waits_for_what_it_repeats_and_is_answered_alike() {
+fn retry_waits_for_the_original_and_gets_the_same_response() {
     check(
-        woken(1, 5),
+        activated(1, 5),
         "ask 1 1 a 5 hello
          -> submit a as 6
          ask 2 1 a 5 hello
@@ -136,9 +138,9 @@ fn a_repeat_waits_for_what_it_repeats_and_is_answered_alike() {
 }
 
 #[test]
-fn one_cmid_with_two_bodies_is_a_conflict_that_waits_for_the_journal_too() {
+fn cmid_conflict_is_reported_only_after_the_original_commits() {
     check(
-        woken(1, 5),
+        activated(1, 5),
         "ask 1 1 a 5 hello
          -> submit a as 6
          ask 2 1 a 5 other
@@ -152,9 +154,9 @@ fn one_cmid_with_two_bodies_is_a_conflict_that_waits_for_the_journal_too() {
 }
 
 #[test]
-fn what_lies_behind_the_recent_events_is_searched_before_anything_is_admitted() {
+fn history_is_searched_for_a_duplicate_before_admission() {
     check(
-        woken(200, 205),
+        activated(200, 205),
         "ask 1 1 a 150 hello
          -> 1 searches 151..=199 for a
          searched 1 199 nothing
@@ -167,9 +169,9 @@ fn what_lies_behind_the_recent_events_is_searched_before_anything_is_admitted() 
 }
 
 #[test]
-fn nobody_overtakes_their_own_request_that_is_being_searched_for() {
+fn request_does_not_overtake_the_same_users_pending_search() {
     check(
-        woken(200, 205),
+        activated(200, 205),
         "ask 1 1 a 150 hello
          -> 1 searches 151..=199 for a
          ask 2 1 b 205 prev=a hi
@@ -182,9 +184,9 @@ fn nobody_overtakes_their_own_request_that_is_being_searched_for() {
 }
 
 #[test]
-fn a_search_that_fails_refuses_its_own_request_and_lets_the_next_one_go_on() {
+fn failed_search_rejects_only_its_own_request() {
     check(
-        woken(200, 205),
+        activated(200, 205),
         "ask 1 1 a 150 hello
          -> 1 searches 151..=199 for a
          ask 2 1 b 205 hi
@@ -195,9 +197,9 @@ fn a_search_that_fails_refuses_its_own_request_and_lets_the_next_one_go_on() {
 }
 
 #[test]
-fn a_request_whose_predecessor_is_missing_is_out_of_order_for_now() {
+fn request_is_out_of_order_until_its_predecessor_arrives() {
     check(
-        woken(1, 5),
+        activated(1, 5),
         "ask 1 1 b 5 prev=a hi
          -> answer 1: out_of_order
          ask 2 1 a 5 hello
@@ -208,50 +210,53 @@ fn a_request_whose_predecessor_is_missing_is_out_of_order_for_now() {
 }
 
 #[test]
-fn a_predecessor_behind_the_recent_events_counts() {
-    check(woken(200, 205), "ask 1 1 b 150 prev=a hi\n-> 1 searches 151..=199 for b\nsearched 1 199 prev\n-> submit b as 206");
+fn predecessor_is_found_in_history() {
+    check(activated(200, 205), "ask 1 1 b 150 prev=a hi\n-> 1 searches 151..=199 for b\nsearched 1 199 prev\n-> submit b as 206");
 }
 
 #[test]
-fn a_predecessor_counts_that_the_first_of_two_searches_met() {
-    let mut core = Core::new(ROOM, woken(200, 205));
+fn predecessor_found_by_the_first_of_two_searches_counts() {
+    let mut core = Core::new(ROOM, activated(200, 205));
     let mut effects = Vec::new();
-    let post = |text: &str| Act::Post { text: text.into(), reply: None, origin: None };
-    let order = Order { id: 0, room: ROOM, cmid: cmid("b"), after: 150, prev: Some(cmid("a")) };
-    core.handle(Input::Ask(Ask { token: 1, user: user(1), order, act: post("hi") }), 1_000, &mut effects);
-    // Meanwhile so much is said that the room forgets what it remembered.
+    let post = |text: &str| RoomCommand::Post { text: text.into(), reply: None, origin: None };
+    let order = RequestHeader { id: 0, room: ROOM, cmid: cmid("b"), after: 150, prev: Some(cmid("a")) };
+    core.handle(Input::Ask(RoomRequest { token: 1, user: user(1), order, act: post("hi") }), 1_000, &mut effects);
+    // Meanwhile, enough messages arrive to evict the room's recent events.
     for token in 2..302 {
-        let order = Order { id: 0, room: ROOM, cmid: Cmid(Uuid::from_u128(7 << 76 | u128::from(token))), after: 203 + token, prev: None };
-        core.handle(Input::Ask(Ask { token, user: user(2), order, act: post("x") }), 100_000 * token, &mut effects);
+        let order =
+            RequestHeader { id: 0, room: ROOM, cmid: Cmid(Uuid::from_u128(7 << 76 | u128::from(token))), after: 203 + token, prev: None };
+        core.handle(Input::Ask(RoomRequest { token, user: user(2), order, act: post("x") }), 100_000 * token, &mut effects);
         let submitted = effects.drain(..).find_map(|e| if let Effect::Submit(event) = e { Some(event) } else { None });
-        core.handle(Input::Applied(vec![submitted.expect("it is admitted")]), 100_000 * token, &mut effects);
+        core.handle(Input::Applied(vec![submitted.expect("the post is admitted")]), 100_000 * token, &mut effects);
     }
     effects.clear();
     core.handle(Input::Learned { token: 1, fact: Fact::Searched { upto: 199, found: None, prev_found: true } }, 0, &mut effects);
-    let Some(Effect::Learn { need: Need::Search { from: 200, upto, .. }, .. }) = effects.pop() else { panic!("it goes on from there") };
+    let Some(Effect::Learn { need: Need::Search { from: 200, upto, .. }, .. }) = effects.pop() else {
+        panic!("expected a second search from seq 200")
+    };
     core.handle(Input::Learned { token: 1, fact: Fact::Searched { upto, found: None, prev_found: false } }, 0, &mut effects);
     assert!(matches!(&effects[..], [Effect::Submit(event)] if event.cmid == cmid("b")), "{effects:?}");
 }
 
 #[test]
-fn who_joins_after_a_request_behind_the_recent_events_is_let_in() {
-    check(woken(200, 205), "ask 1 2 b 150 prev=a join!\n-> 1 searches 151..=199 for b\nsearched 1 199 prev\n-> submit b as 206");
+fn join_with_a_predecessor_in_history_is_admitted() {
+    check(activated(200, 205), "ask 1 2 b 150 prev=a join!\n-> 1 searches 151..=199 for b\nsearched 1 199 prev\n-> submit b as 206");
 }
 
 #[test]
-fn a_search_over_more_than_fifty_thousand_events_is_refused_for_good() {
-    check(woken(60_000, 60_005), "ask 1 1 a 100 hello\n-> answer 1: expired_id");
+fn search_over_fifty_thousand_events_is_rejected_permanently() {
+    check(activated(60_000, 60_005), "ask 1 1 a 100 hello\n-> answer 1: expired_id");
 }
 
 #[test]
-fn a_head_that_the_room_never_had_is_refused() {
-    check(woken(1, 5), "ask 1 1 a 6 hello\n-> answer 1: bad_request");
+fn request_after_a_future_head_is_rejected() {
+    check(activated(1, 5), "ask 1 1 a 6 hello\n-> answer 1: bad_request");
 }
 
 #[test]
-fn a_refusal_waits_for_what_it_depends_on() {
+fn rejection_waits_for_the_events_that_it_depends_on() {
     check(
-        woken(1, 5),
+        activated(1, 5),
         "ask 1 1 a 5 hello
          -> submit a as 6
          ask 2 9 b 5 stranger
@@ -263,22 +268,22 @@ fn a_refusal_waits_for_what_it_depends_on() {
 }
 
 #[test]
-fn times_rise_even_when_the_clock_does_not() {
-    let mut core = Core::new(ROOM, woken(1, 5));
+fn event_times_increase_even_when_the_clock_does_not() {
+    let mut core = Core::new(ROOM, activated(1, 5));
     let mut effects = Vec::new();
     for (token, name) in [(1, "a"), (2, "b")] {
-        let order = Order { id: 0, room: ROOM, cmid: cmid(name), after: 5, prev: None };
-        let act = Act::Post { text: "x".into(), reply: None, origin: None };
-        core.handle(Input::Ask(Ask { token, user: user(1), order, act }), 0, &mut effects);
+        let order = RequestHeader { id: 0, room: ROOM, cmid: cmid(name), after: 5, prev: None };
+        let act = RoomCommand::Post { text: "x".into(), reply: None, origin: None };
+        core.handle(Input::Ask(RoomRequest { token, user: user(1), order, act }), 0, &mut effects);
     }
     let times: Vec<u64> = effects.iter().filter_map(|e| if let Effect::Submit(event) = e { Some(event.at) } else { None }).collect();
     assert_eq!(times, [6, 7]);
 }
 
 #[test]
-fn among_others_a_refusal_for_good_waits_until_it_is_known_that_the_room_is_ours_and_what_is_behind_it_waits_too() {
+fn permanent_rejection_in_a_cluster_waits_for_ownership_confirmation() {
     run(
-        Core::new(ROOM, woken(1, 5)).among_others(),
+        Core::new(ROOM, activated(1, 5)).clustered(),
         "ask 1 9 a 5 stranger
          -> 1 needs Ours
          ask 2 9 b 5 prev=a stranger
@@ -294,9 +299,9 @@ fn among_others_a_refusal_for_good_waits_until_it_is_known_that_the_room_is_ours
 }
 
 #[test]
-fn what_is_said_again_while_the_first_waits_is_answered_with_it() {
+fn retry_shares_the_pending_ownership_confirmation() {
     run(
-        Core::new(ROOM, woken(1, 5)).among_others(),
+        Core::new(ROOM, activated(1, 5)).clustered(),
         "ask 1 9 a 5 stranger
          -> 1 needs Ours
          ask 2 9 b 5 stranger

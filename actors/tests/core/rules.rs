@@ -1,8 +1,8 @@
-//! Who may do what, as a table: one line an act, one word for what each role is told. `stranger` is no member.
+//! Permission rules as tables: one line per command, with one outcome per role. The first column is a non-member.
 
 use actors::room::core::Input;
-use actors::room::{Ask, Core, Effect, Fact, Need, Outcome, State};
-use schema::client::{Act, Order};
+use actors::room::{Core, Effect, Fact, Need, Outcome, RoomRequest, State};
+use schema::client::{RequestHeader, RoomCommand};
 use schema::event::Message;
 use schema::{Cmid, Event, EventBody, Role, RoomId, RoomKind, RoomSettings, UserId};
 
@@ -11,52 +11,52 @@ use crate::core::room::user;
 const WORKSPACE: RoomId = RoomId::from_bytes([7; 16]);
 const ROOM: RoomId = RoomId::from_bytes([9; 16]);
 const ROLES: [Option<Role>; 5] = [None, Some(Role::Guest), Some(Role::Member), Some(Role::Moderator), Some(Role::Owner)];
-/// Who asks; the others are in the room with the roles that their names say.
-const ASKS: u8 = 1;
+/// The requesting user. `GUEST` to `OWNER` are members with those roles.
+const REQUESTER: u8 = 1;
 const GUEST: u8 = 11;
 const MEMBER: u8 = 12;
 const MODERATOR: u8 = 13;
 const OWNER: u8 = 14;
-const OUTSIDE: u8 = 15;
-const NOBODY: u8 = 16;
+const OUTSIDER: u8 = 15;
+const UNKNOWN_USER: u8 = 16;
 
 fn settings(kind: RoomKind) -> RoomSettings {
     let channel = kind == RoomKind::Channel;
     RoomSettings { name: "n".into(), public: channel, workspace: channel.then_some(WORKSPACE), ..RoomSettings::default() }
 }
 
-/// A room whose message 2 is the asker's own and 3 is a member's.
+/// Returns a room in which the requester wrote message 2 and a member wrote message 3.
 fn state(kind: RoomKind, role: Option<Role>, archived: bool) -> State {
     let mut state = State::default();
     (state.kind, state.settings) = (Some(kind), RoomSettings { archived, ..settings(kind) });
     let others = [(GUEST, Role::Guest), (MEMBER, Role::Member), (MODERATOR, Role::Moderator), (OWNER, Role::Owner)];
     others.into_iter().for_each(|(n, role)| state.members.set(user(n), Some(role), 1));
-    state.members.set(user(ASKS), role, 1);
-    for (seq, author) in [(1, OWNER), (2, ASKS), (3, MEMBER)] {
+    state.members.set(user(REQUESTER), role, 1);
+    for (seq, author) in [(1, OWNER), (2, REQUESTER), (3, MEMBER)] {
         let body = EventBody::Message(Message { text: "old".into(), reply: None, origin: None, ..Default::default() });
         let event = Event { room: ROOM, seq, ordinal: seq, at: seq, user: user(author), cmid: Cmid::default(), body };
-        state.take(event.into(), 3);
+        state.push_event(event.into(), 3);
     }
     state
 }
 
-/// What one role is told; needs are met: everybody but `OUTSIDE` is in the workspace, and everybody but `NOBODY` exists.
-fn told(kind: RoomKind, role: Option<Role>, archived: bool, act: Act) -> &'static str {
+/// Returns the outcome for one role. In lookups, all users but `UNKNOWN_USER` exist, and all of those but `OUTSIDER` are in the workspace.
+fn outcome(kind: RoomKind, role: Option<Role>, archived: bool, act: RoomCommand) -> &'static str {
     let mut core = Core::new(ROOM, state(kind, role, archived));
-    let order = Order { id: 0, room: ROOM, cmid: Cmid::from_bytes([3; 16]), after: 3, prev: None };
+    let order = RequestHeader { id: 0, room: ROOM, cmid: Cmid::from_bytes([3; 16]), after: 3, prev: None };
     let mut effects = Vec::new();
-    core.handle(Input::Ask(Ask { token: 1, user: user(ASKS), order, act }), 10, &mut effects);
+    core.handle(Input::Ask(RoomRequest { token: 1, user: user(REQUESTER), order, act }), 10, &mut effects);
     while let Some(Effect::Learn { token, need }) = effects.first() {
         let fact = match need {
             Need::Colleagues { workspace, users } => {
-                let are = !users.contains(&user(OUTSIDE)) && !users.contains(&user(NOBODY));
+                let are = !users.contains(&user(OUTSIDER)) && !users.contains(&user(UNKNOWN_USER));
                 Fact::Colleagues { workspace: *workspace, users: users.clone(), are }
             }
             Need::Workspace { .. } => {
                 Fact::Workspace { access: schema::authz::Workspace { role: Some(Role::Member), archived: false }, is_workspace: true }
             }
-            Need::People { users } => Fact::People { users: users.clone(), known: !users.contains(&user(NOBODY)) },
-            // Message 3 has one text reaction by the asker, and message 2 as many as are allowed.
+            Need::People { users } => Fact::People { users: users.clone(), known: !users.contains(&user(UNKNOWN_USER)) },
+            // Message 3 has one text reaction by the requester, and message 2 has the maximum number.
             Need::Reactions { target: 3, .. } => Fact::Reactions(vec![("mine".into(), true)]),
             Need::Reactions { .. } => {
                 Fact::Reactions((0..schema::limits::TEXT_REACTIONS_MAX).map(|n| (format!("word{n}"), false)).collect())
@@ -74,11 +74,11 @@ fn told(kind: RoomKind, role: Option<Role>, archived: bool, act: Act) -> &'stati
     }
 }
 
-fn act(words: &str, kind: RoomKind) -> Act {
-    let post = |text: String| Act::Post { text, reply: None, origin: None };
-    let who = |name: &str| -> UserId {
-        let names = [("guest", GUEST), ("member", MEMBER), ("moderator", MODERATOR), ("owner", OWNER), ("self", ASKS)];
-        let others = [("outside", OUTSIDE), ("nobody", NOBODY)];
+fn parse_command(words: &str, kind: RoomKind) -> RoomCommand {
+    let post = |text: String| RoomCommand::Post { text, reply: None, origin: None };
+    let user_named = |name: &str| -> UserId {
+        let names = [("guest", GUEST), ("member", MEMBER), ("moderator", MODERATOR), ("owner", OWNER), ("self", REQUESTER)];
+        let others = [("outside", OUTSIDER), ("nobody", UNKNOWN_USER)];
         user(names.into_iter().chain(others).find(|(n, _)| *n == name).expect("a name").1)
     };
     let (verb, rest) = words.split_once(' ').unwrap_or((words, ""));
@@ -86,47 +86,49 @@ fn act(words: &str, kind: RoomKind) -> Act {
         ("post", "") => post("hi".into()),
         ("post", "nothing") => post(" ".into()),
         ("post", "too-much") => post("x".repeat(16 * 1024 + 1)),
-        ("edit", target) => Act::Edit { target: if target == "own" { 2 } else { 3 }, text: "new".into() },
-        ("delete", target) => Act::Delete { target: if target == "own" { 2 } else { 3 }, reason: None },
-        ("react", "") => Act::React { target: 3, emoji: "+1".into(), on: true },
-        ("react", "to-nothing") => Act::React { target: 99, emoji: "+1".into(), on: true },
-        ("react", "once-too-often") => Act::React { target: 2, emoji: "word".into(), on: true },
-        ("unreact", emoji) => Act::React { target: 3, emoji: emoji.into(), on: false },
-        ("rename", _) => Act::Settings { settings: RoomSettings { name: "new".into(), archived: true, ..settings(kind) } },
-        ("destroy", _) => Act::DeleteRoom,
-        ("pin", _) => Act::Pin { target: 3, on: true },
-        ("join", _) => Act::Join,
-        ("leave", _) => Act::Leave,
-        ("invite", name) => Act::Invite { user: who(name) },
-        ("kick", name) => Act::Kick { user: who(name) },
+        ("edit", target) => RoomCommand::Edit { target: if target == "own" { 2 } else { 3 }, text: "new".into() },
+        ("delete", target) => RoomCommand::Delete { target: if target == "own" { 2 } else { 3 }, reason: None },
+        ("react", "") => RoomCommand::React { target: 3, emoji: "+1".into(), on: true },
+        ("react", "to-nothing") => RoomCommand::React { target: 99, emoji: "+1".into(), on: true },
+        ("react", "once-too-often") => RoomCommand::React { target: 2, emoji: "word".into(), on: true },
+        ("unreact", emoji) => RoomCommand::React { target: 3, emoji: emoji.into(), on: false },
+        ("rename", _) => RoomCommand::Settings { settings: RoomSettings { name: "new".into(), archived: true, ..settings(kind) } },
+        ("destroy", _) => RoomCommand::DeleteRoom,
+        ("pin", _) => RoomCommand::Pin { target: 3, on: true },
+        ("join", _) => RoomCommand::Join,
+        ("leave", _) => RoomCommand::Leave,
+        ("invite", name) => RoomCommand::Invite { user: user_named(name) },
+        ("kick", name) => RoomCommand::Kick { user: user_named(name) },
         ("role", rest) => {
-            let (name, role) = rest.split_once(' ').expect("who and what");
+            let (name, role) = rest.split_once(' ').expect("a user and a role");
             let role = [("guest", Role::Guest), ("member", Role::Member), ("moderator", Role::Moderator), ("owner", Role::Owner)]
                 .into_iter()
                 .find(|(n, _)| *n == role)
                 .expect("a role")
                 .1;
-            Act::Role { user: who(name), role }
+            RoomCommand::Role { user: user_named(name), role }
         }
-        ("settings", "") => Act::Settings { settings: settings(kind) },
-        ("settings", "of-another-workspace") => Act::Settings { settings: RoomSettings { workspace: Some(ROOM), ..settings(kind) } },
-        ("create", _) => Act::Create { kind, settings: settings(kind), members: Vec::new() },
-        other => panic!("no such act: {other:?}"),
+        ("settings", "") => RoomCommand::Settings { settings: settings(kind) },
+        ("settings", "of-another-workspace") => {
+            RoomCommand::Settings { settings: RoomSettings { workspace: Some(ROOM), ..settings(kind) } }
+        }
+        ("create", _) => RoomCommand::Create { kind, settings: settings(kind), members: Vec::new() },
+        other => panic!("no such command: {other:?}"),
     }
 }
 
-/// A line: an act, then what stranger, guest, member, moderator and owner are told.
+/// Each line has a command and its outcomes for a non-member, guest, member, moderator and owner.
 fn check(kind: RoomKind, archived: bool, table: &str) {
     let lines: Vec<&str> = table.lines().map(str::trim).filter(|line| !line.is_empty()).collect();
     let printed: Vec<String> = lines
         .iter()
         .map(|line| {
-            let words = line.split_once(':').expect("an act and what is told").0;
-            let told: Vec<&str> = ROLES.iter().map(|role| told(kind, *role, archived, act(words, kind))).collect();
-            format!("{words}: {}", told.join(" "))
+            let words = line.split_once(':').expect("a command and its outcomes").0;
+            let outcomes: Vec<&str> = ROLES.iter().map(|role| outcome(kind, *role, archived, parse_command(words, kind))).collect();
+            format!("{words}: {}", outcomes.join(" "))
         })
         .collect();
-    crate::core::same(&printed, table);
+    crate::core::assert_lines_eq(&printed, table);
 }
 
 #[test]
@@ -217,32 +219,32 @@ fn an_archived_room_allows_only_revoking_access_and_restoring_it() {
 }
 
 #[test]
-fn the_last_owner_stays_while_others_are_there() {
+fn last_owner_cannot_leave_or_step_down_while_members_remain() {
     let mut state = state(RoomKind::Group, Some(Role::Owner), false);
     state.members.set(user(OWNER), Some(Role::Member), 2);
     let mut core = Core::new(ROOM, state);
-    let order = |n: u8| Order { id: 0, room: ROOM, cmid: Cmid::from_bytes([n; 16]), after: 3, prev: None };
+    let order = |n: u8| RequestHeader { id: 0, room: ROOM, cmid: Cmid::from_bytes([n; 16]), after: 3, prev: None };
     let mut effects = Vec::new();
-    let lower = Act::Role { user: user(ASKS), role: Role::Member };
-    core.handle(Input::Ask(Ask { token: 1, user: user(ASKS), order: order(3), act: Act::Leave }), 10, &mut effects);
-    core.handle(Input::Ask(Ask { token: 2, user: user(ASKS), order: order(4), act: lower }), 10, &mut effects);
-    let told: Vec<_> = effects
+    let demote = RoomCommand::Role { user: user(REQUESTER), role: Role::Member };
+    core.handle(Input::Ask(RoomRequest { token: 1, user: user(REQUESTER), order: order(3), act: RoomCommand::Leave }), 10, &mut effects);
+    core.handle(Input::Ask(RoomRequest { token: 2, user: user(REQUESTER), order: order(4), act: demote }), 10, &mut effects);
+    let is_rejected: Vec<_> = effects
         .iter()
         .map(|e| matches!(e, Effect::Answer { outcome: Outcome::Refused(refused), .. } if refused.code == schema::ErrorCode::LastOwner))
         .collect();
-    assert_eq!(told, [true, true]);
+    assert_eq!(is_rejected, [true, true]);
 }
 
-/// What the owner of a new room, or of none yet, is told in words.
-fn told_in_words(kind: RoomKind, room: RoomId, act: Act) -> &'static str {
-    let state = if let Act::Create { .. } = act { State::default() } else { state(kind, Some(Role::Owner), false) };
+/// Returns the rejection message for a command by the room's owner or creator.
+fn rejection_message(kind: RoomKind, room: RoomId, act: RoomCommand) -> &'static str {
+    let state = if let RoomCommand::Create { .. } = act { State::default() } else { state(kind, Some(Role::Owner), false) };
     let after = state.head;
     let mut core = Core::new(room, state);
-    let order = Order { id: 0, room, cmid: Cmid::from_bytes([3; 16]), after, prev: None };
+    let order = RequestHeader { id: 0, room, cmid: Cmid::from_bytes([3; 16]), after, prev: None };
     let mut effects = Vec::new();
-    core.handle(Input::Ask(Ask { token: 1, user: user(ASKS), order, act }), 10, &mut effects);
+    core.handle(Input::Ask(RoomRequest { token: 1, user: user(REQUESTER), order, act }), 10, &mut effects);
     if let Some(Effect::Learn { token, need: Need::People { users } }) = effects.first() {
-        let (token, fact) = (*token, Fact::People { users: users.clone(), known: !users.contains(&user(NOBODY)) });
+        let (token, fact) = (*token, Fact::People { users: users.clone(), known: !users.contains(&user(UNKNOWN_USER)) });
         effects.clear();
         core.handle(Input::Learned { token, fact }, 10, &mut effects);
     }
@@ -253,22 +255,23 @@ fn told_in_words(kind: RoomKind, room: RoomId, act: Act) -> &'static str {
 }
 
 #[test]
-fn a_request_that_breaks_a_rule_of_form_is_told_which_field_and_why() {
+fn malformed_request_is_rejected_with_the_field_and_reason() {
     let named = |name: &str| RoomSettings { name: name.into(), ..RoomSettings::default() };
-    let create =
-        |kind, settings, members: &[u8]| (kind, Act::Create { kind, settings, members: members.iter().map(|n| user(*n)).collect() });
-    let post = |text: &str| (RoomKind::Group, Act::Post { text: text.into(), reply: None, origin: None });
-    let react = |emoji: &str| (RoomKind::Group, Act::React { target: 3, emoji: emoji.into(), on: true });
-    let set = |kind, settings| (kind, Act::Settings { settings });
+    let create = |kind, settings, members: &[u8]| {
+        (kind, RoomCommand::Create { kind, settings, members: members.iter().map(|n| user(*n)).collect() })
+    };
+    let post = |text: &str| (RoomKind::Group, RoomCommand::Post { text: text.into(), reply: None, origin: None });
+    let react = |emoji: &str| (RoomKind::Group, RoomCommand::React { target: 3, emoji: emoji.into(), on: true });
+    let set = |kind, settings| (kind, RoomCommand::Settings { settings });
     for ((kind, act), why) in [
         (post(" \n"), "field `text`: must not be empty"),
         (post("a\0b"), "field `text`: must not contain a NUL character"),
         (post(&"x".repeat(20_000)), "field `text`: exceeds `text_bytes_max`"),
-        ((RoomKind::Group, Act::Edit { target: 2, text: String::new() }), "field `text`: must not be empty"),
+        ((RoomKind::Group, RoomCommand::Edit { target: 2, text: String::new() }), "field `text`: must not be empty"),
         (react(""), "field `emoji`: must not be empty"),
         (react("a b"), "field `emoji`: must not contain spaces or control characters"),
         (react(&"x".repeat(65)), "field `emoji`: exceeds `emoji_bytes_max`"),
-        ((RoomKind::Group, Act::Delete { target: 2, reason: Some("x".repeat(501)) }), "field `reason`: exceeds `reason_bytes_max`"),
+        ((RoomKind::Group, RoomCommand::Delete { target: 2, reason: Some("x".repeat(501)) }), "field `reason`: exceeds `reason_bytes_max`"),
         (set(RoomKind::Group, named(&"x".repeat(81))), "field `settings.name`: exceeds `name_bytes_max`"),
         (set(RoomKind::Workspace, named(" ")), "field `settings.name`: required for channels and workspaces"),
         (set(RoomKind::Group, named("a\u{202e}b")), "field `settings.name`: must not contain control characters"),
@@ -276,25 +279,25 @@ fn a_request_that_breaks_a_rule_of_form_is_told_which_field_and_why() {
         (create(RoomKind::Channel, named("a"), &[]), "field `settings.workspace`: required for channels"),
         (create(RoomKind::Direct, named(""), &[2]), "field `room`: the id of a direct room is derived from its two users"),
         (create(RoomKind::Direct, named(""), &[2, 3]), "field `members`: a direct room has one other member"),
-        (create(RoomKind::Group, named(""), &[2, NOBODY]), "field `members`: no such user"),
-        ((RoomKind::Group, Act::Invite { user: user(NOBODY) }), "field `user`: no such user"),
+        (create(RoomKind::Group, named(""), &[2, UNKNOWN_USER]), "field `members`: no such user"),
+        ((RoomKind::Group, RoomCommand::Invite { user: user(UNKNOWN_USER) }), "field `user`: no such user"),
     ] {
-        assert_eq!(told_in_words(kind, ROOM, act), why);
+        assert_eq!(rejection_message(kind, ROOM, act), why);
     }
     for kind in [RoomKind::Group, RoomKind::Workspace] {
         let (_, act) = create(kind, named("a"), &[]);
-        assert_eq!(told_in_words(kind, RoomId::direct(user(2), user(3)), act), "field `room`: this id is reserved for a direct room");
+        assert_eq!(rejection_message(kind, RoomId::direct(user(2), user(3)), act), "field `room`: this id is reserved for a direct room");
     }
-    let room = RoomId::direct(user(ASKS), user(NOBODY));
-    let (_, act) = create(RoomKind::Direct, named(""), &[NOBODY]);
-    assert_eq!(told_in_words(RoomKind::Direct, room, act), "field `members`: no such user");
+    let room = RoomId::direct(user(REQUESTER), user(UNKNOWN_USER));
+    let (_, act) = create(RoomKind::Direct, named(""), &[UNKNOWN_USER]);
+    assert_eq!(rejection_message(RoomKind::Direct, room, act), "field `members`: no such user");
 }
 
 #[test]
-fn however_many_were_deleted_nobody_edits_a_message_that_is_gone() {
+fn deleted_messages_cannot_be_edited_however_many_there_are() {
     let mut state = state(RoomKind::Group, Some(Role::Owner), false);
     let mut take = |seq, body| {
-        state.take(Event { room: ROOM, seq, ordinal: seq, at: 3, user: user(ASKS), cmid: Cmid::default(), body }.into(), seq);
+        state.push_event(Event { room: ROOM, seq, ordinal: seq, at: 3, user: user(REQUESTER), cmid: Cmid::default(), body }.into(), seq);
     };
     (4..404).for_each(|seq| take(seq, EventBody::Message(Message { text: "x".into(), reply: None, origin: None, ..Default::default() })));
     (404..804).for_each(|seq| take(seq, EventBody::Delete { target: seq - 400, reason: None }));
@@ -302,9 +305,9 @@ fn however_many_were_deleted_nobody_edits_a_message_that_is_gone() {
     let mut core = Core::new(ROOM, state);
     let mut effects = Vec::new();
     for target in 4..404 {
-        let order = Order { id: 0, room: ROOM, cmid: Cmid::from_bytes([3; 16]), after: head, prev: None };
-        let act = Act::Edit { target, text: "back again".into() };
-        core.handle(Input::Ask(Ask { token: target, user: user(ASKS), order, act }), 10, &mut effects);
+        let order = RequestHeader { id: 0, room: ROOM, cmid: Cmid::from_bytes([3; 16]), after: head, prev: None };
+        let act = RoomCommand::Edit { target, text: "back again".into() };
+        core.handle(Input::Ask(RoomRequest { token: target, user: user(REQUESTER), order, act }), 10, &mut effects);
     }
     let is_refusal = |e: &Effect| matches!(e, Effect::Answer { outcome: Outcome::Refused(r), .. } if r.code == schema::ErrorCode::NotFound);
     assert_eq!(effects.iter().filter(|e| is_refusal(e)).count(), 400);

@@ -1,9 +1,9 @@
-//! Scripts of a session's core: one user over all their devices. A line is an input, `->` an effect. `c1`, `c2` are
-//! connections, `r5` is a room.
+//! Scripted tests of the session core, for one user with several devices. A line is an input; `->` marks an effect. `c1` and `c2` are
+//! connections, and `r5` is a room.
 
 use actors::session::core::{Attachment, Core, Effect, Input, Loaded};
 use schema::client::Status;
-use schema::peer::Mark;
+use schema::peer::ReadMarker;
 use schema::{ConnectionId, LoginId, Role, RoomId, ServerEvent, UserId};
 
 pub fn user(n: u8) -> UserId {
@@ -21,28 +21,28 @@ pub fn attached(index: u32) -> Input {
 
 fn input(line: &str) -> Input {
     let words: Vec<&str> = line.split_whitespace().collect();
-    let number = |place: usize| words[place].trim_start_matches(['c', 'r']).parse::<u64>().unwrap();
-    let at = |place: usize| connection(number(place) as u32);
-    let of = |place: usize| room(number(place) as u8);
+    let number = |index: usize| words[index].trim_start_matches(['c', 'r']).parse::<u64>().unwrap();
+    let connection_at = |index: usize| connection(number(index) as u32);
+    let room_at = |index: usize| room(number(index) as u8);
     match words[0] {
         "attach" => attached(number(1) as u32),
-        "detach" => Input::Detached(at(1)),
-        "join" => Input::Joined { room: of(1), role: Role::Member, seq: number(2) },
-        "leave" => Input::Left { room: of(1), seq: number(2) },
-        "mention" => Input::Mentioned { room: of(1), seq: number(2), by: user(number(3) as u8) },
-        "read" => Input::Read { connection: Some(at(1)), id: 1, room: of(2), seq: number(3), ordinal: number(4) },
+        "detach" => Input::Detached(connection_at(1)),
+        "join" => Input::Joined { room: room_at(1), role: Role::Member, seq: number(2) },
+        "leave" => Input::Left { room: room_at(1), seq: number(2) },
+        "mention" => Input::Mentioned { room: room_at(1), seq: number(2), by: user(number(3) as u8) },
+        "read" => Input::Read { connection: Some(connection_at(1)), id: 1, room: room_at(2), seq: number(3), ordinal: number(4) },
         "hadread" => {
             let delivered = words.get(4).map_or(0, |_| number(4));
-            Input::HadRead { room: of(1), mark: Mark { seq: number(2), ordinal: number(3), delivered } }
+            Input::HadRead { room: room_at(1), mark: ReadMarker { seq: number(2), ordinal: number(3), delivered } }
         }
-        "unread" => Input::Unread { connection: at(1), id: 1, room: of(2), from: words.get(3).map(|_| number(3)) },
-        "delivered" => Input::Delivered { room: of(1), seq: number(2) },
-        "draft" => Input::Draft { connection: at(1), id: 1, room: of(2), text: words.get(3).copied().unwrap_or("").into() },
+        "unread" => Input::Unread { connection: connection_at(1), id: 1, room: room_at(2), from: words.get(3).map(|_| number(3)) },
+        "delivered" => Input::Delivered { room: room_at(1), seq: number(2) },
+        "draft" => Input::Draft { connection: connection_at(1), id: 1, room: room_at(2), text: words.get(3).copied().unwrap_or("").into() },
         "status" => {
             let names =
                 [("online", Status::Online), ("away", Status::Away), ("invisible", Status::Invisible), ("offline", Status::Offline)];
             let status = names.into_iter().find(|(name, _)| *name == words[2]).expect("a status").1;
-            Input::Presence { connection: at(1), id: 1, status }
+            Input::Presence { connection: connection_at(1), id: 1, status }
         }
         "tick" => Input::Tick,
         other => panic!("no such input: {other}"),
@@ -54,19 +54,19 @@ fn print(effect: &Effect) -> String {
     let connections = |all: &[ConnectionId]| all.iter().map(|c| format!(" c{}", c.index)).collect::<String>();
     match effect {
         Effect::Send { connection, event } => {
-            let said = match event {
+            let text = match event {
                 ServerEvent::Ok(_) => "ok".into(),
                 ServerEvent::Error(refusal) => refusal.code.text().to_owned(),
                 ServerEvent::Read(read) => {
-                    let mark = &read.marks[0];
-                    let unread = mark.unread_from.map(|from| format!(" unread from {from}")).unwrap_or_default();
-                    format!("{} read to {} ({}){unread}", short(&read.room), mark.seq, mark.ordinal)
+                    let marker = &read.marks[0];
+                    let unread = marker.unread_from.map(|from| format!(" unread from {from}")).unwrap_or_default();
+                    format!("{} read to {} ({}){unread}", short(&read.room), marker.seq, marker.ordinal)
                 }
                 ServerEvent::Draft(draft) => format!("{} draft {:?}", short(&draft.room), draft.text),
                 ServerEvent::Notify(notify) => format!("{} mentions you at {}", short(&notify.room), notify.seq),
                 other => format!("{other:?}"),
             };
-            format!("-> c{}: {said}", connection.index)
+            format!("-> c{}: {text}", connection.index)
         }
         Effect::Receipt { room, mark } => format!("-> receipt {} {} delivered {}", short(room), mark.seq, mark.delivered),
         Effect::SaveChosen(status) => format!("-> save {status:?}"),
@@ -97,11 +97,11 @@ fn check(script: &str) {
         core.handle(input(rest), now_ms, &mut effects);
         printed.extend(effects.iter().map(print));
     }
-    crate::core::same(&printed, script);
+    crate::core::assert_lines_eq(&printed, script);
 }
 
 #[test]
-fn a_marker_only_rises_and_all_other_devices_hear_of_it() {
+fn read_marker_only_rises_and_syncs_to_other_devices() {
     check(
         "read c1 r5 10 8
          -> c1: ok
@@ -118,7 +118,7 @@ fn a_marker_only_rises_and_all_other_devices_hear_of_it() {
 }
 
 #[test]
-fn a_room_marked_unread_is_so_on_all_devices_until_it_is_read_again() {
+fn room_stays_unread_on_all_devices_until_read_again() {
     check(
         "read c1 r5 10 8
          -> c1: ok
@@ -137,7 +137,7 @@ fn a_room_marked_unread_is_so_on_all_devices_until_it_is_read_again() {
 }
 
 #[test]
-fn how_far_somebody_had_read_by_their_last_home_does_not_end_what_they_marked_since() {
+fn marker_from_the_previous_owner_does_not_clear_a_later_unread_flag() {
     check(
         "unread c1 r5 3
          -> save r5 \"\" Some(3)
@@ -158,17 +158,17 @@ fn how_far_somebody_had_read_by_their_last_home_does_not_end_what_they_marked_si
 }
 
 #[test]
-fn what_reached_one_device_is_delivered_once() {
+fn delivery_receipt_is_sent_once() {
     check("delivered r5 4\n-> receipt r5 0 delivered 4\ndelivered r5 3\ndelivered r6 9");
 }
 
 #[test]
-fn somebody_elses_room_is_not_there() {
+fn room_without_membership_is_not_found() {
     check("read c1 r6 1 1\n-> c1: not_found\nunread c1 r6\n-> c1: not_found\ndraft c1 r6 hi\n-> c1: not_found\nmention r6 3 2");
 }
 
 #[test]
-fn a_mention_is_told_once_and_forgotten_when_it_is_read() {
+fn mention_notifies_once_and_is_cleared_when_read() {
     check(
         "mention r5 6 2
          -> c1: r5 mentions you at 6
@@ -185,7 +185,7 @@ fn a_mention_is_told_once_and_forgotten_when_it_is_read() {
 }
 
 #[test]
-fn a_draft_goes_to_the_other_devices_and_an_empty_one_is_none() {
+fn draft_syncs_to_other_devices_and_empty_text_clears_it() {
     check(
         "draft c1 r5 hello
          -> save r5 \"hello\" None
@@ -199,7 +199,7 @@ fn a_draft_goes_to_the_other_devices_and_an_empty_one_is_none() {
 }
 
 #[test]
-fn a_user_is_seen_as_long_as_one_device_is_there_and_a_little_longer() {
+fn user_goes_offline_a_while_after_the_last_device_disconnects() {
     check(
         "@1000 detach c1
          -> seen Online
@@ -215,14 +215,14 @@ fn a_user_is_seen_as_long_as_one_device_is_there_and_a_little_longer() {
 }
 
 #[test]
-fn nobody_can_say_that_they_are_offline_and_the_invisible_are_seen_as_such() {
+fn choosing_offline_means_invisible_and_appears_offline() {
     check(
         "status c1 away\n-> save Away\n-> c1: ok\n-> seen Away\nstatus c2 offline\n-> save Invisible\n-> c2: ok\n-> seen Offline\nattach c3\n-> seen Offline",
     );
 }
 
 #[test]
-fn coming_and_going_count_by_the_seq_that_said_so() {
+fn joins_and_leaves_are_ordered_by_seq() {
     check(
         "join r6 3
          -> enter r6: c1 c2

@@ -1,8 +1,8 @@
-//! Scripts of a slot's core. A line is an input; the indented lines after it are its effects.
+//! Scripted tests of the slot core. A line is an input; `->` marks an effect.
 
 use std::sync::Arc;
 
-use actors::slot::core::{Bounds, Core, Effect, Input};
+use actors::slot::core::{Core, Effect, Input, TailLimits};
 use schema::block::Block;
 use schema::event::Message;
 use schema::{Cmid, Event, EventBody, RoomId, SlotId, UserId};
@@ -20,7 +20,7 @@ fn unknown() -> Error {
     Error::Unknown("no answer".into())
 }
 
-/// The batch of this epoch that follows `head`, as a store would name it.
+/// Returns the ID of this epoch's batch after `head`.
 fn batch(head: u64) -> Uuid {
     Uuid::new_v8((u128::from(EPOCH) << 64 | u128::from(head)).to_be_bytes())
 }
@@ -29,7 +29,7 @@ fn batch(head: u64) -> Uuid {
 /// `unknown`, `moved epoch mine-of-head|other`, `read-only`, `projected n`, `lost room`.
 fn input(line: &str) -> Input {
     let words: Vec<&str> = line.split_whitespace().collect();
-    let number = |place: usize| words[place].parse::<u64>().unwrap();
+    let number = |index: usize| words[index].parse::<u64>().unwrap();
     match words[0] {
         "start" => Input::Start { epoch: EPOCH },
         "watermark" => Input::WatermarkRead(Ok(number(1))),
@@ -71,16 +71,17 @@ fn print(effect: &Effect) -> String {
             format!("append{} after {}: {}", if *again { " again" } else { "" }, append.head, events(&block.events))
         }
         Effect::Serving { watermark, tail } => {
-            let tail: Vec<String> = tail.iter().map(|(block, of)| format!("{block}[{}]", events(of.iter().map(|e| &**e)))).collect();
+            let tail: Vec<String> =
+                tail.iter().map(|(block, block_events)| format!("{block}[{}]", events(block_events.iter().map(|e| &**e)))).collect();
             format!("serving above {watermark}: {}", tail.join(" ")).trim_end().into()
         }
-        Effect::Applied { block, events: of } => format!("applied {block}: {}", events(of.iter().map(|e| &**e))),
+        Effect::Applied { block, events: block_events } => format!("applied {block}: {}", events(block_events.iter().map(|e| &**e))),
         Effect::Stopped(stop) => format!("stopped: {stop:?}"),
     }
 }
 
 fn check(script: &str) {
-    let mut core = Core::new(SlotId(3), Bounds { tail_events_max: 200, tail_bytes_max: 1 << 20 });
+    let mut core = Core::new(SlotId(3), TailLimits { tail_events_max: 200, tail_bytes_max: 1 << 20 });
     let mut printed = Vec::new();
     for line in script.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with("->")) {
         printed.push(line.to_owned());
@@ -88,11 +89,11 @@ fn check(script: &str) {
         core.handle(input(line), &mut effects);
         printed.extend(effects.iter().map(|effect| format!("-> {}", print(effect))));
     }
-    crate::core::same(&printed, script);
+    crate::core::assert_lines_eq(&printed, script);
 }
 
-/// A slot that serves with an empty journal, before what the test is about.
-fn serving(script: &str) {
+/// Runs the script on a slot that is already serving an empty journal.
+fn check_serving(script: &str) {
     check(&format!("start\n-> read the watermark\n-> fence 7\nwatermark 0\nfenced 0\n-> serving above 0:\n{script}"));
 }
 
@@ -115,7 +116,7 @@ fn a_slot_serves_only_after_it_has_read_its_tail() {
 }
 
 #[test]
-fn a_step_of_the_take_over_is_repeated_until_it_is_answered() {
+fn failed_takeover_step_is_retried() {
     check(
         "start
          -> read the watermark
@@ -129,7 +130,7 @@ fn a_step_of_the_take_over_is_repeated_until_it_is_answered() {
 }
 
 #[test]
-fn a_watermark_above_what_was_fenced_is_somebody_else_s_who_is_asked_for_again() {
+fn watermark_above_the_fenced_head_causes_another_fence() {
     check(
         "start
          -> read the watermark
@@ -143,7 +144,7 @@ fn a_watermark_above_what_was_fenced_is_somebody_else_s_who_is_asked_for_again()
 }
 
 #[test]
-fn a_higher_epoch_ends_a_take_over() {
+fn higher_epoch_ends_a_takeover() {
     check(
         "start
          -> read the watermark
@@ -155,7 +156,7 @@ fn a_higher_epoch_ends_a_take_over() {
 }
 
 #[test]
-fn a_tail_that_was_trimmed_meanwhile_is_looked_for_above_the_new_watermark() {
+fn takeover_restarts_if_the_tail_was_trimmed_meanwhile() {
     check(
         "start
          -> read the watermark
@@ -175,7 +176,7 @@ fn a_tail_that_was_trimmed_meanwhile_is_looked_for_above_the_new_watermark() {
 }
 
 #[test]
-fn a_block_that_is_missing_for_good_breaks_the_slot() {
+fn permanently_missing_block_stops_the_slot() {
     check(
         "start
          -> read the watermark
@@ -195,8 +196,8 @@ fn a_block_that_is_missing_for_good_breaks_the_slot() {
 }
 
 #[test]
-fn what_comes_while_an_append_is_in_flight_is_the_next_block() {
-    serving(
+fn events_submitted_during_an_append_form_the_next_block() {
+    check_serving(
         "submit 1 1 1 1
          -> append after 0: 1.1
          submit 1 2 1 1
@@ -210,8 +211,8 @@ fn what_comes_while_an_append_is_in_flight_is_the_next_block() {
 }
 
 #[test]
-fn an_unknown_outcome_is_repeated_identically_whatever_came_meanwhile() {
-    serving(
+fn append_with_unknown_outcome_is_retried_unchanged() {
+    check_serving(
         "submit 1 1 1 1
          -> append after 0: 1.1
          submit 1 2 1 1
@@ -226,8 +227,8 @@ fn an_unknown_outcome_is_repeated_identically_whatever_came_meanwhile() {
 }
 
 #[test]
-fn an_own_batch_that_landed_counts_even_below_a_higher_epoch() {
-    serving(
+fn own_committed_batch_is_applied_even_under_a_higher_epoch() {
+    check_serving(
         "submit 1 1 1 1
          -> append after 0: 1.1
          submit 1 2 1 1
@@ -240,19 +241,19 @@ fn an_own_batch_that_landed_counts_even_below_a_higher_epoch() {
 }
 
 #[test]
-fn anothers_batch_ends_the_activation_and_nothing_of_it_is_applied() {
-    serving("submit 1 1 1 1\n-> append after 0: 1.1\nmoved 7 other\n-> stopped: Moved\nsubmit 1 2 1 1");
-    serving("submit 1 1 1 1\n-> append after 0: 1.1\nmoved 9 other\n-> stopped: Superseded { epoch: 9 }\nprojected 1");
+fn conflicting_batch_ends_the_activation_and_applies_nothing() {
+    check_serving("submit 1 1 1 1\n-> append after 0: 1.1\nmoved 7 other\n-> stopped: Moved\nsubmit 1 2 1 1");
+    check_serving("submit 1 1 1 1\n-> append after 0: 1.1\nmoved 9 other\n-> stopped: Superseded { epoch: 9 }\nprojected 1");
 }
 
 #[test]
 fn a_full_disk_ends_the_activation() {
-    serving("submit 1 1 1 1\n-> append after 0: 1.1\nread-only\n-> stopped: ReadOnly");
+    check_serving("submit 1 1 1 1\n-> append after 0: 1.1\nread-only\n-> stopped: ReadOnly");
 }
 
 #[test]
 fn a_block_holds_128_events() {
-    serving(
+    check_serving(
         "submit 1 1 130 1
          -> append after 0: 1.1 to 1.128: 128 events
          applied
@@ -263,7 +264,7 @@ fn a_block_holds_128_events() {
 
 #[test]
 fn a_block_holds_64_kib() {
-    serving(
+    check_serving(
         "submit 1 1 5 16000
          -> append after 0: 1.1 1.2 1.3 1.4
          applied
@@ -273,8 +274,8 @@ fn a_block_holds_64_kib() {
 }
 
 #[test]
-fn above_the_tails_bound_appends_wait_for_the_projections() {
-    serving(
+fn appends_wait_for_projections_when_the_tail_is_full() {
+    check_serving(
         "submit 1 1 128 1
          -> append after 0: 1.1 to 1.128: 128 events
          submit 1 129 128 1
@@ -290,8 +291,8 @@ fn above_the_tails_bound_appends_wait_for_the_projections() {
 }
 
 #[test]
-fn a_lost_room_loses_what_was_not_sent_and_nothing_else() {
-    serving(
+fn lost_room_drops_only_its_unsent_events() {
+    check_serving(
         "submit 1 1 1 1
          -> append after 0: 1.1
          submit 1 2 1 1

@@ -1,5 +1,4 @@
-//! Unread is a subtraction: whatever five devices do at once, in the end all show the same number, and it is the head's
-//! ordinal less the marker's.
+//! The unread count is the head's ordinal minus the read marker's. Whatever five devices do concurrently, they converge on that number.
 
 use std::collections::VecDeque;
 
@@ -13,18 +12,18 @@ const DEVICES: u32 = 5;
 
 #[derive(Clone, Debug)]
 enum Step {
-    /// Something happens in the room; a message, or not.
-    Happens(bool),
-    Reads {
+    /// The room gets an event, which is a message if true.
+    Append(bool),
+    Read {
         device: u32,
-        share: u8,
+        position: u8,
     },
-    MarksUnread {
+    MarkUnread {
         device: u32,
-        share: Option<u8>,
+        position: Option<u8>,
     },
-    /// A device is delivered the next thing that was sent to it.
-    Hears {
+    /// The device receives the next event that was sent to it.
+    Receive {
         device: u32,
     },
 }
@@ -32,29 +31,29 @@ enum Step {
 fn steps() -> impl Strategy<Value = Vec<Step>> {
     let device = || 0..DEVICES;
     let step = prop_oneof![
-        3 => any::<bool>().prop_map(Step::Happens),
-        3 => (device(), any::<u8>()).prop_map(|(device, share)| Step::Reads { device, share }),
-        1 => (device(), any::<Option<u8>>()).prop_map(|(device, share)| Step::MarksUnread { device, share }),
-        4 => device().prop_map(|device| Step::Hears { device }),
+        3 => any::<bool>().prop_map(Step::Append),
+        3 => (device(), any::<u8>()).prop_map(|(device, position)| Step::Read { device, position }),
+        1 => (device(), any::<Option<u8>>()).prop_map(|(device, position)| Step::MarkUnread { device, position }),
+        4 => device().prop_map(|device| Step::Receive { device }),
     ];
     prop::collection::vec(step, 1..120)
 }
 
-/// What one device believes; what it is told comes in order, and late.
+/// One device's state. It receives events in order, but late.
 #[derive(Debug, Default)]
 struct Device {
     seq: u64,
     ordinal: u64,
     unread_from: Option<u64>,
-    /// Its own reads that are not answered yet.
-    asked: VecDeque<Option<(u64, u64)>>,
+    /// Requests without a response: the (seq, ordinal) of a read, or `None` for a mark-as-unread.
+    pending: VecDeque<Option<(u64, u64)>>,
     inbox: VecDeque<ServerEvent>,
 }
 
 impl Device {
-    fn hear(&mut self) {
+    fn receive(&mut self) {
         let (seq, ordinal, unread_from) = match self.inbox.pop_front() {
-            Some(ServerEvent::Ok(_)) => match self.asked.pop_front().flatten() {
+            Some(ServerEvent::Ok(_)) => match self.pending.pop_front().flatten() {
                 Some((seq, ordinal)) => (seq, ordinal, None),
                 None => return,
             },
@@ -64,27 +63,27 @@ impl Device {
         let before = self.seq;
         (self.seq, self.ordinal) = (self.seq.max(seq), self.ordinal.max(ordinal));
         self.unread_from = unread_from;
-        assert!(self.seq >= before, "a marker fell");
+        assert!(self.seq >= before, "the read marker decreased");
     }
 }
 
-struct World {
+struct UnreadModel {
     core: Core,
     /// Ordinal by seq, from 0.
     ordinals: Vec<u64>,
     devices: Vec<Device>,
 }
 
-impl World {
+impl UnreadModel {
     fn new() -> Self {
         let mut core = Core::new(user(1), 20_000, Loaded { rooms: [(room(5), (Role::Member, 1))].into(), ..Loaded::default() });
         (0..DEVICES).for_each(|n| core.handle(attached(n), 0, &mut Vec::new()));
         Self { core, ordinals: vec![0, 0], devices: (0..DEVICES).map(|_| Device::default()).collect() }
     }
-    fn seq(&self, share: u8) -> u64 {
-        1 + u64::from(share) % (self.ordinals.len() as u64 - 1)
+    fn seq(&self, position: u8) -> u64 {
+        1 + u64::from(position) % (self.ordinals.len() as u64 - 1)
     }
-    fn tell(&mut self, input: Input) {
+    fn handle(&mut self, input: Input) {
         let mut effects = Vec::new();
         self.core.handle(input, 0, &mut effects);
         for effect in effects {
@@ -95,19 +94,19 @@ impl World {
     }
     fn step(&mut self, step: &Step) {
         match *step {
-            Step::Happens(message) => self.ordinals.push(self.ordinals[self.ordinals.len() - 1] + u64::from(message)),
-            Step::Reads { device, share } => {
-                let seq = self.seq(share);
+            Step::Append(message) => self.ordinals.push(self.ordinals[self.ordinals.len() - 1] + u64::from(message)),
+            Step::Read { device, position } => {
+                let seq = self.seq(position);
                 let ordinal = self.ordinals[seq as usize];
-                self.devices[device as usize].asked.push_back(Some((seq, ordinal)));
-                self.tell(Input::Read { connection: Some(connection(device)), id: 1, room: room(5), seq, ordinal });
+                self.devices[device as usize].pending.push_back(Some((seq, ordinal)));
+                self.handle(Input::Read { connection: Some(connection(device)), id: 1, room: room(5), seq, ordinal });
             }
-            Step::MarksUnread { device, share } => {
-                let from = share.map(|share| self.seq(share));
-                self.devices[device as usize].asked.push_back(None);
-                self.tell(Input::Unread { connection: connection(device), id: 1, room: room(5), from });
+            Step::MarkUnread { device, position } => {
+                let from = position.map(|position| self.seq(position));
+                self.devices[device as usize].pending.push_back(None);
+                self.handle(Input::Unread { connection: connection(device), id: 1, room: room(5), from });
             }
-            Step::Hears { device } => self.devices[device as usize].hear(),
+            Step::Receive { device } => self.devices[device as usize].receive(),
         }
     }
 }
@@ -117,19 +116,19 @@ proptest! {
 
     #[test]
     fn five_devices_end_with_the_same_unread_count(steps in steps()) {
-        let mut world = World::new();
-        steps.iter().for_each(|step| world.step(step));
-        for device in &mut world.devices {
+        let mut model = UnreadModel::new();
+        steps.iter().for_each(|step| model.step(step));
+        for device in &mut model.devices {
             while !device.inbox.is_empty() {
-                device.hear();
+                device.receive();
             }
         }
-        let own = world.core.room(room(5)).expect("a room of theirs");
-        let head = world.ordinals[world.ordinals.len() - 1];
-        prop_assert_eq!(world.ordinals[own.mark.seq as usize], own.mark.ordinal);
-        for device in &world.devices {
-            prop_assert_eq!((device.seq, device.unread_from), (own.mark.seq, own.unread_from));
-            prop_assert_eq!(head - device.ordinal, head - own.mark.ordinal);
+        let session_room = model.core.room(room(5)).expect("the user is in the room");
+        let head = model.ordinals[model.ordinals.len() - 1];
+        prop_assert_eq!(model.ordinals[session_room.mark.seq as usize], session_room.mark.ordinal);
+        for device in &model.devices {
+            prop_assert_eq!((device.seq, device.unread_from), (session_room.mark.seq, session_room.unread_from));
+            prop_assert_eq!(head - device.ordinal, head - session_room.mark.ordinal);
         }
     }
 }

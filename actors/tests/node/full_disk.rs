@@ -1,4 +1,4 @@
-//! A store that takes no writes: a clear word at once, nothing lost, and on again by itself.
+//! A read-only store: requests fail at once with a clear error, nothing is lost, and the node recovers by itself.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -8,30 +8,30 @@ use schema::ErrorCode;
 use store::op::Op;
 use store::sim::Fault;
 
-use crate::node::world::{World, order, post, user};
+use crate::support::{TestNode, header, post, user};
 
 #[tokio::test(start_paused = true)]
-async fn a_full_disk_is_said_at_once_and_nothing_acknowledged_is_lost() {
-    let world = World::new().await;
-    let room = world.group(user(1), &[]).await;
-    world.post(user(1), room, 1, "before").await.unwrap();
+async fn full_disk_is_reported_at_once_and_loses_nothing_acknowledged() {
+    let fixture = TestNode::new().await;
+    let room = fixture.create_group(user(1), &[]).await;
+    fixture.post(user(1), room, 1, "before").await.unwrap();
     let full = Arc::new(AtomicBool::new(true));
     let is_full = full.clone();
-    world.store.set_faults(move |op| match op {
+    fixture.store.set_faults(move |op| match op {
         Op::Append(_) | Op::Fence { .. } if is_full.load(Ordering::Relaxed) => Fault::ReadOnly,
         _ => Fault::None,
     });
-    let kept = order(room, 2);
-    assert_eq!(world.act(user(1), kept, post("kept by the client")).await, Err(ErrorCode::ReadOnly));
-    assert_eq!(world.act(user(1), kept, post("kept by the client")).await, Err(ErrorCode::ReadOnly));
-    assert_eq!(world.events(user(1), room).await.len(), 2, "reading goes on");
+    let header = header(room, 2);
+    assert_eq!(fixture.execute(user(1), header, post("kept by the client")).await, Err(ErrorCode::ReadOnly));
+    assert_eq!(fixture.execute(user(1), header, post("kept by the client")).await, Err(ErrorCode::ReadOnly));
+    assert_eq!(fixture.events(user(1), room).await.len(), 2, "reads still work");
     full.store(false, Ordering::Relaxed);
-    let landed = loop {
-        match world.act(user(1), kept, post("kept by the client")).await {
-            Ok(landed) => break landed,
+    let committed = loop {
+        match fixture.execute(user(1), header, post("kept by the client")).await {
+            Ok(committed) => break committed,
             Err(code) => assert!(code.is_temporary(), "{code:?}"),
         }
         tokio::time::advance(Duration::from_millis(100)).await;
     };
-    assert_eq!(landed.seq, 3);
+    assert_eq!(committed.seq, 3);
 }

@@ -1,27 +1,26 @@
-//! A whole node without sockets: real actors on a store in memory, with a test in the place of a lot.
+//! Tests of a whole node without sockets: real actors on an in-memory store, with the test acting as the I/O worker.
 
-mod asleep;
-mod behind;
-mod bounds;
-mod calls;
+mod batching;
+mod catch_up;
 mod compact;
-mod confirmed;
-mod counted;
+mod counting_store;
 mod emoji;
 mod erasure;
 mod exactly_once;
 mod full_disk;
-mod greeting;
-mod hand_over;
-mod kept;
+mod handover;
+mod initial_sync;
+mod limits;
+mod ownership;
+mod page_cache;
 mod periodic_store;
 mod power_cut;
 mod presence;
 mod reactions;
 mod restart;
 mod rooms;
+mod session_cache;
+mod store_timeouts;
 mod subscribers;
-mod together;
 mod unsaved;
 mod upkeep;
-mod world;

@@ -6,11 +6,11 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use schema::record::Key;
-use store::{Answer, Barrier, Error, Expect, Put, Range, Records, Row, SimStore, Write};
+use store::{Barrier, Error, Expect, Put, Range, Records, Row, SimStore, StoreFuture, Write};
 
 const PERIOD: Duration = Duration::from_secs(10);
 
-/// All but `Correct` are planted bugs.
+/// All but `Correct` are injected bugs.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum BarrierKind {
     Correct,
@@ -46,28 +46,28 @@ impl PeriodicStore {
 }
 
 impl Records for PeriodicStore {
-    fn get(&self, key: Key) -> Answer<'_, Result<Option<Row>, Error>> {
+    fn get(&self, key: Key) -> StoreFuture<'_, Result<Option<Row>, Error>> {
         self.rows.get(key)
     }
-    fn scan(&self, range: Range) -> Answer<'_, Result<Vec<Row>, Error>> {
+    fn scan(&self, range: Range) -> StoreFuture<'_, Result<Vec<Row>, Error>> {
         self.rows.scan(range)
     }
-    fn put(&self, key: Key, value: Bytes, expect: Expect) -> Answer<'_, Result<Put, Error>> {
+    fn put(&self, key: Key, value: Bytes, expect: Expect) -> StoreFuture<'_, Result<Put, Error>> {
         self.rows.put(key, value, expect)
     }
-    fn put_many(&self, writes: Vec<Write>) -> Answer<'_, Result<(), Error>> {
+    fn put_many(&self, writes: Vec<Write>) -> StoreFuture<'_, Result<(), Error>> {
         self.rows.put_many(writes)
     }
-    fn put_max(&self, key: Key, value: Bytes, stamp: u64) -> Answer<'_, Result<(), Error>> {
+    fn put_max(&self, key: Key, value: Bytes, stamp: u64) -> StoreFuture<'_, Result<(), Error>> {
         self.rows.put_max(key, value, stamp)
     }
-    fn delete(&self, key: Key) -> Answer<'_, Result<(), Error>> {
+    fn delete(&self, key: Key) -> StoreFuture<'_, Result<(), Error>> {
         self.rows.delete(key)
     }
-    fn sync(&self) -> Answer<'_, Result<(), Error>> {
+    fn sync(&self) -> StoreFuture<'_, Result<(), Error>> {
         Box::pin(async { Ok(()) })
     }
-    fn write_barrier(&self) -> Answer<'_, Result<Option<Barrier<'_>>, Error>> {
+    fn write_barrier(&self) -> StoreFuture<'_, Result<Option<Barrier<'_>>, Error>> {
         let before = self.generation.load(Ordering::SeqCst);
         let barrier: Barrier<'_> = Box::pin(async move {
             tokio::time::sleep(PERIOD * 3 / 2).await; // poll: paused time

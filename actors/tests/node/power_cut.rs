@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use actors::{Command, Config, Node, Reply};
-use schema::client::Act;
+use schema::client::RoomCommand;
 use schema::limits::SEGMENT_MS_MAX;
 use schema::record::{HistoryRow, User, Watermark};
 use schema::{EventBody, RoomId, RoomKind, RoomSettings, SlotId};
@@ -13,7 +13,7 @@ use tokio::sync::oneshot;
 use tokio::time::{sleep, timeout};
 
 use super::periodic_store::{BarrierKind, PeriodicStore};
-use super::world::{order, post, user};
+use crate::support::{header, post, user};
 
 const SLOT: SlotId = SlotId(0);
 const STEPS: u64 = 60;
@@ -27,11 +27,11 @@ fn ensure(holds: bool, violation: &str) -> Result<(), String> {
 }
 
 /// Submits a command, which must get the seq after `head`.
-async fn submit(node: &Node, head: u64, act: Act) -> Result<(), String> {
+async fn submit(node: &Node, head: u64, act: RoomCommand) -> Result<(), String> {
     let (reply, response) = oneshot::channel();
-    node.command(Command { user: user(1), order: order(room(), head), act, reply: Reply::Once(reply) });
+    node.command(Command { user: user(1), order: header(room(), head), act, reply: Reply::Once(reply) });
     match timeout(Duration::from_secs(60), response).await {
-        Ok(Ok(Ok(landed))) => ensure(landed.seq == head + 1, "a seq was reused"),
+        Ok(Ok(Ok(committed))) => ensure(committed.seq == head + 1, "a seq was reused"),
         other => Err(format!("not acknowledged: {other:?}")),
     }
 }
@@ -57,13 +57,13 @@ async fn scenario(mut seed: u64, kind: BarrierKind) -> Result<(), String> {
     store.store(&author, Expect::Any).await.unwrap();
     let config = Config { slots: 1, room_idle: Duration::from_secs(2), ..Config::default() };
     let node = Node::start(config, Arc::new(store.journal.clone()), store.clone(), Vec::new()).await.unwrap();
-    submit(&node, 0, Act::Create { kind: RoomKind::Group, settings: RoomSettings::default(), members: Vec::new() }).await?;
+    submit(&node, 0, RoomCommand::Create { kind: RoomKind::Group, settings: RoomSettings::default(), members: Vec::new() }).await?;
     for step in 1..=STEPS {
         // Each cycle keeps one message, and posts, edits and deletes another.
         let act = match step % 4 {
             1 | 2 => post("text"),
-            3 => Act::Edit { target: step, text: "edited".into() },
-            _ => Act::Delete { target: step - 1, reason: None },
+            3 => RoomCommand::Edit { target: step, text: "edited".into() },
+            _ => RoomCommand::Delete { target: step - 1, reason: None },
         };
         submit(&node, step, act).await?;
         store.journal.with(|core| core.set_now(step * SEGMENT_MS_MAX));

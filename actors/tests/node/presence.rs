@@ -1,23 +1,23 @@
-//! Whose presence somebody may know (attack 16): of those who share a room with them, and of nobody else.
+//! A user's presence is visible only to users who share a room (attack 16).
 
 use actors::Config;
-use actors::outlet::Down;
-use schema::client::{Act, ClientEvent, Presence, Status, Watch};
+use actors::worker_queue::WorkerCommand;
+use schema::client::{ClientEvent, Presence, RoomCommand, Status, Watch};
 use schema::record::UserSettings;
 use schema::server::UserStatus;
 use schema::{ServerEvent, UserId};
 use store::{Expect, RecordsExt, SimStore};
 
-use crate::node::world::{World, at, order, user};
+use crate::support::{TestNode, connection_id, header, user};
 
-/// The word on somebody's presence that a connection gets after `skip` of them.
-async fn told(world: &World, connection: u32, skip: usize) -> Vec<UserStatus> {
-    world.nth(skip, |down| presence(connection, down)).await
+/// Waits for the connection's next presence update after the first `skip`.
+async fn nth_update(fixture: &TestNode, connection: u32, skip: usize) -> Vec<UserStatus> {
+    fixture.wait_for_nth(skip, |command| presence(connection, command)).await
 }
 
-fn presence(connection: u32, down: &Down) -> Option<Vec<UserStatus>> {
-    match down {
-        Down::Send { connection: c, event } if *c == at(connection) => match event.event() {
+fn presence(connection: u32, command: &WorkerCommand) -> Option<Vec<UserStatus>> {
+    match command {
+        WorkerCommand::Send { connection: c, event } if *c == connection_id(connection) => match event.event() {
             ServerEvent::Presence(presence) => Some(presence.users.clone()),
             _ => None,
         },
@@ -25,98 +25,105 @@ fn presence(connection: u32, down: &Down) -> Option<Vec<UserStatus>> {
     }
 }
 
-fn watch(world: &World, connection: u32, who: UserId, users: &[UserId]) {
-    world.node.say(who, at(connection), ClientEvent::Watch(Watch { id: 5, users: users.to_vec() }));
+fn watch(fixture: &TestNode, connection: u32, watcher: UserId, users: &[UserId]) {
+    fixture.node.handle_client_event(watcher, connection_id(connection), ClientEvent::Watch(Watch { id: 5, users: users.to_vec() }));
 }
 
 fn status(user: UserId, status: Status) -> UserStatus {
     UserStatus { user, status, last_seen: None }
 }
 
-async fn here(world: &World, people: &[u8]) {
-    for n in people {
-        world.attach(user(*n), u32::from(*n), vec![]).await.unwrap();
-        world.greeted(u32::from(*n)).await;
+async fn connect_users(fixture: &TestNode, users: &[u8]) {
+    for n in users {
+        fixture.connect(user(*n), u32::from(*n), vec![]).await.unwrap();
+        fixture.wait_for_initial_sync(u32::from(*n)).await;
     }
 }
 
 #[tokio::test]
-async fn a_stranger_who_is_here_looks_like_somebody_who_does_not_exist() {
-    let world = World::new().await;
-    let nobody = UserId::from_bytes([0xee; 16]);
-    world.group(user(1), &[user(2)]).await;
-    here(&world, &[1, 2, 3]).await;
-    watch(&world, 3, user(3), &[user(1), nobody]);
-    let mut seen = told(&world, 3, 0).await;
-    seen.sort_by_key(|seen| seen.user);
-    assert_eq!(seen, [status(user(1), Status::Offline), status(nobody, Status::Offline)]);
-    let asked = world.node.presence_of(user(3), &[user(1), nobody, user(3)]).await.unwrap();
-    assert_eq!(asked.iter().map(|seen| seen.status).collect::<Vec<_>>(), [Status::Offline, Status::Offline, Status::Online]);
-    assert_eq!(world.node.presence_of(user(2), &[user(1)]).await.unwrap()[0].status, Status::Online, "they share a room");
-    // Nobody of user 4 is here: what they may know follows from their rooms alone.
-    let room = world.group(user(4), &[user(1)]).await;
-    assert_eq!(world.node.presence_of(user(4), &[user(1)]).await.unwrap()[0].status, Status::Online);
-    world.act(user(1), order(room, 1), Act::Leave).await.unwrap();
-    assert_eq!(world.node.presence_of(user(4), &[user(1)]).await.unwrap()[0].status, Status::Offline);
+async fn online_stranger_is_indistinguishable_from_an_unknown_user() {
+    let fixture = TestNode::new().await;
+    let unknown = UserId::from_bytes([0xee; 16]);
+    fixture.create_group(user(1), &[user(2)]).await;
+    connect_users(&fixture, &[1, 2, 3]).await;
+    watch(&fixture, 3, user(3), &[user(1), unknown]);
+    let mut statuses = nth_update(&fixture, 3, 0).await;
+    statuses.sort_by_key(|entry| entry.user);
+    assert_eq!(statuses, [status(user(1), Status::Offline), status(unknown, Status::Offline)]);
+    let queried = fixture.node.presence_of(user(3), &[user(1), unknown, user(3)]).await.unwrap();
+    assert_eq!(queried.iter().map(|entry| entry.status).collect::<Vec<_>>(), [Status::Offline, Status::Offline, Status::Online]);
+    assert_eq!(fixture.node.presence_of(user(2), &[user(1)]).await.unwrap()[0].status, Status::Online, "they share a room");
+    // User 4 has no connection, so visibility depends only on their rooms.
+    let room = fixture.create_group(user(4), &[user(1)]).await;
+    assert_eq!(fixture.node.presence_of(user(4), &[user(1)]).await.unwrap()[0].status, Status::Online);
+    fixture.execute(user(1), header(room, 1), RoomCommand::Leave).await.unwrap();
+    assert_eq!(fixture.node.presence_of(user(4), &[user(1)]).await.unwrap()[0].status, Status::Offline);
 }
 
 #[tokio::test]
-async fn presence_is_told_from_the_first_shared_room_on_until_the_last_is_left() {
-    let world = World::new().await;
-    here(&world, &[1, 2]).await;
-    watch(&world, 2, user(2), &[user(1)]);
-    assert_eq!(told(&world, 2, 0).await, [status(user(1), Status::Offline)]);
-    let change = |to| world.node.say(user(1), at(1), ClientEvent::Presence(schema::client::Presence { id: 9, status: to }));
+async fn presence_is_visible_only_while_a_room_is_shared() {
+    let fixture = TestNode::new().await;
+    connect_users(&fixture, &[1, 2]).await;
+    watch(&fixture, 2, user(2), &[user(1)]);
+    assert_eq!(nth_update(&fixture, 2, 0).await, [status(user(1), Status::Offline)]);
+    let change = |to| {
+        fixture.node.handle_client_event(user(1), connection_id(1), ClientEvent::Presence(schema::client::Presence { id: 9, status: to }))
+    };
     change(Status::Busy);
-    let room = world.group(user(1), &[user(2)]).await;
-    assert_eq!(told(&world, 2, 1).await, [status(user(1), Status::Busy)], "the change before was not theirs to know");
+    let room = fixture.create_group(user(1), &[user(2)]).await;
+    assert_eq!(nth_update(&fixture, 2, 1).await, [status(user(1), Status::Busy)], "the status is revealed only once a room is shared");
     change(Status::Away);
-    let heard = told(&world, 2, 2).await;
-    assert_eq!((heard[0].user, heard[0].status), (user(1), Status::Away));
-    world.act(user(1), order(room, 1), Act::Kick { user: user(2) }).await.unwrap();
-    assert_eq!(told(&world, 2, 3).await, [status(user(1), Status::Offline)]);
-    watch(&world, 1, user(1), &[user(1)]);
-    told(&world, 1, 0).await;
+    let update = nth_update(&fixture, 2, 2).await;
+    assert_eq!((update[0].user, update[0].status), (user(1), Status::Away));
+    fixture.execute(user(1), header(room, 1), RoomCommand::Kick { user: user(2) }).await.unwrap();
+    assert_eq!(nth_update(&fixture, 2, 3).await, [status(user(1), Status::Offline)]);
+    watch(&fixture, 1, user(1), &[user(1)]);
+    nth_update(&fixture, 1, 0).await;
     change(Status::Online);
-    told(&world, 1, 1).await;
-    assert_eq!(world.all(|down| presence(2, down)).len(), 4, "who watched first was asked first");
+    nth_update(&fixture, 1, 1).await;
+    assert_eq!(fixture.find_all(|command| presence(2, command)).len(), 4, "the removed user receives no further update");
 }
 
 #[tokio::test]
-async fn who_chose_not_to_be_seen_is_not_seen_after_a_restart_either() {
-    let world = World::new().await;
-    world.group(user(1), &[user(2)]).await;
-    here(&world, &[1]).await;
-    world.node.say(user(1), at(1), ClientEvent::Presence(Presence { id: 6, status: Status::Invisible }));
-    let ok = |down: &Down| match down {
-        Down::Send { event, .. } => matches!(event.event(), ServerEvent::Ok(done) if done.id == 6).then_some(()),
+async fn invisible_status_survives_a_restart() {
+    let fixture = TestNode::new().await;
+    fixture.create_group(user(1), &[user(2)]).await;
+    connect_users(&fixture, &[1]).await;
+    fixture.node.handle_client_event(user(1), connection_id(1), ClientEvent::Presence(Presence { id: 6, status: Status::Invisible }));
+    let ok = |command: &WorkerCommand| match command {
+        WorkerCommand::Send { event, .. } => matches!(event.event(), ServerEvent::Ok(done) if done.id == 6).then_some(()),
         _ => None,
     };
-    world.told(ok).await;
-    world.store.with(|core| core.restart());
-    let next = World::on(world.store.clone()).await;
-    here(&next, &[1]).await;
+    fixture.wait_for(ok).await;
+    fixture.store.with(|core| core.restart());
+    let next = TestNode::on_store(fixture.store.clone()).await;
+    connect_users(&next, &[1]).await;
     assert_eq!(next.node.presence_of(user(2), &[user(1)]).await.unwrap()[0].status, Status::Offline);
-    next.node.say(user(1), at(1), ClientEvent::Presence(Presence { id: 6, status: Status::Online }));
-    next.told(ok).await;
-    let last = World::on(world.store.clone()).await;
-    here(&last, &[1]).await;
+    next.node.handle_client_event(user(1), connection_id(1), ClientEvent::Presence(Presence { id: 6, status: Status::Online }));
+    next.wait_for(ok).await;
+    let last = TestNode::on_store(fixture.store.clone()).await;
+    connect_users(&last, &[1]).await;
     assert_eq!(last.node.presence_of(user(2), &[user(1)]).await.unwrap()[0].status, Status::Online);
 }
 
 #[tokio::test(start_paused = true)]
 async fn last_seen_is_omitted_for_a_user_who_hides_it() {
     for (hide_last_seen, disconnects) in [(false, false), (false, true), (true, false), (true, true)] {
-        let world = World::with(Config { slots: 4, offline_after: Default::default(), ..Config::default() }, SimStore::default()).await;
-        world.store.store(&UserSettings { user: user(1), hide_last_seen, ..UserSettings::default() }, Expect::Any).await.unwrap();
-        world.group(user(1), &[user(2)]).await;
-        here(&world, &[1, 2]).await;
-        watch(&world, 2, user(2), &[user(1)]);
+        let fixture =
+            TestNode::with_config(Config { slots: 4, offline_after: Default::default(), ..Config::default() }, SimStore::default()).await;
+        fixture.store.store(&UserSettings { user: user(1), hide_last_seen, ..UserSettings::default() }, Expect::Any).await.unwrap();
+        fixture.create_group(user(1), &[user(2)]).await;
+        connect_users(&fixture, &[1, 2]).await;
+        watch(&fixture, 2, user(2), &[user(1)]);
         match disconnects {
-            true => world.node.detach(user(1), at(1)),
-            false => world.node.say(user(1), at(1), ClientEvent::Presence(Presence { id: 6, status: Status::Invisible })),
+            true => fixture.node.detach(user(1), connection_id(1)),
+            false => fixture.node.handle_client_event(
+                user(1),
+                connection_id(1),
+                ClientEvent::Presence(Presence { id: 6, status: Status::Invisible }),
+            ),
         }
-        let update = told(&world, 2, 1).await.remove(0);
+        let update = nth_update(&fixture, 2, 1).await.remove(0);
         assert_eq!((update.status, update.last_seen.is_none()), (Status::Offline, hide_last_seen));
     }
 }

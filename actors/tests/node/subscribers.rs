@@ -1,149 +1,153 @@
-//! Who hears of a room on this node, and what is left when nobody does.
+//! Room subscriptions on one node, and their cleanup.
 
 use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
-use actors::outlet::{Down, Outlet};
-use actors::peer::{Peers, Reach};
-use actors::read::Reader;
-use actors::subscribers::left::KEPT_FOR;
-use actors::subscribers::{Follower, Subscribers};
+use actors::history::Reader;
+use actors::peer::{PeerTransport, Peers};
+use actors::subscribers::idle::IDLE_RETENTION;
+use actors::subscribers::{SubscribeRequest, Subscribers};
+use actors::worker_queue::{WorkerCommand, WorkerQueue};
 use bytes::Bytes;
 use cluster::{NodeId, Placement, Ring, Table};
 use parking_lot::Mutex;
-use schema::client::Act;
-use schema::peer::Word;
+use schema::client::RoomCommand;
+use schema::peer::PeerMessage;
 use schema::wire::from_msgpack;
 use schema::{Event, EventBody, Role, RoomId};
 use tokio::time::Instant;
 
-use crate::node::world::{World, at, order, user};
+use crate::support::{TestNode, connection_id, header, user};
 
-/// As whoever has the room alone reads it.
-fn served(world: &World, room: RoomId) -> Reader {
-    let reader = Reader::new(Arc::new(world.store.clone()), Arc::new(Ring::new(NodeId(1), Table::alone(NodeId(1), 1, 4))));
+/// Returns a reader for a single node that serves the room.
+fn serving_reader(fixture: &TestNode, room: RoomId) -> Reader {
+    let reader = Reader::new(Arc::new(fixture.store.clone()), Arc::new(Ring::new(NodeId(1), Table::single_node(NodeId(1), 1, 4))));
     let tail = reader.slot_tail(reader.slot(room));
     tail.open(1, 0, Vec::new());
-    tail.catch_up(1);
+    tail.mark_caught_up(1);
     reader
 }
 
 #[tokio::test]
-async fn who_is_removed_while_they_are_looked_up_is_shown_nothing() {
-    let world = World::new().await;
-    let room = world.group(user(1), &[user(2)]).await;
-    world.node.flush().await.unwrap();
-    let reader = served(&world, room);
-    let outlet = Outlet::new(0, 1 << 20, || {});
-    let subscribers = Subscribers::new(vec![outlet.clone()], Arc::default());
-    assert!(subscribers.join(&reader, (user(1), 0), room, at(2)).await.unwrap().is_some());
-    world.store.stall_reads(true);
-    let mut join = pin!(subscribers.join(&reader, (user(2), 0), room, at(1)));
+async fn user_removed_during_the_membership_check_is_not_subscribed() {
+    let fixture = TestNode::new().await;
+    let room = fixture.create_group(user(1), &[user(2)]).await;
+    fixture.node.flush().await.unwrap();
+    let reader = serving_reader(&fixture, room);
+    let queue = WorkerQueue::new(0, 1 << 20, || {});
+    let subscribers = Subscribers::new(vec![queue.clone()], Arc::default());
+    assert!(subscribers.join(&reader, (user(1), 0), room, connection_id(2)).await.unwrap().is_some());
+    fixture.store.stall_reads(true);
+    let mut join = pin!(subscribers.join(&reader, (user(2), 0), room, connection_id(1)));
     let mut context = Context::from_waker(Waker::noop());
-    assert!(join.as_mut().poll(&mut context).is_pending(), "the tail has been asked, the store has not answered");
+    assert!(join.as_mut().poll(&mut context).is_pending(), "the tail has been read and the store read is pending");
     let body = EventBody::Member { user: user(2), role: None, members: 1 };
     let removal = Arc::new(Event { room, seq: 2, ordinal: 0, at: 1, user: user(1), cmid: Default::default(), body });
     reader.slot_tail(reader.slot(room)).push(1, vec![removal.clone()]);
-    subscribers.show(room, &[removal]);
-    world.store.stall_reads(false);
+    subscribers.broadcast(room, &[removal]);
+    fixture.store.stall_reads(false);
     assert_eq!(join.await.unwrap(), None);
-    let mut told = Vec::new();
-    outlet.take(&mut told);
-    assert!(!told.iter().any(|down| matches!(down, Down::Join { connection, .. } if *connection == at(1))), "{told:?}");
+    let mut commands = Vec::new();
+    queue.take(&mut commands);
+    assert!(
+        !commands.iter().any(|command| matches!(command, WorkerCommand::Join { connection, .. } if *connection == connection_id(1))),
+        "{commands:?}"
+    );
 }
 
 #[tokio::test]
-async fn whom_their_home_knows_since_nobody_went_comes_in_without_a_look_into_the_store() {
-    let world = World::new().await;
-    let room = world.group(user(1), &[user(2), user(3)]).await;
-    world.node.flush().await.unwrap();
-    let reader = served(&world, room);
-    let subscribers = Subscribers::new(vec![Outlet::new(0, 1 << 20, || {})], Arc::default());
-    assert!(subscribers.join(&reader, (user(1), 0), room, at(1)).await.unwrap().is_some());
-    world.store.stall_reads(true);
-    let known = pin!(subscribers.join(&reader, (user(2), 1), room, at(2)));
-    assert!(matches!(known.poll(&mut Context::from_waker(Waker::noop())), Poll::Ready(Ok(Some(_)))));
-    world.store.stall_reads(false);
-    world.act(user(1), order(room, 1), Act::Kick { user: user(2) }).await.unwrap();
-    world.node.flush().await.unwrap();
-    // Their home has not heard of it, and the tail says nothing of it any more.
-    let (reader, subscribers) = (served(&world, room), Subscribers::new(vec![Outlet::new(0, 1 << 20, || {})], Arc::default()));
-    assert_eq!(subscribers.join(&reader, (user(2), 1), room, at(3)).await.unwrap(), None);
-    assert!(subscribers.join(&reader, (user(3), 1), room, at(4)).await.unwrap().is_some());
+async fn join_skips_the_store_if_no_member_was_removed_since() {
+    let fixture = TestNode::new().await;
+    let room = fixture.create_group(user(1), &[user(2), user(3)]).await;
+    fixture.node.flush().await.unwrap();
+    let reader = serving_reader(&fixture, room);
+    let subscribers = Subscribers::new(vec![WorkerQueue::new(0, 1 << 20, || {})], Arc::default());
+    assert!(subscribers.join(&reader, (user(1), 0), room, connection_id(1)).await.unwrap().is_some());
+    fixture.store.stall_reads(true);
+    let join = pin!(subscribers.join(&reader, (user(2), 1), room, connection_id(2)));
+    assert!(matches!(join.poll(&mut Context::from_waker(Waker::noop())), Poll::Ready(Ok(Some(_)))));
+    fixture.store.stall_reads(false);
+    fixture.execute(user(1), header(room, 1), RoomCommand::Kick { user: user(2) }).await.unwrap();
+    fixture.node.flush().await.unwrap();
+    // The session owner has not been notified of the removal, which has already left the tail.
+    let (reader, subscribers) =
+        (serving_reader(&fixture, room), Subscribers::new(vec![WorkerQueue::new(0, 1 << 20, || {})], Arc::default()));
+    assert_eq!(subscribers.join(&reader, (user(2), 1), room, connection_id(3)).await.unwrap(), None);
+    assert!(subscribers.join(&reader, (user(3), 1), room, connection_id(4)).await.unwrap().is_some());
 }
 
 #[tokio::test]
-async fn who_is_taken_back_hears_a_room_only_from_there_on() {
-    let world = World::new().await;
-    let room = world.group(user(1), &[user(2)]).await;
-    world.node.flush().await.unwrap();
-    let reader = served(&world, room);
-    let subscribers = Subscribers::new(vec![Outlet::new(0, 1 << 20, || {})], Arc::default());
-    assert!(subscribers.join(&reader, (user(1), 0), room, at(1)).await.unwrap().is_some());
+async fn readmitted_user_receives_events_only_from_the_new_join() {
+    let fixture = TestNode::new().await;
+    let room = fixture.create_group(user(1), &[user(2)]).await;
+    fixture.node.flush().await.unwrap();
+    let reader = serving_reader(&fixture, room);
+    let subscribers = Subscribers::new(vec![WorkerQueue::new(0, 1 << 20, || {})], Arc::default());
+    assert!(subscribers.join(&reader, (user(1), 0), room, connection_id(1)).await.unwrap().is_some());
     let member = |role| EventBody::Member { user: user(2), role, members: 2 };
     let secret = EventBody::React { target: 1, emoji: "+1".into(), on: true };
     let bodies = [(2, member(None)), (3, secret), (4, member(Some(Role::Member)))];
     let event = |(seq, body)| Arc::new(Event { room, seq, ordinal: 0, at: 2, user: user(1), cmid: Default::default(), body });
     let events = bodies.map(event);
-    // The room has applied all of it, and has shown the removal alone so far.
+    // The room has applied all three events but broadcast only the removal.
     reader.slot_tail(reader.slot(room)).push(1, events.to_vec());
-    subscribers.show(room, &events[..1]);
-    let mut join = pin!(subscribers.join(&reader, (user(2), 0), room, at(2)));
-    assert!(join.as_mut().poll(&mut Context::from_waker(Waker::noop())).is_pending(), "what is shown next was said without them");
-    subscribers.show(room, &events[1..]);
+    subscribers.broadcast(room, &events[..1]);
+    let mut join = pin!(subscribers.join(&reader, (user(2), 0), room, connection_id(2)));
+    assert!(join.as_mut().poll(&mut Context::from_waker(Waker::noop())).is_pending(), "the next event precedes the user's new join");
+    subscribers.broadcast(room, &events[1..]);
     assert_eq!(join.await.unwrap().map(|view| view.head), Some(4));
 }
 
 #[tokio::test]
-async fn a_join_that_is_given_up_leaves_nothing_behind() {
-    let world = World::new().await;
-    let room = world.group(user(1), &[]).await;
-    world.node.flush().await.unwrap();
-    let reader = served(&world, room);
-    let subscribers = Subscribers::new(vec![Outlet::new(0, 1 << 20, || {})], Arc::default());
-    world.store.stall_reads(true);
+async fn cancelled_join_leaves_no_entry() {
+    let fixture = TestNode::new().await;
+    let room = fixture.create_group(user(1), &[]).await;
+    fixture.node.flush().await.unwrap();
+    let reader = serving_reader(&fixture, room);
+    let subscribers = Subscribers::new(vec![WorkerQueue::new(0, 1 << 20, || {})], Arc::default());
+    fixture.store.stall_reads(true);
     {
-        let join = pin!(subscribers.join(&reader, (user(1), 0), room, at(1)));
+        let join = pin!(subscribers.join(&reader, (user(1), 0), room, connection_id(1)));
         assert!(join.poll(&mut Context::from_waker(Waker::noop())).is_pending());
     }
-    world.store.stall_reads(false);
-    assert!(subscribers.join(&reader, (user(1), 0), room, at(2)).await.unwrap().is_some());
-    subscribers.left(room, 0, 1);
-    subscribers.forget_left(Instant::now() + KEPT_FOR);
-    assert!(subscribers.view(room).is_none(), "the last one who watched the room has gone");
+    fixture.store.stall_reads(false);
+    assert!(subscribers.join(&reader, (user(1), 0), room, connection_id(2)).await.unwrap().is_some());
+    subscribers.unsubscribe(room, 0, 1);
+    subscribers.evict_idle(Instant::now() + IDLE_RETENTION);
+    assert!(subscribers.view(room).is_none(), "the room has no subscriber left");
 }
 
 #[tokio::test]
-async fn who_comes_back_soon_finds_the_room_as_it_went_on_and_nothing_is_read_again() {
-    let world = World::new().await;
-    let room = world.group(user(1), &[]).await;
-    world.node.flush().await.unwrap();
-    let reader = served(&world, room);
-    let subscribers = Subscribers::new(vec![Outlet::new(0, 1 << 20, || {})], Arc::default());
-    assert!(subscribers.join(&reader, (user(1), 1), room, at(1)).await.unwrap().is_some());
-    subscribers.left(room, 0, 1);
+async fn quick_rejoin_finds_the_updated_view_without_a_store_read() {
+    let fixture = TestNode::new().await;
+    let room = fixture.create_group(user(1), &[]).await;
+    fixture.node.flush().await.unwrap();
+    let reader = serving_reader(&fixture, room);
+    let subscribers = Subscribers::new(vec![WorkerQueue::new(0, 1 << 20, || {})], Arc::default());
+    assert!(subscribers.join(&reader, (user(1), 1), room, connection_id(1)).await.unwrap().is_some());
+    subscribers.unsubscribe(room, 0, 1);
     let body = EventBody::React { target: 1, emoji: "+1".into(), on: true };
     let meanwhile = Arc::new(Event { room, seq: 2, ordinal: 0, at: 2, user: user(1), cmid: Default::default(), body });
     reader.slot_tail(reader.slot(room)).push(1, vec![meanwhile.clone()]);
-    subscribers.show(room, &[meanwhile]);
-    subscribers.forget_left(Instant::now());
-    world.store.stall_reads(true);
-    let back = pin!(subscribers.join(&reader, (user(1), 1), room, at(2)));
-    let Poll::Ready(Ok(Some(view))) = back.poll(&mut Context::from_waker(Waker::noop())) else { panic!("the store was asked") };
+    subscribers.broadcast(room, &[meanwhile]);
+    subscribers.evict_idle(Instant::now());
+    fixture.store.stall_reads(true);
+    let rejoin = pin!(subscribers.join(&reader, (user(1), 1), room, connection_id(2)));
+    let Poll::Ready(Ok(Some(view))) = rejoin.poll(&mut Context::from_waker(Waker::noop())) else { panic!("the join read from the store") };
     assert_eq!(view.head, 2);
-    subscribers.forget_left(Instant::now() + KEPT_FOR);
+    subscribers.evict_idle(Instant::now() + IDLE_RETENTION);
     assert!(subscribers.view(room).is_some(), "it is in use again");
 }
 
-/// What was said to other nodes, of whom nobody answers.
+/// Records peer messages. All RPCs fail.
 #[derive(Default)]
-struct Said(Mutex<Vec<(NodeId, Word)>>);
+struct RecordingTransport(Mutex<Vec<(NodeId, PeerMessage)>>);
 
-impl Reach for Said {
-    fn say(&self, to: NodeId, word: Bytes) -> bool {
-        self.0.lock().push((to, from_msgpack(&word).unwrap()));
+impl PeerTransport for RecordingTransport {
+    fn say(&self, to: NodeId, message: Bytes) -> bool {
+        self.0.lock().push((to, from_msgpack(&message).unwrap()));
         true
     }
     fn ask(&self, _: NodeId, _: Bytes, _: Duration) -> Pin<Box<dyn Future<Output = Option<Bytes>> + Send>> {
@@ -156,40 +160,43 @@ impl Reach for Said {
 }
 
 #[tokio::test]
-async fn a_node_where_nobody_has_a_room_does_not_follow_it_when_it_gives_the_room_away() {
-    let world = World::new().await;
-    let room = world.group(user(1), &[]).await;
-    world.node.flush().await.unwrap();
-    let table = Table::alone(NodeId(1), 1, 4);
+async fn former_owner_without_local_subscribers_does_not_subscribe() {
+    let fixture = TestNode::new().await;
+    let room = fixture.create_group(user(1), &[]).await;
+    fixture.node.flush().await.unwrap();
+    let table = Table::single_node(NodeId(1), 1, 4);
     let ring = Arc::new(Ring::new(NodeId(1), table.clone()));
-    let reader = Reader::new(Arc::new(world.store.clone()), ring.clone());
+    let reader = Reader::new(Arc::new(fixture.store.clone()), ring.clone());
     reader.slot_tail(reader.slot(room)).open(1, 0, Vec::new());
-    let (peers, said) = (Arc::<Peers>::default(), Arc::<Said>::default());
-    peers.reach_by(said.clone());
+    let (peers, transport) = (Arc::<Peers>::default(), Arc::<RecordingTransport>::default());
+    peers.set_transport(transport.clone());
     let subscribers = Subscribers::new(Vec::new(), peers);
-    subscribers.followed(&reader, room, NodeId(2), Follower { ask: 1, ..Follower::default() }).await.unwrap();
-    assert!(matches!(said.0.lock()[..], [(NodeId(2), Word::Following { .. })]));
-    let theirs = Placement::new(NodeId(2), 2);
-    assert!(ring.update(Table { version: table.version + 1, slots: vec![theirs; 4] }));
-    subscribers.follow_again(&reader, &|_| true);
-    assert_eq!(said.0.lock().len(), 1, "nothing more is said of it");
+    subscribers.add_remote_subscriber(&reader, room, NodeId(2), SubscribeRequest { ask: 1, ..SubscribeRequest::default() }).await.unwrap();
+    assert!(matches!(transport.0.lock()[..], [(NodeId(2), PeerMessage::Following { .. })]));
+    let remote = Placement::new(NodeId(2), 2);
+    assert!(ring.update(Table { version: table.version + 1, slots: vec![remote; 4] }));
+    subscribers.resubscribe(&reader, &|_| true);
+    assert_eq!(transport.0.lock().len(), 1, "no further message is sent");
     assert!(subscribers.view(room).is_none());
 }
 
 #[tokio::test]
-async fn a_hole_is_shown_to_nobody_and_whoever_has_the_room_comes_again() {
-    let world = World::new().await;
-    let room = world.group(user(1), &[]).await;
-    world.node.flush().await.unwrap();
-    let reader = served(&world, room);
-    let outlet = Outlet::new(0, 1 << 20, || {});
-    let subscribers = Subscribers::new(vec![outlet.clone()], Arc::default());
-    assert_eq!(subscribers.join(&reader, (user(1), 0), room, at(1)).await.unwrap().map(|view| view.head), Some(1));
+async fn gap_is_not_broadcast_and_disconnects_the_subscribers() {
+    let fixture = TestNode::new().await;
+    let room = fixture.create_group(user(1), &[]).await;
+    fixture.node.flush().await.unwrap();
+    let reader = serving_reader(&fixture, room);
+    let queue = WorkerQueue::new(0, 1 << 20, || {});
+    let subscribers = Subscribers::new(vec![queue.clone()], Arc::default());
+    assert_eq!(subscribers.join(&reader, (user(1), 0), room, connection_id(1)).await.unwrap().map(|view| view.head), Some(1));
     let body = EventBody::React { target: 1, emoji: "+1".into(), on: true };
     let third = Arc::new(Event { room, seq: 3, ordinal: 0, at: 2, user: user(1), cmid: Default::default(), body });
-    subscribers.show(room, &[third]);
-    let mut told = Vec::new();
-    outlet.take(&mut told);
-    assert!(matches!(told[..], [Down::Join { .. }, Down::Lose { room: of, .. }] if of == room), "{told:?}");
-    assert!(subscribers.view(room).is_none(), "whoever comes next finds the room as it is");
+    subscribers.broadcast(room, &[third]);
+    let mut commands = Vec::new();
+    queue.take(&mut commands);
+    assert!(
+        matches!(commands[..], [WorkerCommand::Join { .. }, WorkerCommand::Lose { room: target, .. }] if target == room),
+        "{commands:?}"
+    );
+    assert!(subscribers.view(room).is_none(), "the next join reloads the view");
 }

@@ -1,92 +1,92 @@
-//! What people read, leave and choose while the store takes nothing is there when it does again.
+//! Read markers, drafts and statuses that are set while the store rejects writes are saved once it recovers.
 
 use std::time::Duration;
 
 use actors::Config;
-use actors::outlet::Down;
+use actors::worker_queue::WorkerCommand;
 use schema::client::{Draft, Presence, Read, Status};
 use schema::record::Table;
 use schema::{ClientEvent, RoomId, ServerEvent};
 use store::op::Op;
 use store::sim::{Fault, SimStore};
 
-use crate::node::world::{World, at, user};
+use crate::support::{TestNode, connection_id, user};
 
-const OF_SESSIONS: [Table; 4] = [Table::Markers, Table::Receipts, Table::Drafts, Table::Statuses];
+const SESSION_TABLES: [Table; 4] = [Table::Markers, Table::Receipts, Table::Drafts, Table::Statuses];
 
-fn refuse_sessions(store: &SimStore) {
-    let is_theirs = |op: &Op| match op {
-        Op::PutMany(writes) => writes.iter().any(|write| OF_SESSIONS.contains(&write.key.table)),
-        Op::PutMax { key, .. } => OF_SESSIONS.contains(&key.table),
+fn fail_session_writes(store: &SimStore) {
+    let is_session_write = |op: &Op| match op {
+        Op::PutMany(writes) => writes.iter().any(|write| SESSION_TABLES.contains(&write.key.table)),
+        Op::PutMax { key, .. } => SESSION_TABLES.contains(&key.table),
         _ => false,
     };
-    store.set_faults(move |op| if is_theirs(op) { Fault::Never } else { Fault::None });
+    store.set_faults(move |op| if is_session_write(op) { Fault::Never } else { Fault::None });
 }
 
-async fn answered(world: &World, id: u32) {
-    let is_it = |down: &Down| match down {
-        Down::Send { event, .. } => matches!(event.event(), ServerEvent::Ok(done) if done.id == id).then_some(()),
+async fn wait_for_ok(fixture: &TestNode, id: u32) {
+    let is_response = |command: &WorkerCommand| match command {
+        WorkerCommand::Send { event, .. } => matches!(event.event(), ServerEvent::Ok(done) if done.id == id).then_some(()),
         _ => None,
     };
-    world.told(is_it).await;
+    fixture.wait_for(is_response).await;
 }
 
-async fn come(world: &World, room: RoomId) -> schema::server::RoomState {
-    world.attach(user(2), 9, vec![]).await.unwrap();
-    let ready = world.greeted(9).await.0;
+async fn connect(fixture: &TestNode, room: RoomId) -> schema::server::RoomState {
+    fixture.connect(user(2), 9, vec![]).await.unwrap();
+    let ready = fixture.wait_for_initial_sync(9).await.0;
     ready.rooms.into_iter().find(|state| state.room == room).unwrap()
 }
 
 #[tokio::test(start_paused = true)]
-async fn what_somebody_read_left_and_chose_while_the_store_refused_it_is_there_after_a_restart() {
-    let world = World::new().await;
-    let room = world.group(user(1), &[user(2)]).await;
-    let head = world.post(user(1), room, 1, "read").await.unwrap().seq;
-    world.attach(user(2), 1, vec![]).await.unwrap();
-    refuse_sessions(&world.store);
-    world.node.say(user(2), at(1), ClientEvent::Read(Read { id: 4, room, seq: head, ordinal: 1 }));
-    world.node.say(user(2), at(1), ClientEvent::Draft(Draft { id: 5, room, text: "half a".into() }));
-    world.node.say(user(2), at(1), ClientEvent::Presence(Presence { id: 6, status: Status::Invisible }));
-    answered(&world, 5).await;
-    answered(&world, 6).await;
-    // It is refused more than once.
-    world.node.flush().await.unwrap();
-    world.store.set_faults(|_| Fault::None);
-    world.node.flush().await.unwrap();
-    world.store.with(|core| core.restart());
-    let next = World::on(world.store.clone()).await;
-    let state = come(&next, room).await;
+async fn session_state_is_saved_after_the_store_recovers() {
+    let fixture = TestNode::new().await;
+    let room = fixture.create_group(user(1), &[user(2)]).await;
+    let head = fixture.post(user(1), room, 1, "read").await.unwrap().seq;
+    fixture.connect(user(2), 1, vec![]).await.unwrap();
+    fail_session_writes(&fixture.store);
+    fixture.node.handle_client_event(user(2), connection_id(1), ClientEvent::Read(Read { id: 4, room, seq: head, ordinal: 1 }));
+    fixture.node.handle_client_event(user(2), connection_id(1), ClientEvent::Draft(Draft { id: 5, room, text: "half a".into() }));
+    fixture.node.handle_client_event(user(2), connection_id(1), ClientEvent::Presence(Presence { id: 6, status: Status::Invisible }));
+    wait_for_ok(&fixture, 5).await;
+    wait_for_ok(&fixture, 6).await;
+    // The write fails more than once.
+    fixture.node.flush().await.unwrap();
+    fixture.store.set_faults(|_| Fault::None);
+    fixture.node.flush().await.unwrap();
+    fixture.store.with(|core| core.restart());
+    let next = TestNode::on_store(fixture.store.clone()).await;
+    let state = connect(&next, room).await;
     assert_eq!((state.read_seq, &*state.draft), (head, "half a"));
-    assert_eq!(next.node.presence_of(user(1), &[user(2)]).await.unwrap()[0].status, Status::Offline, "they are not seen");
+    assert_eq!(next.node.presence_of(user(1), &[user(2)]).await.unwrap()[0].status, Status::Offline, "the user is still invisible");
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_room_that_somebody_came_into_while_their_session_could_not_wake_comes_when_it_can() {
-    // Sessions sleep at once.
+async fn room_joined_during_a_failed_session_activation_arrives_after_recovery() {
+    // Sessions passivate at once.
     let config = Config { slots: 4, session_idle: Duration::ZERO, ..Config::default() };
-    let world = World::with(config, SimStore::default()).await;
-    let first = world.group(user(1), &[user(2)]).await;
-    world.attach(user(2), 1, vec![]).await.unwrap();
-    world.node.say(user(2), at(1), ClientEvent::Draft(Draft { id: 5, room: first, text: "half a".into() }));
-    answered(&world, 5).await;
-    world.node.flush().await.unwrap();
-    tokio::time::sleep(Duration::from_secs(1_000)).await; // poll: paused time, until nothing is known of them here
-    world.store.set_faults(|op| if matches!(op, Op::Append(_)) { Fault::Slow } else { Fault::None });
+    let fixture = TestNode::with_config(config, SimStore::default()).await;
+    let first = fixture.create_group(user(1), &[user(2)]).await;
+    fixture.connect(user(2), 1, vec![]).await.unwrap();
+    fixture.node.handle_client_event(user(2), connection_id(1), ClientEvent::Draft(Draft { id: 5, room: first, text: "half a".into() }));
+    wait_for_ok(&fixture, 5).await;
+    fixture.node.flush().await.unwrap();
+    tokio::time::sleep(Duration::from_secs(1_000)).await; // poll: paused time, until the cached session has expired
+    fixture.store.set_faults(|op| if matches!(op, Op::Append(_)) { Fault::Slow } else { Fault::None });
     let members = [user(2)];
-    let (made, ()) = tokio::join!(world.group(user(1), &members), async {
-        while world.store.held().is_empty() {
+    let (created, ()) = tokio::join!(fixture.create_group(user(1), &members), async {
+        while fixture.store.held().is_empty() {
             tokio::task::yield_now().await;
         }
-        world.store.fail_reads(usize::MAX);
-        world.store.release_all();
+        fixture.store.fail_reads(usize::MAX);
+        fixture.store.release_all();
     });
-    tokio::time::sleep(Duration::from_secs(2)).await; // poll: paused time, longer than it tries to wake
-    world.store.fail_reads(0);
-    let comes = world.told(|down| match down {
-        Down::Send { connection, event } if *connection == at(1) => {
-            matches!(event.event(), ServerEvent::Room(state) if state.room == made).then_some(())
+    tokio::time::sleep(Duration::from_secs(2)).await; // poll: paused time, longer than the activation is retried
+    fixture.store.fail_reads(0);
+    let arrives = fixture.wait_for(|command| match command {
+        WorkerCommand::Send { connection, event } if *connection == connection_id(1) => {
+            matches!(event.event(), ServerEvent::Room(state) if state.room == created).then_some(())
         }
         _ => None,
     });
-    tokio::time::timeout(Duration::from_secs(60), comes).await.expect("the room comes to their connection");
+    tokio::time::timeout(Duration::from_secs(60), arrives).await.expect("the connection receives the room");
 }

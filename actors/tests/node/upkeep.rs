@@ -2,56 +2,56 @@
 
 use std::time::Duration;
 
-use schema::client::Act;
+use schema::client::RoomCommand;
 use store::op::Op;
 use store::sim::Fault;
 
-use super::world::{World, order, user};
+use crate::support::{TestNode, header, user};
 
-async fn pass_minutes(world: &World, minutes: std::ops::RangeInclusive<u64>) {
+async fn pass_minutes(fixture: &TestNode, minutes: std::ops::RangeInclusive<u64>) {
     for minute in minutes {
         tokio::time::sleep(Duration::from_secs(60)).await; // poll: paused time
-        world.store.with(|core| core.set_now(minute * 60_000));
+        fixture.store.with(|core| core.set_now(minute * 60_000));
     }
 }
 
 #[tokio::test(start_paused = true)]
 async fn deleted_text_leaves_a_quiet_journal_within_seven_minutes() {
-    let world = World::new().await;
-    let room = world.group(user(1), &[]).await;
-    world.post(user(1), room, 1, "regretted").await.unwrap();
-    world.act(user(1), order(room, 2), Act::Delete { target: 2, reason: None }).await.unwrap();
-    let blocks = || world.store.with(|core| core.read(world.node.reader().slot(room), 1, 9)).len();
+    let fixture = TestNode::new().await;
+    let room = fixture.create_group(user(1), &[]).await;
+    fixture.post(user(1), room, 1, "regretted").await.unwrap();
+    fixture.execute(user(1), header(room, 2), RoomCommand::Delete { target: 2, reason: None }).await.unwrap();
+    let blocks = || fixture.store.with(|core| core.read(fixture.node.reader().slot(room), 1, 9)).len();
     assert_eq!(blocks(), 3);
-    pass_minutes(&world, 1..=7).await;
+    pass_minutes(&fixture, 1..=7).await;
     assert_eq!(blocks(), 0);
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_failing_slot_is_reported_and_does_not_stop_another() {
-    let world = World::new().await;
-    let reader = world.node.reader();
-    let broken = world.group(user(1), &[]).await;
+    let fixture = TestNode::new().await;
+    let reader = fixture.node.reader();
+    let broken = fixture.create_group(user(1), &[]).await;
     let mut healthy = broken;
     while reader.slot(healthy) == reader.slot(broken) {
-        healthy = world.group(user(1), &[]).await;
+        healthy = fixture.create_group(user(1), &[]).await;
     }
-    world.store.set_faults(move |op| match op {
+    fixture.store.set_faults(move |op| match op {
         Op::PutMany(writes) if writes.iter().any(|write| write.key.partition.starts_with(broken.as_bytes())) => Fault::AnswerLost,
         Op::Trim { .. } => Fault::AnswerLost,
         _ => Fault::None,
     });
     for minute in 1..=2 {
-        world.post(user(1), broken, minute, "waits").await.unwrap();
-        world.post(user(1), healthy, minute, "is projected").await.unwrap();
-        pass_minutes(&world, minute..=minute).await;
+        fixture.post(user(1), broken, minute, "waits").await.unwrap();
+        fixture.post(user(1), healthy, minute, "is projected").await.unwrap();
+        pass_minutes(&fixture, minute..=minute).await;
         assert_eq!(reader.slot_tail(reader.slot(healthy)).events(), 0);
     }
-    assert!(world.node.check_projection().unwrap_err().starts_with(&format!("failing for slot {}:", reader.slot(broken).0)));
-    assert!(world.node.check_trim().is_err());
+    assert!(fixture.node.check_projection().unwrap_err().starts_with(&format!("failing for slot {}:", reader.slot(broken).0)));
+    assert!(fixture.node.check_trim().is_err());
 
-    world.store.set_faults(|_| Fault::None);
-    pass_minutes(&world, 3..=4).await;
-    assert_eq!((world.node.check_projection(), world.node.check_trim()), (Ok(()), Ok(())));
+    fixture.store.set_faults(|_| Fault::None);
+    pass_minutes(&fixture, 3..=4).await;
+    assert_eq!((fixture.node.check_projection(), fixture.node.check_trim()), (Ok(()), Ok(())));
     assert_eq!(reader.slot_tail(reader.slot(broken)).events(), 0);
 }

@@ -1,89 +1,93 @@
-//! The simulation: a seeded world in which the product's cores, readers and projector meet crashes at every step, late and
-//! lost answers, two owners at once and power cuts; then faults stop and all must heal. No clock, no runtime, no chance
-//! but the seed's. `invariants/` says what must hold; `planted.rs` proves that breaking it is seen.
+//! Deterministic simulation. The production cores, readers and projector face crashes at any step, late and lost responses, two owners at
+//! once and power cuts. Then the faults stop and the system must converge. There is no real clock or runtime, and the seed is the only
+//! source of randomness. `invariants/` holds the properties, and `bug_detection.rs` proves that violations are detected.
 //!
-//! `SIM_SEED=n` repeats one run, bit for bit; `SIM_SEEDS=n` runs so many.
+//! `SIM_SEED=n` repeats one run exactly, and `SIM_SEEDS=n` runs `n` seeds.
 
-mod carrier;
+mod bug_detection;
+mod bugs;
+mod checks;
 mod client;
 mod cluster;
-mod ending;
-mod fate;
+mod faults;
 mod invariants;
-mod listener;
-mod mail;
+mod messages;
 mod moves;
-mod net;
 mod node;
-mod plant;
-mod planted;
+mod oracle;
+mod projector;
 pub mod rng;
 mod room;
+mod simulation;
 mod slot;
+mod store_net;
+mod subscriber;
 mod tasks;
-mod witness;
-mod world;
 
 use std::any::Any;
 use std::fmt::Debug;
 use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use invariants::Broken;
-use world::Summary;
+use invariants::Violation;
+use simulation::Summary;
 
 const SEEDS: u64 = 50;
-const AGAIN: &str = "cargo test --workspace --test actors every_seed_keeps_every_promise";
+const REPLAY_COMMAND: &str = "cargo test --workspace --test actors invariants_hold_for_every_seed";
 
-fn number(name: &str) -> Option<u64> {
+fn env_number(name: &str) -> Option<u64> {
     std::env::var(name).ok().map(|text| text.parse().unwrap_or_else(|_| panic!("{name} is a number, not {text:?}")))
 }
 
-fn panicked(panic: &(dyn Any + Send)) -> Broken {
-    let said = panic.downcast_ref::<String>().cloned().or(panic.downcast_ref::<&str>().map(|text| (*text).to_owned()));
-    Broken { invariant: "assert", what: said.unwrap_or_default() }
+fn panic_to_violation(panic: &(dyn Any + Send)) -> Violation {
+    let message = panic.downcast_ref::<String>().cloned().or(panic.downcast_ref::<&str>().map(|text| (*text).to_owned()));
+    Violation { invariant: "assert", details: message.unwrap_or_default() }
 }
-/// A run; an assert of the product's that fails is a broken promise too.
-pub fn guarded<S>(run: impl FnOnce() -> Result<S, Broken>) -> Result<S, Broken> {
-    catch_unwind(AssertUnwindSafe(run)).unwrap_or_else(|panic| Err(panicked(panic.as_ref())))
-}
-
-pub fn run(seed: u64, plant: Option<plant::Plant>) -> Result<Summary, Broken> {
-    guarded(|| world::run(seed, plant))
+/// Reports a failed assertion in production code as a violation.
+pub fn catch_panics<S>(run: impl FnOnce() -> Result<S, Violation>) -> Result<S, Violation> {
+    catch_unwind(AssertUnwindSafe(run)).unwrap_or_else(|panic| Err(panic_to_violation(panic.as_ref())))
 }
 
-/// One of them, so many, or those of every build.
+pub fn run(seed: u64, bug: Option<bugs::Bug>) -> Result<Summary, Violation> {
+    catch_panics(|| simulation::run(seed, bug))
+}
+
+/// The seeds selected by `SIM_SEED` or `SIM_SEEDS`, or by default the first `count`.
 pub fn seeds(count: u64) -> Range<u64> {
-    match number("SIM_SEED") {
+    match env_number("SIM_SEED") {
         Some(seed) => seed..seed + 1,
-        None => 0..number("SIM_SEEDS").unwrap_or(count),
+        None => 0..env_number("SIM_SEEDS").unwrap_or(count),
     }
 }
 
 #[test]
-fn every_seed_keeps_every_promise() {
+fn invariants_hold_for_every_seed() {
     let seeds = seeds(SEEDS);
-    let (mut all, runs) = (Summary::default(), seeds.end - seeds.start);
+    let (mut total, runs) = (Summary::default(), seeds.end - seeds.start);
     for seed in seeds {
-        let summary = run(seed, None).unwrap_or_else(|broken| panic!("seed {seed}: {broken}\nagain: SIM_SEED={seed} {AGAIN}"));
-        all.events += summary.events;
-        all.acks += summary.acks;
-        all.crashes += summary.crashes;
-        all.power_cuts += summary.power_cuts;
-        all.take_overs += summary.take_overs;
-        all.unknown += summary.unknown;
+        let summary =
+            run(seed, None).unwrap_or_else(|violation| panic!("seed {seed}: {violation}\nagain: SIM_SEED={seed} {REPLAY_COMMAND}"));
+        total.events += summary.events;
+        total.acks += summary.acks;
+        total.crashes += summary.crashes;
+        total.power_cuts += summary.power_cuts;
+        total.takeovers += summary.takeovers;
+        total.unknown += summary.unknown;
     }
-    println!("{runs} seeds: {all:?}");
-    let met = all.crashes.min(all.take_overs).min(all.unknown).min(all.power_cuts);
-    assert!(runs < SEEDS || (all.acks as u64 > 50 * runs && met > runs), "a world in which little happens proves little: {all:?}");
+    println!("{runs} seeds: {total:?}");
+    let rarest_fault = total.crashes.min(total.takeovers).min(total.unknown).min(total.power_cuts);
+    assert!(
+        runs < SEEDS || (total.acks as u64 > 50 * runs && rarest_fault > runs),
+        "too few events or faults for a meaningful run: {total:?}"
+    );
 }
 
 #[test]
-fn a_seed_gives_the_same_run_every_time() {
-    is_repeatable(run);
+fn same_seed_gives_the_same_run() {
+    assert_repeatable(run);
 }
 
-pub fn is_repeatable<S: PartialEq + Debug>(run: impl Fn(u64, Option<plant::Plant>) -> Result<S, Broken>) {
+pub fn assert_repeatable<S: PartialEq + Debug>(run: impl Fn(u64, Option<bugs::Bug>) -> Result<S, Violation>) {
     for seed in [3, 4] {
         assert_eq!(run(seed, None), run(seed, None));
     }

@@ -1,100 +1,100 @@
-//! A slot among several nodes: as the shell of a slot has it when the table gives it away, or gives it, and when it serves.
+//! A simulated slot in a cluster: mirrors how the slot actor gains, loses and starts to serve a slot.
 
 use std::sync::Arc;
 
 use cluster::NodeId;
-use schema::peer::Word;
+use schema::peer::PeerMessage;
 use schema::{ErrorCode, Event, RoomId};
 
-use crate::sim::mail::{Mail, Out, Request};
-use crate::sim::plant::Plant;
+use crate::sim::bugs::Bug;
+use crate::sim::messages::{Request, SlotMail, StepOutput};
 use crate::sim::slot::Slot;
-use crate::sim::tasks::Finished;
+use crate::sim::tasks::TaskResult;
 
 impl Slot {
-    pub fn ask_later(&mut self, request: Request) {
+    pub fn enqueue_request(&mut self, request: Request) {
         let id = request.order.room;
         match self.rooms.get_mut(&id) {
-            Some(room) => room.ask(request),
+            Some(room) => room.enqueue_request(request),
             None => {
-                self.wanted.entry(id).or_default().push(request);
-                self.inbox.push_back(Mail::Wake(id));
+                self.awaiting_activation.entry(id).or_default().push(request);
+                self.inbox.push_back(SlotMail::Activate(id));
             }
         }
     }
 
-    pub fn placed(&mut self, before: NodeId, out: &mut Out) {
-        let ring = self.env.ring.clone().expect("only a table places");
+    pub fn on_table_changed(&mut self, previous_owner: NodeId, out: &mut StepOutput) {
+        let ring = self.env.ring.clone().expect("only a cluster has table changes");
         let placement = ring.placement(self.id);
-        let ours = if placement.owner == ring.node() { placement.grant } else { 0 };
-        if ours == self.grant {
+        let grant = if placement.owner == ring.node() { placement.grant } else { 0 };
+        if grant == self.grant {
             return;
         }
         self.env.reader.slot_tail(self.id).close();
-        self.send_rooms_away(out);
-        self.before = Some(before).filter(|before| ours > 0 && *before != ring.node());
+        self.hand_over_rooms(out);
+        self.previous_owner = Some(previous_owner).filter(|previous_owner| grant > 0 && *previous_owner != ring.node());
         self.restart(out);
     }
 
-    /// What waits for them, and what they have begun, is asked of whoever has them next.
-    pub fn send_rooms_away(&mut self, out: &mut Out) {
+    /// Reroutes the rooms' queued and pending requests to their next owner.
+    pub fn hand_over_rooms(&mut self, out: &mut StepOutput) {
         for (id, mut room) in std::mem::take(&mut self.rooms) {
-            // What the slot told it before it told it to go.
-            room.last_words(out).into_iter().for_each(|events| self.subscribers.show(id, &events));
-            if let (Some(owner), Some(state)) = (self.env.reader.owner(id), room.going()) {
-                self.subscribers.say(owner, &Word::Awake { room: id, state });
+            // The room first handles the applied events that precede the move in its inbox.
+            room.drain_applied(out).into_iter().for_each(|events| self.subscribers.broadcast(id, &events));
+            if let (Some(owner), Some(state)) = (self.env.reader.owner(id), room.snapshot()) {
+                self.subscribers.send_to_node(owner, &PeerMessage::Awake { room: id, state });
             }
-            room.unanswered().for_each(|request| out.moved(&request));
+            room.unanswered().for_each(|request| out.reroute(&request));
         }
-        for request in std::mem::take(&mut self.wanted).into_values().flatten() {
-            out.moved(&request);
+        for request in std::mem::take(&mut self.awaiting_activation).into_values().flatten() {
+            out.reroute(&request);
         }
     }
 
-    /// Rooms that are watched here while somebody else had the slot: what happened in them since, before anything new.
-    pub fn catch_up(&mut self, watermark: u64, tail: Vec<(u64, Vec<Arc<Event>>)>, out: &mut Out) {
-        self.catches_up = true;
+    /// Broadcasts the events that subscribed rooms got under another owner, before any new ones.
+    pub fn catch_up(&mut self, watermark: u64, tail: Vec<(u64, Vec<Arc<Event>>)>, out: &mut StepOutput) {
+        self.is_catching_up = true;
         let (slot, grant, reader, subscribers) = (self.id, self.grant, self.env.reader.clone(), self.subscribers.clone());
-        let (is_silent, says) = (self.env.has(Plant::SilentRestart), !self.env.has(Plant::BehindForGood));
-        out.works.push(Box::pin(async move {
+        let (skips_broadcast, reports_caught_up) = (self.env.has(Bug::SilentRestart), !self.env.has(Bug::NeverCaughtUp));
+        out.tasks.push(Box::pin(async move {
             reader.slot_tail(slot).open(grant, watermark, tail.clone());
-            for room in subscribers.watched(|room| reader.slot(room) == slot) {
-                if !is_silent {
-                    let missed = subscribers.missed(&reader, room).await;
-                    subscribers.show(room, &missed);
+            for room in subscribers.subscribed_rooms(|room| reader.slot(room) == slot) {
+                if !skips_broadcast {
+                    let missed = subscribers.missed_events(&reader, room).await;
+                    subscribers.broadcast(room, &missed);
                 }
             }
-            if says {
-                reader.slot_tail(slot).catch_up(grant);
+            if reports_caught_up {
+                reader.slot_tail(slot).mark_caught_up(grant);
             }
-            for event in tail.iter().flat_map(|(_, events)| events).filter(|_| !is_silent) {
-                subscribers.show(event.room, std::slice::from_ref(event));
+            for event in tail.iter().flat_map(|(_, events)| events).filter(|_| !skips_broadcast) {
+                subscribers.broadcast(event.room, std::slice::from_ref(event));
             }
-            Finished::CaughtUp { slot, lost: None }
+            TaskResult::CaughtUp { slot, lost: None }
         }));
     }
 
-    /// A room failed: what it had applied and not shown is shown first.
-    pub fn lose(&mut self, id: RoomId, incarnation: u64, out: &mut Out) {
+    /// Broadcasts the failed room's applied events that it had not broadcast.
+    pub fn on_room_failed(&mut self, id: RoomId, incarnation: u64, out: &mut StepOutput) {
         if self.rooms.get(&id).is_none_or(|room| room.incarnation != incarnation) {
             return;
         }
-        let room = self.rooms.remove(&id).expect("looked at");
+        let room = self.rooms.remove(&id).expect("the room exists");
         room.drop_requests(ErrorCode::Unavailable, out);
-        self.catches_up = true;
+        self.is_catching_up = true;
         let (slot, reader, subscribers) = (self.id, self.env.reader.clone(), self.subscribers.clone());
-        out.works.push(Box::pin(async move {
-            let missed = subscribers.missed(&reader, id).await;
-            subscribers.show(id, &missed);
-            Finished::CaughtUp { slot, lost: Some(id) }
+        out.tasks.push(Box::pin(async move {
+            let missed = subscribers.missed_events(&reader, id).await;
+            subscribers.broadcast(id, &missed);
+            TaskResult::CaughtUp { slot, lost: Some(id) }
         }));
     }
 
-    pub fn caught_up(&mut self, lost: Option<RoomId>, out: &mut Out) {
-        self.catches_up = false;
+    pub fn on_caught_up(&mut self, lost: Option<RoomId>, out: &mut StepOutput) {
+        self.is_catching_up = false;
         match lost {
-            Some(room) => self.forget(room, out),
-            None => self.wake_wanted(out),
+            Some(room) => self.discard_submissions(room, out),
+            None => self.activate_waiting_rooms(out),
         }
     }
 }

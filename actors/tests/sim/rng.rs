@@ -1,4 +1,4 @@
-//! The world's only source of chance: SplitMix64 (Steele, Lea and Flood 2014). The same seed, the same world.
+//! The simulation's only source of randomness: SplitMix64 (Steele, Lea and Flood 2014).
 
 #[derive(Clone, Debug)]
 pub struct Rng(u64);
@@ -21,10 +21,10 @@ impl Rng {
     pub fn chance(&mut self, per_mille: u64) -> bool {
         self.next() % 1_000 < per_mille
     }
-    pub fn pick<T: Copy>(&mut self, of: &[T]) -> Option<T> {
-        (!of.is_empty()).then(|| of[self.below(of.len())])
+    pub fn pick<T: Copy>(&mut self, items: &[T]) -> Option<T> {
+        (!items.is_empty()).then(|| items[self.below(items.len())])
     }
-    pub fn pick_from<T: Clone>(&mut self, of: &[T]) -> Option<T> {
-        (!of.is_empty()).then(|| of[self.below(of.len())].clone())
+    pub fn pick_from<T: Clone>(&mut self, items: &[T]) -> Option<T> {
+        (!items.is_empty()).then(|| items[self.below(items.len())].clone())
     }
 }

@@ -1,5 +1,5 @@
-//! What owners have under way: the product's own futures (waking, learning, carrying, reading), polled by hand. They wait
-//! for calls to the store; those of several nodes for each other and for the clock too.
+//! A manual executor for the production futures (loading, fact lookups, projection, reads). They wait for store calls, and in a cluster
+//! also for each other and for the clock.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::pin::Pin;
@@ -10,73 +10,73 @@ use actors::room::{Fact, State};
 use actors::slot::core::Input;
 use cluster::NodeId;
 use parking_lot::Mutex;
-use schema::peer::Answer;
+use schema::peer::PeerResponse;
 use schema::{ConnectionId, ErrorCode, Event, RoomId, SlotId, rest};
 use store::Error;
 
-use crate::sim::net::Shared;
+use crate::sim::store_net::SharedNet;
 
-pub type Work = Pin<Box<dyn Future<Output = Finished> + Send>>;
+pub type Task = Pin<Box<dyn Future<Output = TaskResult> + Send>>;
 
-/// What came of a piece of work, and for whom.
-pub enum Finished {
+/// The result of a task, with its recipient.
+pub enum TaskResult {
     Slot {
         slot: SlotId,
         activation: u16,
         input: Input,
     },
-    Woken {
+    Loaded {
         slot: SlotId,
         room: RoomId,
         incarnation: u64,
         state: Box<Result<State, Error>>,
     },
-    Learned {
+    FactFetched {
         slot: SlotId,
         room: RoomId,
         incarnation: u64,
         token: u64,
         fact: Result<Fact, ErrorCode>,
     },
-    Carried,
-    /// The head from which on the listener is shown everything, and what it missed before.
+    Projected,
+    /// A subscriber has joined its room. `missed` holds the events before its subscription, or is `None` on failure.
     Joined {
-        listener: usize,
+        subscriber: usize,
         connection: ConnectionId,
         missed: Option<Vec<Arc<Event>>>,
     },
-    // Where several nodes are:
-    /// What somebody read.
+    // Cluster only:
+    /// The result of a history read.
     Page(Result<Arc<rest::Page>, ErrorCode>),
-    /// The slot showed what it had missed; or what a room that failed had.
+    /// The slot has broadcast its missed events, or those of the failed room `lost`.
     CaughtUp {
         slot: SlotId,
         lost: Option<RoomId>,
     },
-    /// What another node asked.
-    Answered {
+    /// The response to a peer's RPC.
+    RpcHandled {
         to: NodeId,
         session: u64,
         id: u64,
-        answer: Answer,
+        response: PeerResponse,
     },
-    /// As much as there was time for is carried before the slot goes.
-    Settled {
+    /// The slot has projected as much as time allowed before its handover.
+    HandoverReady {
         slot: SlotId,
         to: NodeId,
     },
     Nothing,
 }
 
-/// Those that have to be looked at: what they waited for, and is not the store, has come.
+/// The tasks that something other than the store has woken.
 type Woken = Arc<Mutex<BTreeSet<u64>>>;
 
-struct Bell {
+struct TaskWaker {
     task: u64,
     woken: Woken,
 }
 
-impl Wake for Bell {
+impl Wake for TaskWaker {
     fn wake(self: Arc<Self>) {
         self.woken.lock().insert(self.task);
     }
@@ -85,39 +85,39 @@ impl Wake for Bell {
 #[derive(Default)]
 pub struct Tasks {
     next: u64,
-    all: BTreeMap<u64, (usize, Work)>,
+    all: BTreeMap<u64, (usize, Task)>,
     woken: Woken,
 }
 
 impl Tasks {
-    /// Runs up to its first call.
-    pub fn start(&mut self, net: &Shared, node: usize, work: Work) -> Option<(usize, Finished)> {
+    /// Runs the task up to its first store call.
+    pub fn start(&mut self, net: &SharedNet, node: usize, future: Task) -> Option<(usize, TaskResult)> {
         self.next += 1;
-        self.all.insert(self.next, (node, work));
+        self.all.insert(self.next, (node, future));
         self.resume(net, self.next)
     }
-    pub fn resume(&mut self, net: &Shared, task: u64) -> Option<(usize, Finished)> {
-        let bell = Waker::from(Arc::new(Bell { task, woken: self.woken.clone() }));
-        let (node, work) = self.all.get_mut(&task)?;
-        let finished = poll(net, task, *node, work, &bell, || self.woken.lock().remove(&task))?;
+    pub fn resume(&mut self, net: &SharedNet, task: u64) -> Option<(usize, TaskResult)> {
+        let waker = Waker::from(Arc::new(TaskWaker { task, woken: self.woken.clone() }));
+        let (node, future) = self.all.get_mut(&task)?;
+        let result = poll(net, task, *node, future, &waker, || self.woken.lock().remove(&task))?;
         let node = *node;
-        // What dies with it may speak to others: not while we hold it.
+        // The task's destructor may send to other tasks, so it runs after the removal.
         let done = self.all.remove(&task);
         drop(done);
-        Some((node, finished))
+        Some((node, result))
     }
-    pub fn drop_of(&mut self, node: usize) {
-        let gone: Vec<_> = self.all.extract_if(.., |_, (of, _)| *of == node).collect();
-        drop(gone);
+    pub fn drop_node(&mut self, node: usize) {
+        let dropped: Vec<_> = self.all.extract_if(.., |_, (owner, _)| *owner == node).collect();
+        drop(dropped);
     }
-    /// It goes on when its node does.
+    /// Marks the task to be resumed when its node runs again.
     pub fn wake(&self, task: u64) {
         self.woken.lock().insert(task);
     }
     pub fn node_of(&self, task: u64) -> Option<usize> {
         self.all.get(&task).map(|(node, _)| *node)
     }
-    /// In the order in which they began.
+    /// In start order.
     pub fn woken(&self) -> Vec<(u64, usize)> {
         let mut woken = self.woken.lock();
         woken.retain(|task| self.all.contains_key(task));
@@ -125,42 +125,42 @@ impl Tasks {
     }
 }
 
-/// Pauses that end by themselves before a task must have asked the store for something.
+/// Maximum yields before a task must have called the store.
 const YIELDS_MAX: usize = 64;
 
-/// Until it waits for something. `is_woken`: that has come already.
+/// Polls until the future finishes or blocks. `is_woken` tells whether it was woken meanwhile.
 fn poll<T>(
-    net: &Shared,
+    net: &SharedNet,
     task: u64,
     node: usize,
-    work: &mut Pin<Box<dyn Future<Output = T> + Send>>,
-    bell: &Waker,
+    future: &mut Pin<Box<dyn Future<Output = T> + Send>>,
+    waker: &Waker,
     is_woken: impl Fn() -> bool,
 ) -> Option<T> {
-    let mut context = Context::from_waker(bell);
+    let mut context = Context::from_waker(waker);
     for _ in 0..YIELDS_MAX {
         (net.lock().task, net.lock().node) = (task, node);
-        match work.as_mut().poll(&mut context) {
-            Poll::Ready(finished) => return Some(finished),
-            Poll::Pending if net.lock().waits(task) || !is_woken() => return None,
+        match future.as_mut().poll(&mut context) {
+            Poll::Ready(result) => return Some(result),
+            Poll::Pending if net.lock().is_waiting(task) || !is_woken() => return None,
             Poll::Pending => {}
         }
     }
-    panic!("a piece of work goes on for ever");
+    panic!("a task yields without end");
 }
 
-/// Runs a reading future at once, while the world stands still.
-pub fn at_once<T>(net: &Shared, work: impl Future<Output = T> + Send + 'static) -> T
+/// Runs a read-only future while the simulation stands still.
+pub fn run_to_completion<T>(net: &SharedNet, future: impl Future<Output = T> + Send + 'static) -> T
 where
     T: Send,
 {
     const TASK: u64 = u64::MAX;
-    let mut work: Pin<Box<dyn Future<Output = T> + Send>> = Box::pin(work);
+    let mut future: Pin<Box<dyn Future<Output = T> + Send>> = Box::pin(future);
     loop {
-        if let Some(done) = poll(net, TASK, 0, &mut work, Waker::noop(), || true) {
+        if let Some(done) = poll(net, TASK, 0, &mut future, Waker::noop(), || true) {
             return done;
         }
-        let call = net.lock().waiting().into_iter().find(|(_, task, _)| *task == Some(TASK)).expect("it waits for a call").0;
+        let call = net.lock().waiting().into_iter().find(|(_, task, _)| *task == Some(TASK)).expect("the future waits for a store call").0;
         net.lock().perform(call, store::sim::Fault::None);
     }
 }

@@ -1,19 +1,19 @@
-//! *Pure.* Frames to bytes and back: four bytes of length (big endian), then the frame in MessagePack.
+//! Pure. The frame codec: a four-byte big-endian length, followed by the frame in MessagePack.
 
 use bytes::{Buf, BytesMut};
 use schema::wire::{from_msgpack, to_msgpack};
 
 use super::frame::Frame;
 
-/// Of a whole frame, its length not counted.
+/// The maximum size of a frame, excluding its length prefix.
 pub const FRAME_BYTES_MAX: usize = 1 << 20;
-/// What a frame may carry, so that it fits with what stands around it.
+/// The maximum size of a body. It leaves room for the frame's other fields.
 pub const BODY_BYTES_MAX: usize = FRAME_BYTES_MAX - 256;
 const LENGTH_BYTES: usize = 4;
-/// What stays allocated when nothing is left over.
-const KEPT_BYTES: usize = 64 << 10;
+/// An empty decoder releases a buffer that is larger than this.
+const RETAINED_BYTES_MAX: usize = 64 << 10;
 
-/// The other side broke the protocol: the connection is of no use any more.
+/// A protocol violation by the peer. The connection must be closed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum FrameError {
     #[error("frame of {0} bytes exceeds the limit of {FRAME_BYTES_MAX}")]
@@ -26,14 +26,14 @@ pub enum FrameError {
     OverCredit { over: usize },
 }
 
-pub fn encode(frame: &Frame, to: &mut Vec<u8>) {
+pub fn encode(frame: &Frame, buffer: &mut Vec<u8>) {
     let bytes = to_msgpack(frame);
-    debug_assert!(bytes.len() <= FRAME_BYTES_MAX, "bodies are bounded where they are taken");
-    to.extend_from_slice(&(bytes.len() as u32).to_be_bytes());
-    to.extend_from_slice(&bytes);
+    debug_assert!(bytes.len() <= FRAME_BYTES_MAX, "body sizes are checked before they are queued");
+    buffer.extend_from_slice(&(bytes.len() as u32).to_be_bytes());
+    buffer.extend_from_slice(&bytes);
 }
 
-/// Whole frames out of bytes as they come.
+/// Splits a byte stream into frames.
 #[derive(Default)]
 pub struct Decoder {
     bytes: BytesMut,
@@ -44,8 +44,8 @@ impl Decoder {
         self.bytes.extend_from_slice(bytes);
     }
 
-    /// `None`: not whole yet. Errors: the rest is of no use.
-    pub fn frame(&mut self) -> Result<Option<Frame>, FrameError> {
+    /// Returns the next frame, or `None` if it is incomplete. After an error the rest of the stream is unusable.
+    pub fn next_frame(&mut self) -> Result<Option<Frame>, FrameError> {
         let Some(length) = self.bytes.first_chunk::<LENGTH_BYTES>() else { return Ok(None) };
         let length = u32::from_be_bytes(*length) as usize;
         if length > FRAME_BYTES_MAX {
@@ -56,7 +56,7 @@ impl Decoder {
         }
         self.bytes.advance(LENGTH_BYTES);
         let frame = self.bytes.split_to(length);
-        if self.bytes.is_empty() && self.bytes.capacity() > KEPT_BYTES {
+        if self.bytes.is_empty() && self.bytes.capacity() > RETAINED_BYTES_MAX {
             self.bytes = BytesMut::new();
         }
         from_msgpack(&frame).map(Some).map_err(|error| FrameError::Malformed(error.0))
@@ -68,14 +68,14 @@ mod tests {
     use bytes::Bytes;
 
     use super::*;
-    use crate::link::Answered;
+    use crate::link::ResponseBody;
 
     #[test]
-    fn frames_come_out_as_they_went_in_wherever_the_bytes_are_cut() {
+    fn frames_round_trip_however_the_stream_is_split() {
         let frames = [
             Frame::Ping {},
             Frame::Say { table: 7, body: Bytes::from_static(b"\x00\xff") },
-            Frame::Answer { id: u64::MAX, table: 8, answered: Answered::Done(Bytes::from(vec![1; 300])) },
+            Frame::Answer { id: u64::MAX, table: 8, answered: ResponseBody::Done(Bytes::from(vec![1; 300])) },
         ];
         let mut bytes = Vec::new();
         frames.iter().for_each(|frame| encode(frame, &mut bytes));
@@ -83,7 +83,7 @@ mod tests {
             let (mut decoder, mut out) = (Decoder::default(), Vec::new());
             for part in bytes.chunks(step) {
                 decoder.push(part);
-                while let Some(frame) = decoder.frame().unwrap() {
+                while let Some(frame) = decoder.next_frame().unwrap() {
                     out.push(frame);
                 }
             }
@@ -92,10 +92,10 @@ mod tests {
     }
 
     #[test]
-    fn a_frame_that_would_be_too_long_is_refused_before_it_is_there() {
+    fn oversized_frame_is_rejected_by_its_length_prefix() {
         let mut decoder = Decoder::default();
         decoder.push(&(FRAME_BYTES_MAX as u32 + 1).to_be_bytes());
-        assert_eq!(decoder.frame(), Err(FrameError::TooLong(FRAME_BYTES_MAX + 1)));
+        assert_eq!(decoder.next_frame(), Err(FrameError::TooLong(FRAME_BYTES_MAX + 1)));
     }
 
     #[test]
@@ -106,12 +106,12 @@ mod tests {
     }
 
     #[test]
-    fn what_is_left_over_in_a_frame_is_refused() {
+    fn trailing_bytes_in_a_frame_are_rejected() {
         let (mut bytes, mut decoder) = (Vec::new(), Decoder::default());
         encode(&Frame::Ping {}, &mut bytes);
         bytes.push(0xc0);
         bytes[3] += 1;
         decoder.push(&bytes);
-        assert!(matches!(decoder.frame(), Err(FrameError::Malformed(_))));
+        assert!(matches!(decoder.next_frame(), Err(FrameError::Malformed(_))));
     }
 }

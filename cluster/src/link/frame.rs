@@ -1,29 +1,28 @@
-//! *Pure.* What stands on the wire between two nodes. Named fields, and a field that is not known is passed over: a node
-//! of this release talks to one of the next.
+//! Pure. The frames that nodes exchange. Fields are encoded by name and unknown fields are ignored, so adjacent releases interoperate.
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use crate::NodeId;
 
-/// The link's own versions that a build speaks, both ends included.
+/// The inclusive range of link protocol versions that a build supports.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Speaks {
+pub struct VersionRange {
     pub oldest: u16,
     pub newest: u16,
 }
 
-impl Speaks {
-    pub const OURS: Self = Self { oldest: 1, newest: 1 };
+impl VersionRange {
+    pub const SUPPORTED: Self = Self { oldest: 1, newest: 1 };
 
-    /// The newest that both speak; `None`: they are too far apart.
-    pub fn agree(self, other: Self) -> Option<u16> {
+    /// Returns the newest version in both ranges, or `None` if they do not overlap.
+    pub fn negotiate(self, other: Self) -> Option<u16> {
         let newest = self.newest.min(other.newest);
         (newest >= self.oldest.max(other.oldest)).then_some(newest)
     }
 }
 
-/// What a connection is for. Each has one of its own, so that a burst of chat holds up no heartbeat.
+/// A class of traffic. Each lane has its own connection, so that a burst of chat cannot delay heartbeats.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Lane {
@@ -36,32 +35,33 @@ pub enum Lane {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Frame {
-    /// The first of who dialled.
+    /// The first frame from the dialling side.
     Hello(Hello),
-    /// The answer to it.
+    /// Accepts a `Hello`.
     Welcome(Welcome),
-    /// Instead of a welcome; the connection closes.
+    /// Rejects a `Hello`. The connection then closes.
     Refused {
         why: Refusal,
     },
-    /// Without an answer.
+    /// A one-way message.
     Say {
         table: u64,
         body: Bytes,
     },
-    /// Wants an answer within `within_ms` of its arrival; afterwards nobody waits for it.
+    /// A request. The caller stops waiting for the response `within_ms` after the request arrives.
     Ask {
         id: u64,
         table: u64,
         within_ms: u32,
         body: Bytes,
     },
+    /// The response to the request with this `id`.
     Answer {
         id: u64,
         table: u64,
-        answered: Answered,
+        answered: ResponseBody,
     },
-    /// So many bytes of bodies more may be sent.
+    /// Flow control: the receiver of this frame may send this many more body bytes.
     Credit {
         bytes: u32,
     },
@@ -71,10 +71,11 @@ pub enum Frame {
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Hello {
-    pub speaks: Speaks,
+    /// The protocol versions that the dialling side supports.
+    pub speaks: VersionRange,
     pub node: NodeId,
     pub lane: Lane,
-    /// Another one for every connection.
+    /// Unique to each connection.
     pub session: u64,
 }
 
@@ -82,14 +83,14 @@ pub struct Hello {
 pub struct Welcome {
     pub version: u16,
     pub node: NodeId,
-    /// Bytes of bodies that may be under way at a time.
+    /// The maximum body bytes in flight.
     pub window_bytes: u32,
 }
 
-/// What became of a request on the way; what it was about says its body.
+/// The link-level result of a request. The application's own result is inside the body.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Answered {
+pub enum ResponseBody {
     Done(Bytes),
     Refused(Refusal),
 }
@@ -97,23 +98,23 @@ pub enum Answered {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Refusal {
-    /// No version that both speak.
+    /// The nodes have no protocol version in common.
     Version,
-    /// The certificate is of another node, or of none in the group.
+    /// The certificate belongs to another node, or to no member of the cluster.
     Stranger,
-    /// Too much waits for answers already.
+    /// Too many requests or bytes are pending.
     Busy,
-    /// Whoever was to answer is gone.
+    /// The handler dropped the request without responding.
     Gone,
 }
 
 impl Frame {
-    /// Carries something for the one above the link.
-    pub fn is_word(&self) -> bool {
+    /// Whether the frame is a message, request or response, as opposed to a control frame.
+    pub fn is_peer_message(&self) -> bool {
         matches!(self, Self::Say { .. } | Self::Ask { .. } | Self::Answer { .. })
     }
 
-    /// What it takes of the credit.
+    /// The flow-control credit that the frame consumes.
     pub fn body_bytes(&self) -> usize {
         match self {
             Self::Say { body, .. } | Self::Ask { body, .. } => body.len(),
@@ -127,10 +128,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn neighbours_speak_the_newest_that_both_know_and_strangers_in_time_do_not_speak() {
-        let speaks = |oldest, newest| Speaks { oldest, newest };
-        assert_eq!(speaks(1, 2).agree(speaks(2, 3)), Some(2));
-        assert_eq!(speaks(1, 4).agree(speaks(1, 4)), Some(4));
-        assert_eq!(speaks(1, 2).agree(speaks(3, 4)), None);
+    fn negotiation_picks_the_newest_common_version_or_fails() {
+        let range = |oldest, newest| VersionRange { oldest, newest };
+        assert_eq!(range(1, 2).negotiate(range(2, 3)), Some(2));
+        assert_eq!(range(1, 4).negotiate(range(1, 4)), Some(4));
+        assert_eq!(range(1, 2).negotiate(range(3, 4)), None);
     }
 }

@@ -1,21 +1,23 @@
-//! *Pure.* The side that was dialled: the greeting, what the other may have under way, and the answers on their way back.
+//! Pure. The state of an accepted connection: the handshake, the peer's flow-control window and the queue of outgoing responses.
 
 use std::collections::VecDeque;
 
 use super::codec::{BODY_BYTES_MAX, FrameError};
-use super::frame::{Answered, Frame, Hello, Refusal, Speaks, Welcome};
+use super::frame::{Frame, Hello, Refusal, ResponseBody, VersionRange, Welcome};
 use crate::NodeId;
 
-/// What a frame that came means to whoever is above.
+/// What a received frame means to the link's handler.
 #[derive(Debug, PartialEq, Eq)]
-pub enum Heard {
+pub enum InboundEvent {
     Nothing,
-    /// The greeting is over.
+    /// The handshake is complete.
     Arrived(Hello),
+    /// A one-way message.
     Said {
         table: u64,
         body: bytes::Bytes,
     },
+    /// A request.
     Asked {
         id: u64,
         table: u64,
@@ -25,82 +27,83 @@ pub enum Heard {
 }
 
 pub struct Inbound {
-    us: NodeId,
-    /// Whom the transport vouches for.
-    them: NodeId,
-    greeted: bool,
+    local_node: NodeId,
+    /// The peer, as authenticated by the transport.
+    remote_node: NodeId,
+    handshake_done: bool,
     window_bytes: u32,
-    /// What came and is not consumed, and what is consumed and not told yet.
+    /// Body bytes that were received and are not yet consumed.
     held_bytes: usize,
-    owed_bytes: usize,
-    answers: VecDeque<Frame>,
-    answer_bytes: usize,
-    answer_bytes_max: usize,
-    overflowed: bool,
-    /// The newest slot table that is known here.
+    /// Body bytes that were consumed and are not yet returned to the peer as credit.
+    credit_due_bytes: usize,
+    queue: VecDeque<Frame>,
+    response_bytes: usize,
+    response_bytes_max: usize,
+    closing: bool,
+    /// The newest slot table version known to this node.
     pub table: u64,
 }
 
 impl Inbound {
-    pub fn new(us: NodeId, them: NodeId, window_bytes: u32, answer_bytes_max: usize) -> Self {
+    pub fn new(local_node: NodeId, remote_node: NodeId, window_bytes: u32, response_bytes_max: usize) -> Self {
         Self {
-            us,
-            them,
-            greeted: false,
+            local_node,
+            remote_node,
+            handshake_done: false,
             window_bytes,
             held_bytes: 0,
-            owed_bytes: 0,
-            answers: VecDeque::new(),
-            answer_bytes: 0,
-            answer_bytes_max,
-            overflowed: false,
+            credit_due_bytes: 0,
+            queue: VecDeque::new(),
+            response_bytes: 0,
+            response_bytes_max,
+            closing: false,
             table: 0,
         }
     }
 
-    pub fn hear(&mut self, frame: Frame) -> Result<Heard, FrameError> {
+    pub fn handle_frame(&mut self, frame: Frame) -> Result<InboundEvent, FrameError> {
         match frame {
-            Frame::Hello(hello) if !self.greeted => Ok(self.greet(hello)),
-            Frame::Say { table, body } if self.greeted => {
-                self.hold(body.len())?;
-                Ok(Heard::Said { table, body })
+            Frame::Hello(hello) if !self.handshake_done => Ok(self.handle_hello(hello)),
+            Frame::Say { table, body } if self.handshake_done => {
+                self.reserve(body.len())?;
+                Ok(InboundEvent::Said { table, body })
             }
-            Frame::Ask { id, table, within_ms, body } if self.greeted => {
-                self.hold(body.len())?;
-                Ok(Heard::Asked { id, table, within_ms, body })
+            Frame::Ask { id, table, within_ms, body } if self.handshake_done => {
+                self.reserve(body.len())?;
+                Ok(InboundEvent::Asked { id, table, within_ms, body })
             }
-            Frame::Ping {} if self.greeted => {
-                self.answers.push_back(Frame::Pong {});
-                Ok(Heard::Nothing)
+            Frame::Ping {} if self.handshake_done => {
+                self.queue.push_back(Frame::Pong {});
+                Ok(InboundEvent::Nothing)
             }
             _ => Err(FrameError::OutOfPlace("frame from the peer")),
         }
     }
 
-    fn greet(&mut self, hello: Hello) -> Heard {
-        let refusal = match Speaks::OURS.agree(hello.speaks) {
-            _ if hello.node != self.them => Some(Refusal::Stranger),
+    fn handle_hello(&mut self, hello: Hello) -> InboundEvent {
+        let refusal = match VersionRange::SUPPORTED.negotiate(hello.speaks) {
+            _ if hello.node != self.remote_node => Some(Refusal::Stranger),
             None => Some(Refusal::Version),
             Some(version) => {
-                self.greeted = true;
-                self.answers.push_back(Frame::Welcome(Welcome { version, node: self.us, window_bytes: self.window_bytes }));
+                self.handshake_done = true;
+                self.queue.push_back(Frame::Welcome(Welcome { version, node: self.local_node, window_bytes: self.window_bytes }));
                 None
             }
         };
         match refusal {
             Some(why) => {
-                self.answers.push_back(Frame::Refused { why });
-                self.overflowed = true;
-                Heard::Nothing
+                self.queue.push_back(Frame::Refused { why });
+                self.closing = true;
+                InboundEvent::Nothing
             }
-            None => Heard::Arrived(hello),
+            None => InboundEvent::Arrived(hello),
         }
     }
 
-    /// One frame may go over what was allowed: who sends cannot know how long the next one is.
-    fn hold(&mut self, bytes: usize) -> Result<(), FrameError> {
+    /// Charges a body to the window. One frame may exceed it, because the sender transmits whenever it has any credit left.
+    fn reserve(&mut self, bytes: usize) -> Result<(), FrameError> {
         let allowed = self.window_bytes as usize;
-        let before = self.held_bytes + self.owed_bytes;
+        let before = self.held_bytes + self.credit_due_bytes;
         if bytes > 0 && before >= allowed {
             return Err(FrameError::OverCredit { over: before + bytes - allowed });
         }
@@ -108,43 +111,43 @@ impl Inbound {
         Ok(())
     }
 
-    /// What was held of a body is free again; told to the other side when it is worth a frame.
-    pub fn consumed(&mut self, bytes: usize) {
+    /// Frees the bytes of a consumed body. Credit is returned to the peer once it reaches a quarter of the window.
+    pub fn release(&mut self, bytes: usize) {
         self.held_bytes -= bytes;
-        self.owed_bytes += bytes;
-        if self.owed_bytes * 4 >= self.window_bytes as usize {
-            self.answers.push_back(Frame::Credit { bytes: self.owed_bytes as u32 });
-            self.owed_bytes = 0;
+        self.credit_due_bytes += bytes;
+        if self.credit_due_bytes * 4 >= self.window_bytes as usize {
+            self.queue.push_back(Frame::Credit { bytes: self.credit_due_bytes as u32 });
+            self.credit_due_bytes = 0;
         }
     }
 
-    pub fn answer(&mut self, id: u64, answered: Answered) {
-        let answered = match answered {
-            Answered::Done(body) if body.len() > BODY_BYTES_MAX => Answered::Refused(Refusal::Busy),
+    pub fn respond(&mut self, id: u64, response: ResponseBody) {
+        let response = match response {
+            ResponseBody::Done(body) if body.len() > BODY_BYTES_MAX => ResponseBody::Refused(Refusal::Busy),
             fits => fits,
         };
-        if let Answered::Done(body) = &answered {
-            self.answer_bytes += body.len();
-            self.overflowed |= self.answer_bytes > self.answer_bytes_max;
+        if let ResponseBody::Done(body) = &response {
+            self.response_bytes += body.len();
+            self.closing |= self.response_bytes > self.response_bytes_max;
         }
-        self.answers.push_back(Frame::Answer { id, table: self.table, answered });
+        self.queue.push_back(Frame::Answer { id, table: self.table, answered: response });
     }
 
-    /// Frames to send; `false`: these are the last.
-    pub fn take(&mut self, bytes_max: usize, frames: &mut Vec<Frame>) -> bool {
+    /// Moves about `bytes_max` of queued frames into `frames`. Returns `false` if the connection must close after sending them.
+    pub fn take_frames(&mut self, bytes_max: usize, frames: &mut Vec<Frame>) -> bool {
         let mut bytes = 0;
         while bytes < bytes_max
-            && let Some(frame) = self.answers.pop_front()
+            && let Some(frame) = self.queue.pop_front()
         {
-            let body_bytes = if let Frame::Answer { answered: Answered::Done(body), .. } = &frame { body.len() } else { 0 };
-            self.answer_bytes -= body_bytes;
+            let body_bytes = if let Frame::Answer { answered: ResponseBody::Done(body), .. } = &frame { body.len() } else { 0 };
+            self.response_bytes -= body_bytes;
             bytes += body_bytes + 64;
             frames.push(frame);
         }
-        !self.overflowed
+        !self.closing
     }
 
-    pub fn is_waiting(&self) -> bool {
-        !self.answers.is_empty()
+    pub fn has_queued_frames(&self) -> bool {
+        !self.queue.is_empty()
     }
 }

@@ -1,20 +1,20 @@
-//! One door for both lanes: what comes is for the one above that lane.
+//! Dispatches the traffic of one listener to the handler of each lane.
 
 use std::sync::Arc;
 
 use tokio::runtime::Handle;
 
+use super::bootstrap::BootstrapRequest;
 use super::frame::Lane;
-use super::knock::Knock;
-use super::listener::{Asked, Receive, Said, Whence};
+use super::listener::{LinkHandler, ReceivedMessage, ReceivedRequest, SenderInfo};
 
 pub struct Lanes {
-    pub group: Arc<dyn Receive>,
-    pub chat: Arc<dyn Receive>,
+    pub group: Arc<dyn LinkHandler>,
+    pub chat: Arc<dyn LinkHandler>,
 }
 
 impl Lanes {
-    fn above(&self, from: Whence) -> &dyn Receive {
+    fn handler(&self, from: SenderInfo) -> &dyn LinkHandler {
         match from.lane {
             Lane::Group => &*self.group,
             Lane::Chat => &*self.chat,
@@ -22,18 +22,18 @@ impl Lanes {
     }
 }
 
-impl Receive for Lanes {
-    fn arrived(&self, from: Whence) {
-        self.above(from).arrived(from);
+impl LinkHandler for Lanes {
+    fn arrived(&self, from: SenderInfo) {
+        self.handler(from).arrived(from);
     }
-    fn said(&self, said: Said) {
-        self.above(said.from).said(said);
+    fn said(&self, message: ReceivedMessage) {
+        self.handler(message.from).said(message);
     }
-    fn asked(&self, asked: Asked) {
-        self.above(asked.from).asked(asked);
+    fn asked(&self, request: ReceivedRequest) {
+        self.handler(request.from).asked(request);
     }
-    fn gone(&self, from: Whence) {
-        self.above(from).gone(from);
+    fn gone(&self, from: SenderInfo) {
+        self.handler(from).gone(from);
     }
     fn runtime(&self, lane: Lane) -> Option<Handle> {
         match lane {
@@ -41,7 +41,7 @@ impl Receive for Lanes {
             Lane::Chat => self.chat.runtime(lane),
         }
     }
-    fn knocked(&self, knock: Knock) {
-        self.group.knocked(knock);
+    fn knocked(&self, request: BootstrapRequest) {
+        self.group.knocked(request);
     }
 }

@@ -1,4 +1,4 @@
-//! The shell of the side that is dialled: greets whoever the transport vouches for, and brings what they say to the one above.
+//! The I/O layer of the accepting side. It completes the handshake with authenticated peers and passes their traffic to the handler.
 
 use std::collections::HashMap;
 use std::io;
@@ -13,113 +13,118 @@ use tokio::sync::{Notify, OwnedMutexGuard, OwnedSemaphorePermit, Semaphore};
 use tokio::task::{JoinHandle, JoinSet};
 use tokio::time::Instant;
 
+use super::bootstrap::{self, BootstrapRequest};
 use super::codec::{Decoder, encode};
-use super::frame::{Answered, Frame, Lane, Refusal};
-use super::inbound::{Heard, Inbound};
-use super::knock::{self, Knock};
+use super::frame::{Frame, Lane, Refusal, ResponseBody};
+use super::inbound::{Inbound, InboundEvent};
 use super::metrics::metrics;
 use super::outbound::Limits;
 use super::peer::{READ_BYTES, WRITE_BYTES, write_all};
 use super::transport::{Incoming, Transport};
 use crate::NodeId;
 
-/// Whoever is above the link. Called in the order in which it came; must not block.
-pub trait Receive: Send + Sync + 'static {
-    /// A node has a new connection; of its earlier one on this lane nothing comes any more.
-    fn arrived(&self, from: Whence);
-    fn said(&self, said: Said);
-    fn asked(&self, asked: Asked);
-    fn gone(&self, from: Whence);
-    /// Where what comes on this lane is read and told; `None`: where it is listened.
+/// Receives a listener's traffic. Methods are called in arrival order and must not block.
+pub trait LinkHandler: Send + Sync + 'static {
+    /// A node has connected. Nothing more arrives from its previous connection on this lane.
+    fn arrived(&self, from: SenderInfo);
+    /// Handles a one-way message.
+    fn said(&self, message: ReceivedMessage);
+    /// Handles a request.
+    fn asked(&self, request: ReceivedRequest);
+    /// A connection has closed.
+    fn gone(&self, from: SenderInfo);
+    /// The runtime on which this lane is read and handled. `None` means the listener's runtime.
     fn runtime(&self, _lane: Lane) -> Option<Handle> {
         None
     }
-    /// Somebody who is no node asks to be let in. Dropped without an answer, they are turned away.
-    fn knocked(&self, knock: Knock) {
-        drop(knock);
+    /// Handles a request from a peer that is not authenticated as a member. Dropping the request rejects it.
+    fn knocked(&self, request: BootstrapRequest) {
+        drop(request);
     }
 }
 
+/// Identifies the node and the connection that a message arrived from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Whence {
+pub struct SenderInfo {
     pub node: NodeId,
     pub lane: Lane,
     pub session: u64,
 }
 
-/// Holds its place in what the other side may have under way until it is dropped.
-pub struct Said {
-    pub from: Whence,
-    /// The newest slot table that the other side knew.
+/// A one-way message. It occupies its part of the sender's flow-control window until it is dropped.
+pub struct ReceivedMessage {
+    pub from: SenderInfo,
+    /// The newest slot table version known to the sender.
     pub table: u64,
     pub body: Bytes,
-    _place: Place,
+    _permit: WindowPermit,
 }
 
-/// To be answered; dropped without, it is refused as `Gone`.
-pub struct Asked {
-    pub from: Whence,
+/// A request. Dropping it without a response rejects it with [`Refusal::Gone`].
+pub struct ReceivedRequest {
+    pub from: SenderInfo,
     pub table: u64,
     pub body: Bytes,
-    /// Nobody waits for the answer after that.
+    /// The deadline, after which the caller no longer waits for the response.
     pub until: Instant,
     id: u64,
-    answered: bool,
-    place: Place,
+    responded: bool,
+    permit: WindowPermit,
 }
 
-impl Asked {
-    /// `table`: the newest slot table that is known here.
-    pub fn answer(mut self, answer: Result<Bytes, Refusal>, table: u64) {
-        self.give(answer.map_or_else(Answered::Refused, Answered::Done), Some(table));
+impl ReceivedRequest {
+    /// Sends the response. `table` is the newest slot table version known to this node.
+    pub fn respond(mut self, respond: Result<Bytes, Refusal>, table: u64) {
+        self.send_response(respond.map_or_else(ResponseBody::Refused, ResponseBody::Done), Some(table));
     }
-    fn give(&mut self, answered: Answered, table: Option<u64>) {
-        self.answered = true;
-        metrics().words(self.from.lane).increment(1);
-        let mut core = self.place.talk.core.lock();
+    fn send_response(&mut self, response: ResponseBody, table: Option<u64>) {
+        self.responded = true;
+        metrics().messages(self.from.lane).increment(1);
+        let mut core = self.permit.connection.core.lock();
         core.table = table.unwrap_or(core.table);
-        core.answer(self.id, answered);
-        self.place.talk.wake.notify_one();
+        core.respond(self.id, response);
+        self.permit.connection.wake.notify_one();
     }
 }
 
-impl Drop for Asked {
+impl Drop for ReceivedRequest {
     fn drop(&mut self) {
-        if !self.answered {
-            self.give(Answered::Refused(Refusal::Gone), None);
+        if !self.responded {
+            self.send_response(ResponseBody::Refused(Refusal::Gone), None);
         }
     }
 }
 
-/// One connection, as its two halves and those who owe answers share it.
-struct Talk {
+/// The state that a connection's reader, writer and pending requests share.
+struct Connection {
     core: Mutex<Inbound>,
     wake: Notify,
 }
 
-struct Place {
-    talk: Arc<Talk>,
+/// Returns its bytes to the flow-control window when dropped.
+struct WindowPermit {
+    connection: Arc<Connection>,
     bytes: usize,
 }
 
-impl Drop for Place {
+impl Drop for WindowPermit {
     fn drop(&mut self) {
-        let mut core = self.talk.core.lock();
-        core.consumed(self.bytes);
-        // As a rule it is not worth a frame yet.
-        if core.is_waiting() {
-            self.talk.wake.notify_one();
+        let mut core = self.connection.core.lock();
+        core.release(self.bytes);
+        // Usually too little credit is due for a frame, and the writer can stay asleep.
+        if core.has_queued_frames() {
+            self.connection.wake.notify_one();
         }
     }
 }
 
-/// Greetings under way at a time; others wait in the kernel.
-const GREETINGS_MAX: usize = 64;
-const GREET_WITHIN: Duration = Duration::from_secs(5);
-/// After an accept that failed, for want of files as a rule.
-const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
+/// The maximum number of concurrent handshakes. Further connections wait in the kernel's backlog.
+const HANDSHAKES_MAX: usize = 64;
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
+/// The delay after a failed accept, which usually means that file descriptors have run out.
+const ACCEPT_RETRY_DELAY: Duration = Duration::from_millis(100);
 
-/// Listens until it is dropped.
+/// Accepts peer connections until it is dropped.
 pub struct Listener(JoinHandle<()>);
 
 impl Drop for Listener {
@@ -128,87 +133,92 @@ impl Drop for Listener {
     }
 }
 
-/// A node's place on a lane: one connection has it, and the next one that wants it has the one before ended.
+/// Allows one connection per node and lane. A new connection evicts the previous one and waits for its lock.
 #[derive(Clone, Default)]
-struct Seat {
-    taken: Arc<tokio::sync::Mutex<()>>,
-    end: Arc<Notify>,
+struct PeerEntry {
+    lock: Arc<tokio::sync::Mutex<()>>,
+    evict: Arc<Notify>,
 }
 
-struct Desk<R> {
-    us: NodeId,
+struct Acceptor<R> {
+    local_node: NodeId,
     limits: Limits,
-    above: Arc<R>,
-    /// As many as there were nodes since this one started.
-    seats: Mutex<HashMap<(NodeId, Lane), Seat>>,
+    handler: Arc<R>,
+    /// Has an entry for each node and lane that has connected since this process started.
+    peers: Mutex<HashMap<(NodeId, Lane), PeerEntry>>,
 }
 
 impl Listener {
-    pub fn listen<T: Transport, R: Receive>(transport: Arc<T>, us: NodeId, limits: Limits, above: Arc<R>) -> Self {
-        let desk = Arc::new(Desk { us, limits, above, seats: Mutex::default() });
+    pub fn listen<T: Transport, R: LinkHandler>(transport: Arc<T>, local_node: NodeId, limits: Limits, handler: Arc<R>) -> Self {
+        let acceptor = Arc::new(Acceptor { local_node, limits, handler, peers: Mutex::default() });
         Self(tokio::spawn(async move {
-            let (places, mut talks) = (Arc::new(Semaphore::new(GREETINGS_MAX)), JoinSet::new());
+            let (handshake_permits, mut connections) = (Arc::new(Semaphore::new(HANDSHAKES_MAX)), JoinSet::new());
             loop {
-                let place = places.clone().acquire_owned().await.expect("nobody closes it");
+                let permit = handshake_permits.clone().acquire_owned().await.expect("the semaphore is never closed");
                 match transport.accept().await {
-                    Ok(incoming) => drop(talks.spawn(desk.clone().receive(incoming, place))),
+                    Ok(incoming) => drop(connections.spawn(acceptor.clone().serve_on_lane_runtime(incoming, permit))),
                     Err(error) => {
                         tracing::warn!(%error, "failed to accept a node connection");
-                        tokio::time::sleep(ACCEPT_PAUSE).await;
+                        tokio::time::sleep(ACCEPT_RETRY_DELAY).await;
                     }
                 }
-                while talks.try_join_next().is_some() {}
+                while connections.try_join_next().is_some() {}
             }
         }))
     }
 }
 
-impl<R: Receive> Desk<R> {
-    async fn receive<I: Incoming>(self: Arc<Self>, mut incoming: I, place: OwnedSemaphorePermit)
+impl<R: LinkHandler> Acceptor<R> {
+    async fn serve_on_lane_runtime<I: Incoming>(self: Arc<Self>, mut incoming: I, permit: OwnedSemaphorePermit)
     where
         I::Stream: AsyncRead + AsyncWrite + Unpin + Send + 'static,
     {
-        let Some(lane) = within(incoming.lane()).await else { return };
-        match lane.and_then(|lane| self.above.runtime(lane)) {
+        let Some(lane) = with_handshake_timeout(incoming.lane()).await else { return };
+        match lane.and_then(|lane| self.handler.runtime(lane)) {
             Some(runtime) => {
-                // Ends with this task, wherever it runs.
-                let mut there = JoinSet::new();
-                there.spawn_on(self.converse(incoming, place), &runtime);
-                drop(there.join_next().await);
+                // A `JoinSet` aborts the task on the other runtime when this task ends.
+                let mut task = JoinSet::new();
+                task.spawn_on(self.serve(incoming, permit), &runtime);
+                drop(task.join_next().await);
             }
-            None => self.converse(incoming, place).await,
+            None => self.serve(incoming, permit).await,
         }
     }
 
-    async fn converse<I: Incoming>(self: Arc<Self>, incoming: I, place: OwnedSemaphorePermit)
+    async fn serve<I: Incoming>(self: Arc<Self>, incoming: I, permit: OwnedSemaphorePermit)
     where
         I::Stream: AsyncRead + AsyncWrite + Unpin + Send + 'static,
     {
-        let Some((them, stream)) = within(incoming.open()).await else { return };
-        let Some(them) = them else {
-            if let Err(error) = knock::answer(stream, &*self.above).await {
+        let Some((remote_node, stream)) = with_handshake_timeout(incoming.open()).await else { return };
+        let Some(remote_node) = remote_node else {
+            if let Err(error) = bootstrap::serve(stream, &*self.handler).await {
                 metrics().refused.increment(1);
                 tracing::warn!(%error, "join request rejected");
             }
             return;
         };
-        let core = Mutex::new(Inbound::new(self.us, them, self.limits.window_bytes, self.limits.queue_bytes_max));
-        let talk = Arc::new(Talk { core, wake: Notify::new() });
+        let core = Mutex::new(Inbound::new(self.local_node, remote_node, self.limits.window_bytes, self.limits.queue_bytes_max));
+        let connection = Arc::new(Connection { core, wake: Notify::new() });
         let (read, write) = tokio::io::split(stream);
         tokio::select! {
-            error = self.hear(&talk, read, place) => tracing::debug!(%error, node = them.0, "peer disconnected"),
-            error = speak(&talk, write) => tracing::debug!(%error, node = them.0, "cannot reply to the peer"),
+            error = self.read_loop(&connection, read, permit) => tracing::debug!(%error, node = remote_node.0, "peer disconnected"),
+            error = write_loop(&connection, write) => tracing::debug!(%error, node = remote_node.0, "cannot reply to the peer"),
         }
     }
 
-    async fn hear<S: AsyncRead>(&self, talk: &Arc<Talk>, mut read: ReadHalf<S>, place: OwnedSemaphorePermit) -> io::Error {
+    async fn read_loop<S: AsyncRead>(
+        &self,
+        connection: &Arc<Connection>,
+        mut read: ReadHalf<S>,
+        permit: OwnedSemaphorePermit,
+    ) -> io::Error {
         let (mut decoder, mut bytes) = (Decoder::default(), vec![0; READ_BYTES]);
-        let (mut greeting, mut here): (_, Option<Here<'_, R>>) = (Some(place), None);
-        let silence = Duration::from_millis(self.limits.silence_ms);
+        let (mut handshake_permit, mut registration): (_, Option<Registration<'_, R>>) = (Some(permit), None);
+        let idle_timeout = Duration::from_millis(self.limits.silence_ms);
         loop {
             let count = tokio::select! {
-                count = tokio::time::timeout(silence, read.read(&mut bytes)) => count,
-                () = Here::ended(&here) => return io::Error::other("replaced by a newer connection from the same node"),
+                count = tokio::time::timeout(idle_timeout, read.read(&mut bytes)) => count,
+                () = Registration::evicted(&registration) => return io::Error::other("replaced by a newer connection from the same node"),
             };
             let count = match count {
                 Ok(Ok(0)) => return io::ErrorKind::UnexpectedEof.into(),
@@ -219,42 +229,42 @@ impl<R: Receive> Desk<R> {
             metrics().received_bytes.increment(count as u64);
             decoder.push(&bytes[..count]);
             loop {
-                let heard = match decoder.frame() {
-                    Ok(Some(frame)) => talk.core.lock().hear(frame),
+                let event = match decoder.next_frame() {
+                    Ok(Some(frame)) => connection.core.lock().handle_frame(frame),
                     Ok(None) => break,
                     Err(error) => return io::Error::other(error),
                 };
-                match (heard, &here) {
-                    (Ok(Heard::Arrived(hello)), None) => {
-                        let from = Whence { node: hello.node, lane: hello.lane, session: hello.session };
-                        here = Some(Here::arrive(self, from).await);
-                        greeting = None;
+                match (event, &registration) {
+                    (Ok(InboundEvent::Arrived(hello)), None) => {
+                        let from = SenderInfo { node: hello.node, lane: hello.lane, session: hello.session };
+                        registration = Some(Registration::acquire(self, from).await);
+                        handshake_permit = None;
                     }
-                    (Ok(Heard::Said { table, body }), Some(here)) => {
-                        let place = Place { talk: talk.clone(), bytes: body.len() };
-                        self.above.said(Said { from: here.from, table, body, _place: place });
+                    (Ok(InboundEvent::Said { table, body }), Some(registration)) => {
+                        let permit = WindowPermit { connection: connection.clone(), bytes: body.len() };
+                        self.handler.said(ReceivedMessage { from: registration.from, table, body, _permit: permit });
                     }
-                    (Ok(Heard::Asked { id, table, within_ms, body }), Some(here)) => {
-                        let place = Place { talk: talk.clone(), bytes: body.len() };
+                    (Ok(InboundEvent::Asked { id, table, within_ms, body }), Some(registration)) => {
+                        let permit = WindowPermit { connection: connection.clone(), bytes: body.len() };
                         let until = Instant::now() + Duration::from_millis(u64::from(within_ms));
-                        self.above.asked(Asked { from: here.from, table, body, until, id, answered: false, place });
+                        self.handler.asked(ReceivedRequest { from: registration.from, table, body, until, id, responded: false, permit });
                     }
                     (Ok(_), _) => {}
                     (Err(error), _) => return io::Error::other(error),
                 }
             }
-            drop(greeting.take_if(|_| here.is_some()));
-            if talk.core.lock().is_waiting() {
-                talk.wake.notify_one();
+            drop(handshake_permit.take_if(|_| registration.is_some()));
+            if connection.core.lock().has_queued_frames() {
+                connection.wake.notify_one();
             }
         }
     }
 }
 
-/// Of somebody who dialled and is not known yet. `None`: they are turned away.
-async fn within<T>(greeting: impl Future<Output = io::Result<T>>) -> Option<T> {
-    match tokio::time::timeout(GREET_WITHIN, greeting).await {
-        Ok(Ok(greeted)) => return Some(greeted),
+/// Runs a handshake step under the timeout. Returns `None` if the peer is rejected.
+async fn with_handshake_timeout<T>(step: impl Future<Output = io::Result<T>>) -> Option<T> {
+    match tokio::time::timeout(HANDSHAKE_TIMEOUT, step).await {
+        Ok(Ok(value)) => return Some(value),
         Ok(Err(error)) => tracing::warn!(%error, "rejected a connection from outside the cluster"),
         Err(_) => {}
     }
@@ -262,48 +272,48 @@ async fn within<T>(greeting: impl Future<Output = io::Result<T>>) -> Option<T> {
     None
 }
 
-/// A connection that has its node's seat. Whatever ends it, the one above is told, before the next arrives.
-struct Here<'a, R: Receive> {
-    desk: &'a Desk<R>,
-    from: Whence,
-    end: Arc<Notify>,
-    _taken: OwnedMutexGuard<()>,
+/// Marks a connection as the current one for its node and lane. Dropping it notifies the handler before the next connection is announced.
+struct Registration<'a, R: LinkHandler> {
+    acceptor: &'a Acceptor<R>,
+    from: SenderInfo,
+    evict: Arc<Notify>,
+    _guard: OwnedMutexGuard<()>,
 }
 
-impl<'a, R: Receive> Here<'a, R> {
-    async fn arrive(desk: &'a Desk<R>, from: Whence) -> Self {
-        let end = Arc::new(Notify::new());
-        let taken = {
-            let mut seats = desk.seats.lock();
-            let seat = seats.entry((from.node, from.lane)).or_default();
-            std::mem::replace(&mut seat.end, end.clone()).notify_one();
-            seat.taken.clone().lock_owned()
+impl<'a, R: LinkHandler> Registration<'a, R> {
+    async fn acquire(acceptor: &'a Acceptor<R>, from: SenderInfo) -> Self {
+        let evict = Arc::new(Notify::new());
+        let lock = {
+            let mut peers = acceptor.peers.lock();
+            let entry = peers.entry((from.node, from.lane)).or_default();
+            std::mem::replace(&mut entry.evict, evict.clone()).notify_one();
+            entry.lock.clone().lock_owned()
         };
-        let taken = taken.await;
-        desk.above.arrived(from);
-        Self { desk, from, end, _taken: taken }
+        let guard = lock.await;
+        acceptor.handler.arrived(from);
+        Self { acceptor, from, evict, _guard: guard }
     }
 
-    async fn ended(here: &Option<Self>) {
-        match here {
-            Some(here) => here.end.notified().await,
+    async fn evicted(registration: &Option<Self>) {
+        match registration {
+            Some(registration) => registration.evict.notified().await,
             None => std::future::pending().await,
         }
     }
 }
 
-impl<R: Receive> Drop for Here<'_, R> {
+impl<R: LinkHandler> Drop for Registration<'_, R> {
     fn drop(&mut self) {
-        self.desk.above.gone(self.from);
+        self.acceptor.handler.gone(self.from);
     }
 }
 
-async fn speak<S: AsyncWrite>(talk: &Talk, mut write: WriteHalf<S>) -> io::Error {
+async fn write_loop<S: AsyncWrite>(connection: &Connection, mut write: WriteHalf<S>) -> io::Error {
     let (mut frames, mut bytes): (Vec<Frame>, Vec<u8>) = (Vec::new(), Vec::new());
     loop {
-        let goes_on = talk.core.lock().take(WRITE_BYTES, &mut frames);
+        let is_open = connection.core.lock().take_frames(WRITE_BYTES, &mut frames);
         if frames.is_empty() {
-            talk.wake.notified().await;
+            connection.wake.notified().await;
             continue;
         }
         frames.drain(..).for_each(|frame| encode(&frame, &mut bytes));
@@ -311,7 +321,7 @@ async fn speak<S: AsyncWrite>(talk: &Talk, mut write: WriteHalf<S>) -> io::Error
         if let Err(error) = write_all(&mut write, &bytes).await {
             return error;
         }
-        if !goes_on {
+        if !is_open {
             return io::Error::other("the peer was rejected or is not reading responses");
         }
         bytes.clear();

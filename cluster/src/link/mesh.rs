@@ -1,5 +1,5 @@
-//! All nodes as they are reached from here, on one lane: follows who is in the group, and what is said finds its way by the
-//! node's id. Nothing is kept for a node that is away: [`Meet`] tells when to begin anew with it.
+//! The outbound connections to all other nodes on one lane, addressed by node ID. Nothing is queued for an unreachable node;
+//! [`ConnectionObserver`] reports when to resend.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -12,94 +12,101 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 use super::frame::Lane;
-use super::outbound::{AskError, Limits, SayError};
-use super::peer::{Line, Meet, Peer, Status, Turn};
+use super::outbound::{CallError, Limits, SendError};
+use super::peer::{ConnectionObserver, DialLock, DialTarget, Peer, Status};
 use super::transport::Transport;
 use crate::NodeId;
 
 pub struct Mesh {
-    us: NodeId,
+    local_node: NodeId,
     lane: Lane,
-    /// Knows the transport, so that nobody else has to.
-    dial: Box<dyn Fn(Line, Turn) -> Peer + Send + Sync>,
+    /// A closure, so that `Mesh` need not be generic over the transport.
+    dial: Box<dyn Fn(DialTarget, DialLock) -> Peer + Send + Sync>,
     runtime: Handle,
-    reached: RwLock<Reached>,
+    inner: RwLock<MeshState>,
 }
 
 #[derive(Default)]
-struct Reached {
-    peers: HashMap<NodeId, Dialled>,
-    /// By node: whoever is dialled anew waits until the one before has hung up. Those of nodes that are gone go when nobody waits.
-    turns: HashMap<NodeId, Turn>,
+struct MeshState {
+    peers: HashMap<NodeId, DialledPeer>,
+    /// A new peer waits on its node's lock until the previous peer has disconnected. A removed node's lock is discarded once it is unused.
+    dial_locks: HashMap<NodeId, DialLock>,
     table: u64,
 }
 
-struct Dialled {
+struct DialledPeer {
     address: String,
     peer: Peer,
 }
 
 impl Mesh {
-    /// Dials nobody before it follows somebody. Connections live on the runtime it is made on, wherever it is called from later.
-    pub fn new<T: Transport>(transport: Arc<T>, us: NodeId, lane: Lane, limits: Limits, meet: Arc<dyn Meet>) -> Self {
-        let begun = Instant::now();
-        let dial = move |line, turn| Peer::meet(transport.clone(), line, limits, meet.clone(), (turn, begun));
-        Self { us, lane, dial: Box::new(dial), runtime: Handle::current(), reached: RwLock::default() }
+    /// Creates a mesh without peers. Its connections run on the current runtime, wherever its methods are called later.
+    pub fn new<T: Transport>(
+        transport: Arc<T>,
+        local_node: NodeId,
+        lane: Lane,
+        limits: Limits,
+        observer: Arc<dyn ConnectionObserver>,
+    ) -> Self {
+        let started = Instant::now();
+        let dial = move |target, dial_lock| Peer::with_observer(transport.clone(), target, limits, observer.clone(), (dial_lock, started));
+        Self { local_node, lane, dial: Box::new(dial), runtime: Handle::current(), inner: RwLock::default() }
     }
 
-    /// Dials who is new or has another address, hangs up on who is gone, and leaves all others as they are. Never dials ourselves.
-    pub fn follow(&self, addresses: &BTreeMap<NodeId, String>) {
-        let _on = self.runtime.enter();
-        let mut reached = self.reached.write();
-        let Reached { peers, turns, table } = &mut *reached;
+    /// Dials nodes that are new or have a new address, and disconnects from nodes that are not listed. Other connections are unaffected.
+    /// The local node is never dialled.
+    pub fn set_peers(&self, addresses: &BTreeMap<NodeId, String>) {
+        let _guard = self.runtime.enter();
+        let mut inner = self.inner.write();
+        let MeshState { peers, dial_locks, table } = &mut *inner;
         peers.retain(|node, dialled| addresses.get(node) == Some(&dialled.address));
-        turns.retain(|node, turn| addresses.contains_key(node) || Arc::strong_count(turn) > 1);
-        for (node, address) in addresses.iter().filter(|(node, _)| **node != self.us) {
+        dial_locks.retain(|node, dial_lock| addresses.contains_key(node) || Arc::strong_count(dial_lock) > 1);
+        for (node, address) in addresses.iter().filter(|(node, _)| **node != self.local_node) {
             peers.entry(*node).or_insert_with(|| {
-                let line = Line { us: self.us, them: *node, address: address.clone(), lane: self.lane };
-                let peer = (self.dial)(line, turns.entry(*node).or_default().clone());
-                peer.knows_table(*table);
-                Dialled { address: address.clone(), peer }
+                let target = DialTarget { us: self.local_node, them: *node, address: address.clone(), lane: self.lane };
+                let peer = (self.dial)(target, dial_locks.entry(*node).or_default().clone());
+                peer.set_table_version(*table);
+                DialledPeer { address: address.clone(), peer }
             });
         }
     }
 
-    /// This node is there, as it showed itself: if it is away from here it is dialled at once.
-    pub fn call(&self, node: NodeId) {
-        self.reached.read().peers.get(&node).into_iter().for_each(|dialled| dialled.peer.call());
+    /// Skips the reconnect backoff for a node that is known to be running.
+    pub fn redial_now(&self, node: NodeId) {
+        self.inner.read().peers.get(&node).into_iter().for_each(|dialled| dialled.peer.redial_now());
     }
 
-    /// In order behind what was said to this node before. Errors: it was not and will not be heard; a node that is not followed is away.
-    pub fn say(&self, to: NodeId, body: Bytes) -> Result<(), SayError> {
-        self.reached.read().peers.get(&to).map_or(Err(SayError::Away), |dialled| dialled.peer.say(body))
+    /// Queues a message behind earlier ones to the same node. After an error the message is never delivered. An unknown node counts as
+    /// unreachable.
+    pub fn send(&self, to: NodeId, body: Bytes) -> Result<(), SendError> {
+        self.inner.read().peers.get(&to).map_or(Err(SendError::Away), |dialled| dialled.peer.send(body))
     }
 
-    /// Sent before it returns to be awaited, in order with what is said. Errors: at once, if the node is away or is not followed.
-    pub fn ask(&self, to: NodeId, body: Bytes, within: Duration) -> impl Future<Output = Result<Bytes, AskError>> + Send + use<> {
-        let asked = self.reached.read().peers.get(&to).map(|dialled| dialled.peer.ask(body, within));
+    /// Queues a request before the future is polled, in order with messages. Fails at once if the node is unreachable or unknown.
+    pub fn request(&self, to: NodeId, body: Bytes, timeout: Duration) -> impl Future<Output = Result<Bytes, CallError>> + Send + use<> {
+        let pending = self.inner.read().peers.get(&to).map(|dialled| dialled.peer.request(body, timeout));
         async move {
-            match asked {
-                Some(answered) => answered.await,
-                None => Err(AskError::Away),
+            match pending {
+                Some(response) => response.await,
+                None => Err(CallError::Away),
             }
         }
     }
 
-    /// The newest slot table that is known here: stands on everything that is said from now on, to nodes that follow later too.
-    pub fn knows_table(&self, version: u64) {
-        let mut reached = self.reached.write();
-        reached.table = reached.table.max(version);
-        reached.peers.values().for_each(|dialled| dialled.peer.knows_table(reached.table));
+    /// Records the newest known slot table version. Every later message and request carries it, also to peers that are added later.
+    pub fn set_table_version(&self, version: u64) {
+        let mut inner = self.inner.write();
+        inner.table = inner.table.max(version);
+        inner.peers.values().for_each(|dialled| dialled.peer.set_table_version(inner.table));
     }
 
-    /// `None`: it is not followed. What is seen here may be newer than what [`Meet`] was told.
-    pub fn status(&self, of: NodeId) -> Option<watch::Receiver<Status>> {
-        self.reached.read().peers.get(&of).map(|dialled| dialled.peer.status())
+    /// Returns `None` for an unknown node. The status may be ahead of what [`ConnectionObserver`] has reported.
+    pub fn status(&self, node: NodeId) -> Option<watch::Receiver<Status>> {
+        self.inner.read().peers.get(&node).map(|dialled| dialled.peer.status())
     }
 
-    /// Those that can be spoken to now.
-    pub fn up(&self) -> Vec<NodeId> {
-        let reached = self.reached.read();
-        reached.peers.iter().filter(|(_, dialled)| *dialled.peer.status().borrow() != Status::Away).map(|(node, _)| *node).collect()
+    pub fn connected_nodes(&self) -> Vec<NodeId> {
+        let inner = self.inner.read();
+        inner.peers.iter().filter(|(_, dialled)| *dialled.peer.status().borrow() != Status::Away).map(|(node, _)| *node).collect()
     }
 }

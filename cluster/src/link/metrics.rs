@@ -1,4 +1,4 @@
-//! What the link counts, through handles that are looked up once.
+//! Link metrics. The handles are registered once and cached.
 
 use std::sync::OnceLock;
 
@@ -7,24 +7,24 @@ use metrics::{Counter, Gauge, counter, gauge};
 use super::frame::Lane;
 
 pub struct Metrics {
-    /// Connections of ours that were greeted.
+    /// Outbound connections that completed the handshake.
     pub connected: Counter,
-    /// Connections of ours that ended after that.
+    /// Outbound connections that closed after the handshake.
     pub lost: Counter,
-    /// Those of them that ended because too much waited.
+    /// Lost connections that were reset because the send queue was full.
     pub overflowed: Counter,
     pub sent_bytes: Counter,
     pub received_bytes: Counter,
-    /// Said or asked and not sent yet, by all links of this process.
+    /// Unsent message and request bytes, summed over all links of this process.
     pub queue_bytes: Gauge,
     pub refused: Counter,
-    /// What was said, asked and answered; what only keeps a connection is not in it.
-    words: [Counter; 2],
+    /// Messages, requests and responses sent, by lane. Control frames are not counted.
+    messages: [Counter; 2],
 }
 
 impl Metrics {
-    pub fn words(&self, lane: Lane) -> &Counter {
-        &self.words[lane as usize]
+    pub fn messages(&self, lane: Lane) -> &Counter {
+        &self.messages[lane as usize]
     }
 }
 
@@ -45,7 +45,7 @@ pub fn metrics() -> &'static Metrics {
             description: "Connections rejected because the peer is not a cluster member.",
             "hubbub_cluster_link_refused_total"
         ),
-        words: ["group", "chat"].map(|lane| counter!(
+        messages: ["group", "chat"].map(|lane| counter!(
             description: "Peer messages sent. `group`: heartbeats and Raft; `chat`: one per post and remote node, plus two if forwarded.",
             "hubbub_cluster_link_words_total", "lane" => lane
         )),

@@ -1,21 +1,21 @@
-//! The node link: what nodes say to each other. Each node dials every other one, once a lane; the one who dialled says and
-//! asks, the one who was dialled answers. What is said is opaque here.
+//! Peer links. Each node dials every other node once per lane. The dialling side sends messages and requests, and the accepting side sends
+//! responses. Payloads are opaque to this module.
 //!
 //! ```text
-//! peer (dials)  ── say, ask ──▶  listener (is dialled)       outbound.rs, inbound.rs   pure: order, bounds, credit, deadlines
-//!               ◀── answer, credit ──                        frame.rs, codec.rs        pure: what stands on the wire
-//! mesh (all peers of a lane)    lanes (who is above each)    transport.rs              the seam: tcp.rs (mutual TLS), sim.rs
+//! peer (dials)  ── message, request ──▶  listener (accepts)    outbound.rs, inbound.rs   pure: order, limits, credit, deadlines
+//!               ◀── response, credit ──                        frame.rs, codec.rs        pure: the wire format
+//! mesh (all peers of a lane)    lanes (a handler per lane)     transport.rs              the interface: tcp.rs (mutual TLS), sim.rs
 //! ```
 //!
-//! Invariant: what was said on one connection is heard in order and without a gap, or the connection is over and both sides are
-//! told: a session is the unit of what may be relied on. Nothing is carried over into the next one: whoever said it says it
-//! again, from what they know to be true by then. That is also what is done with too much: a reset, and not a queue without end.
+//! Invariant: a connection delivers messages in order without gaps, or it closes and both ends are notified. This guarantee holds within
+//! one session, which is the lifetime of one connection. Nothing carries over to the next session: senders resend what they still need,
+//! based on their current state. Overload is handled the same way, by a reset instead of an unbounded queue.
 
 mod authority;
+mod bootstrap;
 mod codec;
 mod frame;
 mod inbound;
-mod knock;
 mod lanes;
 mod listener;
 mod mesh;
@@ -27,16 +27,16 @@ mod tcp;
 mod tls;
 mod transport;
 
-pub use authority::{Authority, AuthorityError, Credentials, NODE_LASTS, Request, fingerprint};
+pub use authority::{Authority, AuthorityError, CertificateRequest, Credentials, NODE_CERTIFICATE_LIFETIME, fingerprint};
+pub use bootstrap::{BootstrapRequest, send_bootstrap_request};
 pub use codec::{Decoder, FrameError, encode};
-pub use frame::{Answered, Frame, Hello, Lane, Refusal, Speaks, Welcome};
-pub use inbound::{Heard, Inbound};
-pub use knock::{Knock, knock};
+pub use frame::{Frame, Hello, Lane, Refusal, ResponseBody, VersionRange, Welcome};
+pub use inbound::{Inbound, InboundEvent};
 pub use lanes::Lanes;
-pub use listener::{Asked, Listener, Receive, Said, Whence};
+pub use listener::{LinkHandler, Listener, ReceivedMessage, ReceivedRequest, SenderInfo};
 pub use mesh::Mesh;
-pub use outbound::{AskError, Limits, Outbound, SayError};
-pub use peer::{Line, Meet, Peer, Status};
+pub use outbound::{CallError, Limits, Outbound, SendError};
+pub use peer::{ConnectionObserver, DialTarget, Peer, Status};
 pub use sim::{SimNet, SimTransport};
 pub use tcp::TcpTransport;
 pub use transport::{Incoming, Transport, Trust};

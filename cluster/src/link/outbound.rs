@@ -1,26 +1,26 @@
-//! *Pure.* The side that dialled: what waits to be sent, what waits for an answer, and how much the other side lets come.
+//! Pure. The state of a dialled connection: the send queue, pending requests and flow-control credit.
 //!
-//! While there is no connection nothing is taken: a queue for a node that is not there would be a promise that nobody can keep.
+//! Nothing is accepted while disconnected, because delivery to an unreachable node could not be guaranteed.
 
 use std::collections::{HashMap, VecDeque};
 
 use bytes::Bytes;
 
 use super::codec::{BODY_BYTES_MAX, FrameError};
-use super::frame::{Answered, Frame, Hello, Refusal, Welcome};
+use super::frame::{Frame, Hello, Refusal, ResponseBody, Welcome};
 
-/// How late may be what is shown of a connection on which nobody waits.
-const REST_MS_MAX: u64 = 500;
+/// The longest tick interval of an idle connection, which limits how stale its metrics can be.
+const IDLE_TICK_MS_MAX: u64 = 500;
 
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
-    /// Bytes that wait to be sent; over it the connection is reset.
+    /// The size of the send queue. A message that exceeds it resets the connection.
     pub queue_bytes_max: usize,
-    /// Requests without an answer; over it they are refused as `Busy`.
+    /// The maximum number of pending requests. Further ones are rejected as `Busy`.
     pub asks_max: usize,
-    /// Nothing was heard for so long: the connection is dead. A third of it without a word is a reason to ask.
+    /// The connection is dead after this long without a received frame. A ping is sent after a third of it.
     pub silence_ms: u64,
-    /// What who dialled may have under way to us.
+    /// The maximum body bytes that a dialling peer may have in flight to this node.
     pub window_bytes: u32,
 }
 
@@ -31,7 +31,8 @@ impl Default for Limits {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum SayError {
+pub enum SendError {
+    /// The node is unreachable.
     #[error("not connected to the node")]
     Away,
     #[error("send queue to the node is full; connection reset")]
@@ -41,11 +42,11 @@ pub enum SayError {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum AskError {
-    /// It never left: asking another time does no harm.
+pub enum CallError {
+    /// The node is unreachable and the request was never sent, so a retry is safe.
     #[error("not connected to the node")]
     Away,
-    /// The connection broke: it may have been carried out or not.
+    /// The connection broke. The request may or may not have been executed.
     #[error("connection lost before the response arrived")]
     Lost,
     #[error("request timed out")]
@@ -56,32 +57,32 @@ pub enum AskError {
     Refused(Refusal),
 }
 
-/// What somebody who waits is told.
-pub type Told<T> = (T, Result<Bytes, AskError>);
+/// A request's waiter and its result.
+pub type Completion<T> = (T, Result<Bytes, CallError>);
 
 #[derive(Debug, PartialEq, Eq)]
 enum Phase {
-    Away,
-    Greeting,
-    Up,
+    Disconnected,
+    Handshake,
+    Connected,
 }
 
-/// `T`: whom to tell of an answer.
+/// `T` identifies the waiter of a request.
 pub struct Outbound<T> {
     limits: Limits,
     phase: Phase,
     queue: VecDeque<Frame>,
     queue_bytes: usize,
-    /// May fall below nothing by one frame, so that a frame longer than what is left still gets through.
+    /// May go negative by one frame, so that a frame larger than the remaining credit can still be sent.
     credit_bytes: i64,
-    asks: HashMap<u64, (T, u64)>,
+    pending: HashMap<u64, (T, u64)>,
     next_id: u64,
-    heard_ms: u64,
+    last_received_ms: u64,
     pinged: bool,
     overflowed: bool,
-    /// Whoever has time pass here does so seldom.
-    rests: bool,
-    /// The newest slot table that is known here; stands on everything that is sent.
+    /// Whether the I/O layer is ticking at the slower idle interval.
+    idle: bool,
+    /// The newest slot table version known to this node. Every message and request carries it.
     pub table: u64,
 }
 
@@ -89,95 +90,95 @@ impl<T> Outbound<T> {
     pub fn new(limits: Limits) -> Self {
         Self {
             limits,
-            phase: Phase::Away,
+            phase: Phase::Disconnected,
             queue: VecDeque::new(),
             queue_bytes: 0,
             credit_bytes: 0,
-            asks: HashMap::new(),
+            pending: HashMap::new(),
             next_id: 1,
-            heard_ms: 0,
+            last_received_ms: 0,
             pinged: false,
             overflowed: false,
-            rests: false,
+            idle: false,
             table: 0,
         }
     }
 
     pub fn is_up(&self) -> bool {
-        self.phase == Phase::Up
+        self.phase == Phase::Connected
     }
-    /// Too much waited: the connection is over.
+    /// Whether the send queue has overflowed, which ends the connection.
     pub fn overflowed(&self) -> bool {
         self.overflowed
     }
     pub fn queue_bytes(&self) -> usize {
         self.queue_bytes
     }
-    /// There is something to send, if there is credit for it.
-    pub fn is_waiting(&self) -> bool {
+    /// Whether frames are queued, regardless of credit.
+    pub fn has_queued_frames(&self) -> bool {
         !self.queue.is_empty()
     }
-    pub fn asks(&self) -> usize {
-        self.asks.len()
+    pub fn pending_requests(&self) -> usize {
+        self.pending.len()
     }
 
-    pub fn connected(&mut self, hello: Hello, now_ms: u64) {
-        assert!(self.phase == Phase::Away && self.queue.is_empty(), "one connection at a time");
-        self.phase = Phase::Greeting;
-        (self.heard_ms, self.pinged, self.overflowed) = (now_ms, false, false);
+    pub fn on_connected(&mut self, hello: Hello, now_ms: u64) {
+        assert!(self.phase == Phase::Disconnected && self.queue.is_empty(), "one connection at a time");
+        self.phase = Phase::Handshake;
+        (self.last_received_ms, self.pinged, self.overflowed) = (now_ms, false, false);
         self.queue.push_back(Frame::Hello(hello));
     }
 
-    /// The connection is over. Whoever waits for an answer is told that there will be none.
-    pub fn lost(&mut self) -> Vec<Told<T>> {
-        self.phase = Phase::Away;
+    /// Discards the send queue and fails all pending requests with [`CallError::Lost`].
+    pub fn on_disconnected(&mut self) -> Vec<Completion<T>> {
+        self.phase = Phase::Disconnected;
         self.queue.clear();
         (self.queue_bytes, self.credit_bytes) = (0, 0);
-        self.asks.drain().map(|(_, (waits, _))| (waits, Err(AskError::Lost))).collect()
+        self.pending.drain().map(|(_, (waiter, _))| (waiter, Err(CallError::Lost))).collect()
     }
 
-    /// Errors: it was not taken, and nothing that is said later is heard without it: after `Full` the connection is over.
-    pub fn say(&mut self, body: Bytes) -> Result<(), SayError> {
-        if self.phase != Phase::Up || self.overflowed {
-            return Err(SayError::Away);
+    /// Queues a message. After [`SendError::Full`] the connection closes, so that no later message is delivered past the gap.
+    pub fn send(&mut self, body: Bytes) -> Result<(), SendError> {
+        if self.phase != Phase::Connected || self.overflowed {
+            return Err(SendError::Away);
         }
         if body.len() > BODY_BYTES_MAX {
-            return Err(SayError::TooLong);
+            return Err(SendError::TooLong);
         }
         if self.queue_bytes + body.len() > self.limits.queue_bytes_max {
             self.overflowed = true;
-            return Err(SayError::Full);
+            return Err(SendError::Full);
         }
         self.queue_bytes += body.len();
         self.queue.push_back(Frame::Say { table: self.table, body });
         Ok(())
     }
 
-    /// `waits` is told exactly once: here, if it is not taken, or later.
-    pub fn ask(&mut self, body: Bytes, within_ms: u32, waits: T, now_ms: u64) -> Result<(), Told<T>> {
-        let refused = if self.phase != Phase::Up || self.overflowed {
-            Some(AskError::Away)
+    /// Queues a request. `waiter` is completed exactly once: in the returned error, or by a later call.
+    pub fn request(&mut self, body: Bytes, within_ms: u32, waiter: T, now_ms: u64) -> Result<(), Completion<T>> {
+        let refused = if self.phase != Phase::Connected || self.overflowed {
+            Some(CallError::Away)
         } else if body.len() > BODY_BYTES_MAX {
-            Some(AskError::TooLong)
-        } else if self.asks.len() >= self.limits.asks_max || self.queue_bytes + body.len() > self.limits.queue_bytes_max {
-            // Unlike what is said, nobody relies on its being heard.
-            Some(AskError::Refused(Refusal::Busy))
+            Some(CallError::TooLong)
+        } else if self.pending.len() >= self.limits.asks_max || self.queue_bytes + body.len() > self.limits.queue_bytes_max {
+            // The caller sees the failure and no ordering depends on a request, so the connection stays open.
+            Some(CallError::Refused(Refusal::Busy))
         } else {
             None
         };
         if let Some(error) = refused {
-            return Err((waits, Err(error)));
+            return Err((waiter, Err(error)));
         }
         let id = self.next_id;
         self.next_id += 1;
         self.queue_bytes += body.len();
-        self.asks.insert(id, (waits, now_ms + u64::from(within_ms)));
+        self.pending.insert(id, (waiter, now_ms + u64::from(within_ms)));
         self.queue.push_back(Frame::Ask { id, table: self.table, within_ms, body });
         Ok(())
     }
 
-    /// Frames that may go out now, about as many as `bytes_max`; what nobody waits for any more is left out.
-    pub fn take(&mut self, bytes_max: usize, frames: &mut Vec<Frame>) {
+    /// Moves about `bytes_max` of frames into `frames`, as far as credit allows. Requests that have timed out are dropped.
+    pub fn take_frames(&mut self, bytes_max: usize, frames: &mut Vec<Frame>) {
         let mut bytes = 0;
         while bytes < bytes_max
             && let Some(frame) = self.queue.front()
@@ -186,10 +187,10 @@ impl<T> Outbound<T> {
             if body_bytes > 0 && self.credit_bytes <= 0 {
                 return;
             }
-            let frame = self.queue.pop_front().expect("it was looked at");
+            let frame = self.queue.pop_front().expect("the queue has a front frame");
             self.queue_bytes -= body_bytes;
             if let Frame::Ask { id, .. } = frame
-                && !self.asks.contains_key(&id)
+                && !self.pending.contains_key(&id)
             {
                 continue;
             }
@@ -199,53 +200,54 @@ impl<T> Outbound<T> {
         }
     }
 
-    /// Whom to tell what; `true`: the connection is up from here on. Errors: it is to be closed.
-    pub fn hear(&mut self, frame: Frame, now_ms: u64) -> Result<(bool, Option<Told<T>>), FrameError> {
-        (self.heard_ms, self.pinged) = (now_ms, false);
+    /// Returns whether the frame completed the handshake, and the request that it completed, if any. After an error the connection must be
+    /// closed.
+    pub fn handle_frame(&mut self, frame: Frame, now_ms: u64) -> Result<(bool, Option<Completion<T>>), FrameError> {
+        (self.last_received_ms, self.pinged) = (now_ms, false);
         match (frame, &self.phase) {
-            (Frame::Welcome(Welcome { window_bytes, .. }), Phase::Greeting) => {
-                (self.phase, self.credit_bytes) = (Phase::Up, i64::from(window_bytes));
+            (Frame::Welcome(Welcome { window_bytes, .. }), Phase::Handshake) => {
+                (self.phase, self.credit_bytes) = (Phase::Connected, i64::from(window_bytes));
                 Ok((true, None))
             }
-            (Frame::Refused { .. }, Phase::Greeting) => Err(FrameError::OutOfPlace("rejection of this node's hello")),
-            (Frame::Answer { id, answered, .. }, Phase::Up) => {
-                // One that came late is nobody's any more.
-                let told = self.asks.remove(&id).map(|(waits, _)| match answered {
-                    Answered::Done(body) => (waits, Ok(body)),
-                    Answered::Refused(refusal) => (waits, Err(AskError::Refused(refusal))),
+            (Frame::Refused { .. }, Phase::Handshake) => Err(FrameError::OutOfPlace("rejection of this node's hello")),
+            (Frame::Answer { id, answered: response, .. }, Phase::Connected) => {
+                // A response that arrives after its timeout has no waiter and is dropped.
+                let completed = self.pending.remove(&id).map(|(waiter, _)| match response {
+                    ResponseBody::Done(body) => (waiter, Ok(body)),
+                    ResponseBody::Refused(refusal) => (waiter, Err(CallError::Refused(refusal))),
                 });
-                Ok((false, told))
+                Ok((false, completed))
             }
-            (Frame::Credit { bytes }, Phase::Up) => {
+            (Frame::Credit { bytes }, Phase::Connected) => {
                 self.credit_bytes += i64::from(bytes);
                 Ok((false, None))
             }
-            (Frame::Pong {}, Phase::Up) => Ok((false, None)),
+            (Frame::Pong {}, Phase::Connected) => Ok((false, None)),
             _ => Err(FrameError::OutOfPlace("frame from the peer")),
         }
     }
 
-    /// Time passes. `false`: the connection is dead, or too much waits for it.
-    pub fn tick(&mut self, now_ms: u64, told: &mut Vec<Told<T>>) -> bool {
-        for (_, (waits, _)) in self.asks.extract_if(|_, (_, until)| *until <= now_ms) {
-            told.push((waits, Err(AskError::Late)));
+    /// Expires requests and sends pings. Returns `false` if the connection has timed out or overflowed.
+    pub fn tick(&mut self, now_ms: u64, completed: &mut Vec<Completion<T>>) -> bool {
+        for (_, (waiter, _)) in self.pending.extract_if(|_, (_, deadline_ms)| *deadline_ms <= now_ms) {
+            completed.push((waiter, Err(CallError::Late)));
         }
-        let silence_ms = now_ms.saturating_sub(self.heard_ms);
-        if self.phase == Phase::Up && !self.pinged && silence_ms >= self.limits.silence_ms / 3 {
+        let silence_ms = now_ms.saturating_sub(self.last_received_ms);
+        if self.phase == Phase::Connected && !self.pinged && silence_ms >= self.limits.silence_ms / 3 {
             self.pinged = true;
-            // Ahead of what waits for credit: it takes none.
+            // A ping needs no credit, so it goes ahead of frames that wait for credit.
             self.queue.push_front(Frame::Ping {});
         }
-        !self.overflowed && (self.phase == Phase::Away || silence_ms < self.limits.silence_ms)
+        !self.overflowed && (self.phase == Phase::Disconnected || silence_ms < self.limits.silence_ms)
     }
 
-    /// Nobody waits for an answer: time need not pass for so many milliseconds, unless `rouse` says so before.
-    pub fn rest(&mut self) -> Option<u64> {
-        self.rests = self.asks.is_empty() && !self.overflowed;
-        self.rests.then_some((self.limits.silence_ms / 6).min(REST_MS_MAX))
+    /// If no request is pending, returns the milliseconds that the next tick can wait, unless `leave_idle` returns `true` earlier.
+    pub fn enter_idle(&mut self) -> Option<u64> {
+        self.idle = self.pending.is_empty() && !self.overflowed;
+        self.idle.then_some((self.limits.silence_ms / 6).min(IDLE_TICK_MS_MAX))
     }
-    /// To be asked after something was begun. True: who rests has to be woken.
-    pub fn rouse(&mut self) -> bool {
-        std::mem::take(&mut self.rests)
+    /// Call this after queuing a request. Returns `true` if the tick loop is idle and must be woken.
+    pub fn leave_idle(&mut self) -> bool {
+        std::mem::take(&mut self.idle)
     }
 }

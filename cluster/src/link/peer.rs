@@ -1,4 +1,4 @@
-//! The shell of the side that dials: keeps one connection to one node, and dials again when it breaks.
+//! The I/O layer of the dialling side. It maintains one connection to one node and redials when it breaks.
 
 use std::io;
 use std::sync::Arc;
@@ -12,146 +12,147 @@ use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
 use super::codec::{Decoder, encode};
-use super::frame::{Frame, Hello, Lane, Speaks};
+use super::frame::{Frame, Hello, Lane, VersionRange};
 use super::metrics::metrics;
-use super::outbound::{AskError, Limits, Outbound, SayError, Told};
+use super::outbound::{CallError, Completion, Limits, Outbound, SendError};
 use super::transport::Transport;
 use crate::NodeId;
 
-/// Of one write.
+/// The target size of one write.
 pub(super) const WRITE_BYTES: usize = 64 << 10;
 pub(super) const READ_BYTES: usize = 64 << 10;
-const DIAL_WITHIN: Duration = Duration::from_secs(3);
-/// How often time passes for who waits.
-const TICK: Duration = Duration::from_millis(50);
-/// Between two tries: doubled with each, to the last; a random part of it, so that a node that comes back is not dialled by
-/// everybody in the same moment.
-const PAUSE_FIRST: Duration = Duration::from_millis(20);
-const PAUSE_LAST: Duration = Duration::from_millis(1_000);
+const DIAL_TIMEOUT: Duration = Duration::from_secs(3);
+/// How often pending requests are checked for timeouts.
+const TICK_INTERVAL: Duration = Duration::from_millis(50);
+/// The redial delay doubles up to the maximum. It has jitter, so that all nodes do not dial a returning node at once.
+const REDIAL_DELAY_MIN: Duration = Duration::from_millis(20);
+const REDIAL_DELAY_MAX: Duration = Duration::from_millis(1_000);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Status {
+    /// Not connected.
     Away,
-    /// What was said in an earlier session may not have been heard.
-    Up {
-        session: u64,
-    },
+    /// Connected. Messages from an earlier session may have been lost.
+    Up { session: u64 },
 }
 
-/// Whoever has to begin anew with every session. Both are called in order, on the task that has the connection; must not block.
-pub trait Meet: Send + Sync + 'static {
-    /// What is said from here on is said in this session, and no answer that is given in it was heard yet.
+/// Observes the start and end of each session, so that a sender can resend its state. The methods are called in order on the connection's
+/// task and must not block.
+pub trait ConnectionObserver: Send + Sync + 'static {
+    /// A session has started. Later messages belong to it, and none of its responses has been delivered yet.
     fn up(&self, _node: NodeId, _session: u64) {}
-    /// The session is over. Who waits for answers of it is told after this.
+    /// The session has ended. Its pending requests fail after this call.
     fn away(&self, _node: NodeId) {}
 }
 
-impl Meet for () {}
+impl ConnectionObserver for () {}
 
-type Waits = oneshot::Sender<Result<Bytes, AskError>>;
+type Waiter = oneshot::Sender<Result<Bytes, CallError>>;
 
 struct Shared {
-    them: NodeId,
+    remote_node: NodeId,
     lane: Lane,
-    core: Mutex<Outbound<Waits>>,
-    wake: Notify,
-    /// Time has to pass again for who waits.
-    rouse: Notify,
-    /// They are there: dial now.
-    called: Notify,
+    core: Mutex<Outbound<Waiter>>,
+    wake_writer: Notify,
+    /// Ends the tick loop's idle sleep.
+    wake_ticker: Notify,
+    /// Ends the redial delay.
+    redial: Notify,
     status: watch::Sender<Status>,
-    meet: Arc<dyn Meet>,
-    begun: Instant,
+    observer: Arc<dyn ConnectionObserver>,
+    started: Instant,
 }
 
-/// Held by the one that may dial a node.
-pub(super) type Turn = Arc<tokio::sync::Mutex<()>>;
+/// Held by the one [`Peer`] that may dial a given node.
+pub(super) type DialLock = Arc<tokio::sync::Mutex<()>>;
 
-/// One node as it is reached from here; hangs up when it is dropped.
+/// The outbound connection to one node. Dropping it disconnects.
 pub struct Peer {
     shared: Arc<Shared>,
     task: JoinHandle<()>,
 }
 
-/// Whom to dial, as whom.
+/// The node to dial, and the identity to dial it with.
 #[derive(Clone, Debug)]
-pub struct Line {
+pub struct DialTarget {
+    /// The local node.
     pub us: NodeId,
+    /// The remote node.
     pub them: NodeId,
     pub address: String,
     pub lane: Lane,
 }
 
 impl Peer {
-    pub fn dial<T: Transport>(transport: Arc<T>, line: Line, limits: Limits) -> Self {
-        Self::meet(transport, line, limits, Arc::new(()), (Turn::default(), Instant::now()))
+    pub fn dial<T: Transport>(transport: Arc<T>, target: DialTarget, limits: Limits) -> Self {
+        Self::with_observer(transport, target, limits, Arc::new(()), (DialLock::default(), Instant::now()))
     }
 
-    /// Dials when its turn comes: when whoever has the turn for this node before has hung up, and has told so. Time is counted from `begun`:
-    /// it passes in the same moments for all who have the same, so that a thread wakes once for them.
-    pub(super) fn meet<T: Transport>(
+    /// Starts dialling once `dial_lock` is free, which is after the node's previous peer has disconnected and notified the observer. Ticks
+    /// are aligned to `started`, so peers that share it wake the thread only once.
+    pub(super) fn with_observer<T: Transport>(
         transport: Arc<T>,
-        line: Line,
+        target: DialTarget,
         limits: Limits,
-        meet: Arc<dyn Meet>,
-        (turn, begun): (Turn, Instant),
+        observer: Arc<dyn ConnectionObserver>,
+        (dial_lock, started): (DialLock, Instant),
     ) -> Self {
         let (core, status) = (Mutex::new(Outbound::new(limits)), watch::Sender::new(Status::Away));
         let shared = Arc::new(Shared {
-            them: line.them,
-            lane: line.lane,
+            remote_node: target.them,
+            lane: target.lane,
             core,
-            wake: Notify::new(),
-            rouse: Notify::new(),
-            called: Notify::new(),
+            wake_writer: Notify::new(),
+            wake_ticker: Notify::new(),
+            redial: Notify::new(),
             status,
-            meet,
-            begun,
+            observer,
+            started,
         });
-        let keeps = keep(shared.clone(), transport, line);
+        let connection_loop = run(shared.clone(), transport, target);
         let task = tokio::spawn(async move {
-            let _ours = turn.lock().await;
-            keeps.await;
+            let _guard = dial_lock.lock().await;
+            connection_loop.await;
         });
         Self { shared, task }
     }
 
-    /// They were heard: whoever waits to dial them again does so now.
-    pub(super) fn call(&self) {
-        self.shared.called.notify_one();
+    /// Skips the current redial delay.
+    pub(super) fn redial_now(&self) {
+        self.shared.redial.notify_one();
     }
 
-    /// In order behind what was said before, or an error. Errors: see [`SayError`]; it was not and will not be heard.
-    pub fn say(&self, body: Bytes) -> Result<(), SayError> {
-        let said = self.shared.core.lock().say(body);
-        self.shared.wake.notify_one();
-        if said == Err(SayError::Full) {
-            self.shared.rouse.notify_one();
+    /// Queues a message behind earlier ones. After an error the message is never delivered.
+    pub fn send(&self, body: Bytes) -> Result<(), SendError> {
+        let result = self.shared.core.lock().send(body);
+        self.shared.wake_writer.notify_one();
+        if result == Err(SendError::Full) {
+            self.shared.wake_ticker.notify_one();
         }
-        said
+        result
     }
 
-    /// Sent before it returns to be awaited, so that it stands in order with what is said. Errors: see [`AskError`].
-    pub fn ask(&self, body: Bytes, within: Duration) -> impl Future<Output = Result<Bytes, AskError>> + Send + use<> {
-        let (waits, answered) = oneshot::channel();
-        let within_ms = u32::try_from(within.as_millis()).unwrap_or(u32::MAX);
-        let (taken, rested) = {
+    /// Queues a request before the future is polled, so that it stays in order with messages.
+    pub fn request(&self, body: Bytes, timeout: Duration) -> impl Future<Output = Result<Bytes, CallError>> + Send + use<> {
+        let (waiter, response) = oneshot::channel();
+        let within_ms = u32::try_from(timeout.as_millis()).unwrap_or(u32::MAX);
+        let (queued, was_idle) = {
             let mut core = self.shared.core.lock();
-            (core.ask(body, within_ms, waits, self.shared.now_ms()), core.rouse())
+            (core.request(body, within_ms, waiter, self.shared.now_ms()), core.leave_idle())
         };
-        self.shared.wake.notify_one();
-        if rested {
-            self.shared.rouse.notify_one();
+        self.shared.wake_writer.notify_one();
+        if was_idle {
+            self.shared.wake_ticker.notify_one();
         }
-        tell(taken.err());
-        async move { answered.await.unwrap_or(Err(AskError::Lost)) }
+        complete(queued.err());
+        async move { response.await.unwrap_or(Err(CallError::Lost)) }
     }
 
     pub fn status(&self) -> watch::Receiver<Status> {
         self.shared.status.subscribe()
     }
-    /// The newest slot table that is known here: stands on everything that is said from now on.
-    pub fn knows_table(&self, version: u64) {
+    /// Records the newest known slot table version, which every later message and request carries.
+    pub fn set_table_version(&self, version: u64) {
         self.shared.core.lock().table = version;
     }
 }
@@ -164,83 +165,83 @@ impl Drop for Peer {
 
 impl Shared {
     fn now_ms(&self) -> u64 {
-        self.begun.elapsed().as_millis() as u64
+        self.started.elapsed().as_millis() as u64
     }
-    /// When time passes next.
-    fn next(&self, every: Duration) -> Instant {
-        let turns = self.begun.elapsed().as_millis() / every.as_millis() + 1;
-        self.begun + every * turns as u32
+    /// The next multiple of `interval` since `started`.
+    fn next_tick(&self, interval: Duration) -> Instant {
+        let ticks = self.started.elapsed().as_millis() / interval.as_millis() + 1;
+        self.started + interval * ticks as u32
     }
-    /// Most of what is heard and every tick is no reason to send.
-    fn wake_if_waiting(&self) {
-        if self.core.lock().is_waiting() {
-            self.wake.notify_one();
+    /// Most received frames and ticks leave nothing to send.
+    fn wake_writer_if_needed(&self) {
+        if self.core.lock().has_queued_frames() {
+            self.wake_writer.notify_one();
         }
     }
 }
 
-/// Who no longer listens is not told.
-fn tell(told: impl IntoIterator<Item = Told<Waits>>) {
-    told.into_iter().for_each(|(waits, answer)| drop(waits.send(answer)));
+/// Delivers results to their waiters, ignoring waiters that were dropped.
+fn complete(completed: impl IntoIterator<Item = Completion<Waiter>>) {
+    completed.into_iter().for_each(|(waiter, result)| drop(waiter.send(result)));
 }
 
-async fn keep<T: Transport>(shared: Arc<Shared>, transport: Arc<T>, line: Line) {
-    // Of no process of this node before: a clock would go back some day.
-    let (mut session, mut pause) = (rand::random::<u64>() >> 1, PAUSE_FIRST);
+async fn run<T: Transport>(shared: Arc<Shared>, transport: Arc<T>, target: DialTarget) {
+    // Random, so that it differs from the sessions of earlier processes. A clock could go backwards.
+    let (mut session, mut delay) = (rand::random::<u64>() >> 1, REDIAL_DELAY_MIN);
     loop {
-        if let Ok(Ok(stream)) = tokio::time::timeout(DIAL_WITHIN, transport.dial(line.them, &line.address, line.lane)).await {
+        if let Ok(Ok(stream)) = tokio::time::timeout(DIAL_TIMEOUT, transport.dial(target.them, &target.address, target.lane)).await {
             session += 1;
-            let hello = Hello { speaks: Speaks::OURS, node: line.us, lane: line.lane, session };
-            let was_up = hold(&shared, hello, stream).await;
-            tell(shared.core.lock().lost());
+            let hello = Hello { speaks: VersionRange::SUPPORTED, node: target.us, lane: target.lane, session };
+            let was_up = run_connection(&shared, hello, stream).await;
+            complete(shared.core.lock().on_disconnected());
             shared.status.send_if_modified(|status| std::mem::replace(status, Status::Away) != Status::Away);
             if was_up {
                 metrics().lost.increment(1);
-                pause = PAUSE_FIRST;
+                delay = REDIAL_DELAY_MIN;
             }
         }
-        let waits = tokio::time::timeout(pause.mul_f64(rand::random_range(0.5..=1.0)), shared.called.notified());
-        _ = waits.await;
-        pause = (pause * 2).min(PAUSE_LAST);
+        let backoff = tokio::time::timeout(delay.mul_f64(rand::random_range(0.5..=1.0)), shared.redial.notified());
+        _ = backoff.await;
+        delay = (delay * 2).min(REDIAL_DELAY_MAX);
     }
 }
 
-/// One connection, to its end. Whether it was ever up.
-async fn hold<S: tokio::io::AsyncRead + tokio::io::AsyncWrite>(shared: &Shared, hello: Hello, stream: S) -> bool {
+/// Runs one connection until it closes. Returns whether it completed the handshake.
+async fn run_connection<S: tokio::io::AsyncRead + tokio::io::AsyncWrite>(shared: &Shared, hello: Hello, stream: S) -> bool {
     let session = hello.session;
-    shared.core.lock().connected(hello, shared.now_ms());
+    shared.core.lock().on_connected(hello, shared.now_ms());
     let (read, write) = tokio::io::split(stream);
     let why = tokio::select! {
-        why = hear(shared, session, read) => why,
-        why = speak(shared, write) => why,
-        why = tick(shared) => why,
+        why = read_loop(shared, session, read) => why,
+        why = write_loop(shared, write) => why,
+        why = tick_loop(shared) => why,
     };
     tracing::debug!(%why, session, "peer connection closed");
     *shared.status.borrow() != Status::Away
 }
 
-/// A session that is up, until it is dropped, for whatever reason.
-struct Met<'a>(&'a Shared);
+/// Notifies the observer when a session starts, and when it ends for any reason.
+struct SessionGuard<'a>(&'a Shared);
 
-impl<'a> Met<'a> {
-    fn begin(shared: &'a Shared, session: u64) -> Self {
-        let met = Self(shared);
-        shared.meet.up(shared.them, session);
-        met
+impl<'a> SessionGuard<'a> {
+    fn start(shared: &'a Shared, session: u64) -> Self {
+        let guard = Self(shared);
+        shared.observer.up(shared.remote_node, session);
+        guard
     }
 }
 
-impl Drop for Met<'_> {
+impl Drop for SessionGuard<'_> {
     fn drop(&mut self) {
-        let told = self.0.core.lock().lost();
-        self.0.meet.away(self.0.them);
-        tell(told);
+        let completed = self.0.core.lock().on_disconnected();
+        self.0.observer.away(self.0.remote_node);
+        complete(completed);
     }
 }
 
-async fn hear<S: tokio::io::AsyncRead>(shared: &Shared, session: u64, mut read: ReadHalf<S>) -> io::Error {
+async fn read_loop<S: tokio::io::AsyncRead>(shared: &Shared, session: u64, mut read: ReadHalf<S>) -> io::Error {
     let (mut decoder, mut bytes) = (Decoder::default(), vec![0; READ_BYTES]);
-    let mut met = None;
+    let mut guard = None;
     loop {
         let count = match read.read(&mut bytes).await {
             Ok(0) => return io::ErrorKind::UnexpectedEof.into(),
@@ -250,37 +251,37 @@ async fn hear<S: tokio::io::AsyncRead>(shared: &Shared, session: u64, mut read: 
         metrics().received_bytes.increment(count as u64);
         decoder.push(&bytes[..count]);
         loop {
-            let heard = match decoder.frame() {
-                Ok(Some(frame)) => shared.core.lock().hear(frame, shared.now_ms()),
+            let result = match decoder.next_frame() {
+                Ok(Some(frame)) => shared.core.lock().handle_frame(frame, shared.now_ms()),
                 Ok(None) => break,
                 Err(error) => return io::Error::other(error),
             };
-            match heard {
-                Ok((is_up, told)) => {
-                    tell(told);
+            match result {
+                Ok((is_up, completed)) => {
+                    complete(completed);
                     if is_up {
                         metrics().connected.increment(1);
-                        met.get_or_insert_with(|| Met::begin(shared, session));
+                        guard.get_or_insert_with(|| SessionGuard::start(shared, session));
                         shared.status.send_replace(Status::Up { session });
                     }
                 }
                 Err(error) => return io::Error::other(error),
             }
         }
-        // A frame that came may have brought credit.
-        shared.wake_if_waiting();
+        // A received frame may have granted credit.
+        shared.wake_writer_if_needed();
     }
 }
 
-async fn speak<S: tokio::io::AsyncWrite>(shared: &Shared, mut write: WriteHalf<S>) -> io::Error {
+async fn write_loop<S: tokio::io::AsyncWrite>(shared: &Shared, mut write: WriteHalf<S>) -> io::Error {
     let (mut frames, mut bytes): (Vec<Frame>, Vec<u8>) = (Vec::new(), Vec::new());
     loop {
-        shared.core.lock().take(WRITE_BYTES, &mut frames);
+        shared.core.lock().take_frames(WRITE_BYTES, &mut frames);
         if frames.is_empty() {
-            shared.wake.notified().await;
+            shared.wake_writer.notified().await;
             continue;
         }
-        metrics().words(shared.lane).increment(frames.iter().filter(|frame| frame.is_word()).count() as u64);
+        metrics().messages(shared.lane).increment(frames.iter().filter(|frame| frame.is_peer_message()).count() as u64);
         frames.drain(..).for_each(|frame| encode(&frame, &mut bytes));
         metrics().sent_bytes.increment(bytes.len() as u64);
         if let Err(error) = write_all(&mut write, &bytes).await {
@@ -296,38 +297,38 @@ pub(super) async fn write_all<S: tokio::io::AsyncWrite>(write: &mut WriteHalf<S>
     write.flush().await
 }
 
-async fn tick(shared: &Shared) -> io::Error {
-    let mut waiting = Share::default();
+async fn tick_loop(shared: &Shared) -> io::Error {
+    let mut gauge = QueueGaugeShare::default();
     loop {
-        let mut told = Vec::new();
-        let (lives, queue_bytes, rest_ms) = {
+        let mut completed = Vec::new();
+        let (is_alive, queue_bytes, idle_ms) = {
             let mut core = shared.core.lock();
-            (core.tick(shared.now_ms(), &mut told), core.queue_bytes(), core.rest())
+            (core.tick(shared.now_ms(), &mut completed), core.queue_bytes(), core.enter_idle())
         };
-        // Here and not where something is taken from the queue: a node that takes nothing in is whom the number is about.
-        waiting.is(queue_bytes);
-        tell(told);
-        shared.wake_if_waiting();
-        if !lives {
+        // The gauge is updated here and not on dequeue, because it matters most for a peer that has stopped reading.
+        gauge.set(queue_bytes);
+        complete(completed);
+        shared.wake_writer_if_needed();
+        if !is_alive {
             let overflowed = shared.core.lock().overflowed();
             if overflowed {
                 metrics().overflowed.increment(1);
             }
             return io::Error::other(if overflowed { "send queue is full" } else { "peer timed out" });
         }
-        match rest_ms.map(Duration::from_millis) {
-            Some(rest) => _ = tokio::time::timeout_at(shared.next(rest.max(TICK)), shared.rouse.notified()).await,
-            None => tokio::time::sleep_until(shared.next(TICK)).await,
+        match idle_ms.map(Duration::from_millis) {
+            Some(idle) => _ = tokio::time::timeout_at(shared.next_tick(idle.max(TICK_INTERVAL)), shared.wake_ticker.notified()).await,
+            None => tokio::time::sleep_until(shared.next_tick(TICK_INTERVAL)).await,
         }
     }
 }
 
-/// This connection's part of what waits on all of them; over with the connection.
+/// This connection's contribution to the process-wide queue gauge. It is withdrawn on drop.
 #[derive(Default)]
-struct Share(usize);
+struct QueueGaugeShare(usize);
 
-impl Share {
-    fn is(&mut self, bytes: usize) {
+impl QueueGaugeShare {
+    fn set(&mut self, bytes: usize) {
         let before = std::mem::replace(&mut self.0, bytes);
         if before != bytes {
             metrics().queue_bytes.increment(bytes as f64 - before as f64);
@@ -335,8 +336,8 @@ impl Share {
     }
 }
 
-impl Drop for Share {
+impl Drop for QueueGaugeShare {
     fn drop(&mut self) {
-        self.is(0);
+        self.set(0);
     }
 }

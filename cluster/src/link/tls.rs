@@ -1,5 +1,5 @@
-//! What TLS is told: mutual between nodes of the group, and one-sided for somebody who knocks, who knows the group by the
-//! fingerprint of its authority alone (as a token has it) and shows nothing.
+//! TLS configuration. Members authenticate each other. A bootstrap client presents no certificate and recognises the cluster only by the CA
+//! fingerprint in its token.
 
 use std::io;
 use std::sync::Arc;
@@ -16,19 +16,19 @@ use rustls_pki_types::{CertificateDer, ServerName, UnixTime};
 
 use super::authority::{Credentials, fingerprint, node_name};
 use super::frame::Lane;
-use super::tcp::named;
+use super::tcp::certified_node;
 
-/// What a connection is for that has the group's lane, and one of somebody who knocks (ALPN, RFC 7301). Others do not say.
-pub const GROUP: &[u8] = b"hubbub-group";
-pub const KNOCKS: &[u8] = b"hubbub-join";
+/// ALPN names (RFC 7301) for the cluster lane and for bootstrap connections. The chat lane uses none.
+pub const CLUSTER_ALPN: &[u8] = b"hubbub-group";
+pub const BOOTSTRAP_ALPN: &[u8] = b"hubbub-join";
 const VERSIONS: &[&rustls::SupportedProtocolVersion] = &[&rustls::version::TLS13];
 
 pub struct Tls {
     chat: Arc<ClientConfig>,
-    group: Arc<ClientConfig>,
+    cluster: Arc<ClientConfig>,
     pub server: Arc<ServerConfig>,
-    /// For those who knock: they are sent the authority's certificate too, and show none.
-    pub knocked: Arc<ServerConfig>,
+    /// Sends the CA certificate as part of the chain and requests no client certificate.
+    pub bootstrap_server: Arc<ServerConfig>,
 }
 
 impl Tls {
@@ -49,43 +49,43 @@ impl Tls {
             .with_client_cert_verifier(verifier)
             .with_single_cert(chain, key.clone_key())
             .map_err(io::Error::other)?;
-        let mut knocked = ServerConfig::builder_with_provider(provider)
+        let mut bootstrap_server = ServerConfig::builder_with_provider(provider)
             .with_protocol_versions(VERSIONS)
             .map_err(io::Error::other)?
             .with_no_client_auth()
             .with_single_cert(vec![certificate.clone(), authority.clone()], key.clone_key())
             .map_err(io::Error::other)?;
-        knocked.alpn_protocols = vec![KNOCKS.to_vec()];
-        let mut group = client.clone();
-        group.alpn_protocols = vec![GROUP.to_vec()];
-        Ok(Self { chat: client.into(), group: group.into(), server: server.into(), knocked: knocked.into() })
+        bootstrap_server.alpn_protocols = vec![BOOTSTRAP_ALPN.to_vec()];
+        let mut cluster = client.clone();
+        cluster.alpn_protocols = vec![CLUSTER_ALPN.to_vec()];
+        Ok(Self { chat: client.into(), cluster: cluster.into(), server: server.into(), bootstrap_server: bootstrap_server.into() })
     }
 
     pub fn client(&self, lane: Lane) -> Arc<ClientConfig> {
         match lane {
-            Lane::Group => self.group.clone(),
+            Lane::Group => self.cluster.clone(),
             Lane::Chat => self.chat.clone(),
         }
     }
 }
 
-/// Of somebody who knows nothing of the group but its authority's fingerprint.
-pub fn knocking(authority: [u8; 32]) -> io::Result<Arc<ClientConfig>> {
+/// The configuration of a client that knows only the fingerprint of the cluster's CA.
+pub fn bootstrap_client(authority: [u8; 32]) -> io::Result<Arc<ClientConfig>> {
     let provider = Arc::new(default_provider());
     let mut client = ClientConfig::builder_with_provider(provider.clone())
         .with_protocol_versions(VERSIONS)
         .map_err(io::Error::other)?
         .dangerous()
-        .with_custom_certificate_verifier(Arc::new(Pinned { authority, provider }))
+        .with_custom_certificate_verifier(Arc::new(PinnedCaVerifier { authority, provider }))
         .with_no_client_auth();
-    client.alpn_protocols = vec![KNOCKS.to_vec()];
+    client.alpn_protocols = vec![BOOTSTRAP_ALPN.to_vec()];
     Ok(Arc::new(client))
 }
 
-/// Of who knocked, for whoever reads why it was in vain.
-pub fn in_words(error: io::Error) -> io::Error {
-    let why = error.get_ref().and_then(|why| why.downcast_ref::<Error>());
-    match why {
+/// Replaces a bootstrap client's unknown-issuer error with a message that an operator can act on.
+pub fn explain_error(error: io::Error) -> io::Error {
+    let cause = error.get_ref().and_then(|cause| cause.downcast_ref::<Error>());
+    match cause {
         Some(Error::InvalidCertificate(CertificateError::UnknownIssuer)) => {
             io::Error::new(io::ErrorKind::PermissionDenied, "the peer belongs to a different cluster")
         }
@@ -93,14 +93,14 @@ pub fn in_words(error: io::Error) -> io::Error {
     }
 }
 
-/// Believes any node that the authority with this fingerprint vouches for.
+/// Accepts any node certificate issued by the CA with this fingerprint.
 #[derive(Debug)]
-struct Pinned {
+struct PinnedCaVerifier {
     authority: [u8; 32],
     provider: Arc<CryptoProvider>,
 }
 
-impl ServerCertVerifier for Pinned {
+impl ServerCertVerifier for PinnedCaVerifier {
     fn verify_server_cert(
         &self,
         end_entity: &CertificateDer<'_>,
@@ -114,8 +114,8 @@ impl ServerCertVerifier for Pinned {
         let mut roots = RootCertStore::empty();
         roots.add(authority.clone().into_owned())?;
         let verifier = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), self.provider.clone()).build();
-        // Which node it is does not matter, but it has to be one.
-        let node = named(end_entity).ok_or_else(unknown)?;
+        // Any node is acceptable, but the certificate must name one.
+        let node = certified_node(end_entity).ok_or_else(unknown)?;
         let name = ServerName::try_from(node_name(node)).map_err(|_| unknown())?;
         verifier.map_err(|_| unknown())?.verify_server_cert(end_entity, &[], &name, ocsp_response, now)
     }

@@ -1,4 +1,5 @@
-//! The keys and certificates of a node, for its user alone (0600): the group's authority, by which any node lets another in, and its own.
+//! A node's key and certificate files, readable only by their owner (0600). They include the cluster's CA key, so that any node can admit
+//! another.
 
 use std::fs::{self, DirBuilder, File, OpenOptions};
 use std::io::{self, Write};
@@ -15,73 +16,73 @@ const NODE_KEY: &str = "node.key";
 const REMOVED: &str = "removed";
 
 #[derive(Clone, Debug)]
-pub struct Files {
-    folder: PathBuf,
+pub struct KeyFiles {
+    dir: PathBuf,
 }
 
-impl Files {
-    /// The folder is made if it is not there.
-    pub fn open(folder: &Path) -> Result<Self, Error> {
-        let made = DirBuilder::new().recursive(true).mode(0o700).create(folder);
-        made.map_err(|error| Error::File { path: folder.to_owned(), error })?;
-        Ok(Self { folder: folder.to_owned() })
+impl KeyFiles {
+    /// Creates the directory if it is missing.
+    pub fn open(dir: &Path) -> Result<Self, Error> {
+        let created = DirBuilder::new().recursive(true).mode(0o700).create(dir);
+        created.map_err(|error| Error::File { path: dir.to_owned(), error })?;
+        Ok(Self { dir: dir.to_owned() })
     }
 
     pub fn has_authority(&self) -> bool {
-        self.folder.join(AUTHORITY_KEY).exists()
+        self.dir.join(AUTHORITY_KEY).exists()
     }
     pub fn authority(&self) -> Result<Authority, Error> {
         Ok(Authority::from_pem(&self.read(AUTHORITY)?, &self.read(AUTHORITY_KEY)?)?)
     }
-    pub fn keep_authority(&self, certificate: &str, key: &str) -> Result<(), Error> {
+    pub fn save_authority(&self, certificate: &str, key: &str) -> Result<(), Error> {
         self.write(AUTHORITY, certificate)?;
-        // The key comes last: where it is, all is.
+        // The key is written last, so its presence implies that the certificate exists.
         self.write(AUTHORITY_KEY, key)
     }
 
     pub fn credentials(&self) -> Result<Credentials, Error> {
         Ok(Credentials::from_pem(&self.read(NODE)?, &self.read(NODE_KEY)?, &self.read(AUTHORITY)?)?)
     }
-    pub fn keep_node(&self, certificate: &str, key: &str) -> Result<(), Error> {
+    pub fn save_node_credentials(&self, certificate: &str, key: &str) -> Result<(), Error> {
         self.write(NODE_KEY, key)?;
         self.write(NODE, certificate)
     }
 
-    pub fn has_node(&self) -> bool {
-        self.folder.join(NODE).exists()
+    pub fn has_node_credentials(&self) -> bool {
+        self.dir.join(NODE).exists()
     }
 
-    /// The group has forgotten the node that this folder is, for ever.
-    pub fn note_removed(&self) -> Result<(), Error> {
+    /// Records that the cluster has permanently removed this node.
+    pub fn mark_removed(&self) -> Result<(), Error> {
         self.write(REMOVED, "")
     }
     pub fn is_removed(&self) -> bool {
-        self.folder.join(REMOVED).exists()
+        self.dir.join(REMOVED).exists()
     }
-    pub fn folder(&self) -> &Path {
-        &self.folder
+    pub fn dir(&self) -> &Path {
+        &self.dir
     }
 
     fn read(&self, name: &str) -> Result<String, Error> {
-        let path = self.folder.join(name);
+        let path = self.dir.join(name);
         fs::read_to_string(&path).map_err(|error| Error::File { path, error })
     }
 
-    /// Whole or not at all, and on disk when it returns.
+    /// Replaces the file atomically and durably.
     fn write(&self, name: &str, text: &str) -> Result<(), Error> {
-        let path = self.folder.join(name);
-        let unfinished = self.folder.join(format!("{name}.new"));
-        let written = || {
-            match fs::remove_file(&unfinished) {
+        let path = self.dir.join(name);
+        let temp_path = self.dir.join(format!("{name}.new"));
+        let write_atomically = || {
+            match fs::remove_file(&temp_path) {
                 Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
                 _ => {}
             }
-            let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&unfinished)?;
+            let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&temp_path)?;
             file.write_all(text.as_bytes())?;
             file.sync_all()?;
-            fs::rename(&unfinished, &path)?;
-            File::open(&self.folder)?.sync_all()
+            fs::rename(&temp_path, &path)?;
+            File::open(&self.dir)?.sync_all()
         };
-        written().map_err(|error| Error::File { path: path.clone(), error })
+        write_atomically().map_err(|error| Error::File { path: path.clone(), error })
     }
 }

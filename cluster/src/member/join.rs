@@ -1,4 +1,14 @@
-//! How a new node is let in: what it says at the door, and what it is given there. Both sides of it.
+//! Both sides of joining a cluster.
+//!
+//! 1. A member creates a [`Token`] with its address, the CA fingerprint and a random secret. It commits the secret's hash (`Invite`).
+//! 2. The new node generates a key and tries each seed address, or the token's address if there are no seeds. It sends a [`JoinRequest`]
+//!    only after TLS has shown that the peer is certified by the token's CA.
+//! 3. The member checks the secret against its local state, so that an uninvited peer cannot write to the Raft log.
+//! 4. The member commits `Admit`, which uses up the invitation. The log index of that entry is the new node's ID, and its status is
+//!    `Joining`. If the response is lost, the node can repeat the request from the same address, and gets a new ID.
+//! 5. The member responds with the node and cluster IDs, a signed certificate, and the CA's certificate and key.
+//! 6. The new node saves them, checks the CA against its token, persists its identity and starts Raft. The leader adds it as a learner.
+//! 7. The new node commits `Activate`, which records its certificate fingerprint. The planner can now give it slots and a vote.
 
 use std::io;
 use std::sync::Arc;
@@ -9,32 +19,35 @@ use tokio::runtime::Handle;
 use tokio::sync::watch;
 
 use super::Error;
-use super::files::Files;
-use super::standing::{Question, Stands};
+use super::files::KeyFiles;
+use super::probe::{MembershipQuery, MembershipResponse};
 use super::token::Token;
-use crate::link::{Asked, Knock, Lane, Receive, Request, Said, Transport, Whence, fingerprint, knock};
+use crate::link::{
+    BootstrapRequest, CertificateRequest, Lane, LinkHandler, ReceivedMessage, ReceivedRequest, SenderInfo, Transport, fingerprint,
+    send_bootstrap_request,
+};
 use crate::membership::{self, Identity, Membership};
 use crate::raft::{decode, encode};
 use crate::ring::NodeId;
 use crate::state::{Command, Outcome, Refusal, Spec};
 
-/// Of those behind the names that are tried; with more, the first.
+/// The maximum number of resolved addresses to try.
 pub const SEEDS_MAX: usize = 64;
 
-/// Of somebody who has a token.
+/// A request to join the cluster, with the secret from a token.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Wish {
+pub struct JoinRequest {
     pub secret: [u8; 32],
     pub spec: Spec,
     /// PKCS #10 in PEM.
     pub request: String,
 }
 
-impl Wish {
+impl JoinRequest {
     pub fn to_bytes(&self) -> Vec<u8> {
         encode(self)
     }
-    /// The whole of what somebody sent whom nobody knows, and nothing else.
+    /// Decodes untrusted input. Trailing bytes are an error.
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, crate::raft::Error> {
         decode(bytes)
     }
@@ -42,8 +55,8 @@ impl Wish {
 
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(super) enum Reply {
-    /// PEM, all of it. With the authority's key, so that this node can let in others.
+pub(super) enum BootstrapResponse {
+    /// Certificates and keys are PEM. The CA key is included so that the new node can admit others.
     Welcome {
         node: NodeId,
         cluster: u128,
@@ -54,116 +67,124 @@ pub(super) enum Reply {
     Refused {
         why: String,
     },
-    Stands(Stands),
+    /// The response to a [`MembershipQuery`].
+    Stands(MembershipResponse),
 }
 
-/// At the first address that lets it in. What it was given is on disk when it returns.
-pub async fn join<T: Transport>(transport: &T, files: &Files, token: &Token, seeds: &[String], spec: &Spec) -> Result<Identity, Error> {
-    let request = Request::make()?;
-    let wish = Wish { secret: token.secret, spec: spec.clone(), request: request.pem().to_owned() };
-    let mut tried = Vec::new();
-    // Where an operator says where, nobody is asked elsewhere.
-    let named = if seeds.is_empty() { std::slice::from_ref(&token.address) } else { seeds };
-    for address in resolve(transport, named, &spec.address, &mut tried).await {
-        let answer = match knock(transport, &address, token.authority, wish.to_bytes().into()).await {
-            Ok(answer) => answer,
+/// Joins through the first address that responds. The received credentials are durable when this returns.
+pub async fn join<T: Transport>(transport: &T, files: &KeyFiles, token: &Token, seeds: &[String], spec: &Spec) -> Result<Identity, Error> {
+    let certificate_request = CertificateRequest::generate()?;
+    let join_request = JoinRequest { secret: token.secret, spec: spec.clone(), request: certificate_request.pem().to_owned() };
+    let mut errors = Vec::new();
+    // Configured seeds replace the token's address.
+    let names = if seeds.is_empty() { std::slice::from_ref(&token.address) } else { seeds };
+    for address in resolve(transport, names, &spec.address, &mut errors).await {
+        let response = match send_bootstrap_request(transport, &address, token.authority, join_request.to_bytes().into()).await {
+            Ok(response) => response,
             Err(error) => {
-                tried.push(format!("{address}: {error}"));
+                errors.push(format!("{address}: {error}"));
                 continue;
             }
         };
-        match decode(&answer)? {
-            Reply::Refused { why } => return Err(Error::NotLetIn(why)),
-            Reply::Stands(_) => return Err(Error::NotLetIn("incompatible node version; run the same release on both nodes".into())),
-            Reply::Welcome { node, cluster, certificate, authority, authority_key } => {
-                files.keep_node(&certificate, &request.key_pem())?;
-                files.keep_authority(&authority, &authority_key)?;
-                let is_theirs = fingerprint(&files.credentials()?.authority) == token.authority;
-                return if is_theirs { Ok(Identity { node, cluster }) } else { Err(Error::OtherAuthority) };
+        match decode(&response)? {
+            BootstrapResponse::Refused { why } => return Err(Error::NotLetIn(why)),
+            BootstrapResponse::Stands(_) => {
+                return Err(Error::NotLetIn("incompatible node version; run the same release on both nodes".into()));
+            }
+            BootstrapResponse::Welcome { node, cluster, certificate, authority, authority_key } => {
+                files.save_node_credentials(&certificate, &certificate_request.key_pem())?;
+                files.save_authority(&authority, &authority_key)?;
+                let matches_token = fingerprint(&files.credentials()?.authority) == token.authority;
+                return if matches_token { Ok(Identity { node, cluster }) } else { Err(Error::OtherAuthority) };
             }
         }
     }
-    if tried.is_empty() {
-        tried.push(format!("{} is this node's own address", named.join(", ")));
+    if errors.is_empty() {
+        errors.push(format!("{} is this node's own address", names.join(", ")));
     }
-    Err(Error::NobodyThere(tried.join("; ")))
+    Err(Error::NobodyThere(errors.join("; ")))
 }
 
-/// Every address behind the names, but our own. What cannot be found is said in `failed`.
-pub async fn resolve<T: Transport>(transport: &T, named: &[String], ours: &str, failed: &mut Vec<String>) -> Vec<String> {
+/// Resolves the names to distinct addresses other than `own_address`. Resolution failures are appended to `errors`.
+pub async fn resolve<T: Transport>(transport: &T, names: &[String], own_address: &str, errors: &mut Vec<String>) -> Vec<String> {
     let mut addresses = Vec::new();
-    for name in named {
+    for name in names {
         match transport.resolve(name).await {
             Ok(found) => addresses.extend(found),
-            Err(error) => failed.push(format!("{name}: {error}")),
+            Err(error) => errors.push(format!("{name}: {error}")),
         }
     }
     let mut seen = std::collections::HashSet::new();
-    addresses.retain(|address| address != ours && seen.insert(address.clone()));
+    addresses.retain(|address| address != own_address && seen.insert(address.clone()));
     addresses.truncate(SEEDS_MAX);
     addresses
 }
 
-/// What comes in on the group's lane, and those who knock.
-pub struct Gate {
+/// Passes cluster-lane traffic to [`Membership`] and serves bootstrap requests.
+pub struct ClusterLaneHandler {
     pub membership: Membership,
-    pub files: Files,
-    pub certificates_last: Duration,
+    pub files: KeyFiles,
+    pub certificate_lifetime: Duration,
 }
 
-impl Receive for Gate {
-    fn arrived(&self, from: Whence) {
+impl LinkHandler for ClusterLaneHandler {
+    fn arrived(&self, from: SenderInfo) {
         self.membership.arrived(from);
     }
-    fn said(&self, said: Said) {
-        self.membership.said(said);
+    fn said(&self, message: ReceivedMessage) {
+        self.membership.said(message);
     }
-    fn asked(&self, asked: Asked) {
-        self.membership.asked(asked);
+    fn asked(&self, request: ReceivedRequest) {
+        self.membership.asked(request);
     }
-    fn gone(&self, from: Whence) {
+    fn gone(&self, from: SenderInfo) {
         self.membership.gone(from);
     }
     fn runtime(&self, lane: Lane) -> Option<Handle> {
         self.membership.runtime(lane)
     }
-    fn knocked(&self, Knock { body, answer }: Knock) {
-        let (membership, files, lasts) = (self.membership.clone(), self.files.clone(), self.certificates_last);
+    fn knocked(&self, BootstrapRequest { body, answer }: BootstrapRequest) {
+        let (membership, files, lifetime) = (self.membership.clone(), self.files.clone(), self.certificate_lifetime);
         tokio::spawn(async move {
-            let refused = |error: Error| Reply::Refused { why: error.to_string() };
-            let reply = match (Wish::from_bytes(&body), Question::from_bytes(&body)) {
-                (Ok(wish), _) => let_in(&membership, &files, wish, lasts).await.unwrap_or_else(refused),
-                (_, Ok(question)) => question.answer(&membership).map_or_else(stranger, Reply::Stands),
-                _ => Reply::Refused { why: "incompatible node version; run the same release on both nodes".into() },
+            let refused = |error: Error| BootstrapResponse::Refused { why: error.to_string() };
+            let response = match (JoinRequest::from_bytes(&body), MembershipQuery::from_bytes(&body)) {
+                (Ok(join_request), _) => admit(&membership, &files, join_request, lifetime).await.unwrap_or_else(refused),
+                (_, Ok(query)) => query.respond(&membership).map_or_else(wrong_cluster, BootstrapResponse::Stands),
+                _ => BootstrapResponse::Refused { why: "incompatible node version; run the same release on both nodes".into() },
             };
-            let _ = answer.send(encode(&reply).into());
+            let _ = answer.send(encode(&response).into());
         });
     }
 }
 
-fn stranger() -> Reply {
-    Reply::Refused { why: "this node belongs to a different cluster".into() }
+fn wrong_cluster() -> BootstrapResponse {
+    BootstrapResponse::Refused { why: "this node belongs to a different cluster".into() }
 }
 
-async fn let_in(membership: &Membership, files: &Files, Wish { secret, spec, request }: Wish, lasts: Duration) -> Result<Reply, Error> {
-    // Before anything is written for them: strangers would fill the log of all nodes.
-    if !membership.state().is_invited(Token::invite(&secret), &spec.address) {
+async fn admit(
+    membership: &Membership,
+    files: &KeyFiles,
+    JoinRequest { secret, spec, request }: JoinRequest,
+    lifetime: Duration,
+) -> Result<BootstrapResponse, Error> {
+    // Check before proposing, or uninvited peers could fill the Raft log of every node.
+    if !membership.state().is_invited(Token::hash_secret(&secret), &spec.address) {
         return Err(membership::Error::from(Refusal::NotInvited).into());
     }
     let authority = files.authority()?;
-    match membership.propose(Command::Admit { invite: Token::invite(&secret), spec: spec.clone() }).await? {
+    match membership.propose(Command::Admit { invite: Token::hash_secret(&secret), spec: spec.clone() }).await? {
         Outcome::Joined { node, cluster } => {
             tracing::info!(node = node.0, address = spec.address, "join request accepted");
-            let certificate = authority.sign(node, &request, lasts)?;
+            let certificate = authority.sign(node, &request, lifetime)?;
             let (authority, authority_key) = (authority.certificate_pem().to_owned(), authority.key_pem());
-            Ok(Reply::Welcome { node, cluster, certificate, authority, authority_key })
+            Ok(BootstrapResponse::Welcome { node, cluster, certificate, authority, authority_key })
         }
         Outcome::Refused(refusal) => Err(membership::Error::from(refusal).into()),
         other => Err(io::Error::other(format!("unexpected response: {other:?}")).into()),
     }
 }
 
-/// Whom the group's state believes, as it is at that moment.
+/// Returns a trust check that consults the current cluster state on each call.
 pub fn trust(state: watch::Receiver<Arc<crate::State>>) -> Arc<crate::link::Trust> {
     Arc::new(move |node, fingerprint| state.borrow().trusts(node, fingerprint))
 }

@@ -1,12 +1,12 @@
-//! One node as a member of its group: from a folder and an address to a ring that follows what the group agrees on. What goes over the
-//! chat lane is for whoever is above.
+//! A node's cluster membership as the server uses it. It starts from a directory and an address, and provides a ring that tracks the
+//! replicated state. Chat-lane traffic goes to the caller's handler.
 //!
-//! A folder that is nobody's yet founds a group of one, or joins with a token. From then on the folder says who this node is.
+//! With an empty directory the node founds a one-node cluster, or joins one with a token. From then on the directory holds its identity.
 
 mod files;
 mod join;
+mod probe;
 mod renew;
-mod standing;
 mod token;
 
 use std::io;
@@ -19,46 +19,48 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
-use crate::link::{Authority, AuthorityError, Lane, Lanes, Limits, Listener, Meet, Mesh, Receive, TcpTransport, Transport, fingerprint};
-use crate::membership::{self, Folder, Identity, Membership};
+use crate::link::{
+    Authority, AuthorityError, ConnectionObserver, Lane, Lanes, Limits, LinkHandler, Listener, Mesh, TcpTransport, Transport, fingerprint,
+};
+use crate::membership::{self, Identity, Membership, RaftStorage};
 use crate::ring::Ring;
 use crate::state::{Command, Outcome, Refusal, Spec};
-use files::Files;
-use join::Gate;
-use renew::Renewer;
-use standing::Asker;
+use files::KeyFiles;
+use join::ClusterLaneHandler;
+use probe::MembershipProber;
+use renew::CertificateRenewer;
 
-pub use crate::link::NODE_LASTS as CERTIFICATES_LAST;
-pub use join::Wish;
-pub use standing::Question;
-pub use token::{NoToken, Token};
+pub use crate::link::NODE_CERTIFICATE_LIFETIME;
+pub use join::JoinRequest;
+pub use probe::MembershipQuery;
+pub use token::{InvalidToken, Token};
 
-/// The first node of every group.
+/// The ID of the first node of every cluster.
 const FOUNDER: crate::NodeId = membership::FOUNDER;
 
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// Of this node alone; made if it is not there.
+    /// This node's private state directory. It is created if missing.
     pub folder: PathBuf,
-    /// Where other nodes are let in. `None`: nowhere, and the node stays alone.
+    /// The address for peer connections. With `None` the node accepts none and stays alone.
     pub listen: Option<SocketAddr>,
-    /// `host:port` at which others reach it; empty: as it listens.
+    /// The `host:port` at which other nodes reach this one. Empty means the listen address.
     pub advertise: String,
     pub zone: String,
-    /// Its share of the slots beside the others'.
+    /// This node's share of the slots, relative to the other nodes' weights.
     pub weight: u16,
-    /// Of the program.
+    /// The server's release name.
     pub release: String,
-    /// Of a group that this node founds.
+    /// The slot count, used only if this node founds the cluster.
     pub slots: u16,
-    /// The highest grant that its store has seen.
+    /// The highest grant that this node's store has seen.
     pub above: u64,
-    /// For a folder that is nobody's yet; `None`: it founds a group.
+    /// The join token, used only if the directory has no identity yet. With `None` the node founds a cluster.
     pub join: Option<Token>,
-    /// `host:port` of nodes of the group, or of names that stand for all of them. Whoever joins is let in there, instead of where the
-    /// token says; and a node that has lost the others looks for them there.
+    /// The `host:port` of cluster nodes, or DNS names that resolve to them. A joining node uses them instead of the token's address, and a
+    /// node that has lost contact looks for the others there.
     pub seeds: Vec<String>,
-    /// Of this node's certificate, and of those that it makes for others.
+    /// The lifetime of this node's certificate and of those that it issues.
     pub certificates_last: Duration,
 }
 
@@ -101,56 +103,56 @@ pub struct Member {
     membership: Membership,
     ring: Arc<Ring>,
     spec: Spec,
-    files: Files,
-    /// Knows the transport, so that nobody else has to.
-    lane: Box<dyn Fn(Arc<dyn Meet>) -> Mesh + Send + Sync>,
-    followers: Mutex<Vec<JoinHandle<()>>>,
+    files: KeyFiles,
+    /// A closure, so that `Member` need not be generic over the transport.
+    new_chat_mesh: Box<dyn Fn(Arc<dyn ConnectionObserver>) -> Mesh + Send + Sync>,
+    tasks: Mutex<Vec<JoinHandle<()>>>,
     removed: watch::Receiver<bool>,
     listener: Mutex<Option<Listener>>,
 }
 
-/// Makes the authority of a group that a node will found in this folder. Errors: there is one.
-pub fn init(folder: &Path) -> Result<(), Error> {
-    let files = Files::open(folder)?;
+/// Creates the CA for a cluster that a node will found in this directory. Errors: the directory already has one.
+pub fn init(dir: &Path) -> Result<(), Error> {
+    let files = KeyFiles::open(dir)?;
     if files.has_authority() {
-        return Err(Error::Initialised(folder.to_owned()));
+        return Err(Error::Initialised(dir.to_owned()));
     }
-    let authority = Authority::make()?;
-    files.keep_authority(authority.certificate_pem(), &authority.key_pem())
+    let authority = Authority::generate()?;
+    files.save_authority(authority.certificate_pem(), &authority.key_pem())
 }
 
-/// Who a node is that starts in a folder.
+/// How a node would start, given the contents of its directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Begins {
-    /// Nobody yet.
+pub enum StartMode {
+    /// The directory has no identity yet.
     New,
-    /// The first of a new group, with keys that were made for it (`init`).
+    /// The directory has a CA from [`init`], so the node founds a new cluster.
     Founder,
-    /// Of a group, or removed from one.
+    /// The node is a member of a cluster, or was removed from one.
     Known,
 }
 
-/// Nothing is made if the folder is not there.
-pub async fn begins(folder: &Path) -> Result<Begins, Error> {
-    if !folder.exists() {
-        return Ok(Begins::New);
+/// Inspects the directory. A missing directory is not created.
+pub async fn start_mode(dir: &Path) -> Result<StartMode, Error> {
+    if !dir.exists() {
+        return Ok(StartMode::New);
     }
-    let files = Files::open(folder)?;
-    let begun = Folder::open(folder)?;
-    let identity = begun.identity();
-    begun.close().await;
+    let files = KeyFiles::open(dir)?;
+    let storage = RaftStorage::open(dir)?;
+    let identity = storage.identity();
+    storage.close().await;
     Ok(match identity {
-        None if files.is_removed() => Begins::Known,
-        None if files.has_authority() && !files.has_node() => Begins::Founder,
-        None => Begins::New,
-        Some(_) => Begins::Known,
+        None if files.is_removed() => StartMode::Known,
+        None if files.has_authority() && !files.has_node_credentials() => StartMode::Founder,
+        None => StartMode::New,
+        Some(_) => StartMode::Known,
     })
 }
 
 impl Member {
-    /// Answers when the group knows this process, which takes more than half of its voters: a node that is one of many waits for them.
-    /// `chat` is told what comes in on the chat lane, from now on.
-    pub async fn start(config: Config, chat: Arc<dyn Receive>) -> Result<Self, Error> {
+    /// Returns once the cluster has registered this process. That needs a majority of voters, so the call waits for other nodes. `chat`
+    /// receives chat-lane traffic from the start of the call.
+    pub async fn start(config: Config, chat: Arc<dyn LinkHandler>) -> Result<Self, Error> {
         let transport = TcpTransport::listen(config.listen).await.map_err(|error| match config.listen {
             Some(address) if error.kind() == io::ErrorKind::AddrInUse => Error::Taken { address },
             Some(address) => Error::Listen { address, error },
@@ -165,65 +167,74 @@ impl Member {
         Self::start_on(Arc::new(transport), Config { advertise: address, ..config }, chat).await
     }
 
-    /// The same over any transport, as whoever is at `config.advertise`.
-    pub async fn start_on<T: Transport>(transport: Arc<T>, config: Config, chat: Arc<dyn Receive>) -> Result<Self, Error> {
-        let files = Files::open(&config.folder)?;
+    /// Like [`Self::start`], but over any transport. The node's address is `config.advertise`.
+    pub async fn start_on<T: Transport>(transport: Arc<T>, config: Config, chat: Arc<dyn LinkHandler>) -> Result<Self, Error> {
+        let files = KeyFiles::open(&config.folder)?;
         if files.is_removed() {
             return Err(Error::Removed(config.folder));
         }
-        let (seeds, lasts) = (config.seeds.clone(), config.certificates_last);
-        let (on, at, keys) = (transport.clone(), config.clone(), files.clone());
-        let begun = Membership::on_thread(move || begin(on, at, keys)).await;
-        let (membership, spec) = begun?;
-        let gate = Gate { membership: membership.clone(), files: files.clone(), certificates_last: lasts };
-        let lanes = Arc::new(Lanes { group: Arc::new(gate), chat });
-        let (us, dials) = (membership.node(), transport.clone());
-        let listener = Listener::listen(transport, us, Limits::default(), lanes);
-        let (say_removed, mut removed) = watch::channel(false);
+        let (seeds, lifetime) = (config.seeds.clone(), config.certificates_last);
+        let (thread_transport, thread_config, thread_files) = (transport.clone(), config.clone(), files.clone());
+        let started = Membership::start_on_thread(move || start_membership(thread_transport, thread_config, thread_files)).await;
+        let (membership, spec) = started?;
+        let handler = ClusterLaneHandler { membership: membership.clone(), files: files.clone(), certificate_lifetime: lifetime };
+        let lanes = Arc::new(Lanes { group: Arc::new(handler), chat });
+        let (local_node, dialler) = (membership.node(), transport.clone());
+        let listener = Listener::listen(transport, local_node, Limits::default(), lanes);
+        let (removed_tx, mut removed) = watch::channel(false);
         let authority = fingerprint(&files.credentials()?.authority);
-        let asker = Asker {
-            transport: dials.clone(),
+        let prober = MembershipProber {
+            transport: dialler.clone(),
             membership: membership.clone(),
             files: files.clone(),
             authority,
             seeds,
             address: spec.address.clone(),
         };
-        let followers = Mutex::new(vec![tokio::spawn(asker.ask(say_removed))]);
+        let tasks = Mutex::new(vec![tokio::spawn(prober.run(removed_tx))]);
         let active = tokio::select! {
-            active = membership.active() => active.map_err(Error::from),
-            () = until(&mut removed) => Err(Error::Removed(files.folder().to_owned())),
+            active = membership.wait_until_active() => active.map_err(Error::from),
+            () = wait_until_set(&mut removed) => Err(Error::Removed(files.dir().to_owned())),
         };
-        // By its refusal, before anybody was asked.
+        // The cluster may reject the activation before the prober has detected the removal.
         let active = active.map_err(|error| match error {
-            Error::Group(membership::Error::Refused(Refusal::NoNode(node))) if node == us => Error::Removed(files.folder().to_owned()),
+            Error::Group(membership::Error::Refused(Refusal::NoNode(node))) if node == local_node => Error::Removed(files.dir().to_owned()),
             other => other,
         });
         if let Err(error) = active {
-            if let (Error::Removed(_), Err(error)) = (&error, files.note_removed()) {
+            if let (Error::Removed(_), Err(error)) = (&error, files.mark_removed()) {
                 tracing::warn!(%error, "failed to persist this node's removal; it will be checked again");
             }
-            followers.lock().drain(..).for_each(|follower| follower.abort());
+            tasks.lock().drain(..).for_each(|task| task.abort());
             membership.stop().await;
             return Err(error);
         }
-        let renewer = Renewer { transport: dials.clone(), membership: membership.clone(), files: files.clone(), lasts };
-        followers.lock().push(tokio::spawn(renewer.renew()));
+        let renewer = CertificateRenewer { transport: dialler.clone(), membership: membership.clone(), files: files.clone(), lifetime };
+        tasks.lock().push(tokio::spawn(renewer.run()));
         let ring = membership.ring();
-        let lane = move |meet| Mesh::new(dials.clone(), us, Lane::Chat, Limits::default(), meet);
-        Ok(Self { membership, ring, spec, files, lane: Box::new(lane), followers, removed, listener: Mutex::new(Some(listener)) })
+        let new_chat_mesh = move |observer| Mesh::new(dialler.clone(), local_node, Lane::Chat, Limits::default(), observer);
+        Ok(Self {
+            membership,
+            ring,
+            spec,
+            files,
+            new_chat_mesh: Box::new(new_chat_mesh),
+            tasks,
+            removed,
+            listener: Mutex::new(Some(listener)),
+        })
     }
 
-    /// When the group has removed this node. It hears nothing any more then.
+    /// Waits until the cluster has removed this node, which then receives no more updates.
     pub async fn removed(&self) -> Error {
-        until(&mut self.removed.clone()).await;
-        Error::Removed(self.files.folder().to_owned())
+        wait_until_set(&mut self.removed.clone()).await;
+        Error::Removed(self.files.dir().to_owned())
     }
     pub fn is_removed(&self) -> bool {
         *self.removed.borrow()
     }
 
-    /// The table as it is now; it follows what the group agrees on.
+    /// The ring, which tracks the replicated slot table.
     pub fn ring(&self) -> Arc<Ring> {
         self.ring.clone()
     }
@@ -231,109 +242,109 @@ impl Member {
         &self.membership
     }
 
-    /// The way to the others on the chat lane. It dials nobody before [`Self::follow`].
-    pub fn chat(&self, meet: Arc<dyn Meet>) -> Arc<Mesh> {
-        Arc::new((self.lane)(meet))
+    /// Creates a mesh for the chat lane. It dials no node until it is passed to [`Self::keep_mesh_updated`].
+    pub fn chat_mesh(&self, observer: Arc<dyn ConnectionObserver>) -> Arc<Mesh> {
+        Arc::new((self.new_chat_mesh)(observer))
     }
-    /// From now on the mesh reaches whoever is in the group, and knows its table. Call in a runtime.
-    pub fn follow(&self, mesh: Arc<Mesh>) {
+    /// Keeps the mesh's peers and table version in step with the cluster state. Must be called in a Tokio runtime.
+    pub fn keep_mesh_updated(&self, mesh: Arc<Mesh>) {
         let mut state = self.membership.watch();
-        let follower = tokio::spawn(async move {
+        let task = tokio::spawn(async move {
             loop {
                 {
                     let state = state.borrow_and_update();
-                    mesh.follow(&state.nodes.iter().map(|(id, node)| (*id, node.spec.address.clone())).collect());
-                    mesh.knows_table(state.version);
+                    mesh.set_peers(&state.nodes.iter().map(|(id, node)| (*id, node.spec.address.clone())).collect());
+                    mesh.set_table_version(state.version);
                 }
                 if state.changed().await.is_err() {
                     return;
                 }
             }
         });
-        self.followers.lock().push(follower);
+        self.tasks.lock().push(task);
     }
 
-    /// Lets one node join, once. Errors: nobody could reach this one.
-    pub async fn token(&self) -> Result<Token, Error> {
+    /// Creates a single-use join token. Errors: this node has no address that a new node could connect to.
+    pub async fn create_token(&self) -> Result<Token, Error> {
         if self.spec.address.is_empty() {
             return Err(Error::NotListening);
         }
         let secret: [u8; 32] = rand::random();
         let authority = self.files.authority()?.fingerprint()?;
-        match self.membership.propose(Command::Invite { invite: Token::invite(&secret) }).await? {
+        match self.membership.propose(Command::Invite { invite: Token::hash_secret(&secret) }).await? {
             Outcome::Refused(refusal) => Err(membership::Error::from(refusal).into()),
             _ => Ok(Token { address: self.spec.address.clone(), authority, secret }),
         }
     }
 
-    /// The same on all nodes of the group, and known to nobody else; each purpose has its own.
-    pub fn secret(&self, purpose: &str) -> Result<[u8; 32], Error> {
-        Ok(self.files.authority()?.secret(purpose))
+    /// Derives a secret that is the same on all nodes of the cluster and unknown outside it. Each purpose yields a different one.
+    pub fn derive_secret(&self, purpose: &str) -> Result<[u8; 32], Error> {
+        Ok(self.files.authority()?.derive_secret(purpose))
     }
 
-    /// Ends this process's part in the group, without leaving it.
+    /// Stops this process's participation. The node remains a member.
     pub async fn stop(&self) {
-        self.followers.lock().drain(..).for_each(|follower| follower.abort());
+        self.tasks.lock().drain(..).for_each(|task| task.abort());
         self.membership.stop().await;
-        // Who has a connection has to hear that nobody is there.
+        // Connected peers must see their connections close.
         drop(self.listener.lock().take());
     }
 }
 
-async fn until(said: &mut watch::Receiver<bool>) {
-    // Nobody will say it any more.
-    if said.wait_for(|said| *said).await.is_err() {
+async fn wait_until_set(flag: &mut watch::Receiver<bool>) {
+    // The sender is gone, so the flag will never be set.
+    if flag.wait_for(|is_set| *is_set).await.is_err() {
         std::future::pending().await
     }
 }
 
-/// On the group's own thread.
-async fn begin<T: Transport>(transport: Arc<T>, config: Config, files: Files) -> Result<(Membership, Spec), Error> {
-    let mut folder = Folder::open(&config.folder)?;
+/// Runs on the membership thread.
+async fn start_membership<T: Transport>(transport: Arc<T>, config: Config, files: KeyFiles) -> Result<(Membership, Spec), Error> {
+    let mut storage = RaftStorage::open(&config.folder)?;
     let mut spec = Spec { address: config.advertise, zone: config.zone, weight: config.weight, release: config.release, ..Spec::default() };
-    let identity = match folder.identity() {
+    let identity = match storage.identity() {
         Some(identity) => identity,
-        None => match become_somebody(&*transport, &files, config.join.as_ref(), &config.seeds, &spec, config.certificates_last).await {
+        None => match acquire_identity(&*transport, &files, config.join.as_ref(), &config.seeds, &spec, config.certificates_last).await {
             Ok(identity) => {
-                folder.remember(identity).await?;
+                storage.save_identity(identity).await?;
                 identity
             }
             Err(error) => {
-                folder.close().await;
+                storage.close().await;
                 return Err(error);
             }
         },
     };
-    let credentials = renew::at_start(&files, identity.node, config.certificates_last)?;
+    let credentials = renew::startup_credentials(&files, identity.node, config.certificates_last)?;
     spec.fingerprint = credentials.fingerprint();
     let mesh = Arc::new(Mesh::new(transport.clone(), identity.node, Lane::Group, Limits::default(), Arc::new(())));
-    let begins = membership::Config { spec: spec.clone(), above: config.above, slots: config.slots };
-    let membership = Membership::start(folder, begins, mesh).await?;
+    let membership_config = membership::Config { spec: spec.clone(), above: config.above, slots: config.slots };
+    let membership = Membership::start(storage, membership_config, mesh).await?;
     transport.appear(identity.node, &credentials, join::trust(membership.watch()))?;
     Ok((membership, spec))
 }
 
-async fn become_somebody<T: Transport>(
+async fn acquire_identity<T: Transport>(
     transport: &T,
-    files: &Files,
+    files: &KeyFiles,
     join: Option<&Token>,
     seeds: &[String],
     spec: &Spec,
-    lasts: Duration,
+    lifetime: Duration,
 ) -> Result<Identity, Error> {
     match join {
         Some(token) => join::join(transport, files, token, seeds, spec).await,
-        None => found(files, lasts),
+        None => found_cluster(files, lifetime),
     }
 }
 
-/// The first node of a new group. An authority that was made before is the group's.
-fn found(files: &Files, lasts: Duration) -> Result<Identity, Error> {
+/// Creates the identity of a new cluster's first node. An existing CA is reused.
+fn found_cluster(files: &KeyFiles, lifetime: Duration) -> Result<Identity, Error> {
     if !files.has_authority() {
-        let authority = Authority::make()?;
-        files.keep_authority(authority.certificate_pem(), &authority.key_pem())?;
+        let authority = Authority::generate()?;
+        files.save_authority(authority.certificate_pem(), &authority.key_pem())?;
     }
-    let (certificate, key) = renew::make(files, FOUNDER, lasts)?;
-    files.keep_node(&certificate, &key)?;
+    let (certificate, key) = renew::issue_certificate(files, FOUNDER, lifetime)?;
+    files.save_node_credentials(&certificate, &key)?;
     Ok(Identity { node: FOUNDER, cluster: rand::random() })
 }

@@ -1,39 +1,39 @@
-//! *Pure.* What a new node is given to join by: where to knock, whom to believe there, and a secret that is good once.
+//! Pure. The join token: an address to connect to, the CA to trust there, and a single-use secret.
 
 use std::fmt;
 use std::str::FromStr;
 
 use sha2::{Digest, Sha256};
 
-const BEGINS: &str = "hubbub-join";
+const PREFIX: &str = "hubbub-join";
 
 #[derive(Clone, PartialEq, Eq)]
 pub struct Token {
-    /// `host:port` of a node of the group.
+    /// The `host:port` of a cluster node.
     pub address: String,
-    /// SHA-256 of the certificate of the group's authority.
+    /// The SHA-256 of the cluster's CA certificate.
     pub authority: [u8; 32],
     pub secret: [u8; 32],
 }
 
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 #[error("invalid join token: expected one line starting with `hubbub-join`; create one with `hubbub cluster token`")]
-pub struct NoToken;
+pub struct InvalidToken;
 
 impl Token {
-    /// What the group knows of the secret.
-    pub fn invite(secret: &[u8; 32]) -> [u8; 32] {
+    /// The form in which the cluster state stores a secret.
+    pub fn hash_secret(secret: &[u8; 32]) -> [u8; 32] {
         Sha256::digest(secret).into()
     }
 }
 
 impl fmt::Display for Token {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(out, "{BEGINS} {} {} {}", self.address, hex(&self.authority), hex(&self.secret))
+        write!(out, "{PREFIX} {} {} {}", self.address, hex(&self.authority), hex(&self.secret))
     }
 }
 
-/// Never the secret: tokens come near logs.
+/// Omits the secret, because tokens may be logged.
 impl fmt::Debug for Token {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(out, "Token({})", self.address)
@@ -41,12 +41,12 @@ impl fmt::Debug for Token {
 }
 
 impl FromStr for Token {
-    type Err = NoToken;
+    type Err = InvalidToken;
 
-    fn from_str(text: &str) -> Result<Self, NoToken> {
+    fn from_str(text: &str) -> Result<Self, InvalidToken> {
         let parts: Vec<_> = text.split_whitespace().collect();
-        let [BEGINS, address, authority, secret] = parts[..] else { return Err(NoToken) };
-        let (authority, secret) = (unhex(authority).ok_or(NoToken)?, unhex(secret).ok_or(NoToken)?);
+        let [PREFIX, address, authority, secret] = parts[..] else { return Err(InvalidToken) };
+        let (authority, secret) = (unhex(authority).ok_or(InvalidToken)?, unhex(secret).ok_or(InvalidToken)?);
         Ok(Self { address: address.to_owned(), authority, secret })
     }
 }
@@ -66,15 +66,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_token_is_read_as_it_was_written_and_nothing_else_is_one() {
+    fn token_round_trips_and_malformed_text_is_rejected() {
         let token = Token { address: "node-1.example:7000".into(), authority: [0x0a; 32], secret: [0xf0; 32] };
         let text = token.to_string();
         assert_eq!(format!("\n {text} \n").parse(), Ok(token.clone()));
         for text in
             ["", "hubbub-join", &text[1..], &text[..text.len() - 1], &format!("{text}0"), &format!("{text} x"), &text.replace('f', "é")]
         {
-            assert_eq!(text.parse::<Token>(), Err(NoToken), "{text}");
+            assert_eq!(text.parse::<Token>(), Err(InvalidToken), "{text}");
         }
-        assert!(!format!("{token:?}").contains("f0f0"), "a log has no secrets");
+        assert!(!format!("{token:?}").contains("f0f0"), "the debug output must not contain the secret");
     }
 }

@@ -1,5 +1,5 @@
-//! What nodes say to each other about their group, in bytes. A frame says which cluster it is of and for whom it is, so that a node that
-//! took another's address, or another cluster's, answers nothing it should not.
+//! The messages of the cluster lane. A request names its cluster and its recipient, so that a node that has inherited another node's
+//! address does not act on it.
 
 use openraft::error::{InstallSnapshotError, RaftError};
 use openraft::raft::{
@@ -7,7 +7,7 @@ use openraft::raft::{
 };
 use serde::{Deserialize, Serialize};
 
-use crate::raft::Group;
+use crate::raft::TypeConfig;
 use crate::ring::NodeId;
 use crate::state::{Command, Outcome};
 
@@ -15,34 +15,34 @@ use crate::state::{Command, Outcome};
 pub struct Request {
     pub cluster: u128,
     pub to: NodeId,
-    pub ask: Ask,
-    /// Of a leader: how long ago more than half of the voters were with it.
+    pub ask: RequestBody,
+    /// Set by a leader: the time since a majority of voters last acknowledged it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub quorum_ago_ms: Option<u64>,
-    /// The same: for how long a node may be silent, as it has learned.
+    /// Set by a leader: its adaptive failure detection timeout.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub silence_ms: Option<u64>,
 }
 
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Ask {
-    Append(AppendEntriesRequest<Group>),
+pub enum RequestBody {
+    Append(AppendEntriesRequest<TypeConfig>),
     Vote(VoteRequest<u64>),
-    Snapshot(InstallSnapshotRequest<Group>),
+    Snapshot(InstallSnapshotRequest<TypeConfig>),
     Propose(Command),
 }
 
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Answer {
+pub enum Response {
     Append(Result<AppendEntriesResponse<u64>, RaftError<u64>>),
     Vote(Result<VoteResponse<u64>, RaftError<u64>>),
     Snapshot(Result<InstallSnapshotResponse<u64>, RaftError<u64, InstallSnapshotError>>),
     Proposed(Outcome),
-    /// Not by this node: by that one, if it knows.
+    /// This node cannot take the proposal. Contains the leader, if it is known.
     Elsewhere(Option<NodeId>),
-    /// The frame was for another node or another cluster, or cannot be read.
+    /// The request was for another node or cluster, or could not be decoded.
     Stranger,
 }
 

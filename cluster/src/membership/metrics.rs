@@ -1,4 +1,4 @@
-//! What a node knows of its group, as figures.
+//! Metrics for this node's view of the cluster.
 
 use std::sync::OnceLock;
 
@@ -12,7 +12,7 @@ pub struct Metrics {
     nodes: Gauge,
     down: Gauge,
     moving: Gauge,
-    led: Gauge,
+    has_leader: Gauge,
     slots: Gauge,
     misplaced: Gauge,
     leader: Gauge,
@@ -26,7 +26,7 @@ pub fn metrics() -> &'static Metrics {
         nodes: gauge!(description: "Cluster members known to this node.", "hubbub_cluster_group_nodes"),
         down: gauge!(description: "Cluster nodes that are down.", "hubbub_cluster_group_down"),
         moving: gauge!(description: "Slots moving between nodes.", "hubbub_cluster_group_moving"),
-        led: gauge!(
+        has_leader: gauge!(
             description: "1 while the cluster has a leader and a quorum. At 0, slots and membership cannot change.",
             "hubbub_cluster_group_led"
         ),
@@ -42,20 +42,19 @@ pub fn metrics() -> &'static Metrics {
 }
 
 impl Metrics {
-    pub fn show(&self, us: NodeId, state: &State, is_led: bool) {
+    pub fn record_state(&self, local_node: NodeId, state: &State, has_leader: bool) {
         let down = state.nodes.values().filter(|node| node.status == Status::Down).count();
         self.nodes.set(state.nodes.len() as f64);
         self.down.set(down as f64);
         self.moving.set(state.slots.iter().filter(|slot| slot.moving.is_some()).count() as f64);
-        self.led.set(f64::from(is_led));
-        self.slots.set(state.slots.iter().filter(|slot| slot.owner == us).count() as f64);
+        self.has_leader.set(f64::from(has_leader));
+        self.slots.set(state.slots.iter().filter(|slot| slot.owner == local_node).count() as f64);
         let plan = plan::plan(state, usize::MAX);
-        self.misplaced.set((plan.assign.len() + plan.begin.len() + plan::under_way(state).count()) as f64);
+        self.misplaced.set((plan.assign.len() + plan.begin.len() + plan::in_flight(state).count()) as f64);
     }
 
-    /// Of the log that the group agrees by.
-    pub fn show_log(&self, leads: bool, term: u64, applied: u64) {
-        self.leader.set(f64::from(leads));
+    pub fn record_raft(&self, is_leader: bool, term: u64, applied: u64) {
+        self.leader.set(f64::from(is_leader));
         self.term.set(term as f64);
         self.applied.set(applied as f64);
     }

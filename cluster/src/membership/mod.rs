@@ -1,17 +1,29 @@
-//! A node's place in its group: what it may ask of the others, and what it knows of them. Runs on a thread of its own (`thread`), so that a burst of
-//! chat does not hold up heartbeats. Where bytes go is for the node `link`; what should change in the state is for `plan`.
+//! The membership protocol. It runs on a dedicated thread, so that chat load cannot delay heartbeats. A single node is a one-member cluster
+//! running the same code.
 //!
-//! One node alone is a group of one, by the same code.
+//! 1. **Raft** replicates the [`State`]: the members and each slot's owner. Any node can propose a [`Command`], which is forwarded to the
+//!    leader. Up to five nodes vote and the rest are learners.
+//! 2. **Activation.** A starting process commits `Activate`. The entry's log index is its incarnation.
+//! 3. **Heartbeats.** Each process sends its incarnation to the leader every 50 ms, or to all voters while it hears no leader.
+//! 4. **Failure detection.** The leader commits `Down` for an incarnation that is silent for 250 ms. Each false positive doubles that
+//!    timeout, up to 2 s. A live node that finds itself marked down activates again.
+//! 5. **Slot moves.** The leader commits what [`crate::plan`] computes. `Assign` reassigns a down node's slots at once. Other slots move in
+//!    paced batches: the leader commits `BeginMoves`, and the old owner hands over and commits `EndMoves`.
+//! 6. **Grants.** Each change of owner and each activation gives the affected slots a grant higher than all earlier ones. The owner derives
+//!    its journal epoch from the grant and fences its predecessors, so a wrong `Down` costs a move but never data.
+//! 7. **Elections.** A voter stands about 300 ms after it last heard the leader, provided that it was itself running during that time. The
+//!    wait grows to at most 8 s when a replaced leader proves to be alive or elections keep failing.
+//! 8. **Quorum loss.** Without a majority nothing can be committed, and each node keeps serving the slots that it owns.
 
-mod answer;
-mod beat;
-mod follow;
+mod election;
 mod frame;
-mod lead;
+mod handler;
+mod heartbeat;
+mod leader;
 mod metrics;
 mod network;
-mod pace;
-mod patience;
+mod pacer;
+mod peers;
 mod propose;
 mod quorum;
 mod start;
@@ -33,23 +45,24 @@ use tokio::time::{Instant, Interval, MissedTickBehavior, interval_at};
 
 use crate::detector::Detector;
 use crate::link::Mesh;
-use crate::raft::Group;
+use crate::raft::TypeConfig;
 use crate::ring::{NodeId, Ring};
-use crate::state::{Command, Outcome, Refusal, Spec, Standing, State, Status};
-use beat::Listener;
-use follow::Met;
-use patience::Patience;
+use crate::state::{Command, MembershipStatus, Outcome, Refusal, Spec, State, Status};
+use election::ElectionBackoff;
+use heartbeat::HeartbeatTarget;
+use peers::DiscoveredAddress;
 use quorum::Quorum;
 
 pub use crate::raft::Identity;
-pub use start::{Config, FOUNDER, Folder};
-pub use status::GroupStatus;
+pub use start::{Config, FOUNDER, RaftStorage};
+pub use status::ClusterStatus;
 
-/// A target of the log that says its every step, and every failed try to reach a node as a fault. What of it matters is said here.
-pub const CHATTY: (&str, &str) = ("openraft", "off");
+/// A log target and level that silence openraft, which logs every step and reports each failed connection attempt as an error. This module
+/// logs the events that matter.
+pub const OPENRAFT_LOG_FILTER: (&str, &str) = ("openraft", "off");
 
-/// Others take the slots of one that is down within a second or two; whoever removes it meanwhile waits.
-const EMPTIED_WITHIN: Duration = Duration::from_secs(10);
+/// How long [`Membership::remove`] waits for a node's slots to be reassigned, which usually takes a second or two.
+const REASSIGN_TIMEOUT: Duration = Duration::from_secs(10);
 
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
@@ -72,26 +85,26 @@ pub struct Membership {
 struct Inner {
     identity: Identity,
     spec: Mutex<Spec>,
-    /// The highest grant that the store of this process has seen when it began.
-    above: u64,
-    raft: Raft<Group>,
+    /// The highest grant that the store had seen when this process started.
+    grant_floor: u64,
+    raft: Raft<TypeConfig>,
     state: watch::Receiver<Arc<State>>,
     mesh: Arc<Mesh>,
     runtime: Handle,
     detector: Arc<Mutex<Detector>>,
-    listener: Mutex<Listener>,
+    heartbeat_target: Mutex<HeartbeatTarget>,
     quorum: Arc<Quorum>,
     no_quorum: watch::Sender<Option<SystemTime>>,
-    /// Who leads. Whoever follows openraft's own metrics instead is woken by every heartbeat.
-    led: watch::Sender<Option<NodeId>>,
-    patience: Mutex<Patience>,
-    /// Where nodes were met that the state has elsewhere.
-    met: Mutex<BTreeMap<NodeId, Met>>,
-    began: Instant,
-    /// Of this process; 0 before the group has heard of it.
+    /// The current leader. Watching openraft's metrics instead would wake a task on every heartbeat.
+    leader: watch::Sender<Option<NodeId>>,
+    election_backoff: Mutex<ElectionBackoff>,
+    /// Addresses at which nodes were found, where they differ from the state.
+    discovered_addresses: Mutex<BTreeMap<NodeId, DiscoveredAddress>>,
+    started: Instant,
+    /// This process's incarnation, or 0 until the cluster has registered it.
     incarnation: AtomicU64,
     tasks: Mutex<Vec<JoinHandle<()>>>,
-    written: Mutex<Option<JoinHandle<()>>>,
+    writer_task: Mutex<Option<JoinHandle<()>>>,
 }
 
 impl Membership {
@@ -107,18 +120,19 @@ impl Membership {
         self.inner.state.clone()
     }
 
-    /// Waits until the group knows this process. Errors: the group has removed this node, or stopped on it.
-    pub async fn active(&self) -> Result<(), Error> {
+    /// Waits until the cluster has registered this process. Errors: this node was removed, or membership has stopped on it.
+    pub async fn wait_until_active(&self) -> Result<(), Error> {
         let mut state = self.watch();
         loop {
             if self.incarnation() > 0 && state.borrow_and_update().version >= self.incarnation() {
                 return Ok(());
             }
             match self.announce().await {
-                // Said once: each time makes another incarnation, and a node that hears of them late would never hear of the last.
+                // Announce only once. Each announcement creates a new incarnation, so a lagging node would never catch up with its latest
+                // one.
                 Ok(()) => {
-                    let heard = state.wait_for(|state| state.version >= self.incarnation()).await;
-                    return heard.map(drop).map_err(|_| Error::Stopped("the membership thread exited".into()));
+                    let applied = state.wait_for(|state| state.version >= self.incarnation()).await;
+                    return applied.map(drop).map_err(|_| Error::Stopped("the membership thread exited".into()));
                 }
                 Err(Error::Unavailable) => tracing::warn!(
                     "waiting for the cluster: a majority of voters must be running and reachable in both directions, and this \
@@ -129,14 +143,14 @@ impl Membership {
         }
     }
 
-    /// The ring as it is now; it follows the state for as long as this group runs. Call when `active`, in a runtime.
+    /// Returns a ring that tracks the state while membership runs. Call it in a Tokio runtime, after [`Self::wait_until_active`].
     pub fn ring(&self) -> Arc<Ring> {
         let mut state = self.watch();
         let ring = Arc::new(Ring::new(self.node(), state.borrow_and_update().table()));
-        let follower = Arc::downgrade(&ring);
+        let weak_ring = Arc::downgrade(&ring);
         tokio::spawn(async move {
             while state.changed().await.is_ok() {
-                let Some(ring) = follower.upgrade() else { return };
+                let Some(ring) = weak_ring.upgrade() else { return };
                 ring.update(state.borrow_and_update().table());
             }
         });
@@ -144,58 +158,58 @@ impl Membership {
     }
 
     pub async fn drain(&self, node: NodeId) -> Result<(), Error> {
-        self.done(Command::Drain { node }).await
+        self.commit(Command::Drain { node }).await
     }
 
-    /// This node takes slots again after it was drained.
+    /// Makes this node eligible for slots again after a drain.
     pub async fn activate(&self) -> Result<(), Error> {
         self.announce().await
     }
 
-    /// Forgets a node that is down or drained, as soon as others have its slots. One that is down and comes back joins as a new one.
+    /// Removes a down or drained node once its slots are reassigned. A removed node can only return by joining as a new one.
     pub async fn remove(&self, node: NodeId) -> Result<(), Error> {
         let mut state = self.watch();
-        let loses_slots = |state: &Arc<State>| !state.is(node, Status::Active) && state.owned_by(node) > 0;
-        let _ = tokio::time::timeout(EMPTIED_WITHIN, state.wait_for(|state| !loses_slots(state))).await;
-        self.done(Command::Remove { node }).await
+        let loses_slots = |state: &Arc<State>| !state.has_status(node, Status::Active) && state.slot_count_of(node) > 0;
+        let _ = tokio::time::timeout(REASSIGN_TIMEOUT, state.wait_for(|state| !loses_slots(state))).await;
+        self.commit(Command::Remove { node }).await
     }
 
-    /// The owner has handed over what moved.
+    /// Completes a move after the owner has handed the slot over.
     pub async fn end_move(&self, slot: SlotId, to: NodeId) -> Result<(), Error> {
         self.end_moves(vec![(slot, to)]).await
     }
-    /// The same of many, in one entry. Refused only if none of them is on its way there.
+    /// Completes several moves in one entry. It is rejected only if none of them is in flight.
     pub async fn end_moves(&self, moves: Vec<(SlotId, NodeId)>) -> Result<(), Error> {
-        self.done(Command::EndMoves { moves }).await
+        self.commit(Command::EndMoves { moves }).await
     }
 
-    /// This node shows another certificate from now on; the one before is believed until the next change. When it returns the group knows.
-    pub async fn renew(&self, fingerprint: [u8; 32]) -> Result<(), Error> {
-        // First: whoever is taken for down meanwhile says the new one, too.
+    /// Commits the fingerprint of this node's new certificate. The previous one stays trusted until the next change.
+    pub async fn renew_fingerprint(&self, fingerprint: [u8; 32]) -> Result<(), Error> {
+        // Update the spec first, so that a concurrent reactivation also announces the new fingerprint.
         self.inner.spec.lock().fingerprint = fingerprint;
-        self.done(Command::Renew { node: self.node(), fingerprint }).await
+        self.commit(Command::Renew { node: self.node(), fingerprint }).await
     }
 
-    /// How many moves may be on their way from now on; 0 holds them.
-    pub async fn pace(&self, moves_in_flight: u16) -> Result<(), Error> {
-        self.done(Command::Pace { moves_in_flight }).await
+    /// Sets the maximum number of moves in flight. 0 pauses moves.
+    pub async fn set_moves_in_flight(&self, moves_in_flight: u16) -> Result<(), Error> {
+        self.commit(Command::Pace { moves_in_flight }).await
     }
 
-    /// The store has a higher epoch for a slot of this node: it is given anew above that, if it is this node's still and was not already.
-    /// Whether it was.
-    pub async fn raise(&self, slot: SlotId, epoch: u64) -> Result<bool, Error> {
+    /// Requests a grant above `epoch`, which the store holds for one of this node's slots. Returns `false` if the slot has another owner or
+    /// already has such a grant.
+    pub async fn raise_grant(&self, slot: SlotId, epoch: u64) -> Result<bool, Error> {
         let (state, above) = (self.state(), epoch >> 16);
         if state.slot(slot).is_none_or(|placement| placement.owner != self.node() || placement.grant > above) {
             return Ok(false);
         }
-        match self.done(Command::Raise { slot, owner: self.node(), above }).await {
+        match self.commit(Command::Raise { slot, owner: self.node(), above }).await {
             Ok(()) => Ok(true),
             Err(Error::Refused(Refusal::Stale)) => Ok(false),
             Err(error) => Err(error),
         }
     }
 
-    async fn done(&self, command: Command) -> Result<(), Error> {
+    async fn commit(&self, command: Command) -> Result<(), Error> {
         match self.propose(command).await? {
             Outcome::Refused(refusal) => Err(refusal.into()),
             _ => Ok(()),
@@ -206,43 +220,43 @@ impl Membership {
         self.inner.incarnation.load(Ordering::Acquire)
     }
 
-    /// All that is done again and again begins in the same moment, so that the thread wakes once for all that is due.
-    fn every(&self, period: Duration) -> Interval {
-        let mut ticks = interval_at(self.inner.began, period);
+    /// Returns an interval aligned with all others, so that the thread wakes once for everything that is due.
+    fn aligned_interval(&self, period: Duration) -> Interval {
+        let mut ticks = interval_at(self.inner.started, period);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
         ticks
     }
 
     fn now_ms(&self) -> u64 {
-        self.inner.began.elapsed().as_millis() as u64
+        self.inner.started.elapsed().as_millis() as u64
     }
 
-    /// Whether the group holds this process to be down, though it is here.
-    fn is_taken_for_down(&self, state: &State) -> bool {
-        let ours = state.nodes.get(&self.node());
-        ours.is_some_and(|node| node.status == Status::Down && node.incarnation == self.incarnation())
+    /// Whether the state marks this running process as down.
+    fn is_marked_down(&self, state: &State) -> bool {
+        let local = state.nodes.get(&self.node());
+        local.is_some_and(|node| node.status == Status::Down && node.incarnation == self.incarnation())
     }
 
-    /// Where a node stands in the group, as this one knows it; that it is out is sure.
-    pub fn standing(&self, node: NodeId) -> Standing {
-        self.state().standing(node)
+    /// The node's status according to the local state. `Removed` is definitive even if that state is stale.
+    pub fn membership_status(&self, node: NodeId) -> MembershipStatus {
+        self.state().membership_status(node)
     }
     pub fn identity(&self) -> Identity {
         self.inner.identity
     }
 
-    /// Ends this node's part in the group, without leaving it. What was agreed on stays on disk.
+    /// Stops this node's participation without leaving the cluster. Committed state stays on disk.
     pub async fn stop(&self) {
         let tasks = std::mem::take(&mut *self.inner.tasks.lock());
         for task in tasks {
             task.abort();
             let _ = task.await;
         }
-        self.inner.mesh.follow(&BTreeMap::new());
+        self.inner.mesh.set_peers(&BTreeMap::new());
         let _ = self.inner.raft.shutdown().await;
-        let written = self.inner.written.lock().take();
-        if let Some(written) = written {
-            let _ = written.await;
+        let writer_task = self.inner.writer_task.lock().take();
+        if let Some(writer_task) = writer_task {
+            let _ = writer_task.await;
         }
     }
 }

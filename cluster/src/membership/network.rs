@@ -1,4 +1,4 @@
-//! openraft's way to other nodes: frames over the group's lane of the node link.
+//! openraft's network interface, implemented over the cluster lane.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,20 +13,20 @@ use openraft::{AnyError, BasicNode, LogId, Vote};
 use parking_lot::Mutex;
 use tokio::task::JoinHandle;
 
-use super::frame::{Answer, Ask, Request};
+use super::frame::{Request, RequestBody, Response};
 use super::quorum::Quorum;
 use crate::detector::Detector;
-use crate::link::{AskError, Mesh};
-use crate::raft::{Group, decode, encode};
+use crate::link::{CallError, Mesh};
+use crate::raft::{TypeConfig, decode, encode};
 use crate::ring::NodeId;
 
 type Failure<E> = RPCError<u64, BasicNode, RaftError<u64, E>>;
 
-/// Before a node that cannot be reached is tried again.
-const RETRY: Duration = Duration::from_millis(100);
-/// For the answer to entries, through whatever number of openraft's tries. A heartbeat that was answered late counts as one of its last
-/// try: by so much a quorum may seem younger than it is.
-const LATE_WITHIN: Duration = Duration::from_millis(1_000);
+/// The delay before an unreachable node is retried.
+const RETRY_DELAY: Duration = Duration::from_millis(100);
+/// How long an append request stays pending across openraft's retries. A late response is credited to the last retry, so a quorum can
+/// appear up to this much more recent than it is.
+const APPEND_TIMEOUT: Duration = Duration::from_millis(1_000);
 
 pub struct Network {
     pub cluster: u128,
@@ -35,111 +35,121 @@ pub struct Network {
     pub detector: Arc<Mutex<Detector>>,
 }
 
-impl RaftNetworkFactory<Group> for Network {
-    type Network = Way;
+impl RaftNetworkFactory<TypeConfig> for Network {
+    type Network = RaftClient;
 
-    async fn new_client(&mut self, target: u64, _node: &BasicNode) -> Way {
+    async fn new_client(&mut self, target: u64, _node: &BasicNode) -> RaftClient {
         let Self { cluster, mesh, quorum, detector } = self;
-        Way { cluster: *cluster, node: NodeId(target), mesh: mesh.clone(), quorum: quorum.clone(), detector: detector.clone(), late: None }
+        RaftClient {
+            cluster: *cluster,
+            node: NodeId(target),
+            mesh: mesh.clone(),
+            quorum: quorum.clone(),
+            detector: detector.clone(),
+            pending_append: None,
+        }
     }
 }
 
-/// To one node; where it is, the mesh knows.
-pub struct Way {
+/// The Raft client for one node. The mesh resolves its address.
+pub struct RaftClient {
     cluster: u128,
     node: NodeId,
     mesh: Arc<Mesh>,
     quorum: Arc<Quorum>,
     detector: Arc<Mutex<Detector>>,
-    /// Entries that openraft has given up to wait for, and sends again: the answer to them counts all the same. Else a group whose disks
-    /// or ways take longer than a heartbeat would agree on nothing.
-    late: Option<Late>,
+    /// An append that openraft has timed out on. If openraft resends the same entries, the original response is used. Otherwise a cluster
+    /// whose disk or network latency exceeds the heartbeat interval could never commit.
+    pending_append: Option<PendingAppend>,
 }
 
-struct Late {
-    sent: Sent,
-    answer: JoinHandle<Result<Bytes, AskError>>,
+struct PendingAppend {
+    key: AppendKey,
+    response: JoinHandle<Result<Bytes, CallError>>,
 }
 
-/// What follows what, by which leader.
+/// Identifies an append request by its leader and its log range.
 #[derive(PartialEq, Eq)]
-struct Sent {
+struct AppendKey {
     vote: Vote<u64>,
     after: Option<LogId<u64>>,
     last: Option<LogId<u64>>,
 }
 
-impl Sent {
-    fn of(request: &AppendEntriesRequest<Group>) -> Self {
+impl AppendKey {
+    fn of(request: &AppendEntriesRequest<TypeConfig>) -> Self {
         Self { vote: request.vote, after: request.prev_log_id, last: request.entries.last().map(|entry| entry.log_id) }
     }
 }
 
-impl Way {
-    /// Sent when this returns.
-    fn send(&self, ask: Ask, within: Duration) -> impl Future<Output = Result<Bytes, AskError>> + Send + use<> {
-        // Only a leader appends: what it knows of its voters is theirs to know too.
-        let leads = matches!(ask, Ask::Append(_));
-        let quorum_ago_ms = leads.then(|| self.quorum.ago_ms());
-        let silence_ms = leads.then(|| self.detector.lock().silence_ms());
-        let request = Request { cluster: self.cluster, to: self.node, ask, quorum_ago_ms, silence_ms };
-        self.mesh.ask(self.node, encode(&request).into(), within)
+impl RaftClient {
+    /// The request is queued before the future is polled.
+    fn send(&self, body: RequestBody, timeout: Duration) -> impl Future<Output = Result<Bytes, CallError>> + Send + use<> {
+        // Only a leader appends. It shares its quorum age and failure timeout with its followers.
+        let is_leader = matches!(body, RequestBody::Append(_));
+        let quorum_ago_ms = is_leader.then(|| self.quorum.age_ms());
+        let silence_ms = is_leader.then(|| self.detector.lock().timeout_ms());
+        let request = Request { cluster: self.cluster, to: self.node, ask: body, quorum_ago_ms, silence_ms };
+        self.mesh.request(self.node, encode(&request).into(), timeout)
     }
 
-    async fn ask<E: std::error::Error + 'static>(&self, ask: Ask, option: &RPCOption) -> Result<Answer, Failure<E>> {
-        understood(self.send(ask, option.hard_ttl())).await
+    async fn call<E: std::error::Error + 'static>(&self, call: RequestBody, option: &RPCOption) -> Result<Response, Failure<E>> {
+        decode_response(self.send(call, option.hard_ttl())).await
     }
 
-    async fn append(&mut self, request: AppendEntriesRequest<Group>) -> Result<Answer, Failure<openraft::error::Infallible>> {
-        let sent = Sent::of(&request);
-        if self.late.as_ref().is_none_or(|late| late.sent != sent) {
-            self.late = Some(Late { sent, answer: tokio::spawn(self.send(Ask::Append(request), LATE_WITHIN)) });
+    async fn append(&mut self, request: AppendEntriesRequest<TypeConfig>) -> Result<Response, Failure<openraft::error::Infallible>> {
+        let key = AppendKey::of(&request);
+        if self.pending_append.as_ref().is_none_or(|pending| pending.key != key) {
+            self.pending_append =
+                Some(PendingAppend { key, response: tokio::spawn(self.send(RequestBody::Append(request), APPEND_TIMEOUT)) });
         }
-        let late = self.late.as_mut().expect("there is one by now");
-        let answered = (&mut late.answer).await.unwrap_or(Err(AskError::Away));
-        self.late = None;
-        understood(std::future::ready(answered)).await
+        let pending = self.pending_append.as_mut().expect("a pending append was just set");
+        let response = (&mut pending.response).await.unwrap_or(Err(CallError::Away));
+        self.pending_append = None;
+        decode_response(std::future::ready(response)).await
     }
 
-    fn remote<E: std::error::Error + 'static>(&self, error: RaftError<u64, E>) -> Failure<E> {
+    fn remote_error<E: std::error::Error + 'static>(&self, error: RaftError<u64, E>) -> Failure<E> {
         RPCError::RemoteError(RemoteError::new(self.node.0, error))
     }
 }
 
-async fn understood<E: std::error::Error + 'static>(answered: impl Future<Output = Result<Bytes, AskError>>) -> Result<Answer, Failure<E>> {
-    match answered.await {
-        Ok(answer) => decode(&answer).map_err(|error| NetworkError::new(&error).into()),
-        // Whoever waits a while before the next try harms nobody: there is no connection.
-        Err(error @ AskError::Away) => Err(Unreachable::new(&error).into()),
+async fn decode_response<E: std::error::Error + 'static>(
+    response: impl Future<Output = Result<Bytes, CallError>>,
+) -> Result<Response, Failure<E>> {
+    match response.await {
+        Ok(response) => decode(&response).map_err(|error| NetworkError::new(&error).into()),
+        // `Unreachable` makes openraft back off, which is harmless without a connection.
+        Err(error @ CallError::Away) => Err(Unreachable::new(&error).into()),
         Err(error) => Err(NetworkError::new(&error).into()),
     }
 }
 
-/// Somebody else is at that address, or something else.
-fn stranger<E: std::error::Error + 'static>() -> Failure<E> {
+/// The error for a response from another node or cluster, or of the wrong kind.
+fn wrong_node<E: std::error::Error + 'static>() -> Failure<E> {
     RPCError::Unreachable(Unreachable::from(AnyError::error("a different node responded at that address")))
 }
 
-impl RaftNetwork<Group> for Way {
+impl RaftNetwork<TypeConfig> for RaftClient {
     async fn append_entries(
         &mut self,
-        request: AppendEntriesRequest<Group>,
+        request: AppendEntriesRequest<TypeConfig>,
         _: RPCOption,
     ) -> Result<AppendEntriesResponse<u64>, Failure<openraft::error::Infallible>> {
         match self.append(request).await? {
-            Answer::Append(result) => result.map_err(|error| self.remote(error)),
-            _ => Err(stranger()),
+            Response::Append(result) => result.map_err(|error| self.remote_error(error)),
+            _ => Err(wrong_node()),
         }
     }
 
     async fn install_snapshot(
         &mut self,
-        request: InstallSnapshotRequest<Group>,
+        request: InstallSnapshotRequest<TypeConfig>,
         option: RPCOption,
     ) -> Result<InstallSnapshotResponse<u64>, Failure<InstallSnapshotError>> {
-        match self.ask(Ask::Snapshot(request), &option).await? {
-            Answer::Snapshot(result) => result.map_err(|error| self.remote(error)),
-            _ => Err(stranger()),
+        match self.call(RequestBody::Snapshot(request), &option).await? {
+            Response::Snapshot(result) => result.map_err(|error| self.remote_error(error)),
+            _ => Err(wrong_node()),
         }
     }
 
@@ -148,13 +158,13 @@ impl RaftNetwork<Group> for Way {
         request: VoteRequest<u64>,
         option: RPCOption,
     ) -> Result<VoteResponse<u64>, Failure<openraft::error::Infallible>> {
-        match self.ask(Ask::Vote(request), &option).await? {
-            Answer::Vote(result) => result.map_err(|error| self.remote(error)),
-            _ => Err(stranger()),
+        match self.call(RequestBody::Vote(request), &option).await? {
+            Response::Vote(result) => result.map_err(|error| self.remote_error(error)),
+            _ => Err(wrong_node()),
         }
     }
 
     fn backoff(&self) -> Backoff {
-        Backoff::new(std::iter::repeat(RETRY))
+        Backoff::new(std::iter::repeat(RETRY_DELAY))
     }
 }

@@ -1,79 +1,78 @@
-//! A command's way to the leader, wherever that is. One whose answer was lost is proposed again: every command is either harmless
-//! the second time or refused as stale then.
+//! Forwards a command to the leader. A command whose response is lost is proposed again; a repeat is either harmless or rejected as stale.
 
 use std::time::Duration;
 
 use tokio::time::{Instant, sleep, timeout_at};
 
-use super::frame::{Answer, Ask, Request};
+use super::frame::{Request, RequestBody, Response};
 use super::{Error, Membership};
 use crate::raft::{decode, encode};
 use crate::ring::NodeId;
 use crate::state::{Command, Outcome};
 
-/// An election or two fit in.
-const PATIENCE: Duration = Duration::from_secs(5);
-/// One try; a leader that lost its voters never answers.
-const TRY: Duration = Duration::from_secs(1);
-const PAUSE: Duration = Duration::from_millis(50);
+/// Long enough for an election or two.
+const PROPOSE_TIMEOUT: Duration = Duration::from_secs(5);
+/// Limits one attempt, because a leader that has lost its quorum never responds.
+const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(1);
+const RETRY_DELAY: Duration = Duration::from_millis(50);
 
 impl Membership {
-    /// Errors: `Unavailable` after five seconds; the command may still take effect.
+    /// Errors: `Unavailable` after five seconds. The command may still take effect.
     pub async fn propose(&self, command: Command) -> Result<Outcome, Error> {
-        let deadline = Instant::now() + PATIENCE;
+        let deadline = Instant::now() + PROPOSE_TIMEOUT;
         loop {
             if let Err(fatal) = &self.inner.raft.metrics().borrow().running_state {
                 return Err(Error::Stopped(fatal.to_string()));
             }
-            if let Some(outcome) = self.propose_once(&command, deadline.min(Instant::now() + TRY)).await {
+            if let Some(outcome) = self.propose_once(&command, deadline.min(Instant::now() + ATTEMPT_TIMEOUT)).await {
                 return Ok(outcome);
             }
-            if Instant::now() + PAUSE >= deadline {
+            if Instant::now() + RETRY_DELAY >= deadline {
                 return Err(Error::Unavailable);
             }
-            sleep(PAUSE).await;
+            sleep(RETRY_DELAY).await;
         }
     }
 
-    /// `None`: nobody leads, or nobody knows what became of it.
+    /// Returns `None` if there is no leader or the outcome is unknown.
     pub(super) async fn propose_once(&self, command: &Command, deadline: Instant) -> Option<Outcome> {
-        timeout_at(deadline, self.write_somewhere(command)).await.ok()?
+        timeout_at(deadline, self.write_via_leader(command)).await.ok()?
     }
 
-    async fn write_somewhere(&self, command: &Command) -> Option<Outcome> {
-        match self.write(command.clone()).await {
-            Answer::Proposed(outcome) => return Some(outcome),
-            Answer::Elsewhere(Some(node)) if node != self.node() => {
-                if let Some(Answer::Proposed(outcome)) = self.write_at(node, command).await {
+    async fn write_via_leader(&self, command: &Command) -> Option<Outcome> {
+        match self.write_local(command.clone()).await {
+            Response::Proposed(outcome) => return Some(outcome),
+            Response::Elsewhere(Some(node)) if node != self.node() => {
+                if let Some(Response::Proposed(outcome)) = self.write_remote(node, command).await {
                     return Some(outcome);
                 }
             }
             _ => {}
         }
-        // Whom this node takes for the leader may be gone, and who was removed from the group is told of no other.
+        // The known leader may be gone, and a removed node is not told about its successor, so try the other voters.
         for node in self.other_voters() {
-            let leader = match self.write_at(node, command).await {
-                Some(Answer::Proposed(outcome)) => return Some(outcome),
-                Some(Answer::Elsewhere(Some(leader))) if leader != self.node() => leader,
+            let leader = match self.write_remote(node, command).await {
+                Some(Response::Proposed(outcome)) => return Some(outcome),
+                Some(Response::Elsewhere(Some(leader))) if leader != self.node() => leader,
                 _ => continue,
             };
-            if let Some(Answer::Proposed(outcome)) = self.write_at(leader, command).await {
+            if let Some(Response::Proposed(outcome)) = self.write_remote(leader, command).await {
                 return Some(outcome);
             }
         }
         None
     }
 
-    /// One request and its answer. `None`: there was none that can be read.
-    async fn write_at(&self, node: NodeId, command: &Command) -> Option<Answer> {
+    /// Proposes the command to `node`. Returns `None` if there is no decodable response.
+    async fn write_remote(&self, node: NodeId, command: &Command) -> Option<Response> {
         let request = Request {
             cluster: self.inner.identity.cluster,
             to: node,
-            ask: Ask::Propose(command.clone()),
+            ask: RequestBody::Propose(command.clone()),
             quorum_ago_ms: None,
             silence_ms: None,
         };
-        let answer = self.inner.mesh.ask(node, encode(&request).into(), TRY).await.ok()?;
-        decode(&answer).ok()
+        let response = self.inner.mesh.request(node, encode(&request).into(), ATTEMPT_TIMEOUT).await.ok()?;
+        decode(&response).ok()
     }
 }

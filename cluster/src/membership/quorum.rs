@@ -1,5 +1,5 @@
-//! Whether the group can agree on anything, as this node knows it: the leader counts who answers it, and says with everything that it
-//! sends how long ago those were more than half. Decides nothing: who serves what goes on as it was.
+//! Tracks whether the cluster has a quorum. The leader counts acknowledgements, and each of its appends carries the time since the last
+//! majority. Losing the quorum does not change which node serves a slot.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, SystemTime};
@@ -10,40 +10,40 @@ use tokio::time::Instant;
 
 use super::Membership;
 
-/// An election or two fit in: shorter is no news.
-pub const LOST_MS: u64 = 1_000;
-const LOOK_MS: u64 = 50;
-/// Who did not run itself for so long has to listen again before it says anything.
-const GAP_MS: u64 = 500;
-/// While there is none it is said again.
-const REMIND: Duration = Duration::from_secs(60);
+/// Long enough for an election or two. Shorter outages are not reported.
+pub const QUORUM_TIMEOUT_MS: u64 = 1_000;
+const CHECK_INTERVAL_MS: u64 = 50;
+/// After a local pause this long, the node observes a full timeout before it reports a loss.
+const CHECK_GAP_MAX_MS: u64 = 500;
+/// How often the warning is repeated while there is no quorum.
+const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
-/// When more than half of the voters were last with their leader, by this node's own clock.
+/// The time, on the local clock, at which a majority of voters last acknowledged the leader.
 pub struct Quorum {
-    began: Instant,
-    agreed_ms: AtomicU64,
+    started: Instant,
+    acknowledged_ms: AtomicU64,
 }
 
 impl Quorum {
     pub fn new() -> Self {
-        Self { began: Instant::now(), agreed_ms: 0.into() }
+        Self { started: Instant::now(), acknowledged_ms: 0.into() }
     }
 
-    pub fn heard(&self, ago_ms: u64) {
-        self.agreed_ms.fetch_max(self.now_ms().saturating_sub(ago_ms), Ordering::AcqRel);
+    pub fn record(&self, ago_ms: u64) {
+        self.acknowledged_ms.fetch_max(self.now_ms().saturating_sub(ago_ms), Ordering::AcqRel);
     }
 
-    pub fn ago_ms(&self) -> u64 {
-        self.now_ms() - self.agreed_ms.load(Ordering::Acquire).min(self.now_ms())
+    pub fn age_ms(&self) -> u64 {
+        self.now_ms() - self.acknowledged_ms.load(Ordering::Acquire).min(self.now_ms())
     }
 
     fn now_ms(&self) -> u64 {
-        self.began.elapsed().as_millis() as u64
+        self.started.elapsed().as_millis() as u64
     }
 }
 
 impl Membership {
-    /// Since when the group can agree on nothing, as far as this node knows; `None`: it can.
+    /// When the quorum was lost, as far as this node knows. `None` while there is one.
     pub fn no_quorum_since(&self) -> Option<SystemTime> {
         *self.inner.no_quorum.borrow()
     }
@@ -52,28 +52,28 @@ impl Membership {
         self.inner.no_quorum.subscribe()
     }
 
-    pub(super) async fn look_for_quorum(self) {
-        let mut looks = self.every(Duration::from_millis(LOOK_MS));
-        let (mut looked_ms, mut listened_ms, mut said) = (self.now_ms(), self.now_ms(), Instant::now());
+    pub(super) async fn monitor_quorum(self) {
+        let mut ticks = self.aligned_interval(Duration::from_millis(CHECK_INTERVAL_MS));
+        let (mut last_check_ms, mut running_since_ms, mut last_warning) = (self.now_ms(), self.now_ms(), Instant::now());
         loop {
-            looks.tick().await;
+            ticks.tick().await;
             let now_ms = self.now_ms();
-            if now_ms - std::mem::replace(&mut looked_ms, now_ms) > GAP_MS {
-                listened_ms = now_ms;
+            if now_ms - std::mem::replace(&mut last_check_ms, now_ms) > CHECK_GAP_MAX_MS {
+                running_since_ms = now_ms;
             }
-            self.hear_ourselves();
-            let ago_ms = self.inner.quorum.ago_ms();
-            let is_lost = ago_ms > LOST_MS && now_ms - listened_ms > LOST_MS;
+            self.record_own_quorum();
+            let ago_ms = self.inner.quorum.age_ms();
+            let is_lost = ago_ms > QUORUM_TIMEOUT_MS && now_ms - running_since_ms > QUORUM_TIMEOUT_MS;
             match (is_lost, self.no_quorum_since()) {
                 (true, None) => {
                     let since = SystemTime::now() - Duration::from_millis(ago_ms);
                     self.inner.no_quorum.send_replace(Some(since));
-                    said = Instant::now();
-                    self.say_lost(ago_ms);
+                    last_warning = Instant::now();
+                    self.warn_quorum_lost(ago_ms);
                 }
-                (true, Some(_)) if said.elapsed() >= REMIND => {
-                    said = Instant::now();
-                    self.say_lost(ago_ms);
+                (true, Some(_)) if last_warning.elapsed() >= WARNING_INTERVAL => {
+                    last_warning = Instant::now();
+                    self.warn_quorum_lost(ago_ms);
                 }
                 (false, Some(_)) => {
                     self.inner.no_quorum.send_replace(None);
@@ -84,18 +84,18 @@ impl Membership {
         }
     }
 
-    /// The leader's own count; alone it is always enough.
-    fn hear_ourselves(&self) {
+    /// On the leader, records its own count of acknowledgements. A single voter always has a quorum.
+    fn record_own_quorum(&self) {
         let metrics = self.inner.raft.metrics();
         let metrics = metrics.borrow();
         if let (ServerState::Leader, Some(ago_ms)) = (metrics.state, metrics.millis_since_quorum_ack) {
-            self.inner.quorum.heard(ago_ms);
+            self.inner.quorum.record(ago_ms);
         }
     }
 
-    fn say_lost(&self, ago_ms: u64) {
-        let up = self.inner.mesh.up();
-        let away: Vec<_> = self.other_voters().into_iter().filter(|node| !up.contains(node)).map(|node| node.0).collect();
+    fn warn_quorum_lost(&self, ago_ms: u64) {
+        let connected = self.inner.mesh.connected_nodes();
+        let away: Vec<_> = self.other_voters().into_iter().filter(|node| !connected.contains(node)).map(|node| node.0).collect();
         tracing::warn!(
             seconds = ago_ms / 1_000,
             ?away,

@@ -1,4 +1,4 @@
-//! From a folder to a running member: a new cluster, a new node of one, or the node that the folder says it is.
+//! Starts membership from a directory, as the founder of a cluster, a newly joined node or a restarting node.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -10,109 +10,110 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
+use super::election::ElectionBackoff;
 use super::network::Network;
-use super::patience::Patience;
 use super::quorum::Quorum;
 use super::{Error, Membership};
 use crate::detector::Detector;
 use crate::link::Mesh;
-use crate::raft::{self, Disk, Group, Identity, LogStore, Machine, Stored, Writer};
+use crate::raft::{self, Disk, Identity, LogStore, StateMachine, Stored, TypeConfig, Writer};
 use crate::ring::NodeId;
 use crate::state::{Command, Outcome, Spec};
 
-/// The first node has no entry by which it joined; no entry of this index ever is one.
+/// The first node has no join entry. Log index 1 is never a join entry, so the ID cannot collide.
 pub const FOUNDER: NodeId = NodeId(1);
-const FILE: &str = "raft.redb";
+const RAFT_FILE: &str = "raft.redb";
 
-/// What a node remembers of its group, opened.
-pub struct Folder {
+/// A node's opened Raft file and its contents.
+pub struct RaftStorage {
     stored: Stored,
     writer: Writer,
-    written: JoinHandle<()>,
+    writer_task: JoinHandle<()>,
 }
 
 #[derive(Clone, Debug)]
 pub struct Config {
     pub spec: Spec,
-    /// The highest grant that this node's store has seen: all that are given from now on are above it.
+    /// The highest grant that this node's store has seen. All later grants are higher.
     pub above: u64,
-    /// How many slots the group is founded with, if it is and if it is by this node.
+    /// The slot count, used only if this node founds the cluster.
     pub slots: u16,
 }
 
-impl Folder {
-    /// Of this node alone; made if it is not there. Call in the runtime that the group is to run in.
-    pub fn open(folder: &Path) -> Result<Self, Error> {
-        let file = folder.join(FILE);
-        let fault = |error: std::io::Error| raft::Error::Open { path: file.display().to_string(), why: error.to_string() };
-        std::fs::create_dir_all(folder).map_err(fault)?;
+impl RaftStorage {
+    /// Opens this node's private directory, creating it if needed. Must be called in the runtime that membership will run in.
+    pub fn open(dir: &Path) -> Result<Self, Error> {
+        let file = dir.join(RAFT_FILE);
+        let open_error = |error: std::io::Error| raft::Error::Open { path: file.display().to_string(), why: error.to_string() };
+        std::fs::create_dir_all(dir).map_err(open_error)?;
         let (disk, stored) = Disk::open(&file)?;
-        let (writer, written) = Writer::spawn(disk);
-        Ok(Self { stored, writer, written })
+        let (writer, writer_task) = Writer::spawn(disk);
+        Ok(Self { stored, writer, writer_task })
     }
 
-    /// Who this node is; `None`: nobody yet.
+    /// Returns `None` if the node has not founded or joined a cluster yet.
     pub fn identity(&self) -> Option<Identity> {
         self.stored.identity
     }
 
-    /// Another process may open it when this returns.
+    /// Releases the file, so that another process can open it.
     pub async fn close(self) {
         drop(self.writer);
-        let _ = self.written.await;
+        let _ = self.writer_task.await;
     }
 
-    /// Is on disk when this returns.
-    pub async fn remember(&mut self, identity: Identity) -> Result<(), Error> {
-        self.writer.remember(identity).await.map_err(|error| raft::Error::Write(error.to_string()))?;
+    /// The identity is durable when this returns.
+    pub async fn save_identity(&mut self, identity: Identity) -> Result<(), Error> {
+        self.writer.save_identity(identity).await.map_err(|error| raft::Error::Write(error.to_string()))?;
         self.stored.identity = Some(identity);
         Ok(())
     }
 }
 
 impl Membership {
-    /// Must be called in the runtime that the group is to run in. `active` says when the group knows this process.
+    /// Must be called in the runtime that membership will run in. Use [`Self::wait_until_active`] to learn when the cluster has registered
+    /// this process.
     ///
-    /// Panics: if the folder is nobody's yet.
-    pub async fn start(folder: Folder, config: Config, mesh: Arc<Mesh>) -> Result<Self, Error> {
-        let Folder { mut stored, writer, written } = folder;
-        let identity = stored.identity.expect("who this node is was remembered before");
+    /// Panics: if `storage` has no identity.
+    pub async fn start(storage: RaftStorage, config: Config, mesh: Arc<Mesh>) -> Result<Self, Error> {
+        let RaftStorage { mut stored, writer, writer_task } = storage;
+        let identity = stored.identity.expect("the identity must be saved before membership starts");
         let log = LogStore::new(&mut stored, writer.clone());
-        let machine = Machine::new(&mut stored, writer)?;
+        let machine = StateMachine::new(&mut stored, writer)?;
         let state = machine.watch();
         let quorum = Arc::new(Quorum::new());
         let detector = Arc::new(Mutex::new(Detector::new(identity.node, 0)));
         let network = Network { cluster: identity.cluster, mesh: mesh.clone(), quorum: quorum.clone(), detector: detector.clone() };
-        let raft = Raft::<Group>::new(identity.node.0, Arc::new(settings()), network, log, machine);
+        let raft = Raft::<TypeConfig>::new(identity.node.0, Arc::new(raft_config()), network, log, machine);
         let raft = raft.await.map_err(|error| Error::Stopped(error.to_string()))?;
         let inner = super::Inner {
             identity,
             spec: Mutex::new(config.spec),
-            above: config.above,
+            grant_floor: config.above,
             raft,
             state,
             mesh,
             runtime: Handle::current(),
             detector,
-            listener: Mutex::default(),
+            heartbeat_target: Mutex::default(),
             quorum,
             no_quorum: watch::Sender::new(None),
-            led: watch::Sender::new(None),
-            patience: Mutex::new(Patience::new(0)),
-            met: Mutex::default(),
-            began: Instant::now(),
+            leader: watch::Sender::new(None),
+            election_backoff: Mutex::new(ElectionBackoff::new(0)),
+            discovered_addresses: Mutex::default(),
+            started: Instant::now(),
             incarnation: 0.into(),
             tasks: Mutex::default(),
-            written: Mutex::new(Some(written)),
+            writer_task: Mutex::new(Some(writer_task)),
         };
         let membership = Self { inner: Arc::new(inner) };
-        membership.found(config.slots).await?;
-        membership.spawn();
+        membership.found_cluster(config.slots).await?;
+        membership.spawn_tasks();
         Ok(membership)
     }
 
-    /// Goes on where a start that was cut off had come to.
-    async fn found(&self, slots: u16) -> Result<(), Error> {
+    /// Does nothing except on the founder. It is idempotent, so an interrupted start resumes.
+    async fn found_cluster(&self, slots: u16) -> Result<(), Error> {
         let raft = &self.inner.raft;
         let stopped = |error: &dyn std::fmt::Display| Error::Stopped(error.to_string());
         if self.node() != FOUNDER {
@@ -120,18 +121,18 @@ impl Membership {
         }
         let spec = self.inner.spec.lock().clone();
         if !raft.is_initialized().await.map_err(|error| stopped(&error))? {
-            let first = std::collections::BTreeMap::from([(FOUNDER.0, BasicNode::new(&spec.address))]);
-            raft.initialize(first).await.map_err(|error| stopped(&error))?;
+            let initial_members = std::collections::BTreeMap::from([(FOUNDER.0, BasicNode::new(&spec.address))]);
+            raft.initialize(initial_members).await.map_err(|error| stopped(&error))?;
         }
-        let alone = raft.with_raft_state(|state| state.membership_state.effective().voter_ids().eq([FOUNDER.0])).await;
-        let alone = alone.map_err(|error| stopped(&error))?;
-        if !alone {
+        let is_only_voter = raft.with_raft_state(|state| state.membership_state.effective().voter_ids().eq([FOUNDER.0])).await;
+        let is_only_voter = is_only_voter.map_err(|error| stopped(&error))?;
+        if !is_only_voter {
             return Ok(());
         }
-        // Nobody else could: why wait for the time-out.
+        // This is the only voter, so it need not wait for the election timeout.
         raft.trigger().elect().await.map_err(|error| stopped(&error))?;
-        let found = Command::Found { cluster: self.inner.identity.cluster, node: FOUNDER, spec, slots, above: self.inner.above };
-        match self.propose(found).await? {
+        let command = Command::Found { cluster: self.inner.identity.cluster, node: FOUNDER, spec, slots, above: self.inner.grant_floor };
+        match self.propose(command).await? {
             Outcome::Active { incarnation } => {
                 self.inner.incarnation.store(incarnation, std::sync::atomic::Ordering::Release);
                 Ok(())
@@ -142,35 +143,35 @@ impl Membership {
         }
     }
 
-    fn spawn(&self) {
+    fn spawn_tasks(&self) {
         let tasks = [
-            tokio::spawn(self.clone().follow()),
-            tokio::spawn(self.clone().beat()),
-            tokio::spawn(self.clone().come_back()),
-            tokio::spawn(self.clone().look_out()),
-            tokio::spawn(self.clone().keep_voters()),
-            tokio::spawn(self.clone().look_for_quorum()),
-            tokio::spawn(self.clone().be_patient()),
+            tokio::spawn(self.clone().track_cluster()),
+            tokio::spawn(self.clone().send_heartbeats()),
+            tokio::spawn(self.clone().reactivate_when_marked_down()),
+            tokio::spawn(self.clone().run_leader_loop()),
+            tokio::spawn(self.clone().maintain_voters()),
+            tokio::spawn(self.clone().monitor_quorum()),
+            tokio::spawn(self.clone().gate_elections()),
         ];
         self.inner.tasks.lock().extend(tasks);
     }
 }
 
-/// A follower stands for election 260 to 320 ms after it last heard the leader, which it looks at every 90 ms; so there is a new
-/// leader within 450 ms. openraft's defaults are twice that.
-fn settings() -> openraft::Config {
-    let settings = openraft::Config {
+/// A follower stands for election 260 to 320 ms after it last heard the leader, and checks that every 90 ms, so a new leader is elected
+/// within 450 ms. openraft's defaults take twice as long.
+fn raft_config() -> openraft::Config {
+    let config = openraft::Config {
         cluster_name: "hubbub".into(),
         heartbeat_interval: 60,
         election_timeout_min: 100,
         election_timeout_max: 160,
         install_snapshot_timeout: 2_000,
-        // Encoded it is up to twice as long, and has to fit a frame.
+        // Encoding can double a chunk's size, and the result must fit in a frame.
         snapshot_max_chunk_size: 256 << 10,
         snapshot_policy: SnapshotPolicy::LogsSinceLast(1_000),
         max_in_snapshot_log_to_keep: 200,
         replication_lag_threshold: 2_000,
         ..openraft::Config::default()
     };
-    settings.validate().expect("these fit together")
+    config.validate().expect("the Raft settings are consistent")
 }

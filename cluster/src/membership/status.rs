@@ -1,4 +1,4 @@
-//! What an operator wants to know of the group, as this node sees it.
+//! This node's view of the cluster, for operators.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -11,37 +11,37 @@ use crate::ring::NodeId;
 use crate::state::State;
 
 #[derive(Clone, Debug, Serialize)]
-pub struct GroupStatus {
+pub struct ClusterStatus {
     pub node: NodeId,
-    /// `None` without a quorum, too: who led then cannot say so.
+    /// Also `None` without a quorum, because the last known leader cannot be confirmed.
     pub leader: Option<NodeId>,
     pub no_quorum_since: Option<SystemTime>,
     /// Rises with every election.
     pub term: u64,
     pub voters: BTreeSet<NodeId>,
-    /// They have the log and do not vote.
+    /// Nodes that replicate the log but do not vote.
     pub learners: BTreeSet<NodeId>,
-    /// Entries that this node has, and that it has applied.
+    /// The indexes of the last entry that this node has stored and of the last that it has applied.
     pub log: u64,
     pub applied: u64,
     pub state: Arc<State>,
 }
 
 impl Membership {
-    /// Waits until somebody leads who is not this one, and says who.
-    pub async fn led_by_another(&self, than: Option<NodeId>) -> NodeId {
-        let mut led = self.inner.led.subscribe();
-        let is_another = |leader: &Option<NodeId>| leader.is_some_and(|leader| Some(leader) != than);
-        let heard = led.wait_for(is_another).await.ok().and_then(|leader| *leader);
-        heard.expect("this has the sender, and waited for somebody")
+    /// Waits for a leader other than `previous` and returns it.
+    pub async fn wait_for_new_leader(&self, previous: Option<NodeId>) -> NodeId {
+        let mut leaders = self.inner.leader.subscribe();
+        let is_new = |leader: &Option<NodeId>| leader.is_some_and(|leader| Some(leader) != previous);
+        let new_leader = leaders.wait_for(is_new).await.ok().and_then(|leader| *leader);
+        new_leader.expect("`self` holds the sender, and the predicate requires a leader")
     }
 
-    pub fn status(&self) -> GroupStatus {
+    pub fn status(&self) -> ClusterStatus {
         let metrics = self.inner.raft.metrics();
         let metrics = metrics.borrow();
         let membership = metrics.membership_config.membership();
         let no_quorum_since = self.no_quorum_since();
-        GroupStatus {
+        ClusterStatus {
             node: self.node(),
             leader: metrics.current_leader.filter(|_| no_quorum_since.is_none()).map(NodeId),
             no_quorum_since,

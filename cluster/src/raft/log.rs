@@ -1,6 +1,6 @@
-//! The log as openraft asks for it. All of it is in memory, since compaction keeps it short; the disk is read once, at the start.
-//! Entries can be read when `append` returns and are durable when its callback is called. How far they are committed is not kept: after a
-//! restart the group says so again.
+//! openraft's log storage. Compaction keeps the log short, so all of it is held in memory and the disk is read only at start-up. Entries
+//! are readable when `append` returns and durable when its callback runs. The commit index is not persisted; the cluster re-establishes it
+//! after a restart.
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
@@ -13,46 +13,46 @@ use openraft::{LogState, OptionalSend, RaftLogId, RaftLogReader, StorageIOError}
 use parking_lot::Mutex;
 
 use super::disk::{Write, encode};
-use super::{Entry, Group, LogId, StorageError, Stored, Vote, Writer};
+use super::{Entry, LogId, StorageError, Stored, TypeConfig, Vote, Writer};
 
-/// Bytes of entries in one answer to a reader, so that a message of them fits a frame. One entry at least.
+/// Limits one read so that an append request fits in a frame. A read returns at least one entry.
 const READ_BYTES_MAX: usize = 512 << 10;
 
-/// Cheap to clone: readers are clones.
+/// Cheap to clone. Log readers are clones.
 #[derive(Clone)]
 pub struct LogStore {
-    kept: Arc<Mutex<Kept>>,
+    cache: Arc<Mutex<LogCache>>,
     writer: Writer,
 }
 
-struct Kept {
+struct LogCache {
     vote: Option<Vote>,
     purged: Option<LogId>,
-    /// Invariant: without a hole. With each entry how many bytes it takes.
+    /// Each entry with its encoded size in bytes. Invariant: the indexes have no gaps.
     entries: BTreeMap<u64, (Entry, usize)>,
 }
 
 impl LogStore {
     pub fn new(stored: &mut Stored, writer: Writer) -> Self {
         let entries = std::mem::take(&mut stored.entries);
-        let kept = Kept { vote: stored.vote, purged: stored.purged, entries };
-        Self { kept: Arc::new(Mutex::new(kept)), writer }
+        let cache = LogCache { vote: stored.vote, purged: stored.purged, entries };
+        Self { cache: Arc::new(Mutex::new(cache)), writer }
     }
 }
 
-impl RaftLogReader<Group> for LogStore {
+impl RaftLogReader<TypeConfig> for LogStore {
     async fn try_get_log_entries<R>(&mut self, range: R) -> Result<Vec<Entry>, StorageError>
     where
         R: RangeBounds<u64> + Clone + Debug + OptionalSend,
     {
-        Ok(self.kept.lock().entries.range(range).map(|(_, (entry, _))| entry.clone()).collect())
+        Ok(self.cache.lock().entries.range(range).map(|(_, (entry, _))| entry.clone()).collect())
     }
 
     async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> Result<Vec<Entry>, StorageError> {
-        let kept = self.kept.lock();
+        let cache = self.cache.lock();
         let mut bytes_left = READ_BYTES_MAX;
         let mut entries = Vec::new();
-        for (entry, bytes) in kept.entries.range(start..end).map(|(_, row)| row) {
+        for (entry, bytes) in cache.entries.range(start..end).map(|(_, row)| row) {
             if !entries.is_empty() && *bytes > bytes_left {
                 break;
             }
@@ -63,13 +63,13 @@ impl RaftLogReader<Group> for LogStore {
     }
 }
 
-impl RaftLogStorage<Group> for LogStore {
+impl RaftLogStorage<TypeConfig> for LogStore {
     type LogReader = Self;
 
-    async fn get_log_state(&mut self) -> Result<LogState<Group>, StorageError> {
-        let kept = self.kept.lock();
-        let last = kept.entries.last_key_value().map(|(_, (entry, _))| *entry.get_log_id());
-        Ok(LogState { last_purged_log_id: kept.purged, last_log_id: last.or(kept.purged) })
+    async fn get_log_state(&mut self) -> Result<LogState<TypeConfig>, StorageError> {
+        let cache = self.cache.lock();
+        let last = cache.entries.last_key_value().map(|(_, (entry, _))| *entry.get_log_id());
+        Ok(LogState { last_purged_log_id: cache.purged, last_log_id: last.or(cache.purged) })
     }
 
     async fn get_log_reader(&mut self) -> Self {
@@ -78,25 +78,25 @@ impl RaftLogStorage<Group> for LogStore {
 
     async fn save_vote(&mut self, vote: &Vote) -> Result<(), StorageError> {
         self.writer.write(Write::Vote(*vote)).await.map_err(|error| StorageIOError::write_vote(&error))?;
-        self.kept.lock().vote = Some(*vote);
+        self.cache.lock().vote = Some(*vote);
         Ok(())
     }
 
     async fn read_vote(&mut self) -> Result<Option<Vote>, StorageError> {
-        Ok(self.kept.lock().vote)
+        Ok(self.cache.lock().vote)
     }
 
-    async fn append<I>(&mut self, entries: I, flushed: LogFlushed<Group>) -> Result<(), StorageError>
+    async fn append<I>(&mut self, entries: I, flushed: LogFlushed<TypeConfig>) -> Result<(), StorageError>
     where
         I: IntoIterator<Item = Entry> + OptionalSend,
         I::IntoIter: OptionalSend,
     {
         let mut rows = Vec::new();
         {
-            let mut kept = self.kept.lock();
+            let mut cache = self.cache.lock();
             for entry in entries {
                 let (index, bytes) = (entry.log_id.index, encode(&entry));
-                kept.entries.insert(index, (entry, bytes.len()));
+                cache.entries.insert(index, (entry, bytes.len()));
                 rows.push((index, bytes));
             }
         }
@@ -104,22 +104,22 @@ impl RaftLogStorage<Group> for LogStore {
     }
 
     async fn truncate(&mut self, from: LogId) -> Result<(), StorageError> {
-        drop(self.kept.lock().entries.split_off(&from.index));
-        self.behind(Write::Truncate(from.index)).await
+        drop(self.cache.lock().entries.split_off(&from.index));
+        self.write_behind(Write::Truncate(from.index)).await
     }
 
     async fn purge(&mut self, upto: LogId) -> Result<(), StorageError> {
         {
-            let mut kept = self.kept.lock();
-            kept.entries = kept.entries.split_off(&(upto.index + 1));
-            kept.purged = Some(upto);
+            let mut cache = self.cache.lock();
+            cache.entries = cache.entries.split_off(&(upto.index + 1));
+            cache.purged = Some(upto);
         }
-        self.behind(Write::Purge(upto)).await
+        self.write_behind(Write::Purge(upto)).await
     }
 }
 
 impl LogStore {
-    async fn behind(&self, write: Write) -> Result<(), StorageError> {
+    async fn write_behind(&self, write: Write) -> Result<(), StorageError> {
         let written: io::Result<()> = self.writer.write_behind(write).await;
         Ok(written.map_err(|error| StorageIOError::write_logs(&error))?)
     }

@@ -1,5 +1,5 @@
-//! The state as openraft drives it. It is in memory; what is on disk is the last snapshot, from which and from the log a start makes it
-//! again. Whoever wants to know the state watches it; nobody but the log changes it.
+//! openraft's state machine. The state is held in memory and rebuilt at start-up from the last snapshot and the log. Only log entries
+//! change it, and readers observe it through a watch channel.
 
 use std::io::Cursor;
 use std::sync::Arc;
@@ -10,12 +10,12 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 
 use super::disk::{Write, decode, encode};
-use super::{Entry, Error, Group, LogId, SnapshotMeta, StorageError, Stored, StoredMembership, Writer};
+use super::{Entry, Error, LogId, SnapshotMeta, StorageError, Stored, StoredMembership, TypeConfig, Writer};
 use crate::state::{Outcome, State};
 
-pub struct Machine {
+pub struct StateMachine {
     applied: Arc<Mutex<Applied>>,
-    shown: watch::Sender<Arc<State>>,
+    published: watch::Sender<Arc<State>>,
     writer: Writer,
 }
 
@@ -25,30 +25,30 @@ struct Applied {
     membership: StoredMembership,
     state: State,
     snapshot: Option<(SnapshotMeta, Vec<u8>)>,
-    /// Two snapshots of the same entry have different names.
-    built: u64,
+    /// Gives two snapshots of the same entry different IDs.
+    snapshots_built: u64,
 }
 
-impl Machine {
-    /// The state is that of the last snapshot until openraft has gone through the log.
+impl StateMachine {
+    /// The state is that of the last snapshot until openraft has replayed the log.
     pub fn new(stored: &mut Stored, writer: Writer) -> Result<Self, Error> {
         let mut applied = Applied::default();
         if let Some((meta, bytes)) = stored.snapshot.take() {
             applied.install(meta, bytes)?;
         }
-        let shown = watch::Sender::new(Arc::new(applied.state.clone()));
-        Ok(Self { applied: Arc::new(Mutex::new(applied)), shown, writer })
+        let published = watch::Sender::new(Arc::new(applied.state.clone()));
+        Ok(Self { applied: Arc::new(Mutex::new(applied)), published, writer })
     }
 
     pub fn watch(&self) -> watch::Receiver<Arc<State>> {
-        self.shown.subscribe()
+        self.published.subscribe()
     }
 
-    fn show(&self, state: State) {
-        self.shown.send_if_modified(|shown| {
-            let changed = shown.version != state.version;
+    fn publish(&self, state: State) {
+        self.published.send_if_modified(|published| {
+            let changed = published.version != state.version;
             if changed {
-                *shown = Arc::new(state);
+                *published = Arc::new(state);
             }
             changed
         });
@@ -77,8 +77,8 @@ impl Applied {
     }
 }
 
-impl RaftStateMachine<Group> for Machine {
-    type SnapshotBuilder = Builder;
+impl RaftStateMachine<TypeConfig> for StateMachine {
+    type SnapshotBuilder = SnapshotBuilder;
 
     async fn applied_state(&mut self) -> Result<(Option<LogId>, StoredMembership), StorageError> {
         let applied = self.applied.lock();
@@ -97,13 +97,13 @@ impl RaftStateMachine<Group> for Machine {
             (outcomes, (applied.state.version != before).then(|| applied.state.clone()))
         };
         if let Some(state) = state {
-            self.show(state);
+            self.publish(state);
         }
         Ok(outcomes)
     }
 
-    async fn get_snapshot_builder(&mut self) -> Builder {
-        Builder { applied: self.applied.clone(), writer: self.writer.clone() }
+    async fn get_snapshot_builder(&mut self) -> SnapshotBuilder {
+        SnapshotBuilder { applied: self.applied.clone(), writer: self.writer.clone() }
     }
 
     async fn begin_receiving_snapshot(&mut self) -> Result<Box<Cursor<Vec<u8>>>, StorageError> {
@@ -112,51 +112,51 @@ impl RaftStateMachine<Group> for Machine {
 
     async fn install_snapshot(&mut self, meta: &SnapshotMeta, snapshot: Box<Cursor<Vec<u8>>>) -> Result<(), StorageError> {
         let bytes = snapshot.into_inner();
-        let fault = |error: &(dyn std::error::Error + 'static)| {
+        let storage_error = |error: &(dyn std::error::Error + 'static)| {
             StorageIOError::write_snapshot(Some(meta.signature()), openraft::AnyError::error(error.to_string()))
         };
-        // Looked at before it is kept: what cannot be read must not replace what can.
-        decode::<State>(&bytes).map_err(|error| fault(&error))?;
-        self.writer.write(Write::Snapshot(meta.clone(), bytes.clone())).await.map_err(|error| fault(&error))?;
+        // Validate before persisting, so that an unreadable snapshot cannot replace a readable one.
+        decode::<State>(&bytes).map_err(|error| storage_error(&error))?;
+        self.writer.write(Write::Snapshot(meta.clone(), bytes.clone())).await.map_err(|error| storage_error(&error))?;
         let state = {
             let mut applied = self.applied.lock();
-            applied.install(meta.clone(), bytes).map_err(|error| fault(&error))?;
+            applied.install(meta.clone(), bytes).map_err(|error| storage_error(&error))?;
             applied.state.clone()
         };
-        self.show(state);
+        self.publish(state);
         Ok(())
     }
 
-    async fn get_current_snapshot(&mut self) -> Result<Option<Snapshot<Group>>, StorageError> {
+    async fn get_current_snapshot(&mut self) -> Result<Option<Snapshot<TypeConfig>>, StorageError> {
         let snapshot = self.applied.lock().snapshot.clone();
         Ok(snapshot.map(|(meta, bytes)| Snapshot { meta, snapshot: Box::new(Cursor::new(bytes)) }))
     }
 }
 
-pub struct Builder {
+pub struct SnapshotBuilder {
     applied: Arc<Mutex<Applied>>,
     writer: Writer,
 }
 
-impl RaftSnapshotBuilder<Group> for Builder {
-    /// Is on disk when this returns; the log below it may go then.
-    async fn build_snapshot(&mut self) -> Result<Snapshot<Group>, StorageError> {
+impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {
+    /// The snapshot is durable when this returns, so the log below it can be purged.
+    async fn build_snapshot(&mut self) -> Result<Snapshot<TypeConfig>, StorageError> {
         let (meta, bytes) = {
             let mut applied = self.applied.lock();
-            applied.built += 1;
+            applied.snapshots_built += 1;
             let index = applied.last.map_or(0, |last| last.index);
             let meta = SnapshotMeta {
                 last_log_id: applied.last,
                 last_membership: applied.membership.clone(),
-                snapshot_id: format!("{index}-{}", applied.built),
+                snapshot_id: format!("{index}-{}", applied.snapshots_built),
             };
             (meta, encode(&applied.state))
         };
         let written = self.writer.write(Write::Snapshot(meta.clone(), bytes.clone())).await;
         written.map_err(|error| StorageIOError::write_snapshot(Some(meta.signature()), &error))?;
         let mut applied = self.applied.lock();
-        // One that was installed meanwhile is further.
-        if applied.snapshot.as_ref().is_none_or(|(kept, _)| kept.last_log_id <= meta.last_log_id) {
+        // A snapshot that was installed in the meantime may be newer.
+        if applied.snapshot.as_ref().is_none_or(|(current, _)| current.last_log_id <= meta.last_log_id) {
             applied.snapshot = Some((meta.clone(), bytes.clone()));
         }
         Ok(Snapshot { meta, snapshot: Box::new(Cursor::new(bytes)) })

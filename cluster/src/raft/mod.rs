@@ -1,5 +1,5 @@
-//! The group's log and state as openraft wants them kept: in memory for reading, in one small redb file for ever. What the entries mean
-//! is in `state`; who talks to whom is not known here.
+//! openraft's storage: the log and the state machine, read from memory and persisted in one small redb file. `state` defines what the
+//! entries mean, and `membership` handles the network.
 
 mod disk;
 mod log;
@@ -16,22 +16,22 @@ use crate::state::{Command, Outcome};
 
 pub use disk::{Disk, Identity, Stored, decode, encode};
 pub use log::LogStore;
-pub use machine::Machine;
+pub use machine::StateMachine;
 pub use writer::Writer;
 
 openraft::declare_raft_types!(
-    /// Entries are the state's commands. The address of a node is in both memberships, ours and openraft's.
-    pub Group: D = Command, R = Outcome, NodeId = u64, Node = BasicNode
+    /// Log entries are the state's commands. A node's address is recorded both in our state and in openraft's membership.
+    pub TypeConfig: D = Command, R = Outcome, NodeId = u64, Node = BasicNode
 );
 
-pub type Entry = openraft::Entry<Group>;
+pub type Entry = openraft::Entry<TypeConfig>;
 pub type LogId = openraft::LogId<u64>;
 pub type Vote = openraft::Vote<u64>;
 pub type SnapshotMeta = openraft::SnapshotMeta<u64, BasicNode>;
 pub type StoredMembership = openraft::StoredMembership<u64, BasicNode>;
 pub type StorageError = openraft::StorageError<u64>;
 
-/// The file cannot be used, or what is in it cannot be read.
+/// The Raft file cannot be used or decoded.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     #[error("cannot open the Raft log {path}: {why}")]

@@ -1,6 +1,5 @@
-//! Writes reach the disk in the order they were asked for, and what waits meanwhile goes into one transaction. The disk is waited for on a
-//! thread of its own, so that a slow one delays entries and not heartbeats. An error is final: what a failed fsync left behind is
-//! unknown, so nothing is written after it.
+//! Writes to the Raft file in submission order, combining queued writes into one transaction. Commits run on a blocking thread, so a slow
+//! disk delays entries but not heartbeats. An error is final, because the file's contents are unknown after a failed fsync.
 
 use std::io;
 use std::sync::Arc;
@@ -10,82 +9,82 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinHandle;
 
 use super::disk::Write;
-use super::{Disk, Group, Identity};
+use super::{Disk, Identity, TypeConfig};
 
-/// Orders that may wait, and that one transaction takes at most. Whoever asks for more waits.
-const ORDERS_MAX: usize = 256;
+/// The capacity of the queue, and the maximum writes per transaction. Callers wait while the queue is full.
+const QUEUE_MAX: usize = 256;
 
-struct Order {
+struct WriteRequest {
     write: Write,
-    done: Done,
+    completion: Completion,
 }
 
-enum Done {
-    Unasked,
-    Asked(oneshot::Sender<io::Result<()>>),
-    Appended(LogFlushed<Group>),
+enum Completion {
+    Detached,
+    Reply(oneshot::Sender<io::Result<()>>),
+    LogFlush(LogFlushed<TypeConfig>),
 }
 
 /// Cheap to clone.
 #[derive(Clone)]
 pub struct Writer {
-    orders: mpsc::Sender<Order>,
+    queue: mpsc::Sender<WriteRequest>,
 }
 
 impl Writer {
-    /// Must be called in the group's runtime, whose end is the writer's.
-    /// The task ends, and the file is closed, when the last writer is gone and all is written.
+    /// Must be called in the membership runtime, and the task stops with that runtime. It also ends, closing the file, once all `Writer`s
+    /// are dropped and all writes are complete.
     pub fn spawn(disk: Disk) -> (Self, JoinHandle<()>) {
-        let (orders, waiting) = mpsc::channel(ORDERS_MAX);
-        let task = tokio::spawn(run(Arc::new(disk), waiting));
-        (Self { orders }, task)
+        let (queue, requests) = mpsc::channel(QUEUE_MAX);
+        let task = tokio::spawn(run(Arc::new(disk), requests));
+        (Self { queue }, task)
     }
 
-    /// Is on disk when this returns.
+    /// The write is durable when this returns.
     pub async fn write(&self, write: Write) -> io::Result<()> {
-        let (done, answer) = oneshot::channel();
-        self.order(write, Done::Asked(done)).await?;
-        answer.await.unwrap_or_else(|_| Err(ended()))
+        let (completion, result) = oneshot::channel();
+        self.enqueue(write, Completion::Reply(completion)).await?;
+        result.await.unwrap_or_else(|_| Err(writer_stopped()))
     }
 
-    pub async fn remember(&self, identity: Identity) -> io::Result<()> {
+    pub async fn save_identity(&self, identity: Identity) -> io::Result<()> {
         self.write(Write::Identity(identity)).await
     }
 
-    /// Will be on disk before whatever is asked for later.
+    /// Returns once the write is queued. It becomes durable no later than any subsequent write.
     pub async fn write_behind(&self, write: Write) -> io::Result<()> {
-        self.order(write, Done::Unasked).await
+        self.enqueue(write, Completion::Detached).await
     }
 
-    pub async fn append(&self, rows: Vec<(u64, Vec<u8>)>, flushed: LogFlushed<Group>) -> io::Result<()> {
-        self.order(Write::Append(rows), Done::Appended(flushed)).await
+    pub async fn append(&self, rows: Vec<(u64, Vec<u8>)>, flushed: LogFlushed<TypeConfig>) -> io::Result<()> {
+        self.enqueue(Write::Append(rows), Completion::LogFlush(flushed)).await
     }
 
-    async fn order(&self, write: Write, done: Done) -> io::Result<()> {
-        self.orders.send(Order { write, done }).await.map_err(|_| ended())
+    async fn enqueue(&self, write: Write, completion: Completion) -> io::Result<()> {
+        self.queue.send(WriteRequest { write, completion }).await.map_err(|_| writer_stopped())
     }
 }
 
-fn ended() -> io::Error {
+fn writer_stopped() -> io::Error {
     io::Error::other("the Raft log writer has stopped; restart the node")
 }
 
-async fn run(disk: Arc<Disk>, mut waiting: mpsc::Receiver<Order>) {
-    let mut orders = Vec::with_capacity(ORDERS_MAX);
-    while waiting.recv_many(&mut orders, ORDERS_MAX).await > 0 {
-        let (writes, dones): (Vec<_>, Vec<_>) = orders.drain(..).map(|order| (order.write, order.done)).unzip();
+async fn run(disk: Arc<Disk>, mut requests: mpsc::Receiver<WriteRequest>) {
+    let mut batch = Vec::with_capacity(QUEUE_MAX);
+    while requests.recv_many(&mut batch, QUEUE_MAX).await > 0 {
+        let (writes, completions): (Vec<_>, Vec<_>) = batch.drain(..).map(|request| (request.write, request.completion)).unzip();
         let disk = disk.clone();
         let committed = tokio::task::spawn_blocking(move || disk.commit(&writes).map_err(|error| error.to_string())).await;
         let failure = committed.unwrap_or_else(|error| Err(error.to_string())).err();
         if let Some(why) = &failure {
             tracing::error!(%why, "cannot write the Raft log; this node leaves the cluster until it is restarted");
         }
-        for done in dones {
+        for completion in completions {
             let result = failure.as_ref().map_or(Ok(()), |why| Err(io::Error::other(why.clone())));
-            match done {
-                Done::Unasked => {}
-                Done::Asked(answer) => drop(answer.send(result)),
-                Done::Appended(flushed) => flushed.log_io_completed(result),
+            match completion {
+                Completion::Detached => {}
+                Completion::Reply(reply) => drop(reply.send(result)),
+                Completion::LogFlush(flushed) => flushed.log_io_completed(result),
             }
         }
         if failure.is_some() {

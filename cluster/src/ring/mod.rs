@@ -1,9 +1,9 @@
-//! The consistent-hash ring: an id's slot never changes, a slot's owner does.
+//! The consistent-hash ring. An ID's slot never changes, but a slot's owner can.
 
-mod outgrown;
 mod slot;
+mod stale_grants;
 mod table;
 
-pub use outgrown::Outgrown;
 pub use slot::{Kind, slot_of};
+pub use stale_grants::StaleGrants;
 pub use table::{NodeId, Placement, Ring, Table};

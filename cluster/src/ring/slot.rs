@@ -1,9 +1,9 @@
-//! Pure. From an id to its slot: fixed for ever, held by golden vectors.
+//! Pure. Maps an ID to its slot. The mapping must never change, and golden vectors enforce that.
 
 use schema::SlotId;
 use xxhash_rust::xxh3::xxh3_64;
 
-/// What kind of actor an id names; part of what is hashed, so that a user and a room with the same id differ.
+/// The kind of actor that an ID names. It is part of the hash, so a user and a room with the same ID hash differently.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
     Room = 1,
@@ -12,7 +12,7 @@ pub enum Kind {
 
 /// `xxh3_64(kind ‖ id) & (slots − 1)`.
 ///
-/// Panics: if `slots` is no power of two, 1 ≤ slots ≤ 16,384.
+/// Panics: unless `slots` is a power of two from 1 to 16,384.
 pub fn slot_of(kind: Kind, id: &[u8; 16], slots: u16) -> SlotId {
     assert!(slots.is_power_of_two() && slots <= 16_384, "the slot count must be a power of two up to 16,384, not {slots}");
     let mut key = [0; 17];
@@ -26,7 +26,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn slots_are_those_of_the_golden_vectors() {
+    fn slots_match_the_golden_vectors() {
         let ids = [[0; 16], [1; 16], [0xff; 16], *b"0123456789abcdef"];
         let slots: Vec<_> = ids.iter().flat_map(|id| [slot_of(Kind::Room, id, 256).0, slot_of(Kind::User, id, 16_384).0]).collect();
         assert_eq!(slots, GOLDEN);

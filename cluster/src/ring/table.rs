@@ -1,4 +1,4 @@
-//! The table of owners, and the cell that every hot path reads it from without a lock.
+//! The table of slot owners, and the [`Ring`] through which hot paths read it without a lock.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU16, Ordering};
@@ -8,28 +8,28 @@ use schema::SlotId;
 use schema::level::FeatureLevel;
 use serde::{Deserialize, Serialize};
 
-use super::{Kind, Outgrown, slot_of};
+use super::{Kind, StaleGrants, slot_of};
 
-/// A server process; from the membership's log, never reused.
+/// A node's ID: the Raft log index of its join entry. It is never reused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct NodeId(pub u64);
 
-/// Who owns a slot, and by which grant (epoch = grant << 16 | activation).
+/// A slot's owner and its grant (epoch = grant << 16 | activation).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Placement {
     pub owner: NodeId,
     pub grant: u64,
-    /// Whom the owner is about to hand it to. It stays the owner until that is done.
+    /// The destination of a move in flight. The current owner serves the slot until the move ends.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub moving: Option<NodeId>,
-    /// Who handed it over to this owner, and the grant by which they had it. `None`: nobody did.
+    /// The previous owner and its grant, if it handed the slot over.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub from: Option<(NodeId, u64)>,
 }
 
 impl Placement {
-    /// Of one that had no owner before, or one that is down.
+    /// A placement without a handover: the slot had no owner, or its owner is down.
     pub fn new(owner: NodeId, grant: u64) -> Self {
         Self { owner, grant, moving: None, from: None }
     }
@@ -39,13 +39,13 @@ impl Placement {
 pub struct Table {
     /// Rises with every change.
     pub version: u64,
-    /// By slot number; the length is a power of two.
+    /// Indexed by slot number. The length is a power of two.
     pub slots: Vec<Placement>,
 }
 
 impl Table {
-    /// One node that owns everything.
-    pub fn alone(node: NodeId, grant: u64, slots: u16) -> Self {
+    /// A table in which one node owns every slot.
+    pub fn single_node(node: NodeId, grant: u64, slots: u16) -> Self {
         Self { version: 1, slots: vec![Placement::new(node, grant); usize::from(slots)] }
     }
 }
@@ -56,12 +56,13 @@ pub struct Ring {
     node: NodeId,
     table: ArcSwap<Table>,
     feature_level: AtomicU16,
-    pub outgrown: Outgrown,
+    /// This node's slots that need a higher grant.
+    pub outgrown: StaleGrants,
 }
 
 impl Ring {
     pub fn new(node: NodeId, table: Table) -> Self {
-        Self { node, table: ArcSwap::from_pointee(table), feature_level: FeatureLevel::CURRENT.0.into(), outgrown: Outgrown::default() }
+        Self { node, table: ArcSwap::from_pointee(table), feature_level: FeatureLevel::CURRENT.0.into(), outgrown: StaleGrants::default() }
     }
     /// The level whose formats this node may write.
     pub fn feature_level(&self) -> FeatureLevel {
@@ -77,7 +78,7 @@ impl Ring {
     pub fn table(&self) -> Arc<Table> {
         self.table.load_full()
     }
-    /// Of the table it has now; what a wrong-owner answer carries.
+    /// The current table's version, which a wrong-owner response carries.
     pub fn version(&self) -> u64 {
         self.table.load().version
     }
@@ -90,17 +91,17 @@ impl Ring {
     pub fn placement(&self, slot: SlotId) -> Placement {
         self.table.load().slots[usize::from(slot.0)]
     }
-    pub fn is_ours(&self, slot: SlotId) -> bool {
+    pub fn is_local(&self, slot: SlotId) -> bool {
         self.placement(slot).owner == self.node
     }
-    /// Takes a table if it is newer than ours. Of two that come at once the newer one stays.
+    /// Installs `table` if it is newer and returns whether it did. Of two concurrent updates the newer one wins.
     ///
-    /// Panics: if it has another number of slots; that is chosen once and stays.
+    /// Panics: if the slot count differs, since it is fixed for the life of the data.
     pub fn update(&self, table: Table) -> bool {
         let table = Arc::new(table);
-        let before = self.table.rcu(|ours| {
-            assert_eq!(ours.slots.len(), table.slots.len(), "the number of slots never changes");
-            if table.version > ours.version { table.clone() } else { ours.clone() }
+        let before = self.table.rcu(|current| {
+            assert_eq!(current.slots.len(), table.slots.len(), "the number of slots never changes");
+            if table.version > current.version { table.clone() } else { current.clone() }
         });
         table.version > before.version
     }
@@ -111,12 +112,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_older_table_is_not_taken() {
-        let ring = Ring::new(NodeId(1), Table::alone(NodeId(1), 7, 8));
+    fn older_table_is_ignored() {
+        let ring = Ring::new(NodeId(1), Table::single_node(NodeId(1), 7, 8));
         let slot = ring.slot(Kind::Room, &[3; 16]);
-        assert!(ring.is_ours(slot));
-        assert!(!ring.update(Table::alone(NodeId(2), 8, 8)));
-        assert!(ring.update(Table { version: 2, ..Table::alone(NodeId(2), 8, 8) }));
-        assert!(!ring.is_ours(slot));
+        assert!(ring.is_local(slot));
+        assert!(!ring.update(Table::single_node(NodeId(2), 8, 8)));
+        assert!(ring.update(Table { version: 2, ..Table::single_node(NodeId(2), 8, 8) }));
+        assert!(!ring.is_local(slot));
     }
 }

@@ -1,5 +1,5 @@
-//! Pure. One entry of the log, applied. Refuses what does not fit the state as it is now: whoever proposed it saw an older one.
-//! What is refused changes nothing at all.
+//! Pure. Applies one log entry. An entry that does not fit the current state was proposed against an older one and is rejected. A rejected
+//! entry changes nothing.
 
 use schema::SlotId;
 
@@ -11,9 +11,9 @@ use crate::ring::{NodeId, Placement};
 type Applied = Result<Outcome, Refusal>;
 
 impl State {
-    /// `index` is the entry's place in the log; it rises from call to call.
+    /// `index` is the entry's log index, which must increase with each call.
     pub fn apply(&mut self, index: u64, command: &Command) -> Outcome {
-        match self.change(index, command) {
+        match self.try_apply(index, command) {
             Ok(outcome) => {
                 self.version = index;
                 outcome
@@ -22,7 +22,7 @@ impl State {
         }
     }
 
-    fn change(&mut self, index: u64, command: &Command) -> Applied {
+    fn try_apply(&mut self, index: u64, command: &Command) -> Applied {
         if !self.is_founded() && !matches!(command, Command::Found { .. }) {
             return Err(Refusal::NotFounded);
         }
@@ -56,7 +56,7 @@ impl State {
         if !slots.is_power_of_two() || slots > SLOTS_MAX {
             return Err(Refusal::Slots(slots));
         }
-        fits(spec)?;
+        validate_spec(spec)?;
         let grant = self.next_grant(index, above)?;
         self.cluster = cluster;
         self.slots = vec![Placement::new(node, grant); usize::from(slots)];
@@ -64,16 +64,17 @@ impl State {
         Ok(Outcome::Active { incarnation: index })
     }
 
-    /// Whoever begins to join at an address where another one began, or was lost with all it owned, takes that one's place: it can only
-    /// be the same machine, whose answer or whose disk is gone.
+    /// A new node replaces any slotless node at the same address that is joining or down. That can only be the same machine, after it lost
+    /// its join response or its disk.
     fn join(&mut self, id: NodeId, spec: &Spec) -> Applied {
-        fits(spec)?;
+        validate_spec(spec)?;
         let replaced = |node: &Node| node.spec.address == spec.address && matches!(node.status, Status::Joining | Status::Down);
-        let gone: Vec<_> = self.nodes.iter().filter(|(id, node)| replaced(node) && self.owned_by(**id) == 0).map(|(id, _)| *id).collect();
-        if self.nodes.len() - gone.len() >= NODES_MAX {
+        let superseded: Vec<_> =
+            self.nodes.iter().filter(|(id, node)| replaced(node) && self.slot_count_of(**id) == 0).map(|(id, _)| *id).collect();
+        if self.nodes.len() - superseded.len() >= NODES_MAX {
             return Err(Refusal::Full);
         }
-        gone.iter().for_each(|id| drop(self.nodes.remove(id)));
+        superseded.iter().for_each(|id| drop(self.nodes.remove(id)));
         self.nodes.insert(id, Node { spec: spec.clone(), status: Status::Joining, incarnation: 0, invite: None, before: None });
         Ok(Outcome::Joined { node: id, cluster: self.cluster })
     }
@@ -81,8 +82,8 @@ impl State {
     fn invite(&mut self, invite: [u8; 32]) -> Applied {
         self.invites.retain(|known| *known != invite);
         self.invites.push(invite);
-        let over = self.invites.len().saturating_sub(INVITES_MAX);
-        self.invites.drain(..over);
+        let excess = self.invites.len().saturating_sub(INVITES_MAX);
+        self.invites.drain(..excess);
         Ok(Outcome::Done)
     }
 
@@ -92,33 +93,33 @@ impl State {
         }
         let joined = self.join(id, spec)?;
         self.invites.retain(|known| *known != invite);
-        self.nodes.get_mut(&id).expect("it joined").invite = Some(invite);
+        self.nodes.get_mut(&id).expect("the node has just joined").invite = Some(invite);
         Ok(joined)
     }
 
     fn activate(&mut self, index: u64, id: NodeId, spec: &Spec, above: u64) -> Applied {
-        fits(spec)?;
+        validate_spec(spec)?;
         if !self.nodes.contains_key(&id) {
             return Err(Refusal::NoNode(id));
         }
         let grant = self.next_grant(index, above)?;
-        let before = self.shown_before(id, spec.fingerprint);
+        let before = self.previous_fingerprint(id, spec.fingerprint);
         self.nodes.insert(id, Node { spec: spec.clone(), status: Status::Active, incarnation: index, invite: None, before });
         self.slots.iter_mut().filter(|slot| slot.owner == id).for_each(|slot| (slot.grant, slot.from) = (grant, None));
         Ok(Outcome::Active { incarnation: index })
     }
 
     fn renew(&mut self, id: NodeId, fingerprint: [u8; 32]) -> Applied {
-        let before = self.shown_before(id, fingerprint);
+        let before = self.previous_fingerprint(id, fingerprint);
         let node = self.nodes.get_mut(&id).ok_or(Refusal::NoNode(id))?;
         (node.spec.fingerprint, node.before) = (fingerprint, before);
         Ok(Outcome::Done)
     }
 
-    /// Said again, the certificate before stays the one before.
-    fn shown_before(&self, id: NodeId, fingerprint: [u8; 32]) -> Option<[u8; 32]> {
+    /// Repeating the current fingerprint leaves the previous one unchanged.
+    fn previous_fingerprint(&self, id: NodeId, fingerprint: [u8; 32]) -> Option<[u8; 32]> {
         let node = self.nodes.get(&id)?;
-        if node.spec.fingerprint == fingerprint { node.before } else { Some(node.spec.fingerprint).filter(|shown| *shown != [0; 32]) }
+        if node.spec.fingerprint == fingerprint { node.before } else { Some(node.spec.fingerprint).filter(|recorded| *recorded != [0; 32]) }
     }
 
     fn drain(&mut self, id: NodeId) -> Applied {
@@ -127,7 +128,7 @@ impl State {
             return Err(Refusal::NotActive(id));
         }
         node.status = Status::Draining;
-        self.give_up_moves_to(id);
+        self.cancel_moves_to(id);
         Ok(Outcome::Done)
     }
 
@@ -137,7 +138,7 @@ impl State {
             return Err(Refusal::Stale);
         }
         node.status = Status::Down;
-        self.give_up_moves_to(id);
+        self.cancel_moves_to(id);
         Ok(Outcome::Done)
     }
 
@@ -146,16 +147,16 @@ impl State {
         if node.status == Status::Active {
             return Err(Refusal::StillActive(id));
         }
-        if self.owned_by(id) > 0 {
+        if self.slot_count_of(id) > 0 {
             return Err(Refusal::OwnsSlots(id));
         }
         self.nodes.remove(&id);
-        self.give_up_moves_to(id);
+        self.cancel_moves_to(id);
         Ok(Outcome::Done)
     }
 
     fn begin_move(&mut self, slot: SlotId, to: NodeId) -> Applied {
-        self.active(to)?;
+        self.require_active(to)?;
         let placement = self.slots.get_mut(usize::from(slot.0)).ok_or(Refusal::NoSlot(slot))?;
         if placement.owner == to || placement.moving.is_some() {
             return Err(Refusal::Stale);
@@ -173,15 +174,15 @@ impl State {
         Ok(Outcome::Done)
     }
 
-    /// A move is as good as another: one that came too late does not hold up the others.
+    /// The moves are independent, so a stale one does not block the others.
     fn begin_moves(&mut self, moves: &[(SlotId, NodeId)]) -> Applied {
-        let begun = moves.iter().filter(|(slot, to)| self.begin_move(*slot, *to).is_ok()).count();
-        if begun > 0 { Ok(Outcome::Done) } else { Err(Refusal::Stale) }
+        let started = moves.iter().filter(|(slot, to)| self.begin_move(*slot, *to).is_ok()).count();
+        if started > 0 { Ok(Outcome::Done) } else { Err(Refusal::Stale) }
     }
 
     fn end_moves(&mut self, index: u64, moves: &[(SlotId, NodeId)]) -> Applied {
-        let under_way = |(slot, to): &&(SlotId, NodeId)| self.slot(*slot).is_some_and(|placement| placement.moving == Some(*to));
-        let ended: Vec<_> = moves.iter().filter(under_way).copied().collect();
+        let is_in_flight = |(slot, to): &&(SlotId, NodeId)| self.slot(*slot).is_some_and(|placement| placement.moving == Some(*to));
+        let ended: Vec<_> = moves.iter().filter(is_in_flight).copied().collect();
         if ended.is_empty() {
             return Err(Refusal::Stale);
         }
@@ -197,13 +198,13 @@ impl State {
         *placement = Placement { from: Some((placement.owner, placement.grant)), ..Placement::new(to, grant) };
     }
 
-    /// All or none: a plan was made for one state.
+    /// All or nothing, because the plan was computed for one particular state.
     fn assign(&mut self, index: u64, from: NodeId, slots: &[(SlotId, NodeId)]) -> Applied {
-        if !self.is(from, Status::Down) || slots.is_empty() {
+        if !self.has_status(from, Status::Down) || slots.is_empty() {
             return Err(Refusal::Stale);
         }
         for (slot, to) in slots {
-            self.active(*to)?;
+            self.require_active(*to)?;
             if self.slot(*slot).ok_or(Refusal::NoSlot(*slot))?.owner != from {
                 return Err(Refusal::Stale);
             }
@@ -224,10 +225,10 @@ impl State {
         Ok(Outcome::Done)
     }
 
-    /// Above all that were given, and above the one named; the index of the entry where that is.
+    /// Issues a grant higher than all earlier grants and than `above`. It equals the entry's index if that is high enough.
     fn next_grant(&mut self, index: u64, above: u64) -> Result<u64, Refusal> {
         let grant = index.max(self.granted.saturating_add(1)).max(above.saturating_add(1));
-        // By what a node says of the store no group comes so far that it did not found: one could end the grants of all others.
+        // Only the founder may report a store grant in the upper half of the range. Otherwise one node could exhaust the grants for all.
         let is_forged = self.is_founded() && above > GRANT_MAX / 2 && above > self.granted;
         if grant > GRANT_MAX || is_forged {
             return Err(Refusal::Exhausted);
@@ -236,16 +237,16 @@ impl State {
         Ok(grant)
     }
 
-    fn active(&self, id: NodeId) -> Result<(), Refusal> {
-        if self.is(id, Status::Active) { Ok(()) } else { Err(Refusal::NotActive(id)) }
+    fn require_active(&self, id: NodeId) -> Result<(), Refusal> {
+        if self.has_status(id, Status::Active) { Ok(()) } else { Err(Refusal::NotActive(id)) }
     }
 
-    fn give_up_moves_to(&mut self, id: NodeId) {
+    fn cancel_moves_to(&mut self, id: NodeId) {
         self.slots.iter_mut().filter(|slot| slot.moving == Some(id)).for_each(|slot| slot.moving = None);
     }
 }
 
-fn fits(spec: &Spec) -> Result<(), Refusal> {
+fn validate_spec(spec: &Spec) -> Result<(), Refusal> {
     let is_too_long = spec.address.len() > ADDRESS_BYTES_MAX || spec.zone.len().max(spec.release.len()) > ZONE_BYTES_MAX;
     if is_too_long { Err(Refusal::TooLong) } else { Ok(()) }
 }

@@ -1,5 +1,5 @@
-//! Pure. What may be asked of the state, and what comes of it. These lie in logs on disk and go between nodes of two versions: fields
-//! are only ever added, with a default, and no variant changes its meaning (`tests/golden`).
+//! Pure. The state machine's commands and outcomes. They are stored in logs and exchanged between releases, so fields may only be added,
+//! with a default, and a variant's meaning must never change (`tests/golden`).
 
 use schema::SlotId;
 use schema::level::FeatureLevel;
@@ -7,19 +7,19 @@ use serde::{Deserialize, Serialize};
 
 use crate::ring::NodeId;
 
-/// What a node says of itself when it joins.
+/// A node's description of itself.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Spec {
-    /// `host:port` at which other nodes reach it.
+    /// The `host:port` at which other nodes reach it.
     pub address: String,
     #[serde(default)]
     pub zone: String,
-    /// Its share of the slots beside the others'; 0 takes none.
+    /// Its share of the slots, relative to the other nodes' weights. With 0 it takes none.
     pub weight: u16,
-    /// SHA-256 of its certificate; zeros while it has none.
+    /// The SHA-256 of its certificate, or zeros while it has none.
     #[serde(default)]
     pub fingerprint: [u8; 32],
-    /// Of the program, for who upgrades. A new kind of entry may be proposed only when all nodes are of a release that reads it.
+    /// The server's release name. A new kind of entry may be proposed only when every node runs a release that can read it.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub release: String,
 }
@@ -33,7 +33,7 @@ impl Spec {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Command {
-    /// The first entry of a cluster, by its first node, which owns everything by grants above the one named.
+    /// Creates the cluster. The founding node gets every slot, under a grant higher than `above`.
     Found {
         cluster: u128,
         node: NodeId,
@@ -41,27 +41,26 @@ pub enum Command {
         slots: u16,
         above: u64,
     },
-    /// The node's id is the index of this entry.
+    /// Adds a node, whose ID is the index of this entry.
     Join {
         spec: Spec,
     },
-    /// Whoever shows what this is the SHA-256 of may join, once. Of more than [`INVITES_MAX`](super::INVITES_MAX) the oldest is forgotten.
+    /// Allows one join with the secret that has this SHA-256. Beyond [`INVITES_MAX`](super::INVITES_MAX), the oldest invitation is dropped.
     Invite {
         invite: [u8; 32],
     },
-    /// As `Join`, by somebody who has nothing to show but an invitation. It is used up; while the node has not begun it may show it
-    /// again, since its answer may be lost.
+    /// Like `Join`, but requires and uses up an invitation. The node may reuse it until it activates, because the response may be lost.
     Admit {
         invite: [u8; 32],
         spec: Spec,
     },
-    /// A process of the node begins. It gets what it owns anew, by grants above the one named: the highest that it saw in the store.
+    /// Registers a new process of the node. Its slots get a new grant higher than `above`, the highest grant that it saw in the store.
     Activate {
         node: NodeId,
         spec: Spec,
         above: u64,
     },
-    /// The node shows another certificate from now on (SHA-256). The one before is believed until the next change.
+    /// Records the node's new certificate (SHA-256). The previous one stays trusted until the next change.
     Renew {
         node: NodeId,
         fingerprint: [u8; 32],
@@ -69,12 +68,12 @@ pub enum Command {
     Drain {
         node: NodeId,
     },
-    /// Said of one process: another one that began since stays up.
+    /// Marks one incarnation as down. A process that has activated since then stays up.
     Down {
         node: NodeId,
         incarnation: u64,
     },
-    /// Forgets a node that owns nothing.
+    /// Removes a node that owns no slots.
     Remove {
         node: NodeId,
     },
@@ -86,23 +85,23 @@ pub enum Command {
         slot: SlotId,
         to: NodeId,
     },
-    /// Those of them that fit the state, in one entry.
+    /// Starts several moves in one entry, skipping those that are stale.
     BeginMoves {
         moves: Vec<(SlotId, NodeId)>,
     },
     EndMoves {
         moves: Vec<(SlotId, NodeId)>,
     },
-    /// How many moves may be on their way from now on; 0 holds them. What dead nodes had is taken over all the same.
+    /// Sets the maximum number of moves in flight; 0 pauses moves. Slots of down nodes are reassigned regardless.
     Pace {
         moves_in_flight: u16,
     },
-    /// Takes slots from a node that cannot hand them over.
+    /// Reassigns slots from a node that is down and cannot hand them over.
     Assign {
         from: NodeId,
         slots: Vec<(SlotId, NodeId)>,
     },
-    /// The store knows a higher epoch than the slot's grant makes: a restored or copied store, a rebuilt group.
+    /// Raises a slot's grant because the store holds a higher epoch, as after restoring or copying a store or rebuilding the cluster.
     Raise {
         slot: SlotId,
         owner: NodeId,

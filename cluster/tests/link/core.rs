@@ -1,128 +1,128 @@
-//! The cores alone, where it takes a clock or somebody who breaks the protocol.
+//! Tests of the pure connection state machines, for cases that need a clock or a protocol violation.
 
 use bytes::Bytes;
 use cluster::NodeId;
-use cluster::link::{AskError, Frame, FrameError, Heard, Hello, Inbound, Lane, Limits, Outbound, Refusal, Speaks, Welcome};
+use cluster::link::{CallError, Frame, FrameError, Hello, Inbound, InboundEvent, Lane, Limits, Outbound, Refusal, VersionRange, Welcome};
 
 const LIMITS: Limits = Limits { queue_bytes_max: 1_000, asks_max: 3, silence_ms: 3_000, window_bytes: 100 };
 
-fn hello(speaks: Speaks, node: u64) -> Hello {
-    Hello { speaks, node: NodeId(node), lane: Lane::Chat, session: 1 }
+fn hello(versions: VersionRange, node: u64) -> Hello {
+    Hello { speaks: versions, node: NodeId(node), lane: Lane::Chat, session: 1 }
 }
 
-fn taken(core: &mut Outbound<u32>) -> Vec<Frame> {
+fn take_all(core: &mut Outbound<u32>) -> Vec<Frame> {
     let mut frames = Vec::new();
-    core.take(usize::MAX, &mut frames);
+    core.take_frames(usize::MAX, &mut frames);
     frames
 }
 
-fn up() -> Outbound<u32> {
+fn connected_outbound() -> Outbound<u32> {
     let mut core = Outbound::new(LIMITS);
-    core.connected(hello(Speaks::OURS, 1), 0);
-    assert!(matches!(taken(&mut core)[..], [Frame::Hello(_)]));
+    core.on_connected(hello(VersionRange::SUPPORTED, 1), 0);
+    assert!(matches!(take_all(&mut core)[..], [Frame::Hello(_)]));
     let welcome = Frame::Welcome(Welcome { version: 1, node: NodeId(2), window_bytes: LIMITS.window_bytes });
-    assert_eq!(core.hear(welcome, 0), Ok((true, None)));
+    assert_eq!(core.handle_frame(welcome, 0), Ok((true, None)));
     core
 }
 
 #[test]
-fn a_third_of_the_silence_is_a_reason_to_ask_and_all_of_it_is_death() {
-    let (mut core, mut told) = (up(), Vec::new());
-    assert!(core.tick(999, &mut told) && taken(&mut core).is_empty());
-    assert!(core.tick(1_000, &mut told));
-    assert_eq!(taken(&mut core), [Frame::Ping {}]);
-    assert!(core.tick(2_000, &mut told) && taken(&mut core).is_empty(), "asked once is enough");
-    core.hear(Frame::Pong {}, 2_500).unwrap();
-    assert!(core.tick(5_499, &mut told), "what was heard last counts");
-    assert!(!core.tick(5_500, &mut told));
+fn pings_after_a_third_of_the_timeout_and_closes_after_all() {
+    let (mut core, mut completed) = (connected_outbound(), Vec::new());
+    assert!(core.tick(999, &mut completed) && take_all(&mut core).is_empty());
+    assert!(core.tick(1_000, &mut completed));
+    assert_eq!(take_all(&mut core), [Frame::Ping {}]);
+    assert!(core.tick(2_000, &mut completed) && take_all(&mut core).is_empty(), "only one ping is sent");
+    core.handle_frame(Frame::Pong {}, 2_500).unwrap();
+    assert!(core.tick(5_499, &mut completed), "the timeout runs from the last received frame");
+    assert!(!core.tick(5_500, &mut completed));
 }
 
 #[test]
-fn a_request_is_late_at_its_time_and_is_not_sent_after_that() {
-    let (mut core, mut told) = (up(), Vec::new());
-    core.say(Bytes::from(vec![0; 100])).unwrap();
-    core.ask(Bytes::from_static(b"behind it"), 50, 7, 0).unwrap();
-    assert!(matches!(taken(&mut core)[..], [Frame::Say { .. }]), "there is no credit for more");
-    core.tick(49, &mut told);
-    assert!(told.is_empty());
-    core.tick(50, &mut told);
-    assert_eq!(told, [(7, Err(AskError::Late))]);
-    core.hear(Frame::Credit { bytes: 100 }, 60).unwrap();
-    assert_eq!(taken(&mut core), []);
+fn expired_request_fails_and_is_never_sent() {
+    let (mut core, mut completed) = (connected_outbound(), Vec::new());
+    core.send(Bytes::from(vec![0; 100])).unwrap();
+    core.request(Bytes::from_static(b"behind it"), 50, 7, 0).unwrap();
+    assert!(matches!(take_all(&mut core)[..], [Frame::Say { .. }]), "there is no credit for more");
+    core.tick(49, &mut completed);
+    assert!(completed.is_empty());
+    core.tick(50, &mut completed);
+    assert_eq!(completed, [(7, Err(CallError::Late))]);
+    core.handle_frame(Frame::Credit { bytes: 100 }, 60).unwrap();
+    assert_eq!(take_all(&mut core), []);
 }
 
 #[test]
-fn requests_beyond_the_bound_are_refused_at_once_and_the_others_are_not() {
-    let mut core = up();
-    (0..3).for_each(|n| core.ask(Bytes::new(), 1_000, n, 0).unwrap());
-    assert_eq!(core.ask(Bytes::new(), 1_000, 3, 0), Err((3, Err(AskError::Refused(Refusal::Busy)))));
-    assert_eq!(core.lost().len(), 3);
-    assert_eq!((core.asks(), core.queue_bytes()), (0, 0));
+fn requests_over_the_limit_are_rejected_immediately() {
+    let mut core = connected_outbound();
+    (0..3).for_each(|n| core.request(Bytes::new(), 1_000, n, 0).unwrap());
+    assert_eq!(core.request(Bytes::new(), 1_000, 3, 0), Err((3, Err(CallError::Refused(Refusal::Busy)))));
+    assert_eq!(core.on_disconnected().len(), 3);
+    assert_eq!((core.pending_requests(), core.queue_bytes()), (0, 0));
 }
 
 #[test]
-fn what_an_old_connection_left_is_not_sent_on_the_next() {
-    let mut core = up();
-    core.say(Bytes::from_static(b"old")).unwrap();
-    core.lost();
-    core.connected(hello(Speaks::OURS, 1), 10);
-    assert!(matches!(taken(&mut core)[..], [Frame::Hello(_)]));
+fn old_queue_is_not_sent_on_a_new_connection() {
+    let mut core = connected_outbound();
+    core.send(Bytes::from_static(b"old")).unwrap();
+    core.on_disconnected();
+    core.on_connected(hello(VersionRange::SUPPORTED, 1), 10);
+    assert!(matches!(take_all(&mut core)[..], [Frame::Hello(_)]));
 }
 
-fn greeted() -> Inbound {
+fn connected_inbound() -> Inbound {
     let mut core = Inbound::new(NodeId(2), NodeId(1), 100, 1_000);
-    assert!(matches!(core.hear(Frame::Hello(hello(Speaks::OURS, 1))), Ok(Heard::Arrived(_))));
+    assert!(matches!(core.handle_frame(Frame::Hello(hello(VersionRange::SUPPORTED, 1))), Ok(InboundEvent::Arrived(_))));
     let mut frames = Vec::new();
-    assert!(core.take(usize::MAX, &mut frames));
+    assert!(core.take_frames(usize::MAX, &mut frames));
     assert!(matches!(frames[..], [Frame::Welcome(_)]));
     core
 }
 
-fn say(bytes: usize) -> Frame {
+fn message(bytes: usize) -> Frame {
     Frame::Say { table: 1, body: Bytes::from(vec![0; bytes]) }
 }
 
 #[test]
-fn who_sends_more_than_was_allowed_is_cut_off() {
-    let mut core = greeted();
-    core.hear(say(60)).unwrap();
-    core.hear(say(60)).unwrap();
-    assert_eq!(core.hear(say(1)), Err(FrameError::OverCredit { over: 21 }));
+fn exceeding_the_window_is_a_protocol_error() {
+    let mut core = connected_inbound();
+    core.handle_frame(message(60)).unwrap();
+    core.handle_frame(message(60)).unwrap();
+    assert_eq!(core.handle_frame(message(1)), Err(FrameError::OverCredit { over: 21 }));
 }
 
 #[test]
-fn what_was_taken_in_may_be_sent_again() {
-    let mut core = greeted();
+fn consumed_bytes_are_returned_as_credit() {
+    let mut core = connected_inbound();
     for _ in 0..100 {
-        core.hear(say(60)).unwrap();
-        core.consumed(60);
+        core.handle_frame(message(60)).unwrap();
+        core.release(60);
     }
     let mut frames = Vec::new();
-    core.take(usize::MAX, &mut frames);
+    core.take_frames(usize::MAX, &mut frames);
     let credit: u32 = frames.iter().map(|frame| if let Frame::Credit { bytes } = frame { *bytes } else { 0 }).sum();
     assert_eq!(credit, 6_000);
 }
 
 #[test]
-fn only_the_node_that_the_certificate_names_is_greeted_and_only_in_a_tongue_that_both_speak() {
-    let refused = |hello| {
+fn handshake_rejects_a_wrong_node_or_unsupported_version() {
+    let rejection = |hello| {
         let mut core = Inbound::new(NodeId(2), NodeId(1), 100, 1_000);
-        assert_eq!(core.hear(Frame::Hello(hello)), Ok(Heard::Nothing));
+        assert_eq!(core.handle_frame(Frame::Hello(hello)), Ok(InboundEvent::Nothing));
         let mut frames = Vec::new();
-        assert!(!core.take(usize::MAX, &mut frames), "nothing follows");
+        assert!(!core.take_frames(usize::MAX, &mut frames), "the connection should close");
         frames
     };
-    assert_eq!(refused(hello(Speaks::OURS, 3)), [Frame::Refused { why: Refusal::Stranger }]);
-    let later = Speaks { oldest: Speaks::OURS.newest + 1, newest: Speaks::OURS.newest + 2 };
-    assert_eq!(refused(hello(later, 1)), [Frame::Refused { why: Refusal::Version }]);
+    assert_eq!(rejection(hello(VersionRange::SUPPORTED, 3)), [Frame::Refused { why: Refusal::Stranger }]);
+    let newer = VersionRange { oldest: VersionRange::SUPPORTED.newest + 1, newest: VersionRange::SUPPORTED.newest + 2 };
+    assert_eq!(rejection(hello(newer, 1)), [Frame::Refused { why: Refusal::Version }]);
 }
 
 #[test]
-fn frames_out_of_place_end_the_connection() {
+fn unexpected_frames_close_the_connection() {
     let mut fresh = Inbound::new(NodeId(2), NodeId(1), 100, 1_000);
-    assert!(matches!(fresh.hear(say(1)), Err(FrameError::OutOfPlace(_))), "before the greeting");
-    let mut core = greeted();
-    assert!(core.hear(Frame::Hello(hello(Speaks::OURS, 1))).is_err(), "greeted already");
-    assert!(core.hear(Frame::Pong {}).is_err(), "what nobody asked for");
-    assert!(up().hear(say(1), 0).is_err(), "who is dialled says nothing");
+    assert!(matches!(fresh.handle_frame(message(1)), Err(FrameError::OutOfPlace(_))), "a message before the handshake");
+    let mut core = connected_inbound();
+    assert!(core.handle_frame(Frame::Hello(hello(VersionRange::SUPPORTED, 1))).is_err(), "a second hello");
+    assert!(core.handle_frame(Frame::Pong {}).is_err(), "an unsolicited pong");
+    assert!(connected_outbound().handle_frame(message(1), 0).is_err(), "a message from the accepting side");
 }

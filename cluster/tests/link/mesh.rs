@@ -1,4 +1,4 @@
-//! All nodes at once: who is dialled, what is told of it, and in which order.
+//! Tests of the mesh: which nodes it dials, and what it reports in which order.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
@@ -6,222 +6,222 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use cluster::NodeId;
-use cluster::link::{AskError, Lane, Lanes, Listener, Meet, Mesh, SayError, SimNet, Status};
+use cluster::link::{CallError, ConnectionObserver, Lane, Lanes, Listener, Mesh, SendError, SimNet, Status};
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-use crate::link::conforms::patient;
-use crate::link::nets::{A, Above, B, Heard, listen};
+use crate::link::conformance::lenient_limits;
+use crate::link::fixture::{A, B, EventLog, RecordingHandler, listen};
 
 const C: NodeId = NodeId(3);
-const LONG: Duration = Duration::from_secs(600);
+const LONG_TIMEOUT: Duration = Duration::from_secs(600);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Event {
     Up(NodeId, u64),
-    Away(NodeId),
+    Down(NodeId),
 }
 
-/// What the mesh tells, in order; says `hello` at the start of each session.
+/// Records the mesh's notifications in order, and sends `hello` at the start of each session.
 #[derive(Default)]
-struct Told {
+struct RecordingObserver {
     events: watch::Sender<Vec<Event>>,
     mesh: OnceLock<Arc<Mesh>>,
 }
 
-impl Meet for Told {
+impl ConnectionObserver for RecordingObserver {
     fn up(&self, node: NodeId, session: u64) {
         if let Some(mesh) = self.mesh.get() {
-            mesh.say(node, Bytes::from_static(b"hello")).unwrap();
+            mesh.send(node, Bytes::from_static(b"hello")).unwrap();
         }
         self.events.send_modify(|events| events.push(Event::Up(node, session)));
     }
     fn away(&self, node: NodeId) {
-        self.events.send_modify(|events| events.push(Event::Away(node)));
+        self.events.send_modify(|events| events.push(Event::Down(node)));
     }
 }
 
-fn mesh(net: &SimNet) -> (Arc<Told>, Arc<Mesh>) {
-    let told = Arc::<Told>::default();
-    let mesh = Arc::new(Mesh::new(Arc::new(net.join(A, "a")), A, Lane::Chat, patient(), told.clone()));
-    (told, mesh)
+fn mesh(net: &SimNet) -> (Arc<RecordingObserver>, Arc<Mesh>) {
+    let observer = Arc::<RecordingObserver>::default();
+    let mesh = Arc::new(Mesh::new(Arc::new(net.join(A, "a")), A, Lane::Chat, lenient_limits(), observer.clone()));
+    (observer, mesh)
 }
 
-fn node(net: &SimNet, node: NodeId, address: &str) -> (Listener, Heard) {
-    listen(&Arc::new(net.join(node, address)), node, patient())
+fn node(net: &SimNet, node: NodeId, address: &str) -> (Listener, EventLog) {
+    listen(&Arc::new(net.join(node, address)), node, lenient_limits())
 }
 
 fn addresses<const N: usize>(nodes: [(NodeId, &str); N]) -> BTreeMap<NodeId, String> {
     nodes.map(|(node, address)| (node, address.to_owned())).into()
 }
 
-async fn up(mesh: &Mesh, node: NodeId) -> u64 {
+async fn wait_until_up(mesh: &Mesh, node: NodeId) -> u64 {
     let mut status = mesh.status(node).unwrap();
     let status = *status.wait_for(|status| *status != Status::Away).await.unwrap();
-    let Status::Up { session } = status else { unreachable!("it was waited for") };
+    let Status::Up { session } = status else { unreachable!("the predicate excludes `Away`") };
     session
 }
 
 #[tokio::test]
-async fn who_is_new_is_dialled_who_is_gone_is_hung_up_on_and_who_stays_notices_nothing() {
+async fn set_peers_dials_new_nodes_and_drops_removed_ones() {
     let net = SimNet::default();
     let (mut b, mut c) = (node(&net, B, "b"), node(&net, C, "c"));
     let (_, mesh) = mesh(&net);
-    mesh.follow(&addresses([(A, "a"), (B, "b")]));
-    up(&mesh, B).await;
-    let here = b.1.arrived().await;
-    mesh.follow(&addresses([(A, "a"), (B, "b"), (C, "c")]));
-    up(&mesh, C).await;
-    c.1.arrived().await;
-    let mut reached = mesh.up();
-    reached.sort();
-    assert_eq!(reached, [B, C]);
-    mesh.say(C, Bytes::from_static(b"for C")).unwrap();
-    assert_eq!(c.1.said().await.body, "for C");
-    mesh.follow(&addresses([(A, "a"), (B, "b")]));
-    c.1.gone().await;
-    assert_eq!(mesh.say(C, Bytes::new()), Err(SayError::Away));
-    mesh.say(B, Bytes::from_static(b"for B")).unwrap();
-    let said = b.1.said().await;
-    assert_eq!((said.from, &said.body[..]), (here, &b"for B"[..]));
+    mesh.set_peers(&addresses([(A, "a"), (B, "b")]));
+    wait_until_up(&mesh, B).await;
+    let sender = b.1.expect_connected().await;
+    mesh.set_peers(&addresses([(A, "a"), (B, "b"), (C, "c")]));
+    wait_until_up(&mesh, C).await;
+    c.1.expect_connected().await;
+    let mut connected = mesh.connected_nodes();
+    connected.sort();
+    assert_eq!(connected, [B, C]);
+    mesh.send(C, Bytes::from_static(b"for C")).unwrap();
+    assert_eq!(c.1.expect_message().await.body, "for C");
+    mesh.set_peers(&addresses([(A, "a"), (B, "b")]));
+    c.1.expect_disconnected().await;
+    assert_eq!(mesh.send(C, Bytes::new()), Err(SendError::Away));
+    mesh.send(B, Bytes::from_static(b"for B")).unwrap();
+    let message = b.1.expect_message().await;
+    assert_eq!((message.from, &message.body[..]), (sender, &b"for B"[..]));
 }
 
 #[tokio::test]
-async fn who_is_not_followed_is_away_at_once_and_so_are_we_to_ourselves() {
+async fn unknown_nodes_and_the_local_node_are_unreachable() {
     let net = SimNet::default();
     let (_, mesh) = mesh(&net);
-    mesh.follow(&addresses([(A, "a")]));
+    mesh.set_peers(&addresses([(A, "a")]));
     for node in [A, B] {
-        assert_eq!(mesh.say(node, Bytes::new()), Err(SayError::Away));
-        assert_eq!(mesh.ask(node, Bytes::new(), LONG).await, Err(AskError::Away));
+        assert_eq!(mesh.send(node, Bytes::new()), Err(SendError::Away));
+        assert_eq!(mesh.request(node, Bytes::new(), LONG_TIMEOUT).await, Err(CallError::Away));
         assert!(mesh.status(node).is_none());
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn one_session_with_a_node_is_told_to_be_over_before_the_next_one_is_up() {
+async fn session_end_is_reported_before_the_next_session_starts() {
     let net = SimNet::default();
     let _nodes = [node(&net, B, "b"), node(&net, B, "elsewhere")];
-    let (told, mesh) = mesh(&net);
-    for turn in 0..100 {
-        mesh.follow(&addresses([(B, if turn % 2 == 0 { "b" } else { "elsewhere" })]));
-        if turn % 7 == 0 {
-            mesh.follow(&BTreeMap::new());
+    let (observer, mesh) = mesh(&net);
+    for round in 0..100 {
+        mesh.set_peers(&addresses([(B, if round % 2 == 0 { "b" } else { "elsewhere" })]));
+        if round % 7 == 0 {
+            mesh.set_peers(&BTreeMap::new());
         }
-        if turn % 3 == 0 && mesh.status(B).is_some() {
-            up(&mesh, B).await;
+        if round % 3 == 0 && mesh.status(B).is_some() {
+            wait_until_up(&mesh, B).await;
         }
     }
-    mesh.follow(&addresses([(B, "b")]));
-    up(&mesh, B).await;
-    mesh.follow(&BTreeMap::new());
-    let mut events = told.events.subscribe();
-    let is_over = |events: &Vec<Event>| matches!(events.last(), Some(Event::Away(B)));
+    mesh.set_peers(&addresses([(B, "b")]));
+    wait_until_up(&mesh, B).await;
+    mesh.set_peers(&BTreeMap::new());
+    let mut events = observer.events.subscribe();
+    let is_over = |events: &Vec<Event>| matches!(events.last(), Some(Event::Down(B)));
     let events = events.wait_for(is_over).await.unwrap().clone();
-    assert!(events.len() >= 40, "there were sessions");
-    for two in events.chunks(2) {
-        assert!(matches!(two, [Event::Up(B, _), Event::Away(B)]), "{events:?}");
+    assert!(events.len() >= 40, "too few sessions were established");
+    for pair in events.chunks(2) {
+        assert!(matches!(pair, [Event::Up(B, _), Event::Down(B)]), "{events:?}");
     }
 }
 
 #[tokio::test]
-async fn what_is_said_on_being_up_is_the_first_that_is_heard_in_every_session() {
+async fn message_sent_from_the_up_callback_arrives_first() {
     let net = SimNet::default();
-    let (_listener, mut heard) = node(&net, B, "b");
-    let (told, mesh) = mesh(&net);
-    told.mesh.set(mesh.clone()).ok().unwrap();
-    mesh.follow(&addresses([(B, "b")]));
-    for turn in 0..3 {
-        let session = up(&mesh, B).await;
-        mesh.say(B, Bytes::from_static(b"later")).unwrap();
-        assert_eq!(heard.arrived().await.session, session);
-        assert_eq!(heard.said().await.body, "hello", "in session {turn}");
-        assert_eq!(heard.said().await.body, "later");
+    let (_listener, mut received) = node(&net, B, "b");
+    let (observer, mesh) = mesh(&net);
+    observer.mesh.set(mesh.clone()).ok().unwrap();
+    mesh.set_peers(&addresses([(B, "b")]));
+    for round in 0..3 {
+        let session = wait_until_up(&mesh, B).await;
+        mesh.send(B, Bytes::from_static(b"later")).unwrap();
+        assert_eq!(received.expect_connected().await.session, session);
+        assert_eq!(received.expect_message().await.body, "hello", "in session {round}");
+        assert_eq!(received.expect_message().await.body, "later");
         let mut status = mesh.status(B).unwrap();
         net.break_between(A, B);
-        heard.gone().await;
+        received.expect_disconnected().await;
         status.wait_for(|status| *status != Status::Up { session }).await.unwrap();
     }
 }
 
 #[tokio::test]
-async fn who_waits_for_an_answer_learns_of_the_end_after_it_was_told() {
+async fn pending_requests_fail_after_the_observer_is_notified() {
     let net = SimNet::default();
-    let (_listener, mut heard) = node(&net, B, "b");
-    let (told, mesh) = mesh(&net);
+    let (_listener, mut received) = node(&net, B, "b");
+    let (observer, mesh) = mesh(&net);
     for is_dropped in [false, true] {
-        mesh.follow(&addresses([(B, "b")]));
-        let session = up(&mesh, B).await;
-        heard.arrived().await;
-        let answer = mesh.ask(B, Bytes::from_static(b"?"), LONG);
-        let asked = heard.asked().await;
+        mesh.set_peers(&addresses([(B, "b")]));
+        let session = wait_until_up(&mesh, B).await;
+        received.expect_connected().await;
+        let response = mesh.request(B, Bytes::from_static(b"?"), LONG_TIMEOUT);
+        let request = received.expect_request().await;
         if is_dropped {
-            mesh.follow(&BTreeMap::new())
+            mesh.set_peers(&BTreeMap::new())
         } else {
             net.break_between(A, B)
         }
-        assert_eq!(answer.await, Err(AskError::Lost));
-        let events = told.events.borrow().clone();
-        assert_eq!(events[events.len() - 2..], [Event::Up(B, session), Event::Away(B)]);
-        drop(asked);
-        heard.gone().await;
+        assert_eq!(response.await, Err(CallError::Lost));
+        let events = observer.events.borrow().clone();
+        assert_eq!(events[events.len() - 2..], [Event::Up(B, session), Event::Down(B)]);
+        drop(request);
+        received.expect_disconnected().await;
     }
 }
 
 #[tokio::test]
-async fn the_newest_table_that_is_known_stands_on_what_is_said_to_those_who_come_later_too() {
+async fn messages_carry_the_newest_table_version_even_to_later_peers() {
     let net = SimNet::default();
-    let (_listener, mut heard) = node(&net, B, "b");
+    let (_listener, mut received) = node(&net, B, "b");
     let (_, mesh) = mesh(&net);
-    mesh.knows_table(9);
-    mesh.knows_table(8);
-    mesh.follow(&addresses([(B, "b")]));
-    up(&mesh, B).await;
-    heard.arrived().await;
-    mesh.say(B, Bytes::new()).unwrap();
-    assert_eq!(heard.said().await.table, 9);
-    mesh.knows_table(10);
-    mesh.say(B, Bytes::new()).unwrap();
-    assert_eq!(heard.said().await.table, 10);
+    mesh.set_table_version(9);
+    mesh.set_table_version(8);
+    mesh.set_peers(&addresses([(B, "b")]));
+    wait_until_up(&mesh, B).await;
+    received.expect_connected().await;
+    mesh.send(B, Bytes::new()).unwrap();
+    assert_eq!(received.expect_message().await.table, 9);
+    mesh.set_table_version(10);
+    mesh.send(B, Bytes::new()).unwrap();
+    assert_eq!(received.expect_message().await.table, 10);
 }
 
 #[tokio::test]
-async fn one_listener_brings_each_lane_to_the_one_above_it() {
+async fn one_listener_dispatches_each_lane_to_its_handler() {
     let net = SimNet::default();
-    let (group, mut group_heard) = Above::new();
-    let (chat, mut chat_heard) = Above::new();
+    let (group, mut group_events) = RecordingHandler::new();
+    let (chat, mut chat_events) = RecordingHandler::new();
     let lanes = Lanes { group: Arc::new(group), chat: Arc::new(chat) };
-    let _listener = Listener::listen(Arc::new(net.join(B, "b")), B, patient(), Arc::new(lanes));
+    let _listener = Listener::listen(Arc::new(net.join(B, "b")), B, lenient_limits(), Arc::new(lanes));
     let transport = Arc::new(net.join(A, "a"));
-    for (lane, heard) in [(Lane::Group, &mut group_heard), (Lane::Chat, &mut chat_heard)] {
-        let mesh = Mesh::new(transport.clone(), A, lane, patient(), Arc::new(()));
-        mesh.follow(&addresses([(B, "b")]));
-        assert_eq!(heard.arrived().await.lane, lane);
-        up(&mesh, B).await;
-        mesh.say(B, Bytes::from_static(b"said")).unwrap();
-        assert_eq!(heard.said().await.body, "said");
-        let answer = mesh.ask(B, Bytes::from_static(b"asked"), LONG);
-        heard.asked().await.answer(Ok(Bytes::from_static(b"answered")), 0);
-        assert_eq!(answer.await.unwrap(), "answered");
+    for (lane, received) in [(Lane::Group, &mut group_events), (Lane::Chat, &mut chat_events)] {
+        let mesh = Mesh::new(transport.clone(), A, lane, lenient_limits(), Arc::new(()));
+        mesh.set_peers(&addresses([(B, "b")]));
+        assert_eq!(received.expect_connected().await.lane, lane);
+        wait_until_up(&mesh, B).await;
+        mesh.send(B, Bytes::from_static(b"said")).unwrap();
+        assert_eq!(received.expect_message().await.body, "said");
+        let response = mesh.request(B, Bytes::from_static(b"asked"), LONG_TIMEOUT);
+        received.expect_request().await.respond(Ok(Bytes::from_static(b"answered")), 0);
+        assert_eq!(response.await.unwrap(), "answered");
         drop(mesh);
-        heard.gone().await;
+        received.expect_disconnected().await;
     }
-    assert!(group_heard.ready().is_empty() && chat_heard.ready().is_empty());
+    assert!(group_events.drain().is_empty() && chat_events.drain().is_empty());
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_that_shows_itself_is_dialled_at_once_however_long_it_was_away() {
+async fn redial_now_skips_the_backoff() {
     let net = SimNet::default();
     let (_, mesh) = mesh(&net);
-    mesh.follow(&addresses([(B, "b")]));
-    // Each try in vain is followed by a longer pause.
+    mesh.set_peers(&addresses([(B, "b")]));
+    // Each failed attempt lengthens the backoff.
     for _ in 0..20 {
         tokio::time::advance(Duration::from_secs(1)).await;
         tokio::task::yield_now().await;
     }
     let _b = node(&net, B, "b");
-    let shown = Instant::now();
-    mesh.call(B);
-    up(&mesh, B).await;
-    assert_eq!(shown.elapsed(), Duration::ZERO, "by the clock of the test, which only waiting moves");
+    let started = Instant::now();
+    mesh.redial_now(B);
+    wait_until_up(&mesh, B).await;
+    assert_eq!(started.elapsed(), Duration::ZERO, "the paused clock advances only while all tasks wait");
 }

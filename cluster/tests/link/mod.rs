@@ -1,21 +1,21 @@
-//! What the node link promises, over each of its transports, and what is TLS's own.
+//! Tests of the link's guarantees over each transport, and of TLS-specific behaviour.
 
 mod busy;
-mod conforms;
+mod conformance;
 mod core;
+mod fixture;
 mod golden;
 mod mesh;
-mod nets;
 mod partition;
 mod rogue;
 mod tls;
 
 mod sim {
-    use crate::link::nets::Sim;
-    crate::link::conforms::suite!(Sim);
+    use crate::link::fixture::Sim;
+    crate::link::conformance::suite!(Sim);
 }
 
 mod tcp {
-    use crate::link::nets::Tcp;
-    crate::link::conforms::suite!(Tcp);
+    use crate::link::fixture::Tcp;
+    crate::link::conformance::suite!(Tcp);
 }

@@ -1,140 +1,141 @@
-//! Somebody at the door who is no node of the group, or pretends to be another: nothing of it reaches whoever is above the link, and a
-//! node that is one is let in afterwards as before.
+//! Tests peers that are not members or that impersonate another node. None of their traffic may reach the handler, and a real member must
+//! still be able to connect afterwards.
 
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use cluster::NodeId;
-use cluster::link::{Authority, Credentials, Frame, Hello, Lane, Line, Peer, Speaks, TcpTransport, Transport, encode};
+use cluster::link::{Authority, Credentials, DialTarget, Frame, Hello, Lane, Peer, TcpTransport, Transport, VersionRange, encode};
 use rcgen::{CertificateParams, ExtendedKeyUsagePurpose, Issuer, KeyPair, KeyUsagePurpose};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
-use crate::link::conforms::{patient, up};
-use crate::link::nets::{A, B, Heard, anywhere, listen};
+use crate::link::conformance::{lenient_limits, wait_until_up};
+use crate::link::fixture::{A, B, EventLog, any_loopback_port, listen};
 
-struct Door {
+struct TestListener {
     authority: Authority,
     address: String,
-    heard: Heard,
+    events: EventLog,
     _listener: cluster::link::Listener,
 }
 
-async fn open() -> Door {
-    let authority = Authority::make().unwrap();
-    let b = Arc::new(TcpTransport::bind(anywhere(), &authority.issue(B).unwrap(), Arc::new(|_, _| true)).await.unwrap());
-    let (listener, heard) = listen(&b, B, patient());
-    Door { authority, address: b.address().unwrap().to_string(), heard, _listener: listener }
+async fn start_listener() -> TestListener {
+    let authority = Authority::generate().unwrap();
+    let b = Arc::new(TcpTransport::bind(any_loopback_port(), &authority.issue(B).unwrap(), Arc::new(|_, _| true)).await.unwrap());
+    let (listener, events) = listen(&b, B, lenient_limits());
+    TestListener { authority, address: b.address().unwrap().to_string(), events, _listener: listener }
 }
 
-impl Door {
+impl TestListener {
     async fn transport(&self, credentials: &Credentials) -> TcpTransport {
-        TcpTransport::bind(anywhere(), credentials, Arc::new(|_, _| true)).await.unwrap()
+        TcpTransport::bind(any_loopback_port(), credentials, Arc::new(|_, _| true)).await.unwrap()
     }
 
-    /// Nobody was let in, and a node still is.
-    async fn stands(mut self) {
-        assert!(self.heard.ready().is_empty(), "somebody was let in");
+    /// Asserts that no peer was admitted and that a member can still connect.
+    async fn assert_unaffected(mut self) {
+        assert!(self.events.drain().is_empty(), "a rogue peer reached the handler");
         let a = Arc::new(self.transport(&self.authority.issue(A).unwrap()).await);
-        let peer = Peer::dial(a, Line { us: A, them: B, address: self.address.clone(), lane: Lane::Group }, patient());
-        up(&peer).await;
-        assert_eq!(self.heard.arrived().await.node, A);
+        let peer = Peer::dial(a, DialTarget { us: A, them: B, address: self.address.clone(), lane: Lane::Group }, lenient_limits());
+        wait_until_up(&peer).await;
+        assert_eq!(self.events.expect_connected().await.node, A);
     }
 }
 
 fn hello(node: NodeId) -> Vec<u8> {
     let mut bytes = Vec::new();
-    encode(&Frame::Hello(Hello { speaks: Speaks::OURS, node, lane: Lane::Group, session: 1 }), &mut bytes);
+    encode(&Frame::Hello(Hello { speaks: VersionRange::SUPPORTED, node, lane: Lane::Group, session: 1 }), &mut bytes);
     bytes
 }
 
-/// Until the other side hangs up.
-async fn to_the_end(stream: &mut (impl AsyncRead + Unpin)) {
+async fn read_until_closed(stream: &mut (impl AsyncRead + Unpin)) {
     let _ = stream.read_to_end(&mut Vec::new()).await;
 }
 
 #[tokio::test]
-async fn who_speaks_in_the_clear_is_turned_away() {
-    let door = open().await;
-    let mut stream = TcpStream::connect(&door.address).await.unwrap();
+async fn plaintext_connection_is_rejected() {
+    let server = start_listener().await;
+    let mut stream = TcpStream::connect(&server.address).await.unwrap();
     stream.write_all(&hello(A)).await.unwrap();
-    to_the_end(&mut stream).await;
-    door.stands().await;
+    read_until_closed(&mut stream).await;
+    server.assert_unaffected().await;
 }
 
 #[tokio::test]
-async fn a_certificate_that_has_ended_opens_nothing() {
-    let door = open().await;
+async fn expired_certificate_is_rejected() {
+    let server = start_listener().await;
     let key = KeyPair::generate().unwrap();
     let mut params = CertificateParams::new(vec!["node-1.hubbub.internal".into()]).unwrap();
     params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
     params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
     let (before, after) = (SystemTime::now() - Duration::from_secs(86_400), SystemTime::now() - Duration::from_secs(60));
-    let authority_key = KeyPair::from_pem(&door.authority.key_pem()).unwrap();
-    let issuer = Issuer::from_ca_cert_pem(door.authority.certificate_pem(), authority_key).unwrap();
-    // The same, but for its end, is one that is let in.
-    for (ends, is_let_in) in [(SystemTime::now() + Duration::from_secs(3_600), true), (after, false)] {
-        (params.not_before, params.not_after) = (before.into(), ends.into());
+    let authority_key = KeyPair::from_pem(&server.authority.key_pem()).unwrap();
+    let issuer = Issuer::from_ca_cert_pem(server.authority.certificate_pem(), authority_key).unwrap();
+    // As a control, the same certificate with a later expiry is accepted.
+    for (expiry, is_accepted) in [(SystemTime::now() + Duration::from_secs(3_600), true), (after, false)] {
+        (params.not_before, params.not_after) = (before.into(), expiry.into());
         let certificate = params.clone().signed_by(&key, &issuer).unwrap().pem();
-        let credentials = Credentials::from_pem(&certificate, &key.serialize_pem(), door.authority.certificate_pem()).unwrap();
-        let mut stream = door.transport(&credentials).await.dial(B, &door.address, Lane::Chat).await.unwrap();
+        let credentials = Credentials::from_pem(&certificate, &key.serialize_pem(), server.authority.certificate_pem()).unwrap();
+        let mut stream = server.transport(&credentials).await.dial(B, &server.address, Lane::Chat).await.unwrap();
         let _ = stream.write_all(&hello(NodeId(99))).await;
-        let mut heard = Vec::new();
-        let _ = stream.read_to_end(&mut heard).await;
-        // To one whose certificate is good it is at least said that it is not node 99.
-        assert_eq!(!heard.is_empty(), is_let_in);
+        let mut received = Vec::new();
+        let _ = stream.read_to_end(&mut received).await;
+        // With a valid certificate, the peer at least receives a rejection of its claim to be node 99.
+        assert_eq!(!received.is_empty(), is_accepted);
     }
-    door.stands().await;
+    server.assert_unaffected().await;
 }
 
 #[tokio::test]
-async fn who_has_a_certificate_of_its_own_is_nobody_else() {
-    let door = open().await;
-    let mut stream = door.transport(&door.authority.issue(NodeId(3)).unwrap()).await.dial(B, &door.address, Lane::Chat).await.unwrap();
+async fn valid_certificate_cannot_impersonate_another_node() {
+    let server = start_listener().await;
+    let mut stream =
+        server.transport(&server.authority.issue(NodeId(3)).unwrap()).await.dial(B, &server.address, Lane::Chat).await.unwrap();
     stream.write_all(&hello(A)).await.unwrap();
-    to_the_end(&mut stream).await;
-    door.stands().await;
+    read_until_closed(&mut stream).await;
+    server.assert_unaffected().await;
 }
 
 #[tokio::test]
-async fn a_frame_of_four_gigabytes_is_the_end_before_its_first_byte_is_kept() {
-    let mut door = open().await;
-    let mut stream = door.transport(&door.authority.issue(NodeId(3)).unwrap()).await.dial(B, &door.address, Lane::Chat).await.unwrap();
+async fn oversized_frame_closes_the_connection_before_it_is_buffered() {
+    let mut server = start_listener().await;
+    let mut stream =
+        server.transport(&server.authority.issue(NodeId(3)).unwrap()).await.dial(B, &server.address, Lane::Chat).await.unwrap();
     stream.write_all(&hello(NodeId(3))).await.unwrap();
-    assert_eq!(door.heard.arrived().await.node, NodeId(3));
+    assert_eq!(server.events.expect_connected().await.node, NodeId(3));
     stream.write_all(&[0xff; 4]).await.unwrap();
-    to_the_end(&mut stream).await;
-    assert_eq!(door.heard.gone().await.node, NodeId(3));
-    door.stands().await;
+    read_until_closed(&mut stream).await;
+    assert_eq!(server.events.expect_disconnected().await.node, NodeId(3));
+    server.assert_unaffected().await;
 }
 
 #[tokio::test]
-async fn a_handshake_that_was_listened_to_lets_nobody_in_a_second_time() {
-    let mut door = open().await;
-    let between = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let a = door.transport(&door.authority.issue(A).unwrap()).await;
-    let (at, beyond) = (between.local_addr().unwrap().to_string(), door.address.clone());
-    let listens = tokio::spawn(async move {
-        let (near, far) = (between.accept().await.unwrap().0, TcpStream::connect(beyond).await.unwrap());
-        let ((mut near_read, mut near_write), (mut far_read, mut far_write)) = (near.into_split(), far.into_split());
-        tokio::spawn(async move { tokio::io::copy(&mut far_read, &mut near_write).await });
-        let mut listened = Vec::new();
+async fn replayed_handshake_is_rejected() {
+    let mut server = start_listener().await;
+    let proxy = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let a = server.transport(&server.authority.issue(A).unwrap()).await;
+    let (proxy_address, server_address) = (proxy.local_addr().unwrap().to_string(), server.address.clone());
+    let recorder = tokio::spawn(async move {
+        let (client, upstream) = (proxy.accept().await.unwrap().0, TcpStream::connect(server_address).await.unwrap());
+        let ((mut client_read, mut client_write), (mut upstream_read, mut upstream_write)) = (client.into_split(), upstream.into_split());
+        tokio::spawn(async move { tokio::io::copy(&mut upstream_read, &mut client_write).await });
+        let mut recorded = Vec::new();
         let mut bytes = [0; 4_096];
-        while let Ok(count @ 1..) = near_read.read(&mut bytes).await {
-            listened.extend_from_slice(&bytes[..count]);
-            far_write.write_all(&bytes[..count]).await.unwrap();
+        while let Ok(count @ 1..) = client_read.read(&mut bytes).await {
+            recorded.extend_from_slice(&bytes[..count]);
+            upstream_write.write_all(&bytes[..count]).await.unwrap();
         }
-        listened
+        recorded
     });
-    let mut stream = a.dial(B, &at, Lane::Chat).await.unwrap();
+    let mut stream = a.dial(B, &proxy_address, Lane::Chat).await.unwrap();
     stream.write_all(&hello(A)).await.unwrap();
-    assert_eq!(door.heard.arrived().await.node, A);
+    assert_eq!(server.events.expect_connected().await.node, A);
     stream.shutdown().await.unwrap();
     drop(stream);
-    door.heard.gone().await;
-    let listened = listens.await.unwrap();
-    let mut again = TcpStream::connect(&door.address).await.unwrap();
-    again.write_all(&listened).await.unwrap();
-    to_the_end(&mut again).await;
-    door.stands().await;
+    server.events.expect_disconnected().await;
+    let recorded = recorder.await.unwrap();
+    let mut replay = TcpStream::connect(&server.address).await.unwrap();
+    replay.write_all(&recorded).await.unwrap();
+    read_until_closed(&mut replay).await;
+    server.assert_unaffected().await;
 }

@@ -1,24 +1,24 @@
-//! Who is let in over TLS, and that a certificate is replaced while connections live.
+//! Tests of TLS authentication, and of replacing a certificate while connections are open.
 
 use std::sync::Arc;
 
 use bytes::Bytes;
 use cluster::NodeId;
-use cluster::link::{Authority, Incoming, Lane, Line, Peer, TcpTransport, Transport, Trust, fingerprint};
+use cluster::link::{Authority, DialTarget, Incoming, Lane, Peer, TcpTransport, Transport, Trust, fingerprint};
 
-use crate::link::conforms::{patient, up};
-use crate::link::nets::{A, B, anywhere, listen};
+use crate::link::conformance::{lenient_limits, wait_until_up};
+use crate::link::fixture::{A, B, any_loopback_port, listen};
 
-fn everybody() -> Arc<Trust> {
+fn trust_all() -> Arc<Trust> {
     Arc::new(|_, _| true)
 }
 
 async fn bind(authority: &Authority, node: NodeId, trust: Arc<Trust>) -> Arc<TcpTransport> {
-    Arc::new(TcpTransport::bind(anywhere(), &authority.issue(node).unwrap(), trust).await.unwrap())
+    Arc::new(TcpTransport::bind(any_loopback_port(), &authority.issue(node).unwrap(), trust).await.unwrap())
 }
 
-/// Whether A gets through to B, as each of them sees it.
-async fn meet(a: &TcpTransport, b: &TcpTransport) -> (bool, bool) {
+/// Returns whether the handshake from A to B succeeded on each side.
+async fn handshake(a: &TcpTransport, b: &TcpTransport) -> (bool, bool) {
     let address = b.address().unwrap().to_string();
     let (dialled, opened) = tokio::join!(a.dial(B, &address, Lane::Chat), async { b.accept().await.unwrap().open().await });
     if let Ok((node, _)) = &opened {
@@ -28,72 +28,72 @@ async fn meet(a: &TcpTransport, b: &TcpTransport) -> (bool, bool) {
 }
 
 #[tokio::test]
-async fn nodes_of_one_authority_meet() {
-    let authority = Authority::make().unwrap();
-    let (a, b) = (bind(&authority, A, everybody()).await, bind(&authority, B, everybody()).await);
-    assert_eq!(meet(&a, &b).await, (true, true));
+async fn nodes_with_the_same_ca_connect() {
+    let authority = Authority::generate().unwrap();
+    let (a, b) = (bind(&authority, A, trust_all()).await, bind(&authority, B, trust_all()).await);
+    assert_eq!(handshake(&a, &b).await, (true, true));
 }
 
 #[tokio::test]
-async fn a_node_of_another_authority_is_let_in_by_nobody() {
-    let (ours, theirs) = (Authority::make().unwrap(), Authority::make().unwrap());
-    let (a, b) = (bind(&theirs, A, everybody()).await, bind(&ours, B, everybody()).await);
-    assert_eq!(meet(&a, &b).await, (false, false));
+async fn node_with_another_ca_is_rejected() {
+    let (own_ca, other_ca) = (Authority::generate().unwrap(), Authority::generate().unwrap());
+    let (a, b) = (bind(&other_ca, A, trust_all()).await, bind(&own_ca, B, trust_all()).await);
+    assert_eq!(handshake(&a, &b).await, (false, false));
 }
 
 #[tokio::test]
-async fn who_knocks_at_a_node_of_another_group_is_told_so_in_words() {
-    let (ours, theirs) = (Authority::make().unwrap(), Authority::make().unwrap());
-    let (a, b) = (bind(&ours, A, everybody()).await, bind(&theirs, B, everybody()).await);
-    let (address, authority) = (b.address().unwrap().to_string(), fingerprint(&ours.issue(A).unwrap().authority));
-    let (knocked, _) = tokio::join!(a.knock(&address, authority), async { b.accept().await.unwrap().open().await });
-    assert_eq!(knocked.err().unwrap().to_string(), "the peer belongs to a different cluster");
+async fn bootstrap_to_another_cluster_gives_a_clear_error() {
+    let (own_ca, other_ca) = (Authority::generate().unwrap(), Authority::generate().unwrap());
+    let (a, b) = (bind(&own_ca, A, trust_all()).await, bind(&other_ca, B, trust_all()).await);
+    let (address, authority) = (b.address().unwrap().to_string(), fingerprint(&own_ca.issue(A).unwrap().authority));
+    let (result, _) = tokio::join!(a.knock(&address, authority), async { b.accept().await.unwrap().open().await });
+    assert_eq!(result.err().unwrap().to_string(), "the peer belongs to a different cluster");
 }
 
 #[tokio::test]
-async fn a_node_that_answers_at_the_address_of_another_is_not_talked_to() {
-    let authority = Authority::make().unwrap();
-    let (a, c) = (bind(&authority, A, everybody()).await, bind(&authority, NodeId(3), everybody()).await);
-    assert!(!meet(&a, &c).await.0);
+async fn wrong_node_at_the_dialled_address_is_rejected() {
+    let authority = Authority::generate().unwrap();
+    let (a, c) = (bind(&authority, A, trust_all()).await, bind(&authority, NodeId(3), trust_all()).await);
+    assert!(!handshake(&a, &c).await.0);
 }
 
 #[tokio::test]
-async fn a_certificate_that_the_membership_does_not_have_is_not_believed_by_either_side() {
-    let authority = Authority::make().unwrap();
-    let none: Arc<Trust> = Arc::new(|_, _| false);
-    let (a, b) = (bind(&authority, A, everybody()).await, bind(&authority, B, none.clone()).await);
-    assert!(!meet(&a, &b).await.1);
-    let (a, b) = (bind(&authority, A, none).await, bind(&authority, B, everybody()).await);
-    assert!(!meet(&a, &b).await.0);
+async fn untrusted_fingerprint_is_rejected_by_either_side() {
+    let authority = Authority::generate().unwrap();
+    let trust_none: Arc<Trust> = Arc::new(|_, _| false);
+    let (a, b) = (bind(&authority, A, trust_all()).await, bind(&authority, B, trust_none.clone()).await);
+    assert!(!handshake(&a, &b).await.1);
+    let (a, b) = (bind(&authority, A, trust_none).await, bind(&authority, B, trust_all()).await);
+    assert!(!handshake(&a, &b).await.0);
 }
 
 #[tokio::test]
-async fn what_membership_is_asked_is_the_certificate_that_was_issued() {
-    let authority = Authority::make().unwrap();
+async fn trust_check_receives_the_issued_fingerprint() {
+    let authority = Authority::generate().unwrap();
     let issued = authority.issue(A).unwrap();
     let expected = issued.fingerprint();
-    let a = TcpTransport::bind(anywhere(), &issued, everybody()).await.unwrap();
+    let a = TcpTransport::bind(any_loopback_port(), &issued, trust_all()).await.unwrap();
     let b = bind(&authority, B, Arc::new(move |node, fingerprint| (node, fingerprint) == (A, expected))).await;
-    assert_eq!(meet(&a, &b).await, (true, true));
+    assert_eq!(handshake(&a, &b).await, (true, true));
 }
 
 #[tokio::test]
-async fn a_replaced_certificate_is_used_from_then_on_and_open_connections_stay() {
-    let authority = Authority::make().unwrap();
-    let (a, b) = (bind(&authority, A, everybody()).await, bind(&authority, B, everybody()).await);
-    let (_listener, mut heard) = listen(&b, B, patient());
-    let line = |lane| Line { us: A, them: B, address: b.address().unwrap().to_string(), lane };
-    let old = Peer::dial(a.clone(), line(Lane::Chat), patient());
-    let session = up(&old).await;
-    heard.arrived().await;
-    // Of a new authority: whoever still had the old one would be turned away.
-    let next = Authority::make().unwrap();
+async fn replaced_certificate_applies_only_to_new_connections() {
+    let authority = Authority::generate().unwrap();
+    let (a, b) = (bind(&authority, A, trust_all()).await, bind(&authority, B, trust_all()).await);
+    let (_listener, mut events) = listen(&b, B, lenient_limits());
+    let target = |lane| DialTarget { us: A, them: B, address: b.address().unwrap().to_string(), lane };
+    let old = Peer::dial(a.clone(), target(Lane::Chat), lenient_limits());
+    let session = wait_until_up(&old).await;
+    events.expect_connected().await;
+    // Use a new CA, so that a node that still used its old certificate would be rejected.
+    let next = Authority::generate().unwrap();
     a.replace(&next.issue(A).unwrap()).unwrap();
     b.replace(&next.issue(B).unwrap()).unwrap();
-    let new = Peer::dial(a.clone(), line(Lane::Group), patient());
-    up(&new).await;
-    assert_eq!(heard.arrived().await.lane, Lane::Group);
-    old.say(Bytes::from_static(b"still here")).unwrap();
-    assert_eq!(heard.said().await.body, "still here");
-    assert_eq!(up(&old).await, session);
+    let new = Peer::dial(a.clone(), target(Lane::Group), lenient_limits());
+    wait_until_up(&new).await;
+    assert_eq!(events.expect_connected().await.lane, Lane::Group);
+    old.send(Bytes::from_static(b"still here")).unwrap();
+    assert_eq!(events.expect_message().await.body, "still here");
+    assert_eq!(wait_until_up(&old).await, session);
 }

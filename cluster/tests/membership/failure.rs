@@ -1,198 +1,229 @@
-//! Nodes die, are cut off, come back.
+//! Tests of crashes, partitions and recovery.
 
 use std::time::Duration;
 
-use cluster::membership::{Error, GroupStatus};
+use cluster::membership::{ClusterStatus, Error};
 use cluster::{Command, Outcome, Status};
 
-use crate::membership::world::{World, spec};
+use crate::membership::fixture::{TestCluster, spec};
 
 #[tokio::test(start_paused = true)]
-async fn when_the_leader_dies_another_one_leads_and_gives_its_slots_away() {
-    let mut world = World::of(3).await;
-    world.settle().await;
-    let (dead, term) = (world.leader().unwrap(), world.status("n1").term);
-    world.kill(&dead).await;
-    world
-        .until("it is down and owns nothing", |world| {
-            world.agreed(|status| {
-                let is_down = world.is(status, &dead, Status::Down);
-                is_down && status.state.slots.iter().all(|slot| status.state.is(slot.owner, Status::Active))
+async fn new_leader_reassigns_the_slots_of_a_dead_leader() {
+    let mut test_cluster = TestCluster::with_nodes(3).await;
+    test_cluster.settle().await;
+    let (dead, term) = (test_cluster.leader().unwrap(), test_cluster.status("n1").term);
+    test_cluster.kill(&dead).await;
+    test_cluster
+        .wait_until("the old leader is down and owns nothing", |test_cluster| {
+            test_cluster.all_agree(|status| {
+                let is_down = test_cluster.has_status(status, &dead, Status::Down);
+                is_down && status.state.slots.iter().all(|slot| status.state.has_status(slot.owner, Status::Active))
             })
         })
         .await;
-    assert!(world.status(world.nodes.keys().next().unwrap()).term > term);
+    assert!(test_cluster.status(test_cluster.nodes.keys().next().unwrap()).term > term);
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_group_whose_answers_take_longer_than_a_heartbeat_agrees_all_the_same() {
-    let world = World::of(3).await;
-    world.settle().await;
-    let leader = world.leader().unwrap();
-    let other = world.nodes.iter().find(|(name, _)| **name != leader).unwrap().1.node();
-    world.net.slow(Duration::from_millis(100));
-    world.nodes[&leader].propose(Command::Drain { node: other }).await.unwrap();
+async fn cluster_commits_when_latency_exceeds_the_heartbeat_interval() {
+    let test_cluster = TestCluster::with_nodes(3).await;
+    test_cluster.settle().await;
+    let leader = test_cluster.leader().unwrap();
+    let other = test_cluster.nodes.iter().find(|(name, _)| **name != leader).unwrap().1.node();
+    test_cluster.net.set_latency(Duration::from_millis(100));
+    test_cluster.nodes[&leader].propose(Command::Drain { node: other }).await.unwrap();
 }
 
 #[tokio::test(start_paused = true)]
-async fn who_hears_the_group_late_says_once_that_they_are_here() {
-    let mut world = World::of(1).await;
-    world.net.slow(Duration::from_millis(100));
-    let newcomer = world.let_in("n2").await;
-    let node = world.start("n2", newcomer).await.unwrap();
-    let (seed, before) = (world.nodes["n1"].clone(), world.status("n1").state.version);
+async fn lagging_node_announces_itself_only_once() {
+    let mut test_cluster = TestCluster::with_nodes(1).await;
+    test_cluster.net.set_latency(Duration::from_millis(100));
+    let newcomer = test_cluster.admit("n2").await;
+    let node = test_cluster.start("n2", newcomer).await.unwrap();
+    let (seed, before) = (test_cluster.nodes["n1"].clone(), test_cluster.status("n1").state.version);
     let others = async {
         for pace in 1..=30 {
             seed.propose(Command::Pace { moves_in_flight: pace }).await.unwrap();
-            world.pass(20).await;
+            test_cluster.advance(20).await;
         }
     };
-    let (_, active) = tokio::join!(others, tokio::time::timeout(Duration::from_secs(60), node.active()));
-    active.expect("it is not active after a minute").unwrap();
-    let more = world.status("n1").state.version - before - 30;
-    assert!(more < 10, "{more} entries for one node that came");
+    let (_, active) = tokio::join!(others, tokio::time::timeout(Duration::from_secs(60), node.wait_until_active()));
+    active.expect("the node should activate within a minute").unwrap();
+    let extra_entries = test_cluster.status("n1").state.version - before - 30;
+    assert!(extra_entries < 10, "{extra_entries} entries for one activation");
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_minority_agrees_on_nothing_and_follows_when_it_is_back() {
-    let world = World::of(5).await;
-    world.settle().await;
-    let others: Vec<_> = world.nodes.keys().filter(|name| Some(*name) != world.leader().as_ref()).cloned().collect();
-    let leader = world.leader().unwrap();
+async fn minority_cannot_commit_and_catches_up_after_healing() {
+    let test_cluster = TestCluster::with_nodes(5).await;
+    test_cluster.settle().await;
+    let others: Vec<_> = test_cluster.nodes.keys().filter(|name| Some(*name) != test_cluster.leader().as_ref()).cloned().collect();
+    let leader = test_cluster.leader().unwrap();
     let side = [leader.as_str(), others[0].as_str()];
-    world.cut(&side);
-    let refused = world.nodes[&leader].propose(Command::Drain { node: world.nodes[&others[1]].node() }).await;
-    assert!(matches!(refused, Err(Error::Unavailable)), "{refused:?}");
-    world
-        .until("the majority goes on without them", |world| side.iter().all(|name| world.is(&world.status(&others[1]), name, Status::Down)))
+    test_cluster.partition(&side);
+    let result = test_cluster.nodes[&leader].propose(Command::Drain { node: test_cluster.nodes[&others[1]].node() }).await;
+    assert!(matches!(result, Err(Error::Unavailable)), "{result:?}");
+    test_cluster
+        .wait_until("the majority marks the minority down", |test_cluster| {
+            side.iter().all(|name| test_cluster.has_status(&test_cluster.status(&others[1]), name, Status::Down))
+        })
         .await;
-    assert!(!world.is(&world.status(&leader), &others[1], Status::Down), "the old leader can take nobody for down");
-    world.heal();
-    world
-        .until("all are active again", |world| world.agreed(|status| status.state.nodes.values().all(|node| node.status == Status::Active)))
+    assert!(
+        !test_cluster.has_status(&test_cluster.status(&leader), &others[1], Status::Down),
+        "the old leader must not mark any node down"
+    );
+    test_cluster.heal();
+    test_cluster
+        .wait_until("all are active again", |test_cluster| {
+            test_cluster.all_agree(|status| status.state.nodes.values().all(|node| node.status == Status::Active))
+        })
         .await;
-    world.settle().await;
-    let state = world.status("n1").state;
-    assert!(state.nodes.keys().all(|node| (12..=13).contains(&state.owned_by(*node))));
+    test_cluster.settle().await;
+    let state = test_cluster.status("n1").state;
+    assert!(state.nodes.keys().all(|node| (12..=13).contains(&state.slot_count_of(*node))));
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_voter_that_dies_is_replaced_by_a_learner() {
-    let mut world = World::of(4).await;
-    let leader = world.leader().unwrap();
-    let dead = *world.status(&leader).voters.iter().find(|id| **id != world.nodes[&leader].node()).unwrap();
-    let learner = *world.status(&leader).learners.first().unwrap();
-    let name = world.nodes.iter().find(|(_, node)| node.node() == dead).unwrap().0.clone();
-    world.kill(&name).await;
-    world
-        .until("the learner votes", |world| {
-            world.agreed(|status| status.voters.contains(&learner) && !status.voters.contains(&dead) && status.voters.len() == 3)
+    let mut test_cluster = TestCluster::with_nodes(4).await;
+    let leader = test_cluster.leader().unwrap();
+    let dead = *test_cluster.status(&leader).voters.iter().find(|id| **id != test_cluster.nodes[&leader].node()).unwrap();
+    let learner = *test_cluster.status(&leader).learners.first().unwrap();
+    let name = test_cluster.nodes.iter().find(|(_, node)| node.node() == dead).unwrap().0.clone();
+    test_cluster.kill(&name).await;
+    test_cluster
+        .wait_until("the learner votes", |test_cluster| {
+            test_cluster.all_agree(|status| status.voters.contains(&learner) && !status.voters.contains(&dead) && status.voters.len() == 3)
         })
         .await;
 }
 
 #[tokio::test(start_paused = true)]
-async fn one_that_is_down_is_removed_as_soon_as_others_have_its_slots() {
-    let mut world = World::of(3).await;
-    world.settle().await;
-    let leader = world.nodes[&world.leader().unwrap()].clone();
+async fn down_node_is_removed_once_its_slots_are_reassigned() {
+    let mut test_cluster = TestCluster::with_nodes(3).await;
+    test_cluster.settle().await;
+    let leader = test_cluster.nodes[&test_cluster.leader().unwrap()].clone();
     let (name, dead) =
-        world.nodes.iter().find(|(_, node)| node.node() != leader.node()).map(|(name, node)| (name.clone(), node.node())).unwrap();
+        test_cluster.nodes.iter().find(|(_, node)| node.node() != leader.node()).map(|(name, node)| (name.clone(), node.node())).unwrap();
     let incarnation = leader.state().nodes[&dead].incarnation;
-    world.kill(&name).await;
+    test_cluster.kill(&name).await;
     leader.propose(Command::Down { node: dead, incarnation }).await.unwrap();
     leader.remove(dead).await.unwrap();
-    assert!(!leader.state().nodes.contains_key(&dead) && leader.state().owned_by(dead) == 0);
+    assert!(!leader.state().nodes.contains_key(&dead) && leader.state().slot_count_of(dead) == 0);
 }
 
 #[tokio::test(start_paused = true)]
-async fn two_leaders_in_a_row_may_die_of_five() {
-    let mut world = World::of(5).await;
+async fn five_nodes_survive_two_consecutive_leader_failures() {
+    let mut test_cluster = TestCluster::with_nodes(5).await;
     for _ in 0..2 {
-        let dead = world.leader().unwrap();
-        world.kill(&dead).await;
-        world.until("it is down", |world| world.agreed(|status| world.is(status, &dead, Status::Down))).await;
+        let dead = test_cluster.leader().unwrap();
+        test_cluster.kill(&dead).await;
+        test_cluster
+            .wait_until("the old leader is down", |test_cluster| {
+                test_cluster.all_agree(|status| test_cluster.has_status(status, &dead, Status::Down))
+            })
+            .await;
     }
-    world.until("three vote", |world| world.agreed(|status| status.voters.len() == 3)).await;
-    world.settle().await;
+    test_cluster.wait_until("there are three voters", |test_cluster| test_cluster.all_agree(|status| status.voters.len() == 3)).await;
+    test_cluster.settle().await;
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_restarted_node_is_itself_again_by_a_new_incarnation() {
-    let mut world = World::of(3).await;
-    world.settle().await;
-    let (id, before) = (world.nodes["n2"].node(), world.status("n1").state);
-    world.kill("n2").await;
-    let back = world.restart("n2").await;
-    back.active().await.unwrap();
-    assert_eq!(back.node(), id);
-    world.until("all know", |world| world.agreed(|status| status.state.is(id, Status::Active))).await;
-    assert!(world.status("n1").state.nodes[&id].incarnation > before.nodes[&id].incarnation);
+async fn restarted_node_keeps_its_id_with_a_new_incarnation() {
+    let mut test_cluster = TestCluster::with_nodes(3).await;
+    test_cluster.settle().await;
+    let (id, before) = (test_cluster.nodes["n2"].node(), test_cluster.status("n1").state);
+    test_cluster.kill("n2").await;
+    let restarted = test_cluster.restart("n2").await;
+    restarted.wait_until_active().await.unwrap();
+    assert_eq!(restarted.node(), id);
+    test_cluster
+        .wait_until("all nodes see it as active", |test_cluster| {
+            test_cluster.all_agree(|status| status.state.has_status(id, Status::Active))
+        })
+        .await;
+    assert!(test_cluster.status("n1").state.nodes[&id].incarnation > before.nodes[&id].incarnation);
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_whose_disk_was_wiped_joins_as_another() {
-    let mut world = World::of(3).await;
-    let old = world.nodes["n3"].node();
-    world.kill("n3").await;
-    world.wipe("n3");
-    world.until("it is down", |world| world.agreed(|status| world.is(status, "n3", Status::Down))).await;
-    world.settle().await;
-    let new = world.join("n3").await;
+async fn node_with_a_wiped_disk_rejoins_with_a_new_id() {
+    let mut test_cluster = TestCluster::with_nodes(3).await;
+    let old = test_cluster.nodes["n3"].node();
+    test_cluster.kill("n3").await;
+    test_cluster.wipe("n3");
+    test_cluster
+        .wait_until("the wiped node is down", |test_cluster| {
+            test_cluster.all_agree(|status| test_cluster.has_status(status, "n3", Status::Down))
+        })
+        .await;
+    test_cluster.settle().await;
+    let new = test_cluster.join("n3").await;
     assert!(new > old);
-    world
-        .until("the old one is forgotten and the new one votes", |world| {
-            world.agreed(|status| !status.state.nodes.contains_key(&old) && status.voters.contains(&new) && !status.voters.contains(&old))
+    test_cluster
+        .wait_until("the old node is removed and the new one votes", |test_cluster| {
+            test_cluster
+                .all_agree(|status| !status.state.nodes.contains_key(&old) && status.voters.contains(&new) && !status.voters.contains(&old))
         })
         .await;
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_group_that_was_stopped_as_a_whole_goes_on_where_it_was() {
-    let mut world = World::of(3).await;
-    world.settle().await;
-    let before = world.status("n1").state;
+async fn cluster_resumes_after_all_nodes_restart() {
+    let mut test_cluster = TestCluster::with_nodes(3).await;
+    test_cluster.settle().await;
+    let before = test_cluster.status("n1").state;
     for name in ["n1", "n2", "n3"] {
-        world.kill(name).await;
+        test_cluster.kill(name).await;
     }
     for name in ["n1", "n2", "n3"] {
-        world.restart(name).await;
+        test_cluster.restart(name).await;
     }
-    for node in world.nodes.values() {
-        node.active().await.unwrap();
+    for node in test_cluster.nodes.values() {
+        node.wait_until_active().await.unwrap();
     }
-    world
-        .until("all are active", |world| world.agreed(|status| status.state.nodes.values().all(|node| node.status == Status::Active)))
+    test_cluster
+        .wait_until("all are active", |test_cluster| {
+            test_cluster.all_agree(|status| status.state.nodes.values().all(|node| node.status == Status::Active))
+        })
         .await;
-    let after = world.status("n1").state;
+    let after = test_cluster.status("n1").state;
     assert_eq!(after.nodes.keys().collect::<Vec<_>>(), before.nodes.keys().collect::<Vec<_>>());
-    assert!(before.slots.iter().zip(&after.slots).all(|(was, is)| is.grant > was.grant), "each process has new grants");
+    assert!(
+        before.slots.iter().zip(&after.slots).all(|(old_slot, new_slot)| new_slot.grant > old_slot.grant),
+        "each process has new grants"
+    );
 }
 
 #[tokio::test(start_paused = true)]
-async fn one_that_only_others_hear_is_not_taken_for_down_while_the_leader_hears_it() {
-    let world = World::of(3).await;
-    let leader = world.leader().unwrap();
-    let others: Vec<_> = world.nodes.keys().filter(|name| **name != leader).cloned().collect();
-    let term = world.status(&leader).term;
-    world.cut_between(&others[0], &others[1]);
-    world.pass(3_000).await;
-    assert!(world.agreed(|status| status.term == term && status.state.nodes.values().all(|node| node.status == Status::Active)));
+async fn partition_between_followers_marks_no_node_down() {
+    let test_cluster = TestCluster::with_nodes(3).await;
+    let leader = test_cluster.leader().unwrap();
+    let others: Vec<_> = test_cluster.nodes.keys().filter(|name| **name != leader).cloned().collect();
+    let term = test_cluster.status(&leader).term;
+    test_cluster.partition_pair(&others[0], &others[1]);
+    test_cluster.advance(3_000).await;
+    assert!(test_cluster.all_agree(|status| status.term == term && status.state.nodes.values().all(|node| node.status == Status::Active)));
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_whose_coming_took_effect_twice_is_active_all_the_same() {
-    let world = World::of(3).await;
-    let (node, leader) = (world.nodes["n2"].node(), world.leader().unwrap());
-    // Whoever hears no answer asks again, and the first question may arrive after the second.
+async fn node_stays_active_after_a_duplicate_activation() {
+    let test_cluster = TestCluster::with_nodes(3).await;
+    let (node, leader) = (test_cluster.nodes["n2"].node(), test_cluster.leader().unwrap());
+    // A node retries after a lost response, and the first request may arrive after the second.
     let late = Command::Activate { node, spec: spec("n2"), above: 0 };
-    let Outcome::Active { incarnation } = world.nodes[&leader].propose(late).await.unwrap() else { panic!("it is active") };
-    world
-        .until("the group hears it by its new name", |world| {
-            let is_later = |status: &GroupStatus| status.state.nodes[&node].incarnation >= incarnation;
-            world.agreed(|status| is_later(status) && world.is(status, "n2", Status::Active))
+    let Outcome::Active { incarnation } = test_cluster.nodes[&leader].propose(late).await.unwrap() else {
+        panic!("the activation should succeed")
+    };
+    test_cluster
+        .wait_until("the node is active under its new incarnation", |test_cluster| {
+            let is_later = |status: &ClusterStatus| status.state.nodes[&node].incarnation >= incarnation;
+            test_cluster.all_agree(|status| is_later(status) && test_cluster.has_status(status, "n2", Status::Active))
         })
         .await;
-    world.pass(3_000).await;
-    world.until("it stays", |world| world.agreed(|status| world.is(status, "n2", Status::Active))).await;
+    test_cluster.advance(3_000).await;
+    test_cluster
+        .wait_until("the node stays active", |test_cluster| {
+            test_cluster.all_agree(|status| test_cluster.has_status(status, "n2", Status::Active))
+        })
+        .await;
 }

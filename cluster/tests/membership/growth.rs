@@ -1,84 +1,94 @@
-//! Nodes join, drain, are removed.
+//! Tests of joining, draining and removing nodes.
 
 use cluster::Status;
 
-use crate::membership::world::World;
+use crate::membership::fixture::TestCluster;
 
 #[tokio::test(start_paused = true)]
 async fn nodes_that_join_get_slots_and_votes() {
-    let world = World::of(5).await;
-    world.settle().await;
-    let state = world.status("n1").state;
+    let test_cluster = TestCluster::with_nodes(5).await;
+    test_cluster.settle().await;
+    let state = test_cluster.status("n1").state;
     assert_eq!(state.nodes.len(), 5);
-    assert!(state.nodes.keys().all(|node| (12..=13).contains(&state.owned_by(*node))));
+    assert!(state.nodes.keys().all(|node| (12..=13).contains(&state.slot_count_of(*node))));
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_sixth_and_seventh_learn_and_do_not_vote() {
-    let world = World::of(7).await;
-    world.until("all know", |world| world.agreed(|status| status.learners.len() == 2 && status.voters.len() == 5)).await;
-    let state = world.status("n7").state;
-    assert_eq!(state, world.status("n1").state, "a learner knows the state as well as a voter");
+async fn sixth_and_seventh_nodes_are_learners() {
+    let test_cluster = TestCluster::with_nodes(7).await;
+    test_cluster
+        .wait_until("there are five voters and two learners", |test_cluster| {
+            test_cluster.all_agree(|status| status.learners.len() == 2 && status.voters.len() == 5)
+        })
+        .await;
+    let state = test_cluster.status("n7").state;
+    assert_eq!(state, test_cluster.status("n1").state, "a learner knows the state as well as a voter");
 }
 
 #[tokio::test(start_paused = true)]
-async fn two_that_join_at_once_are_two_nodes() {
-    let mut world = World::of(1).await;
-    // Both ask before either is in the group.
+async fn concurrent_joins_get_distinct_ids() {
+    let mut test_cluster = TestCluster::with_nodes(1).await;
+    // Both are admitted before either one starts.
     let (second, third) = {
-        let (second, third) = (world.let_in("n2").await, world.let_in("n3").await);
-        let second = world.start("n2", second).await.unwrap();
-        let third = world.start("n3", third).await.unwrap();
+        let (second, third) = (test_cluster.admit("n2").await, test_cluster.admit("n3").await);
+        let second = test_cluster.start("n2", second).await.unwrap();
+        let third = test_cluster.start("n3", third).await.unwrap();
         (second, third)
     };
-    let (one, other) = tokio::join!(second.active(), third.active());
+    let (one, other) = tokio::join!(second.wait_until_active(), third.wait_until_active());
     assert!(one.is_ok() && other.is_ok());
     assert_ne!(second.node(), third.node());
-    world.until("three vote", |world| world.agreed(|status| status.voters.len() == 3)).await;
+    test_cluster.wait_until("there are three voters", |test_cluster| test_cluster.all_agree(|status| status.voters.len() == 3)).await;
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_late_joiner_gets_a_snapshot_where_the_log_is_gone() {
-    let mut world = World::of(1).await;
-    let first = world.nodes["n1"].clone();
+async fn late_joiner_receives_a_snapshot_after_compaction() {
+    let mut test_cluster = TestCluster::with_nodes(1).await;
+    let first = test_cluster.nodes["n1"].clone();
     for above in 0..1_500 {
         let slot = schema::SlotId(1);
         first.propose(cluster::Command::Raise { slot, owner: first.node(), above }).await.unwrap();
     }
-    world.join("n2").await;
-    world.until("both know the same", |world| world.agreed(|_| true)).await;
-    assert!(world.status("n2").state.slots[1].grant > 1_500);
+    test_cluster.join("n2").await;
+    test_cluster.wait_until("both nodes have the same state", |test_cluster| test_cluster.all_agree(|_| true)).await;
+    assert!(test_cluster.status("n2").state.slots[1].grant > 1_500);
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_that_drains_loses_its_slots_and_its_vote_and_can_be_removed() {
-    let world = World::of(4).await;
-    world.settle().await;
-    let voter = *world.status("n1").voters.iter().find(|id| Some(**id) != world.status("n1").leader).unwrap();
-    let leader = world.nodes[&world.leader().unwrap()].clone();
+async fn drained_node_loses_slots_and_vote_and_can_be_removed() {
+    let test_cluster = TestCluster::with_nodes(4).await;
+    test_cluster.settle().await;
+    let voter = *test_cluster.status("n1").voters.iter().find(|id| Some(**id) != test_cluster.status("n1").leader).unwrap();
+    let leader = test_cluster.nodes[&test_cluster.leader().unwrap()].clone();
     leader.drain(voter).await.unwrap();
-    world.settle().await;
-    world.until("another one votes", |world| world.agreed(|status| status.voters.len() == 3 && !status.voters.contains(&voter))).await;
-    assert_eq!(leader.state().owned_by(voter), 0);
+    test_cluster.settle().await;
+    test_cluster
+        .wait_until("another node votes in its place", |test_cluster| {
+            test_cluster.all_agree(|status| status.voters.len() == 3 && !status.voters.contains(&voter))
+        })
+        .await;
+    assert_eq!(leader.state().slot_count_of(voter), 0);
     leader.remove(voter).await.unwrap();
-    world
-        .until("it is out of the group", |world| {
-            let status = world.status(&world.leader().unwrap_or("n1".into()));
+    test_cluster
+        .wait_until("the node has left the cluster", |test_cluster| {
+            let status = test_cluster.status(&test_cluster.leader().unwrap_or("n1".into()));
             !status.state.nodes.contains_key(&voter) && !status.learners.contains(&voter)
         })
         .await;
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_removed_node_is_told_so_when_it_comes_back() {
-    let mut world = World::of(4).await;
-    let gone = world.nodes["n4"].node();
-    world.kill("n4").await;
-    world.until("it is down", |world| world.agreed(|status| world.is(status, "n4", Status::Down))).await;
-    world.settle().await;
-    world.nodes["n1"].remove(gone).await.unwrap();
-    let back = world.restart("n4").await;
-    // It has its id still, and nobody sends it the log: it asks.
-    let refused = back.active().await.unwrap_err().to_string();
-    assert!(refused.contains("was removed"), "{refused}");
+async fn removed_node_is_rejected_when_it_returns() {
+    let mut test_cluster = TestCluster::with_nodes(4).await;
+    let removed = test_cluster.nodes["n4"].node();
+    test_cluster.kill("n4").await;
+    test_cluster
+        .wait_until("the node is down", |test_cluster| test_cluster.all_agree(|status| test_cluster.has_status(status, "n4", Status::Down)))
+        .await;
+    test_cluster.settle().await;
+    test_cluster.nodes["n1"].remove(removed).await.unwrap();
+    let restarted = test_cluster.restart("n4").await;
+    // It still has its ID but no longer receives the log, so it learns of the removal from its rejected activation.
+    let error = restarted.wait_until_active().await.unwrap_err().to_string();
+    assert!(error.contains("was removed"), "{error}");
 }

@@ -1,4 +1,4 @@
-//! A node as a server starts it: over TCP and TLS, from a folder and a token.
+//! Tests of a node as the server starts it: over TCP and TLS, from a directory and a token.
 
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
@@ -6,44 +6,44 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use cluster::link::{Asked, Meet, Receive, Said, SimNet, Whence};
+use cluster::link::{ConnectionObserver, LinkHandler, ReceivedMessage, ReceivedRequest, SenderInfo, SimNet};
 use cluster::member::{Config, Error, Token, init};
 use cluster::{Member, NodeId, Status};
 use tempfile::TempDir;
 use tokio::sync::{mpsc, watch};
 
-use crate::membership::world::folder;
+use crate::membership::fixture::temp_dir;
 
-/// Tells the test what is said on the chat lane.
-struct Ear(mpsc::UnboundedSender<(NodeId, Bytes)>);
+/// Forwards chat-lane messages to the test.
+struct ChatRecorder(mpsc::UnboundedSender<(NodeId, Bytes)>);
 
-impl Receive for Ear {
-    fn arrived(&self, _from: Whence) {}
-    fn said(&self, said: Said) {
-        let _ = self.0.send((said.from.node, said.body.clone()));
+impl LinkHandler for ChatRecorder {
+    fn arrived(&self, _from: SenderInfo) {}
+    fn said(&self, message: ReceivedMessage) {
+        let _ = self.0.send((message.from.node, message.body.clone()));
     }
-    fn asked(&self, _asked: Asked) {}
-    fn gone(&self, _from: Whence) {}
+    fn asked(&self, _request: ReceivedRequest) {}
+    fn gone(&self, _from: SenderInfo) {}
 }
 
 #[derive(Default)]
-struct Ups(watch::Sender<Vec<NodeId>>);
+struct ConnectedNodes(watch::Sender<Vec<NodeId>>);
 
-impl Meet for Ups {
+impl ConnectionObserver for ConnectedNodes {
     fn up(&self, node: NodeId, _session: u64) {
-        self.0.send_modify(|ups| ups.push(node));
+        self.0.send_modify(|connected| connected.push(node));
     }
 }
 
-pub struct Node {
+pub struct TestNode {
     pub member: Member,
-    heard: mpsc::UnboundedReceiver<(NodeId, Bytes)>,
+    messages: mpsc::UnboundedReceiver<(NodeId, Bytes)>,
 }
 
-pub fn config(folder: &Path, join: Option<Token>) -> Config {
+pub fn config(dir: &Path, join: Option<Token>) -> Config {
     Config {
         release: String::new(),
-        folder: folder.join("cluster"),
+        folder: dir.join("cluster"),
         listen: Some("127.0.0.1:0".parse().unwrap()),
         advertise: String::new(),
         zone: "here".into(),
@@ -52,147 +52,147 @@ pub fn config(folder: &Path, join: Option<Token>) -> Config {
         above: 0,
         join,
         seeds: Vec::new(),
-        certificates_last: cluster::member::CERTIFICATES_LAST,
+        certificates_last: cluster::member::NODE_CERTIFICATE_LIFETIME,
     }
 }
 
-async fn start_with(config: Config) -> Result<Node, Error> {
-    let (ear, heard) = mpsc::unbounded_channel();
-    Ok(Node { member: Member::start(config, Arc::new(Ear(ear))).await?, heard })
+async fn start_with(config: Config) -> Result<TestNode, Error> {
+    let (sender, messages) = mpsc::unbounded_channel();
+    Ok(TestNode { member: Member::start(config, Arc::new(ChatRecorder(sender))).await?, messages })
 }
 
-async fn start(folder: &TempDir, join: Option<Token>) -> Node {
-    start_with(config(folder.path(), join)).await.expect("it starts")
+async fn start(dir: &TempDir, join: Option<Token>) -> TestNode {
+    start_with(config(dir.path(), join)).await.expect("the node should start")
 }
 
-/// Until this node knows it so.
-pub async fn until(node: &Node, is: impl Fn(&cluster::State) -> bool) {
-    node.member.membership().watch().wait_for(|state| is(state)).await.expect("the group runs");
+/// Waits until the node's local state satisfies `predicate`.
+pub async fn wait_for_state(node: &TestNode, predicate: impl Fn(&cluster::State) -> bool) {
+    node.member.membership().watch().wait_for(|state| predicate(state)).await.expect("membership should be running");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_token_lets_a_node_in_and_both_reach_each_other() {
-    let folders = [folder(), folder()];
-    let mut first = start(&folders[0], None).await;
-    let token = first.member.token().await.unwrap();
-    let mut second = start(&folders[1], Some(token.to_string().parse().unwrap())).await;
+async fn node_joins_with_a_token_and_exchanges_messages() {
+    let dirs = [temp_dir(), temp_dir()];
+    let mut first = start(&dirs[0], None).await;
+    let token = first.member.create_token().await.unwrap();
+    let mut second = start(&dirs[1], Some(token.to_string().parse().unwrap())).await;
     let (one, two) = (first.member.membership().node(), second.member.membership().node());
     assert!(one == NodeId(1) && two > one);
     for node in [&first, &second] {
-        until(node, |state| state.is(one, Status::Active) && state.is(two, Status::Active)).await;
+        wait_for_state(node, |state| state.has_status(one, Status::Active) && state.has_status(two, Status::Active)).await;
         assert!(node.member.membership().state().nodes[&two].spec.fingerprint != [0; 32]);
     }
-    let (at_first, at_second) = (Arc::new(Ups::default()), Arc::new(Ups::default()));
-    let (from_first, from_second) = (first.member.chat(at_first.clone()), second.member.chat(at_second.clone()));
-    first.member.follow(from_first.clone());
-    second.member.follow(from_second.clone());
-    for (ups, mesh, other) in [(&at_first, &from_first, two), (&at_second, &from_second, one)] {
-        ups.0.subscribe().wait_for(|ups| ups.contains(&other)).await.unwrap();
-        mesh.say(other, Bytes::from_static(b"good morning")).unwrap();
+    let (at_first, at_second) = (Arc::new(ConnectedNodes::default()), Arc::new(ConnectedNodes::default()));
+    let (from_first, from_second) = (first.member.chat_mesh(at_first.clone()), second.member.chat_mesh(at_second.clone()));
+    first.member.keep_mesh_updated(from_first.clone());
+    second.member.keep_mesh_updated(from_second.clone());
+    for (connected, mesh, other) in [(&at_first, &from_first, two), (&at_second, &from_second, one)] {
+        connected.0.subscribe().wait_for(|connected| connected.contains(&other)).await.unwrap();
+        mesh.send(other, Bytes::from_static(b"good morning")).unwrap();
     }
-    assert_eq!(second.heard.recv().await.unwrap(), (one, Bytes::from_static(b"good morning")));
-    assert_eq!(first.heard.recv().await.unwrap(), (two, Bytes::from_static(b"good morning")));
+    assert_eq!(second.messages.recv().await.unwrap(), (one, Bytes::from_static(b"good morning")));
+    assert_eq!(first.messages.recv().await.unwrap(), (two, Bytes::from_static(b"good morning")));
     assert_eq!(second.member.ring().slots(), 64);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_token_is_good_once_and_for_its_own_group_alone() {
-    let folders = [folder(), folder(), folder()];
-    let first = start(&folders[0], None).await;
-    let token = first.member.token().await.unwrap();
+async fn token_is_single_use_and_bound_to_its_cluster() {
+    let dirs = [temp_dir(), temp_dir(), temp_dir()];
+    let first = start(&dirs[0], None).await;
+    let token = first.member.create_token().await.unwrap();
     let log = first.member.membership().status().log;
     let guessed = Token { secret: [3; 32], ..token.clone() };
-    let refused = start_with(config(folders[2].path(), Some(guessed))).await.err().unwrap();
-    assert!(matches!(refused, Error::NotLetIn(_)), "{refused}");
-    assert_eq!(first.member.membership().status().log, log, "what a stranger says is written nowhere");
-    let _second = start(&folders[1], Some(token.clone())).await;
-    let again = start_with(config(folders[2].path(), Some(token.clone()))).await.err().unwrap();
-    assert!(matches!(&again, Error::NotLetIn(why) if why.contains("was already used")), "{again}");
-    let other = Token { authority: [3; 32], ..first.member.token().await.unwrap() };
-    let refused = start_with(config(folders[2].path(), Some(other))).await.err().unwrap();
-    assert!(matches!(refused, Error::NobodyThere(_)), "its secret is shown to nobody: {refused}");
+    let error = start_with(config(dirs[2].path(), Some(guessed))).await.err().unwrap();
+    assert!(matches!(error, Error::NotLetIn(_)), "{error}");
+    assert_eq!(first.member.membership().status().log, log, "an uninvited request must not be written to the log");
+    let _second = start(&dirs[1], Some(token.clone())).await;
+    let reused = start_with(config(dirs[2].path(), Some(token.clone()))).await.err().unwrap();
+    assert!(matches!(&reused, Error::NotLetIn(why) if why.contains("was already used")), "{reused}");
+    let other = Token { authority: [3; 32], ..first.member.create_token().await.unwrap() };
+    let error = start_with(config(dirs[2].path(), Some(other))).await.err().unwrap();
+    assert!(matches!(error, Error::NobodyThere(_)), "the secret must not be sent to another cluster: {error}");
 }
 
-/// At an address of a simulated net, which can be had again at once.
-pub async fn start_at(net: &SimNet, address: &'static str, folder: &TempDir, join: Option<Token>) -> Node {
-    start_at_with(net, address, config(folder.path(), join)).await.expect("it starts")
+/// Starts a node on a simulated network, where an address can be reused immediately.
+pub async fn start_at(net: &SimNet, address: &'static str, dir: &TempDir, join: Option<Token>) -> TestNode {
+    start_at_with(net, address, config(dir.path(), join)).await.expect("the node should start")
 }
 
-pub async fn start_at_with(net: &SimNet, address: &'static str, config: Config) -> Result<Node, Error> {
-    let (ear, heard) = mpsc::unbounded_channel();
+pub async fn start_at_with(net: &SimNet, address: &'static str, config: Config) -> Result<TestNode, Error> {
+    let (sender, messages) = mpsc::unbounded_channel();
     let config = Config { advertise: address.into(), ..config };
-    let member = Member::start_on(Arc::new(net.open(address)), config, Arc::new(Ear(ear))).await?;
-    Ok(Node { member, heard })
+    let member = Member::start_on(Arc::new(net.open(address)), config, Arc::new(ChatRecorder(sender))).await?;
+    Ok(TestNode { member, messages })
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_group_that_was_stopped_as_a_whole_believes_its_own_again() {
-    let (net, folders) = (SimNet::default(), [folder(), folder(), folder()]);
-    let named = ["n1", "n2", "n3"].into_iter().zip(&folders);
-    let mut nodes: Vec<Node> = Vec::new();
-    for (name, folder) in named.clone() {
+async fn nodes_trust_each_other_after_a_full_restart() {
+    let (net, dirs) = (SimNet::default(), [temp_dir(), temp_dir(), temp_dir()]);
+    let named = ["n1", "n2", "n3"].into_iter().zip(&dirs);
+    let mut nodes: Vec<TestNode> = Vec::new();
+    for (name, dir) in named.clone() {
         let token = match nodes.first() {
-            Some(first) => Some(first.member.token().await.unwrap()),
+            Some(first) => Some(first.member.create_token().await.unwrap()),
             None => None,
         };
-        nodes.push(start_at(&net, name, folder, token).await);
+        nodes.push(start_at(&net, name, dir, token).await);
     }
     let before: Vec<_> = nodes.iter().map(|node| node.member.membership().node()).collect();
     for node in &nodes {
-        until(node, |state| before.iter().all(|id| state.is(*id, Status::Active))).await;
+        wait_for_state(node, |state| before.iter().all(|id| state.has_status(*id, Status::Active))).await;
     }
     for node in nodes.drain(..) {
         node.member.stop().await;
     }
-    // None of them has anything but its own files now, and no token.
-    let [first, second, third] = [0, 1, 2].map(|n| start_at(&net, ["n1", "n2", "n3"][n], &folders[n], None));
+    // Each node restarts from its own files, without a token.
+    let [first, second, third] = [0, 1, 2].map(|n| start_at(&net, ["n1", "n2", "n3"][n], &dirs[n], None));
     let (first, second, third) = tokio::join!(first, second, third);
     let after = [first, second, third].map(|node| node.member.membership().node());
     assert_eq!(after, before[..]);
 }
 
 #[tokio::test]
-async fn a_node_that_others_cannot_reach_makes_no_token_and_its_keys_are_its_users_alone() {
-    let folder = folder();
-    init(&folder.path().join("cluster")).unwrap();
-    assert!(matches!(init(&folder.path().join("cluster")), Err(Error::Initialised(_))));
-    let node = start_with(Config { listen: None, ..config(folder.path(), None) }).await.unwrap();
-    assert!(matches!(node.member.token().await, Err(Error::NotListening)));
+async fn non_listening_node_issues_no_token_and_keeps_keys_private() {
+    let dir = temp_dir();
+    init(&dir.path().join("cluster")).unwrap();
+    assert!(matches!(init(&dir.path().join("cluster")), Err(Error::Initialised(_))));
+    let node = start_with(Config { listen: None, ..config(dir.path(), None) }).await.unwrap();
+    assert!(matches!(node.member.create_token().await, Err(Error::NotListening)));
     for name in ["authority.key", "node.key", "authority.pem", "node.pem"] {
-        let mode = std::fs::metadata(folder.path().join("cluster").join(name)).unwrap().permissions().mode();
+        let mode = std::fs::metadata(dir.path().join("cluster").join(name)).unwrap().permissions().mode();
         assert_eq!(mode & 0o777, 0o600, "{name}");
     }
     node.member.stop().await;
 }
 
 #[tokio::test]
-async fn an_address_that_means_all_of_a_machine_is_none_to_be_reached_at() {
-    let folder = folder();
-    let refused = start_with(Config { listen: Some("0.0.0.0:0".parse().unwrap()), ..config(folder.path(), None) }).await;
-    assert!(matches!(refused.err(), Some(Error::NoAddress(_))));
+async fn wildcard_listen_address_requires_an_advertised_address() {
+    let dir = temp_dir();
+    let error = start_with(Config { listen: Some("0.0.0.0:0".parse().unwrap()), ..config(dir.path(), None) }).await;
+    assert!(matches!(error.err(), Some(Error::NoAddress(_))));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn certificates_are_made_anew_while_nodes_run_and_whoever_dials_after_the_first_have_ended_is_believed() {
-    let folders = [folder(), folder()];
-    let short = |n: usize, join| Config { certificates_last: Duration::from_secs(6), ..config(folders[n].path(), join) };
+async fn renewed_certificates_are_trusted_after_the_originals_expire() {
+    let dirs = [temp_dir(), temp_dir()];
+    let short = |n: usize, join| Config { certificates_last: Duration::from_secs(6), ..config(dirs[n].path(), join) };
     let first = start_with(short(0, None)).await.unwrap();
-    let second = start_with(short(1, Some(first.member.token().await.unwrap()))).await.unwrap();
+    let second = start_with(short(1, Some(first.member.create_token().await.unwrap()))).await.unwrap();
     let ids = [&first, &second].map(|node| node.member.membership().node());
-    let shown = |state: &cluster::State| ids.map(|id| state.nodes.get(&id).map_or([0; 32], |node| node.spec.fingerprint));
-    until(&second, |state| ids.iter().all(|id| state.is(*id, Status::Active))).await;
-    // Three turns of four seconds: the first have ended then.
+    let fingerprints = |state: &cluster::State| ids.map(|id| state.nodes.get(&id).map_or([0; 32], |node| node.spec.fingerprint));
+    wait_for_state(&second, |state| ids.iter().all(|id| state.has_status(*id, Status::Active))).await;
+    // After three renewals of four seconds each, the original certificates have expired.
     for _ in 0..3 {
-        let before = shown(&first.member.membership().state());
-        until(&first, |state| shown(state).iter().zip(&before).all(|(now, before)| now != before)).await;
+        let before = fingerprints(&first.member.membership().state());
+        wait_for_state(&first, |state| fingerprints(state).iter().zip(&before).all(|(now, before)| now != before)).await;
     }
-    // On the chat lane nobody has dialled yet.
-    let ups = Arc::new(Ups::default());
-    let chat = second.member.chat(ups.clone());
-    second.member.follow(chat);
-    ups.0.subscribe().wait_for(|ups| ups.contains(&ids[0])).await.unwrap();
-    let pem = std::fs::read_to_string(folders[1].path().join("cluster/node.pem")).unwrap();
-    let key = std::fs::read_to_string(folders[1].path().join("cluster/node.key")).unwrap();
-    let kept = cluster::link::Credentials::from_pem(&pem, &key, &pem).unwrap().fingerprint();
-    until(&first, |state| state.trusts(ids[1], kept)).await;
+    // The chat lane has not been dialled yet, so this needs a new handshake.
+    let connected = Arc::new(ConnectedNodes::default());
+    let chat = second.member.chat_mesh(connected.clone());
+    second.member.keep_mesh_updated(chat);
+    connected.0.subscribe().wait_for(|connected| connected.contains(&ids[0])).await.unwrap();
+    let pem = std::fs::read_to_string(dirs[1].path().join("cluster/node.pem")).unwrap();
+    let key = std::fs::read_to_string(dirs[1].path().join("cluster/node.key")).unwrap();
+    let stored_fingerprint = cluster::link::Credentials::from_pem(&pem, &key, &pem).unwrap().fingerprint();
+    wait_for_state(&first, |state| state.trusts(ids[1], stored_fingerprint)).await;
 }

@@ -1,9 +1,10 @@
-//! A group of nodes in one process: the real code and real files, a network that can be cut, and a clock that runs ahead whenever all wait.
+//! Tests of a cluster in one process, with real code and files, a network that can be partitioned, and a clock that skips ahead whenever
+//! all tasks wait.
 
-mod alone;
-mod contact;
 mod detector;
 mod failure;
+mod fixture;
 mod growth;
+mod lost_contact;
 mod member;
-mod world;
+mod single_node;

@@ -1,4 +1,4 @@
-//! What lies in logs and snapshots of older versions is read by this one, and written as it was.
+//! Log entries and snapshots from older releases must stay readable and must be encoded identically.
 
 use cluster::{Command, NodeId, Outcome, Refusal, Spec, State};
 use schema::SlotId;
@@ -45,23 +45,23 @@ fn hex(bytes: &[u8]) -> String {
 }
 
 #[test]
-fn entries_and_states_are_written_as_older_nodes_read_them() {
+fn entries_and_state_encode_to_the_golden_bytes() {
     let written: String = samples().iter().map(|(name, bytes)| format!("{name} {}\n", hex(bytes))).collect();
     assert_eq!(written, GOLDEN);
 }
 
 #[test]
-fn what_older_nodes_wrote_is_read() {
+fn golden_bytes_decode_and_round_trip() {
     for line in GOLDEN.lines() {
         let (name, hex) = line.split_once(' ').unwrap();
         let bytes: Vec<u8> = (0..hex.len()).step_by(2).map(|at| u8::from_str_radix(&hex[at..at + 2], 16).unwrap()).collect();
-        let again = match name {
+        let reencoded = match name {
             "state" => rmp_serde::to_vec_named(&rmp_serde::from_slice::<State>(&bytes).unwrap()).unwrap(),
             "done" | "joined" | "active" | "refused" => {
                 rmp_serde::to_vec_named(&rmp_serde::from_slice::<Outcome>(&bytes).unwrap()).unwrap()
             }
             _ => rmp_serde::to_vec_named(&rmp_serde::from_slice::<Command>(&bytes).unwrap()).unwrap(),
         };
-        assert_eq!(again, bytes, "{name}");
+        assert_eq!(reencoded, bytes, "{name}");
     }
 }

@@ -1,10 +1,10 @@
-//! Who is let in by an invitation, and whose certificate is believed.
+//! Tests of invitations and certificate trust.
 
 use cluster::state::INVITES_MAX;
 use cluster::{Command, NodeId, Outcome, Refusal, Spec, State};
 
 #[test]
-fn an_invitation_lets_one_node_in_and_the_same_one_again_until_it_has_begun() {
+fn invitation_admits_one_node_and_allows_retries_until_activation() {
     let mut state = State::default();
     let spec = |address: &str| Spec { address: address.into(), zone: String::new(), weight: 1, ..Spec::default() };
     state.apply(2, &Command::Found { cluster: 1, node: NodeId(1), spec: spec("a"), slots: 4, above: 0 });
@@ -14,16 +14,16 @@ fn an_invitation_lets_one_node_in_and_the_same_one_again_until_it_has_begun() {
     state.apply(4, &Command::Invite { invite: [7; 32] });
     assert_eq!(state.apply(5, &admit(8, "b")), refused);
     assert_eq!(state.apply(6, &admit(7, "b")), Outcome::Joined { node: NodeId(6), cluster: 1 });
-    assert_eq!(state.apply(7, &admit(7, "c")), refused, "it is used up");
-    // Its answer was lost: it asks again, and is another node.
+    assert_eq!(state.apply(7, &admit(7, "c")), refused, "the invitation is used up");
+    // The node retries after a lost response, and gets a new ID.
     assert_eq!(state.apply(8, &admit(7, "b")), Outcome::Joined { node: NodeId(8), cluster: 1 });
     assert!(!state.nodes.contains_key(&NodeId(6)));
     state.apply(9, &Command::Activate { node: NodeId(8), spec: spec("b"), above: 0 });
-    assert_eq!(state.apply(10, &admit(7, "b")), refused, "it has begun");
+    assert_eq!(state.apply(10, &admit(7, "b")), refused, "the node has activated");
 }
 
 #[test]
-fn of_too_many_invitations_the_oldest_are_forgotten() {
+fn oldest_invitations_are_dropped_over_the_limit() {
     let mut state = State::default();
     let spec = Spec { address: "a".into(), zone: String::new(), weight: 1, ..Spec::default() };
     state.apply(2, &Command::Found { cluster: 1, node: NodeId(1), spec: spec.clone(), slots: 4, above: 0 });
@@ -36,16 +36,22 @@ fn of_too_many_invitations_the_oldest_are_forgotten() {
 }
 
 #[test]
-fn a_certificate_is_believed_of_whom_it_is_and_of_who_is_too_new_to_be_known() {
+fn certificate_is_trusted_if_recorded_or_the_node_is_too_new() {
     let mut state = State::default();
-    let spec = |print| Spec { address: "a".into(), zone: String::new(), weight: 1, fingerprint: [print; 32], ..Spec::default() };
-    assert!(state.trusts(NodeId(1), [9; 32]), "nothing is known yet but the authority");
+    let spec = |fingerprint_byte| Spec {
+        address: "a".into(),
+        zone: String::new(),
+        weight: 1,
+        fingerprint: [fingerprint_byte; 32],
+        ..Spec::default()
+    };
+    assert!(state.trusts(NodeId(1), [9; 32]), "an empty state relies on the CA alone");
     state.apply(2, &Command::Found { cluster: 1, node: NodeId(1), spec: spec(1), slots: 4, above: 0 });
     state.apply(5, &Command::Join { spec: spec(0) });
     assert!(state.trusts(NodeId(1), [1; 32]) && !state.trusts(NodeId(1), [2; 32]));
-    assert!(state.trusts(NodeId(5), [3; 32]), "it has not begun");
+    assert!(state.trusts(NodeId(5), [3; 32]), "the node has not activated");
     state.apply(6, &Command::Activate { node: NodeId(5), spec: spec(3), above: 0 });
     assert!(state.trusts(NodeId(5), [3; 32]) && !state.trusts(NodeId(5), [4; 32]));
-    assert!(!state.trusts(NodeId(4), [4; 32]), "there is no such node, and nothing newer is known");
-    assert!(state.trusts(NodeId(7), [4; 32]), "it may have joined since");
+    assert!(!state.trusts(NodeId(4), [4; 32]), "the node is absent and its ID is below the state's version");
+    assert!(state.trusts(NodeId(7), [4; 32]), "the node may have joined later");
 }

@@ -1,21 +1,21 @@
-//! Who votes.
+//! Tests of voter selection.
 
 use std::collections::BTreeSet;
 
 use cluster::plan::voters;
 use cluster::{Command, NodeId, Spec};
 
-use crate::ring::{Log, spec};
+use crate::ring::{TestLog, spec};
 
 fn set(ids: impl IntoIterator<Item = NodeId>) -> BTreeSet<NodeId> {
     ids.into_iter().collect()
 }
 
-/// A log with so many active nodes, in the zones given in turn, and their ids.
-fn nodes(count: usize, zones: &[&str]) -> (Log, Vec<NodeId>) {
-    let mut log = Log::founded(8);
+/// Returns a log with `count` active nodes, assigned to the zones in rotation, and their IDs.
+fn nodes(count: usize, zones: &[&str]) -> (TestLog, Vec<NodeId>) {
+    let mut log = TestLog::founded(8);
     for n in 1..count {
-        log.grow(Spec { zone: zones[n % zones.len()].into(), ..spec(&format!("n{n}:1")) });
+        log.add_node(Spec { zone: zones[n % zones.len()].into(), ..spec(&format!("n{n}:1")) });
     }
     let ids = log.state.nodes.keys().copied().collect();
     (log, ids)
@@ -38,14 +38,14 @@ fn a_voter_that_went_down_is_replaced_by_a_node_that_is_up() {
 }
 
 #[test]
-fn of_three_nodes_the_one_that_is_down_keeps_its_vote() {
+fn down_voter_keeps_its_vote_in_a_three_node_cluster() {
     let (mut log, ids) = nodes(3, &[""]);
     log.crash(ids[2]);
     assert_eq!(voters(&log.state, &set(ids.clone()), &set([])), set(ids));
 }
 
 #[test]
-fn with_two_of_five_down_three_vote() {
+fn three_nodes_vote_when_two_of_five_are_down() {
     let (mut log, ids) = nodes(5, &[""]);
     log.crash(ids[0]);
     log.crash(ids[3]);
@@ -53,30 +53,30 @@ fn with_two_of_five_down_three_vote() {
 }
 
 #[test]
-fn who_drains_or_was_removed_gives_its_vote_away() {
+fn draining_or_removed_node_loses_its_vote() {
     let (mut log, ids) = nodes(4, &[""]);
-    log.done(Command::Drain { node: ids[1] });
+    log.apply_ok(Command::Drain { node: ids[1] });
     let current = set([ids[0], ids[1], ids[2]]);
     assert_eq!(voters(&log.state, &current, &set([ids[3]])), set([ids[0], ids[2], ids[3]]));
-    log.done(Command::Remove { node: ids[1] });
+    log.apply_ok(Command::Remove { node: ids[1] });
     assert_eq!(voters(&log.state, &current, &set([ids[3]])), set([ids[0], ids[2], ids[3]]));
 }
 
 #[test]
-fn the_last_one_who_can_vote_keeps_it_while_it_drains() {
-    let mut log = Log::founded(8);
-    log.done(Command::Drain { node: NodeId(1) });
+fn last_voter_keeps_its_vote_while_draining() {
+    let mut log = TestLog::founded(8);
+    log.apply_ok(Command::Drain { node: NodeId(1) });
     assert_eq!(voters(&log.state, &set([NodeId(1)]), &set([])), set([NodeId(1)]));
 }
 
 #[test]
-fn a_node_without_the_log_does_not_begin_to_vote() {
+fn lagging_node_does_not_become_a_voter() {
     let (log, ids) = nodes(3, &[""]);
     assert_eq!(voters(&log.state, &set([ids[0]]), &set([ids[1]])), set([ids[0]]));
 }
 
 #[test]
-fn votes_are_spread_over_zones_and_stay_where_they_are_spread() {
+fn voters_are_spread_over_zones_and_then_stay_stable() {
     let (log, ids) = nodes(9, &["", "b", "c"]);
     let chosen = voters(&log.state, &set([ids[0], ids[3], ids[6]]), &set(ids.clone()));
     let mut votes = std::collections::BTreeMap::new();

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{bail, ensure};
-use schema::client::Act;
+use schema::client::RoomCommand;
 use schema::event::Message;
 use schema::rest::{AssistantOutcome as Outcome, AssistantState};
 use schema::{Cmid, ErrorCode, Event, EventBody, RoomId, UserId};
@@ -127,7 +127,7 @@ impl Assistant {
     /// Returns the code of a permanent refusal.
     async fn post(&self, room: RoomId, cmid: Cmid, message: Message) -> anyhow::Result<Option<ErrorCode>> {
         for _ in 0..POST_ATTEMPTS {
-            match self.host.submit(UserId::ASSISTANT, room, cmid, Act::post(message.clone())).await {
+            match self.host.submit(UserId::ASSISTANT, room, cmid, RoomCommand::post(message.clone())).await {
                 Ok(_) => return Ok(None),
                 Err(Rejected(refusal)) if !is_temporary(refusal.code) => return Ok(Some(refusal.code)),
                 Err(_) => tokio::time::sleep(POST_RETRY).await,

@@ -1,7 +1,7 @@
 //! Per-room settings. The assistant is on if a moderator has enabled it and its account is a member.
 
 use schema::authz::Action;
-use schema::client::Act;
+use schema::client::RoomCommand;
 use schema::record::{AssistantRoom, Authorship, Extended};
 use schema::rest::{AssistantState, RoomAssistant, UpdateRoomAssistant};
 use schema::{ErrorCode, Role, RoomId, RoomKind, UserId};
@@ -111,20 +111,20 @@ impl Assistant {
         if let Some(workspace) = workspace
             && !self.is_member(workspace).await?
         {
-            self.submit(UserId::SYSTEM, workspace, Act::Role { user: UserId::ASSISTANT, role: Role::Guest }).await?;
+            self.submit(UserId::SYSTEM, workspace, RoomCommand::Role { user: UserId::ASSISTANT, role: Role::Guest }).await?;
         }
-        self.submit(user, room, Act::Invite { user: UserId::ASSISTANT }).await
+        self.submit(user, room, RoomCommand::Invite { user: UserId::ASSISTANT }).await
     }
 
     async fn leave(&self, user: UserId, room: RoomId) -> Result<(), Error> {
         validate::require(!room.is_direct(), "field `enabled`: the assistant is always on in direct messages to it")?;
         if self.is_member(room).await? {
-            self.submit(user, room, Act::Kick { user: UserId::ASSISTANT }).await?;
+            self.submit(user, room, RoomCommand::Kick { user: UserId::ASSISTANT }).await?;
         }
         Ok(())
     }
 
-    async fn submit(&self, user: UserId, room: RoomId, act: Act) -> Result<u64, Error> {
+    async fn submit(&self, user: UserId, room: RoomId, act: RoomCommand) -> Result<u64, Error> {
         Ok(self.host.submit_new(user, room, act).await?.seq)
     }
 

@@ -1,7 +1,7 @@
 //! Incoming webhooks: secret URLs that post to one room as a bot.
 
 use schema::authz::Action;
-use schema::client::Act;
+use schema::client::RoomCommand;
 use schema::record::IncomingWebhookRecord;
 use schema::rest::{CreateIncomingWebhook, CreatedIncomingWebhook, IncomingWebhook};
 use schema::{ErrorCode, IntegrationId, Role, RoomId, RoomKind, UserId};
@@ -61,9 +61,9 @@ impl Bots {
         if let Some(workspace) = view.settings.workspace
             && !self.is_member(workspace, bot).await?
         {
-            host.submit(inviter, workspace, cmid, Act::Role { user: bot, role: Role::Guest }).await?;
+            host.submit(inviter, workspace, cmid, RoomCommand::Role { user: bot, role: Role::Guest }).await?;
         }
-        host.submit(inviter, room, cmid, Act::Invite { user: bot }).await?;
+        host.submit(inviter, room, cmid, RoomCommand::Invite { user: bot }).await?;
         Ok(())
     }
 }

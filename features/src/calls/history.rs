@@ -1,6 +1,6 @@
 //! The system messages that record a call. Clients render `custom.call`; the text is a fallback and names no user.
 
-use schema::client::Act;
+use schema::client::RoomCommand;
 use schema::content::Custom;
 use schema::event::Message;
 use schema::rest::{Call, CallKind, CallOutcome};
@@ -20,7 +20,7 @@ pub async fn post(host: &Host, room: RoomId, call: &Call, ended: Option<(CallOut
     let message = Message { text: text(call.kind, ended), custom: Some(custom), ..Message::default() };
     let step = if ended.is_some() { "call.end" } else { "call.start" };
     let cmid = derive_cmid(&[step.as_bytes(), call.id.as_bytes().as_slice()]);
-    match host.submit(UserId::SYSTEM, room, cmid, Act::post(message)).await {
+    match host.submit(UserId::SYSTEM, room, cmid, RoomCommand::post(message)).await {
         Ok(landed) => Ok(landed.seq),
         Err(Rejected(refusal)) if !refusal.code.is_temporary() => Ok(0),
         Err(rejected) => Err(rejected.into()),

@@ -189,7 +189,7 @@ impl Actor {
 
     async fn remove_former_members(&mut self) -> Result<(), Error> {
         let view = self.host.cached_room(self.room).await?.ok_or(ErrorCode::NotFound)?;
-        if view.head != self.checked_head && !view.still_has(self.checked_head) {
+        if view.head != self.checked_head && !view.is_still_member(self.checked_head) {
             let users = self.sessions.users();
             let roles = self.host.roles(self.room, &users).await?;
             users.iter().zip(roles).filter(|(_, role)| role.is_none()).for_each(|(user, _)| self.sessions.remove_user(*user));

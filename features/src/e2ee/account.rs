@@ -1,7 +1,7 @@
 //! Changes to a user's key account, and their consequences: an event in each encrypted room, and deletion of retired rows.
 
 use bytes::Bytes;
-use schema::client::Act;
+use schema::client::RoomCommand;
 use schema::record::{KeyAccount, KeyLogId, PreKeys};
 use schema::{Cmid, RoomId, UserId};
 use uuid::Uuid;
@@ -70,7 +70,7 @@ impl KeyServer {
         }
         // A repeated announcement is harmless, so the id need not be stable.
         let cmid = Cmid(Uuid::new_v8(Uuid::new_v4().into_bytes()));
-        match self.host.submit(UserId::SYSTEM, room, cmid, Act::AnnounceDevices { user }).await {
+        match self.host.submit(UserId::SYSTEM, room, cmid, RoomCommand::AnnounceDevices { user }).await {
             Err(rejected) if rejected.0.code.is_temporary() => Err(rejected.into()),
             _ => Ok(()),
         }

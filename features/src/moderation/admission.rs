@@ -70,7 +70,7 @@ impl Admission {
     async fn decide(&self, addition: &Addition, needs_consent: bool) -> Result<Verdict, Error> {
         let (host, Addition { sender, room, workspace, .. }) = (&self.blocks.host, addition);
         // Rooms of the server API and of imports have derived ids.
-        let is_managed = !room.is_of_client() && !room.is_direct();
+        let is_managed = !room.is_client_generated() && !room.is_direct();
         if addition.creates_room && is_managed {
             return Ok(Ok(()));
         }

@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 
 use futures_util::future::join_all;
-use schema::client::Act;
+use schema::client::RoomCommand;
 use schema::rest::{BulkDelete, BulkDeleted};
 use schema::{ErrorCode, EventBody, RoomId, UserId};
 
@@ -29,7 +29,7 @@ impl Moderation {
         for chunk in seqs.chunks(IN_FLIGHT) {
             let mut deletions = Vec::new();
             for &target in chunk {
-                deletions.push(self.host.submit_new(moderator, room, Act::Delete { target, reason: reason.clone() }));
+                deletions.push(self.host.submit_new(moderator, room, RoomCommand::Delete { target, reason: reason.clone() }));
             }
             for result in join_all(deletions).await {
                 match result {
@@ -62,7 +62,7 @@ impl Moderation {
                 && reactions.insert((target, emoji))
                 && *on
                 && let Err(rejected) =
-                    self.host.submit_new(user, room, Act::React { target: *target, emoji: emoji.clone(), on: false }).await
+                    self.host.submit_new(user, room, RoomCommand::React { target: *target, emoji: emoji.clone(), on: false }).await
                 && rejected.0.code.is_temporary()
             {
                 return Err(rejected.into());

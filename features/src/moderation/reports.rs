@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use futures_util::future::try_join_all;
-use schema::client::Act;
+use schema::client::RoomCommand;
 use schema::id::{ReportId, RuleId};
 use schema::record::ReportQueue;
 use schema::rest::{ContextMessage, CreateReport, MessageReport, MessageReports, ReportContext, ReportOutcome, ReportResolution, Reporter};
@@ -174,7 +174,8 @@ impl Reports {
     async fn delete_message(&self, report: &MessageReport, moderator: UserId) -> Result<(), Error> {
         for user in [moderator, UserId::SYSTEM] {
             let cmid = derive_cmid(&[b"delete reported", report.id.as_bytes(), user.as_bytes()]);
-            let Err(rejected) = self.host.submit(user, report.room, cmid, Act::Delete { target: report.seq, reason: None }).await else {
+            let Err(rejected) = self.host.submit(user, report.room, cmid, RoomCommand::Delete { target: report.seq, reason: None }).await
+            else {
                 break;
             };
             if rejected.0.code.is_temporary() || user == UserId::SYSTEM && rejected.0.code != ErrorCode::NotFound {

@@ -1,6 +1,6 @@
 //! Message requests: rooms that a stranger added a user to. The user is a member, but is neither notified nor seen until they accept.
 
-use schema::client::Act;
+use schema::client::RoomCommand;
 use schema::record::{RequestList, RequestState, StoredRequest};
 use schema::rest::{RoomRequest, ServerSettings};
 use schema::{ErrorCode, RoomId, UserId};
@@ -71,7 +71,7 @@ impl Blocks {
         }
         self.answer(user, room, RequestState::Declined).await?;
         if !room.is_direct()
-            && let Err(rejected) = self.host.submit_new(UserId::SYSTEM, room, Act::Kick { user }).await
+            && let Err(rejected) = self.host.submit_new(UserId::SYSTEM, room, RoomCommand::Kick { user }).await
             && rejected.0.code != ErrorCode::NotFound
         {
             return Err(rejected.into());

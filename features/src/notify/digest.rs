@@ -1,6 +1,6 @@
 //! The e-mail digest of missed mentions. Each interval's mentions get one more interval to be read before they are mailed.
 
-use schema::record::{Disabled, NotifyAccount, VerifiedEmail};
+use schema::record::{DisabledAccount, NotifyAccount, VerifiedEmail};
 use schema::rest::ActivityKind;
 use schema::{ErrorCode, UserId};
 
@@ -31,7 +31,7 @@ impl Notifier {
         let account = self.account(user).await?;
         let is_wanted = account.preferences.email_digest && now_ms() < until + GIVE_UP_MS;
         let Some(email) = account.email.as_ref().filter(|_| is_wanted) else { return Ok(()) };
-        if self.host.records().get(Disabled::key_of(user)).await?.is_some() {
+        if self.host.records().get(DisabledAccount::key_of(user)).await?.is_some() {
             return Ok(());
         }
         let missed = self.missed_mentions(&account, until).await?;

@@ -3,7 +3,7 @@
 use futures_util::future::{join_all, try_join_all};
 use schema::UserId;
 use schema::client::Status;
-use schema::record::{Attention, Chosen, Login, Marker, NotifyAccount};
+use schema::record::{Attention, ChosenStatus, Login, Marker, NotifyAccount};
 use schema::rest::NotifyReason;
 use store::records::decode;
 use store::{Range, RecordsExt};
@@ -100,11 +100,11 @@ impl Notifier {
         if account.devices.is_empty() {
             return Ok(());
         }
-        let mut ranges = vec![Range::one(Attention::key_of(user)), Range::one(Chosen::key_of(user))];
+        let mut ranges = vec![Range::one(Attention::key_of(user)), Range::one(ChosenStatus::key_of(user))];
         ranges.extend(account.devices.iter().map(|device| Range::one(Login::key_of(user, device.login))));
         let (rows, has_read) = tokio::try_join!(self.host.records().scan_all(ranges), self.has_read(subject, user))?;
         let active_until = rows[0].first().map(decode::<Attention>).transpose()?.map_or(0, |attention| attention.until);
-        let chosen = rows[1].first().map(decode::<Chosen>).transpose()?;
+        let chosen = rows[1].first().map(decode::<ChosenStatus>).transpose()?;
         let logins = rows[2..].iter().flatten().map(decode::<Login>).collect::<Result<Vec<_>, _>>()?;
         account.devices.retain(|device| is_live(device, &logins, now));
         situation.has_device = !account.devices.is_empty();

@@ -1,14 +1,14 @@
 //! Validates sessions, links and codes against what they rest on.
 
 use schema::UserId;
-use schema::record::{ApiKeyRecord, Basis, Ceiling, Credential, Disabled, Grant, Issuer, LastDisabled, User};
+use schema::record::{ApiKeyRecord, Basis, Ceiling, Credential, DisabledAccount, Grant, Issuer, LastDisabled, User};
 use store::records::decode;
 use store::{Error, Range, Records, RecordsExt};
 
 /// The account's current security epoch, and whether it is disabled.
 pub async fn standing(records: &dyn Records, user: UserId) -> Result<(Basis, bool), Error> {
     // The password's own row carries its part of the epoch, so that no crash can separate the two.
-    let found = records.scan_all(vec![Range::one(Credential::key_of(user)), Range::all(Disabled::key_of(user), 2)]).await?;
+    let found = records.scan_all(vec![Range::one(Credential::key_of(user)), Range::all(DisabledAccount::key_of(user), 2)]).await?;
     let (mut epoch, mut is_disabled) = (0, false);
     for row in found.iter().flatten() {
         if row.key == Credential::key_of(user) {

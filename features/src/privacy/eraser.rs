@@ -4,10 +4,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
-use schema::client::Act;
+use schema::client::RoomCommand;
 use schema::fate::Removal;
-use schema::record::{AuthorSpan, Chosen, DraftRow, ErasureRow, ExportRow};
-use schema::rest::{ErasureStage, Landed};
+use schema::record::{AuthorSpan, ChosenStatus, DraftRow, ErasureRow, ExportRow};
+use schema::rest::{Committed, ErasureStage};
 use schema::wire::from_msgpack;
 use schema::{Event, EventBody, RoomId, UserId};
 use store::{Expect, Put, Range, RecordsExt, Write};
@@ -134,8 +134,8 @@ impl Eraser {
     async fn remove_reaction(&self, reaction: &Event, target: u64, emoji: &str) -> anyhow::Result<Option<Arc<Event>>> {
         let Event { user, room, .. } = *reaction;
         let cmid = derive_cmid(&[b"erase reaction", user.as_bytes(), &target.to_be_bytes(), emoji.as_bytes()]);
-        match self.host().submit(user, room, cmid, Act::React { target, emoji: emoji.to_owned(), on: false }).await {
-            Ok(Landed { seq, ordinal, at, .. }) => {
+        match self.host().submit(user, room, cmid, RoomCommand::React { target, emoji: emoji.to_owned(), on: false }).await {
+            Ok(Committed { seq, ordinal, at, .. }) => {
                 let body = EventBody::React { target, emoji: emoji.to_owned(), on: false };
                 Ok(Some(Arc::new(Event { room, seq, ordinal, at, user, cmid, body })))
             }
@@ -170,7 +170,7 @@ impl Eraser {
 
     async fn erase_session_rows(&self, user: UserId) -> Result<(), store::Error> {
         let records = self.host().records();
-        records.put_many(vec![Write::delete(Chosen::key_of(user), now_ms() + SESSION_STAMP_LEAD_MS)]).await?;
+        records.put_many(vec![Write::delete(ChosenStatus::key_of(user), now_ms() + SESSION_STAMP_LEAD_MS)]).await?;
         loop {
             let drafts = records.scan(Range::all(DraftRow::key_of(user, RoomId::default()), PAGE)).await?;
             let writes: Vec<Write> = drafts.into_iter().map(|row| Write::delete(row.key, row.stamp)).collect();

@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use schema::client::Act;
+use schema::client::RoomCommand;
 use schema::record::ErasureRow;
 use schema::rest::ErasureStage;
 use schema::{Role, RoomId, RoomKind, UserId};
@@ -22,22 +22,22 @@ pub async fn leave(host: &Host, room: RoomId, erasure: &mut ErasureRow) -> anyho
         return if view.peer(user) == Some(UserId::ASSISTANT) { delete_answers(host, room, view.head).await } else { Ok(()) };
     }
     // A refusal fails the step, and the retry decides again from current state.
-    let (submit, is_deleted) = (|act: Act| host.submit_new(UserId::SYSTEM, room, act), host.is_deleted(room).await?);
+    let (submit, is_deleted) = (|act: RoomCommand| host.submit_new(UserId::SYSTEM, room, act), host.is_deleted(room).await?);
     if let Some(role) = host.roles(room, &[user]).await?.pop().flatten() {
         if role == Role::Owner
             && !is_deleted
             && let Some((successor, Role::Member | Role::Moderator)) = senior_member(host, room).await?
         {
-            submit(Act::Role { user: successor, role: Role::Owner }).await?;
+            submit(RoomCommand::Role { user: successor, role: Role::Owner }).await?;
             erasure.rooms_handed_over += 1;
         }
-        submit(Act::Kick { user }).await?;
+        submit(RoomCommand::Kick { user }).await?;
         erasure.rooms_left += 1;
     }
     // Nobody could ever read or delete such a room. A channel belongs to its workspace, and a room with a derived id to its backend.
-    let is_abandoned = !is_deleted && view.kind != RoomKind::Channel && room.is_of_client();
+    let is_abandoned = !is_deleted && view.kind != RoomKind::Channel && room.is_client_generated();
     if is_abandoned && host.members(room, None, 2).await?.iter().all(|(member, _)| [user, UserId::ASSISTANT].contains(member)) {
-        submit(Act::DeleteRoom).await?;
+        submit(RoomCommand::DeleteRoom).await?;
     }
     Ok(())
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
-use schema::client::{Act, Order};
+use schema::client::{RequestHeader, RoomCommand};
 use schema::rest::{BatchError, BatchResult, BatchResults};
 use schema::{Cmid, ErrorCode, RoomId, UserId};
 use tokio::time::{Instant, sleep};
@@ -30,7 +30,7 @@ pub enum Item {
         user: UserId,
         room: RoomId,
         cmid: Option<Cmid>,
-        act: Act,
+        act: RoomCommand,
     },
     Unchanged,
     Invalid(Error),
@@ -42,7 +42,7 @@ struct Pending {
     cmid: Cmid,
     /// Fixed at the first attempt.
     after: Option<u64>,
-    act: Act,
+    act: RoomCommand,
     outcome: Option<Result<u64, Error>>,
 }
 
@@ -117,7 +117,8 @@ async fn run_room(host: &Host, room: RoomId, queue: &mut [Pending]) -> Result<()
 async fn submit_chain(host: &Host, room: RoomId, chain: &mut [Pending], mut head: u64) -> u64 {
     let (mut commands, mut prev) = (Vec::with_capacity(chain.len()), None);
     for pending in chain.iter_mut() {
-        let order = Order { id: 0, room, cmid: pending.cmid, after: *pending.after.get_or_insert(head), prev: prev.replace(pending.cmid) };
+        let order =
+            RequestHeader { id: 0, room, cmid: pending.cmid, after: *pending.after.get_or_insert(head), prev: prev.replace(pending.cmid) };
         commands.push((pending.user, order, pending.act.clone()));
     }
     let results = host.submit_ordered(commands).await;

@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use schema::client::Act;
+use schema::client::RoomCommand;
 use schema::rest::{AddMember, BatchResults, ChangeMembers, EnsureRoom, ServerRoom};
 use schema::{ErrorCode, Role, RoomId, RoomKind, UserId};
 use uuid::Uuid;
@@ -49,7 +49,7 @@ impl ServerRooms {
         if self.host.room(room).await?.is_none() {
             // Stored first, so that the webhook for the room's first event can name it.
             self.data.initialize_room(&external_id, None).await?;
-            let act = Act::Create { kind: kind.unwrap_or(RoomKind::Group), settings, members };
+            let act = RoomCommand::Create { kind: kind.unwrap_or(RoomKind::Group), settings, members };
             let cmid = derive_cmid(&[Uuid::now_v7().as_bytes()]);
             match self.host.submit(owner.unwrap_or(UserId::SYSTEM), room, cmid, act).await {
                 Ok(_) => created = true,
@@ -84,10 +84,10 @@ impl ServerRooms {
 /// `roles` has the current role of each user in `add`, then in `remove`.
 fn member_changes(room: RoomId, add: &[AddMember], remove: &[UserId], roles: &[Option<Role>]) -> Vec<Item> {
     let additions = add.iter().zip(roles).map(|(&AddMember { user, role }, current)| match role {
-        Some(role) => (*current != Some(role)).then_some(Act::Role { user, role }),
-        None => current.is_none().then_some(Act::Invite { user }),
+        Some(role) => (*current != Some(role)).then_some(RoomCommand::Role { user, role }),
+        None => current.is_none().then_some(RoomCommand::Invite { user }),
     });
-    let removals = remove.iter().zip(&roles[add.len()..]).map(|(&user, current)| current.map(|_| Act::Kick { user }));
+    let removals = remove.iter().zip(&roles[add.len()..]).map(|(&user, current)| current.map(|_| RoomCommand::Kick { user }));
     let submit = |act| Item::Submit { user: UserId::SYSTEM, room, cmid: None, act };
     additions.chain(removals).map(|act| act.map_or(Item::Unchanged, submit)).collect()
 }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use metrics::counter;
-use schema::client::{Act, Order};
+use schema::client::{RequestHeader, RoomCommand};
 use schema::content::Custom;
 use schema::event::Message;
 use schema::record::BeforeSendRecord;
@@ -30,7 +30,7 @@ pub struct BeforeSend {
 
 pub enum Verdict {
     Allow,
-    Rewrite(Act),
+    Rewrite(RoomCommand),
     Reject(Error),
 }
 
@@ -70,7 +70,7 @@ impl BeforeSend {
     }
 
     /// Asks the hook about a post or an edit, and applies the failure policy. Other commands are allowed.
-    pub async fn review(&self, user: UserId, order: Order, act: &Act) -> Verdict {
+    pub async fn review(&self, user: UserId, order: RequestHeader, act: &RoomCommand) -> Verdict {
         let snapshot = self.registry.current();
         let (Some(record), Some(message)) = (&snapshot.before_send, content(act)) else { return Verdict::Allow };
         // An encrypted room refuses plaintext, which must not reach the hook either.
@@ -79,7 +79,7 @@ impl BeforeSend {
             Ok(true) => return Verdict::Allow,
             Err(error) => return Verdict::Reject(error.into()),
         }
-        let target = if let Act::Edit { target, .. } = act { Some(*target) } else { None };
+        let target = if let RoomCommand::Edit { target, .. } = act { Some(*target) } else { None };
         let response = self.call(record, user, order, &message, target).await;
         response.and_then(|response| verdict(response, message, target)).unwrap_or_else(|error| {
             tracing::warn!(%error, "before-send hook failed");
@@ -96,7 +96,7 @@ impl BeforeSend {
         &self,
         record: &BeforeSendRecord,
         user: UserId,
-        order: Order,
+        order: RequestHeader,
         message: &Message,
         target: Option<u64>,
     ) -> Result<Response, Failure> {
@@ -115,11 +115,11 @@ impl BeforeSend {
     }
 }
 
-fn content(act: &Act) -> Option<Message> {
+fn content(act: &RoomCommand) -> Option<Message> {
     match act {
-        Act::Post { text, reply, origin: None } => Some(Message { text: text.clone(), reply: *reply, ..Message::default() }),
-        Act::PostMessage(message) if message.encrypted.is_none() => Some((**message).clone()),
-        Act::Edit { text, .. } => Some(Message { text: text.clone(), ..Message::default() }),
+        RoomCommand::Post { text, reply, origin: None } => Some(Message { text: text.clone(), reply: *reply, ..Message::default() }),
+        RoomCommand::PostMessage(message) if message.encrypted.is_none() => Some((**message).clone()),
+        RoomCommand::Edit { text, .. } => Some(Message { text: text.clone(), ..Message::default() }),
         _ => None,
     }
 }
@@ -138,8 +138,8 @@ fn verdict(response: Response, message: Message, target: Option<u64>) -> Result<
             let (text, custom) = (text.unwrap_or_else(|| message.text.clone()), custom.or_else(|| message.custom.clone()));
             Ok(match target {
                 _ if text == message.text && custom == message.custom => Verdict::Allow,
-                Some(target) => Verdict::Rewrite(Act::Edit { target, text }),
-                None => Verdict::Rewrite(Act::post(Message { text, custom, rewritten: true, ..message })),
+                Some(target) => Verdict::Rewrite(RoomCommand::Edit { target, text }),
+                None => Verdict::Rewrite(RoomCommand::post(Message { text, custom, rewritten: true, ..message })),
             })
         }
     }

@@ -4,7 +4,7 @@ use std::iter::Sum;
 use std::sync::Arc;
 
 use futures_util::future::join_all;
-use schema::client::Act;
+use schema::client::RoomCommand;
 use schema::{ErrorCode, Event, EventBody, RoomId, RoomKind, RoomSettings, UserId};
 
 use crate::{Host, Rejected};
@@ -65,7 +65,7 @@ pub struct Reconciler<'a> {
 impl Reconciler<'_> {
     pub async fn run(&self, check: &Check) -> anyhow::Result<Changes> {
         if check.all_members && self.host.is_deleted(self.workspace).await? {
-            self.submit(Act::DeleteRoom).await?;
+            self.submit(RoomCommand::DeleteRoom).await?;
         }
         let mut removed = if check.all_members { self.check_all_members().await? } else { 0 };
         for users in check.users.chunks(PAGE) {
@@ -106,7 +106,7 @@ impl Reconciler<'_> {
     }
 
     async fn remove(&self, users: &[UserId]) -> Result<usize, Rejected> {
-        let kicks: Vec<_> = users.iter().map(|user| self.submit(Act::Kick { user: *user })).collect();
+        let kicks: Vec<_> = users.iter().map(|user| self.submit(RoomCommand::Kick { user: *user })).collect();
         join_all(kicks).await.into_iter().map(|outcome| outcome.map(usize::from)).sum()
     }
 
@@ -119,11 +119,11 @@ impl Reconciler<'_> {
         if channel.settings.archived == archived || !archived && self.host.settings_author(self.channel).await? != Some(UserId::SYSTEM) {
             return Ok(false);
         }
-        Ok(self.submit(Act::Settings { settings: RoomSettings { archived, ..(*channel.settings).clone() } }).await?)
+        Ok(self.submit(RoomCommand::Settings { settings: RoomSettings { archived, ..(*channel.settings).clone() } }).await?)
     }
 
     /// Returns false if the member or the channel is already gone.
-    async fn submit(&self, act: Act) -> Result<bool, Rejected> {
+    async fn submit(&self, act: RoomCommand) -> Result<bool, Rejected> {
         match self.host.submit_new(UserId::SYSTEM, self.channel, act).await {
             Ok(_) => Ok(true),
             Err(Rejected(refusal)) if refusal.code == ErrorCode::NotFound => Ok(false),

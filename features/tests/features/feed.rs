@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 
 use cluster::Kind;
 use features::feed::{self, Consumer, Limits};
-use schema::client::Act;
+use schema::client::RoomCommand;
 use schema::level::FeatureLevel;
 use schema::record::FeedCursor;
 use schema::{Cmid, ErrorCode, Event, RoomId, UserId};
@@ -74,7 +74,7 @@ fn new_commands_and_the_feed_wait_for_the_feature_level() {
     node.runtime.spawn(feed::run(node.host.clone(), recorder.clone(), Limits::default()));
     let room = cluster.create_room(1);
     while cluster.post(room) < 20 {}
-    let delete = || node.runtime.block_on(node.host.submit(UserId::SYSTEM, room, Cmid::default(), Act::DeleteRoom));
+    let delete = || node.runtime.block_on(node.host.submit(UserId::SYSTEM, room, Cmid::default(), RoomCommand::DeleteRoom));
     assert_eq!((delete().unwrap_err().0.code, recorder.head(room)), (ErrorCode::Unavailable, 0));
 
     node.ring.set_feature_level(FeatureLevel::WORKSPACES);

@@ -3,10 +3,10 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use actors::{Among, Config, Node};
+use actors::{ClusterContext, Config, Node};
 use cluster::{Kind, NodeId, Placement, Ring, Table, slot_of};
 use features::Host;
-use schema::client::Act;
+use schema::client::RoomCommand;
 use schema::{Cmid, RoomId, RoomKind, RoomSettings, UserId};
 use store::{Journal, Records};
 use tokio::runtime::Runtime;
@@ -36,12 +36,12 @@ pub struct Cluster {
 impl Cluster {
     /// The first node owns every slot.
     pub fn start(nodes: u64, connect: impl Fn() -> Store) -> Self {
-        let table = Table::alone(NodeId(0), 1, SLOTS);
+        let table = Table::single_node(NodeId(0), 1, SLOTS);
         let start = |id| {
             let (runtime, ring) = (Runtime::new().unwrap(), Arc::new(Ring::new(NodeId(id), table.clone())));
-            let (among, (journal, records)) = (Among { ring: ring.clone(), peers: Arc::default() }, connect());
+            let (among, (journal, records)) = (ClusterContext { ring: ring.clone(), peers: Arc::default() }, connect());
             let config = Config { slots: SLOTS, ..Config::default() };
-            let node = runtime.block_on(Node::start_among(among, config, journal, records, Vec::new())).unwrap();
+            let node = runtime.block_on(Node::start_in_cluster(among, config, journal, records, Vec::new())).unwrap();
             Process { host: Host::new(node.clone()), ring, node, runtime }
         };
         Self { nodes: (0..nodes).map(start).collect(), table }
@@ -58,8 +58,8 @@ impl Cluster {
             let before = process.ring.table();
             process.ring.update(self.table.clone());
             process.runtime.block_on(async {
-                process.node.placed(&before);
-                process.node.until_serving().await.unwrap();
+                process.node.apply_table(&before);
+                process.node.wait_until_serving().await.unwrap();
             });
         }
     }
@@ -76,16 +76,16 @@ impl Cluster {
 
     pub fn create_room(&self, number: u8) -> RoomId {
         let room = RoomId::from_bytes([number; 16]);
-        self.submit(room, Act::Create { kind: RoomKind::Group, settings: RoomSettings::default(), members: Vec::new() });
+        self.submit(room, RoomCommand::Create { kind: RoomKind::Group, settings: RoomSettings::default(), members: Vec::new() });
         room
     }
 
     pub fn post(&self, room: RoomId) -> u64 {
-        self.submit(room, Act::Post { text: "hello".into(), reply: None, origin: None })
+        self.submit(room, RoomCommand::Post { text: "hello".into(), reply: None, origin: None })
     }
 
-    fn submit(&self, room: RoomId, act: Act) -> u64 {
-        let owner = self.nodes.iter().find(|process| process.ring.is_ours(slot_of(Kind::Room, room.as_bytes(), SLOTS))).unwrap();
+    fn submit(&self, room: RoomId, act: RoomCommand) -> u64 {
+        let owner = self.nodes.iter().find(|process| process.ring.is_local(slot_of(Kind::Room, room.as_bytes(), SLOTS))).unwrap();
         let cmid = Cmid(Uuid::new_v8(Uuid::new_v4().into_bytes()));
         owner.runtime.block_on(owner.host.submit(AUTHOR, room, cmid, act)).unwrap().seq
     }

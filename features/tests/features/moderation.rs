@@ -5,7 +5,7 @@ use std::sync::Arc;
 use features::audit::{Audit, Query};
 use features::moderation::{Moderation, SERVER};
 use features::{Host, Rejected, derive_cmid, now_ms};
-use schema::client::Act;
+use schema::client::RoomCommand;
 use schema::record::{RoomListEntry, User};
 use schema::rest::{AuditActor, CreateReport, ReportCategory, ReportOutcome, UpdateServerSettings};
 use schema::{ErrorCode, Role, RoomId, RoomKind, RoomSettings, UserId};
@@ -28,13 +28,13 @@ async fn user(host: &Host) -> UserId {
     user.id
 }
 
-async fn submit(host: &Host, user: UserId, room: RoomId, act: Act) -> Result<u64, Rejected> {
+async fn submit(host: &Host, user: UserId, room: RoomId, act: RoomCommand) -> Result<u64, Rejected> {
     Ok(host.submit(user, room, derive_cmid(&[Uuid::now_v7().as_bytes()]), act).await?.seq)
 }
 
 async fn create(host: &Host, owner: UserId, kind: RoomKind, members: &[UserId]) -> Result<RoomId, Rejected> {
     let (room, settings) = (RoomId(Uuid::now_v7()), RoomSettings { name: "Name".into(), ..RoomSettings::default() });
-    submit(host, owner, room, Act::Create { kind, settings, members: members.to_vec() }).await.map(|_| room)
+    submit(host, owner, room, RoomCommand::Create { kind, settings, members: members.to_vec() }).await.map(|_| room)
 }
 
 async fn fill_room_list(host: &Host, user: UserId, rooms: u128) {
@@ -50,10 +50,10 @@ fn other_users_cannot_fill_a_room_list() {
         fill_room_list(host, full, 10_000).await;
         assert!(create(host, sender, RoomKind::Workspace, &[busy]).await.unwrap_err().0.message.contains("too many rooms"));
         let room = create(host, sender, RoomKind::Group, &[]).await.unwrap();
-        assert_eq!(submit(host, sender, room, Act::Invite { user: busy }).await.unwrap_err().0.code, ErrorCode::Forbidden);
-        submit(host, UserId::SYSTEM, room, Act::Invite { user: busy }).await.unwrap();
+        assert_eq!(submit(host, sender, room, RoomCommand::Invite { user: busy }).await.unwrap_err().0.code, ErrorCode::Forbidden);
+        submit(host, UserId::SYSTEM, room, RoomCommand::Invite { user: busy }).await.unwrap();
 
-        let by_backend = Act::Create { kind: RoomKind::Group, settings: RoomSettings::default(), members: vec![busy] };
+        let by_backend = RoomCommand::Create { kind: RoomKind::Group, settings: RoomSettings::default(), members: vec![busy] };
         submit(host, sender, RoomId(Uuid::new_v4()), by_backend).await.unwrap();
 
         create(host, busy, RoomKind::Group, &[sender]).await.unwrap();
@@ -77,7 +77,7 @@ fn one_stranger_cannot_use_up_a_users_requests() {
         let workspace = Some(moderation.blocks.requests(target).await.unwrap()[0].room);
         for number in 0..=100 {
             let settings = RoomSettings { name: "Name".into(), workspace, ..RoomSettings::default() };
-            let act = Act::Create { kind: RoomKind::Channel, settings, members: vec![target] };
+            let act = RoomCommand::Create { kind: RoomKind::Channel, settings, members: vec![target] };
             assert_eq!(submit(host, spammer, RoomId(Uuid::now_v7()), act).await.is_ok(), number < 100);
         }
         create(host, other, RoomKind::Group, &[target]).await.unwrap();
@@ -97,7 +97,9 @@ fn one_user_cannot_fill_a_report_queue() {
         };
         let (mut ids, mut seq) = (Vec::new(), 0);
         for number in 0..=100 {
-            seq = submit(host, author, room, Act::Post { text: format!("message {number}"), reply: None, origin: None }).await.unwrap();
+            seq = submit(host, author, room, RoomCommand::Post { text: format!("message {number}"), reply: None, origin: None })
+                .await
+                .unwrap();
             ids.extend(report(reporter, seq).await.ok());
         }
         assert_eq!(ids.len(), 100);

@@ -1,4 +1,4 @@
-//! `hubbub-bench`: the load harness as a program. What it can do is in `modes`.
+//! The `hubbub-bench` binary. Its subcommands are in `modes`.
 
 use std::process::ExitCode;
 

@@ -1,22 +1,22 @@
-//! Pure. C1: every ack is in the final log, at the seq that was said, by its author, with the body that was asked for.
+//! Pure. C1: every acknowledged request is in the final log, at the acknowledged seq, with its author and the requested body.
 
 use schema::EventBody;
 
-use super::Bounds;
+use super::Tolerances;
 use super::index::{Index, name, request};
-use crate::client::request::became;
+use crate::client::request::matches_event;
 
-pub fn check(index: &Index<'_>, _: Bounds, found: &mut Vec<String>) {
-    for (claim, _, _, seq) in index.acks() {
-        let asked = &index.asked[&claim];
-        let what = format!("{} acknowledged at {}", request(claim.cmid), name(claim.room, seq));
-        match index.event(claim.room, seq) {
-            None if !index.run.rooms.contains_key(&claim.room) => found.push(format!("{what}: the room's final log is missing")),
-            None => found.push(format!("{what}: missing from the final log")),
-            Some(event) if event.cmid != claim.cmid => found.push(format!("{what}: the final log has {} there", request(event.cmid))),
-            Some(event) if event.user != asked.user => found.push(format!("{what}: the final log has author {}", event.user)),
-            Some(event) if event.body != EventBody::Erased && !became(&asked.act, asked.user, &event.body) => {
-                found.push(format!("{what}: requested {:?}, stored {:?}", asked.act, event.body));
+pub fn check(index: &Index<'_>, _: Tolerances, violations: &mut Vec<String>) {
+    for (key, _, _, seq) in index.acks() {
+        let record = &index.asked[&key];
+        let what = format!("{} acknowledged at {}", request(key.cmid), name(key.room, seq));
+        match index.event(key.room, seq) {
+            None if !index.run.rooms.contains_key(&key.room) => violations.push(format!("{what}: the room's final log is missing")),
+            None => violations.push(format!("{what}: missing from the final log")),
+            Some(event) if event.cmid != key.cmid => violations.push(format!("{what}: the final log has {} there", request(event.cmid))),
+            Some(event) if event.user != record.user => violations.push(format!("{what}: the final log has author {}", event.user)),
+            Some(event) if event.body != EventBody::Erased && !matches_event(&record.act, record.user, &event.body) => {
+                violations.push(format!("{what}: requested {:?}, stored {:?}", record.act, event.body));
             }
             Some(_) => {}
         }
@@ -26,36 +26,36 @@ pub fn check(index: &Index<'_>, _: Bounds, found: &mut Vec<String>) {
 #[cfg(test)]
 mod tests {
     use super::super::Rule;
-    use super::super::script::{Script, said};
+    use super::super::script::{Script, message_body};
     use super::*;
 
     #[test]
-    fn an_ack_that_is_not_in_the_log_is_found() {
-        let mut script = Script::good();
+    fn detects_an_ack_missing_from_the_log() {
+        let mut script = Script::valid();
         script.log.pop();
-        script.breaks(Rule::C1);
+        script.assert_violates(Rule::C1);
     }
 
     #[test]
-    fn an_ack_at_another_seq_is_found() {
-        let mut script = Script::good();
+    fn detects_an_ack_with_the_wrong_seq() {
+        let mut script = Script::valid();
         script.sent(1, 9, super::super::script::post("x"));
-        script.logged(1, 9, said("x"));
+        script.logged(1, 9, message_body("x"));
         script.acked(1, 9, 4);
-        script.breaks(Rule::C1);
+        script.assert_violates(Rule::C1);
     }
 
     #[test]
-    fn an_ack_whose_body_changed_is_found() {
-        let mut script = Script::good();
-        script.log[3].body = said("something else");
-        script.breaks(Rule::C1);
+    fn detects_an_ack_whose_body_changed() {
+        let mut script = Script::valid();
+        script.log[3].body = message_body("something else");
+        script.assert_violates(Rule::C1);
     }
 
     #[test]
-    fn an_erased_body_is_still_the_ack() {
-        let mut script = Script::good();
+    fn accepts_an_erased_body() {
+        let mut script = Script::valid();
         script.log[3].body = EventBody::Erased;
-        script.keeps(Rule::C1);
+        script.assert_holds(Rule::C1);
     }
 }

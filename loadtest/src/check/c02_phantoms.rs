@@ -1,32 +1,34 @@
-//! Pure. C2: nothing is in the final log that nobody asked for, and nothing that was refused for good. Events up to a
-//! room's base were there before the run.
+//! Pure. C2: the final log contains no event that was never requested or was permanently refused. Events up to a room's base predate the
+//! run.
 
 use schema::{ErrorCode, EventBody};
 
-use super::Bounds;
-use super::index::{Index, Is, name, request};
-use crate::client::request::became;
-use crate::history::Claim;
+use super::Tolerances;
+use super::index::{Index, ResponseKind, name, request};
+use crate::client::request::matches_event;
+use crate::history::RequestKey;
 
-pub fn check(index: &Index<'_>, _: Bounds, found: &mut Vec<String>) {
-    for (room, end) in &index.run.rooms {
-        for event in end.events.iter().filter(|event| event.seq > end.base) {
+pub fn check(index: &Index<'_>, _: Tolerances, violations: &mut Vec<String>) {
+    for (room, log) in &index.run.rooms {
+        for event in log.events.iter().filter(|event| event.seq > log.base) {
             let what = format!("{} ({})", name(*room, event.seq), request(event.cmid));
-            let Some(asked) = index.asked.get(&Claim { room: *room, cmid: event.cmid }) else {
-                found.push(format!("{what} is in the final log but was never requested"));
+            let Some(record) = index.asked.get(&RequestKey { room: *room, cmid: event.cmid }) else {
+                violations.push(format!("{what} is in the final log but was never requested"));
                 continue;
             };
-            let refused = asked.answers.iter().find_map(|answer| match answer.is {
-                // These two say nothing of whether an earlier send is there.
-                Is::Refused(ErrorCode::IdConflict | ErrorCode::ExpiredId) | Is::Acked(_) => None,
-                Is::Refused(code) => Some(code),
+            let refused = record.answers.iter().find_map(|response| match response.is {
+                // These two codes do not reveal whether an earlier attempt was committed.
+                ResponseKind::Refused(ErrorCode::IdConflict | ErrorCode::ExpiredId) | ResponseKind::Acked(_) => None,
+                ResponseKind::Refused(code) => Some(code),
             });
             if let Some(code) = refused {
-                found.push(format!("{what} is in the final log but was refused: {}", code.text()));
-            } else if event.body != EventBody::Erased && (event.user != asked.user || !became(&asked.act, asked.user, &event.body)) {
-                found.push(format!(
+                violations.push(format!("{what} is in the final log but was refused: {}", code.text()));
+            } else if event.body != EventBody::Erased
+                && (event.user != record.user || !matches_event(&record.act, record.user, &event.body))
+            {
+                violations.push(format!(
                     "{what}: {} requested {:?}, the final log has {:?} by {}",
-                    asked.user, asked.act, event.body, event.user
+                    record.user, record.act, event.body, event.user
                 ));
             }
         }
@@ -36,31 +38,31 @@ pub fn check(index: &Index<'_>, _: Bounds, found: &mut Vec<String>) {
 #[cfg(test)]
 mod tests {
     use super::super::Rule;
-    use super::super::script::{Script, post, said};
+    use super::super::script::{Script, message_body, post};
     use super::*;
 
     #[test]
-    fn an_event_that_nobody_asked_for_is_found() {
-        let mut script = Script::good();
-        script.logged(1, 9, said("ghost"));
-        script.breaks(Rule::C2);
+    fn detects_an_unrequested_event() {
+        let mut script = Script::valid();
+        script.logged(1, 9, message_body("ghost"));
+        script.assert_violates(Rule::C2);
     }
 
     #[test]
-    fn a_refused_request_in_the_log_is_found() {
-        let mut script = Script::good();
+    fn detects_a_refused_request_in_the_log() {
+        let mut script = Script::valid();
         script.sent(1, 9, post("x"));
         script.refused(1, 9, ErrorCode::Forbidden);
-        script.keeps(Rule::C2);
-        script.logged(1, 9, said("x"));
-        script.breaks(Rule::C2);
+        script.assert_holds(Rule::C2);
+        script.logged(1, 9, message_body("x"));
+        script.assert_violates(Rule::C2);
     }
 
     #[test]
-    fn an_unanswered_request_in_the_log_is_no_phantom() {
-        let mut script = Script::good();
+    fn accepts_an_unanswered_request_in_the_log() {
+        let mut script = Script::valid();
         script.sent(1, 9, post("x"));
-        script.logged(1, 9, said("x"));
-        script.keeps(Rule::C2);
+        script.logged(1, 9, message_body("x"));
+        script.assert_holds(Rule::C2);
     }
 }

@@ -1,29 +1,29 @@
-//! Pure. C4: all who saw a seq of a room saw the same, and it is what the final log has. An erased event differs from
-//! what was seen before only in what was erased.
+//! Pure. C4: all devices observe the same event at each seq, and it matches the final log. An erased event may differ from earlier
+//! observations only in its body.
 
 use std::collections::HashMap;
 
 use schema::RoomId;
 
-use super::Bounds;
+use super::Tolerances;
 use super::index::{Index, name, request};
-use crate::history::Seen;
+use crate::history::ObservedEvent;
 
-pub fn check(index: &Index<'_>, _: Bounds, found: &mut Vec<String>) {
-    let mut first: HashMap<(RoomId, u64), Seen> = HashMap::new();
-    for (room, end) in &index.run.rooms {
-        for seen in end.events.iter().map(Seen::of) {
+pub fn check(index: &Index<'_>, _: Tolerances, violations: &mut Vec<String>) {
+    let mut first: HashMap<(RoomId, u64), ObservedEvent> = HashMap::new();
+    for (room, log) in &index.run.rooms {
+        for seen in log.events.iter().map(ObservedEvent::of) {
             first.insert((*room, seen.seq), seen);
         }
     }
-    for sighting in index.sightings() {
-        let (room, seen) = (sighting.room, sighting.seen);
+    for observation in index.observations() {
+        let (room, seen) = (observation.room, observation.seen);
         let agreed = first.entry((room, seen.seq)).or_insert(seen);
         let same_body = agreed.digest == seen.digest || agreed.erased || seen.erased;
         if agreed.cmid != seen.cmid || agreed.user != seen.user || !same_body {
             let (one, other) = (request(agreed.cmid), request(seen.cmid));
             let body = if same_body { "" } else { " with a different body" };
-            found.push(format!("{}: {one} to some, {other}{body} to device {}", name(room, seen.seq), sighting.device.device));
+            violations.push(format!("{}: {one} to some, {other}{body} to device {}", name(room, seen.seq), observation.device.device));
         }
     }
 }
@@ -36,25 +36,25 @@ mod tests {
     use schema::EventBody;
 
     #[test]
-    fn two_devices_that_saw_another_body_are_found() {
-        let mut odd = false;
-        let script = Script::good().edited(|entry| {
+    fn detects_devices_that_saw_different_bodies() {
+        let mut corrupted = false;
+        let script = Script::valid().edited(|entry| {
             if let Entry::Delivered { seen, .. } = entry
                 && seen.seq == 3
-                && !std::mem::replace(&mut odd, true)
+                && !std::mem::replace(&mut corrupted, true)
             {
                 seen.digest ^= 1;
             }
         });
-        script.breaks(Rule::C4);
+        script.assert_violates(Rule::C4);
     }
 
     #[test]
-    fn what_was_erased_later_was_seen_the_same() {
-        let mut script = Script::good();
+    fn erased_event_may_differ_only_in_its_body() {
+        let mut script = Script::valid();
         script.log[2].body = EventBody::Erased;
-        script.keeps(Rule::C4);
+        script.assert_holds(Rule::C4);
         script.log[2].cmid = super::super::script::cmid(99);
-        script.breaks(Rule::C4);
+        script.assert_violates(Rule::C4);
     }
 }

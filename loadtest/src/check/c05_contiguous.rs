@@ -1,150 +1,155 @@
-//! Pure. C5: on every connection the events of a room come one after the other; what was left out was said to be
-//! (`gap`, `behind`) and was read; at the end every device has everything up to the room's head. The final log has no
-//! hole either.
+//! Pure. C5: each connection delivers a room's events contiguously. Skipped events are announced (`gap`, `behind`) and then fetched, and
+//! every device ends with all events up to the room's head. The final log has no gaps either.
 
 use std::collections::{BTreeMap, HashMap};
 
 use schema::{EventBody, RoomId, UserId};
 
-use super::Bounds;
+use super::Tolerances;
 use super::index::{Index, name};
 use crate::history::{Device, Entry};
 
-/// A device's way through one room.
+/// One device's progress in one room.
 #[derive(Default)]
-struct Way {
-    next: Next,
-    /// Seqs it has, as ranges from → to.
-    has: BTreeMap<u64, u64>,
+struct RoomProgress {
+    next: ExpectedSeq,
+    /// The received seqs, as inclusive ranges from key to value.
+    received: BTreeMap<u64, u64>,
 }
 
-/// What the connection has to deliver next.
+/// The seq that the connection must deliver next.
 #[derive(Default, Clone, Copy)]
-enum Next {
-    /// The room is new to this connection: whatever comes first.
+enum ExpectedSeq {
+    /// The room is new to this connection, so any seq may come first.
     #[default]
-    Anything,
+    Any,
     Exactly(u64),
-    /// After `behind`, or where the head was only told: this or an earlier one.
+    /// This seq or an earlier one. Used when the device knows only the head.
     UpTo(u64),
 }
 
-impl Way {
+impl RoomProgress {
     fn delivered(&mut self, seq: u64) -> bool {
-        let right = match self.next {
-            Next::Anything => true,
-            Next::Exactly(next) => seq == next,
-            Next::UpTo(next) => seq <= next,
+        let is_expected = match self.next {
+            ExpectedSeq::Any => true,
+            ExpectedSeq::Exactly(next) => seq == next,
+            ExpectedSeq::UpTo(next) => seq <= next,
         };
-        self.next = Next::Exactly(seq + 1);
+        self.next = ExpectedSeq::Exactly(seq + 1);
         self.add(seq, seq);
-        right
+        is_expected
     }
 
     fn add(&mut self, mut from: u64, mut to: u64) {
-        while let Some((start, end)) = self.has.range(..=to + 1).next_back().map(|(start, end)| (*start, *end)) {
+        while let Some((start, end)) = self.received.range(..=to + 1).next_back().map(|(start, end)| (*start, *end)) {
             if end + 1 < from {
                 break;
             }
             (from, to) = (from.min(start), to.max(end));
-            self.has.remove(&start);
+            self.received.remove(&start);
         }
-        self.has.insert(from, to);
+        self.received.insert(from, to);
     }
 
-    /// The first seq up to `head` that is missing between what it has.
-    fn missing(&self, head: u64) -> Option<u64> {
-        let (_, end) = self.has.first_key_value()?;
+    /// Returns the first seq up to `head` that is missing after the first received range.
+    fn first_missing(&self, head: u64) -> Option<u64> {
+        let (_, end) = self.received.first_key_value()?;
         (*end < head).then_some(end + 1)
     }
 }
 
-pub fn check(index: &Index<'_>, _: Bounds, found: &mut Vec<String>) {
+pub fn check(index: &Index<'_>, _: Tolerances, violations: &mut Vec<String>) {
     for (room, end) in &index.run.rooms {
-        let whole = end.events.iter().map(|event| event.seq).eq(1..=end.head);
-        if !whole {
-            found.push(format!("the final log of room {room} is not 1..={}", end.head));
+        let is_contiguous = end.events.iter().map(|event| event.seq).eq(1..=end.head);
+        if !is_contiguous {
+            violations.push(format!("the final log of room {room} is not 1..={}", end.head));
         }
     }
     for device in &index.run.devices {
-        walk(index, device, found);
+        check_device(index, device, violations);
     }
 }
 
-fn walk(index: &Index<'_>, device: &Device, found: &mut Vec<String>) {
-    let mut ways: HashMap<RoomId, Way> = HashMap::new();
+fn check_device(index: &Index<'_>, device: &Device, violations: &mut Vec<String>) {
+    let mut rooms: HashMap<RoomId, RoomProgress> = HashMap::new();
     let mut resumed: HashMap<RoomId, u64> = HashMap::new();
     for line in &device.lines {
         match &line.1 {
             Entry::Hello { resume } => resumed = resume.iter().map(|it| (it.room, it.seq)).collect(),
             Entry::Ready { heads } => {
-                ways.retain(|room, _| heads.iter().any(|head| head.room == *room));
+                rooms.retain(|room, _| heads.iter().any(|head| head.room == *room));
                 for head in heads {
-                    let way = ways.entry(head.room).or_default();
-                    way.next = resumed.get(&head.room).map_or(Next::UpTo(head.seq + 1), |have| Next::Exactly(have + 1));
+                    let progress = rooms.entry(head.room).or_default();
+                    progress.next = resumed.get(&head.room).map_or(ExpectedSeq::UpTo(head.seq + 1), |have| ExpectedSeq::Exactly(have + 1));
                 }
             }
             Entry::Joined { room, head } => {
-                let way = ways.entry(*room).or_default();
-                if matches!(way.next, Next::Anything) {
-                    way.next = Next::UpTo(head + 1);
+                let progress = rooms.entry(*room).or_default();
+                if matches!(progress.next, ExpectedSeq::Any) {
+                    progress.next = ExpectedSeq::UpTo(head + 1);
                 }
             }
-            Entry::Lost {} => ways.values_mut().for_each(|way| way.next = Next::Anything),
+            Entry::Lost {} => rooms.values_mut().for_each(|progress| progress.next = ExpectedSeq::Any),
             Entry::Delivered { room, seen } => {
-                let way = ways.entry(*room).or_default();
-                let due = way.next;
-                if !way.delivered(seen.seq) {
-                    let due = match due {
-                        Next::Exactly(due) | Next::UpTo(due) => due,
-                        Next::Anything => 0,
+                let progress = rooms.entry(*room).or_default();
+                let expected = progress.next;
+                if !progress.delivered(seen.seq) {
+                    let expected = match expected {
+                        ExpectedSeq::Exactly(expected) | ExpectedSeq::UpTo(expected) => expected,
+                        ExpectedSeq::Any => 0,
                     };
-                    found.push(format!("{} was delivered to device {}, expected {due}", name(*room, seen.seq), device.device));
+                    violations.push(format!("{} was delivered to device {}, expected {expected}", name(*room, seen.seq), device.device));
                 }
-                // Who was removed and comes back begins anew.
+                // A user who is removed and rejoins starts afresh.
                 if index.event(*room, seen.seq).is_some_and(|event| event.body.removed() == Some(device.user)) {
-                    ways.remove(room);
+                    rooms.remove(room);
                 }
             }
             Entry::Gap { room, from, to } => {
-                let way = ways.entry(*room).or_default();
-                if let Next::Exactly(due) = way.next
-                    && due != *from
+                let progress = rooms.entry(*room).or_default();
+                if let ExpectedSeq::Exactly(expected) = progress.next
+                    && expected != *from
                 {
-                    found.push(format!("device {}: gap reported from {}, expected {due}", device.device, name(*room, *from)));
+                    violations.push(format!("device {}: gap reported from {}, expected {expected}", device.device, name(*room, *from)));
                 }
-                way.next = Next::Exactly(to + 1);
+                progress.next = ExpectedSeq::Exactly(to + 1);
             }
-            Entry::Behind { room, .. } => ways.entry(*room).or_default().next = Next::Anything,
+            Entry::Behind { room, .. } => rooms.entry(*room).or_default().next = ExpectedSeq::Any,
             Entry::Page { room, fill, seen, .. } => {
-                let way = ways.entry(*room).or_default();
+                let progress = rooms.entry(*room).or_default();
                 if *fill {
-                    seen.iter().for_each(|it| way.add(it.seq, it.seq));
+                    seen.iter().for_each(|it| progress.add(it.seq, it.seq));
                 }
             }
-            Entry::End { have, .. } => end(index, device, have, &ways, found),
+            Entry::End { have, .. } => check_final_state(index, device, have, &rooms, violations),
             _ => {}
         }
     }
 }
 
-/// Every room that it is still in is whole up to the head.
-fn end(index: &Index<'_>, device: &Device, have: &[schema::client::Resume], ways: &HashMap<RoomId, Way>, found: &mut Vec<String>) {
+/// Checks that the device has every event up to the head in each room that its user is still in.
+fn check_final_state(
+    index: &Index<'_>,
+    device: &Device,
+    have: &[schema::client::Resume],
+    rooms: &HashMap<RoomId, RoomProgress>,
+    violations: &mut Vec<String>,
+) {
     for it in have {
         let Some(room) = index.run.rooms.get(&it.room) else { continue };
-        if it.seq != room.head && !left(index, it.room, device.user) {
-            found.push(format!("device {} ended with {} while the head is {}", device.device, name(it.room, it.seq), room.head));
+        if it.seq != room.head && !was_removed(index, it.room, device.user) {
+            violations.push(format!("device {} ended with {} while the head is {}", device.device, name(it.room, it.seq), room.head));
         }
-        if let Some(missing) = ways.get(&it.room).and_then(|way| way.missing(it.seq)) {
-            found.push(format!("{} was never delivered to device {}", name(it.room, missing), device.device));
+        if let Some(missing) = rooms.get(&it.room).and_then(|progress| progress.first_missing(it.seq)) {
+            violations.push(format!("{} was never delivered to device {}", name(it.room, missing), device.device));
         }
     }
 }
 
-fn left(index: &Index<'_>, room: RoomId, user: UserId) -> bool {
+fn was_removed(index: &Index<'_>, room: RoomId, user: UserId) -> bool {
     let mut events = index.run.rooms[&room].events.iter().rev();
     let last = events.find_map(|event| match &event.body {
-        EventBody::Member { user: whom, role, .. } if *whom == user => Some(role.is_none()),
+        EventBody::Member { user: member, role, .. } if *member == user => Some(role.is_none()),
         _ => None,
     });
     last.unwrap_or(false)
@@ -153,68 +158,68 @@ fn left(index: &Index<'_>, room: RoomId, user: UserId) -> bool {
 #[cfg(test)]
 mod tests {
     use super::super::Rule;
-    use super::super::script::{Script, room, said};
+    use super::super::script::{Script, message_body, room};
     use super::*;
 
-    /// The good run without its end, and then events 5 to 9 that nobody has been sent.
-    fn more() -> Script {
-        let mut script = Script::talked();
-        (5..=9).for_each(|id| script.logged(1, id, said("more")));
+    /// The valid run before its end, followed by events 5 to 9, which are not delivered yet.
+    fn with_undelivered() -> Script {
+        let mut script = Script::with_posts();
+        (5..=9).for_each(|id| script.logged(1, id, message_body("more")));
         script
     }
 
     #[test]
-    fn a_hole_that_nobody_said_is_found() {
-        let mut script = more();
+    fn detects_an_unannounced_gap() {
+        let mut script = with_undelivered();
         script.delivered(2, 5);
-        script.keeps(Rule::C5);
+        script.assert_holds(Rule::C5);
         script.delivered(2, 7);
-        script.breaks(Rule::C5);
+        script.assert_violates(Rule::C5);
     }
 
     #[test]
-    fn the_same_event_twice_on_a_connection_is_found() {
-        let mut script = Script::good();
+    fn detects_a_duplicate_delivery_on_one_connection() {
+        let mut script = Script::valid();
         script.delivered(2, 4);
-        script.breaks(Rule::C5);
+        script.assert_violates(Rule::C5);
     }
 
     #[test]
-    fn a_resume_that_skips_is_found_and_one_that_says_its_gap_is_not() {
-        let mut script = more();
+    fn resume_may_skip_events_only_if_it_announces_the_gap() {
+        let mut script = with_undelivered();
         script.hello(2, 4, 9);
-        let mut said = script.clone();
+        let mut with_gap = script.clone();
         script.delivered(2, 8);
-        script.breaks(Rule::C5);
-        said.add(2, Entry::Gap { room: room(), from: 5, to: 8 });
-        said.delivered(2, 9);
-        said.page(2, 5..=8, 9);
-        said.end(2, 9);
-        said.keeps(Rule::C5);
+        script.assert_violates(Rule::C5);
+        with_gap.add(2, Entry::Gap { room: room(), from: 5, to: 8 });
+        with_gap.delivered(2, 9);
+        with_gap.page(2, 5..=8, 9);
+        with_gap.end(2, 9);
+        with_gap.assert_holds(Rule::C5);
     }
 
     #[test]
-    fn a_gap_that_was_never_filled_is_found_at_the_end() {
-        let mut script = more();
+    fn detects_a_gap_that_is_never_filled() {
+        let mut script = with_undelivered();
         script.add(2, Entry::Gap { room: room(), from: 5, to: 8 });
         script.delivered(2, 9);
         script.page(2, 5..=7, 9);
         script.end(2, 9);
-        script.breaks(Rule::C5);
+        script.assert_violates(Rule::C5);
     }
 
     #[test]
-    fn a_device_that_never_got_the_end_is_found() {
-        let mut script = more();
+    fn detects_a_device_that_ends_below_the_head() {
+        let mut script = with_undelivered();
         script.delivered(2, 5);
         script.end(2, 5);
-        script.breaks(Rule::C5);
+        script.assert_violates(Rule::C5);
     }
 
     #[test]
-    fn a_final_log_with_a_hole_is_found() {
-        let mut script = Script::good();
+    fn detects_a_gap_in_the_final_log() {
+        let mut script = Script::valid();
         script.log.remove(1);
-        script.breaks(Rule::C5);
+        script.assert_violates(Rule::C5);
     }
 }

@@ -1,29 +1,29 @@
-//! Pure. C7: what a device asked for in a room is in the room in the order in which the device first sent it, through
-//! refusals, resends and new connections.
+//! Pure. C7: a device's requests to a room are committed in the order in which it first sent them, despite refusals, retries and
+//! reconnects.
 
 use std::collections::HashMap;
 
 use schema::{Cmid, RoomId};
 
-use super::Bounds;
+use super::Tolerances;
 use super::index::{Index, name, request};
 
-/// As which of its device's requests it was sent, where it landed, which it is.
-type Landed = (usize, u64, Cmid);
+/// A request's position in its device's send order, its seq and its cmid.
+type CommittedRequest = (usize, u64, Cmid);
 
-pub fn check(index: &Index<'_>, _: Bounds, found: &mut Vec<String>) {
-    let mut asked: HashMap<(usize, RoomId), Vec<Landed>> = HashMap::new();
-    for (claim, seqs) in &index.landed {
-        if let Some(it) = index.asked.get(claim) {
-            asked.entry((it.device, claim.room)).or_default().push((it.place, seqs[0], claim.cmid));
+pub fn check(index: &Index<'_>, _: Tolerances, violations: &mut Vec<String>) {
+    let mut by_device: HashMap<(usize, RoomId), Vec<CommittedRequest>> = HashMap::new();
+    for (key, seqs) in &index.landed {
+        if let Some(it) = index.asked.get(key) {
+            by_device.entry((it.device, key.room)).or_default().push((it.place, seqs[0], key.cmid));
         }
     }
-    for ((_, room), mut requests) in asked {
+    for ((_, room), mut requests) in by_device {
         requests.sort_unstable();
         for pair in requests.windows(2) {
             let [(_, earlier, first), (_, later, second)] = pair else { continue };
             if earlier >= later {
-                found.push(format!(
+                violations.push(format!(
                     "{} was sent after {} and landed at {}, before seq {earlier}",
                     request(*second),
                     request(*first),
@@ -37,23 +37,23 @@ pub fn check(index: &Index<'_>, _: Bounds, found: &mut Vec<String>) {
 #[cfg(test)]
 mod tests {
     use super::super::Rule;
-    use super::super::script::{Script, post, said};
+    use super::super::script::{Script, message_body, post};
 
-    fn pipelined(landed: [u8; 2]) -> Script {
-        let mut script = Script::made();
+    fn pipelined(commit_order: [u8; 2]) -> Script {
+        let mut script = Script::with_room();
         script.sent(1, 2, post("x"));
         script.sent(1, 3, post("x"));
-        landed.into_iter().for_each(|id| script.logged(1, id, said("x")));
+        commit_order.into_iter().for_each(|id| script.logged(1, id, message_body("x")));
         script
     }
 
     #[test]
-    fn a_device_whose_second_request_overtook_its_first_is_found() {
-        pipelined([3, 2]).breaks(Rule::C7);
+    fn detects_a_request_that_overtakes_an_earlier_one() {
+        pipelined([3, 2]).assert_violates(Rule::C7);
     }
 
     #[test]
-    fn the_order_of_sending_is_the_order_of_landing() {
-        pipelined([2, 3]).keeps(Rule::C7);
+    fn accepts_requests_committed_in_send_order() {
+        pipelined([2, 3]).assert_holds(Rule::C7);
     }
 }

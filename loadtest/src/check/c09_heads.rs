@@ -1,25 +1,25 @@
-//! Pure. C9: the head of a room never falls for a device: whatever it asks for, the answer knows at least what the
-//! device knew when it asked.
+//! Pure. C9: a room's head never decreases for a device. Every response has at least the head that the device knew when it sent the
+//! request.
 
 use std::collections::HashMap;
 
 use schema::RoomId;
 
-use super::Bounds;
+use super::Tolerances;
 use super::index::{Index, name};
 use crate::history::{Device, Entry};
 
-/// When a device knew which head; both rise.
-type Known = HashMap<RoomId, Vec<(u64, u64)>>;
+/// For each room, the times at which a device learned a head, as ascending `(time, head)` pairs.
+type KnownHeads = HashMap<RoomId, Vec<(u64, u64)>>;
 
-pub fn check(index: &Index<'_>, _: Bounds, found: &mut Vec<String>) {
+pub fn check(index: &Index<'_>, _: Tolerances, violations: &mut Vec<String>) {
     for device in &index.run.devices {
-        walk(device, found);
+        check_device(device, violations);
     }
 }
 
-fn walk(device: &Device, found: &mut Vec<String>) {
-    let mut known = Known::new();
+fn check_device(device: &Device, violations: &mut Vec<String>) {
+    let mut known = KnownHeads::new();
     let mut hello_us = 0;
     for line in &device.lines {
         let at_us = line.0;
@@ -27,10 +27,10 @@ fn walk(device: &Device, found: &mut Vec<String>) {
             Entry::Hello { .. } => hello_us = at_us,
             Entry::Ready { heads } => {
                 for it in heads {
-                    answered(&mut known, device, (it.room, it.seq), hello_us, at_us, found);
+                    check_response(&mut known, device, (it.room, it.seq), hello_us, at_us, violations);
                 }
             }
-            Entry::Page { room, asked, head, .. } => answered(&mut known, device, (*room, *head), *asked, at_us, found),
+            Entry::Page { room, asked, head, .. } => check_response(&mut known, device, (*room, *head), *asked, at_us, violations),
             Entry::Delivered { room, seen } => learn(&mut known, *room, seen.seq, at_us),
             Entry::Acked { room, seq: Some(seq), .. } => learn(&mut known, *room, *seq, at_us),
             Entry::Joined { room, head } | Entry::Behind { room, head } => learn(&mut known, *room, *head, at_us),
@@ -40,15 +40,22 @@ fn walk(device: &Device, found: &mut Vec<String>) {
     }
 }
 
-fn answered(known: &mut Known, device: &Device, (room, head): (RoomId, u64), asked_us: u64, at_us: u64, found: &mut Vec<String>) {
-    let knew = super::index::highest_before(known.get(&room), asked_us);
-    if head < knew {
-        found.push(format!("device {} had seen {} and then received the lower head {head}", device.device, name(room, knew)));
+fn check_response(
+    known: &mut KnownHeads,
+    device: &Device,
+    (room, head): (RoomId, u64),
+    requested_us: u64,
+    at_us: u64,
+    violations: &mut Vec<String>,
+) {
+    let known_head = super::index::highest_before(known.get(&room), requested_us);
+    if head < known_head {
+        violations.push(format!("device {} had seen {} and then received the lower head {head}", device.device, name(room, known_head)));
     }
     learn(known, room, head, at_us);
 }
 
-fn learn(known: &mut Known, room: RoomId, head: u64, at_us: u64) {
+fn learn(known: &mut KnownHeads, room: RoomId, head: u64, at_us: u64) {
     let times = known.entry(room).or_default();
     let highest = times.last().map_or(0, |(_, highest)| *highest);
     if head > highest {
@@ -59,39 +66,39 @@ fn learn(known: &mut Known, room: RoomId, head: u64, at_us: u64) {
 #[cfg(test)]
 mod tests {
     use super::super::Rule;
-    use super::super::script::{Script, room, said};
+    use super::super::script::{Script, message_body, room};
     use super::*;
 
-    /// Device 2 was delivered event 5, that nobody of the run was acknowledged.
+    /// Device 2 has received event 5, which was not acknowledged to any device of the run.
     fn script() -> Script {
-        let mut script = Script::good();
-        script.logged(1, 5, said("x"));
+        let mut script = Script::valid();
+        script.logged(1, 5, message_body("x"));
         script.delivered(2, 5);
         script
     }
 
     #[test]
-    fn a_head_that_falls_at_the_next_hello_is_found() {
+    fn detects_a_lower_head_after_reconnecting() {
         let mut script = script();
         script.hello(2, 5, 4);
-        script.breaks(Rule::C9);
+        script.assert_violates(Rule::C9);
     }
 
     #[test]
-    fn a_page_older_than_what_was_delivered_is_found() {
+    fn detects_a_page_older_than_a_delivered_event() {
         let mut script = script();
         script.page(2, 1..=4, 4);
-        script.breaks(Rule::C9);
+        script.assert_violates(Rule::C9);
     }
 
     #[test]
-    fn a_page_that_was_overtaken_by_an_event_is_no_fall() {
-        let mut script = Script::good();
+    fn accepts_a_page_overtaken_by_an_event() {
+        let mut script = Script::valid();
         let asked = script.now();
-        script.logged(1, 5, said("x"));
+        script.logged(1, 5, message_body("x"));
         script.delivered(2, 5);
         let seen = vec![script.seen(4)];
         script.add(2, Entry::Page { room: room(), asked, fill: false, from: 4, to: 4, head: 4, seen });
-        script.keeps(Rule::C9);
+        script.assert_holds(Rule::C9);
     }
 }

@@ -1,31 +1,31 @@
-//! Pure. C10: a request has one outcome. All its answers say the same; one without an answer is in the room once, or
-//! never, and everybody who saw it saw it there.
+//! Pure. C10: a request has one outcome. All its responses agree. An unanswered request is committed at most once, and every device that
+//! observed it did so at that seq.
 
 use std::collections::{BTreeSet, HashMap};
 
-use super::Bounds;
-use super::index::{Index, Is, request};
-use crate::history::Claim;
+use super::Tolerances;
+use super::index::{Index, ResponseKind, request};
+use crate::history::RequestKey;
 
-pub fn check(index: &Index<'_>, _: Bounds, found: &mut Vec<String>) {
-    let mut seen_at: HashMap<Claim, BTreeSet<u64>> = HashMap::new();
-    for sighting in index.sightings() {
-        let claim = Claim { room: sighting.room, cmid: sighting.seen.cmid };
-        seen_at.entry(claim).or_default().insert(sighting.seen.seq);
+pub fn check(index: &Index<'_>, _: Tolerances, violations: &mut Vec<String>) {
+    let mut seen_at: HashMap<RequestKey, BTreeSet<u64>> = HashMap::new();
+    for observation in index.observations() {
+        let key = RequestKey { room: observation.room, cmid: observation.seen.cmid };
+        seen_at.entry(key).or_default().insert(observation.seen.seq);
     }
-    for (claim, asked) in &index.asked {
-        let answers: Vec<_> = asked.answers.iter().map(|answer| answer.is).collect();
-        if answers.windows(2).any(|pair| pair[0] != pair[1]) {
-            found.push(format!("{} received conflicting responses: {answers:?}", request(claim.cmid)));
+    for (key, record) in &index.asked {
+        let responses: Vec<_> = record.answers.iter().map(|response| response.is).collect();
+        if responses.windows(2).any(|pair| pair[0] != pair[1]) {
+            violations.push(format!("{} received conflicting responses: {responses:?}", request(key.cmid)));
         }
-        let landed = index.landed.get(claim).map_or(&[][..], Vec::as_slice);
-        let seen = seen_at.remove(claim).unwrap_or_default();
-        if seen.iter().any(|seq| !landed.contains(seq)) {
-            found.push(format!("{} was seen at {seen:?} and is in the final log at {landed:?}", request(claim.cmid)));
+        let committed = index.landed.get(key).map_or(&[][..], Vec::as_slice);
+        let seen = seen_at.remove(key).unwrap_or_default();
+        if seen.iter().any(|seq| !committed.contains(seq)) {
+            violations.push(format!("{} was seen at {seen:?} and is in the final log at {committed:?}", request(key.cmid)));
         }
-        let unanswered = !answers.iter().any(|is| matches!(is, Is::Acked(_)));
-        if unanswered && landed.len() > 1 {
-            found.push(format!("{} has no ack and was stored {} times: {landed:?}", request(claim.cmid), landed.len()));
+        let unanswered = !responses.iter().any(|kind| matches!(kind, ResponseKind::Acked(_)));
+        if unanswered && committed.len() > 1 {
+            violations.push(format!("{} has no ack and was stored {} times: {committed:?}", request(key.cmid), committed.len()));
         }
     }
 }
@@ -33,50 +33,50 @@ pub fn check(index: &Index<'_>, _: Bounds, found: &mut Vec<String>) {
 #[cfg(test)]
 mod tests {
     use super::super::Rule;
-    use super::super::script::{Script, post, said};
+    use super::super::script::{Script, message_body, post};
     use schema::ErrorCode;
 
     fn unknown() -> Script {
-        let mut script = Script::good();
+        let mut script = Script::valid();
         script.sent(1, 9, post("x"));
         script
     }
 
     #[test]
-    fn an_unknown_that_ends_once_or_never_is_fine() {
+    fn accepts_an_unanswered_request_committed_at_most_once() {
         let mut script = unknown();
         script.end_unknown(1, 9, 4);
-        script.keeps(Rule::C10);
-        script.logged(1, 9, said("x"));
+        script.assert_holds(Rule::C10);
+        script.logged(1, 9, message_body("x"));
         script.delivered(2, 5);
-        script.keeps(Rule::C10);
+        script.assert_holds(Rule::C10);
     }
 
     #[test]
-    fn an_unknown_that_ends_twice_is_found() {
+    fn detects_an_unanswered_request_committed_twice() {
         let mut script = unknown();
-        script.logged(1, 9, said("x"));
-        script.logged(1, 9, said("x"));
-        script.breaks(Rule::C10);
+        script.logged(1, 9, message_body("x"));
+        script.logged(1, 9, message_body("x"));
+        script.assert_violates(Rule::C10);
     }
 
     #[test]
-    fn an_unknown_that_was_seen_and_is_not_in_the_log_is_found() {
+    fn detects_an_observed_request_missing_from_the_log() {
         let mut script = unknown();
-        script.logged(1, 9, said("x"));
+        script.logged(1, 9, message_body("x"));
         script.delivered(2, 5);
         script.log.pop();
-        script.breaks(Rule::C10);
+        script.assert_violates(Rule::C10);
     }
 
     #[test]
-    fn two_answers_that_differ_are_found() {
+    fn detects_conflicting_responses() {
         let mut script = unknown();
-        script.logged(1, 9, said("x"));
+        script.logged(1, 9, message_body("x"));
         script.acked(1, 9, 5);
         script.acked(1, 9, 5);
-        script.keeps(Rule::C10);
+        script.assert_holds(Rule::C10);
         script.refused(1, 9, ErrorCode::NotMember);
-        script.breaks(Rule::C10);
+        script.assert_violates(Rule::C10);
     }
 }

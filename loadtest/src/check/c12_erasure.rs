@@ -1,14 +1,14 @@
-//! Pure. C12: after an erasure was acknowledged, no page that was asked for shows what was there; nor does the final log.
+//! Pure. C12: erased content appears neither in a page that is requested after the erasure's acknowledgement nor in the final log.
 
 use std::collections::HashMap;
 
 use schema::{EventBody, RoomId};
 
-use super::Bounds;
+use super::Tolerances;
 use super::index::{Index, name};
 use crate::history::Entry;
 
-pub fn check(index: &Index<'_>, _: Bounds, found: &mut Vec<String>) {
+pub fn check(index: &Index<'_>, _: Tolerances, violations: &mut Vec<String>) {
     let mut erased: HashMap<(RoomId, u64), u64> = HashMap::new();
     for line in index.run.devices.iter().flat_map(|device| &device.lines) {
         if let Entry::Erased { room, seq } = &line.1 {
@@ -18,7 +18,7 @@ pub fn check(index: &Index<'_>, _: Bounds, found: &mut Vec<String>) {
     }
     for (room, seq) in erased.keys() {
         if index.event(*room, *seq).is_some_and(|event| event.body != EventBody::Erased) {
-            found.push(format!("{} was erased and is in the final log", name(*room, *seq)));
+            violations.push(format!("{} was erased and is in the final log", name(*room, *seq)));
         }
     }
     for device in &index.run.devices {
@@ -26,7 +26,7 @@ pub fn check(index: &Index<'_>, _: Bounds, found: &mut Vec<String>) {
             let Entry::Page { room, asked, seen, .. } = &line.1 else { continue };
             for it in seen.iter().filter(|it| !it.erased) {
                 if erased.get(&(*room, it.seq)).is_some_and(|at_us| at_us < asked) {
-                    found.push(format!("device {} read {} after it was erased", device.device, name(*room, it.seq)));
+                    violations.push(format!("device {} read {} after it was erased", device.device, name(*room, it.seq)));
                 }
             }
         }
@@ -40,29 +40,29 @@ mod tests {
     use super::*;
 
     fn erased() -> Script {
-        let mut script = Script::good();
+        let mut script = Script::valid();
         script.add(1, Entry::Erased { room: room(), seq: 3 });
         script
     }
 
     #[test]
-    fn a_page_that_shows_what_was_erased_is_found() {
+    fn detects_erased_content_in_a_page() {
         let mut script = erased();
         script.page(2, 2..=4, 4);
         script.log[2].body = EventBody::Erased;
-        script.breaks(Rule::C12);
+        script.assert_violates(Rule::C12);
     }
 
     #[test]
-    fn a_final_log_that_has_what_was_erased_is_found() {
-        erased().breaks(Rule::C12);
+    fn detects_erased_content_in_the_final_log() {
+        erased().assert_violates(Rule::C12);
     }
 
     #[test]
-    fn a_page_from_before_the_erasure_and_one_without_the_text_are_fine() {
+    fn accepts_a_page_without_the_erased_content() {
         let mut script = erased();
         script.log[2].body = EventBody::Erased;
         script.page(2, 2..=4, 4);
-        script.keeps(Rule::C12);
+        script.assert_holds(Rule::C12);
     }
 }

@@ -1,91 +1,100 @@
-//! Pure. What several rules look up: requests with their answers, and who saw what.
+//! Pure. Lookups that several rules share: requests with their responses, and the events that each device observed.
 
 use std::collections::HashMap;
 
-use schema::client::Act;
+use schema::client::RoomCommand;
 use schema::{Cmid, ErrorCode, Event, RoomId, UserId};
 
 use crate::client::request;
-use crate::history::{Claim, Device, Entry, Run, Seen};
+use crate::history::{Device, Entry, ObservedEvent, RequestKey, Run};
 
 pub struct Index<'a> {
     pub run: &'a Run,
-    pub asked: HashMap<Claim, Asked>,
-    /// Where each cmid is in the final logs.
-    pub landed: HashMap<Claim, Vec<u64>>,
+    /// Every request of the run.
+    pub asked: HashMap<RequestKey, RequestRecord>,
+    /// The seqs at which each request appears in the final logs.
+    pub landed: HashMap<RequestKey, Vec<u64>>,
 }
 
-/// A request, and all that was answered to it.
-pub struct Asked {
+/// A request and all responses to it.
+pub struct RequestRecord {
     pub device: usize,
     pub user: UserId,
-    pub act: Act,
-    /// When it was first sent, and as which of the device's requests.
+    pub act: RoomCommand,
+    /// When the request was first sent.
     pub sent_us: u64,
+    /// The request's position in its device's send order.
     pub place: usize,
-    pub answers: Vec<Answer>,
+    pub answers: Vec<Response>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Answer {
+pub struct Response {
     pub at_us: u64,
-    pub is: Is,
+    pub is: ResponseKind,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Is {
+pub enum ResponseKind {
     Acked(Option<u64>),
     Refused(ErrorCode),
 }
 
-impl Asked {
+impl RequestRecord {
     pub fn is_acked(&self) -> bool {
         self.acks().next().is_some()
     }
-    /// When, and which seq was said.
+    /// Returns the time and seq of each acknowledgement.
     pub fn acks(&self) -> impl Iterator<Item = (u64, Option<u64>)> {
-        self.answers.iter().filter_map(|answer| match answer.is {
-            Is::Acked(seq) => Some((answer.at_us, seq)),
-            Is::Refused(_) => None,
+        self.answers.iter().filter_map(|response| match response.is {
+            ResponseKind::Acked(seq) => Some((response.at_us, seq)),
+            ResponseKind::Refused(_) => None,
         })
     }
 }
 
-/// One look of a device at an event.
-pub struct Sighting<'a> {
+/// One observation of an event by a device.
+pub struct Observation<'a> {
     pub device: &'a Device,
     pub room: RoomId,
-    pub seen: Seen,
+    pub seen: ObservedEvent,
 }
 
 impl<'a> Index<'a> {
     pub fn of(run: &'a Run) -> Self {
-        let mut asked: HashMap<Claim, Asked> = HashMap::new();
+        let mut asked: HashMap<RequestKey, RequestRecord> = HashMap::new();
         for (number, device) in run.devices.iter().enumerate() {
             let mut sent = 0;
             for line in &device.lines {
-                let (claim, is) = match &line.1 {
+                let (key, is) = match &line.1 {
                     Entry::Sent { request } => {
-                        let Some((order, act)) = request::parts(request) else { continue };
-                        let claim = Claim { room: order.room, cmid: order.cmid };
+                        let Some((header, act)) = request::parts(request) else { continue };
+                        let key = RequestKey { room: header.room, cmid: header.cmid };
                         let (user, sent_us, place) = (device.user, line.0, sent);
                         sent += 1;
-                        asked.entry(claim).or_insert_with(|| Asked { device: number, user, act, sent_us, place, answers: Vec::new() });
+                        asked.entry(key).or_insert_with(|| RequestRecord {
+                            device: number,
+                            user,
+                            act,
+                            sent_us,
+                            place,
+                            answers: Vec::new(),
+                        });
                         continue;
                     }
-                    Entry::Acked { room, cmid, seq } => (Claim { room: *room, cmid: *cmid }, Is::Acked(*seq)),
-                    Entry::Refused { room, cmid, code } => (Claim { room: *room, cmid: *cmid }, Is::Refused(*code)),
+                    Entry::Acked { room, cmid, seq } => (RequestKey { room: *room, cmid: *cmid }, ResponseKind::Acked(*seq)),
+                    Entry::Refused { room, cmid, code } => (RequestKey { room: *room, cmid: *cmid }, ResponseKind::Refused(*code)),
                     _ => continue,
                 };
-                if let Some(asked) = asked.get_mut(&claim) {
-                    asked.answers.push(Answer { at_us: line.0, is });
+                if let Some(asked) = asked.get_mut(&key) {
+                    asked.answers.push(Response { at_us: line.0, is });
                 }
             }
         }
-        let mut landed: HashMap<Claim, Vec<u64>> = HashMap::new();
+        let mut landed: HashMap<RequestKey, Vec<u64>> = HashMap::new();
         for (room, end) in &run.rooms {
             for event in &end.events {
-                landed.entry(Claim { room: *room, cmid: event.cmid }).or_default().push(event.seq);
+                landed.entry(RequestKey { room: *room, cmid: event.cmid }).or_default().push(event.seq);
             }
         }
         Self { run, asked, landed }
@@ -93,12 +102,12 @@ impl<'a> Index<'a> {
 
     pub fn event(&self, room: RoomId, seq: u64) -> Option<&'a Event> {
         let events = &self.run.rooms.get(&room)?.events;
-        let place = events.binary_search_by_key(&seq, |event| event.seq).ok()?;
-        events.get(place)
+        let position = events.binary_search_by_key(&seq, |event| event.seq).ok()?;
+        events.get(position)
     }
 
-    /// Everything that any device saw, in each device's order.
-    pub fn sightings(&self) -> impl Iterator<Item = Sighting<'a>> {
+    /// Returns all observations, in order for each device.
+    pub fn observations(&self) -> impl Iterator<Item = Observation<'a>> {
         self.run.devices.iter().flat_map(|device| {
             device.lines.iter().flat_map(move |line| {
                 let (room, seen) = match &line.1 {
@@ -106,22 +115,22 @@ impl<'a> Index<'a> {
                     Entry::Page { room, seen, .. } => (*room, seen.as_slice()),
                     _ => (RoomId::default(), [].as_slice()),
                 };
-                seen.iter().map(move |seen| Sighting { device, room, seen: *seen })
+                seen.iter().map(move |seen| Observation { device, room, seen: *seen })
             })
         })
     }
 
-    /// Every ack with a seq: the claim, the device, when, which.
-    pub fn acks(&self) -> impl Iterator<Item = (Claim, usize, u64, u64)> {
-        self.asked.iter().flat_map(|(claim, asked)| asked.acks().filter_map(move |(at_us, seq)| Some((*claim, asked.device, at_us, seq?))))
+    /// Returns `(request, device, time, seq)` for every ack that has a seq.
+    pub fn acks(&self) -> impl Iterator<Item = (RequestKey, usize, u64, u64)> {
+        self.asked.iter().flat_map(|(key, asked)| asked.acks().filter_map(move |(at_us, seq)| Some((*key, asked.device, at_us, seq?))))
     }
 
-    /// Of each room, the acks by time: (when, the highest seq acknowledged until then); `whose` narrows to a device.
-    pub fn acked_until(&self, whose: Option<usize>) -> HashMap<RoomId, Vec<(u64, u64)>> {
+    /// Returns for each room `(time, highest seq acknowledged so far)`, sorted by time. `only_device` restricts the acks to one device.
+    pub fn acked_until(&self, only_device: Option<usize>) -> HashMap<RoomId, Vec<(u64, u64)>> {
         let mut rooms: HashMap<RoomId, Vec<(u64, u64)>> = HashMap::new();
-        for (claim, device, at_us, seq) in self.acks() {
-            if whose.is_none_or(|only| only == device) {
-                rooms.entry(claim.room).or_default().push((at_us, seq));
+        for (key, device, at_us, seq) in self.acks() {
+            if only_device.is_none_or(|only| only == device) {
+                rooms.entry(key.room).or_default().push((at_us, seq));
             }
         }
         for acks in rooms.values_mut() {
@@ -136,14 +145,14 @@ impl<'a> Index<'a> {
     }
 }
 
-/// The highest seq of such a list before a time.
+/// Returns the highest seq before `time_us` in a list from [`Index::acked_until`], or 0.
 pub fn highest_before(acks: Option<&Vec<(u64, u64)>>, time_us: u64) -> u64 {
     let Some(acks) = acks else { return 0 };
     let count = acks.partition_point(|(at_us, _)| *at_us < time_us);
     count.checked_sub(1).map_or(0, |last| acks[last].1)
 }
 
-/// Short names for findings.
+/// Formats an event's position for a violation message.
 pub fn name(room: RoomId, seq: u64) -> String {
     format!("room {room}, seq {seq}")
 }

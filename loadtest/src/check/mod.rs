@@ -1,5 +1,5 @@
-//! Pure. Whether a run kept the promises: one file a rule, every rule proven by a history that breaks it and one that
-//! comes close and does not. Looks at histories alone, so that it can be used on anybody's cluster.
+//! Pure. The history checker, with one file per rule. Each rule is tested with a history that violates it and with a similar one that does
+//! not. The checker reads only histories, so it works with any cluster.
 
 mod c01_acks;
 mod c02_phantoms;
@@ -27,19 +27,19 @@ pub use index::Index;
 use crate::history::Run;
 
 macro_rules! rules {
-    ($($name:ident = $file:ident, $promise:literal;)*) => {
-        /// What a run has to keep.
+    ($($name:ident = $file:ident, $guarantee:literal;)*) => {
+        /// A guarantee that every run must satisfy.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-        pub enum Rule { $(#[doc = $promise] $name,)* Vacuity }
+        pub enum Rule { $(#[doc = $guarantee] $name,)* Vacuity }
 
         impl Rule {
             pub const ALL: &[Rule] = &[$(Rule::$name,)* Rule::Vacuity];
-            pub fn promise(self) -> &'static str {
-                match self { $(Self::$name => $promise,)* Self::Vacuity => "the run generated enough traffic and all planned faults occurred" }
+            pub fn guarantee(self) -> &'static str {
+                match self { $(Self::$name => $guarantee,)* Self::Vacuity => "the run generated enough traffic and all planned faults occurred" }
             }
-            fn apply(self, index: &Index<'_>, bounds: Bounds) -> Vec<String> {
+            fn apply(self, index: &Index<'_>, tolerances: Tolerances) -> Vec<String> {
                 let mut found = Vec::new();
-                match self { $(Self::$name => $file::check(index, bounds, &mut found),)* Self::Vacuity => vacuity::check(index, bounds, &mut found) }
+                match self { $(Self::$name => $file::check(index, tolerances, &mut found),)* Self::Vacuity => vacuity::check(index, tolerances, &mut found) }
                 found
             }
         }
@@ -61,51 +61,54 @@ rules! {
     C12 = c12_erasure, "nothing is readable after its erasure was acknowledged";
 }
 
-/// What the run was promised, besides the rules.
+/// The read staleness and the share of unacknowledged requests that the checker accepts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Bounds {
-    /// How much later another device may read what one was acknowledged: 0 on one node, 4 s where a node may be cut off.
+pub struct Tolerances {
+    /// How long a read may lag another device's acknowledged write: 0 on one node, 4 s if a node can be partitioned.
     pub lag_us: u64,
-    /// Of all requests, in per cent.
+    /// The minimum share of requests that must be acknowledged.
     pub acks_min_percent: u32,
 }
 
-impl Bounds {
-    /// Of nodes any of which may be cut off from the others and not know it yet.
-    pub fn of_a_group() -> Self {
+impl Tolerances {
+    /// Tolerances for a cluster, in which a node may be partitioned without knowing it yet.
+    pub fn for_cluster() -> Self {
         Self { lag_us: 4_000_000, ..Self::default() }
     }
 }
 
-impl Default for Bounds {
+impl Default for Tolerances {
     fn default() -> Self {
         Self { lag_us: 0, acks_min_percent: 95 }
     }
 }
 
-/// What was looked at and what was found.
+/// The violations found, and counts of what was checked.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Verdict {
+    /// The violations, by rule.
     pub found: Vec<(Rule, Vec<String>)>,
     pub devices: usize,
+    /// The number of requests.
     pub asked: usize,
     pub acked: usize,
+    /// The number of times that a device observed an event.
     pub sightings: usize,
     pub events: usize,
 }
 
-/// Findings of a rule that are printed.
-const SHOWN_MAX: usize = 5;
+/// Maximum violations printed per rule.
+const PRINTED_VIOLATIONS_MAX: usize = 5;
 
-pub fn check(run: &Run, bounds: Bounds) -> Verdict {
+pub fn check(run: &Run, tolerances: Tolerances) -> Verdict {
     let index = Index::of(run);
-    let found = Rule::ALL.iter().map(|rule| (*rule, rule.apply(&index, bounds))).filter(|(_, texts)| !texts.is_empty()).collect();
+    let found = Rule::ALL.iter().map(|rule| (*rule, rule.apply(&index, tolerances))).filter(|(_, texts)| !texts.is_empty()).collect();
     Verdict {
         found,
         devices: run.devices.len(),
         asked: index.asked.len(),
         acked: index.asked.values().filter(|asked| asked.is_acked()).count(),
-        sightings: index.sightings().count(),
+        sightings: index.observations().count(),
         events: run.rooms.values().map(|room| room.events.len()).sum(),
     }
 }
@@ -114,7 +117,7 @@ impl Verdict {
     pub fn is_clean(&self) -> bool {
         self.found.is_empty()
     }
-    pub fn broke(&self, rule: Rule) -> bool {
+    pub fn violates(&self, rule: Rule) -> bool {
         self.found.iter().any(|(broken, _)| *broken == rule)
     }
 }
@@ -124,8 +127,8 @@ impl fmt::Display for Verdict {
         let Self { devices, asked, acked, sightings, events, .. } = self;
         writeln!(f, "{devices} devices · {asked} requests, {acked} acknowledged · {sightings} observations of {events} events")?;
         for (rule, texts) in &self.found {
-            writeln!(f, "{rule:?} violated {} times: {}", texts.len(), rule.promise())?;
-            texts.iter().take(SHOWN_MAX).try_for_each(|text| writeln!(f, "  {text}"))?;
+            writeln!(f, "{rule:?} violated {} times: {}", texts.len(), rule.guarantee())?;
+            texts.iter().take(PRINTED_VIOLATIONS_MAX).try_for_each(|text| writeln!(f, "  {text}"))?;
         }
         if self.is_clean() { writeln!(f, "every rule holds") } else { Ok(()) }
     }
@@ -136,8 +139,8 @@ mod tests {
     use super::script::Script;
 
     #[test]
-    fn a_good_run_of_two_devices_breaks_no_rule() {
-        let verdict = Script::good().verdict();
+    fn valid_run_of_two_devices_violates_no_rule() {
+        let verdict = Script::valid().verdict();
         assert!(verdict.is_clean(), "{verdict}");
         assert_eq!((verdict.devices, verdict.asked, verdict.acked), (2, 4, 4));
     }

@@ -1,14 +1,14 @@
-//! Small histories, written line by line, for the tests of the rules.
+//! Builds small histories for the tests of the rules.
 
-use schema::client::{Act, Resume};
+use schema::client::{Resume, RoomCommand};
 use schema::event::{Member, Message, RoomSettings};
 use schema::{Cmid, DeviceId, ErrorCode, Event, EventBody, Role, RoomId, RoomKind, UserId};
 
-use super::{Bounds, Rule, Verdict, check};
+use super::{Rule, Tolerances, Verdict, check};
 use crate::client::request;
-use crate::history::{Claim, Entry, Line, Run, Seen};
+use crate::history::{Entry, Line, ObservedEvent, RequestKey, Run};
 
-/// One room, devices by number (device n is of user n), a clock that ticks with every line.
+/// A history of one room. Device n belongs to user n, and the clock advances with every line.
 #[derive(Clone, Default)]
 pub struct Script {
     pub lines: Vec<Line>,
@@ -24,25 +24,25 @@ pub fn user(n: u8) -> UserId {
 pub fn cmid(n: u8) -> Cmid {
     Cmid::from_bytes([n; 16])
 }
-pub fn post(text: &str) -> Act {
-    Act::Post { text: text.to_owned(), reply: None, origin: None }
+pub fn post(text: &str) -> RoomCommand {
+    RoomCommand::Post { text: text.to_owned(), reply: None, origin: None }
 }
-pub fn said(text: &str) -> EventBody {
+pub fn message_body(text: &str) -> EventBody {
     EventBody::Message(Message { text: text.to_owned(), reply: None, origin: None, ..Default::default() })
 }
 
 impl Script {
-    /// User 1 makes a room with user 2; they post three messages; both see all; device 2 reads a page.
-    pub fn good() -> Self {
-        let mut script = Self::talked();
+    /// A complete run: user 1 creates a room with user 2, they post three messages, both receive them, and device 2 reads a page.
+    pub fn valid() -> Self {
+        let mut script = Self::with_posts();
         script.end(1, 4);
         script.end(2, 4);
         script
     }
 
-    /// The same before its end.
-    pub fn talked() -> Self {
-        let mut script = Self::made();
+    /// Like [`Self::valid`], without the devices' end entries.
+    pub fn with_posts() -> Self {
+        let mut script = Self::with_room();
         for (device, id) in [(1, 2), (2, 3), (1, 4)] {
             script.posted(device, id, "hi");
         }
@@ -50,13 +50,13 @@ impl Script {
         script
     }
 
-    /// The room alone, both devices in it.
-    pub fn made() -> Self {
+    /// A new room with both devices connected.
+    pub fn with_room() -> Self {
         let mut script = Self::default();
         (1..=2).for_each(|device| script.add(device, Entry::Hello { resume: Vec::new() }));
         (1..=2).for_each(|device| script.add(device, Entry::Ready { heads: Vec::new() }));
         let (kind, settings) = (RoomKind::Group, RoomSettings::default());
-        script.sent(1, 1, Act::Create { kind, settings: settings.clone(), members: vec![user(2)] });
+        script.sent(1, 1, RoomCommand::Create { kind, settings: settings.clone(), members: vec![user(2)] });
         let members = [(1, Role::Owner), (2, Role::Member)].map(|(n, role)| Member { user: user(n), role });
         script.logged(1, 1, EventBody::Created { kind, settings, members: members.to_vec() });
         script.acked(1, 1, 1);
@@ -74,9 +74,9 @@ impl Script {
         self.lines.push(Line(now, entry));
     }
 
-    pub fn sent(&mut self, device: u8, id: u8, act: Act) {
-        let order = schema::client::Order { id: 1, room: room(), cmid: cmid(id), after: 0, prev: None };
-        self.add(device, Entry::Sent { request: request::frame(order, act) });
+    pub fn sent(&mut self, device: u8, id: u8, act: RoomCommand) {
+        let header = schema::client::RequestHeader { id: 1, room: room(), cmid: cmid(id), after: 0, prev: None };
+        self.add(device, Entry::Sent { request: request::frame(header, act) });
     }
     pub fn logged(&mut self, author: u8, id: u8, body: EventBody) {
         let seq = self.log.len() as u64 + 1;
@@ -88,22 +88,22 @@ impl Script {
     pub fn refused(&mut self, device: u8, id: u8, code: ErrorCode) {
         self.add(device, Entry::Refused { room: room(), cmid: cmid(id), code });
     }
-    pub fn seen(&self, seq: u64) -> Seen {
-        Seen::of(&self.log[seq as usize - 1])
+    pub fn seen(&self, seq: u64) -> ObservedEvent {
+        ObservedEvent::of(&self.log[seq as usize - 1])
     }
     pub fn delivered(&mut self, device: u8, seq: u64) {
         let seen = self.seen(seq);
         self.add(device, Entry::Delivered { room: room(), seen });
     }
-    /// Sent, logged, delivered to devices 1 and 2, acknowledged.
+    /// Records a post that is sent, committed, delivered to both devices and acknowledged.
     pub fn posted(&mut self, device: u8, id: u8, text: &str) {
         self.sent(device, id, post(text));
-        self.logged(device, id, said(text));
+        self.logged(device, id, message_body(text));
         let seq = self.log.len() as u64;
         (1..=2).for_each(|device| self.delivered(device, seq));
         self.acked(device, id, seq);
     }
-    /// A page that was asked for just now.
+    /// Records a page that is requested now.
     pub fn page(&mut self, device: u8, seqs: std::ops::RangeInclusive<u64>, head: u64) {
         let (asked, from, to) = (self.now(), *seqs.start(), *seqs.end());
         let seen = seqs.map(|seq| self.seen(seq)).collect();
@@ -118,7 +118,7 @@ impl Script {
         self.add(device, Entry::End { unknown: Vec::new(), have: vec![Resume { room: room(), seq: have }] });
     }
     pub fn end_unknown(&mut self, device: u8, id: u8, have: u64) {
-        let unknown = vec![Claim { room: room(), cmid: cmid(id) }];
+        let unknown = vec![RequestKey { room: room(), cmid: cmid(id) }];
         self.add(device, Entry::End { unknown, have: vec![Resume { room: room(), seq: have }] });
     }
 
@@ -128,20 +128,19 @@ impl Script {
         Run::of(self.lines.iter().cloned().chain([last]))
     }
     pub fn verdict(&self) -> Verdict {
-        check(&self.run(), Bounds::default())
+        check(&self.run(), Tolerances::default())
     }
 
-    /// Asserts that the rule is broken.
-    pub fn breaks(&self, rule: Rule) {
+    pub fn assert_violates(&self, rule: Rule) {
         let verdict = self.verdict();
-        assert!(verdict.broke(rule), "{rule:?} should be broken:\n{verdict}");
+        assert!(verdict.violates(rule), "{rule:?} should be broken:\n{verdict}");
     }
-    /// Asserts that the rule holds, whatever the others say.
-    pub fn keeps(&self, rule: Rule) {
+    /// Ignores violations of other rules.
+    pub fn assert_holds(&self, rule: Rule) {
         let verdict = self.verdict();
-        assert!(!verdict.broke(rule), "{rule:?} should hold:\n{verdict}");
+        assert!(!verdict.violates(rule), "{rule:?} should hold:\n{verdict}");
     }
-    /// Changes the entries that `edit` wants to change.
+    /// Applies `edit` to every entry.
     pub fn edited(mut self, mut edit: impl FnMut(&mut Entry)) -> Self {
         self.lines.iter_mut().for_each(|line| edit(&mut line.1));
         self

@@ -1,29 +1,29 @@
-//! Pure. A run that asked for nothing, was answered too little, was seen by nobody, or whose faults did not happen proves
-//! nothing, and fails.
+//! Pure. Fails a run that proves nothing: it sent no requests, got too few acks, observed no events, or its planned faults did not occur.
 
-use super::Bounds;
+use super::Tolerances;
 use super::index::Index;
 
-pub fn check(index: &Index<'_>, bounds: Bounds, found: &mut Vec<String>) {
-    let asked = index.asked.len();
-    let acked = index.asked.values().filter(|asked| asked.is_acked()).count();
-    if asked == 0 {
-        found.push("no requests were sent".to_owned());
+pub fn check(index: &Index<'_>, tolerances: Tolerances, violations: &mut Vec<String>) {
+    let sent = index.asked.len();
+    let acked = index.asked.values().filter(|record| record.is_acked()).count();
+    if sent == 0 {
+        violations.push("no requests were sent".to_owned());
     }
-    if acked * 100 < asked * bounds.acks_min_percent as usize {
-        found.push(format!("{acked} of {asked} requests were acknowledged, less than {} %", bounds.acks_min_percent));
+    if acked * 100 < sent * tolerances.acks_min_percent as usize {
+        violations.push(format!("{acked} of {sent} requests were acknowledged, less than {} %", tolerances.acks_min_percent));
     }
-    if index.sightings().next().is_none() {
-        found.push("no events were observed".to_owned());
+    if index.observations().next().is_none() {
+        violations.push("no events were observed".to_owned());
     }
     for (fault, (planned, happened)) in &index.run.faults {
         if happened < planned || *happened == 0 {
-            found.push(format!("the fault `{fault}` was planned {planned} times and happened {happened} times"));
+            violations.push(format!("the fault `{fault}` was planned {planned} times and happened {happened} times"));
         }
     }
-    let ended = |device: &&crate::history::Device| !device.lines.iter().any(|line| matches!(line.1, crate::history::Entry::End { .. }));
-    for device in index.run.devices.iter().filter(ended) {
-        found.push(format!("the history of device {} is incomplete", device.device));
+    let is_incomplete =
+        |device: &&crate::history::Device| !device.lines.iter().any(|line| matches!(line.1, crate::history::Entry::End { .. }));
+    for device in index.run.devices.iter().filter(is_incomplete) {
+        violations.push(format!("the history of device {} is incomplete", device.device));
     }
 }
 
@@ -34,26 +34,26 @@ mod tests {
     use crate::history::{Entry, Line};
 
     #[test]
-    fn a_run_without_enough_acks_is_vacuous() {
-        let mut script = Script::good();
+    fn run_without_enough_acks_is_vacuous() {
+        let mut script = Script::valid();
         script.sent(1, 9, post("never answered"));
-        script.breaks(Rule::Vacuity);
+        script.assert_violates(Rule::Vacuity);
     }
 
     #[test]
-    fn a_planned_fault_that_did_not_happen_is_vacuous() {
-        let mut script = Script::good();
+    fn run_without_its_planned_faults_is_vacuous() {
+        let mut script = Script::valid();
         script.lines.push(Line(0, Entry::Plan { fault: "kill".into(), times: 2 }));
         script.lines.push(Line(0, Entry::Fault { fault: "kill".into() }));
-        script.breaks(Rule::Vacuity);
+        script.assert_violates(Rule::Vacuity);
         script.lines.push(Line(0, Entry::Fault { fault: "kill".into() }));
-        script.keeps(Rule::Vacuity);
+        script.assert_holds(Rule::Vacuity);
     }
 
     #[test]
-    fn a_device_whose_history_breaks_off_is_vacuous() {
-        let mut script = Script::good();
+    fn run_with_a_truncated_history_is_vacuous() {
+        let mut script = Script::valid();
         script.lines.retain(|line| !matches!(line.1, Entry::End { .. }));
-        script.breaks(Rule::Vacuity);
+        script.assert_violates(Rule::Vacuity);
     }
 }

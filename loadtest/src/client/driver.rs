@@ -1,17 +1,16 @@
-//! The task of one device: carries out what the core decides, connects and connects again. Every branch of its `select!`
-//! may be dropped without loss.
+//! The task of one device: executes the core's effects, connects and reconnects. Every `select!` branch is cancel-safe.
 
 use std::collections::HashMap;
 use std::time::Duration;
 
-use schema::client::Act;
+use schema::client::RoomCommand;
 use schema::server::{History, Refusal};
 use schema::{CloseCode, Cmid, RoomId};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep, sleep_until};
 
-use super::core::{Core, Effects, Outcome, PageAsk};
-use super::socket::{Heard, Socket};
+use super::core::{Core, Effects, Outcome, PageRequest};
+use super::socket::{Received, Socket};
 use super::{Api, Error, Settings};
 use crate::history::{Clock, Entry, Recorder};
 
@@ -21,29 +20,29 @@ pub(super) enum Command {
     Submit {
         room: RoomId,
         cmid: Cmid,
-        act: Act,
-        ended: oneshot::Sender<Outcome>,
+        act: RoomCommand,
+        reply: oneshot::Sender<Outcome>,
     },
     Page {
-        ask: PageAsk,
-        got: oneshot::Sender<Result<History, Refusal>>,
+        request: PageRequest,
+        reply: oneshot::Sender<Result<History, Refusal>>,
     },
-    Until {
+    WaitUntil {
         condition: Condition,
         met: oneshot::Sender<()>,
     },
-    Look {
-        look: Box<dyn FnOnce(&Core) + Send>,
+    Inspect {
+        inspect: Box<dyn FnOnce(&Core) + Send>,
     },
-    /// Lets the connection go without a word, as a lost network does.
-    Cut,
+    /// Drops the connection without a close frame, as a network failure does.
+    DropConnection,
     End {
         done: oneshot::Sender<Result<(), Error>>,
     },
 }
 
-/// Frames are not read while so much waits to be sent; the core bounds requests, pages and pings beyond it.
-const WAITING_BYTES_MAX: usize = 8 << 20;
+/// Commands are not accepted while this many bytes are unsent.
+const SEND_BUFFER_BYTES_MAX: usize = 8 << 20;
 
 pub(super) struct Driver {
     settings: Settings,
@@ -53,56 +52,56 @@ pub(super) struct Driver {
     clock: Clock,
     recorder: Recorder,
     commands: mpsc::Receiver<Command>,
-    ended: HashMap<Cmid, oneshot::Sender<Outcome>>,
+    outcomes: HashMap<Cmid, oneshot::Sender<Outcome>>,
     pages: HashMap<u32, oneshot::Sender<Result<History, Refusal>>>,
     conditions: Vec<(Condition, oneshot::Sender<()>)>,
     failures: u32,
 }
 
 /// Why a connection's loop ended.
-enum Parted {
-    /// Connect again, after the wait.
-    Again(Option<Duration>),
-    /// The token is not good any more.
-    Token,
-    /// The node does not want us back.
+enum Disconnect {
+    /// Reconnect after this delay, or after the backoff.
+    Reconnect(Option<Duration>),
+    /// The access token is no longer valid.
+    TokenRejected,
+    /// The node closed with a code that forbids reconnecting.
     Refused(u16),
     Ended(oneshot::Sender<Result<(), Error>>),
-    /// Nobody holds the client any more.
+    /// The `Client` handle was dropped.
     Dropped,
 }
 
 impl Driver {
     pub fn new(settings: Settings, core: Core, clock: Clock, recorder: Recorder, commands: mpsc::Receiver<Command>) -> Self {
         let (access, refresh) = (settings.access.clone(), settings.refresh.clone());
-        let (ended, pages, conditions) = (HashMap::new(), HashMap::new(), Vec::new());
-        Self { settings, access, refresh, core, clock, recorder, commands, ended, pages, conditions, failures: 0 }
+        let (outcomes, pages, conditions) = (HashMap::new(), HashMap::new(), Vec::new());
+        Self { settings, access, refresh, core, clock, recorder, commands, outcomes, pages, conditions, failures: 0 }
     }
 
-    /// Until the client is ended or the node says that it must not come back. The error is why it stopped by itself.
+    /// Runs until the client is ended or the node forbids reconnecting. An error explains why the client stopped by itself.
     pub async fn run(mut self) -> Result<(), Error> {
         loop {
-            let parted = match Socket::open(self.settings.target, self.settings.format).await {
-                Ok(socket) => self.converse(socket).await,
-                Err(_) => Parted::Again(None),
+            let disconnect = match Socket::open(self.settings.target, self.settings.format).await {
+                Ok(socket) => self.run_connection(socket).await,
+                Err(_) => Disconnect::Reconnect(None),
             };
-            let wait = match parted {
-                Parted::Again(wait) => wait,
-                Parted::Token => {
-                    self.renew().await?;
+            let wait = match disconnect {
+                Disconnect::Reconnect(wait) => wait,
+                Disconnect::TokenRejected => {
+                    self.refresh_tokens().await?;
                     None
                 }
-                Parted::Refused(code) => return Err(Error::Closed(code)),
-                Parted::Dropped => return Ok(()),
-                Parted::Ended(done) => {
+                Disconnect::Refused(code) => return Err(Error::Closed(code)),
+                Disconnect::Dropped => return Ok(()),
+                Disconnect::Ended(done) => {
                     let recorded = self.recorder.finish().map_err(Error::History);
                     done.send(recorded).ok();
                     return Ok(());
                 }
             };
             let wait = wait.unwrap_or_else(|| self.backoff());
-            match self.pause(wait).await {
-                Some(Parted::Ended(done)) => {
+            match self.wait_to_reconnect(wait).await {
+                Some(Disconnect::Ended(done)) => {
                     self.record(vec![self.core.end()]);
                     done.send(self.recorder.finish().map_err(Error::History)).ok();
                     return Ok(());
@@ -113,15 +112,15 @@ impl Driver {
         }
     }
 
-    /// Doubling from 20 ms to the stated maximum, with jitter.
+    /// Exponential backoff from 20 ms to the configured maximum, with jitter.
     fn backoff(&mut self) -> Duration {
         let base = Duration::from_millis(20 << self.failures.min(8)).min(self.settings.reconnect_max);
         self.failures += 1;
         base.mul_f64(rand::random_range(0.5..1.0))
     }
 
-    /// Between two connections: time passes, commands are taken.
-    async fn pause(&mut self, wait: Duration) -> Option<Parted> {
+    /// Waits between two connections while still handling commands.
+    async fn wait_to_reconnect(&mut self, wait: Duration) -> Option<Disconnect> {
         let over = sleep(wait);
         tokio::pin!(over);
         loop {
@@ -129,19 +128,19 @@ impl Driver {
                 () = &mut over => return None,
                 command = self.commands.recv() => {
                     let mut fx = Effects::default();
-                    if let Some(parted) = self.command(command, &mut fx) {
-                        return Some(parted);
+                    if let Some(disconnect) = self.handle_command(command, &mut fx) {
+                        return Some(disconnect);
                     }
-                    // Pages asked for meanwhile cannot be had: the core answers them when it hears of the next loss.
+                    // Without a socket nothing is sent, and page requests are refused as unavailable.
                     self.apply(None, fx);
                 }
             }
         }
     }
 
-    async fn renew(&mut self) -> Result<(), Error> {
+    async fn refresh_tokens(&mut self) -> Result<(), Error> {
         let refresh = self.refresh.take().ok_or(Error::Closed(CloseCode::Unauthenticated.number()))?;
-        match Api::nobody(self.settings.target).refresh(&refresh).await {
+        match Api::anonymous(self.settings.target).refresh(&refresh).await {
             Ok(tokens) => (self.access, self.refresh) = (tokens.access, tokens.refresh),
             Err(error) if super::is_temporary(&error) => self.refresh = Some(refresh),
             Err(error) => return Err(error),
@@ -149,130 +148,130 @@ impl Driver {
         Ok(())
     }
 
-    async fn converse(&mut self, mut socket: Socket) -> Parted {
+    async fn run_connection(&mut self, mut socket: Socket) -> Disconnect {
         let mut fx = Effects::default();
         self.core.hello(self.access.clone(), &mut fx);
         self.apply(Some(&mut socket), fx);
-        let mut beat = Instant::now() + Duration::from_secs(10);
-        let mut heard_at = Instant::now();
-        let parted = loop {
+        let mut next_ping = Instant::now() + Duration::from_secs(10);
+        let mut received_at = Instant::now();
+        let disconnect = loop {
             let due = self.core.due_us().map(|due| Duration::from_micros(due.saturating_sub(self.clock.now_us())));
-            let wake = due.map_or(beat, |due| beat.min(Instant::now() + due));
+            let wake = due.map_or(next_ping, |due| next_ping.min(Instant::now() + due));
             let mut fx = Effects::default();
             tokio::select! {
-                heard = socket.turn() => {
-                    heard_at = Instant::now();
-                    if let Err(parted) = self.hear(heard, &mut socket) {
-                        break parted;
+                received = socket.receive() => {
+                    received_at = Instant::now();
+                    if let Err(disconnect) = self.receive(received, &mut socket) {
+                        break disconnect;
                     }
                     continue;
                 }
-                command = self.commands.recv(), if socket.waiting_bytes() < WAITING_BYTES_MAX => match self.command(command, &mut fx) {
-                    Some(Parted::Ended(done)) => {
+                command = self.commands.recv(), if socket.unsent_bytes() < SEND_BUFFER_BYTES_MAX => match self.handle_command(command, &mut fx) {
+                    Some(Disconnect::Ended(done)) => {
                         self.record(vec![self.core.end()]);
                         socket.close();
-                        return Parted::Ended(done);
+                        return Disconnect::Ended(done);
                     }
-                    Some(parted) => break parted,
+                    Some(disconnect) => break disconnect,
                     None => {}
                 },
-                () = sleep_until(wake) => self.core.pump(self.clock.now_us(), &mut fx),
+                () = sleep_until(wake) => self.core.send_due(self.clock.now_us(), &mut fx),
             }
-            if Instant::now() >= beat {
+            if Instant::now() >= next_ping {
                 let heartbeat = Duration::from_millis(self.core.heartbeat_ms.into());
-                if heard_at.elapsed() > heartbeat * 2 + Duration::from_secs(10) {
-                    break Parted::Again(None);
+                if received_at.elapsed() > heartbeat * 2 + Duration::from_secs(10) {
+                    break Disconnect::Reconnect(None);
                 }
                 if self.core.is_ready() {
                     self.core.ping(&mut fx);
                 }
-                beat = Instant::now() + heartbeat.mul_f64(rand::random_range(0.5..0.9));
+                next_ping = Instant::now() + heartbeat.mul_f64(rand::random_range(0.5..0.9));
             }
             self.apply(Some(&mut socket), fx);
         };
         let mut fx = Effects::default();
-        self.core.lost(&mut fx);
+        self.core.on_disconnect(&mut fx);
         self.apply(None, fx);
-        parted
+        disconnect
     }
 
-    /// All that has come in, then the conditions once.
-    fn hear(&mut self, first: Result<Option<Heard>, Error>, socket: &mut Socket) -> Result<(), Parted> {
+    /// Handles all buffered events, then checks the conditions once.
+    fn receive(&mut self, first: Result<Option<Received>, Error>, socket: &mut Socket) -> Result<(), Disconnect> {
         let mut next = first;
         loop {
             match next {
-                Ok(Some(Heard::Event(event))) => {
+                Ok(Some(Received::Event(event))) => {
                     let mut fx = Effects::default();
-                    self.core.heard(self.clock.now_us(), *event, &mut fx);
+                    self.core.handle_event(self.clock.now_us(), *event, &mut fx);
                     if self.core.is_ready() {
                         self.failures = 0;
                     }
                     let reconnect = fx.reconnect_ms;
-                    self.carry_out(Some(socket), fx);
+                    self.execute_effects(Some(socket), fx);
                     if let Some(ms) = reconnect {
-                        return Err(Parted::Again(Some(Duration::from_millis(ms.into()))));
+                        return Err(Disconnect::Reconnect(Some(Duration::from_millis(ms.into()))));
                     }
                 }
-                Ok(Some(Heard::Closed(code))) => return Err(parted_by(code)),
+                Ok(Some(Received::Closed(code))) => return Err(classify_close(code)),
                 Ok(None) => break,
-                Err(_) => return Err(Parted::Again(None)),
+                Err(_) => return Err(Disconnect::Reconnect(None)),
             }
-            next = socket.heard();
+            next = socket.try_receive();
         }
         self.check_conditions();
         Ok(())
     }
 
-    fn command(&mut self, command: Option<Command>, fx: &mut Effects) -> Option<Parted> {
+    fn handle_command(&mut self, handle_command: Option<Command>, fx: &mut Effects) -> Option<Disconnect> {
         let now_us = self.clock.now_us();
-        match command {
-            None => return Some(Parted::Dropped),
-            Some(Command::Submit { room, cmid, act, ended }) => {
-                self.ended.insert(cmid, ended);
+        match handle_command {
+            None => return Some(Disconnect::Dropped),
+            Some(Command::Submit { room, cmid, act, reply }) => {
+                self.outcomes.insert(cmid, reply);
                 self.core.submit(now_us, room, cmid, act, fx);
             }
-            Some(Command::Page { ask, got }) if self.core.is_ready() => {
-                let id = self.core.ask(now_us, ask, fx);
-                self.pages.insert(id, got);
+            Some(Command::Page { request, reply }) if self.core.is_ready() => {
+                let id = self.core.request_page(now_us, request, fx);
+                self.pages.insert(id, reply);
             }
-            Some(Command::Page { got, .. }) => {
-                got.send(Err(Refusal::new(0, schema::ErrorCode::Unavailable))).ok();
+            Some(Command::Page { reply, .. }) => {
+                reply.send(Err(Refusal::new(0, schema::ErrorCode::Unavailable))).ok();
             }
-            Some(Command::Until { condition, met }) => {
+            Some(Command::WaitUntil { condition, met }) => {
                 self.conditions.push((condition, met));
                 self.check_conditions();
             }
-            Some(Command::Look { look }) => look(&self.core),
-            Some(Command::Cut) => return self.core.is_ready().then_some(Parted::Again(None)),
-            Some(Command::End { done }) => return Some(Parted::Ended(done)),
+            Some(Command::Inspect { inspect }) => inspect(&self.core),
+            Some(Command::DropConnection) => return self.core.is_ready().then_some(Disconnect::Reconnect(None)),
+            Some(Command::End { done }) => return Some(Disconnect::Ended(done)),
         }
         None
     }
 
     fn apply(&mut self, socket: Option<&mut Socket>, fx: Effects) {
-        self.carry_out(socket, fx);
+        self.execute_effects(socket, fx);
         self.check_conditions();
     }
 
-    fn carry_out(&mut self, socket: Option<&mut Socket>, fx: Effects) {
+    fn execute_effects(&mut self, socket: Option<&mut Socket>, fx: Effects) {
         self.record(fx.record);
         if let Some(socket) = socket {
             fx.send.iter().for_each(|event| socket.push(event));
         }
         for (cmid, outcome) in fx.ended {
-            if let Some(ended) = self.ended.remove(&cmid) {
-                ended.send(outcome).ok();
+            if let Some(reply) = self.outcomes.remove(&cmid) {
+                reply.send(outcome).ok();
             }
         }
         for (id, page) in fx.pages {
-            if let Some(got) = self.pages.remove(&id) {
-                got.send(page).ok();
+            if let Some(reply) = self.pages.remove(&id) {
+                reply.send(page).ok();
             }
         }
     }
 
     fn record(&mut self, entries: Vec<Entry>) {
-        if self.recorder.is_on() {
+        if self.recorder.is_enabled() {
             let now_us = self.clock.now_us();
             entries.iter().for_each(|entry| self.recorder.write(now_us, entry));
         }
@@ -288,10 +287,10 @@ impl Driver {
     }
 }
 
-fn parted_by(code: u16) -> Parted {
+fn classify_close(code: u16) -> Disconnect {
     match CloseCode::ALL.iter().find(|known| known.number() == code) {
-        Some(CloseCode::Unauthenticated) => Parted::Token,
-        Some(known) if !known.may_reconnect() => Parted::Refused(code),
-        _ => Parted::Again(None),
+        Some(CloseCode::Unauthenticated) => Disconnect::TokenRejected,
+        Some(known) if !known.may_reconnect() => Disconnect::Refused(code),
+        _ => Disconnect::Reconnect(None),
     }
 }

@@ -1,10 +1,9 @@
-//! Pure. WebSocket frames (RFC 6455, 5.2) from a client's side: what a node sent, whole messages at a time, and what we
-//! send, masked. Resumable at any byte. Not a conformance tool: of what a node may do wrong it names what would
-//! otherwise be misread.
+//! Pure. Client-side WebSocket framing (RFC 6455, 5.2): parses a node's frames into whole messages and writes masked frames. Parsing can
+//! resume at any byte. This is not a conformance checker: it reports only violations that would otherwise be misread.
 
 use bytes::{Buf, Bytes, BytesMut};
 
-/// Larger than anything that a node sends; a length above it means that we have lost the frame boundary.
+/// Larger than any message that a node sends. A greater length means that the parser has lost the frame boundary.
 const MESSAGE_BYTES_MAX: usize = 32 << 20;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -13,72 +12,72 @@ pub enum Message {
     Binary(Bytes),
     Ping(Bytes),
     Pong,
-    /// With the close code, 1005 when there was none.
+    /// The close code, or 1005 if the frame had none.
     Close(u16),
 }
 
-/// Why the bytes of a node are not frames.
+/// A violation of the WebSocket protocol by the node.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the node violated RFC 6455: {0}")]
-pub struct Breach(pub &'static str);
+pub struct ProtocolError(pub &'static str);
 
-/// Bytes that came in, and the fragments of an unfinished message.
+/// Received bytes and the fragments of an incomplete message.
 #[derive(Debug, Default)]
 pub struct Incoming {
     pub buffer: BytesMut,
     fragments: Option<(u8, Vec<u8>)>,
 }
 
-/// The first bytes of a frame: where its body begins and how long it is.
+/// A frame header.
 #[derive(Debug)]
-pub(crate) struct Head {
+pub(crate) struct FrameHeader {
     pub fin: bool,
     pub opcode: u8,
-    pub head_bytes: usize,
+    pub header_bytes: usize,
     pub body_bytes: usize,
 }
 
 impl Incoming {
-    /// With bytes that were read before.
-    pub fn after(buffer: BytesMut) -> Self {
+    /// Starts with bytes that were already read.
+    pub fn with_buffer(buffer: BytesMut) -> Self {
         Self { buffer, fragments: None }
     }
 
-    /// The next whole message, or `None` until more bytes are there.
-    pub fn next_message(&mut self) -> Result<Option<Message>, Breach> {
+    /// Returns the next complete message, or `None` if more bytes are needed.
+    pub fn next_message(&mut self) -> Result<Option<Message>, ProtocolError> {
         loop {
-            let Some(head) = head_of(&self.buffer)? else { return Ok(None) };
-            if self.buffer.len() < head.head_bytes + head.body_bytes {
+            let Some(header) = parse_header(&self.buffer)? else { return Ok(None) };
+            if self.buffer.len() < header.header_bytes + header.body_bytes {
                 return Ok(None);
             }
-            self.buffer.advance(head.head_bytes);
-            let body = self.buffer.split_to(head.body_bytes).freeze();
-            if let Some(message) = self.take(head.fin, head.opcode, body)? {
+            self.buffer.advance(header.header_bytes);
+            let body = self.buffer.split_to(header.body_bytes).freeze();
+            if let Some(message) = self.on_frame(header.fin, header.opcode, body)? {
                 return Ok(Some(message));
             }
         }
     }
 
-    fn take(&mut self, fin: bool, opcode: u8, body: Bytes) -> Result<Option<Message>, Breach> {
+    fn on_frame(&mut self, fin: bool, opcode: u8, body: Bytes) -> Result<Option<Message>, ProtocolError> {
         match (opcode, self.fragments.as_mut()) {
-            (1 | 2, Some(_)) => Err(Breach("a new message inside of a fragmented one")),
+            (1 | 2, Some(_)) => Err(ProtocolError("a new message inside of a fragmented one")),
             (1 | 2, None) if fin => Ok(Some(data(opcode, body))),
             (1 | 2, None) => {
                 self.fragments = Some((opcode, body.to_vec()));
                 Ok(None)
             }
-            (0, None) => Err(Breach("a continuation frame without a message")),
-            (0, Some((_, so_far))) => {
-                if so_far.len() + body.len() > MESSAGE_BYTES_MAX {
-                    return Err(Breach("a message larger than 32 MiB"));
+            (0, None) => Err(ProtocolError("a continuation frame without a message")),
+            (0, Some((_, assembled))) => {
+                if assembled.len() + body.len() > MESSAGE_BYTES_MAX {
+                    return Err(ProtocolError("a message larger than 32 MiB"));
                 }
-                so_far.extend_from_slice(&body);
+                assembled.extend_from_slice(&body);
                 Ok(if fin { self.fragments.take().map(|(opcode, whole)| data(opcode, whole.into())) } else { None })
             }
             (8, _) => Ok(Some(Message::Close(body.get(..2).map_or(1005, |code| u16::from_be_bytes([code[0], code[1]]))))),
             (9, _) => Ok(Some(Message::Ping(body))),
             (10, _) => Ok(Some(Message::Pong)),
-            _ => Err(Breach("an unknown opcode")),
+            _ => Err(ProtocolError("an unknown opcode")),
         }
     }
 }
@@ -87,14 +86,14 @@ fn data(opcode: u8, body: Bytes) -> Message {
     if opcode == 1 { Message::Text(body) } else { Message::Binary(body) }
 }
 
-/// `None` until it is whole.
-pub(crate) fn head_of(bytes: &[u8]) -> Result<Option<Head>, Breach> {
+/// Returns `None` if the header is incomplete.
+pub(crate) fn parse_header(bytes: &[u8]) -> Result<Option<FrameHeader>, ProtocolError> {
     let [first, second, rest @ ..] = bytes else { return Ok(None) };
     if first & 0x70 != 0 {
-        return Err(Breach("reserved bits are set"));
+        return Err(ProtocolError("reserved bits are set"));
     }
     if second & 0x80 != 0 {
-        return Err(Breach("server frames must not be masked"));
+        return Err(ProtocolError("server frames must not be masked"));
     }
     let (length_bytes, body_bytes) = match second & 0x7f {
         126 => match rest {
@@ -108,9 +107,9 @@ pub(crate) fn head_of(bytes: &[u8]) -> Result<Option<Head>, Breach> {
         short => (0, u64::from(short)),
     };
     if body_bytes > MESSAGE_BYTES_MAX as u64 {
-        return Err(Breach("a frame larger than 32 MiB"));
+        return Err(ProtocolError("a frame larger than 32 MiB"));
     }
-    Ok(Some(Head { fin: first & 0x80 != 0, opcode: first & 0x0f, head_bytes: 2 + length_bytes, body_bytes: body_bytes as usize }))
+    Ok(Some(FrameHeader { fin: first & 0x80 != 0, opcode: first & 0x0f, header_bytes: 2 + length_bytes, body_bytes: body_bytes as usize }))
 }
 
 pub const TEXT: u8 = 1;
@@ -157,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn messages_are_whole_however_the_bytes_are_cut() {
+    fn messages_are_reassembled_for_any_chunk_size() {
         let long = vec![b'x'; 300];
         let mut stream = unmasked(1, true, b"one");
         stream.extend(unmasked(2, false, b"tw"));
@@ -165,13 +164,13 @@ mod tests {
         stream.extend(unmasked(0, true, b"o"));
         stream.extend(unmasked(1, true, &long));
         stream.extend(unmasked(8, true, &4000u16.to_be_bytes()));
-        for cut in 1..stream.len() {
+        for chunk_size in 1..stream.len() {
             let mut incoming = Incoming::default();
-            let mut got = Vec::new();
-            for piece in stream.chunks(cut) {
-                incoming.buffer.extend_from_slice(piece);
+            let mut messages = Vec::new();
+            for chunk in stream.chunks(chunk_size) {
+                incoming.buffer.extend_from_slice(chunk);
                 while let Some(message) = incoming.next_message().unwrap() {
-                    got.push(message);
+                    messages.push(message);
                 }
             }
             let expected = [
@@ -181,19 +180,19 @@ mod tests {
                 Message::Text(long.clone().into()),
                 Message::Close(4000),
             ];
-            assert_eq!(got, expected, "cut into {cut}");
+            assert_eq!(messages, expected, "cut into {chunk_size}");
         }
     }
 
     #[test]
-    fn a_masked_frame_from_a_node_is_a_breach() {
+    fn masked_frame_from_a_node_is_an_error() {
         let mut incoming = Incoming::default();
         write(&mut incoming.buffer, TEXT, b"hi", [1, 2, 3, 4]);
-        assert_eq!(incoming.next_message(), Err(Breach("server frames must not be masked")));
+        assert_eq!(incoming.next_message(), Err(ProtocolError("server frames must not be masked")));
     }
 
     #[test]
-    fn what_is_written_is_masked_and_of_the_right_length() {
+    fn written_frames_are_masked_and_have_the_right_length() {
         for length in [0, 125, 126, 65_535, 65_536] {
             let mut out = BytesMut::new();
             write(&mut out, BINARY, &vec![7; length], [9, 8, 7, 6]);

@@ -1,5 +1,4 @@
-//! The REST API, one request a connection. Only what a load run needs: signing up and in, pages, and any other call by
-//! method and path.
+//! A REST client that opens one connection per request. It has methods for sign-up, sign-in and history pages, and a generic call.
 
 use std::net::{IpAddr, SocketAddr};
 
@@ -17,9 +16,9 @@ use tokio::net::TcpSocket;
 use super::stream::Stream;
 use super::{Error, Tls};
 
-const ANSWER_BYTES_MAX: usize = 16 << 20;
+const RESPONSE_BYTES_MAX: usize = 16 << 20;
 
-/// Where a node listens, from which address we come, and whether that is by TLS.
+/// A node's address, the local source address, and the TLS settings.
 #[derive(Clone, Copy, Debug)]
 pub struct Target {
     pub node: SocketAddr,
@@ -46,7 +45,7 @@ impl Target {
         }
     }
 
-    /// As requests name it.
+    /// Returns the value of the `Host` header.
     pub(super) fn host(&self) -> String {
         match self.tls {
             Some(tls) => format!("{}:{}", tls.name.to_str(), self.node.port()),
@@ -55,7 +54,7 @@ impl Target {
     }
 }
 
-/// The API as one login, or as nobody.
+/// A REST client, signed in or anonymous.
 #[derive(Clone, Debug)]
 pub struct Api {
     pub target: Target,
@@ -63,7 +62,7 @@ pub struct Api {
 }
 
 impl Api {
-    pub fn nobody(target: Target) -> Self {
+    pub fn anonymous(target: Target) -> Self {
         Self { target, access: None }
     }
     pub fn signed_in(target: Target, access: &str) -> Self {
@@ -91,15 +90,16 @@ impl Api {
         self.call(Method::GET, &format!("/v1/rooms/{room}/messages?after={after}&limit={limit}"), None).await
     }
 
-    /// Any call; `body` is JSON.
+    /// Calls any route. `body` is JSON.
     pub async fn call<T: DeserializeOwned>(&self, method: Method, path: &str, body: Option<Bytes>) -> Result<T, Error> {
         let stream = self.target.connect().await?;
         let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await.map_err(Error::http)?;
         let connection = tokio::spawn(connection);
         let response = sender.send_request(self.request(method, path, body)?).await.map_err(Error::http)?;
         let status = response.status();
-        let whole = Limited::new(response.into_body(), ANSWER_BYTES_MAX).collect().await.map_err(|error| Error::Http(error.to_string()))?;
-        let body = whole.to_bytes();
+        let collected =
+            Limited::new(response.into_body(), RESPONSE_BYTES_MAX).collect().await.map_err(|error| Error::Http(error.to_string()))?;
+        let body = collected.to_bytes();
         drop(sender);
         connection.abort();
         if status.is_success() {
@@ -113,7 +113,7 @@ impl Api {
 
     fn request(&self, method: Method, path: &str, body: Option<Bytes>) -> Result<Request<Full<Bytes>>, Error> {
         let mut request = Request::builder().method(method).uri(path).header(header::HOST, self.target.host());
-        // Not a page: the refresh token is to come in the body.
+        // Native clients get the refresh token in the body instead of a cookie.
         request = request.header("hubbub-client", "native");
         if let Some(access) = &self.access {
             request = request.header(header::AUTHORIZATION, format!("Bearer {access}"));
@@ -133,14 +133,14 @@ mod tests {
     use crate::client::is_temporary;
 
     #[tokio::test]
-    async fn whom_a_node_turns_away_unheard_may_ask_again() {
+    async fn connection_rejected_before_the_request_is_a_temporary_error() {
         let node = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let target = Target::new(node.local_addr().unwrap());
         std::thread::spawn(move || {
             let (mut socket, _) = node.accept().unwrap();
             socket.write_all(b"HTTP/1.1 503 Service Unavailable\r\ncontent-length: 0\r\n\r\n").unwrap();
         });
-        let refused = Api::nobody(target).page_after(RoomId::default(), 0, 1).await.unwrap_err();
+        let refused = Api::anonymous(target).page_after(RoomId::default(), 0, 1).await.unwrap_err();
         assert!(is_temporary(&refused), "{refused}");
     }
 }

@@ -1,7 +1,7 @@
-//! A client of Hubbub over `schema` alone: it signs in, keeps a connection, posts in order and exactly once, resumes
-//! without a gap, and writes down what happened to it. It has no store: what it knows ends with the process.
+//! A Hubbub client that depends only on `schema`. It signs in, stays connected, posts in order and exactly once, resumes without gaps and
+//! records its history. It persists no state.
 //!
-//! `Client` is a handle; the task behind it ends when the handle is dropped or ended. Decisions are in `core`.
+//! `Client` is a handle to a task, which stops when the handle is dropped or ended. The decisions are in `core`.
 
 mod core;
 mod driver;
@@ -17,7 +17,7 @@ mod trust;
 use std::io;
 use std::time::Duration;
 
-use schema::client::Act;
+use schema::client::RoomCommand;
 use schema::rest::{Problem, Tokens};
 use schema::server::{History, Refusal};
 use schema::wire::Format;
@@ -26,20 +26,20 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinHandle;
 use uuid::Uuid;
 
-pub use self::core::{Core, Outcome, PageAsk, Start};
+pub use self::core::{Core, Outcome, PageRequest, Start};
 pub use http::{Api, Target};
 pub use log::RoomLog;
-pub use socket::{Heard, Socket};
+pub use socket::{Received, Socket};
 pub use stream::Stream;
 pub use trust::{Tls, Trust};
 
 use crate::history::{Clock, Recorder};
 use driver::{Command, Driver};
 
-/// Commands that wait for the task of a client.
+/// Capacity of a client task's command queue.
 const COMMANDS_MAX: usize = 256;
 
-/// Why something did not work.
+/// A client error.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     #[error("cannot connect to the node: {0}")]
@@ -54,16 +54,19 @@ pub enum Error {
     Status { path: String, status: u16 },
     #[error("{}: {}", .0.code, .0.detail)]
     Problem(Box<Problem>),
+    /// The response body could not be decoded.
     #[error("cannot decode the response from {path}: {reason}")]
     Answer { path: String, reason: String },
     #[error("cannot decode an event: {0}")]
     Event(String),
+    /// The node violated the WebSocket protocol.
     #[error(transparent)]
-    Breach(#[from] frame::Breach),
+    Breach(#[from] frame::ProtocolError),
     #[error("the node closed the connection with {0}, which forbids reconnecting")]
     Closed(u16),
     #[error("the request was refused: {0}")]
     Refused(String),
+    /// A history page had seq `came` where `due` was expected.
     #[error("a page of room {room} has seq {came}, expected {due}")]
     Hole { room: RoomId, due: u64, came: u64 },
     #[error("cannot write the history: {0}")]
@@ -74,7 +77,7 @@ pub enum Error {
 
 impl Error {
     fn http(error: hyper::Error) -> Self {
-        // Closed before the request went, as a node does that has no place for another.
+        // The connection closed before the request was sent, which happens when a node is at its connection limit.
         if error.is_canceled() {
             return Self::Lost(io::Error::new(io::ErrorKind::ConnectionAborted, error));
         }
@@ -82,7 +85,7 @@ impl Error {
     }
 }
 
-/// Who a client is and how it connects.
+/// A client's credentials and connection settings.
 #[derive(Clone, Debug)]
 pub struct Settings {
     pub target: Target,
@@ -92,7 +95,7 @@ pub struct Settings {
     pub access: String,
     pub refresh: Option<String>,
     pub start: Start,
-    /// The longest wait before connecting again.
+    /// The maximum delay before a reconnect.
     pub reconnect_max: Duration,
 }
 
@@ -113,7 +116,7 @@ pub struct Client {
 }
 
 impl Client {
-    /// Begins to connect, and goes on by itself until ended or dropped.
+    /// Spawns the client's task, which connects and keeps reconnecting until the client is ended or dropped.
     pub fn start(settings: Settings, clock: Clock, recorder: Recorder) -> Self {
         let (sender, receiver) = mpsc::channel(COMMANDS_MAX);
         let (user, device) = (settings.user, settings.device);
@@ -126,16 +129,16 @@ impl Client {
         self.commands.send(command).await.map_err(|_| Error::Ended)
     }
 
-    /// Gives an ordered request to the outbox; the receiver is told when it is answered for good.
-    pub async fn submit(&self, room: RoomId, act: Act) -> Result<oneshot::Receiver<Outcome>, Error> {
-        let (ended, receiver) = oneshot::channel();
+    /// Queues an ordered request in the outbox. The receiver gets its final outcome.
+    pub async fn submit(&self, room: RoomId, act: RoomCommand) -> Result<oneshot::Receiver<Outcome>, Error> {
+        let (reply, receiver) = oneshot::channel();
         let cmid = Cmid(Uuid::now_v7());
-        self.command(Command::Submit { room, cmid, act, ended }).await?;
+        self.command(Command::Submit { room, cmid, act, reply }).await?;
         Ok(receiver)
     }
 
-    /// Asks, and waits until it is answered. A lasting refusal is an error.
-    pub async fn ask(&self, room: RoomId, act: Act) -> Result<Option<u64>, Error> {
+    /// Submits a request and waits for its outcome. A permanent refusal is an error.
+    pub async fn request(&self, room: RoomId, act: RoomCommand) -> Result<Option<u64>, Error> {
         match self.submit(room, act).await?.await.map_err(|_| Error::Ended)? {
             Outcome::Landed { seq } => Ok(seq),
             Outcome::Refused(refusal) => Err(Error::Refused(format!("{}: {}", refusal.code.text(), refusal.message))),
@@ -143,23 +146,23 @@ impl Client {
     }
 
     pub async fn post(&self, room: RoomId, text: impl Into<String>) -> Result<Option<u64>, Error> {
-        self.ask(room, Act::Post { text: text.into(), reply: None, origin: None }).await
+        self.request(room, RoomCommand::Post { text: text.into(), reply: None, origin: None }).await
     }
 
-    /// Makes a group of this user and the members.
-    pub async fn make_group(&self, name: &str, members: Vec<UserId>) -> Result<RoomId, Error> {
+    /// Creates a group room of this user and `members`.
+    pub async fn create_group(&self, name: &str, members: Vec<UserId>) -> Result<RoomId, Error> {
         let room = RoomId(Uuid::now_v7());
         let settings = RoomSettings { name: name.to_owned(), ..RoomSettings::default() };
-        self.ask(room, Act::Create { kind: RoomKind::Group, settings, members }).await?;
+        self.request(room, RoomCommand::Create { kind: RoomKind::Group, settings, members }).await?;
         Ok(room)
     }
 
-    /// Reads a page; asked again for as long as the refusal is a temporary one.
-    pub async fn page(&self, ask: PageAsk) -> Result<History, Error> {
+    /// Reads a history page, retrying temporary refusals.
+    pub async fn page(&self, request: PageRequest) -> Result<History, Error> {
         loop {
-            let (got, receiver) = oneshot::channel();
-            self.until(Core::is_ready).await?;
-            self.command(Command::Page { ask, got }).await?;
+            let (reply, receiver) = oneshot::channel();
+            self.wait_until(Core::is_ready).await?;
+            self.command(Command::Page { request, reply }).await?;
             match receiver.await.map_err(|_| Error::Ended)? {
                 Ok(page) => return Ok(page),
                 Err(refusal) if refusal.code.is_temporary() => {
@@ -171,28 +174,28 @@ impl Client {
         }
     }
 
-    /// Waits until the device is in the state that `condition` says; looked at after every input.
-    pub async fn until(&self, condition: impl Fn(&Core) -> bool + Send + 'static) -> Result<(), Error> {
+    /// Waits until `condition` holds. The condition is evaluated after every input.
+    pub async fn wait_until(&self, condition: impl Fn(&Core) -> bool + Send + 'static) -> Result<(), Error> {
         let (met, receiver) = oneshot::channel();
-        self.command(Command::Until { condition: Box::new(condition), met }).await?;
+        self.command(Command::WaitUntil { condition: Box::new(condition), met }).await?;
         receiver.await.map_err(|_| Error::Ended)
     }
 
-    pub async fn look<T: Send + 'static>(&self, look: impl FnOnce(&Core) -> T + Send + 'static) -> Result<T, Error> {
+    pub async fn inspect<T: Send + 'static>(&self, inspect: impl FnOnce(&Core) -> T + Send + 'static) -> Result<T, Error> {
         let (sender, receiver) = oneshot::channel();
-        let look = Box::new(move |core: &Core| {
-            sender.send(look(core)).ok();
+        let inspect = Box::new(move |core: &Core| {
+            sender.send(inspect(core)).ok();
         });
-        self.command(Command::Look { look }).await?;
+        self.command(Command::Inspect { inspect }).await?;
         receiver.await.map_err(|_| Error::Ended)
     }
 
-    /// Loses the connection, as a network does; the client comes back by itself.
-    pub async fn cut(&self) -> Result<(), Error> {
-        self.command(Command::Cut).await
+    /// Drops the connection as a network failure would. The client reconnects by itself.
+    pub async fn drop_connection(&self) -> Result<(), Error> {
+        self.command(Command::DropConnection).await
     }
 
-    /// Says goodbye and closes the history. Errors: why the client stopped before, or that its history is not whole.
+    /// Closes the connection and the history. Fails if the client had already stopped or its history is incomplete.
     pub async fn end(self) -> Result<(), Error> {
         let (done, receiver) = oneshot::channel();
         if self.command(Command::End { done }).await.is_ok()
@@ -204,7 +207,7 @@ impl Client {
     }
 }
 
-/// Whether to ask again.
+/// Whether the request may be retried.
 pub fn is_temporary(error: &Error) -> bool {
     match error {
         Error::Connect(_) | Error::Lost(_) => true,

@@ -1,13 +1,13 @@
-//! Pure. Ordered requests to and from their wire form.
+//! Pure. Converts ordered requests to and from their wire form.
 
-use schema::client::{self, Act, Order};
+use schema::client::{self, RequestHeader, RoomCommand};
 use schema::{ClientEvent, EventBody, UserId};
 
-/// The frame that asks for `act`. Imports' `origin` has no place on a client's wire and is dropped.
-pub fn frame(order: Order, act: Act) -> ClientEvent {
-    let Order { id, room, cmid, after, prev } = order;
+/// Builds the frame for a request. The `origin` of imported messages is dropped, because clients cannot send it.
+pub fn frame(header: RequestHeader, act: RoomCommand) -> ClientEvent {
+    let RequestHeader { id, room, cmid, after, prev } = header;
     match act {
-        Act::Post { text, reply, origin: _ } => ClientEvent::Post(client::Post {
+        RoomCommand::Post { text, reply, origin: _ } => ClientEvent::Post(client::Post {
             id,
             room,
             cmid,
@@ -19,13 +19,13 @@ pub fn frame(order: Order, act: Act) -> ClientEvent {
             thread: None,
             custom: None,
         }),
-        Act::Edit { target, text } => ClientEvent::Edit(client::Edit { id, room, cmid, after, prev, target, text }),
-        Act::Delete { target, reason } => ClientEvent::Delete(client::Delete { id, room, cmid, after, prev, target, reason }),
-        Act::React { target, emoji, on } => ClientEvent::React(client::React { id, room, cmid, after, prev, target, emoji, on }),
-        Act::Pin { target, on } => ClientEvent::Pin(client::Pin { id, room, cmid, after, prev, target, on }),
-        Act::Join => ClientEvent::Join(client::Join { id, room, cmid, after, prev }),
-        Act::Leave => ClientEvent::Leave(client::Leave { id, room, cmid, after, prev }),
-        Act::PostMessage(message) => {
+        RoomCommand::Edit { target, text } => ClientEvent::Edit(client::Edit { id, room, cmid, after, prev, target, text }),
+        RoomCommand::Delete { target, reason } => ClientEvent::Delete(client::Delete { id, room, cmid, after, prev, target, reason }),
+        RoomCommand::React { target, emoji, on } => ClientEvent::React(client::React { id, room, cmid, after, prev, target, emoji, on }),
+        RoomCommand::Pin { target, on } => ClientEvent::Pin(client::Pin { id, room, cmid, after, prev, target, on }),
+        RoomCommand::Join => ClientEvent::Join(client::Join { id, room, cmid, after, prev }),
+        RoomCommand::Leave => ClientEvent::Leave(client::Leave { id, room, cmid, after, prev }),
+        RoomCommand::PostMessage(message) => {
             let schema::event::Message { text, reply, attachments, thread, custom, encrypted, .. } = *message;
             if let Some(encrypted) = encrypted.map(|boxed| *boxed) {
                 let files = attachments.iter().map(|file| schema::ciphertext::EncryptedFile { id: file.id, size: file.size }).collect();
@@ -33,24 +33,26 @@ pub fn frame(order: Order, act: Act) -> ClientEvent {
             }
             ClientEvent::Post(client::Post { id, room, cmid, after, prev, text, reply, attachments, thread, custom })
         }
-        Act::EnableEncryption => ClientEvent::EnableEncryption(client::EnableEncryption { id, room, cmid, after, prev }),
-        Act::AnnounceDevices { user } => ClientEvent::AnnounceDevices(client::AnnounceDevices { id, room, cmid, after, prev, user }),
-        Act::EditEncrypted { target, encrypted } => {
+        RoomCommand::EnableEncryption => ClientEvent::EnableEncryption(client::EnableEncryption { id, room, cmid, after, prev }),
+        RoomCommand::AnnounceDevices { user } => {
+            ClientEvent::AnnounceDevices(client::AnnounceDevices { id, room, cmid, after, prev, user })
+        }
+        RoomCommand::EditEncrypted { target, encrypted } => {
             ClientEvent::EditEncrypted(client::EditEncrypted { id, room, cmid, after, prev, target, encrypted })
         }
-        Act::DeleteRoom => ClientEvent::DeleteRoom(client::DeleteRoom { id, room, cmid, after, prev }),
-        Act::Invite { user } => ClientEvent::Invite(client::Invite { id, room, cmid, after, prev, user }),
-        Act::Kick { user } => ClientEvent::Kick(client::Kick { id, room, cmid, after, prev, user }),
-        Act::Role { user, role } => ClientEvent::Role(client::SetRole { id, room, cmid, after, prev, user, role }),
-        Act::Create { kind, settings, members } => {
+        RoomCommand::DeleteRoom => ClientEvent::DeleteRoom(client::DeleteRoom { id, room, cmid, after, prev }),
+        RoomCommand::Invite { user } => ClientEvent::Invite(client::Invite { id, room, cmid, after, prev, user }),
+        RoomCommand::Kick { user } => ClientEvent::Kick(client::Kick { id, room, cmid, after, prev, user }),
+        RoomCommand::Role { user, role } => ClientEvent::Role(client::SetRole { id, room, cmid, after, prev, user, role }),
+        RoomCommand::Create { kind, settings, members } => {
             ClientEvent::Create(client::Create { id, room, cmid, after, prev, kind, settings, members })
         }
-        Act::Settings { settings } => ClientEvent::Settings(client::Settings { id, room, cmid, after, prev, settings }),
+        RoomCommand::Settings { settings } => ClientEvent::Settings(client::Settings { id, room, cmid, after, prev, settings }),
     }
 }
 
-/// The order and the act of a frame, when it is an ordered one.
-pub fn parts(frame: &ClientEvent) -> Option<(Order, Act)> {
+/// Splits an ordered request into its header and command. Returns `None` for other frames.
+pub fn parts(frame: &ClientEvent) -> Option<(RequestHeader, RoomCommand)> {
     Some(match frame.clone() {
         ClientEvent::Post(it) => it.into_parts(),
         ClientEvent::Edit(it) => it.into_parts(),
@@ -73,28 +75,30 @@ pub fn parts(frame: &ClientEvent) -> Option<(Order, Act)> {
     })
 }
 
-/// Whether `body` is what `act`, asked for by `sender`, had to become.
-pub fn became(act: &Act, sender: UserId, body: &EventBody) -> bool {
+/// Whether `body` is the event that `act` from `sender` must produce.
+pub fn matches_event(act: &RoomCommand, sender: UserId, body: &EventBody) -> bool {
     match (act, body) {
-        (Act::Post { text, reply, origin }, EventBody::Message(m)) => m.text == *text && m.reply == *reply && m.origin == *origin,
-        (Act::Edit { target, text }, EventBody::Edit { target: at, text: now }) => target == at && text == now,
-        (Act::Delete { target, .. }, EventBody::Delete { target: at, .. }) => target == at,
-        (Act::React { target, emoji, on }, EventBody::React { target: at, emoji: with, on: now }) => {
+        (RoomCommand::Post { text, reply, origin }, EventBody::Message(m)) => m.text == *text && m.reply == *reply && m.origin == *origin,
+        (RoomCommand::Edit { target, text }, EventBody::Edit { target: at, text: now }) => target == at && text == now,
+        (RoomCommand::Delete { target, .. }, EventBody::Delete { target: at, .. }) => target == at,
+        (RoomCommand::React { target, emoji, on }, EventBody::React { target: at, emoji: with, on: now }) => {
             target == at && emoji == with && on == now
         }
-        (Act::Pin { target, on }, EventBody::Pin { target: at, on: now }) => target == at && on == now,
-        (Act::Join, EventBody::Member { user, role, .. }) => *user == sender && role.is_some(),
-        (Act::Leave, EventBody::Member { user, role, .. }) => *user == sender && role.is_none(),
-        (Act::Invite { user }, EventBody::Member { user: whom, role, .. }) => user == whom && role.is_some(),
-        (Act::Kick { user }, EventBody::Member { user: whom, role, .. }) => user == whom && role.is_none(),
-        (Act::Role { user, role }, EventBody::Member { user: whom, role: now, .. }) => user == whom && *now == Some(*role),
-        (Act::Create { kind, members, .. }, EventBody::Created { kind: made, members: all, .. }) => {
+        (RoomCommand::Pin { target, on }, EventBody::Pin { target: at, on: now }) => target == at && on == now,
+        (RoomCommand::Join, EventBody::Member { user, role, .. }) => *user == sender && role.is_some(),
+        (RoomCommand::Leave, EventBody::Member { user, role, .. }) => *user == sender && role.is_none(),
+        (RoomCommand::Invite { user }, EventBody::Member { user: member, role, .. }) => user == member && role.is_some(),
+        (RoomCommand::Kick { user }, EventBody::Member { user: member, role, .. }) => user == member && role.is_none(),
+        (RoomCommand::Role { user, role }, EventBody::Member { user: member, role: now, .. }) => user == member && *now == Some(*role),
+        (RoomCommand::Create { kind, members, .. }, EventBody::Created { kind: made, members: all, .. }) => {
             kind == made && members.iter().all(|user| all.iter().any(|member| member.user == *user))
         }
-        (Act::Settings { settings }, EventBody::Settings(now)) => settings == now,
-        (Act::PostMessage(sent), EventBody::Message(stored)) => **sent == *stored,
-        (Act::DeleteRoom, EventBody::RoomDeleted { .. }) => true,
-        (Act::EnableEncryption | Act::AnnounceDevices { .. } | Act::EditEncrypted { .. }, _) => act.produces(sender, body),
+        (RoomCommand::Settings { settings }, EventBody::Settings(now)) => settings == now,
+        (RoomCommand::PostMessage(sent), EventBody::Message(stored)) => **sent == *stored,
+        (RoomCommand::DeleteRoom, EventBody::RoomDeleted { .. }) => true,
+        (RoomCommand::EnableEncryption | RoomCommand::AnnounceDevices { .. } | RoomCommand::EditEncrypted { .. }, _) => {
+            act.produces(sender, body)
+        }
         _ => false,
     }
 }

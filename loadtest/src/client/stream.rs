@@ -1,5 +1,5 @@
-//! The bytes of one connection, with or without TLS, as both a runtime and a loop of one's own want them. It never waits by
-//! itself but in the handshake, and what was asked of it and dropped is not lost.
+//! A TCP stream with optional TLS, usable through both the async I/O traits and readiness-based calls. It waits by itself only during the
+//! handshake, and its operations are cancel-safe.
 
 use std::io::{self, ErrorKind, Read, Write};
 use std::pin::Pin;
@@ -13,13 +13,13 @@ use tokio::net::TcpStream;
 
 use super::trust::Tls;
 
-/// Taken at a time into rustls' hands; what the kernel does not take of it waits there.
+/// Maximum bytes passed to rustls per write. rustls buffers whatever the kernel does not accept.
 const RECORD_BYTES: usize = 16 * 1024;
 
 #[derive(Debug)]
 pub struct Stream {
     tcp: TcpStream,
-    /// The lock is only ever held by who polls the connection: one task.
+    /// Only the one task that polls the connection takes the lock.
     tls: Option<Box<Mutex<ClientConnection>>>,
 }
 
@@ -28,12 +28,12 @@ impl Stream {
         Self { tcp, tls: None }
     }
 
-    /// Shakes hands. Errors: it is not who it should be, or does not speak TLS.
+    /// Performs the TLS handshake. Fails if the peer's certificate is rejected or the peer does not speak TLS.
     pub async fn secure(tcp: TcpStream, tls: &Tls) -> io::Result<Self> {
         let connection = ClientConnection::new(tls.config.clone(), tls.name.clone()).map_err(io::Error::other)?;
         let stream = Self { tcp, tls: Some(Box::new(Mutex::new(connection))) };
         loop {
-            let (is_handshaking, is_behind) = match &stream.tls {
+            let (is_handshaking, wants_write) = match &stream.tls {
                 Some(tls) => {
                     let mut tls = lock(tls);
                     flush(&stream.tcp, &mut tls)?;
@@ -41,24 +41,25 @@ impl Stream {
                 }
                 None => (false, false),
             };
-            if is_behind {
+            if wants_write {
                 stream.tcp.writable().await?;
             } else if is_handshaking {
                 stream.tcp.readable().await?;
-                stream.take_in()?;
+                stream.read_tls()?;
             } else {
                 return Ok(stream);
             }
         }
     }
 
-    /// For who speaks no TLS.
+    /// Returns the TCP stream. Fails on a TLS connection.
     pub fn into_plain(self) -> io::Result<TcpStream> {
         if self.tls.is_some() { Err(io::Error::other("unexpected TLS connection")) } else { Ok(self.tcp) }
     }
 
-    /// Bytes that were taken by `try_write` and not by the kernel: write again when that is possible, also nothing.
-    pub fn is_behind(&self) -> bool {
+    /// Whether `try_write` accepted bytes that the kernel has not. If so, the caller must write again, even with no data, once the socket
+    /// is writable.
+    pub fn has_pending_writes(&self) -> bool {
         self.tls.as_ref().is_some_and(|tls| lock(tls).wants_write())
     }
     pub async fn ready(&self, interest: Interest) -> io::Result<Ready> {
@@ -71,7 +72,7 @@ impl Stream {
         self.tcp.writable().await
     }
 
-    /// All that has come, as far as one read of the kernel reaches; 0: the end.
+    /// Reads the available data without blocking. Returns 0 at the end of the stream.
     pub fn try_read_buf(&self, buffer: &mut BytesMut) -> io::Result<usize> {
         let Some(tls) = &self.tls else { return self.tcp.try_read_buf(buffer) };
         loop {
@@ -87,7 +88,7 @@ impl Stream {
             if end || buffer.len() > before {
                 return Ok(buffer.len() - before);
             }
-            if self.take_in()? == 0 {
+            if self.read_tls()? == 0 {
                 return Ok(0);
             }
         }
@@ -105,13 +106,13 @@ impl Stream {
         Ok(count)
     }
 
-    /// One read of the kernel into rustls; 0: the end. `WouldBlock`: nothing is there.
-    fn take_in(&self) -> io::Result<usize> {
+    /// Reads once from the socket into rustls. Returns 0 at the end of the stream, or `WouldBlock` if there is no data.
+    fn read_tls(&self) -> io::Result<usize> {
         let Some(tls) = &self.tls else { return Ok(0) };
         let mut tls = lock(tls);
-        let count = tls.read_tls(&mut Kernel(&self.tcp))?;
+        let count = tls.read_tls(&mut NonBlocking(&self.tcp))?;
         let processed = tls.process_new_packets();
-        // What rustls answers, an alert above all, is to go out also when it did not like what came.
+        // Flush even after an error, so that the TLS alert is sent.
         flush(&self.tcp, &mut tls)?;
         processed.map_err(|error| io::Error::new(ErrorKind::InvalidData, error))?;
         Ok(count)
@@ -122,10 +123,10 @@ fn lock(tls: &Mutex<ClientConnection>) -> MutexGuard<'_, ClientConnection> {
     tls.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// As much as the kernel takes.
+/// Writes as many buffered TLS bytes as the kernel accepts.
 fn flush(tcp: &TcpStream, tls: &mut ClientConnection) -> io::Result<()> {
     while tls.wants_write() {
-        match tls.write_tls(&mut Kernel(tcp)) {
+        match tls.write_tls(&mut NonBlocking(tcp)) {
             Ok(_) => {}
             Err(error) if error.kind() == ErrorKind::WouldBlock => return Ok(()),
             Err(error) => return Err(error),
@@ -134,16 +135,16 @@ fn flush(tcp: &TcpStream, tls: &mut ClientConnection) -> io::Result<()> {
     Ok(())
 }
 
-/// The socket, as rustls wants it.
-struct Kernel<'a>(&'a TcpStream);
+/// Adapts the socket to the `Read` and `Write` traits that rustls needs.
+struct NonBlocking<'a>(&'a TcpStream);
 
-impl Read for Kernel<'_> {
+impl Read for NonBlocking<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         self.0.try_read(buffer)
     }
 }
 
-impl Write for Kernel<'_> {
+impl Write for NonBlocking<'_> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         self.0.try_write(bytes)
     }
@@ -165,7 +166,7 @@ impl AsyncRead for Stream {
                 Err(error) if error.kind() == ErrorKind::WouldBlock => {}
                 Err(error) => return Poll::Ready(Err(error)),
             }
-            match stream.take_in() {
+            match stream.read_tls() {
                 Ok(0) => return Poll::Ready(Ok(())),
                 Ok(_) => {}
                 Err(error) if error.kind() == ErrorKind::WouldBlock => ready!(stream.tcp.poll_read_ready(context))?,

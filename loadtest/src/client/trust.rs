@@ -1,5 +1,4 @@
-//! Whom a TLS connection believes: a CA file, the system's roots, or, when it is asked for by a plain name, anybody. Says
-//! what is wrong with a file; decides nothing about where to connect.
+//! TLS trust settings: a CA file, the system's roots, or no certificate verification on explicit request.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -11,19 +10,19 @@ use rustls_pki_types::pem::PemObject;
 use rustls_pki_types::{CertificateDer, ServerName, UnixTime};
 use serde::{Deserialize, Serialize};
 
-/// Where the common systems keep the roots that they believe.
+/// The root certificate bundles of common systems.
 const SYSTEM_ROOTS: [&str; 3] = ["/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/cert.pem"];
 
-/// What a run's workers have to know to speak TLS; the roots travel with it, the files stay where they are.
+/// The TLS settings for a run's workers. They contain the root certificates themselves, so workers need no files.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Trust {
-    /// As the node's certificate has to name it.
+    /// The server name that the node's certificate must match.
     pub name: String,
-    /// PEM; none: any certificate will do.
+    /// Root certificates as PEM. `None` accepts any certificate.
     roots: Option<String>,
 }
 
-/// A trust that is ready to be used. One for each run: it stays until the process ends, so that every connection can name it.
+/// A TLS client configuration. Each run creates one and leaks it, so that every connection can borrow it.
 #[derive(Debug)]
 pub struct Tls {
     pub(super) config: Arc<ClientConfig>,
@@ -31,28 +30,28 @@ pub struct Tls {
 }
 
 impl Trust {
-    /// Certificates that this file's authorities signed; without a file, those of the system.
+    /// Trusts the CAs in `file`, or the system's roots if there is no file.
     pub fn of(name: &str, file: Option<&Path>) -> Result<Self, String> {
         let system = || SYSTEM_ROOTS.iter().map(Path::new).find(|path| path.exists());
         let file = file.or_else(system).ok_or("no system root certificates found; pass a CA file with --ca")?;
         let roots = std::fs::read_to_string(file).map_err(|error| format!("cannot read {}: {error}", file.display()))?;
         let trust = Self { name: name.to_owned(), roots: Some(roots) };
-        trust.ready().map(|_| trust).map_err(|error| format!("{}: {error}", file.display()))
+        trust.build().map(|_| trust).map_err(|error| format!("{}: {error}", file.display()))
     }
 
-    /// Whoever answers is believed.
-    pub fn anybody(name: &str) -> Self {
+    /// Accepts any certificate.
+    pub fn insecure(name: &str) -> Self {
         Self { name: name.to_owned(), roots: None }
     }
 
-    pub fn ready(&self) -> Result<&'static Tls, String> {
+    pub fn build(&self) -> Result<&'static Tls, String> {
         let name = ServerName::try_from(self.name.clone()).map_err(|_| format!("`{}` is not a valid server name", self.name))?;
         let provider = Arc::new(aws_lc_rs::default_provider());
         let builder = ClientConfig::builder_with_provider(Arc::clone(&provider));
         let builder = builder.with_safe_default_protocol_versions().map_err(|error| error.to_string())?;
         let config = match &self.roots {
             Some(pem) => builder.with_root_certificates(roots(pem)?).with_no_client_auth(),
-            None => builder.dangerous().with_custom_certificate_verifier(Arc::new(Anybody(provider))).with_no_client_auth(),
+            None => builder.dangerous().with_custom_certificate_verifier(Arc::new(AcceptAnyCertificate(provider))).with_no_client_auth(),
         };
         Ok(Box::leak(Box::new(Tls { config: Arc::new(config), name })))
     }
@@ -61,17 +60,17 @@ impl Trust {
 fn roots(pem: &str) -> Result<RootCertStore, String> {
     let mut store = RootCertStore::empty();
     for certificate in CertificateDer::pem_slice_iter(pem.as_bytes()) {
-        // A system's list has some that nobody can use: those are left out.
+        // System bundles contain some unusable certificates, which are skipped.
         store.add(certificate.map_err(|error| format!("invalid PEM: {error}"))?).ok();
     }
     if store.is_empty() { Err("the file contains no CA certificate".to_owned()) } else { Ok(store) }
 }
 
-/// Still checks that who answers has the key of the certificate it shows.
+/// Accepts any certificate, but still verifies that the peer holds its key.
 #[derive(Debug)]
-struct Anybody(Arc<CryptoProvider>);
+struct AcceptAnyCertificate(Arc<CryptoProvider>);
 
-impl ServerCertVerifier for Anybody {
+impl ServerCertVerifier for AcceptAnyCertificate {
     fn verify_server_cert(
         &self,
         _: &CertificateDer<'_>,
@@ -111,12 +110,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_file_without_an_authority_is_refused_by_name() {
+    fn file_without_a_ca_is_rejected_with_its_name() {
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join("ca.pem");
         assert!(Trust::of("localhost", Some(&file)).unwrap_err().starts_with("cannot read "));
         std::fs::write(&file, "nothing").unwrap();
-        let why = Trust::of("localhost", Some(&file)).unwrap_err();
-        assert!(why.ends_with("ca.pem: the file contains no CA certificate"), "{why}");
+        let error = Trust::of("localhost", Some(&file)).unwrap_err();
+        assert!(error.ends_with("ca.pem: the file contains no CA certificate"), "{error}");
     }
 }

@@ -6,23 +6,23 @@ use schema::{ClientEvent, Cmid, DeviceId, ErrorCode, Event, EventBody, RoomId, U
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64;
 
-/// When, in microseconds of the run's clock, and what.
+/// An entry with its time, in microseconds on the run's clock.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Line(pub u64, pub Entry);
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Entry {
-    /// What follows is of this device.
+    /// The following entries belong to this device.
     Client {
         user: UserId,
         device: DeviceId,
     },
-    /// A hello is about to be sent, saying how far this device has each room.
+    /// A hello is about to be sent, with the device's last seq of each room.
     Hello {
         resume: Vec<Resume>,
     },
-    /// Its answer: the heads of the rooms.
+    /// The response to the hello, with the rooms' heads.
     Ready {
         heads: Vec<Resume>,
     },
@@ -30,30 +30,30 @@ pub enum Entry {
     Sent {
         request: ClientEvent,
     },
-    /// `seq` is not there when the request changed nothing.
+    /// `seq` is `None` if the request changed nothing.
     Acked {
         room: RoomId,
         cmid: Cmid,
         seq: Option<u64>,
     },
-    /// For good.
+    /// A permanent refusal.
     Refused {
         room: RoomId,
         cmid: Cmid,
         code: ErrorCode,
     },
-    /// For now: it will be sent again.
+    /// A temporary refusal. The request will be resent.
     PutOff {
         room: RoomId,
         cmid: Cmid,
         code: ErrorCode,
     },
-    /// An event arrived by itself.
+    /// The node pushed an event.
     Delivered {
         room: RoomId,
-        seen: Seen,
+        seen: ObservedEvent,
     },
-    /// The node said that the room is new to this device, or new again.
+    /// The node announced a room that the device's user joined or rejoined.
     Joined {
         room: RoomId,
         head: u64,
@@ -67,7 +67,7 @@ pub enum Entry {
         room: RoomId,
         head: u64,
     },
-    /// A page of history that was asked for at `asked`, to fill a gap (`fill`) or to be read.
+    /// A history page requested at time `asked`. `fill` is set if it was requested to fill a gap.
     Page {
         room: RoomId,
         asked: u64,
@@ -75,20 +75,21 @@ pub enum Entry {
         from: u64,
         to: u64,
         head: u64,
-        seen: Vec<Seen>,
+        seen: Vec<ObservedEvent>,
     },
-    /// The node said that what stood at `seq` is erased.
+    /// The node confirmed that the event at `seq` is erased.
     Erased {
         room: RoomId,
         seq: u64,
     },
+    /// The connection was lost.
     Lost {},
-    /// The device ends the run: what it never got an answer to, and how far it has each room that it is still in.
+    /// The device's last entry: its unanswered requests, and its last seq of each room that it is still in.
     End {
-        unknown: Vec<Claim>,
+        unknown: Vec<RequestKey>,
         have: Vec<Resume>,
     },
-    /// The harness will do this so many times.
+    /// The harness plans to inject this fault `times` times.
     Plan {
         fault: String,
         times: u32,
@@ -96,8 +97,7 @@ pub enum Entry {
     Fault {
         fault: String,
     },
-    /// The room as the history API had it at the end, from seq 1 to its head; what was there up to `base` was not made
-    /// in this run.
+    /// The room's final log from the history API, from seq 1 to its head. Events up to `base` predate the run.
     Final {
         room: RoomId,
         base: u64,
@@ -106,26 +106,26 @@ pub enum Entry {
     },
 }
 
-/// One of a device's requests.
+/// Identifies a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct Claim {
+pub struct RequestKey {
     pub room: RoomId,
     pub cmid: Cmid,
 }
 
-/// An event as somebody saw it.
+/// An event as a device observed it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Seen {
+pub struct ObservedEvent {
     pub seq: u64,
     pub cmid: Cmid,
     pub user: UserId,
-    /// Of everything that must be the same for all who see it.
+    /// A hash of everything that must be identical for all observers.
     pub digest: u64,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub erased: bool,
 }
 
-impl Seen {
+impl ObservedEvent {
     pub fn of(event: &Event) -> Self {
         Self {
             seq: event.seq,

@@ -1,13 +1,12 @@
-//! What clients write down about a run, and how it is read back for the checker.
+//! Records what clients do and observe in a run, and reads it back for the checker.
 //!
-//! A history is a folder of JSON-lines files, or one file: every line is `[microseconds, {entry}]`. A `client` entry
-//! opens the section of one device; `plan`, `fault` and `final` come from the harness itself. Times are of one clock
-//! for the whole run, and only C6 and C8 look at them.
+//! A history is a JSON-lines file or a directory of them. Every line is `[microseconds, {entry}]`. A `client` entry starts the section of
+//! one device; `plan`, `fault` and `final` come from the harness itself. All times come from one clock for the whole run.
 
 mod entry;
 mod read;
 mod recorder;
 
-pub use entry::{Claim, Entry, Line, Seen};
+pub use entry::{Entry, Line, ObservedEvent, RequestKey};
 pub use read::{Device, Error, Run};
 pub use recorder::{Clock, Recorder};

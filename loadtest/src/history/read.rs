@@ -1,4 +1,4 @@
-//! From files to a `Run`. Judges nothing but whether the lines can be read.
+//! Reads history files into a `Run`. It checks only that the lines can be parsed.
 
 use std::collections::{BTreeMap, HashMap};
 use std::fs::{self, File};
@@ -9,18 +9,18 @@ use schema::{DeviceId, Event, RoomId, UserId};
 
 use super::{Entry, Line, recorder};
 
-/// Everything that is known about a run.
+/// The complete history of a run.
 #[derive(Clone, Debug, Default)]
 pub struct Run {
     pub devices: Vec<Device>,
     pub rooms: HashMap<RoomId, Room>,
-    /// By name: how often it was planned, how often it happened.
+    /// The planned and the actual count of each fault, by name.
     pub faults: BTreeMap<String, (u32, u32)>,
-    /// Where each device is in `devices`.
-    places: HashMap<(UserId, DeviceId), usize>,
+    /// Each device's index in `devices`.
+    device_indexes: HashMap<(UserId, DeviceId), usize>,
 }
 
-/// One device's lines, in the order in which they happened to it.
+/// One device's lines, in order.
 #[derive(Clone, Debug)]
 pub struct Device {
     pub user: UserId,
@@ -42,12 +42,13 @@ pub enum Error {
     File { path: PathBuf, error: io::Error },
     #[error("{path}, line {line}: {error}")]
     Line { path: PathBuf, line: usize, error: serde_json::Error },
+    /// A device's entry precedes the first `client` line.
     #[error("{path}, line {line}: device entry before any `client` line")]
     Nobody { path: PathBuf, line: usize },
 }
 
 impl Run {
-    /// A history's file, or its folder with all files in it.
+    /// Reads a history file, or all `.jsonl` files in a directory.
     pub fn read(path: &Path) -> Result<Self, Error> {
         let file_error = |error| Error::File { path: path.to_owned(), error };
         let mut files = vec![path.to_owned()];
@@ -71,33 +72,33 @@ impl Run {
         let mut current = None;
         for (index, text) in BufReader::new(File::open(path).map_err(file_error)?).lines().enumerate() {
             let text = text.map_err(file_error)?;
-            let line = recorder::line(&text).map_err(|error| Error::Line { path: path.to_owned(), line: index + 1, error })?;
-            if !self.take(line, &mut current) {
+            let line = recorder::parse_line(&text).map_err(|error| Error::Line { path: path.to_owned(), line: index + 1, error })?;
+            if !self.add_line(line, &mut current) {
                 return Err(Error::Nobody { path: path.to_owned(), line: index + 1 });
             }
         }
         Ok(())
     }
 
-    /// A run from lines at hand, as `check`'s own tests make them. Panics on a device's line before any `client` line.
+    /// Builds a run from lines in memory. Panics if a device's line precedes the first `client` line.
     pub fn of(lines: impl IntoIterator<Item = Line>) -> Self {
         let mut run = Self::default();
         let mut current = None;
         for line in lines {
-            assert!(run.take(line, &mut current), "device entry before any `client` line");
+            assert!(run.add_line(line, &mut current), "device entry before any `client` line");
         }
         run
     }
 
-    fn take(&mut self, line: Line, current: &mut Option<usize>) -> bool {
+    fn add_line(&mut self, line: Line, current: &mut Option<usize>) -> bool {
         match line.1 {
             Entry::Client { user, device } => {
                 let devices = &mut self.devices;
-                let place = self.places.entry((user, device)).or_insert_with(|| {
+                let index = self.device_indexes.entry((user, device)).or_insert_with(|| {
                     devices.push(Device { user, device, lines: Vec::new() });
                     devices.len() - 1
                 });
-                *current = Some(*place);
+                *current = Some(*index);
             }
             Entry::Plan { fault, times } => self.faults.entry(fault).or_default().0 += times,
             Entry::Fault { fault } => self.faults.entry(fault).or_default().1 += 1,
@@ -119,7 +120,7 @@ mod tests {
     use crate::history::Recorder;
 
     #[test]
-    fn what_was_written_is_read_back() {
+    fn recorded_history_is_read_back() {
         let folder = tempfile::tempdir().unwrap();
         let (user, device) = (UserId::from_bytes([1; 16]), DeviceId::from_bytes([2; 16]));
         let mut recorder = Recorder::device(folder.path(), user, device).unwrap();
@@ -135,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn a_broken_line_is_named_by_its_number() {
+    fn malformed_line_is_reported_with_its_number() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("cut.jsonl");
         fs::write(&path, "[1,{\"plan\":{\"fault\":\"kill\",\"times\":1}}]\n[2,{\"fau").unwrap();

@@ -1,4 +1,4 @@
-//! Where a device's history goes. Does not decide what is worth writing down.
+//! Writes history files.
 
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};
@@ -9,7 +9,7 @@ use schema::{DeviceId, UserId};
 
 use super::{Entry, Line};
 
-/// The run's one clock.
+/// The clock that all of a run's histories share.
 #[derive(Clone, Copy, Debug)]
 pub struct Clock(Instant);
 
@@ -22,8 +22,8 @@ impl Clock {
     }
 }
 
-/// A file of a history, or nowhere. A write error is kept and told by `finish`: a client must not stop for it, and a
-/// history that is not whole must not pass.
+/// Writes one history file, or nothing if disabled. `finish` reports the first write error, because a client must not stop for it but an
+/// incomplete history must not pass.
 #[derive(Debug, Default)]
 pub struct Recorder {
     file: Option<BufWriter<File>>,
@@ -31,35 +31,34 @@ pub struct Recorder {
 }
 
 impl Recorder {
-    pub fn nowhere() -> Self {
+    pub fn disabled() -> Self {
         Self::default()
     }
 
-    /// The file of one device in the run's folder, which is made if need be. A device that comes a second time goes on
-    /// in its file.
+    /// Opens a device's file in the run's directory, which is created if necessary. An existing file is appended to.
     pub fn device(folder: &Path, user: UserId, device: DeviceId) -> io::Result<Self> {
-        let mut recorder = Self::named(folder, &format!("device-{device}"))?;
+        let mut recorder = Self::open(folder, &format!("device-{device}"))?;
         recorder.write(0, &Entry::Client { user, device });
         Ok(recorder)
     }
 
-    /// The file of the harness itself.
+    /// Opens the harness's own file.
     pub fn harness(folder: &Path) -> io::Result<Self> {
-        Self::named(folder, "harness")
+        Self::open(folder, "harness")
     }
 
-    /// The file of a worker that writes for many devices: it says whose the lines are with `Entry::Client`.
+    /// Opens the file of a worker, which records many devices and separates their lines with `Entry::Client`.
     pub fn worker(folder: &Path, worker: u32) -> io::Result<Self> {
-        Self::named(folder, &format!("worker-{worker}"))
+        Self::open(folder, &format!("worker-{worker}"))
     }
 
-    fn named(folder: &Path, name: &str) -> io::Result<Self> {
+    fn open(folder: &Path, name: &str) -> io::Result<Self> {
         fs::create_dir_all(folder)?;
         let file = File::options().create(true).append(true).open(folder.join(format!("{name}.jsonl")))?;
         Ok(Self { file: Some(BufWriter::new(file)), error: None })
     }
 
-    pub fn is_on(&self) -> bool {
+    pub fn is_enabled(&self) -> bool {
         self.file.is_some()
     }
 
@@ -79,7 +78,7 @@ impl Recorder {
     }
 }
 
-/// Reading back what `write` wrote.
-pub(super) fn line(text: &str) -> Result<Line, serde_json::Error> {
+/// Parses a line that `write` wrote.
+pub(super) fn parse_line(text: &str) -> Result<Line, serde_json::Error> {
     serde_json::from_str(text)
 }

@@ -1,5 +1,5 @@
-//! What a delivery costs the node: 1,000 connections in rooms of 100, posts of 128 B, so many under way in each room at a
-//! time. A post is over when all members of its room have it. Node and counter have a processor each.
+//! Measures the node's CPU time per delivery: 1,000 connections in rooms of 100, with a fixed number of 128 B posts in flight per room. A
+//! post completes when every member has received it. The node and the harness have one CPU each.
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -13,29 +13,29 @@ use tokio::net::tcp::OwnedWriteHalf;
 use tokio::sync::Semaphore;
 use tokio::task::JoinHandle;
 
-use super::raw::{self, Counts, Glimpse};
-use super::{Error, Figure, TEXT, enrol, make_groups, until};
+use super::raw::{self, Counts, FrameSummary};
+use super::{Error, Measurement, TEXT, create_groups, create_users, wait_until};
 use crate::client::Target;
 use crate::peers::{MEMBERS, Posts, ROOMS};
-use crate::people::source;
 use crate::process::Process;
+use crate::users::source;
 
-pub const UNDER_WAY: [usize; 3] = [1, 4, 16];
+pub const IN_FLIGHT: [usize; 3] = [1, 4, 16];
 
 struct Room {
     room: RoomId,
     head: AtomicU64,
-    /// Its head before anybody posted.
-    begun: AtomicU64,
+    /// The head before the first post.
+    initial_head: AtomicU64,
     posts: Mutex<Posts>,
     /// One permit for each post that may be sent.
-    may_post: Semaphore,
+    post_permits: Semaphore,
 }
 
-/// Everybody in the rooms, connected.
-pub struct Crowd {
+/// The connected members of all rooms.
+pub struct Audience {
     rooms: Vec<Arc<Room>>,
-    /// Of each room.
+    /// Members per room.
     members: usize,
     writers: HashMap<usize, OwnedWriteHalf>,
     readers: Vec<JoinHandle<crate::client::Error>>,
@@ -47,63 +47,63 @@ pub struct Round {
     pub seconds: f64,
 }
 
-impl Drop for Crowd {
+impl Drop for Audience {
     fn drop(&mut self) {
         self.readers.iter().for_each(JoinHandle::abort);
     }
 }
 
-pub async fn measure(node: &Process, seconds: u64) -> Result<Vec<Figure>, Error> {
-    let mut crowd = Crowd::gather(node, &[node.target()], (ROOMS, MEMBERS)).await?;
-    let mut figures = Vec::new();
-    for under_way in UNDER_WAY {
+pub async fn measure(node: &Process, seconds: u64) -> Result<Vec<Measurement>, Error> {
+    let mut audience = Audience::connect(node, &[node.target()], (ROOMS, MEMBERS)).await?;
+    let mut results = Vec::new();
+    for in_flight in IN_FLIGHT {
         let cpu = node.cpu_us()?;
-        let Round { deliveries, seconds } = crowd.round(under_way, seconds).await?;
+        let Round { deliveries, seconds } = audience.round(in_flight, seconds).await?;
         let (cpu, per_second) = (node.cpu_us()? - cpu, deliveries as f64 / seconds);
         let detail = format!(
             "{deliveries} deliveries in {seconds:.1} s ({per_second:.0}/s), node at {:.0} % of one core",
             cpu as f64 / seconds / 10_000.0
         );
-        figures.push(Figure::new(format!("delivery, {under_way} under way a room"), cpu as f64 / deliveries as f64, "CPU µs", detail));
+        results.push(Measurement::new(format!("delivery, {in_flight} under way a room"), cpu as f64 / deliveries as f64, "CPU µs", detail));
     }
-    Ok(figures)
+    Ok(results)
 }
 
-impl Crowd {
-    /// So many rooms with so many members each, made by one node; who is in a room is at these doors in turn.
-    pub async fn gather(maker: &Process, doors: &[Target], (rooms, members): (usize, usize)) -> Result<Self, Error> {
-        let people = enrol(maker, "member", rooms * members).await?;
+impl Audience {
+    /// Creates the rooms through `creator`, and connects each room's members to `targets` in round-robin order.
+    pub async fn connect(creator: &Process, targets: &[Target], (rooms, members): (usize, usize)) -> Result<Self, Error> {
+        let users = create_users(creator, "member", rooms * members).await?;
         let all = (0..rooms).map(|room| (room * members..(room + 1) * members).collect()).collect();
-        let made = make_groups(maker.target(), &people, all).await?;
-        let rooms = made.into_iter().map(|room| {
-            let (head, begun, posts) = (AtomicU64::new(0), AtomicU64::new(0), Mutex::new(Posts::of(members)));
-            Arc::new(Room { room, head, begun, posts, may_post: Semaphore::new(0) })
+        let created = create_groups(creator.target(), &users, all).await?;
+        let rooms = created.into_iter().map(|room| {
+            let (head, initial_head, posts) = (AtomicU64::new(0), AtomicU64::new(0), Mutex::new(Posts::new(members)));
+            Arc::new(Room { room, head, initial_head, posts, post_permits: Semaphore::new(0) })
         });
         let (rooms, counts): (Vec<_>, _) = (rooms.collect(), Arc::new(Counts::default()));
         let (mut readers, mut writers) = (Vec::new(), HashMap::new());
-        for (number, person) in people.iter().enumerate() {
+        for (number, user) in users.iter().enumerate() {
             let room = Arc::clone(&rooms[number / members]);
-            // Another door for each room's first, who posts.
-            let door = doors[(number + number / members) % doors.len()];
-            let from = Target { source: Some(source(0, number as u32)), ..door };
-            let (reader, writer) = raw::open(from, person, Arc::clone(&counts)).await?;
+            // The offset puts each room's first member, who posts, on a different node.
+            let target = targets[(number + number / members) % targets.len()];
+            let from = Target { source: Some(source(0, number as u32)), ..target };
+            let (reader, writer) = raw::open(from, user, Arc::clone(&counts)).await?;
             room.head.store(reader.head(room.room), Ordering::Relaxed);
-            room.begun.store(reader.head(room.room), Ordering::Relaxed);
+            room.initial_head.store(reader.head(room.room), Ordering::Relaxed);
             writers.insert(number, writer);
-            readers.push(tokio::spawn(reader.run(move |glimpse| room.heard(glimpse))));
+            readers.push(tokio::spawn(reader.run(move |summary| room.on_frame(summary))));
         }
         Ok(Self { rooms, members, writers, readers, counts })
     }
 
-    /// With so many under way in each room; fails unless everything that was due arrived, in order.
-    pub async fn round(&mut self, under_way: usize, seconds: u64) -> Result<Round, Error> {
+    /// Posts with `in_flight` posts outstanding per room. Fails unless every delivery arrives in order.
+    pub async fn round(&mut self, in_flight: usize, seconds: u64) -> Result<Round, Error> {
         let before = self.counts.deliveries.load(Ordering::Relaxed);
-        let begun = Instant::now();
-        let until_at = begun + Duration::from_secs(seconds);
+        let started = Instant::now();
+        let deadline = started + Duration::from_secs(seconds);
         let mut posters = Vec::new();
         for (number, room) in self.rooms.iter().enumerate() {
             let Some(writer) = self.writers.remove(&(number * self.members)) else { continue };
-            posters.push((number * self.members, tokio::spawn(post(writer, Arc::clone(room), under_way, until_at))));
+            posters.push((number * self.members, tokio::spawn(post(writer, Arc::clone(room), in_flight, deadline))));
         }
         let mut posts = 0;
         for (number, poster) in posters {
@@ -112,38 +112,38 @@ impl Crowd {
             posts += sent;
         }
         let expected = before + posts * self.members as u64;
-        super::delivered(&self.counts, expected).await?;
-        super::sound(&self.counts, expected)?;
+        super::wait_for_deliveries(&self.counts, expected).await?;
+        super::check_counts(&self.counts, expected)?;
         anyhow::ensure!(!self.readers.iter().any(JoinHandle::is_finished), "a connection was lost");
-        Ok(Round { deliveries: expected - before, seconds: begun.elapsed().as_secs_f64() })
+        Ok(Round { deliveries: expected - before, seconds: started.elapsed().as_secs_f64() })
     }
 }
 
 impl Room {
     fn posts(&self) -> MutexGuard<'_, Posts> {
-        self.posts.lock().expect("nobody panics here")
+        self.posts.lock().expect("the lock is not poisoned")
     }
 
-    fn heard(&self, glimpse: Glimpse) {
-        let Glimpse::Delivered { seq, .. } = glimpse else { return };
+    fn on_frame(&self, summary: FrameSummary) {
+        let FrameSummary::Delivered { seq, .. } = summary else { return };
         self.head.fetch_max(seq, Ordering::Relaxed);
         let mut posts = self.posts();
-        let over = posts.over;
-        // One too many is found by who counts them all.
-        let _ = posts.delivered(seq.saturating_sub(self.begun.load(Ordering::Relaxed)));
-        self.may_post.add_permits((posts.over - over) as usize);
+        let completed = posts.completed;
+        // The check of the total count detects excess deliveries.
+        let _ = posts.record_delivery(seq.saturating_sub(self.initial_head.load(Ordering::Relaxed)));
+        self.post_permits.add_permits((posts.completed - completed) as usize);
     }
 }
 
-async fn post(mut writer: OwnedWriteHalf, room: Arc<Room>, under_way: usize, until_at: Instant) -> Result<(OwnedWriteHalf, u64), Error> {
-    room.may_post.add_permits(under_way);
+async fn post(mut writer: OwnedWriteHalf, room: Arc<Room>, in_flight: usize, deadline: Instant) -> Result<(OwnedWriteHalf, u64), Error> {
+    room.post_permits.add_permits(in_flight);
     let (mut sent, mut out) = (0u64, BytesMut::new());
-    while Instant::now() < until_at {
-        // All that may go now, in one write.
-        let permits = match tokio::time::timeout_at(until_at.into(), room.may_post.acquire()).await {
+    while Instant::now() < deadline {
+        // Send all permitted posts in one write.
+        let permits = match tokio::time::timeout_at(deadline.into(), room.post_permits.acquire()).await {
             Ok(permit) => {
                 permit?.forget();
-                1 + room.may_post.forget_permits(under_way)
+                1 + room.post_permits.forget_permits(in_flight)
             }
             Err(_) => break,
         };
@@ -154,8 +154,8 @@ async fn post(mut writer: OwnedWriteHalf, room: Arc<Room>, under_way: usize, unt
         }
         writer.write_all_buf(&mut out).await?;
     }
-    until("the last deliveries of a room", || room.posts().under_way() == 0).await?;
-    // The next round begins without any.
-    room.may_post.forget_permits(usize::MAX >> 4);
+    wait_until("the last deliveries of a room", || room.posts().in_flight() == 0).await?;
+    // The next round starts without permits.
+    room.post_permits.forget_permits(usize::MAX >> 4);
     Ok((writer, sent))
 }

@@ -1,10 +1,10 @@
-//! How long one waits for a message of another person: pairs, each in a room of its own, posts at even times, from when a post was
-//! intended until the other has it; at a rate that keeps the processor busy for 30 % of the time, and at 30 % of what the node carries
-//! when many come together. Beside it, in the same run and at the same rate,
-//! an echo of the same size by the node's own door and lots without anything behind them: what is between the two is the
-//! product, its log and the sync of that; a bare write and sync at that rate says what of it is the disk's.
+//! Measures message latency between pairs of users, each pair in its own room. Posts are evenly spaced, and latency runs from the scheduled
+//! time to delivery. It uses two rates: one that keeps the CPU 30 % busy, and 30 % of the node's batched capacity.
 //!
-//! Node and echo have the first processor, this program the last, and there it turns without pause: its own clock is exact.
+//! Two baselines run at the same rate. An echo server with only the node's listener and I/O workers shows how much the chat logic, the
+//! journal and its sync add. A bare write and sync shows the disk's share.
+//!
+//! The node and the echo server use the first CPU. The harness busy-polls on the last, so that its timing is exact.
 
 use std::collections::VecDeque;
 use std::fs::File;
@@ -25,26 +25,26 @@ use schema::wire::Format;
 use tokio::net::tcp::OwnedWriteHalf;
 use tokio::task::JoinHandle;
 
-use super::raw::{self, Counts, Glimpse};
-use super::{Error, Figure, TEXT, enrol, make_groups};
+use super::raw::{self, Counts, FrameSummary};
+use super::{Error, Measurement, TEXT, create_groups, create_users};
 use crate::client::frame::{self, Incoming};
 use crate::client::{Socket, Target};
 use crate::peers::Server;
-use crate::people::source;
 use crate::process::{Process, free_address};
+use crate::users::source;
 
 pub const PAIRS: usize = 50;
-/// Of each pair, while it is found out what the node carries.
-const UNDER_WAY: u64 = 8;
-const SHARE: f64 = 0.3;
-/// Until the rate is found that makes so much load.
-const TRIES: usize = 4;
-/// What a store still puts in order after as much as it can carry would be measured with the next messages.
-const CALM_SHARE: f64 = 0.08;
-const CALM_LOOKS: u32 = 60;
-const CALM_LOOK: Duration = Duration::from_millis(500);
+/// Posts in flight per pair while the capacity is measured.
+const IN_FLIGHT: u64 = 8;
+const TARGET_LOAD: f64 = 0.3;
+/// Iterations of the search for the rate that causes `TARGET_LOAD`.
+const CALIBRATION_ROUNDS: usize = 4;
+/// The store's background work after the capacity run must finish first, or it would distort the latencies.
+const IDLE_CPU_SHARE: f64 = 0.08;
+const IDLE_SAMPLES_MAX: u32 = 60;
+const IDLE_SAMPLE_INTERVAL: Duration = Duration::from_millis(500);
 
-/// The echo as a process.
+/// The echo server's process.
 pub struct Echo {
     address: SocketAddr,
     _server: Server,
@@ -65,25 +65,25 @@ impl Echo {
     }
 }
 
-/// One who posts, and what is still on its way to the other.
-struct Line {
+/// A posting connection and its messages in flight.
+struct Sender {
     writer: OwnedWriteHalf,
     room: RoomId,
     head: u64,
     sent: u64,
-    way: Arc<Way>,
+    tracker: Arc<LatencyTracker>,
 }
 
 #[derive(Default)]
-struct Way {
-    /// When those under way were intended, oldest first.
+struct LatencyTracker {
+    /// The scheduled times of the messages in flight, oldest first.
     intended: Mutex<VecDeque<Instant>>,
     arrived: AtomicU64,
     latency_us: Mutex<Vec<u64>>,
 }
 
-impl Way {
-    fn arrived(&self) {
+impl LatencyTracker {
+    fn on_arrival(&self) {
         if let Some(intended) = self.intended.lock().pop_front() {
             self.latency_us.lock().push(intended.elapsed().as_micros() as u64);
         }
@@ -91,75 +91,76 @@ impl Way {
     }
 }
 
-/// All lines of one side, and those who read.
-pub struct Side {
-    lines: Vec<Line>,
+/// The senders and readers of one system under test: the node or the echo server.
+pub struct LatencyLoad {
+    senders: Vec<Sender>,
     readers: Vec<JoinHandle<()>>,
-    /// What is sent: a post of the product's, or bytes to be echoed.
-    write: fn(&mut BytesMut, &Line),
+    /// Encodes one message: a post, or bytes to be echoed.
+    write: fn(&mut BytesMut, &Sender),
 }
 
-impl Drop for Side {
+impl Drop for LatencyLoad {
     fn drop(&mut self) {
         self.readers.iter().for_each(JoinHandle::abort);
     }
 }
 
-/// `folder`: on the disk that the node writes to.
-pub async fn measure(node: &Process, echo: &Echo, folder: &Path, seconds: u64) -> Result<Vec<Figure>, Error> {
+/// `folder` must be on the disk that the node writes to.
+pub async fn measure(node: &Process, echo: &Echo, folder: &Path, seconds: u64) -> Result<Vec<Measurement>, Error> {
     let counts = Arc::new(Counts::default());
-    let mut ours = pairs(node, "pair", [node.target(); 2], &counts).await?;
-    let carries = ours.closed(Duration::from_secs(2)).await?;
-    let rates = ours.rates(carries, async || Ok(node.cpu_us()?)).await?;
-    let (lasts, mut theirs) = (Duration::from_secs(seconds), echoes(echo).await?);
-    let mut figures = Vec::new();
+    let mut node_load = connect_pairs(node, "pair", [node.target(); 2], &counts).await?;
+    let capacity = node_load.closed_loop(Duration::from_secs(2)).await?;
+    let rates = node_load.rates(capacity, async || Ok(node.cpu_us()?)).await?;
+    let (duration, mut echo_load) = (Duration::from_secs(seconds), connect_echo(echo).await?);
+    let mut results = Vec::new();
     for (name, per_second) in rates {
-        let (way, bare) = in_turns(&mut ours, &mut theirs, per_second, lasts).await?;
-        ours.all_arrived(&counts).await?;
-        let synced = synced(&folder.join("synced"), per_second, lasts)?;
+        let (latencies, echo_latencies) = measure_alternately(&mut node_load, &mut echo_load, per_second, duration).await?;
+        node_load.check_deliveries(&counts).await?;
+        let fsync = measure_fsync(&folder.join("synced"), per_second, duration)?;
         let detail = format!(
-            "{} posts of 128 B in {PAIRS} pairs at {per_second:.0}/s on one core (batched capacity {carries:.0}/s): {}; echo at \
+            "{} posts of 128 B in {PAIRS} pairs at {per_second:.0}/s on one core (batched capacity {capacity:.0}/s): {}; echo at \
              that rate: {}; disk only: {}",
-            way.len(),
-            told(&way),
-            told(&bare),
-            told(&synced)
+            latencies.len(),
+            format_percentiles(&latencies),
+            format_percentiles(&echo_latencies),
+            format_percentiles(&fsync)
         );
-        let ratio = |quantile: f64| ms(&way, quantile) / ms(&bare, quantile).max(0.001);
-        figures.extend([
-            Figure::new(format!("message to another at {name}"), ms(&way, 0.99), "ms p99", detail),
-            Figure::new(format!("message over echo at {name}, p50"), ratio(0.5), "×", String::new()),
-            Figure::new(format!("message over echo at {name}, p99"), ratio(0.99), "×", String::new()),
+        let ratio = |quantile: f64| ms(&latencies, quantile) / ms(&echo_latencies, quantile).max(0.001);
+        results.extend([
+            Measurement::new(format!("message to another at {name}"), ms(&latencies, 0.99), "ms p99", detail),
+            Measurement::new(format!("message over echo at {name}, p50"), ratio(0.5), "×", String::new()),
+            Measurement::new(format!("message over echo at {name}, p99"), ratio(0.99), "×", String::new()),
         ]);
     }
-    Ok(figures)
+    Ok(results)
 }
 
-/// So that what else the machine does is in both.
-pub async fn in_turns(
-    ours: &mut Side,
-    theirs: &mut Side,
+/// Alternates between the two loads, so that other activity on the machine affects both.
+pub async fn measure_alternately(
+    node_load: &mut LatencyLoad,
+    echo_load: &mut LatencyLoad,
     per_second: f64,
-    lasts: Duration,
+    duration: Duration,
 ) -> Result<(Histogram<u64>, Histogram<u64>), Error> {
     let mut both = (Histogram::<u64>::new(3)?, Histogram::<u64>::new(3)?);
     for _ in 0..2 {
-        both.0.add(ours.open(per_second, lasts / 2).await?)?;
-        both.1.add(theirs.open(per_second, lasts / 2).await?)?;
+        both.0.add(node_load.open_loop(per_second, duration / 2).await?)?;
+        both.1.add(echo_load.open_loop(per_second, duration / 2).await?)?;
     }
     Ok(both)
 }
 
-/// As much at that rate, only written and synced, as many at once as are due: what of the wait is the disk's, its stalls among it.
-fn synced(file: &Path, per_second: f64, lasts: Duration) -> Result<Histogram<u64>, Error> {
+/// Measures the disk's share of the latency, including its stalls: writes and syncs the same data at the same rate, batching whatever is
+/// due.
+fn measure_fsync(file: &Path, per_second: f64, duration: Duration) -> Result<Histogram<u64>, Error> {
     let (mut file, mut waits) = (File::create(file)?, Histogram::new(3)?);
-    let (begun, mut done) = (Instant::now(), 0);
-    while begun.elapsed() < lasts {
-        let due = (begun.elapsed().as_secs_f64() * per_second) as u64;
+    let (started, mut done) = (Instant::now(), 0);
+    while started.elapsed() < duration {
+        let due = (started.elapsed().as_secs_f64() * per_second) as u64;
         if due > done {
             file.write_all(&TEXT.as_bytes().repeat((due - done) as usize))?;
             file.sync_data()?;
-            let now = begun.elapsed();
+            let now = started.elapsed();
             for n in done..due {
                 waits.record(now.saturating_sub(Duration::from_secs_f64((n + 1) as f64 / per_second)).as_micros() as u64)?;
             }
@@ -170,71 +171,71 @@ fn synced(file: &Path, per_second: f64, lasts: Duration) -> Result<Histogram<u64
     Ok(waits)
 }
 
-/// Returns when next to nothing is done behind the door.
-async fn calm(cpu_us: impl AsyncFn() -> Result<u64, Error>) -> Result<(), Error> {
-    for _ in 0..CALM_LOOKS {
-        let (begun, before) = (Instant::now(), cpu_us().await?);
-        tokio::time::sleep(CALM_LOOK).await;
-        if ((cpu_us().await? - before) as f64) < begun.elapsed().as_micros() as f64 * CALM_SHARE {
+/// Waits until the server uses almost no CPU.
+async fn wait_until_idle(cpu_us: impl AsyncFn() -> Result<u64, Error>) -> Result<(), Error> {
+    for _ in 0..IDLE_SAMPLES_MAX {
+        let (started, before) = (Instant::now(), cpu_us().await?);
+        tokio::time::sleep(IDLE_SAMPLE_INTERVAL).await;
+        if ((cpu_us().await? - before) as f64) < started.elapsed().as_micros() as f64 * IDLE_CPU_SHARE {
             return Ok(());
         }
     }
-    bail!("the nodes did not become idle within {} s", (CALM_LOOK * CALM_LOOKS).as_secs())
+    bail!("the nodes did not become idle within {} s", (IDLE_SAMPLE_INTERVAL * IDLE_SAMPLES_MAX).as_secs())
 }
 
 pub fn ms(histogram: &Histogram<u64>, quantile: f64) -> f64 {
     histogram.value_at_quantile(quantile) as f64 / 1000.0
 }
 
-pub fn told(histogram: &Histogram<u64>) -> String {
-    let [half, most, worst] = [0.5, 0.99, 0.999].map(|quantile| ms(histogram, quantile));
-    format!("p50 {half:.2} p99 {most:.2} p99.9 {worst:.2} ms")
+pub fn format_percentiles(histogram: &Histogram<u64>) -> String {
+    let [p50, p99, p999] = [0.5, 0.99, 0.999].map(|quantile| ms(histogram, quantile));
+    format!("p50 {p50:.2} p99 {p99:.2} p99.9 {p999:.2} ms")
 }
 
-/// `doors`: where those who post are, and where the others.
-pub async fn pairs(node: &Process, prefix: &str, doors: [Target; 2], counts: &Arc<Counts>) -> Result<Side, Error> {
-    let people = enrol(node, prefix, 2 * PAIRS).await?;
-    let rooms = make_groups(node.target(), &people, (0..PAIRS).map(|pair| vec![2 * pair, 2 * pair + 1]).collect()).await?;
-    let (mut lines, mut readers) = (Vec::new(), Vec::new());
+/// `targets` are the senders' node and the recipients' node.
+pub async fn connect_pairs(node: &Process, prefix: &str, targets: [Target; 2], counts: &Arc<Counts>) -> Result<LatencyLoad, Error> {
+    let users = create_users(node, prefix, 2 * PAIRS).await?;
+    let rooms = create_groups(node.target(), &users, (0..PAIRS).map(|pair| vec![2 * pair, 2 * pair + 1]).collect()).await?;
+    let (mut senders, mut readers) = (Vec::new(), Vec::new());
     for (pair, room) in rooms.into_iter().enumerate() {
-        let way = Arc::new(Way::default());
-        let from = |n: usize| Target { source: Some(source(0, n as u32)), ..doors[n % 2] };
-        let (author, writer) = raw::open(from(2 * pair), &people[2 * pair], Arc::clone(counts)).await?;
-        let (other, kept) = raw::open(from(2 * pair + 1), &people[2 * pair + 1], Arc::clone(counts)).await?;
+        let tracker = Arc::new(LatencyTracker::default());
+        let from = |n: usize| Target { source: Some(source(0, n as u32)), ..targets[n % 2] };
+        let (author, writer) = raw::open(from(2 * pair), &users[2 * pair], Arc::clone(counts)).await?;
+        let (recipient, recipient_writer) = raw::open(from(2 * pair + 1), &users[2 * pair + 1], Arc::clone(counts)).await?;
         let head = author.head(room);
         readers.push(tokio::spawn(async move { drop(author.run(|_| {}).await) }));
-        let heard = Arc::clone(&way);
+        let shared = Arc::clone(&tracker);
         readers.push(tokio::spawn(async move {
-            let look = |glimpse| {
-                if matches!(glimpse, Glimpse::Delivered { .. }) {
-                    heard.arrived();
+            let on_frame = |summary| {
+                if matches!(summary, FrameSummary::Delivered { .. }) {
+                    shared.on_arrival();
                 }
             };
-            other.run(look).await;
-            drop(kept);
+            recipient.run(on_frame).await;
+            drop(recipient_writer);
         }));
-        lines.push(Line { writer, room, head, sent: 0, way });
+        senders.push(Sender { writer, room, head, sent: 0, tracker });
     }
-    Ok(Side {
-        lines,
+    Ok(LatencyLoad {
+        senders,
         readers,
-        write: |out, line| {
-            let seen = line.head + line.way.arrived.load(Ordering::Relaxed);
-            raw::write_post(out, line.sent as u32 + 1, line.room, seen, TEXT);
+        write: |out, sender| {
+            let seen = sender.head + sender.tracker.arrived.load(Ordering::Relaxed);
+            raw::write_post(out, sender.sent as u32 + 1, sender.room, seen, TEXT);
         },
     })
 }
 
-pub async fn echoes(echo: &Echo) -> Result<Side, Error> {
-    let (mut lines, mut readers) = (Vec::new(), Vec::new());
+pub async fn connect_echo(echo: &Echo) -> Result<LatencyLoad, Error> {
+    let (mut senders, mut readers) = (Vec::new(), Vec::new());
     for n in 0..PAIRS {
         let target = Target { source: Some(source(0, n as u32)), ..Target::new(echo.address) };
         let (stream, buffer) = Socket::open(target, Format::Json).await?.into_raw();
         let (read, writer) = stream.into_plain().map_err(crate::client::Error::Lost)?.into_split();
-        let way = Arc::new(Way::default());
-        let heard = Arc::clone(&way);
+        let tracker = Arc::new(LatencyTracker::default());
+        let shared = Arc::clone(&tracker);
         readers.push(tokio::spawn(async move {
-            let mut incoming = Incoming::after(buffer);
+            let mut incoming = Incoming::with_buffer(buffer);
             while read.readable().await.is_ok() {
                 match read.try_read_buf(&mut incoming.buffer) {
                     Ok(0) => break,
@@ -242,111 +243,111 @@ pub async fn echoes(echo: &Echo) -> Result<Side, Error> {
                     _ => {}
                 }
                 while let Ok(Some(_)) = incoming.next_message() {
-                    heard.arrived();
+                    shared.on_arrival();
                 }
             }
         }));
-        lines.push(Line { writer, room: RoomId::default(), head: 0, sent: 0, way });
+        senders.push(Sender { writer, room: RoomId::default(), head: 0, sent: 0, tracker });
     }
-    // As long as a delivery is on the wire.
-    Ok(Side {
-        lines,
+    // The payload is as long as a delivery on the wire.
+    Ok(LatencyLoad {
+        senders,
         readers,
         write: |out, _| frame::write(out, frame::TEXT, [TEXT, TEXT, &TEXT[..50]].concat().as_bytes(), rand::random()),
     })
 }
 
-impl Side {
-    /// Each post was delivered to both, once and in order.
-    pub async fn all_arrived(&self, counts: &Counts) -> Result<(), Error> {
-        let sent: u64 = self.lines.iter().map(|line| line.sent).sum();
-        super::delivered(counts, 2 * sent).await
+impl LatencyLoad {
+    /// Checks that each post was delivered to both users, once and in order.
+    pub async fn check_deliveries(&self, counts: &Counts) -> Result<(), Error> {
+        let sent: u64 = self.senders.iter().map(|sender| sender.sent).sum();
+        super::wait_for_deliveries(counts, 2 * sent).await
     }
 
-    fn under_way(&self) -> u64 {
-        self.lines.iter().map(|line| line.sent - line.way.arrived.load(Ordering::Relaxed)).sum()
+    fn in_flight(&self) -> u64 {
+        self.senders.iter().map(|sender| sender.sent - sender.tracker.arrived.load(Ordering::Relaxed)).sum()
     }
 
-    fn send(&mut self, place: usize, intended: Instant) -> Result<(), Error> {
+    fn send(&mut self, index: usize, intended: Instant) -> Result<(), Error> {
         let mut out = BytesMut::new();
-        (self.write)(&mut out, &self.lines[place]);
-        let line = &mut self.lines[place];
-        line.way.intended.lock().push_back(intended);
-        line.sent += 1;
-        let taken = line.writer.try_write(&out).context("sending a post would block")?;
-        ensure!(taken == out.len(), "partial write of a post");
+        (self.write)(&mut out, &self.senders[index]);
+        let sender = &mut self.senders[index];
+        sender.tracker.intended.lock().push_back(intended);
+        sender.sent += 1;
+        let written = sender.writer.try_write(&out).context("sending a post would block")?;
+        ensure!(written == out.len(), "partial write of a post");
         Ok(())
     }
 
     fn latencies(&self) -> Result<Histogram<u64>, Error> {
         let mut all = Histogram::new(3)?;
-        for line in &self.lines {
-            for us in line.way.latency_us.lock().drain(..) {
+        for sender in &self.senders {
+            for us in sender.tracker.latency_us.lock().drain(..) {
                 all.record(us)?;
             }
         }
         Ok(all)
     }
 
-    async fn rest(&self) -> Result<(), Error> {
-        super::until("the last messages", || self.under_way() == 0).await?;
+    async fn wait_for_arrivals(&self) -> Result<(), Error> {
+        super::wait_until("the last messages", || self.in_flight() == 0).await?;
         ensure!(!self.readers.iter().any(JoinHandle::is_finished), "a connection was lost");
         Ok(())
     }
 
-    /// Messages a second when the next goes as soon as one has arrived.
-    pub async fn closed(&mut self, lasts: Duration) -> Result<f64, Error> {
-        let (begun, before) = (Instant::now(), self.lines.iter().map(|line| line.sent).sum::<u64>());
-        while begun.elapsed() < lasts {
-            for place in 0..self.lines.len() {
-                while self.lines[place].sent - self.lines[place].way.arrived.load(Ordering::Relaxed) < UNDER_WAY {
-                    self.send(place, Instant::now())?;
+    /// Returns the messages per second when each arrival triggers the next send.
+    pub async fn closed_loop(&mut self, duration: Duration) -> Result<f64, Error> {
+        let (started, before) = (Instant::now(), self.senders.iter().map(|sender| sender.sent).sum::<u64>());
+        while started.elapsed() < duration {
+            for index in 0..self.senders.len() {
+                while self.senders[index].sent - self.senders[index].tracker.arrived.load(Ordering::Relaxed) < IN_FLIGHT {
+                    self.send(index, Instant::now())?;
                 }
             }
             tokio::task::yield_now().await;
         }
-        let sent = self.lines.iter().map(|line| line.sent).sum::<u64>() - before;
-        let per_second = sent as f64 / begun.elapsed().as_secs_f64();
-        self.rest().await?;
+        let sent = self.senders.iter().map(|sender| sender.sent).sum::<u64>() - before;
+        let per_second = sent as f64 / started.elapsed().as_secs_f64();
+        self.wait_for_arrivals().await?;
         self.latencies()?;
         Ok(per_second)
     }
 
-    /// At how many messages a second the wait is measured, each with its name. `cpu_us`: the processor time of all that is behind the door.
-    pub async fn rates(&mut self, carries: f64, cpu_us: impl AsyncFn() -> Result<u64, Error>) -> Result<[(&'static str, f64); 2], Error> {
-        calm(&cpu_us).await?;
-        Ok([("30 % load", self.busy(carries, cpu_us).await?), ("30 % of what batches carry", carries * SHARE)])
+    /// Returns the named message rates at which to measure latency. `cpu_us` returns the CPU time of all server processes.
+    pub async fn rates(&mut self, capacity: f64, cpu_us: impl AsyncFn() -> Result<u64, Error>) -> Result<[(&'static str, f64); 2], Error> {
+        wait_until_idle(&cpu_us).await?;
+        Ok([("30 % load", self.calibrate_rate(capacity, cpu_us).await?), ("30 % of what batches carry", capacity * TARGET_LOAD)])
     }
 
-    /// Messages a second that keep the one processor busy for `SHARE` of the time. It is sought: the more come together, the less
-    /// each takes, so that no share of what is carried says it.
-    async fn busy(&mut self, carries: f64, cpu_us: impl AsyncFn() -> Result<u64, Error>) -> Result<f64, Error> {
-        let mut per_second = carries * SHARE / 3.0;
-        for _ in 0..TRIES {
-            let (begun, before) = (Instant::now(), cpu_us().await?);
-            self.open(per_second, Duration::from_secs(1)).await?;
-            let share = (cpu_us().await? - before) as f64 / begun.elapsed().as_micros() as f64;
-            per_second *= (SHARE / share).clamp(0.2, 5.0);
+    /// Searches for the rate that keeps one CPU busy for `TARGET_LOAD` of the time. Batching makes messages cheaper at higher rates, so
+    /// this rate is not a fixed share of the capacity.
+    async fn calibrate_rate(&mut self, capacity: f64, cpu_us: impl AsyncFn() -> Result<u64, Error>) -> Result<f64, Error> {
+        let mut per_second = capacity * TARGET_LOAD / 3.0;
+        for _ in 0..CALIBRATION_ROUNDS {
+            let (started, before) = (Instant::now(), cpu_us().await?);
+            self.open_loop(per_second, Duration::from_secs(1)).await?;
+            let share = (cpu_us().await? - before) as f64 / started.elapsed().as_micros() as f64;
+            per_second *= (TARGET_LOAD / share).clamp(0.2, 5.0);
         }
         Ok(per_second)
     }
 
-    /// At even times, whether or not the last has arrived; how long each was on its way since it was intended.
-    pub async fn open(&mut self, per_second: f64, lasts: Duration) -> Result<Histogram<u64>, Error> {
-        let begun = Instant::now();
+    /// Sends at even intervals regardless of arrivals. Returns the latencies from the scheduled times.
+    pub async fn open_loop(&mut self, per_second: f64, duration: Duration) -> Result<Histogram<u64>, Error> {
+        let started = Instant::now();
         let mut n = 0;
         loop {
             let due = Duration::from_secs_f64(n as f64 / per_second);
-            if due >= lasts {
+            if due >= duration {
                 break;
             }
-            while begun.elapsed() < due {
+            while started.elapsed() < due {
                 tokio::task::yield_now().await;
             }
-            self.send(n % self.lines.len(), begun + due)?;
+            self.send(n % self.senders.len(), started + due)?;
             n += 1;
         }
-        self.rest().await?;
+        self.wait_for_arrivals().await?;
         self.latencies()
     }
 }

@@ -1,10 +1,11 @@
-//! Benchmarks of one node, and of several that are a group: each starts from people and rooms that it makes, counts every delivery, checks every sequence,
-//! and fails rather than print a figure from a run in which something was lost.
+//! Benchmarks of one node and of a cluster. Each creates its own users and rooms, counts every delivery and checks every sequence. A run
+//! that loses anything fails instead of reporting a result.
 
 mod big_room;
+mod cluster;
+mod connections;
 mod database;
 mod fan_out;
-mod flock;
 mod history;
 mod idle;
 mod message;
@@ -13,8 +14,7 @@ mod progress;
 pub mod raw;
 mod report;
 mod scenarios;
-mod several;
-mod slow;
+mod slow_readers;
 
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
@@ -27,106 +27,114 @@ use raw::Counts;
 use schema::RoomId;
 use tokio::task::JoinHandle;
 
-pub use progress::{progress, told};
-pub use report::{Figure, Report};
+pub use progress::{progress, progress_callback};
+pub use report::{Measurement, Report};
 
 use crate::client::Target;
-use crate::group::Database;
-use crate::people::{self, Person};
+use crate::cluster::Database;
 use crate::process::{self, Process};
+use crate::users::{self, TestUser};
 
-/// What is posted: 128 bytes.
+/// The 128-byte text of every post.
 const TEXT: &str =
     "The quick brown fox jumps over the lazy dog, and the dog, who has seen this all before, goes back to sleep in the warm sun again";
 const _: () = assert!(TEXT.len() == 128);
 
-/// How much of everything.
+/// Benchmark options.
 #[derive(Clone, Debug)]
 pub struct Options {
     pub server: PathBuf,
-    /// An echo over the server's own door and lots; none: beside the server, in `examples`.
+    /// The echo server, which uses the node's listener and I/O workers. The default is in `examples` beside the server.
     pub echo: Option<PathBuf>,
-    /// Of each timed part.
+    /// The duration of each timed measurement.
     pub seconds: u64,
-    /// Idle ones, each of another person.
+    /// The number of idle connections, one per user.
     pub connections: usize,
-    /// Names of the parts to run; none: all of one node.
+    /// The benchmarks to run. If empty, all single-node benchmarks run.
     pub only: Vec<String>,
-    /// How often a node of a group is killed.
+    /// The number of node kills in a cluster.
     pub kills: usize,
-    /// Where a group has its data, instead of in a store process.
+    /// The database to use instead of a store process.
     pub database: Database,
-    /// That sleep, at one node of a group.
+    /// The number of passive rooms on one cluster node.
     pub rooms: usize,
-    /// That are copied into a database, at least.
+    /// The minimum number of messages to copy into a database.
     pub messages: u64,
-    /// Of the machine, before this program kept itself to one; the node's.
+    /// The machine's CPU count before this process pinned itself to one. The node may use all of them.
     pub processors: usize,
 }
 
-/// What can be measured of one node, in this order.
-const ALONE: [&str; 11] =
+/// The single-node benchmarks, in run order.
+const SINGLE_NODE: [&str; 11] =
     ["posts", "ack", "fan-out", "message", "history", "big-room", "slow-readers", "storm", "jitter", "idle", "idle-20"];
 
-/// All that can be measured: of one node, then of a group, then of a node on a database beside the database alone.
-pub fn parts() -> Vec<&'static str> {
-    [&ALONE[..], &several::PARTS, &["database-room", "database-rooms", "database-copy"]].concat()
+/// Returns all benchmarks: single-node, then cluster, then those that compare a node on a database with the database alone.
+pub fn benchmark_names() -> Vec<&'static str> {
+    [&SINGLE_NODE[..], &cluster::BENCHMARKS, &["database-room", "database-rooms", "database-copy"]].concat()
 }
 
-/// Members of the big room.
-const BIG_ROOM: usize = 10_000;
+const BIG_ROOM_MEMBERS: usize = 10_000;
 
-/// Runs the parts, each on a node of its own with empty data.
+/// Runs the selected benchmarks, each on a new node with empty data.
 pub async fn bench(options: &Options) -> Result<Report, Error> {
-    let files = process::raise_open_files();
-    let keys = process::counted_keys();
-    let for_idle = idle::keys();
-    let mut figures = Vec::new();
-    let is_wanted = |part: &&str| if options.only.is_empty() { ALONE.contains(part) } else { options.only.iter().any(|only| only == part) };
-    for part in parts().into_iter().filter(is_wanted) {
+    let files_max = process::raise_open_files();
+    let keys = process::benchmark_keys();
+    let idle_keys = idle::keys();
+    let mut results = Vec::new();
+    let is_wanted =
+        |name: &&str| if options.only.is_empty() { SINGLE_NODE.contains(name) } else { options.only.iter().any(|only| only == name) };
+    for name in benchmark_names().into_iter().filter(is_wanted) {
         let folder = tempfile::tempdir()?;
-        let own = match part {
-            "idle" | "idle-20" => for_idle.clone(),
-            "slow-readers" => slow::keys(),
+        let overrides = match name {
+            "idle" | "idle-20" => idle_keys.clone(),
+            "slow-readers" => slow_readers::keys(),
             "database-room" | "database-rooms" => database::keys(),
-            "group-kills" if options.database.is_named() => database::keys(),
+            "group-kills" if options.database.is_configured() => database::keys(),
             _ => Vec::new(),
         };
-        let is_own = |(section, key, _): &process::Key<'_>| own.iter().any(|(of, other, _)| (of, other) == (section, key));
-        let mut keys: Vec<_> = keys.iter().filter(|key| !is_own(key)).cloned().collect();
-        keys.extend(own);
-        let found = run_part(part, options, &keys, folder.path(), files).await;
-        figures.extend(found.with_context(|| format!("benchmark `{part}` failed"))?);
+        let is_overridden = |(section, key, _): &process::Key<'_>| {
+            overrides.iter().any(|(other_section, other, _)| (other_section, other) == (section, key))
+        };
+        let mut keys: Vec<_> = keys.iter().filter(|key| !is_overridden(key)).cloned().collect();
+        keys.extend(overrides);
+        let outcome = run_benchmark(name, options, &keys, folder.path(), files_max).await;
+        results.extend(outcome.with_context(|| format!("benchmark `{name}` failed"))?);
     }
     let mut changed: Vec<String> = keys.iter().map(|(section, key, value)| format!("{section}.{key}={value}")).collect();
-    for (part, keys) in [("idle users", for_idle), ("slow readers", slow::keys())] {
-        changed.extend(keys.iter().map(|(section, key, value)| format!("for {part} {section}.{key}={value}")));
+    for (name, keys) in [("idle users", idle_keys), ("slow readers", slow_readers::keys())] {
+        changed.extend(keys.iter().map(|(section, key, value)| format!("for {name} {section}.{key}={value}")));
     }
-    Ok(Report { machine: machine(options.processors), changed, figures })
+    Ok(Report { machine: machine(options.processors), changed, figures: results })
 }
 
-async fn run_part(part: &str, options: &Options, keys: &[process::Key<'_>], folder: &Path, files: u64) -> Result<Vec<Figure>, Error> {
-    if several::PARTS.contains(&part) {
-        return several::run_part(part, options, keys, folder).await;
+async fn run_benchmark(
+    name: &str,
+    options: &Options,
+    keys: &[process::Key<'_>],
+    folder: &Path,
+    files_max: u64,
+) -> Result<Vec<Measurement>, Error> {
+    if cluster::BENCHMARKS.contains(&name) {
+        return cluster::run_benchmark(name, options, keys, folder).await;
     }
-    if part == "database-copy" {
+    if name == "database-copy" {
         return database::copy(options, folder, keys).await;
     }
     let mut keys = keys.to_vec();
-    if options.database.is_named() {
+    if options.database.is_configured() {
         keys.extend(options.database.prepare(&options.server)?);
     }
-    eprintln!("{part}: starting a node");
-    // What something costs is measured on one processor: the node's own, with this program on another. Elsewhere the node has
-    // all of them: told so, since a child would inherit the one that this program keeps to.
-    let cpus = match part {
+    eprintln!("{name}: starting a node");
+    // Cost benchmarks pin the node to one CPU and the harness to another. The others give the node all CPUs explicitly, because a child
+    // would inherit the harness's single CPU.
+    let cpus = match name {
         "fan-out" | "message" | "history" | "slow-readers" => vec![0],
         _ => (0..options.processors).collect(),
     };
     let node = Process::start(&options.server, folder, &keys, Some(cpus.clone())).await?;
-    let found = match part {
-        "posts" => posts(&node, options, [Pace::Closed; 2]).await,
-        "ack" => posts(&node, options, [20_000, 40_000].map(|posts_per_second| Pace::Open { posts_per_second })).await,
+    let outcome = match name {
+        "posts" => measure_posts(&node, options, [Pace::Closed; 2]).await,
+        "ack" => measure_posts(&node, options, [20_000, 40_000].map(|posts_per_second| Pace::Open { posts_per_second })).await,
         "fan-out" => fan_out::measure(&node, options.seconds).await,
         "message" => {
             let program = options.echo.clone().unwrap_or_else(|| options.server.with_file_name("examples").join("echo"));
@@ -134,45 +142,44 @@ async fn run_part(part: &str, options: &Options, keys: &[process::Key<'_>], fold
             message::measure(&node, &echo, folder, options.seconds).await
         }
         "history" => history::measure(&node, options.seconds).await,
-        "big-room" => big_room::measure(&node, BIG_ROOM, files).await,
-        "slow-readers" => slow::measure(&node).await,
+        "big-room" => big_room::measure(&node, BIG_ROOM_MEMBERS, files_max).await,
+        "slow-readers" => slow_readers::measure(&node).await,
         "storm" => return scenarios::storm(node).await,
         "jitter" => return scenarios::jitter(node).await,
         "database-room" => database::one_room(&node, options).await,
         "database-rooms" => database::many_rooms(&node, options).await,
-        "idle" => idle::measure(&node, options.connections, 1, files).await,
-        _ => idle::measure(&node, options.connections, 20, files).await,
+        "idle" => idle::measure(&node, options.connections, 1, files_max).await,
+        _ => idle::measure(&node, options.connections, 20, files_max).await,
     };
-    found.with_context(|| format!("end of the node's log:\n{}", node.last_words()))
+    outcome.with_context(|| format!("end of the node's log:\n{}", node.log_tail()))
 }
 
-/// In one room, and over a thousand.
-async fn posts(node: &Process, options: &Options, paces: [Pace; 2]) -> Result<Vec<Figure>, Error> {
-    let people = enrol(node, "poster", 50).await?;
-    let one = make_groups(node.target(), &people, vec![vec![0, 1, 2, 3]]).await?;
+/// Measures posts in one room and across 1,000 rooms.
+async fn measure_posts(node: &Process, options: &Options, paces: [Pace; 2]) -> Result<Vec<Measurement>, Error> {
+    let users = create_users(node, "poster", 50).await?;
+    let one = create_groups(node.target(), &users, vec![vec![0, 1, 2, 3]]).await?;
     let one = vec![(one[0], vec![0, 1, 2, 3])];
-    let members: Vec<_> = (0..1000).map(|n| vec![n % people.len(), (n + 1) % people.len()]).collect();
-    let rooms = make_groups(node.target(), &people, members.clone()).await?;
+    let members: Vec<_> = (0..1000).map(|n| vec![n % users.len(), (n + 1) % users.len()]).collect();
+    let rooms = create_groups(node.target(), &users, members.clone()).await?;
     let rooms: Vec<_> = rooms.into_iter().zip(members).collect();
-    let mut figures = Vec::new();
-    for (place, people, rooms, pace) in [("in one room", &people[..4], &one, paces[0]), ("over 1,000 rooms", &people[..], &rooms, paces[1])]
-    {
+    let mut results = Vec::new();
+    for (label, users, rooms, pace) in [("in one room", &users[..4], &one, paces[0]), ("over 1,000 rooms", &users[..], &rooms, paces[1])] {
         let name = match pace {
-            Pace::Closed => format!("posts {place}"),
-            Pace::Open { posts_per_second } => format!("ack {place} at {posts_per_second}/s"),
+            Pace::Closed => format!("posts {label}"),
+            Pace::Open { posts_per_second } => format!("ack {label} at {posts_per_second}/s"),
         };
         let plan = posts::Plan { name, rooms: rooms.clone(), pace, seconds: options.seconds };
-        figures.push(posts::measure(node.target(), people, plan).await?);
+        results.push(posts::measure(node.target(), users, plan).await?);
     }
-    Ok(figures)
+    Ok(results)
 }
 
-async fn enrol(node: &Process, prefix: &str, count: usize) -> Result<Vec<Person>, Error> {
-    people::enrol(node, prefix, count as u32, &told("creating users", count)).await
+async fn create_users(node: &Process, prefix: &str, count: usize) -> Result<Vec<TestUser>, Error> {
+    users::provision(node, prefix, count as u32, &progress_callback("creating users", count)).await
 }
 
-async fn make_groups(target: Target, people: &[Person], members: Vec<Vec<usize>>) -> Result<Vec<RoomId>, Error> {
-    let rooms = people::make_rooms(target, None, people, &members, &told("creating rooms", members.len())).await?;
+async fn create_groups(target: Target, users: &[TestUser], members: Vec<Vec<usize>>) -> Result<Vec<RoomId>, Error> {
+    let rooms = users::create_rooms(target, None, users, &members, &progress_callback("creating rooms", members.len())).await?;
     Ok(rooms.into_iter().map(|(room, _)| room).collect())
 }
 
@@ -181,27 +188,27 @@ fn machine(processors: usize) -> String {
     format!("{processors} cores, Linux {}", kernel.trim())
 }
 
-/// Waits for something that has to come; a minute without it is a failed run.
-async fn until(what: &str, condition: impl Fn() -> bool) -> Result<(), Error> {
-    let begun = Instant::now();
+/// Waits for a condition, and fails after a minute.
+async fn wait_until(what: &str, condition: impl Fn() -> bool) -> Result<(), Error> {
+    let started = Instant::now();
     while !condition() {
-        ensure!(begun.elapsed() < Duration::from_secs(60), "timed out after a minute waiting for {what}");
+        ensure!(started.elapsed() < Duration::from_secs(60), "timed out after a minute waiting for {what}");
         tokio::time::sleep(Duration::from_millis(5)).await;
     }
     Ok(())
 }
 
-/// Waits until everything that is due has been delivered, or will not be.
-async fn delivered(counts: &Counts, expected: u64) -> Result<(), Error> {
-    // What was refused or left out will not come.
+/// Waits until all expected deliveries have arrived or some are known to be lost, then checks the counts.
+async fn wait_for_deliveries(counts: &Counts, expected: u64) -> Result<(), Error> {
+    // Refused or skipped events will never arrive.
     let is_lost = || [&counts.behinds, &counts.refusals].iter().any(|count| count.load(Ordering::Relaxed) > 0);
     let done = || counts.deliveries.load(Ordering::Relaxed) >= expected || is_lost();
-    let waited = until("the last deliveries", done).await;
-    sound(counts, expected).and(waited)
+    let waited = wait_until("the last deliveries", done).await;
+    check_counts(counts, expected).and(waited)
 }
 
-/// Everything was delivered, in sequence, and nothing refused.
-fn sound(counts: &Counts, expected: u64) -> Result<(), Error> {
+/// Checks that every event was delivered in sequence and no request was refused.
+fn check_counts(counts: &Counts, expected: u64) -> Result<(), Error> {
     let all = [&counts.deliveries, &counts.breaks, &counts.refusals, &counts.behinds];
     let [deliveries, breaks, refusals, behinds] = all.map(|count| count.load(Ordering::Relaxed));
     ensure!(refusals == 0, "{refusals} requests were refused");
@@ -211,8 +218,7 @@ fn sound(counts: &Counts, expected: u64) -> Result<(), Error> {
     Ok(())
 }
 
-/// Why a reader ended.
-async fn ended(reader: JoinHandle<crate::client::Error>) -> String {
+async fn exit_reason(reader: JoinHandle<crate::client::Error>) -> String {
     reader.await.map_or_else(|error| error.to_string(), |error| error.to_string())
 }
 
@@ -221,9 +227,9 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn what_was_refused_is_said_and_not_waited_for() {
+    async fn refusals_are_reported_without_waiting_for_deliveries() {
         let counts = Counts::default();
         counts.refusals.store(3, Ordering::Relaxed);
-        assert_eq!(delivered(&counts, 10).await.unwrap_err().to_string(), "3 requests were refused");
+        assert_eq!(wait_for_deliveries(&counts, 10).await.unwrap_err().to_string(), "3 requests were refused");
     }
 }

@@ -1,4 +1,4 @@
-//! A bar for what takes a while; it is gone when it is dropped.
+//! Progress bars that clear themselves when dropped.
 
 use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
 
@@ -8,8 +8,8 @@ pub fn progress(what: &str, count: usize) -> ProgressBar {
     bar.with_message(what.to_owned())
 }
 
-/// Shows how many are done, for who is told that.
-pub fn told(what: &str, count: usize) -> impl Fn(u32) {
+/// Returns a callback that shows the number of completed items in a new progress bar.
+pub fn progress_callback(what: &str, count: usize) -> impl Fn(u32) {
     let bar = progress(what, count);
     move |done| bar.set_position(done.into())
 }

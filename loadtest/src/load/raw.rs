@@ -1,5 +1,5 @@
-//! A connection that counts: it looks at as few bytes of a frame as it can, so that ten thousand of them and a node fit on
-//! one machine. It checks the sequence of every room it hears and never resumes: a lost connection is a failed run.
+//! A minimal counting connection. It parses as little of each frame as possible, so that 10,000 connections and a node fit on one machine.
+//! It checks the sequence of every room and never resumes: a lost connection fails the run.
 
 use std::collections::{HashMap, VecDeque};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -13,73 +13,72 @@ use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::client::frame::{self, Incoming, Message};
-use crate::client::{Error, Heard, Socket, Target};
-use crate::people::Person;
+use crate::client::{Error, Received, Socket, Target};
+use crate::users::TestUser;
 
 const READ_BYTES: usize = 32 * 1024;
 
-/// What all connections of a run count together.
+/// Counters that all connections of a run share.
 #[derive(Debug, Default)]
 pub struct Counts {
     pub deliveries: AtomicU64,
-    /// Deliveries whose seq was not the one after the last.
+    /// Deliveries that were out of sequence.
     pub breaks: AtomicU64,
     pub refusals: AtomicU64,
-    /// How often the node said that this program reads too slowly, or left something out.
+    /// `behind` and `gap` frames: the harness read too slowly, or the node skipped events.
     pub behinds: AtomicU64,
-    /// Frames about what is kept nowhere.
+    /// Ephemeral frames.
     pub told: AtomicU64,
-    /// Frames of events, of one or of several.
+    /// Frames that contain one or more events.
     pub frames: AtomicU64,
-    /// The latest frames of several events that anybody was sent, by their hashes: everybody gets the same bytes, one sooner than
-    /// another.
-    joined: Mutex<VecDeque<(u64, Run)>>,
-    /// How many such frames were read whole.
+    /// The most recent batch frames, by hash. All connections receive the same bytes, at different times.
+    batch_cache: Mutex<VecDeque<(u64, SeqRange)>>,
+    /// Batch frames that were fully decoded.
     pub decoded: AtomicU64,
 }
 
-/// So far may one connection be behind another before a frame has to be read whole again.
-const JOINED_MAX: usize = 256;
+/// How many batches a connection may lag another before a frame must be decoded again.
+const BATCH_CACHE_MAX: usize = 256;
 
-/// Events of one frame.
+/// The events of one batch frame.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Run {
+struct SeqRange {
     room: RoomId,
     from: u64,
     to: u64,
 }
 
 impl Counts {
-    /// `None`: it is another frame, or one whose events do not follow each other.
-    fn several(&self, body: &[u8]) -> Option<Run> {
+    /// Returns `None` if the frame is not a batch or its events are not consecutive.
+    fn batch_range(&self, body: &[u8]) -> Option<SeqRange> {
         if !body.starts_with(br#"{"events":"#) {
             return None;
         }
         let hash = xxh3_64(body);
-        let mut joined = self.joined.lock().expect("nobody panics here");
-        if let Some((_, run)) = joined.iter().rev().find(|(known, _)| *known == hash) {
-            return Some(*run);
+        let mut batch_cache = self.batch_cache.lock().expect("the lock is not poisoned");
+        if let Some((_, range)) = batch_cache.iter().rev().find(|(known, _)| *known == hash) {
+            return Some(*range);
         }
         self.decoded.fetch_add(1, Ordering::Relaxed);
-        let run = several(body)?;
-        if joined.len() >= JOINED_MAX {
-            joined.pop_front();
+        let range = decode_batch(body)?;
+        if batch_cache.len() >= BATCH_CACHE_MAX {
+            batch_cache.pop_front();
         }
-        joined.push_back((hash, run));
-        Some(run)
+        batch_cache.push_back((hash, range));
+        Some(range)
     }
 }
 
-fn several(body: &[u8]) -> Option<Run> {
-    let Ok(ServerEvent::Events(many)) = ServerEvent::from_json(body) else { return None };
-    let (from, to) = (many.events.first()?.seq, many.events.last()?.seq);
-    let in_order = many.events.iter().map(|event| (event.room, event.seq)).eq((from..=to).map(|seq| (many.room, seq)));
-    in_order.then_some(Run { room: many.room, from, to })
+fn decode_batch(body: &[u8]) -> Option<SeqRange> {
+    let Ok(ServerEvent::Events(batch)) = ServerEvent::from_json(body) else { return None };
+    let (from, to) = (batch.events.first()?.seq, batch.events.last()?.seq);
+    let in_order = batch.events.iter().map(|event| (event.room, event.seq)).eq((from..=to).map(|seq| (batch.room, seq)));
+    in_order.then_some(SeqRange { room: batch.room, from, to })
 }
 
-/// What a frame was, as far as a load run wants to know.
+/// The parts of a frame that a benchmark needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Glimpse {
+pub enum FrameSummary {
     Delivered {
         room: RoomId,
         seq: u64,
@@ -94,9 +93,9 @@ pub enum Glimpse {
     Page {
         bytes: usize,
     },
-    /// Events will be missing.
+    /// The node skipped events.
     Behind,
-    /// Typing, receipts, how many are here.
+    /// An ephemeral frame: typing, receipts or the online count.
     Told,
     Other,
 }
@@ -109,55 +108,55 @@ pub struct Reader {
     counts: Arc<Counts>,
 }
 
-/// Connects, says hello and waits for `ready`.
-pub async fn open(target: Target, person: &Person, counts: Arc<Counts>) -> Result<(Reader, OwnedWriteHalf), Error> {
+/// Connects, sends `hello` and waits for `ready`.
+pub async fn open(target: Target, user: &TestUser, counts: Arc<Counts>) -> Result<(Reader, OwnedWriteHalf), Error> {
     let mut socket = Socket::open(target, Format::Json).await?;
-    let token = Some(person.tokens.access.clone());
-    socket.push(&ClientEvent::Hello(Hello { token, ticket: None, device: person.device, resume: Vec::new() }));
+    let token = Some(user.tokens.access.clone());
+    socket.push(&ClientEvent::Hello(Hello { token, ticket: None, device: user.device, resume: Vec::new() }));
     let ready = loop {
-        match socket.turn().await? {
-            Some(Heard::Event(event)) => match *event {
+        match socket.receive().await? {
+            Some(Received::Event(event)) => match *event {
                 ServerEvent::Ready(ready) => break ready,
                 _ => continue,
             },
-            Some(Heard::Closed(code)) => return Err(Error::Closed(code)),
+            Some(Received::Closed(code)) => return Err(Error::Closed(code)),
             None => {}
         }
     };
     let last = ready.rooms.iter().map(|room| (room.room, room.head)).collect();
     let (stream, buffer) = socket.into_raw();
-    let incoming = Incoming::after(buffer);
+    let incoming = Incoming::with_buffer(buffer);
     let (read, write) = stream.into_plain().map_err(Error::Lost)?.into_split();
     Ok((Reader { stream: read, incoming, last, counts }, write))
 }
 
 impl Reader {
-    /// How far a room was when this connection came to it.
+    /// Returns the room's head as of `ready`.
     pub fn head(&self, room: RoomId) -> u64 {
         self.last.get(&room).copied().unwrap_or(0)
     }
 
-    /// Hears until the connection ends, telling `look` of every frame. The error is why it ended.
-    pub async fn run(mut self, mut look: impl FnMut(Glimpse)) -> Error {
+    /// Reads until the connection ends, passing every frame to `on_frame`. Returns the reason why it ended.
+    pub async fn run(mut self, mut on_frame: impl FnMut(FrameSummary)) -> Error {
         loop {
             loop {
                 match self.incoming.next_message() {
-                    Ok(Some(Message::Text(body))) if let Some(run) = self.counts.several(&body) => {
+                    Ok(Some(Message::Text(body))) if let Some(range) = self.counts.batch_range(&body) => {
                         self.counts.frames.fetch_add(1, Ordering::Relaxed);
-                        for seq in run.from..=run.to {
-                            self.delivered(run.room, seq);
-                            look(Glimpse::Delivered { room: run.room, seq });
+                        for seq in range.from..=range.to {
+                            self.record_delivery(range.room, seq);
+                            on_frame(FrameSummary::Delivered { room: range.room, seq });
                         }
                     }
                     Ok(Some(Message::Text(body))) => {
-                        let glimpse = glimpse(&body);
-                        self.count(glimpse);
-                        look(glimpse);
+                        let summary = summarize(&body);
+                        self.count(summary);
+                        on_frame(summary);
                     }
                     Ok(Some(Message::Close(code))) => return Error::Closed(code),
                     Ok(Some(_)) => {}
                     Ok(None) => break,
-                    Err(breach) => return breach.into(),
+                    Err(error) => return error.into(),
                 }
             }
             if self.incoming.buffer.is_empty() {
@@ -175,7 +174,7 @@ impl Reader {
         }
     }
 
-    fn delivered(&mut self, room: RoomId, seq: u64) {
+    fn record_delivery(&mut self, room: RoomId, seq: u64) {
         self.counts.deliveries.fetch_add(1, Ordering::Relaxed);
         let last = self.last.insert(room, seq).unwrap_or(seq - 1);
         if last + 1 != seq {
@@ -183,52 +182,52 @@ impl Reader {
         }
     }
 
-    fn count(&mut self, glimpse: Glimpse) {
-        match glimpse {
-            Glimpse::Delivered { room, seq } => {
+    fn count(&mut self, summary: FrameSummary) {
+        match summary {
+            FrameSummary::Delivered { room, seq } => {
                 self.counts.frames.fetch_add(1, Ordering::Relaxed);
-                self.delivered(room, seq);
+                self.record_delivery(room, seq);
             }
-            Glimpse::Refused { .. } => {
+            FrameSummary::Refused { .. } => {
                 self.counts.refusals.fetch_add(1, Ordering::Relaxed);
             }
-            Glimpse::Behind => {
+            FrameSummary::Behind => {
                 self.counts.behinds.fetch_add(1, Ordering::Relaxed);
             }
-            Glimpse::Told => {
+            FrameSummary::Told => {
                 self.counts.told.fetch_add(1, Ordering::Relaxed);
             }
-            Glimpse::Acked { .. } | Glimpse::Page { .. } | Glimpse::Other => {}
+            FrameSummary::Acked { .. } | FrameSummary::Page { .. } | FrameSummary::Other => {}
         }
     }
 }
 
-/// `{"event":{"room":"…","seq":N` and `{"ok":{"id":N` are read in place, of a page only its name; everything else by the decoder.
-pub fn glimpse(body: &[u8]) -> Glimpse {
+/// Parses `{"event":{"room":"…","seq":N` and `{"ok":{"id":N` in place, recognises a page by its prefix, and decodes all other frames fully.
+pub fn summarize(body: &[u8]) -> FrameSummary {
     if let Some(rest) = body.strip_prefix(br#"{"event":{"room":""#)
         && let Some((room, rest)) = rest.split_at_checked(36)
         && let Some(rest) = rest.strip_prefix(br#"","seq":"#)
         && let Ok(room) = uuid::Uuid::try_parse_ascii(room)
     {
-        return Glimpse::Delivered { room: RoomId(room), seq: number(rest) };
+        return FrameSummary::Delivered { room: RoomId(room), seq: parse_number(rest) };
     }
     if let Some(rest) = body.strip_prefix(br#"{"ok":{"id":"#) {
-        return Glimpse::Acked { id: number(rest) as u32 };
+        return FrameSummary::Acked { id: parse_number(rest) as u32 };
     }
     if body.starts_with(br#"{"history":"#) {
-        return Glimpse::Page { bytes: body.len() };
+        return FrameSummary::Page { bytes: body.len() };
     }
     match ServerEvent::from_json(body) {
-        Ok(ServerEvent::Event(event)) => Glimpse::Delivered { room: event.room, seq: event.seq },
-        Ok(ServerEvent::Ok(done)) => Glimpse::Acked { id: done.id },
-        Ok(ServerEvent::Error(refusal)) => Glimpse::Refused { id: refusal.id },
-        Ok(ServerEvent::Behind(_) | ServerEvent::Gap(_)) => Glimpse::Behind,
-        Ok(ServerEvent::Typing(_) | ServerEvent::Read(_) | ServerEvent::Online(_)) => Glimpse::Told,
-        _ => Glimpse::Other,
+        Ok(ServerEvent::Event(event)) => FrameSummary::Delivered { room: event.room, seq: event.seq },
+        Ok(ServerEvent::Ok(done)) => FrameSummary::Acked { id: done.id },
+        Ok(ServerEvent::Error(refusal)) => FrameSummary::Refused { id: refusal.id },
+        Ok(ServerEvent::Behind(_) | ServerEvent::Gap(_)) => FrameSummary::Behind,
+        Ok(ServerEvent::Typing(_) | ServerEvent::Read(_) | ServerEvent::Online(_)) => FrameSummary::Told,
+        _ => FrameSummary::Other,
     }
 }
 
-fn number(digits: &[u8]) -> u64 {
+fn parse_number(digits: &[u8]) -> u64 {
     digits.iter().take_while(|byte| byte.is_ascii_digit()).fold(0, |n, digit| n * 10 + u64::from(digit - b'0'))
 }
 
@@ -259,8 +258,8 @@ pub fn write_react(out: &mut BytesMut, id: u32, room: RoomId, after: u64, target
 
 /// Appends a request for a room's last page.
 pub fn write_history(out: &mut BytesMut, id: u32, room: RoomId, limit: u16) {
-    let ask = schema::client::History { id, room, before: None, after: None, around: None, at: None, limit: Some(limit) };
-    frame::write(out, frame::TEXT, &schema::wire::to_json(&ClientEvent::History(ask)), rand::random());
+    let request = schema::client::History { id, room, before: None, after: None, around: None, at: None, limit: Some(limit) };
+    frame::write(out, frame::TEXT, &schema::wire::to_json(&ClientEvent::History(request)), rand::random());
 }
 
 #[cfg(test)]
@@ -272,7 +271,7 @@ mod tests {
     use schema::{Cmid, ErrorCode, UserId};
 
     #[test]
-    fn events_that_come_together_count_only_if_they_follow_each_other() {
+    fn batch_counts_only_if_its_events_are_consecutive() {
         let room = RoomId::from_bytes([3; 16]);
         let frame = |seqs: &[u64]| {
             let body = EventBody::React { target: 1, emoji: "\"seq\":9".into(), on: true };
@@ -282,13 +281,13 @@ mod tests {
         };
         let counts = Counts::default();
         for seqs in [[7, 8, 9], [7, 8, 9], [10, 11, 12]] {
-            assert_eq!(counts.several(&frame(&seqs)), Some(Run { room, from: seqs[0], to: seqs[2] }));
+            assert_eq!(counts.batch_range(&frame(&seqs)), Some(SeqRange { room, from: seqs[0], to: seqs[2] }));
         }
-        assert_eq!((counts.several(&frame(&[13, 15])), counts.several(br#"{"event":{}}"#)), (None, None));
+        assert_eq!((counts.batch_range(&frame(&[13, 15])), counts.batch_range(br#"{"event":{}}"#)), (None, None));
     }
 
     #[test]
-    fn a_frame_is_read_whole_once_also_when_some_get_it_after_others_have_the_next() {
+    fn interleaved_batches_are_decoded_only_once() {
         let room = RoomId::from_bytes([3; 16]);
         let event = |seq| Event {
             room,
@@ -303,21 +302,21 @@ mod tests {
             [2, 4].map(|seq| to_json(&ServerEvent::Events(schema::server::Events { room, events: vec![event(seq), event(seq + 1)] })));
         let counts = Counts::default();
         for _ in 0..10 {
-            assert!(frames.iter().all(|frame| counts.several(frame).is_some()));
+            assert!(frames.iter().all(|frame| counts.batch_range(frame).is_some()));
         }
         assert_eq!(counts.decoded.load(Ordering::Relaxed), 2);
     }
 
     #[test]
-    fn a_glimpse_sees_what_the_decoder_sees() {
+    fn summary_agrees_with_the_decoder() {
         let room = RoomId::from_bytes([3; 16]);
         let body = EventBody::Message(Message { text: "\"seq\":9".into(), reply: None, origin: None, ..Default::default() });
         let event = Event { room, seq: 1234, ordinal: 1, at: 1, user: UserId::default(), cmid: Cmid::default(), body };
-        assert_eq!(glimpse(&to_json(&ServerEvent::Event(event))), Glimpse::Delivered { room, seq: 1234 });
+        assert_eq!(summarize(&to_json(&ServerEvent::Event(event))), FrameSummary::Delivered { room, seq: 1234 });
         let done = Done { id: 77, room: None, seq: None, ordinal: None, at: None };
-        assert_eq!(glimpse(&to_json(&ServerEvent::Ok(done))), Glimpse::Acked { id: 77 });
+        assert_eq!(summarize(&to_json(&ServerEvent::Ok(done))), FrameSummary::Acked { id: 77 });
         let refusal = Refusal::new(5, ErrorCode::Busy);
-        assert_eq!(glimpse(&to_json(&ServerEvent::Error(refusal))), Glimpse::Refused { id: 5 });
-        assert_eq!(glimpse(br#"{"draining":{}}"#), Glimpse::Other);
+        assert_eq!(summarize(&to_json(&ServerEvent::Error(refusal))), FrameSummary::Refused { id: 5 });
+        assert_eq!(summarize(br#"{"draining":{}}"#), FrameSummary::Other);
     }
 }

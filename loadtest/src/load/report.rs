@@ -1,4 +1,4 @@
-//! What a benchmark found, as a table for people and JSON for machines.
+//! Benchmark results, as a text table or JSON.
 
 use std::fmt;
 
@@ -6,22 +6,23 @@ use serde::Serialize;
 
 #[derive(Debug, Serialize)]
 pub struct Report {
-    /// What was counted on: processors, kernel, what the node's configuration was changed to.
+    /// The machine's CPU count and kernel version.
     pub machine: String,
+    /// The node configuration that differs from the defaults.
     pub changed: Vec<String>,
-    pub figures: Vec<Figure>,
+    pub figures: Vec<Measurement>,
 }
 
 #[derive(Debug, Serialize)]
-pub struct Figure {
+pub struct Measurement {
     pub name: String,
     pub value: f64,
     pub unit: &'static str,
-    /// How it came about: counts and circumstances.
+    /// The counts and conditions behind the value.
     pub detail: String,
 }
 
-impl Figure {
+impl Measurement {
     pub fn new(name: impl Into<String>, value: f64, unit: &'static str, detail: String) -> Self {
         Self { name: name.into(), value, unit, detail }
     }
@@ -31,7 +32,7 @@ impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "{}", self.machine)?;
         writeln!(f, "node configuration: {}", self.changed.join(", "))?;
-        for Figure { name, value, unit, detail } in &self.figures {
+        for Measurement { name, value, unit, detail } in &self.figures {
             let value = if *value >= 1000.0 { format!("{value:.0}") } else { format!("{value:.2}") };
             writeln!(f, "{name:44} {value:>12} {unit:16} {detail}")?;
         }

@@ -1,4 +1,4 @@
-//! Pure. A histogram of microseconds that can be sent, merged and told. Values above an hour count as an hour.
+//! Pure. A serialisable, mergeable histogram of microseconds. Values above an hour are clamped to an hour.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -17,13 +17,13 @@ pub struct Latencies(Histogram<u64>);
 impl Default for Latencies {
     fn default() -> Self {
         let histogram = Histogram::new(DIGITS);
-        Self(histogram.expect("three digits are within what a histogram takes"))
+        Self(histogram.expect("three significant digits are supported"))
     }
 }
 
 impl Latencies {
     pub fn record(&mut self, us: u64) {
-        // It grows by itself up to the largest value: the one error it knows cannot be.
+        // The histogram resizes automatically, so recording cannot fail.
         self.0.record(us.min(HOUR_US)).ok();
     }
     pub fn merge(&mut self, other: &Self) {
@@ -38,7 +38,7 @@ impl Latencies {
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
-    /// Microseconds at a quantile from 0 to 1.
+    /// Returns the microseconds at a quantile from 0 to 1.
     pub fn at(&self, quantile: f64) -> u64 {
         self.0.value_at_quantile(quantile)
     }
@@ -46,7 +46,7 @@ impl Latencies {
         self.0.max()
     }
 
-    pub fn told(&self) -> Option<Latency> {
+    pub fn summary(&self) -> Option<Latency> {
         if self.0.is_empty() {
             return None;
         }
@@ -66,17 +66,17 @@ impl Latencies {
         })
     }
 
-    /// The whole histogram as text: V2 deflate, in base64.
+    /// Encodes the histogram as V2 deflate in base64.
     pub fn hdr(&self) -> String {
         STANDARD.encode(self.bytes(V2DeflateSerializer::new()))
     }
 
-    /// Value and count of every step that has any, rising.
+    /// Returns the value and count of every non-empty bucket, in ascending order.
     pub fn steps(&self) -> impl Iterator<Item = (u64, u64)> {
         self.0.iter_recorded().map(|step| (step.value_iterated_to(), step.count_since_last_iteration()))
     }
 
-    /// How many took at most so long.
+    /// Counts the samples of at most `us`.
     pub fn count_up_to(&self, us: u64) -> u64 {
         self.0.count_between(0, us)
     }
@@ -85,8 +85,8 @@ impl Latencies {
         self.0.mean()
     }
 
-    /// Back from a report's `hdr`.
-    pub fn from_told(hdr: &str) -> Option<Self> {
+    /// Decodes the `hdr` field of a report.
+    pub fn from_hdr(hdr: &str) -> Option<Self> {
         Self::from_bytes(&STANDARD.decode(hdr).ok()?)
     }
 
@@ -127,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn merged_parts_that_were_sent_are_the_one_histogram_of_all() {
+    fn merging_serialised_parts_equals_the_whole() {
         let all = of((1..20_000).map(|n| n * n % 1_000_003));
         let mut merged = Latencies::default();
         for part in 0..4 {
@@ -135,20 +135,20 @@ mod tests {
             merged.merge(&from_msgpack(&to_msgpack(&part)).unwrap());
         }
         assert_eq!(merged.0, all.0);
-        assert_eq!(merged.told().map(|told| told.spectrum), all.told().map(|told| told.spectrum));
+        assert_eq!(merged.summary().map(|summary| summary.spectrum), all.summary().map(|summary| summary.spectrum));
     }
 
     #[test]
-    fn what_is_told_can_be_read_back() {
+    fn summary_round_trips_through_hdr() {
         let all = of([5, 1000, 70_000, 70_001]);
-        let told = all.told().unwrap();
-        assert_eq!((told.count, told.min_us, told.max_us), (4, 5, 70_015));
-        assert_eq!(Latencies::from_told(&told.hdr).unwrap().told(), Some(told));
-        assert_eq!(Latencies::default().told(), None);
+        let summary = all.summary().unwrap();
+        assert_eq!((summary.count, summary.min_us, summary.max_us), (4, 5, 70_015));
+        assert_eq!(Latencies::from_hdr(&summary.hdr).unwrap().summary(), Some(summary));
+        assert_eq!(Latencies::default().summary(), None);
     }
 
     #[test]
-    fn no_time_is_too_long_to_be_counted() {
+    fn oversized_values_are_still_counted() {
         assert_eq!(of([u64::MAX]).count(), 1);
     }
 }

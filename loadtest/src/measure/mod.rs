@@ -1,8 +1,8 @@
-//! Times and counts of a run. What they mean is `report`'s business.
+//! Collects a run's latencies and counts. `report` interprets them.
 
 mod latencies;
 pub mod own;
 mod tally;
 
 pub use latencies::Latencies;
-pub use tally::{Deed, Tally, Timed};
+pub use tally::{ActionKind, ActionStats, Tally};

@@ -1,29 +1,28 @@
-//! Pure. What happened, counted and timed by kind of action: a second at a time, and summed up by phase. Knows no clock:
-//! whoever measures says how long it took.
+//! Pure. Counts and latencies by kind of action, collected per second and summed per phase. The caller supplies the durations.
 
 use serde::{Deserialize, Serialize};
 
 use super::Latencies;
 use crate::report::{Action, Beat};
 
-macro_rules! deeds {
+macro_rules! action_kinds {
     ($($name:ident = $text:literal,)*) => {
-        /// What is timed.
+        /// A kind of action that is timed.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-        pub enum Deed { $($name,)* }
-        impl Deed {
-            pub const ALL: &[Deed] = &[$(Deed::$name,)*];
+        pub enum ActionKind { $($name,)* }
+        impl ActionKind {
+            pub const ALL: &[ActionKind] = &[$(ActionKind::$name,)*];
             pub fn text(self) -> &'static str {
-                match self { $(Deed::$name => $text,)* }
+                match self { $(ActionKind::$name => $text,)* }
             }
-            pub fn of(text: &str) -> Option<Deed> {
-                match text { $($text => Some(Deed::$name),)* _ => None }
+            pub fn of(text: &str) -> Option<ActionKind> {
+                match text { $($text => Some(ActionKind::$name),)* _ => None }
             }
         }
     };
 }
 
-deeds! {
+action_kinds! {
     Post = "post",
     Edit = "edit",
     React = "react",
@@ -37,20 +36,21 @@ deeds! {
     Resume = "resume",
 }
 
-/// Of one deed.
+/// The statistics of one kind of action.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct Timed {
+pub struct ActionStats {
     pub begun: u64,
     pub done: u64,
-    /// Of those done: when what they were asked for in was over.
+    /// Completed actions whose phase had already ended.
     pub late: u64,
     pub refused: u64,
+    /// Temporary rejections.
     pub put_off: u64,
     pub from_intended: Latencies,
     pub from_actual: Latencies,
 }
 
-impl Timed {
+impl ActionStats {
     pub fn merge(&mut self, other: &Self) {
         self.begun += other.begun;
         self.done += other.done;
@@ -66,35 +66,35 @@ impl Timed {
     }
 }
 
-/// Of one stretch of time.
+/// The statistics of one interval.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Tally {
-    timed: Vec<Timed>,
+    timed: Vec<ActionStats>,
     pub lag: Latencies,
 }
 
 impl Default for Tally {
     fn default() -> Self {
-        Self { timed: vec![Timed::default(); Deed::ALL.len()], lag: Latencies::default() }
+        Self { timed: vec![ActionStats::default(); ActionKind::ALL.len()], lag: Latencies::default() }
     }
 }
 
 impl Tally {
-    pub fn of(&self, deed: Deed) -> &Timed {
+    pub fn of(&self, deed: ActionKind) -> &ActionStats {
         &self.timed[deed as usize]
     }
-    pub fn of_mut(&mut self, deed: Deed) -> &mut Timed {
+    pub fn of_mut(&mut self, deed: ActionKind) -> &mut ActionStats {
         &mut self.timed[deed as usize]
     }
 
-    pub fn begun(&mut self, deed: Deed) {
+    pub fn record_start(&mut self, deed: ActionKind) {
         self.of_mut(deed).begun += 1;
     }
-    pub fn done(&mut self, deed: Deed, from_intended_us: u64, from_actual_us: u64) {
-        let timed = self.of_mut(deed);
-        timed.done += 1;
-        timed.from_intended.record(from_intended_us);
-        timed.from_actual.record(from_actual_us);
+    pub fn record_done(&mut self, deed: ActionKind, from_intended_us: u64, from_actual_us: u64) {
+        let stats = self.of_mut(deed);
+        stats.done += 1;
+        stats.from_intended.record(from_intended_us);
+        stats.from_actual.record(from_actual_us);
     }
 
     pub fn merge(&mut self, other: &Self) {
@@ -102,43 +102,43 @@ impl Tally {
         self.lag.merge(&other.lag);
     }
 
-    /// All of it was asked for before, and is in no rate.
-    pub fn late(mut self) -> Self {
-        self.timed.iter_mut().for_each(|timed| timed.late = timed.done);
+    /// Marks all completed actions as late, which excludes them from rates.
+    pub fn into_late(mut self) -> Self {
+        self.timed.iter_mut().for_each(|stats| stats.late = stats.done);
         self
     }
 
-    /// This stretch is over: gives it, and begins the next.
+    /// Returns this interval's statistics and starts a new interval.
     pub fn take(&mut self) -> Self {
         std::mem::take(self)
     }
 
-    /// Of a stretch that lasted so long, late ones not counted.
+    /// Summarises an interval of the given length. Rates exclude late actions.
     pub fn actions(&self, seconds: f64) -> Vec<Action> {
         self.actions_over(|_| seconds)
     }
 
-    pub fn actions_over(&self, seconds: impl Fn(Deed) -> f64) -> Vec<Action> {
-        let there = Deed::ALL.iter().map(|deed| (deed, self.of(*deed))).filter(|(_, timed)| !timed.is_empty());
-        let told = there.map(|(deed, timed)| Action {
+    pub fn actions_over(&self, seconds: impl Fn(ActionKind) -> f64) -> Vec<Action> {
+        let present = ActionKind::ALL.iter().map(|deed| (deed, self.of(*deed))).filter(|(_, stats)| !stats.is_empty());
+        let actions = present.map(|(deed, stats)| Action {
             name: deed.text().to_owned(),
-            count: timed.begun,
-            done: timed.done,
-            late: timed.late,
-            refused: timed.refused,
-            put_off: timed.put_off,
-            per_second: if seconds(*deed) > 0.0 { (timed.done - timed.late) as f64 / seconds(*deed) } else { 0.0 },
-            from_intended: timed.from_intended.told(),
-            from_actual: timed.from_actual.told(),
+            count: stats.begun,
+            done: stats.done,
+            late: stats.late,
+            refused: stats.refused,
+            put_off: stats.put_off,
+            per_second: if seconds(*deed) > 0.0 { (stats.done - stats.late) as f64 / seconds(*deed) } else { 0.0 },
+            from_intended: stats.from_intended.summary(),
+            from_actual: stats.from_actual.summary(),
         });
-        told.collect()
+        actions.collect()
     }
 
-    pub fn beats(&self) -> impl Iterator<Item = (String, Beat)> {
-        let there = Deed::ALL.iter().map(|deed| (deed, self.of(*deed))).filter(|(_, timed)| timed.done > 0);
-        there.map(|(deed, timed)| {
-            let times = &timed.from_intended;
-            (deed.text().to_owned(), Beat { count: timed.done, p50_us: times.at(0.5), p99_us: times.at(0.99), max_us: times.max() })
+    pub fn samples(&self) -> impl Iterator<Item = (String, Beat)> {
+        let present = ActionKind::ALL.iter().map(|deed| (deed, self.of(*deed))).filter(|(_, stats)| stats.done > 0);
+        present.map(|(deed, stats)| {
+            let times = &stats.from_intended;
+            (deed.text().to_owned(), Beat { count: stats.done, p50_us: times.at(0.5), p99_us: times.at(0.99), max_us: times.max() })
         })
     }
 }
@@ -148,12 +148,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn two_stretches_merged_are_the_whole() {
+    fn merged_intervals_equal_the_whole() {
         let (mut whole, mut parts, mut sum) = (Tally::default(), Tally::default(), Tally::default());
         for n in 0..100 {
             for tally in [&mut whole, &mut parts] {
-                tally.begun(Deed::Post);
-                tally.done(Deed::Post, n * 10, n);
+                tally.record_start(ActionKind::Post);
+                tally.record_done(ActionKind::Post, n * 10, n);
             }
             if n == 40 {
                 sum.merge(&parts.take());
@@ -165,16 +165,16 @@ mod tests {
     }
 
     #[test]
-    fn a_late_send_counts_from_when_it_was_intended() {
+    fn latency_counts_from_the_scheduled_time() {
         let mut tally = Tally::default();
-        tally.done(Deed::Post, 50_000, 1000);
+        tally.record_done(ActionKind::Post, 50_000, 1000);
         let post = &tally.actions(1.0)[0];
         assert!(post.from_intended.as_ref().unwrap().p50_us >= 50_000);
         assert!(post.from_actual.as_ref().unwrap().p50_us <= 1001);
     }
 
     #[test]
-    fn names_are_read_back() {
-        Deed::ALL.iter().for_each(|deed| assert_eq!(Deed::of(deed.text()), Some(*deed)));
+    fn action_names_round_trip() {
+        ActionKind::ALL.iter().for_each(|deed| assert_eq!(ActionKind::of(deed.text()), Some(*deed)));
     }
 }

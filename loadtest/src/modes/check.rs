@@ -1,11 +1,11 @@
-//! `hubbub-bench check`: the checker for any run's history, also one that was made elsewhere.
+//! `hubbub-bench check`: checks a recorded history, including one from another machine.
 
 use std::path::PathBuf;
 
 use anyhow::{Context, Result};
 
 use super::output;
-use crate::check::{self, Bounds};
+use crate::check::{self, Tolerances};
 use crate::history::Run;
 use crate::report::judge;
 
@@ -21,7 +21,7 @@ pub struct Options {
 pub fn check(options: &Options) -> Result<u8> {
     let run =
         Run::read(&options.history).with_context(|| format!("{} is not a history written by --history", options.history.display()))?;
-    let verdict = check::check(&run, Bounds { lag_us: options.lag_ms * 1000, ..Bounds::default() });
-    output::say(&verdict.to_string());
+    let verdict = check::check(&run, Tolerances { lag_us: options.lag_ms * 1000, ..Tolerances::default() });
+    output::print(&verdict.to_string());
     Ok(if verdict.is_clean() { judge::GREEN } else { judge::RED })
 }

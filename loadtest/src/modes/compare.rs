@@ -1,4 +1,4 @@
-//! `hubbub-bench compare`: what changed between two sides of runs, and whether it is more than chance.
+//! `hubbub-bench compare`: reports the differences between two sets of runs and whether they are significant.
 
 use std::path::PathBuf;
 
@@ -24,7 +24,7 @@ pub struct Options {
     html: Option<PathBuf>,
 }
 
-pub fn compared(options: &Options) -> Result<u8> {
+pub fn compare_reports(options: &Options) -> Result<u8> {
     let (first, second) = match options.with.as_slice() {
         [] => {
             ensure!(options.runs.len() == 2, "expected two reports, or two sets: A1 A2 --with B1 B2");
@@ -35,11 +35,11 @@ pub fn compared(options: &Options) -> Result<u8> {
     let read = |files: &[PathBuf]| files.iter().map(|file| report::read(file)).collect::<Result<Vec<RunReport>>>();
     let (first, second) = (read(first)?, read(second)?);
     let comparison = compare(&first, &second);
-    output::say(&comparison.to_string());
+    output::print(&comparison.to_string());
     if let Some(file) = &options.html {
         output::write(file, html::comparison(&comparison, &first, &second).as_bytes())?;
     }
-    let Some(most) = options.worse_max else { return Ok(judge::GREEN) };
-    let too_much = comparison.rows.iter().any(|row| row.change == Change::Worse && row.change_percent().abs() > most);
-    Ok(if too_much { judge::THRESHOLD_MISSED } else { judge::GREEN })
+    let Some(max_percent) = options.worse_max else { return Ok(judge::GREEN) };
+    let has_regression = comparison.rows.iter().any(|row| row.change == Change::Worse && row.change_percent().abs() > max_percent);
+    Ok(if has_regression { judge::THRESHOLD_MISSED } else { judge::GREEN })
 }

@@ -1,11 +1,11 @@
-//! `hubbub-bench jitter`: phones in a tunnel. Every connection is cut again and again while everybody goes on talking.
+//! `hubbub-bench jitter`: simulates unreliable mobile networks. Every connection is cut repeatedly while users keep posting.
 
 use anyhow::Result;
 
-use crate::report::figures;
+use crate::report::headline;
 
-pub use super::run::OwnScenario as Options;
+pub use super::run::BuiltInOptions as Options;
 
 pub async fn jitter(options: &Options) -> Result<u8> {
-    options.carry_out("jitter", figures::jitter).await
+    options.execute("jitter", headline::jitter).await
 }

@@ -1,12 +1,10 @@
-//! What `hubbub-bench` can be asked to do, one file a mode. Each ends with an exit code that `report::judge` names.
+//! The subcommands of `hubbub-bench`, one per file. Each returns an exit code that is defined in `report::judge`.
 
 mod capacity;
 mod chaos;
 mod check;
 mod compare;
-mod crowd;
-mod figures;
-mod guards;
+mod components;
 mod jitter;
 mod node;
 mod output;
@@ -14,10 +12,12 @@ mod peers;
 mod quick;
 mod realistic;
 mod record;
+mod regression;
 mod report;
 mod run;
 mod soak;
 mod storm;
+mod user_memory;
 mod worker;
 
 use std::process::ExitCode;
@@ -54,7 +54,7 @@ enum Mode {
     /// Drop 17,000 connections at once and measure how they resume
     Storm(storm::Options),
     /// Measure memory per user with 68,000 users on four local nodes
-    Crowd(crowd::Options),
+    Crowd(user_memory::Options),
     /// Disconnect every client for 2 s every 15 s while each posts two messages per second
     Jitter(jitter::Options),
     /// Regenerate the HTML report from a JSON report
@@ -66,13 +66,13 @@ enum Mode {
     /// Check a recorded history (a JSON Lines file or a directory of them) against all consistency rules
     Check(check::Options),
     /// Benchmark a local node: durable posts per second, CPU per delivery and memory per idle connection
-    Figures(figures::Options),
+    Figures(components::Options),
     /// Benchmark realistic traffic with TLS, search, moderation, notifications and a webhook: users per core and the cost of each feature
     Realistic(realistic::Options),
     /// Compare CPU per delivery with other servers; `cargo xtask bench --peers` installs them and runs this
     Peers(peers::Options),
     /// Run the regression checks: idle memory, delivery cost relative to Bun, reconnect storm and unstable connections
-    Guards(guards::Options),
+    Guards(regression::Options),
     /// Print the JSON Schema of scenarios or reports
     Schema {
         /// Document to describe
@@ -84,7 +84,7 @@ enum Mode {
 }
 
 pub fn main() -> ExitCode {
-    match carry_out(Arguments::parse()) {
+    match dispatch(Arguments::parse()) {
         Ok(code) => code.into(),
         Err(error) => {
             eprintln!("hubbub-bench: {error:#}");
@@ -93,7 +93,7 @@ pub fn main() -> ExitCode {
     }
 }
 
-fn carry_out(arguments: Arguments) -> Result<u8> {
+fn dispatch(arguments: Arguments) -> Result<u8> {
     match arguments.mode.unwrap_or(Mode::Quick(quick::Options::default())) {
         Mode::Quick(options) => runtime()?.block_on(quick::quick(&options)),
         Mode::Run(options) => runtime()?.block_on(run::run(&options)),
@@ -101,25 +101,25 @@ fn carry_out(arguments: Arguments) -> Result<u8> {
         Mode::Soak(options) => runtime()?.block_on(soak::soak(&options)),
         Mode::Chaos(options) => runtime()?.block_on(chaos::chaos(&options)),
         Mode::Storm(options) => runtime()?.block_on(storm::storm(&options)),
-        Mode::Crowd(options) => runtime()?.block_on(crowd::crowd(&options)),
+        Mode::Crowd(options) => runtime()?.block_on(user_memory::user_memory(&options)),
         Mode::Jitter(options) => runtime()?.block_on(jitter::jitter(&options)),
         Mode::Report(options) => report::report(&options),
-        Mode::Compare(options) => compare::compared(&options),
+        Mode::Compare(options) => compare::compare_reports(&options),
         Mode::Record(options) => record::record(&options),
         Mode::Check(options) => check::check(&options),
-        Mode::Figures(options) => figures::figures(options),
+        Mode::Figures(options) => components::components(options),
         Mode::Realistic(options) => runtime()?.block_on(realistic::realistic(&options)),
         Mode::Peers(options) => peers::peers(&options),
-        Mode::Guards(options) => guards::guards(&options),
+        Mode::Guards(options) => regression::regression(&options),
         Mode::Schema { of } => {
-            output::say(&format!("{}\n", output::schema(of)));
+            output::print(&format!("{}\n", output::schema(of)));
             Ok(judge::GREEN)
         }
         Mode::Worker(options) => runtime()?.block_on(worker::worker(&options)),
     }
 }
 
-/// One thread: the coordinator has little to do, and a worker has its own.
+/// Builds a single-threaded runtime: the coordinator does little work, and each worker has its own runtime.
 fn runtime() -> Result<tokio::runtime::Runtime> {
     crate::process::raise_open_files();
     Ok(tokio::runtime::Builder::new_current_thread().enable_all().build()?)
@@ -132,7 +132,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_mode_s_arguments_fit_together() {
+    fn clap_definitions_are_valid() {
         Arguments::command().debug_assert();
     }
 }

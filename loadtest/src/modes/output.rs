@@ -1,4 +1,4 @@
-//! Where a run's report goes: the terminal, files for people and for machines. Decides nothing.
+//! Writes a run's report to the terminal and to JSON and HTML files.
 
 use std::fs::OpenOptions;
 use std::io::Write;
@@ -25,7 +25,7 @@ pub struct Options {
     /// Record each device's history in this new directory and check it (see `hubbub-bench check`)
     #[arg(long, value_name = "FOLDER")]
     pub history: Option<PathBuf>,
-    /// The terminal gets the answer to one question, and not all that was found.
+    /// Print only the summary instead of the full report.
     #[arg(skip)]
     pub is_brief: bool,
 }
@@ -38,16 +38,16 @@ pub enum Document {
     Run,
 }
 
-pub fn schema(of: Document) -> String {
-    let schema = match of {
+pub fn schema(document: Document) -> String {
+    let schema = match document {
         Document::Scenario => schemars::schema_for!(Scenario),
         Document::Run => schemars::schema_for!(RunReport),
     };
     serde_json::to_string_pretty(&schema).unwrap_or_default()
 }
 
-/// On the terminal, or to whoever reads it; one who has read enough, as `head` has, is no mistake.
-pub fn say(text: &str) {
+/// Writes to stdout. Errors are ignored, because a reader such as `head` may close the pipe early.
+pub fn print(text: &str) {
     let mut out = std::io::stdout();
     out.write_all(text.as_bytes()).and_then(|()| out.flush()).ok();
 }
@@ -57,16 +57,16 @@ pub fn write(file: &Path, bytes: &[u8]) -> Result<()> {
 }
 
 impl Options {
-    /// Before hours are spent on what cannot be written then. Errors: which file it is, and why.
+    /// Checks that the report files are writable, so that a long run does not fail at its end.
     pub fn check(&self) -> Result<()> {
         if let Some(json) = &self.json {
             ensure!(
-                self.page().as_ref() != Some(json),
+                self.html_path().as_ref() != Some(json),
                 "{} cannot be both the JSON and the HTML report; use a .json name for --json",
                 json.display()
             );
         }
-        for file in self.json.iter().chain(self.page().as_ref()) {
+        for file in self.json.iter().chain(self.html_path().as_ref()) {
             let is_new = !file.exists();
             OpenOptions::new().append(true).create(true).open(file).with_context(|| format!("cannot write {}", file.display()))?;
             if is_new {
@@ -76,22 +76,21 @@ impl Options {
         Ok(())
     }
 
-    /// Where the page goes, if there is to be one.
-    fn page(&self) -> Option<PathBuf> {
+    fn html_path(&self) -> Option<PathBuf> {
         self.html.clone().or_else(|| self.json.as_ref().map(|json| json.with_extension("html")))
     }
 
-    /// Prints the report and writes it where it was asked for; returns the exit code.
+    /// Prints the report, writes the requested files and returns the exit code.
     pub fn finish(&self, report: &RunReport) -> Result<u8> {
-        say(&if self.is_brief { summary::summary(report) } else { screen::screen(report) });
+        print(&if self.is_brief { summary::summary(report) } else { screen::screen(report) });
         if let Some(file) = &self.json {
             write(file, &serde_json::to_vec_pretty(report)?)?;
         }
-        if let Some(file) = self.page() {
+        if let Some(file) = self.html_path() {
             write(&file, html::page(report).as_bytes())?;
-            say(&format!("HTML report: {}\n", file.display()));
+            print(&format!("HTML report: {}\n", file.display()));
         } else if self.is_brief {
-            say("Full results:  hubbub-bench quick --html FILE\n");
+            print("Full results:  hubbub-bench quick --html FILE\n");
         }
         Ok(report.exit_code)
     }
@@ -102,13 +101,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_schemas_beside_the_crate_are_those_of_the_types() {
+    fn committed_schemas_match_the_types() {
         let files = [
             (Document::Run, "run", include_str!("../../run.schema.json")),
             (Document::Scenario, "scenario", include_str!("../../scenario.schema.json")),
         ];
-        for (of, name, text) in files {
-            assert_eq!(schema(of), text.trim_end(), "run `hubbub-bench schema {name} > loadtest/{name}.schema.json`");
+        for (document, name, text) in files {
+            assert_eq!(schema(document), text.trim_end(), "run `hubbub-bench schema {name} > loadtest/{name}.schema.json`");
         }
     }
 }

@@ -1,4 +1,4 @@
-//! `hubbub-bench peers`: a node that this program starts, beside other servers; `cargo xtask bench --peers` calls it.
+//! `hubbub-bench peers`: starts a node and compares it with other servers. `cargo xtask bench --peers` runs it.
 
 use std::path::PathBuf;
 
@@ -27,7 +27,7 @@ pub struct Options {
 pub fn peers(options: &Options) -> Result<u8> {
     let processors = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
     if processors > 1 {
-        // On the last processor alone: the servers are measured, not this program.
+        // The harness uses only the last core, so that it does not disturb the servers under measurement.
         process::pin(&[processors - 1]).context("cannot pin the process to one core")?;
     }
     let workloads = if options.workloads.is_empty() { Workload::value_variants() } else { &options.workloads };
@@ -36,7 +36,7 @@ pub fn peers(options: &Options) -> Result<u8> {
     if let Some(file) = &options.json {
         std::fs::write(file, serde_json::to_vec_pretty(&results)?).with_context(|| format!("cannot write {}", file.display()))?;
     }
-    let Some(row) = options.peers.over(&results.report) else { return Ok(judge::GREEN) };
+    let Some(row) = options.peers.first_row_over_limit(&results.report) else { return Ok(judge::GREEN) };
     eprintln!("{} at {} in flight: {:.2} times its CPU per delivery exceeds the allowed ratio", row.peer, row.under_way, row.ratio);
     Ok(judge::THRESHOLD_MISSED)
 }

@@ -1,4 +1,4 @@
-//! `hubbub-bench quick`: one built-in scenario against the node that the README's first command starts.
+//! `hubbub-bench quick`: runs a short built-in scenario, by default against the `cargo xtask up` node.
 
 use anyhow::{Context, Result};
 
@@ -16,5 +16,5 @@ pub struct Options {
 pub async fn quick(options: &Options) -> Result<u8> {
     let scenario = built_in("quick").context("the built-in scenario is invalid")?;
     let output = output::Options { is_brief: true, ..options.output.clone() };
-    super::run::carry_out(&scenario, "quick", &options.node, &output, |_| {}, |_| Vec::new()).await
+    super::run::execute(&scenario, "quick", &options.node, &output, |_| {}, |_| Vec::new()).await
 }

@@ -61,10 +61,10 @@ pub async fn realistic(options: &Options) -> Result<u8> {
         server: options.server.clone(),
         server_core: Some(server_core),
         cost_users: options.users,
-        cost_duration: Span::of_us(options.seconds * 1_000_000),
+        cost_duration: Span::from_us(options.seconds * 1_000_000),
         alone: options.alone.clone(),
         steps: options.steps,
-        step_duration: Span::of_us(options.step_seconds * 1_000_000),
+        step_duration: Span::from_us(options.step_seconds * 1_000_000),
         time_limit: options.time_limit.duration(),
         drain: DRAIN,
     };
@@ -73,7 +73,7 @@ pub async fn realistic(options: &Options) -> Result<u8> {
         report = realistic::run(&benchmark) => report?,
         _ = tokio::signal::ctrl_c() => bail!("interrupted"),
     };
-    output::say(&report.to_string());
+    output::print(&report.to_string());
     if let Some(file) = &options.json {
         output::write(file, &serde_json::to_vec_pretty(&report)?)?;
     }

@@ -1,4 +1,4 @@
-//! `hubbub-bench record`: what people really do, from an access log, as a persona for a scenario.
+//! `hubbub-bench record`: derives a scenario persona from an access log.
 
 use std::io::{BufRead, BufReader};
 use std::path::PathBuf;
@@ -7,7 +7,7 @@ use anyhow::{Context, Result, ensure};
 
 use super::output;
 use crate::report::judge;
-use crate::scenario::access_log::Habit;
+use crate::scenario::access_log::AccessLogStats;
 
 #[derive(Clone, Debug, clap::Args)]
 pub struct Options {
@@ -22,18 +22,18 @@ pub fn record(options: &Options) -> Result<u8> {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || "-_".contains(c);
     ensure!(!options.name.is_empty() && options.name.chars().all(is_plain), "a persona name may contain only letters, digits, `-` and `_`");
     let file = std::fs::File::open(&options.log).with_context(|| format!("cannot read {}", options.log.display()))?;
-    let mut habit = Habit::default();
+    let mut stats = AccessLogStats::default();
     for line in BufReader::new(file).lines() {
-        habit.take(&line?);
+        stats.add_line(&line?);
     }
-    ensure!(habit.known > 0, "none of the {} lines is a supported request; expected an access log of /v1/…", habit.lines);
+    ensure!(stats.known > 0, "none of the {} lines is a supported request; expected an access log of /v1/…", stats.lines);
     eprintln!(
         "{} lines, {} user requests, from {} addresses over {:.1} minutes",
-        habit.lines,
-        habit.known,
-        habit.people(),
-        habit.minutes()
+        stats.lines,
+        stats.known,
+        stats.user_count(),
+        stats.minutes()
     );
-    output::say(&habit.to_toml(&options.name));
+    output::print(&stats.to_toml(&options.name));
     Ok(judge::GREEN)
 }

@@ -1,4 +1,4 @@
-//! `hubbub-bench report`: the page of a run, made again from its JSON alone.
+//! `hubbub-bench report`: regenerates a run's HTML report from its JSON report.
 
 use std::path::{Path, PathBuf};
 
@@ -16,7 +16,7 @@ pub struct Options {
     html: Option<PathBuf>,
 }
 
-/// Errors say which file it is and what is wrong with it.
+/// Reads a JSON report. Errors name the file and the problem.
 pub fn read(path: &Path) -> Result<RunReport> {
     let text = std::fs::read(path).with_context(|| format!("cannot read {}", path.display()))?;
     let report: RunReport = serde_json::from_slice(&text).with_context(|| format!("{} is not a run report", path.display()))?;
@@ -24,11 +24,11 @@ pub fn read(path: &Path) -> Result<RunReport> {
     Ok(report)
 }
 
-/// The exit code is 0 whatever the run's was: the page could be made.
+/// Returns exit code 0 if the HTML report was written, regardless of the run's own result.
 pub fn report(options: &Options) -> Result<u8> {
     let report = read(&options.run)?;
     let file = options.html.clone().unwrap_or_else(|| options.run.with_extension("html"));
-    output::say(&screen::screen(&report));
+    output::print(&screen::screen(&report));
     output::write(&file, html::page(&report).as_bytes())?;
     println!("HTML report: {}", file.display());
     Ok(judge::GREEN)

@@ -1,14 +1,14 @@
-//! `hubbub-bench run`: a scenario of one's own, or one from the box.
+//! `hubbub-bench run`: runs a scenario file or a built-in scenario.
 
 use std::path::Path;
 
 use anyhow::{Context, Result, bail};
 
-use super::node::Node;
+use super::node::TargetNodes;
 use super::{node, output};
 use crate::process;
 use crate::report::{Figure, RunReport};
-use crate::run::{self, Stop};
+use crate::run::{self, StopSignal};
 use crate::scenario::{BUILT_IN, Scenario, Span, built_in};
 use crate::view::View;
 
@@ -17,7 +17,7 @@ pub struct Options {
     /// Scenario file in TOML (see `hubbub-bench schema scenario`) or the name of a built-in scenario
     pub scenario: String,
     #[command(flatten)]
-    pub change: Change,
+    pub change: ScenarioOverrides,
     #[command(flatten)]
     pub node: node::Options,
     #[command(flatten)]
@@ -26,30 +26,30 @@ pub struct Options {
 
 /// Options of a command that has a built-in scenario.
 #[derive(Clone, Debug, clap::Args)]
-pub struct OwnScenario {
+pub struct BuiltInOptions {
     #[command(flatten)]
-    pub change: Change,
+    pub change: ScenarioOverrides,
     #[command(flatten)]
     pub node: node::Options,
     #[command(flatten)]
     pub output: output::Options,
 }
 
-impl OwnScenario {
-    /// The mode's scenario, in the box by its name, with what is to be different.
+impl BuiltInOptions {
+    /// Returns the built-in scenario named `mode`, with the overrides applied.
     pub fn scenario(&self, mode: &str) -> Result<Scenario> {
         self.change.apply(built_in(mode).context("the built-in scenario is invalid")?)
     }
 
-    /// As it is.
-    pub async fn carry_out(&self, mode: &str, figures: impl FnOnce(&RunReport) -> Vec<Figure>) -> Result<u8> {
-        carry_out(&self.scenario(mode)?, mode, &self.node, &self.output, |_| {}, figures).await
+    /// Runs the built-in scenario named `mode` with the default run options.
+    pub async fn execute(&self, mode: &str, results: impl FnOnce(&RunReport) -> Vec<Figure>) -> Result<u8> {
+        execute(&self.scenario(mode)?, mode, &self.node, &self.output, |_| {}, results).await
     }
 }
 
 /// Scenario overrides.
 #[derive(Clone, Debug, Default, clap::Args)]
-pub struct Change {
+pub struct ScenarioOverrides {
     /// Override the number of users; accounts and rooms are adjusted to fit
     #[arg(long, value_name = "N")]
     pub users: Option<u32>,
@@ -70,8 +70,8 @@ pub struct Change {
     pub seed: Option<u64>,
 }
 
-impl Change {
-    /// Errors: what came out is no good scenario any more.
+impl ScenarioOverrides {
+    /// Fails if the resulting scenario is invalid.
     pub fn apply(&self, mut scenario: Scenario) -> Result<Scenario> {
         if let Some(users) = self.users {
             scenario.people.users = users;
@@ -86,14 +86,14 @@ impl Change {
         for rooms in &mut scenario.rooms {
             rooms.members = rooms.members.min(accounts);
         }
-        if let (Some(lasts), Some(last)) = (self.lasts, scenario.phase.last_mut()) {
-            last.lasts = lasts;
+        if let (Some(duration), Some(last)) = (self.lasts, scenario.phase.last_mut()) {
+            last.lasts = duration;
         }
         for persona in scenario.persona.values_mut() {
             persona.per_minute *= self.load.unwrap_or(1.0);
         }
         scenario.seed = self.seed.unwrap_or(scenario.seed);
-        Scenario::read(&scenario.to_toml()).map_err(|mistakes| anyhow::anyhow!("{}", mistakes[0].what))
+        Scenario::read(&scenario.to_toml()).map_err(|errors| anyhow::anyhow!("{}", errors[0].what))
     }
 }
 
@@ -107,50 +107,51 @@ pub fn load(name: &str) -> Result<Scenario> {
         bail!("{name} is neither a file nor a built-in scenario; available: {}", names.join(", "));
     }
     let text = std::fs::read_to_string(path).with_context(|| format!("cannot read {name}"))?;
-    Scenario::read(&text).map_err(|mistakes| {
-        let lines: Vec<_> = mistakes.iter().map(|mistake| format!("{name}, {mistake}")).collect();
+    Scenario::read(&text).map_err(|errors| {
+        let lines: Vec<_> = errors.iter().map(|error| format!("{name}, {error}")).collect();
         anyhow::anyhow!("{}", lines.join("\n"))
     })
 }
 
 pub async fn run(options: &Options) -> Result<u8> {
     let scenario = options.change.apply(load(&options.scenario)?)?;
-    carry_out(&scenario, "run", &options.node, &options.output, |_| {}, |_| Vec::new()).await
+    execute(&scenario, "run", &options.node, &options.output, |_| {}, |_| Vec::new()).await
 }
 
-/// One run, shown and written down. `set` may change how it is carried out, `figures` says what the mode is about.
-pub async fn carry_out(
+/// Runs a scenario, shows its progress and writes its report. `configure` adjusts the run options, and `results` computes the subcommand's
+/// headline results.
+pub async fn execute(
     scenario: &Scenario,
     mode: &str,
     node: &node::Options,
     output: &output::Options,
-    set: impl FnOnce(&mut run::Options),
-    figures: impl FnOnce(&RunReport) -> Vec<Figure>,
+    configure: impl FnOnce(&mut run::Options),
+    results: impl FnOnce(&RunReport) -> Vec<Figure>,
 ) -> Result<u8> {
     if let Some(folder) = &output.history {
         run::check_history_folder(folder)?;
     }
     output.check()?;
-    // From here on Ctrl-C is a wish: what was started ends in order.
-    let stop = Stop::default();
-    process::keep_interrupts();
+    // From here on, Ctrl-C requests a graceful stop, so that started processes are shut down.
+    let stop = StopSignal::default();
+    process::shield_from_interrupts();
     let view = View::open(scenario, &stop, output.metrics).await?;
-    let node = stop.or(Node::ready(node, mode)).await?;
-    let mut how = node.options.clone();
-    how.history.clone_from(&output.history);
-    set(&mut how);
-    how.stop = stop.clone();
-    let tell = |news| view.tell(news);
+    let node = stop.cancel_on_request(TargetNodes::prepare(node, mode)).await?;
+    let mut run_options = node.options.clone();
+    run_options.history.clone_from(&output.history);
+    configure(&mut run_options);
+    run_options.stop = stop.clone();
+    let on_event = |event| view.on_event(event);
     let report = tokio::select! {
-        report = run::run(scenario, &how, &tell) => report,
-        () = stop.insisted() => Err(anyhow::anyhow!("aborted without a report")),
+        report = run::run(scenario, &run_options, &on_event) => report,
+        () = stop.aborted() => Err(anyhow::anyhow!("aborted without a report")),
     };
     drop(view);
     match report {
         Ok(mut report) => {
-            report.figures = figures(&report);
+            report.figures = results(&report);
             output.finish(&report)
         }
-        Err(error) => Err(node.blame(error).await),
+        Err(error) => Err(node.with_log_tail(error).await),
     }
 }

@@ -1,11 +1,11 @@
-//! `hubbub-bench soak`: an ordinary mixture for hours, to see what grows.
+//! `hubbub-bench soak`: runs a mixed workload for hours to detect growth in memory or latency.
 
 use anyhow::Result;
 
-use crate::report::figures;
+use crate::report::headline;
 
-pub use super::run::OwnScenario as Options;
+pub use super::run::BuiltInOptions as Options;
 
 pub async fn soak(options: &Options) -> Result<u8> {
-    options.carry_out("soak", figures::soak).await
+    options.execute("soak", headline::soak).await
 }

@@ -1,11 +1,11 @@
-//! `hubbub-bench storm`: everybody is cut at once and comes back at once, with token and resume.
+//! `hubbub-bench storm`: cuts all connections at once; every client reconnects immediately with its token and resumes.
 
 use anyhow::Result;
 
-use crate::report::figures;
+use crate::report::headline;
 
-pub use super::run::OwnScenario as Options;
+pub use super::run::BuiltInOptions as Options;
 
 pub async fn storm(options: &Options) -> Result<u8> {
-    options.carry_out("storm", figures::storm).await
+    options.execute("storm", headline::storm).await
 }

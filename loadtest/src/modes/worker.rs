@@ -1,21 +1,20 @@
-//! `hubbub-bench worker`: a process that makes its part of a run's load. Coordinators start their own; on other machines
-//! somebody else does.
+//! `hubbub-bench worker`: generates one share of a run's load. The coordinator starts local workers; remote ones are started manually.
 
 use std::net::SocketAddr;
 
 use anyhow::Result;
 
-use super::node::address;
+use super::node::parse_address;
 use crate::report::judge;
-use crate::run::{KEY, join};
+use crate::run::{KEY_ENV, join};
 
 #[derive(Clone, Debug, clap::Args)]
 pub struct Options {
     /// Address printed by the coordinator
-    #[arg(long, value_name = "ADDRESS", value_parser = address)]
+    #[arg(long, value_name = "ADDRESS", value_parser = parse_address)]
     coordinator: SocketAddr,
     /// Key printed by the coordinator
-    #[arg(long, env = KEY, hide_env_values = true, value_name = "KEY")]
+    #[arg(long, env = KEY_ENV, hide_env_values = true, value_name = "KEY")]
     key: String,
 }
 

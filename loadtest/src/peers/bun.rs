@@ -1,7 +1,7 @@
-//! Bun's own publish and subscribe over WebSocket, which carries the uWebSockets engine: rooms are topics, a post is
-//! published to everybody in the topic, the one who posts among them. Keeps nothing.
+//! Bun's built-in WebSocket pub/sub, which uses the uWebSockets engine. Rooms are topics, and a post is published to all subscribers,
+//! including its author. Nothing is persisted.
 //!
-//! Once more with our bytes: what is posted is then the text in an event of ours, so that both send the same to everybody.
+//! The `bun-our-bytes` variant wraps the text in a Hubbub event, so that both servers send the same payload.
 
 use std::net::{SocketAddr, TcpStream};
 use std::process::Command;
@@ -12,30 +12,30 @@ use schema::event::{Event, EventBody, Message};
 use schema::{Cmid, RoomId, ServerEvent, UserId};
 use uuid::Uuid;
 
-use super::adapter::{Adapter, Heard};
+use super::adapter::{Adapter, FrameKind};
 use super::server::Server;
-use super::{Launch, Side, websocket};
+use super::{Launch, RunningServer, websocket};
 use crate::process::free_address;
 
 const SCRIPT: &str = include_str!("../../peers/bun.js");
 
-pub fn launch(launch: &Launch<'_>) -> Result<Side, Error> {
+pub fn launch(launch: &Launch<'_>) -> Result<RunningServer, Error> {
     start(launch, Body::Text)
 }
 
-pub fn launch_with_our_bytes(launch: &Launch<'_>) -> Result<Side, Error> {
+pub fn launch_with_hubbub_payload(launch: &Launch<'_>) -> Result<RunningServer, Error> {
     start(launch, Body::Event(Uuid::now_v7()))
 }
 
-fn start(launch: &Launch<'_>, body: Body) -> Result<Side, Error> {
+fn start(launch: &Launch<'_>, body: Body) -> Result<RunningServer, Error> {
     let address = free_address()?;
     let script = launch.folder.join("server.js");
     std::fs::write(&script, SCRIPT)?;
     let mut command = Command::new(launch.program);
     command.arg("run").arg(script).env("PORT", address.port().to_string());
-    let version = super::said(Command::new(launch.program).arg("--version"))?;
+    let version = super::version_from_output(Command::new(launch.program).arg("--version"))?;
     let server = Server::start(command, launch.folder, launch.cpus, address, version)?;
-    Ok(Side { server, adapter: Box::new(Bun { address, body }) })
+    Ok(RunningServer { server, adapter: Box::new(Bun { address, body }) })
 }
 
 struct Bun {
@@ -43,21 +43,21 @@ struct Bun {
     body: Body,
 }
 
-/// What a post is.
+/// The payload of a post.
 enum Body {
     Text,
-    /// The text as our node would send it; the id is everybody's and everything's.
+    /// The text as Hubbub would deliver it. The UUID is used for every ID in the event.
     Event(Uuid),
 }
 
 impl Adapter for Bun {
     fn join(&mut self, _member: usize, room: usize) -> Result<(TcpStream, Vec<u8>), Error> {
-        let mut talk = websocket::open(self.address, &format!("/?room={room}"))?;
-        websocket::read(&mut talk, "the subscription confirmation")?;
-        Ok(talk.into_parts())
+        let mut connection = websocket::open(self.address, &format!("/?room={room}"))?;
+        websocket::read(&mut connection, "the subscription confirmation")?;
+        Ok(connection.into_parts())
     }
 
-    fn split<'a>(&self, bytes: &'a [u8]) -> Result<Option<(usize, Heard<'a>)>, Error> {
+    fn split<'a>(&self, bytes: &'a [u8]) -> Result<Option<(usize, FrameKind<'a>)>, Error> {
         websocket::split(bytes)
     }
 
@@ -65,7 +65,7 @@ impl Adapter for Bun {
         match self.body {
             Body::Text => websocket::write(out, text.as_bytes()),
             Body::Event(id) => {
-                let at = id.get_timestamp().map_or(0, |made| made.to_unix().0 * 1000);
+                let at = id.get_timestamp().map_or(0, |timestamp| timestamp.to_unix().0 * 1000);
                 let body = EventBody::Message(Message { text: text.to_owned(), reply: None, origin: None, ..Default::default() });
                 let (seq, ordinal) = (seen + 2, seen + 1);
                 let event = Event { room: RoomId(id), seq, ordinal, at, user: UserId(id), cmid: Cmid(id), body };

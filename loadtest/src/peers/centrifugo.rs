@@ -12,23 +12,23 @@ use jsonwebtoken::{EncodingKey, Header};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use super::adapter::{Adapter, Heard};
+use super::adapter::{Adapter, FrameKind};
 use super::server::Server;
 use super::text::Finder;
-use super::{Launch, Side, websocket};
+use super::{Launch, RunningServer, websocket};
 use crate::process::free_address;
 
 const CONFIGURATION: &str = include_str!("../../peers/centrifugo.toml");
 const TOKEN_LIFETIME_S: u64 = 24 * 3600;
 
-pub fn launch(launch: &Launch<'_>) -> Result<Side, Error> {
+pub fn launch(launch: &Launch<'_>) -> Result<RunningServer, Error> {
     let (address, secret) = (free_address()?, Uuid::new_v4().to_string());
     let file = launch.folder.join("centrifugo.toml");
     std::fs::write(&file, CONFIGURATION.replace("PORT", &address.port().to_string()).replace("SECRET", &secret))?;
     let mut command = Command::new(launch.program);
     command.arg("--config").arg(file);
     let server = Server::start(command, launch.folder, launch.cpus, address, version(launch))?;
-    Ok(Side { server, adapter: Box::new(Centrifugo { address, key: EncodingKey::from_secret(secret.as_bytes()), command_id: 1 }) })
+    Ok(RunningServer { server, adapter: Box::new(Centrifugo { address, key: EncodingKey::from_secret(secret.as_bytes()), command_id: 1 }) })
 }
 
 /// `go install` leaves Centrifugo's own version at 0.0.0, so the version comes from the Go build information in the binary.
@@ -54,23 +54,23 @@ impl Adapter for Centrifugo {
         let (channel, expires) = (format!("room{room}"), jsonwebtoken::get_current_timestamp() + TOKEN_LIFETIME_S);
         let claims = json!({ "sub": format!("member{member}"), "exp": expires, "channels": [channel] });
         let token = jsonwebtoken::encode(&Header::default(), &claims, &self.key)?;
-        let mut talk = websocket::open(self.address, "/connection/websocket")?;
+        let mut connection = websocket::open(self.address, "/connection/websocket")?;
         let mut connect = BytesMut::new();
         websocket::write(&mut connect, format!(r#"{{"id":1,"connect":{{"token":"{token}"}}}}"#).as_bytes());
-        talk.say(&connect)?;
-        let reply = websocket::read(&mut talk, "the connect reply")?;
+        connection.send(&connect)?;
+        let reply = websocket::read(&mut connection, "the connect reply")?;
         check_subscription(&reply, &channel).with_context(|| format!("connect reply {}", String::from_utf8_lossy(&reply)))?;
-        Ok(talk.into_parts())
+        Ok(connection.into_parts())
     }
 
-    fn split<'a>(&self, bytes: &'a [u8]) -> Result<Option<(usize, Heard<'a>)>, Error> {
+    fn split<'a>(&self, bytes: &'a [u8]) -> Result<Option<(usize, FrameKind<'a>)>, Error> {
         Ok(match websocket::split(bytes)? {
-            Some((length, Heard::Delivery(body))) => Some((length, Heard::Lines(body))),
+            Some((length, FrameKind::Delivery(body))) => Some((length, FrameKind::Lines(body))),
             other => other,
         })
     }
 
-    fn classify_line<'a>(&self, line: &'a [u8]) -> Heard<'a> {
+    fn classify_line<'a>(&self, line: &'a [u8]) -> FrameKind<'a> {
         classify(line)
     }
 
@@ -90,19 +90,19 @@ fn check_subscription(reply: &[u8], channel: &str) -> Result<(), Error> {
     Ok(())
 }
 
-fn classify(line: &[u8]) -> Heard<'_> {
+fn classify(line: &[u8]) -> FrameKind<'_> {
     if line.starts_with(br#"{"push":"#) {
         // A channel starts empty, so a post's number is also its offset.
         let post = Finder::default().find(line).map(|(_, post)| post);
-        if post.is_some() && post == offset(line) { Heard::Delivery(line) } else { Heard::Refused(line) }
+        if post.is_some() && post == offset(line) { FrameKind::Delivery(line) } else { FrameKind::Refused(line) }
     } else if line.starts_with(br#"{"id":"#) && line.ends_with(br#","publish":{}}"#) {
-        Heard::Other
+        FrameKind::Other
     } else if line == b"{}" {
         let mut pong = BytesMut::new();
         websocket::write(&mut pong, b"{}");
-        Heard::Ping(pong.to_vec())
+        FrameKind::Ping(pong.to_vec())
     } else {
-        Heard::Refused(line)
+        FrameKind::Refused(line)
     }
 }
 
@@ -127,19 +127,19 @@ mod tests {
     #[test]
     fn a_publication_must_carry_its_offset() {
         for good in [push(12, r#","offset":12"#), push(1, r#","offset":1,"epoch":"x""#)] {
-            assert_eq!(classify(&good), Heard::Delivery(&good));
+            assert_eq!(classify(&good), FrameKind::Delivery(&good));
         }
         for bad in [push(12, ""), push(12, r#","offset":13"#), push(12, r#","time":12"#)] {
-            assert_eq!(classify(&bad), Heard::Refused(&bad));
+            assert_eq!(classify(&bad), FrameKind::Refused(&bad));
         }
     }
 
     #[test]
     fn replies_and_pings_are_not_deliveries() {
-        assert_eq!(classify(br#"{"id":7,"publish":{}}"#), Heard::Other);
-        assert!(matches!(classify(b"{}"), Heard::Ping(_)));
-        assert!(matches!(classify(br#"{"id":7,"error":{"code":103,"message":"permission denied"}}"#), Heard::Refused(_)));
-        assert!(matches!(classify(br#"{"push":{"channel":"room3","unsubscribe":{"code":2500}}}"#), Heard::Refused(_)));
+        assert_eq!(classify(br#"{"id":7,"publish":{}}"#), FrameKind::Other);
+        assert!(matches!(classify(b"{}"), FrameKind::Ping(_)));
+        assert!(matches!(classify(br#"{"id":7,"error":{"code":103,"message":"permission denied"}}"#), FrameKind::Refused(_)));
+        assert!(matches!(classify(br#"{"push":{"channel":"room3","unsubscribe":{"code":2500}}}"#), FrameKind::Refused(_)));
     }
 
     #[test]

@@ -11,7 +11,7 @@ use super::cost::{self, Both, Comparison, Cost};
 use super::open_loop::{self, Timings};
 use super::usage::{Snapshot, resident_bytes};
 use super::workload::BATCH_CONNECTIONS;
-use super::{Layout, Peer, Table, schedule};
+use super::{Layout, Peer, Testbed, schedule};
 
 /// A server frees the memory that it used to start within this time, so that memory is not in the baseline.
 const STARTUP: Duration = Duration::from_secs(5);
@@ -37,39 +37,40 @@ pub struct ConnectRow {
 }
 
 /// The servers must have no connections yet.
-pub fn compare(peer: &Peer, layout: Layout, tables: &mut [Table; 2]) -> Result<ConnectRow, Error> {
+pub fn compare(peer: &Peer, layout: Layout, testbeds: &mut [Testbed; 2]) -> Result<ConnectRow, Error> {
     sleep(STARTUP);
-    let empty_bytes = [resident_bytes(&tables[0].side.server)?, resident_bytes(&tables[1].side.server)?];
-    let batch = |_, table: &mut Table| {
-        table.join(BATCH_CONNECTIONS)?;
+    let empty_bytes = [resident_bytes(&testbeds[0].running.server)?, resident_bytes(&testbeds[1].running.server)?];
+    let batch = |_, testbed: &mut Testbed| {
+        testbed.join(BATCH_CONNECTIONS)?;
         sleep(SETTLE);
         Ok(BATCH_CONNECTIONS as u64)
     };
     // The first batch is the warm-up.
-    cost::round(tables, batch)?;
+    cost::round(testbeds, batch)?;
     let (count, mut rounds) = (layout.connections() / BATCH_CONNECTIONS - 1, Vec::new());
     for round in 1..=count {
-        let costs = cost::round(tables, batch)?;
-        let Both { ours, theirs } = costs.map(Cost::cpu_us_per_operation);
-        eprintln!("{}, connect: round {round} of {count}: {ours:.1} | {theirs:.1} µs per connection", peer.name);
+        let costs = cost::round(testbeds, batch)?;
+        let Both { ours: hubbub_us, theirs: peer_us } = costs.map(Cost::cpu_us_per_operation);
+        eprintln!("{}, connect: round {round} of {count}: {hubbub_us:.1} | {peer_us:.1} µs per connection", peer.name);
         rounds.push(costs);
     }
 
     eprintln!("{}, connect: idling for {} s before measuring memory", peer.name, IDLE.as_secs());
-    let before_idle = [Snapshot::take(&tables[0].side.server)?, Snapshot::take(&tables[1].side.server)?];
+    let before_idle = [Snapshot::take(&testbeds[0].running.server)?, Snapshot::take(&testbeds[1].running.server)?];
     sleep(IDLE);
     let (mut idle_cpu_us, mut idle_bytes, connections) = ([0.0; 2], [0.0; 2], layout.connections() as f64);
-    for (side, table) in tables.iter().enumerate() {
-        idle_cpu_us[side] = Snapshot::take(&table.side.server)?.since(&before_idle[side]).cpu_us as f64 / connections;
-        idle_bytes[side] = (resident_bytes(&table.side.server)? as f64 - empty_bytes[side] as f64) / connections;
+    for (side, testbed) in testbeds.iter().enumerate() {
+        idle_cpu_us[side] = Snapshot::take(&testbed.running.server)?.since(&before_idle[side]).cpu_us as f64 / connections;
+        idle_bytes[side] = (resident_bytes(&testbed.running.server)? as f64 - empty_bytes[side] as f64) / connections;
     }
 
     // One post per room proves that every connection is still open and subscribed.
     let check = schedule::poisson(0, layout.rooms, CHECK_POSTS_PER_SECOND, layout.rooms);
-    cost::round(tables, |_, table| open_loop::play(table, layout, &check, &mut Timings::default())).context("checking subscriptions")?;
+    cost::round(testbeds, |_, testbed| open_loop::play(testbed, layout, &check, &mut Timings::default()))
+        .context("checking subscriptions")?;
     Ok(ConnectRow {
         peer: peer.name,
-        version: tables[1].side.server.version().to_owned(),
+        version: testbeds[1].running.server.version().to_owned(),
         layout,
         cpu: Comparison::new(rounds),
         idle_period_cpu_us: idle_cpu_us.into(),

@@ -6,8 +6,8 @@
 use anyhow::{Context, Error};
 use serde::Serialize;
 
-use super::Table;
-use super::report::middle;
+use super::Testbed;
+use super::report::median_of_sorted;
 use super::usage::Snapshot;
 
 /// One value for Hubbub and one for the peer.
@@ -55,13 +55,14 @@ impl Cost {
 }
 
 /// Loads Hubbub (index 0) and then the peer (index 1). `load` returns the number of operations that it completed.
-pub fn round(tables: &mut [Table; 2], mut load: impl FnMut(usize, &mut Table) -> Result<u64, Error>) -> Result<Both<Cost>, Error> {
-    let snapshots = |tables: &[Table; 2]| anyhow::Ok([Snapshot::take(&tables[0].side.server)?, Snapshot::take(&tables[1].side.server)?]);
+pub fn round(testbeds: &mut [Testbed; 2], mut load: impl FnMut(usize, &mut Testbed) -> Result<u64, Error>) -> Result<Both<Cost>, Error> {
+    let snapshots =
+        |testbeds: &[Testbed; 2]| anyhow::Ok([Snapshot::take(&testbeds[0].running.server)?, Snapshot::take(&testbeds[1].running.server)?]);
     let mut costs = [Cost::default(); 2];
-    let mut before = snapshots(tables)?;
+    let mut before = snapshots(testbeds)?;
     for (loaded, name) in ["hubbub", "the peer"].into_iter().enumerate() {
-        costs[loaded].operations = load(loaded, &mut tables[loaded]).context(name)?;
-        let after = snapshots(tables)?;
+        costs[loaded].operations = load(loaded, &mut testbeds[loaded]).context(name)?;
+        let after = snapshots(testbeds)?;
         for (side, cost) in costs.iter_mut().enumerate() {
             let usage = after[side].since(&before[side]);
             cost.cpu_us += usage.cpu_us;
@@ -98,7 +99,7 @@ impl Comparison {
         ratios.sort_by(f64::total_cmp);
         Self {
             ratio: ratio(&total),
-            ratio_median: middle(&ratios),
+            ratio_median: median_of_sorted(&ratios),
             ratio_min: ratios.first().copied().unwrap_or(0.0),
             ratio_max: ratios.last().copied().unwrap_or(0.0),
             cpu_us: total.map(Cost::cpu_us_per_operation),

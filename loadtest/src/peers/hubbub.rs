@@ -1,5 +1,5 @@
-//! Our own node on the same terms: everybody has an account, is in one group and posts through the whole product.
-//! What is changed of its configuration is printed: everybody comes from one machine, and nobody may be cut off.
+//! Hubbub under the same conditions as its peers: every member has an account, belongs to one group room and posts through the full stack.
+//! The report lists the config overrides, which let all members connect from one machine without being disconnected.
 
 use std::net::TcpStream;
 
@@ -11,47 +11,47 @@ use schema::{Cmid, RoomId, ServerEvent};
 use tokio::runtime::Runtime;
 use uuid::Uuid;
 
-use super::adapter::{Adapter, Heard};
+use super::adapter::{Adapter, FrameKind};
 use super::server::Server;
-use super::{Launch, Layout, Side, websocket};
+use super::{Launch, Layout, RunningServer, websocket};
 use crate::client::{self, Socket, Target};
-use crate::load::told;
-use crate::people::{Person, enrol, make_rooms, source};
+use crate::load::progress_callback;
 use crate::process::{self, Process};
+use crate::users::{TestUser, create_rooms, provision, source};
 
-pub fn launch(launch: &Launch<'_>) -> Result<Side, Error> {
+pub fn launch(launch: &Launch<'_>) -> Result<RunningServer, Error> {
     eprintln!("hubbub: starting a node");
     let layout = launch.layout;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let cpus = (!launch.cpus.is_empty()).then(|| launch.cpus.to_vec());
-    let (node, people, rooms) = runtime.block_on(async {
-        let mut node = Process::start(launch.program, launch.folder, &process::counted_keys(), cpus).await?;
-        let users = layout.connections() + if launch.cold { layout.rooms } else { 0 };
-        let people = enrol(&node, "member", users as u32, &told("creating users", users)).await?;
+    let (node, users, rooms) = runtime.block_on(async {
+        let mut node = Process::start(launch.program, launch.folder, &process::benchmark_keys(), cpus).await?;
+        let user_count = layout.connections() + if launch.cold { layout.rooms } else { 0 };
+        let users = provision(&node, "member", user_count as u32, &progress_callback("creating users", user_count)).await?;
         // An owner connects to create the room, so a cold start needs owners who are not among the measured users.
         let extra_owner = |room| launch.cold.then_some(layout.connections() + room);
         let members: Vec<_> =
             (0..layout.rooms).map(|room| extra_owner(room).into_iter().chain(layout.members_of(room)).collect()).collect();
-        let rooms = make_rooms(node.target(), None, &people, &members, &told("creating rooms", layout.rooms)).await?;
+        let rooms = create_rooms(node.target(), None, &users, &members, &progress_callback("creating rooms", layout.rooms)).await?;
         let rooms = rooms.into_iter().map(|(room, _)| room).collect();
         if launch.cold {
             node.terminate().await?;
-            node.start_again().await?;
+            node.restart().await?;
         }
-        Ok::<_, Error>((node, people, rooms))
+        Ok::<_, Error>((node, users, rooms))
     })?;
     let heads = vec![0; layout.rooms];
-    let adapter = Box::new(Hubbub { target: node.target(), runtime, layout, people, rooms, heads, posted: 0 });
-    Ok(Side { server: Server::Ours(node), adapter })
+    let adapter = Box::new(Hubbub { target: node.target(), runtime, layout, users, rooms, heads, posted: 0 });
+    Ok(RunningServer { server: Server::Hubbub(node), adapter })
 }
 
 struct Hubbub {
     target: Target,
     runtime: Runtime,
     layout: Layout,
-    people: Vec<Person>,
+    users: Vec<TestUser>,
     rooms: Vec<RoomId>,
-    /// The heads of the rooms as their first members found them.
+    /// Each room's head when its first member connected.
     heads: Vec<u64>,
     posted: u32,
 }
@@ -59,7 +59,7 @@ struct Hubbub {
 impl Adapter for Hubbub {
     fn join(&mut self, member: usize, room: usize) -> Result<(TcpStream, Vec<u8>), Error> {
         let target = Target { source: Some(source(0, member as u32)), ..self.target };
-        let (stream, read, head) = self.runtime.block_on(say_hello(target, &self.people[member], self.rooms[room]))?;
+        let (stream, read, head) = self.runtime.block_on(connect(target, &self.users[member], self.rooms[room]))?;
         if member == self.layout.author(room) {
             self.heads[room] = head;
         }
@@ -67,19 +67,19 @@ impl Adapter for Hubbub {
         Ok((stream, read))
     }
 
-    fn split<'a>(&self, bytes: &'a [u8]) -> Result<Option<(usize, Heard<'a>)>, Error> {
-        let Some((length, heard)) = websocket::split(bytes)? else { return Ok(None) };
-        let heard = match heard {
-            Heard::Delivery(body) => what(body),
+    fn split<'a>(&self, bytes: &'a [u8]) -> Result<Option<(usize, FrameKind<'a>)>, Error> {
+        let Some((length, kind)) = websocket::split(bytes)? else { return Ok(None) };
+        let kind = match kind {
+            FrameKind::Delivery(body) => classify(body),
             other => other,
         };
-        Ok(Some((length, heard)))
+        Ok(Some((length, kind)))
     }
 
     fn post(&mut self, out: &mut BytesMut, room: usize, text: &str, seen: u64) {
         self.posted = self.posted.wrapping_add(1);
         let (id, cmid) = (self.posted, Cmid(Uuid::now_v7()));
-        // Where a node has to look for the same post begins behind what its author has seen.
+        // The node's search for a duplicate of this post starts after the last seq that the author has seen.
         let after = self.heads[room] + seen;
         let post = Post {
             id,
@@ -97,30 +97,30 @@ impl Adapter for Hubbub {
     }
 }
 
-/// By the name of the event, which comes first.
-fn what(body: &[u8]) -> Heard<'_> {
+/// Classifies a frame by its event name, which is the first JSON key.
+fn classify(body: &[u8]) -> FrameKind<'_> {
     if body.starts_with(br#"{"event":"#) {
-        Heard::Delivery(body)
+        FrameKind::Delivery(body)
     } else if [&br#"{"error":"#[..], br#"{"behind":"#, br#"{"gap":"#].iter().any(|name| body.starts_with(name)) {
-        Heard::Refused(body)
+        FrameKind::Refused(body)
     } else {
-        Heard::Other
+        FrameKind::Other
     }
 }
 
-/// Connects, says hello and waits for `ready`: the socket, what was read beyond, and the head of the room.
-async fn say_hello(target: Target, person: &Person, room: RoomId) -> Result<(TcpStream, Vec<u8>, u64), Error> {
+/// Connects, sends `hello` and waits for `ready`. Returns the socket, any bytes read ahead and the room's head.
+async fn connect(target: Target, user: &TestUser, room: RoomId) -> Result<(TcpStream, Vec<u8>, u64), Error> {
     let mut socket = Socket::open(target, Format::Json).await?;
-    let token = Some(person.tokens.access.clone());
-    socket.push(&ClientEvent::Hello(Hello { token, ticket: None, device: person.device, resume: Vec::new() }));
+    let token = Some(user.tokens.access.clone());
+    socket.push(&ClientEvent::Hello(Hello { token, ticket: None, device: user.device, resume: Vec::new() }));
     let ready = loop {
-        match socket.turn().await? {
-            Some(client::Heard::Event(event)) => {
+        match socket.receive().await? {
+            Some(client::Received::Event(event)) => {
                 if let ServerEvent::Ready(ready) = *event {
                     break ready;
                 }
             }
-            Some(client::Heard::Closed(code)) => return Err(client::Error::Closed(code).into()),
+            Some(client::Received::Closed(code)) => return Err(client::Error::Closed(code).into()),
             None => {}
         }
     };

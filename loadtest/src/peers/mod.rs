@@ -1,16 +1,15 @@
-//! Hubbub beside others that carry messages to many: the same rooms, members and posts, driven by the same loop, in turns
-//! in one run (ours, theirs, ours, theirs), so that what is printed is a ratio. Every delivery is counted and its number
-//! checked on both sides; a run in which one is lost fails.
+//! Compares Hubbub with other fan-out servers. Both sides get the same rooms, members and posts from the same event loop, in alternating
+//! rounds of one run, so the result is a ratio. Every delivery is counted and its number checked; a lost one fails the run.
 //!
-//! What differs is what a server promises of a message it delivered; each row says it in words. Installs nothing: it is
-//! told where the programs are.
+//! The servers differ in their persistence guarantees, which each row states. This module installs nothing: the caller supplies the paths
+//! of the programs.
 
 mod adapter;
 mod bun;
 mod centrifugo;
+mod clients;
 mod connect;
 mod cost;
-mod crowd;
 mod ejabberd;
 mod hubbub;
 mod nats;
@@ -32,7 +31,7 @@ use std::path::{Path, PathBuf};
 
 use adapter::Adapter;
 use anyhow::{Context, Error, ensure};
-use crowd::Crowd;
+use clients::Clients;
 use report::Pair;
 pub use report::{Report, Row, Sample};
 pub use results::Results;
@@ -51,10 +50,10 @@ pub const MEMBERS: usize = 100;
 #[group(id = "peers_options")]
 pub struct Options {
     /// Server to compare with and the path of its binary, such as `bun=PATH`
-    #[arg(long = "peer", value_name = "NAME=PATH", value_parser = pair)]
+    #[arg(long = "peer", value_name = "NAME=PATH", value_parser = parse_pair)]
     peers: Vec<(String, String)>,
     /// An unavailable server and the reason, to list in the report
-    #[arg(long = "missing", value_name = "NAME=REASON", value_parser = pair)]
+    #[arg(long = "missing", value_name = "NAME=REASON", value_parser = parse_pair)]
     missing: Vec<(String, String)>,
     /// Posts in flight per room in the `large-rooms` workload
     #[arg(long, value_delimiter = ',', default_value = "1,4,16")]
@@ -70,46 +69,45 @@ pub struct Options {
     ratio_max: Option<f64>,
 }
 
-fn pair(told: &str) -> Result<(String, String), String> {
-    let (name, rest) = told.split_once('=').ok_or("expected NAME=…")?;
+fn parse_pair(text: &str) -> Result<(String, String), String> {
+    let (name, rest) = text.split_once('=').ok_or("expected NAME=…")?;
     Ok((name.to_owned(), rest.to_owned()))
 }
 
-/// One that we measure ourselves against.
+/// A server that Hubbub is compared with.
 struct Peer {
     name: &'static str,
-    /// What it promises of a message that was delivered.
-    keeps: &'static str,
-    launch: fn(&Launch<'_>) -> Result<Side, Error>,
+    /// The server's persistence guarantee for a delivered message.
+    persistence: &'static str,
+    launch: fn(&Launch<'_>) -> Result<RunningServer, Error>,
 }
 
 const PEERS: &[Peer] = &[
-    Peer { name: "another-hubbub", keeps: "same as Hubbub (another build or configuration)", launch: hubbub::launch },
-    Peer { name: "bun", keeps: "nothing", launch: bun::launch },
-    Peer { name: "bun-our-bytes", keeps: "nothing; same payload size as Hubbub", launch: bun::launch_with_our_bytes },
-    Peer { name: "centrifugo", keeps: "memory, the last 100 of a room; resume by offset", launch: centrifugo::launch },
-    Peer { name: "socket.io", keeps: "nothing", launch: socketio::launch },
-    Peer { name: "nats", keeps: "nothing", launch: nats::launch },
-    Peer { name: "jetstream", keeps: "file, synced before the ack; resume by sequence", launch: nats::launch_jetstream },
-    Peer { name: "nchan", keeps: "memory, the last 100 of a room", launch: nchan::launch },
-    Peer { name: "ejabberd", keeps: "file, archived in SQLite and synced before it is delivered", launch: ejabberd::launch },
+    Peer { name: "another-hubbub", persistence: "same as Hubbub (another build or configuration)", launch: hubbub::launch },
+    Peer { name: "bun", persistence: "nothing", launch: bun::launch },
+    Peer { name: "bun-our-bytes", persistence: "nothing; same payload size as Hubbub", launch: bun::launch_with_hubbub_payload },
+    Peer { name: "centrifugo", persistence: "memory, the last 100 of a room; resume by offset", launch: centrifugo::launch },
+    Peer { name: "socket.io", persistence: "nothing", launch: socketio::launch },
+    Peer { name: "nats", persistence: "nothing", launch: nats::launch },
+    Peer { name: "jetstream", persistence: "file, synced before the ack; resume by sequence", launch: nats::launch_jetstream },
+    Peer { name: "nchan", persistence: "memory, the last 100 of a room", launch: nchan::launch },
+    Peer { name: "ejabberd", persistence: "file, archived in SQLite and synced before it is delivered", launch: ejabberd::launch },
 ];
 
-/// What a side is started from.
+/// The parameters for starting a server.
 struct Launch<'a> {
-    /// Where the program is.
     program: &'a Path,
-    /// For its configuration, data and log.
+    /// The directory for the server's configuration, data and log.
     folder: &'a Path,
-    /// The processors it may use; empty: all.
+    /// The cores that the server may use; empty means all.
     cpus: &'a [usize],
     layout: Layout,
     /// Whether no member may have connected before, and nothing may be cached from the setup.
     cold: bool,
 }
 
-/// One server that runs, and how to talk to it.
-struct Side {
+/// A running server and its protocol adapter.
+struct RunningServer {
     server: Server,
     adapter: Box<dyn Adapter>,
 }
@@ -128,18 +126,18 @@ impl Options {
                 let folder = tempfile::tempdir()?;
                 let (layout, cold) = (workload.layout(self.turns), workload == Workload::Connect);
                 let launch = Launch { program: server, folder: &folder.path().join("hubbub"), cpus: server_cpus(processors), layout, cold };
-                let theirs = Launch { program, folder: &folder.path().join(peer.name), ..launch };
-                let theirs = match require_files(layout).and_then(|()| Table::start(peer.launch, &theirs)) {
-                    Ok(theirs) => theirs,
+                let peer_launch = Launch { program, folder: &folder.path().join(peer.name), ..launch };
+                let peer_testbed = match require_files(layout).and_then(|()| Testbed::start(peer.launch, &peer_launch)) {
+                    Ok(testbed) => testbed,
                     Err(error) => {
                         results.report.missing.push((peer.name.to_owned(), format!("{workload}: {error:#}")));
                         continue;
                     }
                 };
-                let tables = &mut [Table::start(hubbub::launch, &launch).context("hubbub")?, theirs];
+                let testbeds = &mut [Testbed::start(hubbub::launch, &launch).context("hubbub")?, peer_testbed];
                 match workload.posts_per_second() {
-                    Some(rate) => results.open_loop.push(open_loop::compare(self, peer, workload, rate, tables).context(label)?),
-                    None => results.connect.push(connect::compare(peer, layout, tables).context(label)?),
+                    Some(rate) => results.open_loop.push(open_loop::compare(self, peer, workload, rate, testbeds).context(label)?),
+                    None => results.connect.push(connect::compare(peer, layout, testbeds).context(label)?),
                 }
             }
         }
@@ -153,14 +151,16 @@ impl Options {
         require_files(layout)?;
         let folder = tempfile::tempdir()?;
         let launch = Launch { program: server, folder: &folder.path().join("hubbub"), cpus: server_cpus(processors), layout, cold: false };
-        let mut ours = Table::start(hubbub::launch, &launch).context("hubbub")?;
+        let mut hubbub_testbed = Testbed::start(hubbub::launch, &launch).context("hubbub")?;
         let mut report = self.empty_report(processors);
         for (peer, program) in self.selected()? {
             let name = peer.name;
             eprintln!("{name}: starting");
-            // One that does not start is told in the table, and the others are measured; one that loses something ends the run.
-            match Table::start(peer.launch, &Launch { program, folder: &folder.path().join(name), ..launch }) {
-                Ok(theirs) => report.rows.extend(self.against(&mut ours, peer, theirs).with_context(|| format!("against {name}"))?),
+            // A peer that fails to start is listed as missing and the others are still measured. A lost delivery fails the run.
+            match Testbed::start(peer.launch, &Launch { program, folder: &folder.path().join(name), ..launch }) {
+                Ok(peer_testbed) => report
+                    .rows
+                    .extend(self.compare_with(&mut hubbub_testbed, peer, peer_testbed).with_context(|| format!("against {name}"))?),
                 Err(error) => report.missing.push((name.to_owned(), format!("{error:#}"))),
             }
         }
@@ -170,9 +170,9 @@ impl Options {
     fn validate(&self) -> Result<(), Error> {
         ensure!(!self.under_way.is_empty() && self.turns > 0 && self.turn_seconds > 0.0, "there is nothing to measure");
         ensure!(
-            self.under_way.iter().all(|n| (1..=room::UNDER_WAY_MAX).contains(n)),
+            self.under_way.iter().all(|n| (1..=room::IN_FLIGHT_MAX).contains(n)),
             "posts in flight must be between 1 and {}",
-            room::UNDER_WAY_MAX
+            room::IN_FLIGHT_MAX
         );
         Ok(())
     }
@@ -186,31 +186,32 @@ impl Options {
         Report { missing: self.missing.clone(), ..Report::new(processors) }
     }
 
-    fn against(&self, ours: &mut Table, peer: &Peer, mut theirs: Table) -> Result<Vec<Row>, Error> {
+    fn compare_with(&self, hubbub_testbed: &mut Testbed, peer: &Peer, mut peer_testbed: Testbed) -> Result<Vec<Row>, Error> {
         let mut rows = Vec::new();
-        for under_way in &self.under_way {
-            eprintln!("{}: {under_way} in flight per room", peer.name);
-            // Both have run hot once before anything counts: a compiler that works while it runs has had its chance.
-            for table in [&mut *ours, &mut theirs] {
-                table.turn(*under_way, self.turn_seconds)?;
+        for in_flight in &self.under_way {
+            eprintln!("{}: {in_flight} in flight per room", peer.name);
+            // A warm-up round for both servers lets a JIT compiler do its work before the measurement.
+            for testbed in [&mut *hubbub_testbed, &mut peer_testbed] {
+                testbed.run_round(*in_flight, self.turn_seconds)?;
             }
             let mut pairs = Vec::new();
             for _ in 0..self.turns {
-                let (ours, theirs) = (ours.turn(*under_way, self.turn_seconds)?, theirs.turn(*under_way, self.turn_seconds)?);
-                pairs.push(Pair { ours, theirs });
+                let (hubbub_sample, peer_sample) =
+                    (hubbub_testbed.run_round(*in_flight, self.turn_seconds)?, peer_testbed.run_round(*in_flight, self.turn_seconds)?);
+                pairs.push(Pair { ours: hubbub_sample, theirs: peer_sample });
             }
-            rows.push(Row::new(peer.name, theirs.side.server.version(), peer.keeps, *under_way, pairs));
+            rows.push(Row::new(peer.name, peer_testbed.running.server.version(), peer.persistence, *in_flight, pairs));
         }
         Ok(rows)
     }
 
-    /// Against the same peers: so many posts under way, so many turns, so long each.
-    pub fn briefly(&self, under_way: usize, turns: usize, turn_seconds: f64) -> Self {
-        Self { under_way: vec![under_way], turns, turn_seconds, ..self.clone() }
+    /// Returns options for the same peers with the given posts in flight, number of rounds and round duration.
+    pub fn with_rounds(&self, in_flight: usize, rounds: usize, round_seconds: f64) -> Self {
+        Self { under_way: vec![in_flight], turns: rounds, turn_seconds: round_seconds, ..self.clone() }
     }
 
-    /// The first row that is over the bound that was asked for.
-    pub fn over<'a>(&self, report: &'a Report) -> Option<&'a Row> {
+    /// Returns the first row whose ratio exceeds `--ratio-max`.
+    pub fn first_row_over_limit<'a>(&self, report: &'a Report) -> Option<&'a Row> {
         report.rows.iter().find(|row| self.ratio_max.is_some_and(|max| row.ratio > max))
     }
 }
@@ -228,34 +229,34 @@ fn require_files(layout: Layout) -> Result<(), Error> {
 }
 
 /// A server and the generator's connections to it.
-struct Table {
-    side: Side,
-    crowd: Crowd,
+struct Testbed {
+    running: RunningServer,
+    clients: Clients,
 }
 
-impl Table {
+impl Testbed {
     /// Starts the server and, unless the start is cold, connects every member.
-    fn start(start: fn(&Launch<'_>) -> Result<Side, Error>, launch: &Launch<'_>) -> Result<Self, Error> {
+    fn start(start: fn(&Launch<'_>) -> Result<RunningServer, Error>, launch: &Launch<'_>) -> Result<Self, Error> {
         std::fs::create_dir_all(launch.folder)?;
-        let mut table = Self { side: start(launch)?, crowd: Crowd::new(launch.layout)? };
+        let mut testbed = Self { running: start(launch)?, clients: Clients::new(launch.layout)? };
         if !launch.cold {
-            table.join(launch.layout.connections())?;
+            testbed.join(launch.layout.connections())?;
         }
-        Ok(table)
+        Ok(testbed)
     }
 
     fn join(&mut self, count: usize) -> Result<(), Error> {
-        self.crowd.join(self.side.adapter.as_mut(), count).with_context(|| self.side.server.last_words())
+        self.clients.join(self.running.adapter.as_mut(), count).with_context(|| self.running.server.log_tail())
     }
 
-    fn turn(&mut self, under_way: usize, seconds: f64) -> Result<Sample, Error> {
-        let taken = self.crowd.turn(self.side.adapter.as_mut(), &self.side.server, under_way, seconds);
-        taken.with_context(|| self.side.server.last_words())
+    fn run_round(&mut self, in_flight: usize, seconds: f64) -> Result<Sample, Error> {
+        let sample = self.clients.run_round(self.running.adapter.as_mut(), &self.running.server, in_flight, seconds);
+        sample.with_context(|| self.running.server.log_tail())
     }
 }
 
-/// What a program says of itself: its first line, and of that the last word.
-fn said(command: &mut std::process::Command) -> Result<String, Error> {
+/// Runs `command` and returns the last word of its first output line.
+fn version_from_output(command: &mut std::process::Command) -> Result<String, Error> {
     let program = command.get_program().to_string_lossy().into_owned();
     let output = command.output().with_context(|| format!("cannot start {program}"))?;
     let out = if output.stdout.is_empty() { output.stderr } else { output.stdout };
@@ -263,15 +264,15 @@ fn said(command: &mut std::process::Command) -> Result<String, Error> {
     Ok(line.split_whitespace().next_back().unwrap_or_default().to_owned())
 }
 
-/// The first file of this name under a folder.
-fn below(folder: &Path, name: &str) -> Option<PathBuf> {
+/// Searches `folder` recursively for the first file named `name`.
+fn find_file(folder: &Path, name: &str) -> Option<PathBuf> {
     let entries: Vec<_> = std::fs::read_dir(folder).ok()?.flatten().map(|entry| entry.path()).collect();
-    let here = entries.iter().find(|path| path.file_name().is_some_and(|found| found == name)).cloned();
-    here.or_else(|| entries.iter().filter(|path| path.is_dir() && !path.is_symlink()).find_map(|path| below(path, name)))
+    let found_here = entries.iter().find(|path| path.file_name().is_some_and(|found| found == name)).cloned();
+    found_here.or_else(|| entries.iter().filter(|path| path.is_dir() && !path.is_symlink()).find_map(|path| find_file(path, name)))
 }
 
-/// Where Debian's packages keep their libraries, in a folder that they were unpacked into.
-fn libraries(folder: &Path) -> std::ffi::OsString {
+/// Returns the library search path for Debian packages that were unpacked into `folder`.
+fn library_path(folder: &Path) -> std::ffi::OsString {
     let folders = [format!("usr/lib/{}-linux-gnu", std::env::consts::ARCH), "usr/lib".to_owned()];
     std::env::join_paths(folders.map(|inner| folder.join(inner))).unwrap_or_default()
 }

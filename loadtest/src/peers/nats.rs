@@ -1,6 +1,6 @@
-//! NATS: a room is a subject that its members subscribe to, a post is published to it. Core keeps nothing. JetStream keeps
-//! what we keep: a stream in files, synced before the publisher's ack and before anybody has the message, and a consumer for
-//! each member that could resume from a sequence; members do not ack, as ours do not.
+//! NATS: a room is a subject that its members subscribe to. Core NATS persists nothing. JetStream matches Hubbub's guarantees: a
+//! file-backed stream that is synced before the ack and before delivery, and a consumer per member that could resume from a sequence
+//! number. As with Hubbub, members do not acknowledge deliveries.
 
 use std::net::{SocketAddr, TcpStream};
 use std::process::Command;
@@ -9,24 +9,24 @@ use anyhow::{Error, bail, ensure};
 use bytes::BytesMut;
 use serde_json::json;
 
-use super::adapter::{Adapter, Heard, Talk, find};
+use super::adapter::{Adapter, BlockingConnection, FrameKind, find};
 use super::server::Server;
-use super::{Launch, Layout, Side};
+use super::{Launch, Layout, RunningServer};
 use crate::process::free_address;
 
-/// Nobody is asked whether they are still there, and nobody is cut off for being slow: both cost, and neither is measured.
+/// Disables pings and slow-consumer disconnects: both cost CPU, and neither is measured.
 const CONFIGURATION: &str = include_str!("../../peers/nats.conf");
 const JETSTREAM: &str = include_str!("../../peers/jetstream.conf");
 
-pub fn launch(launch: &Launch<'_>) -> Result<Side, Error> {
+pub fn launch(launch: &Launch<'_>) -> Result<RunningServer, Error> {
     let (server, address) = start(launch, CONFIGURATION)?;
-    Ok(Side { server, adapter: Box::new(Nats { address, keeps: false, layout: launch.layout }) })
+    Ok(RunningServer { server, adapter: Box::new(Nats { address, is_jetstream: false, layout: launch.layout }) })
 }
 
-pub fn launch_jetstream(launch: &Launch<'_>) -> Result<Side, Error> {
+pub fn launch_jetstream(launch: &Launch<'_>) -> Result<RunningServer, Error> {
     let (server, address) = start(launch, &format!("{CONFIGURATION}{JETSTREAM}"))?;
-    make_streams(address, launch.layout.rooms)?;
-    Ok(Side { server, adapter: Box::new(Nats { address, keeps: true, layout: launch.layout }) })
+    create_streams(address, launch.layout.rooms)?;
+    Ok(RunningServer { server, adapter: Box::new(Nats { address, is_jetstream: true, layout: launch.layout }) })
 }
 
 fn start(launch: &Launch<'_>, configuration: &str) -> Result<(Server, SocketAddr), Error> {
@@ -35,61 +35,61 @@ fn start(launch: &Launch<'_>, configuration: &str) -> Result<(Server, SocketAddr
     std::fs::write(&file, configuration.replace("ADDRESS", &address.to_string()).replace("FOLDER", &launch.folder.display().to_string()))?;
     let mut command = Command::new(launch.program);
     command.arg("--config").arg(file);
-    let version = super::said(Command::new(launch.program).arg("--version"))?;
+    let version = super::version_from_output(Command::new(launch.program).arg("--version"))?;
     Ok((Server::start(command, launch.folder, launch.cpus, address, version)?, address))
 }
 
-/// A stream for each room: each has its own sequence, as our rooms have.
-fn make_streams(address: SocketAddr, rooms: usize) -> Result<(), Error> {
-    let mut talk = connect(address)?;
-    talk.say(b"SUB answers 1\r\n")?;
+/// Creates one stream per room, so that each has its own sequence like a Hubbub room.
+fn create_streams(address: SocketAddr, rooms: usize) -> Result<(), Error> {
+    let mut connection = connect(address)?;
+    connection.send(b"SUB answers 1\r\n")?;
     for room in 0..rooms {
         let stream = json!({
             "name": format!("room{room}"), "subjects": [format!("room.{room}")], "storage": "file", "retention": "limits", "num_replicas": 1,
         });
-        ask(&mut talk, &format!("$JS.API.STREAM.CREATE.room{room}"), &stream)?;
+        call_api(&mut connection, &format!("$JS.API.STREAM.CREATE.room{room}"), &stream)?;
     }
     Ok(())
 }
 
-/// One request of JetStream's interface, answered on the subject `answers`.
-fn ask(talk: &mut Talk, subject: &str, request: &serde_json::Value) -> Result<(), Error> {
+/// Sends a JetStream API request and waits for the response on the subject `answers`.
+fn call_api(connection: &mut BlockingConnection, subject: &str, request: &serde_json::Value) -> Result<(), Error> {
     let body = request.to_string();
-    talk.say(format!("PUB {subject} answers {}\r\n{body}\r\n", body.len()).as_bytes())?;
-    let whole = |buffer: &[u8]| {
+    connection.send(format!("PUB {subject} answers {}\r\n{body}\r\n", body.len()).as_bytes())?;
+    let frame_end = |buffer: &[u8]| {
         matches!(split(buffer), Ok(Some(_)) | Err(_))
             .then(|| split(buffer).map_or(buffer.len(), |frame| frame.map_or(0, |(length, _)| length)))
     };
     loop {
-        let frame = talk.until("the JetStream response", whole)?;
+        let frame = connection.read_until("the JetStream response", frame_end)?;
         match split(&frame)? {
-            Some((_, Heard::Delivery(answer))) => {
-                ensure!(find(answer, b"\"error\"").is_none(), "{subject} was refused: {}", String::from_utf8_lossy(answer));
+            Some((_, FrameKind::Delivery(response))) => {
+                ensure!(find(response, b"\"error\"").is_none(), "{subject} was refused: {}", String::from_utf8_lossy(response));
                 return Ok(());
             }
-            Some((_, Heard::Ping(pong))) => talk.say(&pong)?,
-            Some((_, Heard::Other)) => {}
+            Some((_, FrameKind::Ping(pong))) => connection.send(&pong)?,
+            Some((_, FrameKind::Other)) => {}
             other => bail!("expected a response, received {other:?}"),
         }
     }
 }
 
-fn connect(address: SocketAddr) -> Result<Talk, Error> {
-    let mut talk = Talk::open(address)?;
-    talk.until_bytes(b"\r\n")?;
-    talk.say(b"CONNECT {\"verbose\":false,\"pedantic\":false,\"headers\":false,\"protocol\":1,\"echo\":true}\r\n")?;
-    flush(&mut talk)?;
-    Ok(talk)
+fn connect(address: SocketAddr) -> Result<BlockingConnection, Error> {
+    let mut connection = BlockingConnection::open(address)?;
+    connection.read_until_bytes(b"\r\n")?;
+    connection.send(b"CONNECT {\"verbose\":false,\"pedantic\":false,\"headers\":false,\"protocol\":1,\"echo\":true}\r\n")?;
+    flush(&mut connection)?;
+    Ok(connection)
 }
 
-/// Everything before it has been taken in once the pong is there.
-fn flush(talk: &mut Talk) -> Result<(), Error> {
-    talk.say(b"PING\r\n")?;
-    talk.until_bytes(b"PONG\r\n").map(drop)
+/// Waits for a pong, which proves that the server has processed all earlier commands.
+fn flush(connection: &mut BlockingConnection) -> Result<(), Error> {
+    connection.send(b"PING\r\n")?;
+    connection.read_until_bytes(b"PONG\r\n").map(drop)
 }
 
-/// The first protocol message: a line, and behind the line of a `MSG` so many bytes as it says.
-fn split(bytes: &[u8]) -> Result<Option<(usize, Heard<'_>)>, Error> {
+/// Splits off the first protocol message: a line and, for `MSG`, the payload whose length it states.
+fn split(bytes: &[u8]) -> Result<Option<(usize, FrameKind<'_>)>, Error> {
     let Some(line_bytes) = find(bytes, b"\r\n") else { return Ok(None) };
     let (line, start) = (&bytes[..line_bytes], line_bytes + 2);
     if line.starts_with(b"MSG ") {
@@ -98,29 +98,29 @@ fn split(bytes: &[u8]) -> Result<Option<(usize, Heard<'_>)>, Error> {
         let Some(body) = bytes.get(start..start + length + 2) else { return Ok(None) };
         let body = &body[..length];
         let is_ack = body.starts_with(b"{\"stream\":");
-        return Ok(Some((start + length + 2, if is_ack { Heard::Other } else { Heard::Delivery(body) })));
+        return Ok(Some((start + length + 2, if is_ack { FrameKind::Other } else { FrameKind::Delivery(body) })));
     }
-    let heard = if line == b"PING" {
-        Heard::Ping(b"PONG\r\n".to_vec())
+    let kind = if line == b"PING" {
+        FrameKind::Ping(b"PONG\r\n".to_vec())
     } else if line.starts_with(b"-ERR") {
-        Heard::Refused(line)
+        FrameKind::Refused(line)
     } else {
-        Heard::Other
+        FrameKind::Other
     };
-    Ok(Some((start, heard)))
+    Ok(Some((start, kind)))
 }
 
 struct Nats {
     address: SocketAddr,
-    keeps: bool,
+    is_jetstream: bool,
     layout: Layout,
 }
 
 impl Adapter for Nats {
     fn join(&mut self, member: usize, room: usize) -> Result<(TcpStream, Vec<u8>), Error> {
-        let mut talk = connect(self.address)?;
-        if self.keeps {
-            talk.say(format!("SUB answers.{member} 1\r\nSUB member.{member} 2\r\n").as_bytes())?;
+        let mut connection = connect(self.address)?;
+        if self.is_jetstream {
+            connection.send(format!("SUB answers.{member} 1\r\nSUB member.{member} 2\r\n").as_bytes())?;
             let consumer = json!({
                 "stream_name": format!("room{room}"),
                 "config": {
@@ -128,24 +128,24 @@ impl Adapter for Nats {
                     "mem_storage": true, "inactive_threshold": 3_600_000_000_000u64, "max_deliver": 1,
                 },
             });
-            let answers = consumer.to_string();
-            talk.say(format!("PUB $JS.API.CONSUMER.CREATE.room{room} answers.{member} {}\r\n{answers}\r\n", answers.len()).as_bytes())?;
-            let answer = talk.until_bytes(b"}\r\n")?;
-            ensure!(find(&answer, b"\"error\"").is_none(), "cannot create a consumer: {}", String::from_utf8_lossy(&answer));
+            let body = consumer.to_string();
+            connection.send(format!("PUB $JS.API.CONSUMER.CREATE.room{room} answers.{member} {}\r\n{body}\r\n", body.len()).as_bytes())?;
+            let response = connection.read_until_bytes(b"}\r\n")?;
+            ensure!(find(&response, b"\"error\"").is_none(), "cannot create a consumer: {}", String::from_utf8_lossy(&response));
         } else {
-            talk.say(format!("SUB room.{room} 1\r\n").as_bytes())?;
+            connection.send(format!("SUB room.{room} 1\r\n").as_bytes())?;
         }
-        flush(&mut talk)?;
-        Ok(talk.into_parts())
+        flush(&mut connection)?;
+        Ok(connection.into_parts())
     }
 
-    fn split<'a>(&self, bytes: &'a [u8]) -> Result<Option<(usize, Heard<'a>)>, Error> {
+    fn split<'a>(&self, bytes: &'a [u8]) -> Result<Option<(usize, FrameKind<'a>)>, Error> {
         split(bytes)
     }
 
     fn post(&mut self, out: &mut BytesMut, room: usize, text: &str, _seen: u64) {
-        let answers = if self.keeps { format!("answers.{} ", self.layout.author(room)) } else { String::new() };
-        out.extend_from_slice(format!("PUB room.{room} {answers}{}\r\n{text}\r\n", text.len()).as_bytes());
+        let reply_subject = if self.is_jetstream { format!("answers.{} ", self.layout.author(room)) } else { String::new() };
+        out.extend_from_slice(format!("PUB room.{room} {reply_subject}{}\r\n{text}\r\n", text.len()).as_bytes());
     }
 }
 
@@ -154,12 +154,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_message_is_whole_with_its_last_byte_and_an_ack_is_no_delivery() {
+    fn split_waits_for_complete_messages_and_ignores_acks() {
         let bytes = b"MSG room.1 1 5\r\nhello\r\nPING\r\n";
         assert_eq!(split(&bytes[..22]).unwrap(), None);
-        assert_eq!(split(bytes).unwrap(), Some((23, Heard::Delivery(b"hello"))));
-        assert_eq!(split(&bytes[23..]).unwrap(), Some((6, Heard::Ping(b"PONG\r\n".to_vec()))));
-        assert_eq!(split(b"MSG answers.0 1 14\r\n{\"stream\":\"a\"}\r\n").unwrap(), Some((36, Heard::Other)));
-        assert_eq!(split(b"-ERR 'no'\r\n").unwrap(), Some((11, Heard::Refused(b"-ERR 'no'"))));
+        assert_eq!(split(bytes).unwrap(), Some((23, FrameKind::Delivery(b"hello"))));
+        assert_eq!(split(&bytes[23..]).unwrap(), Some((6, FrameKind::Ping(b"PONG\r\n".to_vec()))));
+        assert_eq!(split(b"MSG answers.0 1 14\r\n{\"stream\":\"a\"}\r\n").unwrap(), Some((36, FrameKind::Other)));
+        assert_eq!(split(b"-ERR 'no'\r\n").unwrap(), Some((11, FrameKind::Refused(b"-ERR 'no'"))));
     }
 }

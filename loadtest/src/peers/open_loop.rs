@@ -6,11 +6,11 @@ use std::time::Instant;
 use anyhow::{Context, Error, ensure};
 use serde::Serialize;
 
+use super::clients::STALL_TIMEOUT;
 use super::cost::{self, Both, Comparison};
-use super::crowd::SILENCE_MAX;
-use super::room::UNDER_WAY_MAX;
+use super::room::IN_FLIGHT_MAX;
 use super::schedule::{self, Arrival};
-use super::{Layout, Options, Peer, Table, Workload};
+use super::{Layout, Options, Peer, Testbed, Workload};
 use crate::measure::Latencies;
 
 #[derive(Debug, Serialize)]
@@ -39,25 +39,25 @@ pub struct Timings {
     delivered: Latencies,
 }
 
-pub fn compare(options: &Options, peer: &Peer, workload: Workload, rate: f64, tables: &mut [Table; 2]) -> Result<OpenLoopRow, Error> {
+pub fn compare(options: &Options, peer: &Peer, workload: Workload, rate: f64, testbeds: &mut [Testbed; 2]) -> Result<OpenLoopRow, Error> {
     let layout = workload.layout(options.turns);
     let posts = (rate * options.turn_seconds).ceil() as usize;
     // The warm-up reaches every room, however short the rounds are.
     let warm_up = schedule::poisson(0, layout.rooms, rate, posts.max(layout.rooms));
-    cost::round(tables, |_, table| play(table, layout, &warm_up, &mut Timings::default()))?;
+    cost::round(testbeds, |_, testbed| play(testbed, layout, &warm_up, &mut Timings::default()))?;
     let (mut timings, mut rounds) = (<[Timings; 2]>::default(), Vec::new());
     for round in 1..=options.turns {
         let schedule = schedule::poisson(round as u64, layout.rooms, rate, posts);
-        let costs = cost::round(tables, |side, table| play(table, layout, &schedule, &mut timings[side]))?;
-        let Both { ours, theirs } = costs.map(cost::Cost::cpu_us_per_operation);
-        eprintln!("{}, {workload}: round {round} of {}: {ours:.1} | {theirs:.1} µs per delivery", peer.name, options.turns);
+        let costs = cost::round(testbeds, |side, testbed| play(testbed, layout, &schedule, &mut timings[side]))?;
+        let Both { ours: hubbub_us, theirs: peer_us } = costs.map(cost::Cost::cpu_us_per_operation);
+        eprintln!("{}, {workload}: round {round} of {}: {hubbub_us:.1} | {peer_us:.1} µs per delivery", peer.name, options.turns);
         rounds.push(costs);
     }
     let (cpu, timings) = (Comparison::new(rounds), Both::from(timings));
     Ok(OpenLoopRow {
         workload,
         peer: peer.name,
-        version: tables[1].side.server.version().to_owned(),
+        version: testbeds[1].running.server.version().to_owned(),
         layout,
         posts_per_second: rate,
         context_switches_per_post: cpu.total.map(|cost| cost.context_switches as f64 / (posts * options.turns) as f64),
@@ -70,14 +70,14 @@ pub fn compare(options: &Options, peer: &Peer, workload: Workload, rate: f64, ta
 }
 
 /// Sends the scheduled posts and waits until every member has received them. Returns the number of deliveries.
-pub fn play(table: &mut Table, layout: Layout, schedule: &[Arrival], timings: &mut Timings) -> Result<u64, Error> {
-    send_and_receive(table, layout, schedule, timings).with_context(|| table.side.server.last_words())
+pub fn play(testbed: &mut Testbed, layout: Layout, schedule: &[Arrival], timings: &mut Timings) -> Result<u64, Error> {
+    send_and_receive(testbed, layout, schedule, timings).with_context(|| testbed.running.server.log_tail())
 }
 
-fn send_and_receive(table: &mut Table, layout: Layout, schedule: &[Arrival], timings: &mut Timings) -> Result<u64, Error> {
-    let (crowd, adapter) = (&mut table.crowd, table.side.adapter.as_mut());
+fn send_and_receive(testbed: &mut Testbed, layout: Layout, schedule: &[Arrival], timings: &mut Timings) -> Result<u64, Error> {
+    let (clients, adapter) = (&mut testbed.clients, testbed.running.adapter.as_mut());
     // The scheduled time of each post in flight, by room and post number.
-    let mut scheduled_us = vec![[0; UNDER_WAY_MAX]; layout.rooms];
+    let mut scheduled_us = vec![[0; IN_FLIGHT_MAX]; layout.rooms];
     let (mut pending, mut received, expected) = (schedule.iter().peekable(), 0, (schedule.len() * layout.members) as u64);
     let start = Instant::now();
     let now_us = || start.elapsed().as_micros() as u64;
@@ -86,18 +86,18 @@ fn send_and_receive(table: &mut Table, layout: Layout, schedule: &[Arrival], tim
         while let Some(arrival) = pending.next_if(|arrival| arrival.at <= start.elapsed()) {
             let at_us = arrival.at.as_micros() as u64;
             timings.sent.record(now_us() - at_us);
-            let post = crowd.post_now(adapter, arrival.room)?;
-            scheduled_us[arrival.room][post as usize % UNDER_WAY_MAX] = at_us;
+            let post = clients.post_now(adapter, arrival.room)?;
+            scheduled_us[arrival.room][post as usize % IN_FLIGHT_MAX] = at_us;
         }
         if let Some(next) = pending.peek() {
-            crowd.wake_after(next.at.saturating_sub(start.elapsed()))?;
+            clients.wake_after(next.at.saturating_sub(start.elapsed()))?;
         }
-        crowd.hear(adapter, &mut |room, post| {
-            timings.delivered.record(now_us() - scheduled_us[room][post as usize % UNDER_WAY_MAX]);
+        clients.receive(adapter, &mut |room, post| {
+            timings.delivered.record(now_us() - scheduled_us[room][post as usize % IN_FLIGHT_MAX]);
             received += 1;
             last_delivery = Instant::now();
         })?;
-        ensure!(last_delivery.elapsed() < SILENCE_MAX, "deliveries stalled at {received} of {expected}");
+        ensure!(last_delivery.elapsed() < STALL_TIMEOUT, "deliveries stalled at {received} of {expected}");
     }
     Ok(received)
 }

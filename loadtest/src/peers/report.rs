@@ -1,17 +1,16 @@
-//! What came of it, as a table for people and JSON for machines: medians of the ratios of neighbouring turns, with the
-//! least and the greatest of them.
+//! The results of the `large-rooms` workload, as a table and as JSON: the median, minimum and maximum of the ratios of paired rounds.
 
 use std::fmt;
 
 use serde::Serialize;
 
-/// One turn of one side.
+/// One round of one server.
 #[derive(Clone, Copy, Debug, Serialize)]
 pub struct Sample {
     pub deliveries: u64,
     pub seconds: f64,
     pub server_cpu_us: u64,
-    /// Of the program that drives both.
+    /// CPU time of the load generator.
     pub own_cpu_us: u64,
 }
 
@@ -19,7 +18,7 @@ impl Sample {
     fn cpu_us(&self) -> f64 {
         self.server_cpu_us as f64 / self.deliveries.max(1) as f64
     }
-    fn own_us(&self) -> f64 {
+    fn generator_us(&self) -> f64 {
         self.own_cpu_us as f64 / self.deliveries.max(1) as f64
     }
     fn per_second(&self) -> f64 {
@@ -43,10 +42,11 @@ impl Pair {
 pub struct Row {
     pub peer: String,
     pub version: String,
-    /// What it promises of a message that was delivered.
+    /// The peer's persistence guarantee for a delivered message.
     pub keeps: &'static str,
+    /// Posts in flight per room.
     pub under_way: usize,
-    /// Our CPU per delivery over theirs: the median of the pairs, the least, the greatest.
+    /// Hubbub's CPU time per delivery divided by the peer's: the median, minimum and maximum over all pairs.
     pub ratio: f64,
     pub ratio_least: f64,
     pub ratio_greatest: f64,
@@ -56,35 +56,35 @@ pub struct Row {
 }
 
 impl Row {
-    pub fn new(peer: &str, version: &str, keeps: &'static str, under_way: usize, pairs: Vec<Pair>) -> Self {
+    pub fn new(peer: &str, version: &str, persistence: &'static str, in_flight: usize, pairs: Vec<Pair>) -> Self {
         let ratios = sorted(&pairs, Pair::ratio);
         Self {
             peer: peer.to_owned(),
             version: version.to_owned(),
-            keeps,
-            under_way,
-            ratio: middle(&ratios),
+            keeps: persistence,
+            under_way: in_flight,
+            ratio: median_of_sorted(&ratios),
             ratio_least: ratios.first().copied().unwrap_or(0.0),
             ratio_greatest: ratios.last().copied().unwrap_or(0.0),
-            ours_cpu_us: middle(&sorted(&pairs, |pair| pair.ours.cpu_us())),
-            theirs_cpu_us: middle(&sorted(&pairs, |pair| pair.theirs.cpu_us())),
+            ours_cpu_us: median_of_sorted(&sorted(&pairs, |pair| pair.ours.cpu_us())),
+            theirs_cpu_us: median_of_sorted(&sorted(&pairs, |pair| pair.theirs.cpu_us())),
             pairs,
         }
     }
 
-    fn median(&self, what: impl Fn(&Pair) -> f64) -> f64 {
-        middle(&sorted(&self.pairs, what))
+    fn median(&self, value_of: impl Fn(&Pair) -> f64) -> f64 {
+        median_of_sorted(&sorted(&self.pairs, value_of))
     }
 }
 
-fn sorted(pairs: &[Pair], what: impl Fn(&Pair) -> f64) -> Vec<f64> {
-    let mut values: Vec<f64> = pairs.iter().map(what).collect();
+fn sorted(pairs: &[Pair], value_of: impl Fn(&Pair) -> f64) -> Vec<f64> {
+    let mut values: Vec<f64> = pairs.iter().map(value_of).collect();
     values.sort_by(f64::total_cmp);
     values
 }
 
-/// The median; of an even number of values the mean of the two in the middle.
-pub fn middle(sorted: &[f64]) -> f64 {
+/// For an even number of values, returns the mean of the two middle ones.
+pub fn median_of_sorted(sorted: &[f64]) -> f64 {
     match (sorted.len(), sorted.len() / 2) {
         (0, _) => 0.0,
         (length, half) if length % 2 == 0 => (sorted[half - 1] + sorted[half]) / 2.0,
@@ -95,19 +95,19 @@ pub fn middle(sorted: &[f64]) -> f64 {
 #[derive(Debug, Serialize)]
 pub struct Report {
     pub machine: String,
-    /// What our node's configuration was changed to.
+    /// Hubbub's config overrides, as `section.key=value`.
     pub changed: Vec<String>,
     pub rows: Vec<Row>,
-    /// Who could not be measured, and why.
+    /// The peers that could not be measured, each with the reason.
     pub missing: Vec<(String, String)>,
 }
 
 impl Report {
     pub fn new(processors: usize) -> Self {
         let kernel = std::fs::read_to_string("/proc/sys/kernel/osrelease").unwrap_or_default();
-        let placed = if processors > 1 { "servers on the first, harness on the last" } else { "shared, so results are noisy" };
-        let machine = format!("{processors} cores ({placed}), Linux {}", kernel.trim());
-        let changed = crate::process::counted_keys().iter().map(|(section, key, value)| format!("{section}.{key}={value}")).collect();
+        let placement = if processors > 1 { "servers on the first, harness on the last" } else { "shared, so results are noisy" };
+        let machine = format!("{processors} cores ({placement}), Linux {}", kernel.trim());
+        let changed = crate::process::benchmark_keys().iter().map(|(section, key, value)| format!("{section}.{key}={value}")).collect();
         Self { machine, changed, rows: Vec::new(), missing: Vec::new() }
     }
 }
@@ -131,8 +131,9 @@ impl fmt::Display for Report {
             "in flight", "ours µs", "theirs µs", "ratio", "least–most", "generator µs", "deliveries/s"
         )?;
         for row in &self.rows {
-            let (own_ours, own_theirs) = (row.median(|pair| pair.ours.own_us()), row.median(|pair| pair.theirs.own_us()));
-            let (pace, their_pace) = (row.median(|pair| pair.ours.per_second()), row.median(|pair| pair.theirs.per_second()));
+            let (hubbub_generator_us, peer_generator_us) =
+                (row.median(|pair| pair.ours.generator_us()), row.median(|pair| pair.theirs.generator_us()));
+            let (hubbub_rate, peer_rate) = (row.median(|pair| pair.ours.per_second()), row.median(|pair| pair.theirs.per_second()));
             writeln!(
                 f,
                 "{:22} {:>9} {:>9.2} {:>9.2} {:>7} {:>13} {:>15} {:>15}  {}",
@@ -142,29 +143,30 @@ impl fmt::Display for Report {
                 row.theirs_cpu_us,
                 format!("{:.2}×", row.ratio),
                 format!("{:.2}–{:.2}", row.ratio_least, row.ratio_greatest),
-                format!("{own_ours:.2} | {own_theirs:.2}"),
-                format!("{:.0} k | {:.0} k", pace / 1000.0, their_pace / 1000.0),
+                format!("{hubbub_generator_us:.2} | {peer_generator_us:.2}"),
+                format!("{:.0} k | {:.0} k", hubbub_rate / 1000.0, peer_rate / 1000.0),
                 row.keeps
             )?;
         }
-        write!(f, "{}", self.generator())
+        write!(f, "{}", self.generator_note())
     }
 }
 
 impl Report {
-    /// Whether what was measured may be the measuring program.
-    fn generator(&self) -> String {
-        let bound = |row: &&Row| {
-            row.median(|pair| pair.ours.own_us() / pair.ours.cpu_us()) > 1.0
-                || row.median(|pair| pair.theirs.own_us() / pair.theirs.cpu_us()) > 1.0
+    /// States whether the load generator may have been the bottleneck.
+    fn generator_note(&self) -> String {
+        let is_generator_bound = |row: &&Row| {
+            row.median(|pair| pair.ours.generator_us() / pair.ours.cpu_us()) > 1.0
+                || row.median(|pair| pair.theirs.generator_us() / pair.theirs.cpu_us()) > 1.0
         };
-        let bound: Vec<_> = self.rows.iter().filter(bound).map(|row| format!("{} at {}", row.peer, row.under_way)).collect();
-        if bound.is_empty() {
+        let affected: Vec<_> =
+            self.rows.iter().filter(is_generator_bound).map(|row| format!("{} at {}", row.peer, row.under_way)).collect();
+        if affected.is_empty() {
             return "\nThe generator used less CPU than either server in every row: it was not the bottleneck.\n".to_owned();
         }
         format!(
             "\nThe generator used more CPU than the server in these rows, so CPU per delivery was measured\nbelow full load: {}.\n",
-            bound.join(", ")
+            affected.join(", ")
         )
     }
 }
@@ -173,20 +175,20 @@ impl Report {
 mod tests {
     use super::*;
 
-    fn pair(ours: u64, theirs: u64) -> Pair {
+    fn pair(hubbub_cpu_us: u64, peer_cpu_us: u64) -> Pair {
         let sample = |cpu| Sample { deliveries: 100, seconds: 1.0, server_cpu_us: cpu, own_cpu_us: 50 };
-        Pair { ours: sample(ours), theirs: sample(theirs) }
+        Pair { ours: sample(hubbub_cpu_us), theirs: sample(peer_cpu_us) }
     }
 
     #[test]
-    fn the_ratio_is_the_median_of_neighbouring_turns() {
+    fn ratio_is_the_median_of_paired_rounds() {
         let row = Row::new("bun", "1", "nothing", 4, vec![pair(100, 100), pair(900, 300), pair(120, 100)]);
         assert_eq!((row.ratio, row.ratio_least, row.ratio_greatest), (1.2, 1.0, 3.0));
         assert_eq!(Row::new("bun", "1", "nothing", 4, vec![pair(100, 100), pair(300, 100)]).ratio, 2.0);
     }
 
     #[test]
-    fn a_peer_that_could_not_be_measured_is_told() {
+    fn report_lists_peers_that_were_not_measured() {
         let mut report = Report::new(2);
         report.missing.push(("bun".into(), "npm is missing".into()));
         assert!(report.to_string().contains("bun                    not measured: npm is missing"));

@@ -1,36 +1,36 @@
-//! Pure. One room as the loop counts it: which posts are under way, and which are over because every member has them.
+//! Pure. Tracks which of a room's posts are in flight and which have reached every member.
 
-pub const UNDER_WAY_MAX: usize = 64;
+pub const IN_FLIGHT_MAX: usize = 64;
 
 #[derive(Debug)]
 pub struct Room {
     members: usize,
     pub posted: u64,
-    /// Posts up to this one are with every member.
-    pub over: u64,
-    /// How many members have a post, by its number modulo the most that may be under way.
-    having: [usize; UNDER_WAY_MAX],
+    /// Every member has received the posts up to this number.
+    pub completed: u64,
+    /// Deliveries of each post in flight, indexed by post number modulo `IN_FLIGHT_MAX`.
+    delivery_counts: [usize; IN_FLIGHT_MAX],
 }
 
 impl Room {
-    pub fn of(members: usize) -> Self {
-        Self { members, posted: 0, over: 0, having: [0; UNDER_WAY_MAX] }
+    pub fn new(members: usize) -> Self {
+        Self { members, posted: 0, completed: 0, delivery_counts: [0; IN_FLIGHT_MAX] }
     }
 
-    pub fn under_way(&self) -> usize {
-        (self.posted - self.over) as usize
+    pub fn in_flight(&self) -> usize {
+        (self.posted - self.completed) as usize
     }
 
-    /// One more member has a post. False: nobody posted that, or everybody has it already.
+    /// Returns `false` if the post was never sent or has already reached every member.
     #[must_use]
-    pub fn delivered(&mut self, number: u64) -> bool {
-        if number <= self.over || number > self.posted {
+    pub fn record_delivery(&mut self, number: u64) -> bool {
+        if number <= self.completed || number > self.posted {
             return false;
         }
-        self.having[number as usize % UNDER_WAY_MAX] += 1;
-        while self.over < self.posted && self.having[(self.over + 1) as usize % UNDER_WAY_MAX] == self.members {
-            self.over += 1;
-            self.having[self.over as usize % UNDER_WAY_MAX] = 0;
+        self.delivery_counts[number as usize % IN_FLIGHT_MAX] += 1;
+        while self.completed < self.posted && self.delivery_counts[(self.completed + 1) as usize % IN_FLIGHT_MAX] == self.members {
+            self.completed += 1;
+            self.delivery_counts[self.completed as usize % IN_FLIGHT_MAX] = 0;
         }
         true
     }
@@ -43,26 +43,26 @@ mod tests {
     const MEMBERS: usize = 100;
 
     #[test]
-    fn a_post_is_over_when_every_member_has_it_and_not_before() {
-        let mut room = Room { posted: 2, ..Room::of(MEMBERS) };
+    fn post_completes_only_when_every_member_has_received_it() {
+        let mut room = Room { posted: 2, ..Room::new(MEMBERS) };
         for _ in 0..MEMBERS {
-            assert!(room.delivered(2));
+            assert!(room.record_delivery(2));
         }
-        assert_eq!((room.over, room.under_way()), (0, 2));
+        assert_eq!((room.completed, room.in_flight()), (0, 2));
         for _ in 1..MEMBERS {
-            assert!(room.delivered(1));
+            assert!(room.record_delivery(1));
         }
-        assert_eq!(room.over, 0);
-        assert!(room.delivered(1));
-        assert_eq!((room.over, room.under_way()), (2, 0));
+        assert_eq!(room.completed, 0);
+        assert!(room.record_delivery(1));
+        assert_eq!((room.completed, room.in_flight()), (2, 0));
     }
 
     #[test]
-    fn what_nobody_posted_or_all_have_is_refused() {
-        let mut room = Room { posted: 1, ..Room::of(MEMBERS) };
-        assert!(!room.delivered(2));
-        assert!(!room.delivered(0));
-        (0..MEMBERS).for_each(|_| assert!(room.delivered(1)));
-        assert!(!room.delivered(1));
+    fn unsent_or_completed_posts_are_rejected() {
+        let mut room = Room { posted: 1, ..Room::new(MEMBERS) };
+        assert!(!room.record_delivery(2));
+        assert!(!room.record_delivery(0));
+        (0..MEMBERS).for_each(|_| assert!(room.record_delivery(1)));
+        assert!(!room.record_delivery(1));
     }
 }

@@ -1,5 +1,5 @@
-//! A peer's server as processes: started in a group of its own on given processors, measured with all that it started,
-//! ended as a group. Knows nothing of what it serves.
+//! Manages a server's processes: starts them in their own process group on the given cores, measures them with all descendants, and kills
+//! the group on drop.
 
 use std::fs::{self, File};
 use std::net::{SocketAddr, TcpStream};
@@ -13,12 +13,12 @@ use rustix::process::{Pid, Signal, kill_process_group};
 
 use crate::process;
 
-const START_MAX: Duration = Duration::from_secs(60);
+const START_TIMEOUT: Duration = Duration::from_secs(60);
 
 pub enum Server {
-    /// Our node has its own keeper.
-    Ours(process::Process),
-    Theirs {
+    /// `Process` manages the node's lifetime.
+    Hubbub(process::Process),
+    Peer {
         child: Child,
         log: PathBuf,
         version: String,
@@ -26,13 +26,13 @@ pub enum Server {
 }
 
 impl Server {
-    /// Starts it with its output in `log` in its folder, and waits until its address takes connections.
+    /// Starts the server with its output in `folder/log`, and waits until `address` accepts connections.
     pub fn start(mut command: Command, folder: &Path, cpus: &[usize], address: SocketAddr, version: String) -> Result<Self, Error> {
         let log = folder.join("log");
         let out = File::options().create(true).append(true).open(&log)?;
         command.stdin(Stdio::null()).stdout(out.try_clone()?).stderr(out).current_dir(folder).process_group(0);
         let (program, cpus) = (command.get_program().to_string_lossy().into_owned(), cpus.to_vec());
-        // A child inherits the processors of the thread that makes it.
+        // A child process inherits the CPU affinity of the thread that spawns it.
         let spawned = std::thread::spawn(move || {
             if !cpus.is_empty() {
                 process::pin(&cpus)?;
@@ -41,20 +41,25 @@ impl Server {
         });
         let spawned = spawned.join().unwrap_or_else(|_| Err(std::io::Error::other("the launcher thread panicked")));
         let child = spawned.with_context(|| format!("cannot start {program}"))?;
-        let mut server = Self::Theirs { child, log, version };
-        server.until_ready(address)?;
+        let mut server = Self::Peer { child, log, version };
+        server.wait_until_ready(address)?;
         Ok(server)
     }
 
-    fn until_ready(&mut self, address: SocketAddr) -> Result<(), Error> {
-        let begun = Instant::now();
+    fn wait_until_ready(&mut self, address: SocketAddr) -> Result<(), Error> {
+        let started = Instant::now();
         while TcpStream::connect(address).is_err() {
-            if let Self::Theirs { child, .. } = self
+            if let Self::Peer { child, .. } = self
                 && let Some(status) = child.try_wait()?
             {
-                bail!("the server exited during start-up ({status}); {}", self.last_words());
+                bail!("the server exited during start-up ({status}); {}", self.log_tail());
             }
-            anyhow::ensure!(begun.elapsed() < START_MAX, "the server was not ready after {} s; {}", START_MAX.as_secs(), self.last_words());
+            anyhow::ensure!(
+                started.elapsed() < START_TIMEOUT,
+                "the server was not ready after {} s; {}",
+                START_TIMEOUT.as_secs(),
+                self.log_tail()
+            );
             std::thread::sleep(Duration::from_millis(20));
         }
         Ok(())
@@ -62,24 +67,24 @@ impl Server {
 
     pub fn version(&self) -> &str {
         match self {
-            Self::Ours(_) => env!("CARGO_PKG_VERSION"),
-            Self::Theirs { version, .. } => version,
+            Self::Hubbub(_) => env!("CARGO_PKG_VERSION"),
+            Self::Peer { version, .. } => version,
         }
     }
 
-    pub fn last_words(&self) -> String {
-        let words = match self {
-            Self::Ours(node) => node.last_words(),
-            Self::Theirs { log, .. } => {
+    pub fn log_tail(&self) -> String {
+        let tail = match self {
+            Self::Hubbub(node) => node.log_tail(),
+            Self::Peer { log, .. } => {
                 let log = fs::read_to_string(log).unwrap_or_default();
                 let lines: Vec<_> = log.lines().collect();
                 lines[lines.len().saturating_sub(20)..].join("\n")
             }
         };
-        format!("end of the server's log:\n{words}")
+        format!("end of the server's log:\n{tail}")
     }
 
-    /// User and system time of it and of everything it started, in microseconds.
+    /// User and system CPU time of the server and its descendants, in microseconds.
     pub fn cpu_us(&self) -> Result<u64, Error> {
         let ticks: u64 = self.process_tree()?.iter().map(|process| process.ticks).sum();
         Ok(ticks * 1_000_000 / rustix::param::clock_ticks_per_second())
@@ -92,8 +97,8 @@ impl Server {
 
     fn process_tree(&self) -> Result<Vec<Usage>, Error> {
         let root = match self {
-            Self::Ours(node) => node.pid(),
-            Self::Theirs { child, .. } => child.id(),
+            Self::Hubbub(node) => node.pid(),
+            Self::Peer { child, .. } => child.id(),
         };
         let all = processes()?;
         let (mut tree, mut at) = (vec![root], 0);
@@ -108,27 +113,27 @@ impl Server {
 /// User and system time of this process.
 pub fn own_cpu_us() -> Result<u64, Error> {
     let stat = fs::read_to_string("/proc/self/stat")?;
-    let own = read_stat(&stat).context("cannot read the process's resource usage")?;
-    Ok(own.ticks * 1_000_000 / rustix::param::clock_ticks_per_second())
+    let usage = parse_stat(&stat).context("cannot read the process's resource usage")?;
+    Ok(usage.ticks * 1_000_000 / rustix::param::clock_ticks_per_second())
 }
 
 #[derive(Debug, PartialEq, Eq)]
 struct Usage {
     pid: u32,
     parent: u32,
-    /// With those of its children that ended and were waited for.
+    /// Includes children that have exited and were waited for.
     ticks: u64,
 }
 
 fn processes() -> Result<Vec<Usage>, Error> {
     let folders = fs::read_dir("/proc").context("cannot read CPU time without /proc")?;
     let numbered = folders.flatten().filter(|entry| entry.file_name().to_string_lossy().bytes().all(|byte| byte.is_ascii_digit()));
-    // One that ends meanwhile is not there to be read.
-    Ok(numbered.filter_map(|entry| read_stat(&fs::read_to_string(entry.path().join("stat")).ok()?)).collect())
+    // Processes that exit during the scan are skipped.
+    Ok(numbered.filter_map(|entry| parse_stat(&fs::read_to_string(entry.path().join("stat")).ok()?)).collect())
 }
 
-/// A line of /proc/<pid>/stat; the program's name in it may hold anything.
-fn read_stat(stat: &str) -> Option<Usage> {
+/// Parses a line of `/proc/<pid>/stat`, in which the program name may contain any character.
+fn parse_stat(stat: &str) -> Option<Usage> {
     let (pid, rest) = stat.split_once(' ')?;
     let (_, after_name) = rest.rsplit_once(')')?;
     let fields: Vec<&str> = after_name.split_whitespace().collect();
@@ -138,7 +143,7 @@ fn read_stat(stat: &str) -> Option<Usage> {
 
 impl Drop for Server {
     fn drop(&mut self) {
-        if let Self::Theirs { child, .. } = self {
+        if let Self::Peer { child, .. } = self {
             if let Some(group) = Pid::from_raw(child.id() as i32) {
                 kill_process_group(group, Signal::KILL).ok();
             }
@@ -152,9 +157,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_line_of_stat_is_read_past_any_name() {
+    fn stat_line_is_parsed_despite_parentheses_in_the_name() {
         let line = "4711 (a (b) c) S 1 4711 4711 0 -1 4194304 100 0 0 0 25 17 3 2 20 0 4 0 100 1 1";
-        assert_eq!(read_stat(line), Some(Usage { pid: 4711, parent: 1, ticks: 47 }));
-        assert_eq!(read_stat("4711 (a) S 1"), None);
+        assert_eq!(parse_stat(line), Some(Usage { pid: 4711, parent: 1, ticks: 47 }));
+        assert_eq!(parse_stat("4711 (a) S 1"), None);
     }
 }

@@ -1,42 +1,42 @@
-//! Pure. What is posted: 128 bytes that say which post of which room they are, so that the one who receives them can tell
-//! whether it is the next, whatever the server wraps around them.
+//! Pure. The text of a post: 128 bytes that contain its room and number, so that a recipient can check the order regardless of the server's
+//! envelope.
 
 use std::fmt::Write;
 
 pub const TEXT_BYTES: usize = 128;
-const MARK: &[u8] = b"post #";
-const REST: &str = "The quick brown fox jumps over the lazy dog, and the dog, who has seen this all before, sleeps on";
+const PREFIX: &[u8] = b"post #";
+const FILLER: &str = "The quick brown fox jumps over the lazy dog, and the dog, who has seen this all before, sleeps on";
 
-const _: () = assert!(REST.len() == TEXT_BYTES - 31);
+const _: () = assert!(FILLER.len() == TEXT_BYTES - 31);
 
 /// Writes the text of a post. `room` must be below 10,000.
 pub fn write(text: &mut String, room: usize, number: u64) {
     text.clear();
-    let written = write!(text, "post #{number:010} to room {room:04}: {REST}");
+    let written = write!(text, "post #{number:010} to room {room:04}: {FILLER}");
     debug_assert!(written.is_ok() && text.len() == TEXT_BYTES, "{text}");
 }
 
-/// Finds the text where it was the last time, counted from a frame's end: what a server adds has mostly the same length.
+/// Locates the text in a frame. It first tries the previous offset from the frame's end, because envelopes rarely change length.
 #[derive(Debug, Default)]
 pub struct Finder {
     from_end: usize,
 }
 
 impl Finder {
-    /// The room and the number of the post in a frame; `None`: there is no whole text in it.
+    /// Returns the room and post number, or `None` if the frame contains no intact text.
     pub fn find(&mut self, frame: &[u8]) -> Option<(usize, u64)> {
-        let guess = frame.len().checked_sub(self.from_end).and_then(|at| frame.get(at..)).filter(|text| text.starts_with(MARK));
+        let guess = frame.len().checked_sub(self.from_end).and_then(|at| frame.get(at..)).filter(|text| text.starts_with(PREFIX));
         let text = match guess {
             Some(text) => text,
             None => {
-                let at = frame.windows(MARK.len()).position(|window| window == MARK)?;
+                let at = frame.windows(PREFIX.len()).position(|window| window == PREFIX)?;
                 self.from_end = frame.len() - at;
                 &frame[at..]
             }
         };
         let text = text.get(..TEXT_BYTES)?;
-        let whole = &text[31..] == REST.as_bytes() && &text[16..25] == b" to room ";
-        Some((digits(&text[25..29])? as usize, digits(&text[6..16])?)).filter(|_| whole)
+        let is_intact = &text[31..] == FILLER.as_bytes() && &text[16..25] == b" to room ";
+        Some((digits(&text[25..29])? as usize, digits(&text[6..16])?)).filter(|_| is_intact)
     }
 }
 
@@ -49,7 +49,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_text_is_found_whatever_is_around_it() {
+    fn text_is_found_inside_any_envelope() {
         let (mut text, mut finder) = (String::new(), Finder::default());
         for (before, after) in [("", ""), ("{\"text\":\"", "\"}"), ("{\"post\":1,\"text\":\"", "\"}"), ("", "</body><id>77</id>")] {
             write(&mut text, 1999, 1_234_567);
@@ -59,7 +59,7 @@ mod tests {
     }
 
     #[test]
-    fn half_a_text_and_an_altered_one_are_none() {
+    fn truncated_or_altered_text_is_not_found() {
         let (mut text, mut finder) = (String::new(), Finder::default());
         write(&mut text, 7, 12);
         assert_eq!(finder.find(&text.as_bytes()[..100]), None);

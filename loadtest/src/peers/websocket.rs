@@ -1,65 +1,65 @@
-//! WebSocket for the adapters: a blocking handshake, and frames where they lie. Answers pings; refuses what no server that
-//! is measured here sends (fragments, masks).
+//! A minimal WebSocket client for the adapters: a blocking handshake and in-place frame parsing. It answers pings and rejects fragmented or
+//! masked frames, which none of the measured servers sends.
 
 use std::net::SocketAddr;
 
 use anyhow::{Error, bail, ensure};
 use bytes::BytesMut;
 
-use super::adapter::{Heard, Talk};
+use super::adapter::{BlockingConnection, FrameKind};
 use crate::client::frame;
 
 const CLOSE: u8 = 8;
 const PING: u8 = 9;
 
-/// Connects and shakes hands.
-pub fn open(address: SocketAddr, path: &str) -> Result<Talk, Error> {
-    let mut talk = Talk::open(address)?;
+/// Connects and performs the WebSocket handshake.
+pub fn open(address: SocketAddr, path: &str) -> Result<BlockingConnection, Error> {
+    let mut connection = BlockingConnection::open(address)?;
     let request = format!(
         "GET {path} HTTP/1.1\r\nHost: {address}\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n\
          Sec-WebSocket-Key: {}\r\n\r\n",
         fastwebsockets::handshake::generate_key(),
     );
-    talk.say(request.as_bytes())?;
-    let head = talk.until_bytes(b"\r\n\r\n")?;
+    connection.send(request.as_bytes())?;
+    let head = connection.read_until_bytes(b"\r\n\r\n")?;
     ensure!(head.starts_with(b"HTTP/1.1 101"), "WebSocket upgrade failed: {:?}", String::from_utf8_lossy(&head));
-    Ok(talk)
+    Ok(connection)
 }
 
-/// The first frame: its length, and its text if it is one.
-pub fn split(bytes: &[u8]) -> Result<Option<(usize, Heard<'_>)>, Error> {
-    let Some(head) = frame::head_of(bytes)? else { return Ok(None) };
-    let length = head.head_bytes + head.body_bytes;
-    let Some(body) = bytes.get(head.head_bytes..length) else { return Ok(None) };
+/// Returns the length and kind of the first frame, or `None` if it is incomplete.
+pub fn split(bytes: &[u8]) -> Result<Option<(usize, FrameKind<'_>)>, Error> {
+    let Some(head) = frame::parse_header(bytes)? else { return Ok(None) };
+    let length = head.header_bytes + head.body_bytes;
+    let Some(body) = bytes.get(head.header_bytes..length) else { return Ok(None) };
     ensure!(head.fin, "unexpected fragmented message");
-    let heard = match head.opcode {
-        frame::TEXT | frame::BINARY => Heard::Delivery(body),
+    let kind = match head.opcode {
+        frame::TEXT | frame::BINARY => FrameKind::Delivery(body),
         CLOSE => bail!("the server closed the connection: {:?}", String::from_utf8_lossy(body)),
         PING => {
             let mut pong = BytesMut::new();
             frame::write(&mut pong, frame::PONG, body, rand::random());
-            Heard::Ping(pong.to_vec())
+            FrameKind::Ping(pong.to_vec())
         }
-        _ => Heard::Other,
+        _ => FrameKind::Other,
     };
-    Ok(Some((length, heard)))
+    Ok(Some((length, kind)))
 }
 
-/// Appends a text.
+/// Appends a text frame.
 pub fn write(out: &mut BytesMut, text: &[u8]) {
     frame::write(out, frame::TEXT, text, rand::random());
 }
 
-/// Reads the next text before the loop takes over.
-pub fn read(talk: &mut Talk, what: &str) -> Result<Vec<u8>, Error> {
-    let whole = |buffer: &[u8]| match split(buffer) {
+/// Reads the next message during the blocking handshake.
+pub fn read(connection: &mut BlockingConnection, expected: &str) -> Result<Vec<u8>, Error> {
+    let frame_end = |buffer: &[u8]| match split(buffer) {
         Ok(Some((length, _))) => Some(length),
         Ok(None) => None,
         Err(_) => Some(buffer.len()),
     };
-    let frame = talk.until(what, whole)?;
+    let frame = connection.read_until(expected, frame_end)?;
     match split(&frame)? {
-        Some((_, Heard::Delivery(body))) => Ok(body.to_vec()),
-        other => bail!("expected {what}, received {other:?}"),
+        Some((_, FrameKind::Delivery(body))) => Ok(body.to_vec()),
+        other => bail!("expected {expected}, received {other:?}"),
     }
 }

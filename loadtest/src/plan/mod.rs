@@ -1,161 +1,162 @@
-//! Pure. What every virtual user does at which moment of a run: an endless care for order, no clock at all. The same
-//! scenario gives the same plan everywhere, and workers that each carry out their part carry out the whole.
+//! Pure. The schedule of every virtual user's actions, in time order. A scenario gives the same plan on every machine, and the workers'
+//! shares add up to the whole plan.
 
-mod crowd;
 mod load;
+mod population;
 mod random;
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
-pub use crowd::{Crowd, Room};
+pub use population::{Population, Room};
 pub use random::Random;
 
-use crate::measure::Deed;
+use crate::measure::ActionKind;
 use crate::scenario::{Persona, Scenario, Think};
 use load::LoadCurve;
 use random::Weights;
 
-/// Actions a second that a scenario intends at a moment, over all its people.
+/// Returns the scheduled actions per second at `at_s`, summed over all users.
 pub fn intended_per_second(scenario: &Scenario, at_s: f64) -> f64 {
-    let shares: f64 = scenario.persona.values().map(|persona| persona.share).sum();
-    let each: f64 = scenario.persona.values().map(|persona| persona.share * persona.per_minute / 60.0).sum();
-    LoadCurve::of(&scenario.phase).load_at(at_s * 1e6) * each / shares.max(f64::MIN_POSITIVE) * f64::from(scenario.people.users)
+    let total_share: f64 = scenario.persona.values().map(|persona| persona.share).sum();
+    let weighted_rate: f64 = scenario.persona.values().map(|persona| persona.share * persona.per_minute / 60.0).sum();
+    LoadCurve::of(&scenario.phase).load_at(at_s * 1e6) * weighted_rate / total_share.max(f64::MIN_POSITIVE)
+        * f64::from(scenario.people.users)
 }
 
-/// Something that somebody is to do at a time.
+/// An action that a user is scheduled to perform.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Intended {
-    /// After the first phase began.
+pub struct PlannedAction {
+    /// Time since the start of the first phase.
     pub at_us: u64,
     pub user: u32,
-    pub what: Doing,
+    pub what: Activity,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Doing {
-    /// `bytes`: of the text, where there is one.
-    Act { deed: Deed, room: u32, bytes: u32 },
-    /// The phone has no network for so long.
+pub enum Activity {
+    /// Performs an action in a room. `bytes` is the text length, if the action has a text.
+    Act { deed: ActionKind, room: u32, bytes: u32 },
+    /// Goes offline for `us` microseconds.
     Away { us: u64 },
 }
 
-/// One worker's part of a scenario's plan, in order of time.
+/// One worker's share of a scenario's plan, in time order.
 #[derive(Debug)]
 pub struct Plan {
     scenario: Scenario,
-    crowd: Crowd,
+    population: Population,
     curve: LoadCurve,
-    personas: Vec<Habits>,
-    people: Vec<Person>,
-    /// (when, place in `people`, whether it is the network's turn).
-    next: BinaryHeap<Reverse<(u64, usize, bool)>>,
+    personas: Vec<PersonaSampler>,
+    schedules: Vec<UserSchedule>,
+    /// Entries are (time, index into `schedules`, whether it is a flap).
+    queue: BinaryHeap<Reverse<(u64, usize, bool)>>,
 }
 
-/// What a persona does, ready to be chosen from.
+/// A persona with its action weights prepared for sampling.
 #[derive(Debug)]
-struct Habits {
+struct PersonaSampler {
     persona: Persona,
-    deeds: Vec<Deed>,
+    kinds: Vec<ActionKind>,
     weights: Weights,
 }
 
 #[derive(Debug)]
-struct Person {
+struct UserSchedule {
     user: u32,
     random: Random,
-    /// Load that has gone by until their next action, in microseconds at load 1.
+    /// The cumulative load at which the user's next action is due, in microseconds at load 1.
     load_us: f64,
     rooms: Weights,
 }
 
 impl Plan {
     pub fn of(scenario: &Scenario, worker: u32, workers: u32) -> Self {
-        Self::with_crowd(scenario, Crowd::of(scenario), worker, workers)
+        Self::with_population(scenario, Population::of(scenario), worker, workers)
     }
 
-    /// The same plan in less memory: `crowd` knows the rooms of this worker's users only.
+    /// Builds the same plan in less memory: its population knows the rooms of this worker's users only.
     pub(crate) fn for_worker(scenario: &Scenario, worker: u32, workers: u32) -> Self {
-        Self::with_crowd(scenario, Crowd::for_worker(scenario, worker, workers), worker, workers)
+        Self::with_population(scenario, Population::for_worker(scenario, worker, workers), worker, workers)
     }
 
-    fn with_crowd(scenario: &Scenario, crowd: Crowd, worker: u32, workers: u32) -> Self {
+    fn with_population(scenario: &Scenario, population: Population, worker: u32, workers: u32) -> Self {
         let curve = LoadCurve::of(&scenario.phase);
-        let personas: Vec<_> = scenario.persona.values().map(Habits::of).collect();
-        let mut plan = Self { scenario: scenario.clone(), crowd, curve, personas, people: Vec::new(), next: BinaryHeap::new() };
+        let personas: Vec<_> = scenario.persona.values().map(PersonaSampler::of).collect();
+        let mut plan = Self { scenario: scenario.clone(), population, curve, personas, schedules: Vec::new(), queue: BinaryHeap::new() };
         for user in 0..scenario.people.users {
-            if plan.crowd.worker(user, workers) != worker {
+            if plan.population.worker(user, workers) != worker {
                 continue;
             }
             let mut random = Random::of(scenario.seed, u64::from(user) + (1 << 32));
-            let habits = &plan.personas[usize::from(plan.crowd.personas[user as usize])];
-            let load_us = habits.pause_us(&mut random).map_or(f64::INFINITY, |pause| match habits.persona.think {
-                Think::Exponential => pause,
-                // Not all at the same moment.
-                Think::Constant => pause * random.unit(),
+            let sampler = &plan.personas[usize::from(plan.population.personas[user as usize])];
+            let load_us = sampler.think_time_us(&mut random).map_or(f64::INFINITY, |think_time| match sampler.persona.think {
+                Think::Exponential => think_time,
+                // A random offset keeps users from acting simultaneously.
+                Think::Constant => think_time * random.unit(),
             });
-            let first_flap = habits.persona.flaps.map(|flaps| (flaps.every.us() as f64 * random.unit()) as u64);
-            let rooms = plan.crowd.rooms_of(user).iter().map(|room| plan.crowd.rooms[*room as usize].weight);
+            let first_flap = sampler.persona.flaps.map(|flaps| (flaps.every.us() as f64 * random.unit()) as u64);
+            let rooms = plan.population.rooms_of(user).iter().map(|room| plan.population.rooms[*room as usize].weight);
             let rooms = Weights::of(rooms);
-            let place = plan.people.len();
-            plan.people.push(Person { user, random, load_us, rooms });
-            plan.line_up(place);
+            let index = plan.schedules.len();
+            plan.schedules.push(UserSchedule { user, random, load_us, rooms });
+            plan.schedule_next_action(index);
             if let Some(at_us) = first_flap {
-                plan.next.push(Reverse((at_us, place, true)));
+                plan.queue.push(Reverse((at_us, index, true)));
             }
         }
         plan
     }
 
-    pub fn crowd(&self) -> &Crowd {
-        &self.crowd
+    pub fn population(&self) -> &Population {
+        &self.population
     }
 
-    /// The users of this part, in the order of their numbers.
+    /// This worker's users, in ascending order.
     pub fn users(&self) -> impl Iterator<Item = u32> {
-        self.people.iter().map(|person| person.user)
+        self.schedules.iter().map(|schedule| schedule.user)
     }
 
-    fn line_up(&mut self, place: usize) {
-        if let Some(at_us) = self.curve.when(self.people[place].load_us) {
-            self.next.push(Reverse((at_us, place, false)));
+    fn schedule_next_action(&mut self, index: usize) {
+        if let Some(at_us) = self.curve.time_at(self.schedules[index].load_us) {
+            self.queue.push(Reverse((at_us, index, false)));
         }
     }
 
-    fn flap(&mut self, at_us: u64, place: usize) -> Option<Intended> {
-        let user = self.people[place].user;
-        let flaps = self.personas[usize::from(self.crowd.personas[user as usize])].persona.flaps?;
-        if at_us >= self.scenario.lasts_us() {
+    fn flap(&mut self, at_us: u64, index: usize) -> Option<PlannedAction> {
+        let user = self.schedules[index].user;
+        let flaps = self.personas[usize::from(self.population.personas[user as usize])].persona.flaps?;
+        if at_us >= self.scenario.duration_us() {
             return None;
         }
-        self.next.push(Reverse((at_us + flaps.every.us(), place, true)));
-        Some(Intended { at_us, user, what: Doing::Away { us: flaps.away.us() } })
+        self.queue.push(Reverse((at_us + flaps.every.us(), index, true)));
+        Some(PlannedAction { at_us, user, what: Activity::Away { us: flaps.away.us() } })
     }
 
-    fn act(&mut self, at_us: u64, place: usize) -> Option<Intended> {
-        let person = &mut self.people[place];
-        let (user, habits) = (person.user, &self.personas[usize::from(self.crowd.personas[person.user as usize])]);
-        let deed = habits.deeds[habits.weights.choose(&mut person.random)?];
-        let room = person.rooms.choose(&mut person.random);
-        let (least, most) = habits.persona.text_bytes.bounds();
-        let bytes = person.random.between(least, most);
-        person.load_us += habits.pause_us(&mut person.random)?;
-        self.line_up(place);
-        // Who is in no room has nothing to do.
-        let room = self.crowd.rooms_of(user)[room?];
-        Some(Intended { at_us, user, what: Doing::Act { deed, room, bytes } })
+    fn act(&mut self, at_us: u64, index: usize) -> Option<PlannedAction> {
+        let schedule = &mut self.schedules[index];
+        let (user, sampler) = (schedule.user, &self.personas[usize::from(self.population.personas[schedule.user as usize])]);
+        let kind = sampler.kinds[sampler.weights.choose(&mut schedule.random)?];
+        let room = schedule.rooms.choose(&mut schedule.random);
+        let (min, max) = sampler.persona.text_bytes.bounds();
+        let bytes = schedule.random.between(min, max);
+        schedule.load_us += sampler.think_time_us(&mut schedule.random)?;
+        self.schedule_next_action(index);
+        // A user without rooms does nothing.
+        let room = self.population.rooms_of(user)[room?];
+        Some(PlannedAction { at_us, user, what: Activity::Act { deed: kind, room, bytes } })
     }
 }
 
-impl Habits {
+impl PersonaSampler {
     fn of(persona: &Persona) -> Self {
         let (names, weights): (Vec<_>, Vec<_>) = persona.actions.iter().map(|(name, weight)| (name.as_str(), *weight)).unzip();
-        let deeds = names.into_iter().filter_map(Deed::of).collect();
-        Self { persona: persona.clone(), deeds, weights: Weights::of(weights) }
+        let kinds = names.into_iter().filter_map(ActionKind::of).collect();
+        Self { persona: persona.clone(), kinds, weights: Weights::of(weights) }
     }
 
-    /// Load between two actions; `None`: never.
-    fn pause_us(&self, random: &mut Random) -> Option<f64> {
+    /// Samples the time between two actions at load 1. Returns `None` if the persona never acts.
+    fn think_time_us(&self, random: &mut Random) -> Option<f64> {
         if self.persona.per_minute <= 0.0 {
             return None;
         }
@@ -168,13 +169,13 @@ impl Habits {
 }
 
 impl Iterator for Plan {
-    type Item = Intended;
-    fn next(&mut self) -> Option<Intended> {
+    type Item = PlannedAction;
+    fn next(&mut self) -> Option<PlannedAction> {
         loop {
-            let Reverse((at_us, place, is_network)) = self.next.pop()?;
-            let intended = if is_network { self.flap(at_us, place) } else { self.act(at_us, place) };
-            if intended.is_some() {
-                return intended;
+            let Reverse((at_us, index, is_flap)) = self.queue.pop()?;
+            let action = if is_flap { self.flap(at_us, index) } else { self.act(at_us, index) };
+            if action.is_some() {
+                return action;
             }
         }
     }

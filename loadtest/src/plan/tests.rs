@@ -1,4 +1,4 @@
-//! What a plan promises, on small scenarios.
+//! Tests of plan properties on small scenarios.
 
 use std::collections::HashMap;
 
@@ -16,7 +16,7 @@ fn scenario(more: &str) -> Scenario {
 }
 
 #[test]
-fn the_same_seed_gives_the_same_plan_and_another_seed_another() {
+fn seed_determines_the_plan() {
     let mut scenario = scenario("");
     let first: Vec<_> = Plan::of(&scenario, 0, 1).collect();
     assert_eq!(first, Plan::of(&scenario, 0, 1).collect::<Vec<_>>());
@@ -25,9 +25,9 @@ fn the_same_seed_gives_the_same_plan_and_another_seed_another() {
 }
 
 #[test]
-fn workers_together_carry_out_the_plan_of_one() {
+fn worker_plans_add_up_to_the_whole_plan() {
     let scenario = scenario("flaps = { every = \"15s\", away = \"2s\" }\n");
-    let key = |it: &Intended| (it.at_us, it.user);
+    let key = |action: &PlannedAction| (action.at_us, action.user);
     let mut one: Vec<_> = Plan::of(&scenario, 0, 1).collect();
     let mut three: Vec<_> = (0..3).flat_map(|worker| Plan::of(&scenario, worker, 3)).collect();
     one.sort_by_key(key);
@@ -36,59 +36,60 @@ fn workers_together_carry_out_the_plan_of_one() {
 }
 
 #[test]
-fn the_plan_is_in_order_of_time_and_ends_with_the_phases() {
+fn plan_is_in_time_order_and_ends_with_the_phases() {
     let plan: Vec<_> = Plan::of(&scenario(""), 0, 1).collect();
-    assert!(plan.is_sorted_by_key(|it| it.at_us));
-    assert!(plan.last().is_some_and(|it| it.at_us < 60_000_000));
+    assert!(plan.is_sorted_by_key(|action| action.at_us));
+    assert!(plan.last().is_some_and(|action| action.at_us < 60_000_000));
 }
 
 #[test]
-fn rates_and_weights_hold() {
+fn action_counts_match_rates_and_weights() {
     let plan: Vec<_> = Plan::of(&scenario(""), 0, 1).collect();
-    let count = |wanted: Deed| plan.iter().filter(|it| matches!(it.what, Doing::Act { deed, .. } if deed == wanted)).count();
-    // 75 chatters at one a second, three in four of them posts; 25 lurkers at one in ten.
-    assert!((3_200..3_550).contains(&count(Deed::Post)), "{}", count(Deed::Post));
-    assert!((1_000..1_250).contains(&count(Deed::React)), "{}", count(Deed::React));
-    assert!((110..190).contains(&count(Deed::Read)), "{}", count(Deed::Read));
+    let count =
+        |wanted: ActionKind| plan.iter().filter(|action| matches!(action.what, Activity::Act { deed: kind, .. } if kind == wanted)).count();
+    // 75 chatters act once a second and post 3 times in 4; 25 lurkers act every 10 s.
+    assert!((3_200..3_550).contains(&count(ActionKind::Post)), "{}", count(ActionKind::Post));
+    assert!((1_000..1_250).contains(&count(ActionKind::React)), "{}", count(ActionKind::React));
+    assert!((110..190).contains(&count(ActionKind::Read)), "{}", count(ActionKind::Read));
 }
 
 #[test]
-fn shares_are_kept_to_the_one() {
-    let crowd = Crowd::of(&scenario(""));
-    assert_eq!(crowd.personas.iter().filter(|persona| **persona == 0).count(), 75);
+fn persona_shares_are_exact() {
+    let population = Population::of(&scenario(""));
+    assert_eq!(population.personas.iter().filter(|persona| **persona == 0).count(), 75);
 }
 
 #[test]
-fn rooms_have_their_size_and_people_their_turn() {
-    let crowd = Crowd::of(&scenario(""));
-    for (number, room) in crowd.rooms.iter().enumerate() {
+fn rooms_have_their_size_and_users_are_spread_evenly() {
+    let population = Population::of(&scenario(""));
+    for (number, room) in population.rooms.iter().enumerate() {
         let mut members = room.members.clone();
         members.sort_unstable();
         members.dedup();
         assert_eq!(members.len(), if number < 20 { 10 } else { 50 });
     }
-    // 20 rooms of 10 and 2 of 50 over 100 people: two rooms of the first kind and one of the second for each.
-    assert!(crowd.rooms_of.iter().all(|rooms| rooms.len() == 3));
+    // 20 rooms of 10 and 2 of 50 for 100 users give each user two small rooms and one large room.
+    assert!(population.rooms_of.iter().all(|rooms| rooms.len() == 3));
 }
 
 #[test]
-fn people_act_in_their_own_rooms_alone() {
+fn users_act_only_in_their_own_rooms() {
     let plan = Plan::of(&scenario(""), 0, 1);
-    let crowd = plan.crowd().clone();
-    for it in plan {
-        let Doing::Act { room, .. } = it.what else { continue };
-        assert!(crowd.rooms_of(it.user).contains(&room));
+    let population = plan.population().clone();
+    for action in plan {
+        let Activity::Act { room, .. } = action.what else { continue };
+        assert!(population.rooms_of(action.user).contains(&room));
     }
 }
 
 #[test]
-fn popular_rooms_get_more_as_zipf_says() {
+fn room_popularity_follows_the_zipf_distribution() {
     let mut scenario = scenario("");
     scenario.rooms.truncate(1);
     scenario.rooms[0].members = 100;
     let mut counts: HashMap<u32, f64> = HashMap::new();
-    for it in Plan::of(&scenario, 0, 1) {
-        let Doing::Act { room, .. } = it.what else { continue };
+    for action in Plan::of(&scenario, 0, 1) {
+        let Activity::Act { room, .. } = action.what else { continue };
         *counts.entry(room).or_default() += 1.0;
     }
     let ratio = |rank: u32| counts[&0] / counts[&(rank - 1)];
@@ -96,13 +97,13 @@ fn popular_rooms_get_more_as_zipf_says() {
 }
 
 #[test]
-fn a_flapping_phone_is_cut_at_its_own_rhythm() {
+fn flapping_users_disconnect_at_their_interval() {
     let plan = Plan::of(&scenario("flaps = { every = \"15s\", away = \"2s\" }\n"), 0, 1);
     let mut cuts: HashMap<u32, Vec<u64>> = HashMap::new();
-    for it in plan {
-        if let Doing::Away { us } = it.what {
+    for action in plan {
+        if let Activity::Away { us } = action.what {
             assert_eq!(us, 2_000_000);
-            cuts.entry(it.user).or_default().push(it.at_us);
+            cuts.entry(action.user).or_default().push(action.at_us);
         }
     }
     assert_eq!(cuts.len(), 25);
@@ -113,9 +114,9 @@ fn a_flapping_phone_is_cut_at_its_own_rhythm() {
 fn devices_of_one_account_share_its_rooms_and_its_worker() {
     let mut scenario = scenario("");
     scenario.people.accounts = Some(50);
-    let crowd = Crowd::of(&scenario);
-    assert_eq!(crowd.rooms_of(3), crowd.rooms_of(53));
-    assert_eq!(crowd.worker(3, 4), crowd.worker(53, 4));
+    let population = Population::of(&scenario);
+    assert_eq!(population.rooms_of(3), population.rooms_of(53));
+    assert_eq!(population.worker(3, 4), population.worker(53, 4));
 }
 
 #[test]
@@ -123,8 +124,8 @@ fn a_worker_that_keeps_only_its_own_room_lists_has_the_same_plan() {
     let scenario = scenario("");
     for worker in 0..7 {
         let (whole, part) = (Plan::of(&scenario, worker, 7), Plan::for_worker(&scenario, worker, 7));
-        assert_eq!(part.crowd().rooms_of.len(), whole.crowd().rooms_of.len().div_ceil(7));
-        assert!(whole.users().all(|user| part.crowd().rooms_of(user) == whole.crowd().rooms_of(user)));
+        assert_eq!(part.population().rooms_of.len(), whole.population().rooms_of.len().div_ceil(7));
+        assert!(whole.users().all(|user| part.population().rooms_of(user) == whole.population().rooms_of(user)));
         assert_eq!(part.collect::<Vec<_>>(), whole.collect::<Vec<_>>());
     }
 }

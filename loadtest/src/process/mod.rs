@@ -1,5 +1,5 @@
-//! A node as a process: started from its binary in a folder of its own, killed, started again on the same data, measured
-//! from outside. Knows of the server its command line, its configuration keys and its admin port, and nothing else.
+//! Runs a node as a child process in its own directory: starts, kills, restarts and measures it. This module uses only the server's command
+//! line, configuration keys and admin port.
 
 mod ports;
 mod system;
@@ -24,8 +24,8 @@ use crate::client::{Api, Target};
 pub use ports::free_address;
 pub use system::{Paused, cpu_us, is_alive, private_bytes, signal};
 
-/// A start may have to replay a journal, and a store's first write after a kill takes up to 12 s.
-const START_MAX: Duration = Duration::from_secs(60);
+/// A start may replay a journal, and a store's first write after a kill takes up to 12 s.
+const START_TIMEOUT: Duration = Duration::from_secs(60);
 
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
@@ -33,21 +33,21 @@ pub enum Error {
     Io { what: String, error: io::Error },
     #[error("the node exited during start-up ({status}); end of its log:\n{log}")]
     Ended { status: String, log: String },
-    #[error("the node was not ready after {} s; end of its log:\n{log}", START_MAX.as_secs())]
+    #[error("the node was not ready after {} s; end of its log:\n{log}", START_TIMEOUT.as_secs())]
     NotReady { log: String },
-    #[error("the node did not shut down within {} s; end of its log:\n{log}", START_MAX.as_secs())]
+    #[error("the node did not shut down within {} s; end of its log:\n{log}", START_TIMEOUT.as_secs())]
     NotGone { log: String },
 }
 
-fn failed(what: impl Into<String>) -> impl FnOnce(io::Error) -> Error {
+fn io_error(what: impl Into<String>) -> impl FnOnce(io::Error) -> Error {
     let what = what.into();
     move |error| Error::Io { what, error }
 }
 
-/// One `section.key = value` of the configuration, the value as TOML writes it.
+/// A configuration entry as `(section, key, value)`, with the value in TOML syntax.
 pub type Key<'a> = (&'a str, &'a str, String);
 
-/// What a load run needs where people would have other bounds: everybody comes from one machine and talks a lot.
+/// Returns configuration that lifts the per-address and per-user limits, because all load comes from one machine.
 pub fn unbounded_keys() -> Vec<Key<'static>> {
     let many = |n: u32| n.to_string();
     vec![
@@ -63,15 +63,15 @@ pub fn unbounded_keys() -> Vec<Key<'static>> {
     ]
 }
 
-/// The same, for a node that writes down nothing but trouble.
+/// Like [`unbounded_keys`], and logs only warnings and errors.
 pub fn quiet_keys() -> Vec<Key<'static>> {
     let mut keys = unbounded_keys();
     keys.push(("log", "level", "\"warn\"".to_owned()));
     keys
 }
 
-/// The same, for a counter that is slower than the node and must hear everything, and for no heartbeats meanwhile.
-pub fn counted_keys() -> Vec<Key<'static>> {
+/// Like [`quiet_keys`], with queues large enough for a reader that is slower than the node, and without heartbeats during a run.
+pub fn benchmark_keys() -> Vec<Key<'static>> {
     let mut keys = quiet_keys();
     keys.push(("limits", "heartbeat_ms", "600000".to_owned()));
     keys.push(("limits", "outbox_frames_max", "1000000".to_owned()));
@@ -81,28 +81,28 @@ pub fn counted_keys() -> Vec<Key<'static>> {
     keys
 }
 
-/// Whether nodes are in process groups of their own.
-static APART: AtomicBool = AtomicBool::new(false);
+/// Whether nodes are started in their own process groups.
+static OWN_PROCESS_GROUP: AtomicBool = AtomicBool::new(false);
 
-/// From now on Ctrl-C at a terminal is for this program alone, which has to end its nodes in order.
-pub fn keep_interrupts() {
-    APART.store(true, Ordering::Relaxed);
+/// Keeps Ctrl-C at the terminal from reaching nodes that are started afterwards. The harness must then stop them itself.
+pub fn shield_from_interrupts() {
+    OWN_PROCESS_GROUP.store(true, Ordering::Relaxed);
 }
 
-/// Where a node is, and how it comes there.
+/// A node's addresses and how its process is started.
 #[derive(Clone, Debug)]
-pub struct Place {
+pub struct LaunchOptions {
     pub http: SocketAddr,
     pub admin: SocketAddr,
-    /// Processors that it keeps to; none: all.
+    /// The CPUs to pin the process to, if any.
     pub cpus: Option<Vec<usize>>,
-    /// What it is started by, as in `ip netns exec <name>`; empty: as it is.
+    /// A command prefix such as `ip netns exec <name>`, or empty.
     pub within: Vec<String>,
     pub environment: Vec<(&'static str, String)>,
 }
 
-impl Place {
-    /// On ports of this machine that nobody uses now.
+impl LaunchOptions {
+    /// Uses free loopback ports.
     pub fn free() -> Result<Self, Error> {
         Ok(Self { http: free_address()?, admin: free_address()?, cpus: None, within: Vec::new(), environment: Vec::new() })
     }
@@ -112,7 +112,7 @@ impl Place {
 pub struct Process {
     binary: PathBuf,
     folder: PathBuf,
-    place: Place,
+    launch: LaunchOptions,
     child: Child,
     log: Log,
 }
@@ -120,66 +120,67 @@ pub struct Process {
 impl Process {
     /// Starts the binary with its data, configuration and log in `folder`, and waits until it is ready.
     pub async fn start(binary: &Path, folder: &Path, keys: &[Key<'_>], cpus: Option<Vec<usize>>) -> Result<Self, Error> {
-        Self::start_at(binary, folder, keys, Place { cpus, ..Place::free()? }).await
+        Self::start_at(binary, folder, keys, LaunchOptions { cpus, ..LaunchOptions::free()? }).await
     }
 
-    /// The same, somewhere.
-    pub async fn start_at(binary: &Path, folder: &Path, keys: &[Key<'_>], place: Place) -> Result<Self, Error> {
-        let Place { http, admin, .. } = place;
-        fs::create_dir_all(folder).map_err(failed("the node's directory"))?;
-        let own = [
+    /// Like [`Self::start`], with explicit launch options.
+    pub async fn start_at(binary: &Path, folder: &Path, keys: &[Key<'_>], launch: LaunchOptions) -> Result<Self, Error> {
+        let LaunchOptions { http, admin, .. } = launch;
+        fs::create_dir_all(folder).map_err(io_error("the node's directory"))?;
+        let base = [
             ("node", "data_dir", format!("{:?}", folder.join("data").display().to_string())),
             ("listen", "http", format!("\"{http}\"")),
             ("listen", "admin", format!("\"{admin}\"")),
         ];
-        let config = toml(own.iter().chain(keys));
-        fs::write(folder.join("hubbub.toml"), config).map_err(failed("the node's configuration"))?;
-        let log = Log::open(folder).map_err(failed("the node's log"))?;
-        let child = spawn(binary, folder, &place, &log)?;
-        let mut process = Self { binary: binary.to_owned(), folder: folder.to_owned(), place, child, log };
-        process.until_ready().await?;
+        let config = to_toml(base.iter().chain(keys));
+        fs::write(folder.join("hubbub.toml"), config).map_err(io_error("the node's configuration"))?;
+        let log = Log::open(folder).map_err(io_error("the node's log"))?;
+        let child = spawn(binary, folder, &launch, &log)?;
+        let mut process = Self { binary: binary.to_owned(), folder: folder.to_owned(), launch, child, log };
+        process.wait_until_ready().await?;
         Ok(process)
     }
 
     pub fn target(&self) -> Target {
-        Target::new(self.place.http)
+        Target::new(self.launch.http)
     }
     pub fn pid(&self) -> u32 {
         self.child.id()
     }
 
-    /// As the node says it of itself, over its admin port.
+    /// Returns the name and version from the node's admin port.
     pub async fn version(&self) -> Option<String> {
-        let said: serde_json::Value = Api::nobody(Target::new(self.place.admin)).call(hyper::Method::GET, "/version", None).await.ok()?;
-        Some(format!("{} {}", said.get("name")?.as_str()?, said.get("version")?.as_str()?))
+        let response: serde_json::Value =
+            Api::anonymous(Target::new(self.launch.admin)).call(hyper::Method::GET, "/version", None).await.ok()?;
+        Some(format!("{} {}", response.get("name")?.as_str()?, response.get("version")?.as_str()?))
     }
 
-    /// SIGKILL, and waits until it is gone.
+    /// Sends SIGKILL and waits for the process to exit.
     pub fn kill(&mut self) -> Result<(), Error> {
-        self.child.kill().map_err(failed("kill"))?;
-        self.child.wait().map_err(failed("wait")).map(drop)
+        self.child.kill().map_err(io_error("kill"))?;
+        self.child.wait().map_err(io_error("wait")).map(drop)
     }
 
-    /// SIGTERM, and waits until it has gone by itself.
+    /// Sends SIGTERM and waits for a graceful exit.
     pub async fn terminate(&mut self) -> Result<(), Error> {
         self.signal(Signal::TERM)?;
-        let begun = Instant::now();
-        while self.child.try_wait().map_err(failed("wait"))?.is_none() {
-            if begun.elapsed() > START_MAX {
-                return Err(Error::NotGone { log: self.last_words() });
+        let started = Instant::now();
+        while self.child.try_wait().map_err(io_error("wait"))?.is_none() {
+            if started.elapsed() > START_TIMEOUT {
+                return Err(Error::NotGone { log: self.log_tail() });
             }
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
         Ok(())
     }
 
-    /// SIGSTOP: it does nothing any more, and its connections stay.
+    /// Sends SIGSTOP. The node's connections stay open.
     pub fn pause(&self) -> Result<(), Error> {
         self.signal(Signal::STOP)
     }
 
-    /// SIGCONT.
-    pub fn go_on(&self) -> Result<(), Error> {
+    /// Sends SIGCONT.
+    pub fn resume(&self) -> Result<(), Error> {
         self.signal(Signal::CONT)
     }
 
@@ -187,56 +188,54 @@ impl Process {
         signal(self.pid(), sent)
     }
 
-    /// Starts it again on the same data and addresses; returns how long it took until it was ready.
-    pub async fn start_again(&mut self) -> Result<Duration, Error> {
-        let begun = Instant::now();
-        self.child = spawn(&self.binary, &self.folder, &self.place, &self.log)?;
-        self.until_ready().await?;
-        Ok(begun.elapsed())
+    /// Starts the node again with the same data and addresses. Returns the time until it was ready.
+    pub async fn restart(&mut self) -> Result<Duration, Error> {
+        let started = Instant::now();
+        self.child = spawn(&self.binary, &self.folder, &self.launch, &self.log)?;
+        self.wait_until_ready().await?;
+        Ok(started.elapsed())
     }
 
-    /// Whether it was not killed, and has not ended.
     pub fn is_running(&mut self) -> bool {
         self.child.try_wait().is_ok_and(|ended| ended.is_none())
     }
     pub async fn is_ready(&self) -> bool {
-        is_ready(self.place.admin).await
+        is_ready(self.launch.admin).await
     }
 
-    async fn until_ready(&mut self) -> Result<(), Error> {
-        let begun = Instant::now();
-        while !is_ready(self.place.admin).await {
-            if let Some(status) = self.child.try_wait().map_err(failed("wait"))? {
-                return Err(Error::Ended { status: status.to_string(), log: self.last_words() });
+    async fn wait_until_ready(&mut self) -> Result<(), Error> {
+        let started = Instant::now();
+        while !is_ready(self.launch.admin).await {
+            if let Some(status) = self.child.try_wait().map_err(io_error("wait"))? {
+                return Err(Error::Ended { status: status.to_string(), log: self.log_tail() });
             }
-            if begun.elapsed() > START_MAX {
-                return Err(Error::NotReady { log: self.last_words() });
+            if started.elapsed() > START_TIMEOUT {
+                return Err(Error::NotReady { log: self.log_tail() });
             }
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
         Ok(())
     }
 
-    /// The node's own command line, on this node.
+    /// Returns a `hubbub` command that uses this node's configuration.
     pub fn command(&self, arguments: &[&str]) -> Command {
         let mut command = Command::new(&self.binary);
         command.arg("--config").arg(self.folder.join("hubbub.toml")).args(arguments);
         command
     }
 
-    /// A metric's value now, over all its labels; 0: it has none yet.
+    /// Returns a metric's current value summed over its labels, or 0 if it has none yet.
     pub async fn metric(&self, name: &str) -> Result<f64, Error> {
-        metric(self.place.admin, name).await
+        metric(self.launch.admin, name).await
     }
 
     /// A metric's current values by their labels.
     pub async fn metric_by_labels(&self, name: &str) -> Result<Vec<(String, f64)>, Error> {
-        metric_by_labels(self.place.admin, name).await
+        metric_by_labels(self.launch.admin, name).await
     }
 
-    /// The end of its log.
-    pub fn last_words(&self) -> String {
-        end_of(&self.log.text())
+    pub fn log_tail(&self) -> String {
+        last_lines(&self.log.text())
     }
 
     /// See `cpu_us`.
@@ -250,8 +249,8 @@ impl Process {
     }
 }
 
-/// The last lines of a log.
-pub fn end_of(log: &str) -> String {
+/// Returns the last 20 lines of a log.
+pub fn last_lines(log: &str) -> String {
     let lines: Vec<_> = log.lines().collect();
     lines[lines.len().saturating_sub(20)..].join("\n")
 }
@@ -263,29 +262,29 @@ impl Drop for Process {
     }
 }
 
-fn toml<'a>(keys: impl Iterator<Item = &'a Key<'a>>) -> String {
+fn to_toml<'a>(keys: impl Iterator<Item = &'a Key<'a>>) -> String {
     let mut keys: Vec<_> = keys.collect();
     keys.sort_by_key(|(section, ..)| *section);
-    let (mut text, mut open) = (String::new(), "");
+    let (mut text, mut current_section) = (String::new(), "");
     for (section, key, value) in keys {
-        if *section != open {
+        if *section != current_section {
             writeln!(text, "[{section}]").ok();
-            open = section;
+            current_section = section;
         }
         writeln!(text, "{key} = {value}").ok();
     }
     text
 }
 
-fn spawn(binary: &Path, folder: &Path, place: &Place, log: &Log) -> Result<Child, Error> {
-    let mut command = within(&place.within, binary);
-    command.arg("serve").arg("--config").arg(folder.join("hubbub.toml")).stdin(Stdio::null()).envs(place.environment.iter().cloned());
-    log.take(&mut command).map_err(failed("the node's log"))?;
-    apart(&mut command);
-    spawn_on(command, place.cpus.clone()).map_err(failed(format!("cannot start {}", binary.display())))
+fn spawn(binary: &Path, folder: &Path, launch: &LaunchOptions, log: &Log) -> Result<Child, Error> {
+    let mut command = prefixed_command(&launch.within, binary);
+    command.arg("serve").arg("--config").arg(folder.join("hubbub.toml")).stdin(Stdio::null()).envs(launch.environment.iter().cloned());
+    log.capture(&mut command).map_err(io_error("the node's log"))?;
+    set_process_group(&mut command);
+    spawn_on(command, launch.cpus.clone()).map_err(io_error(format!("cannot start {}", binary.display())))
 }
 
-/// Starts it on these processors; none: on those of this thread, since a child inherits them from the thread that makes it.
+/// Spawns a command pinned to `cpus`, or with this thread's affinity if `None`. A child inherits the affinity of the thread that spawns it.
 pub fn spawn_on(mut command: Command, cpus: Option<Vec<usize>>) -> io::Result<Child> {
     let spawned = std::thread::spawn(move || {
         if let Some(cpus) = cpus {
@@ -296,8 +295,8 @@ pub fn spawn_on(mut command: Command, cpus: Option<Vec<usize>>) -> io::Result<Ch
     spawned.join().unwrap_or_else(|_| Err(io::Error::other("the launcher thread panicked")))
 }
 
-/// A command that is started by another one, if there is one.
-pub fn within(prefix: &[String], binary: &Path) -> Command {
+/// Returns a command that runs `binary` through `prefix`, if that is not empty.
+pub fn prefixed_command(prefix: &[String], binary: &Path) -> Command {
     match prefix {
         [] => Command::new(binary),
         [first, rest @ ..] => {
@@ -308,21 +307,21 @@ pub fn within(prefix: &[String], binary: &Path) -> Command {
     }
 }
 
-/// See `keep_interrupts`.
-pub fn apart(command: &mut Command) {
-    if APART.load(Ordering::Relaxed) {
+/// See [`shield_from_interrupts`].
+pub fn set_process_group(command: &mut Command) {
+    if OWN_PROCESS_GROUP.load(Ordering::Relaxed) {
         command.process_group(0);
     }
 }
 
-/// Keeps this thread, and those that it will make, to some processors.
+/// Pins this thread, and the threads that it spawns afterwards, to `cpus`.
 pub fn pin(cpus: &[usize]) -> io::Result<()> {
     let mut set = rustix::thread::CpuSet::new();
     cpus.iter().for_each(|cpu| set.set(*cpu));
     Ok(rustix::thread::sched_setaffinity(None, &set)?)
 }
 
-/// Lets this process, and those that it will make, have as many open files as the system allows.
+/// Raises the open-file limit of this process and its future children to the maximum, and returns it.
 pub fn raise_open_files() -> u64 {
     use rustix::process::{Resource, getrlimit, setrlimit};
     let mut limit = getrlimit(Resource::Nofile);
@@ -331,34 +330,34 @@ pub fn raise_open_files() -> u64 {
     getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX)
 }
 
-/// Whether who has this admin port says that it is ready.
+/// Whether the process behind this admin port reports that it is ready.
 pub async fn is_ready(admin: SocketAddr) -> bool {
-    get(admin, "/readyz").await.is_ok_and(|answer| answer.starts_with("HTTP/1.1 200"))
+    get(admin, "/readyz").await.is_ok_and(|response| response.starts_with("HTTP/1.1 200"))
 }
 
-/// A metric's value at an admin port, over all its labels, or with the labels that the name ends with; 0: it has none yet.
+/// Returns a metric from an admin port, summed over its labels unless `name` ends with labels. Returns 0 if it has no value yet.
 pub async fn metric(admin: SocketAddr, name: &str) -> Result<f64, Error> {
     Ok(metric_by_labels(admin, name).await?.into_iter().map(|(_, value)| value).sum())
 }
 
-/// The same by its labels, as in `{table="members"}`; nothing: it has none yet.
+/// Returns a metric's values by labels, such as `{table="members"}`. The list is empty if it has no value yet.
 pub async fn metric_by_labels(admin: SocketAddr, name: &str) -> Result<Vec<(String, f64)>, Error> {
-    let text = get(admin, "/metrics").await.map_err(failed("the node's metrics"))?;
-    let of_line = |line: &str| {
+    let text = get(admin, "/metrics").await.map_err(io_error("the node's metrics"))?;
+    let parse_line = |line: &str| {
         let (labels, value) = line.strip_prefix(name).filter(|rest| rest.starts_with([' ', '{']))?.rsplit_once(' ')?;
         Some((labels.to_owned(), value.parse().ok()?))
     };
-    Ok(text.lines().filter_map(of_line).collect())
+    Ok(text.lines().filter_map(parse_line).collect())
 }
 
-/// The whole answer of the admin port.
+/// Returns the admin port's whole HTTP response.
 async fn get(admin: SocketAddr, path: &str) -> io::Result<String> {
-    let ask = async {
+    let request = async {
         let mut stream = TcpStream::connect(admin).await?;
         stream.write_all(format!("GET {path} HTTP/1.1\r\nHost: node\r\nConnection: close\r\n\r\n").as_bytes()).await?;
-        let mut answer = String::new();
-        stream.read_to_string(&mut answer).await?;
-        io::Result::Ok(answer)
+        let mut response = String::new();
+        stream.read_to_string(&mut response).await?;
+        io::Result::Ok(response)
     };
-    tokio::time::timeout(Duration::from_secs(2), ask).await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
+    tokio::time::timeout(Duration::from_secs(2), request).await.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
 }

@@ -9,7 +9,7 @@ use std::ops::Range;
 
 use parking_lot::Mutex;
 
-use super::{Error, failed};
+use super::{Error, io_error};
 
 const FIRST: u16 = 12_000;
 const BLOCK_SIZE: u16 = 100;
@@ -45,7 +45,7 @@ fn listen(port: u16) -> Option<TcpListener> {
 /// Returns a free address that no other call returns, in this process or in a concurrent one.
 pub fn free_address() -> Result<SocketAddr, Error> {
     static ALLOCATOR: Mutex<Allocator> = Mutex::new(Allocator { locks: Vec::new(), unused: 0..0 });
-    ALLOCATOR.lock().next().map_err(failed("a free port"))
+    ALLOCATOR.lock().next().map_err(io_error("a free port"))
 }
 
 #[cfg(test)]

@@ -1,20 +1,20 @@
-//! Any process by its number: stopped, told to end, and what the system counts of it.
+//! Signals and resource usage of any process, by PID.
 
 use std::fs;
 use std::io;
 
 use rustix::process::{Pid, Signal, kill_process};
 
-use super::{Error, failed};
+use super::{Error, io_error};
 
-/// To a process that this program started, or was told that it may break.
+/// The process must be one that the harness started or was given as a fault target.
 pub fn signal(pid: u32, signal: Signal) -> Result<(), Error> {
     let pid = i32::try_from(pid).ok().and_then(Pid::from_raw);
-    let pid = pid.ok_or_else(|| failed("the process id")(io::ErrorKind::NotFound.into()))?;
-    kill_process(pid, signal).map_err(|error| failed("a signal")(error.into()))
+    let pid = pid.ok_or_else(|| io_error("the process id")(io::ErrorKind::NotFound.into()))?;
+    kill_process(pid, signal).map_err(|error| io_error("a signal")(error.into()))
 }
 
-/// A process that stands still until this is dropped: whatever becomes of a run, nobody finds it stopped.
+/// Keeps a process stopped until dropped, so that a failed run does not leave it stopped.
 #[derive(Debug)]
 pub struct Paused(u32);
 
@@ -31,25 +31,25 @@ impl Drop for Paused {
     }
 }
 
-/// Whether the process runs, and is not a dead one that nobody has looked after.
+/// Whether the process exists and is not a zombie.
 pub fn is_alive(pid: u32) -> bool {
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
     stat.rsplit_once(") ").is_some_and(|(_, state)| !state.starts_with(['Z', 'X']))
 }
 
-/// User and system time of all threads of a process, in microseconds; the kernel counts in hundredths of a second.
+/// Returns the user and system CPU time of all threads of a process, in microseconds. The kernel's resolution is 10 ms.
 pub fn cpu_us(pid: u32) -> Result<u64, Error> {
     let path = format!("/proc/{pid}/stat");
-    let stat = fs::read_to_string(&path).map_err(failed(path))?;
+    let stat = fs::read_to_string(&path).map_err(io_error(path))?;
     let after_name = stat.rsplit_once(')').map_or("", |(_, rest)| rest);
     let ticks: u64 = after_name.split_whitespace().skip(11).take(2).filter_map(|field| field.parse::<u64>().ok()).sum();
     Ok(ticks * 1_000_000 / rustix::param::clock_ticks_per_second())
 }
 
-/// What a process has of memory for itself alone, in bytes; sockets' buffers are the kernel's and not in it.
+/// Returns a process's private memory in bytes. Socket buffers belong to the kernel and are not included.
 pub fn private_bytes(pid: u32) -> Result<u64, Error> {
     let path = format!("/proc/{pid}/smaps_rollup");
-    let rollup = fs::read_to_string(&path).map_err(failed(path))?;
+    let rollup = fs::read_to_string(&path).map_err(io_error(path))?;
     let private = rollup.lines().filter(|line| line.starts_with("Private_Dirty:") || line.starts_with("Private_Clean:"));
     let kilobytes: u64 = private.filter_map(|line| line.split_whitespace().nth(1)?.parse::<u64>().ok()).sum();
     Ok(kilobytes * 1024)

@@ -16,18 +16,18 @@ use super::progress::Progress;
 use super::workload::Workload;
 use super::{Options, server};
 use crate::client::{Api, Target};
-use crate::people::{Person, enrol};
+use crate::users::{TestUser, provision};
 
 /// Enough concurrent requests to share each fsync.
 const CONCURRENT_REQUESTS: usize = 64;
 
 pub struct Dataset {
     pub workload: Workload,
-    pub online: Vec<Person>,
+    pub online: Vec<TestUser>,
     /// In the order of `workload.offline_rooms`.
-    pub offline: Vec<Person>,
+    pub offline: Vec<TestUser>,
     /// An administrator who is in no room.
-    pub admin: Person,
+    pub admin: TestUser,
     /// Each room with its head, in the order of the plan.
     pub rooms: Vec<(RoomId, u64)>,
     folder: TempDir,
@@ -38,18 +38,18 @@ impl Dataset {
         let folder = tempfile::tempdir()?;
         let mut node = server::start(options, folder.path(), vec![("search", "index", "false".to_owned())]).await?;
         progress.stage("creating accounts");
-        let online = enrol(&node, "online-", workload.scenario.people.users, &|_| {}).await?;
-        let offline = enrol(&node, "offline-", workload.offline_rooms.len() as u32, &|_| {}).await?;
-        let admin = enrol(&node, "operator-", 1, &|_| {}).await?.remove(0);
+        let online = provision(&node, "online-", workload.scenario.people.users, &|_| {}).await?;
+        let offline = provision(&node, "offline-", workload.offline_rooms.len() as u32, &|_| {}).await?;
+        let admin = provision(&node, "operator-", 1, &|_| {}).await?.remove(0);
         let promoted = tokio::process::Command::from(node.command(&["user", "promote", &admin.name])).output().await?;
         ensure!(promoted.status.success(), "cannot create an administrator: {}", String::from_utf8_lossy(&promoted.stderr).trim());
 
         progress.stage("creating rooms");
         let target = node.target();
-        let requests = workload.crowd.rooms.iter().enumerate().map(|(number, room)| {
+        let requests = workload.population.rooms.iter().enumerate().map(|(number, room)| {
             let offline = workload.offline_rooms.binary_search(&number).ok().map(|index| &offline[index]);
             let others = room.members[1..].iter().map(|account| &online[*account as usize]).chain(offline);
-            create_room(target, &online[room.members[0] as usize], others.map(|person| person.tokens.user).collect(), number)
+            create_room(target, &online[room.members[0] as usize], others.map(|user| user.tokens.user).collect(), number)
         });
         let rooms = stream::iter(requests).buffered(CONCURRENT_REQUESTS).try_collect().await?;
         node.terminate().await?;
@@ -63,7 +63,7 @@ impl Dataset {
 }
 
 /// Creates a direct room for two users and a group for more. Its only event is its creation, so its head is 1.
-async fn create_room(target: Target, owner: &Person, members: Vec<UserId>, number: usize) -> Result<(RoomId, u64)> {
+async fn create_room(target: Target, owner: &TestUser, members: Vec<UserId>, number: usize) -> Result<(RoomId, u64)> {
     let (room, kind, name) = match members[..] {
         [other] => (RoomId::direct(owner.tokens.user, other), RoomKind::Direct, String::new()),
         _ => (RoomId(Uuid::now_v7()), RoomKind::Group, format!("group {number}")),

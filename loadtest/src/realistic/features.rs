@@ -16,8 +16,8 @@ use super::receiver::Receiver;
 use super::server::send;
 use super::variant::{Evidence, Feature};
 use crate::client::{Api, Error, Target};
-use crate::people::Person;
 use crate::process::Process;
+use crate::users::TestUser;
 
 const BLOCKED_PHRASE: &str = "free spins";
 const CONCURRENT_REQUESTS: usize = 32;
@@ -37,8 +37,8 @@ pub struct Features<'a> {
 }
 
 impl Features<'_> {
-    fn api(&self, person: &Person) -> Api {
-        Api::signed_in(self.target, &person.tokens.access)
+    fn api(&self, user: &TestUser) -> Api {
+        Api::signed_in(self.target, &user.tokens.access)
     }
 
     pub fn expected(&self) -> Evidence {
@@ -77,15 +77,15 @@ impl Features<'_> {
         // The server derives a new key for every push, so sharing one subscription key saves it no work.
         let public_key = URL_SAFE_NO_PAD.encode(rcgen::KeyPair::generate()?.public_key_raw());
         let keys = &json!({ "p256dh": public_key, "auth": URL_SAFE_NO_PAD.encode(rand::random::<[u8; 16]>()) });
-        let requests = self.dataset.offline.iter().map(|person| async move {
-            let subscription = json!({ "endpoint": self.receiver.push_url(&person.name), "keys": keys });
-            send::<Value>(&self.api(person), Method::POST, "/v1/push/subscriptions", &subscription).await.map(drop)
+        let requests = self.dataset.offline.iter().map(|user| async move {
+            let subscription = json!({ "endpoint": self.receiver.push_url(&user.name), "keys": keys });
+            send::<Value>(&self.api(user), Method::POST, "/v1/push/subscriptions", &subscription).await.map(drop)
         });
         Ok(stream::iter(requests).buffer_unordered(CONCURRENT_REQUESTS).try_collect().await?)
     }
 
     /// Waits until the receiver has all webhook events and pushes of the load.
-    pub async fn until_delivered(&self) -> Result<()> {
+    pub async fn wait_until_delivered(&self) -> Result<()> {
         let (expected, started) = (self.expected(), Instant::now());
         loop {
             let (webhooks, pushes) = (self.receiver.webhooks(), self.receiver.pushes());
@@ -103,7 +103,7 @@ impl Features<'_> {
     }
 
     /// Waits until the index is written and no feed consumer or job queue has a backlog.
-    pub async fn until_idle(&self) -> Result<()> {
+    pub async fn wait_until_idle(&self) -> Result<()> {
         let started = Instant::now();
         while !self.is_idle().await? {
             ensure!(started.elapsed() < WAIT_MAX, "background work did not finish within {} s", WAIT_MAX.as_secs());
@@ -134,7 +134,7 @@ impl Features<'_> {
         let (webhooks, pushes) = (self.receiver.webhooks(), self.receiver.pushes());
         let indexed = self.search_status().await?.documents.unwrap_or(0);
         let Dataset { workload, online, rooms, .. } = self.dataset;
-        let member = self.api(&online[workload.crowd.rooms[workload.first_room].members[0] as usize]);
+        let member = self.api(&online[workload.population.rooms[workload.first_room].members[0] as usize]);
         let (room, head) = rooms[workload.first_room];
 
         let page = member.page_after(room, head, 1).await.context("cannot read a posted message")?;

@@ -5,7 +5,7 @@ use std::time::Instant;
 use indicatif::{ProgressBar, ProgressFinish};
 
 use super::report::Trial;
-use crate::run::News;
+use crate::run::RunEvent;
 
 pub struct Progress {
     title: String,
@@ -22,11 +22,11 @@ impl Progress {
         self.spinner.set_message(format!("{}: {stage}", self.title));
     }
 
-    pub fn news(&self, news: &News) {
-        match news {
-            News::Preparing { what, done, all } => self.stage(&format!("{what}, {done} of {all}")),
-            News::Second(second) => self.stage(&format!("under load for {:.0} s", second.0.at_s)),
-            News::Converging => self.stage("verifying deliveries"),
+    pub fn on_event(&self, event: &RunEvent) {
+        match event {
+            RunEvent::Preparing { what, done, all } => self.stage(&format!("{what}, {done} of {all}")),
+            RunEvent::Second(second) => self.stage(&format!("under load for {:.0} s", second.0.at_s)),
+            RunEvent::Converging => self.stage("verifying deliveries"),
             _ => {}
         }
     }

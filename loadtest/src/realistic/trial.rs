@@ -24,16 +24,16 @@ pub async fn run(dataset: &Dataset, enabled: &[Feature], options: &Options, prog
     progress.stage("starting the server");
     let folder = tempfile::tempdir()?;
     dataset.copy_to(folder.path())?;
-    let commit_ms = COMMIT_MS.min(dataset.workload.scenario.lasts_us() / 1000);
+    let commit_ms = COMMIT_MS.min(dataset.workload.scenario.duration_us() / 1000);
     let mut keys =
         vec![("search", "index", enabled.contains(&Feature::Search).to_string()), ("search", "commit_ms", commit_ms.to_string())];
     let trust = enabled.contains(&Feature::Tls).then(|| server::enable_tls(folder.path(), &mut keys)).transpose()?;
     let receiver = Receiver::start().await?;
     let node = server::start(options, folder.path(), keys).await?;
-    let tls = trust.as_ref().map(Trust::ready).transpose().map_err(anyhow::Error::msg)?;
+    let tls = trust.as_ref().map(Trust::build).transpose().map_err(anyhow::Error::msg)?;
     let features = Features { enabled, dataset, node: &node, target: Target { tls, ..node.target() }, receiver: &receiver };
     measure(&features, trust, options.drain, progress).await.map_err(|error| {
-        let (name, users, log) = (variant::name(enabled), dataset.online.len(), node.last_words());
+        let (name, users, log) = (variant::name(enabled), dataset.online.len(), node.log_tail());
         let log = if log.trim().is_empty() { String::new() } else { format!("\nend of the node's log:\n{log}") };
         anyhow!("the trial with {users} users and features `{name}` failed: {error:#}{log}")
     })
@@ -44,22 +44,22 @@ async fn measure(features: &Features<'_>, trust: Option<Trust>, drain: Duration,
     let scenario = Scenario { tls: trust.is_some(), ..dataset.workload.scenario.clone() };
     let options = run::Options { trust, ..run::Options::new("realistic", target.node) };
     let prepared = Prepared::existing(dataset.online.clone(), dataset.rooms.clone(), &options);
-    let tell = |news| progress.news(&news);
+    let on_event = |event| progress.on_event(&event);
 
     progress.stage("enabling features");
     features.enable().await?;
-    let connected = Connected::new(&scenario, &options, prepared, run::unix_us(), &tell).await?;
+    let connected = Connected::new(&scenario, &options, prepared, run::unix_us(), &on_event).await?;
     progress.stage("waiting for start-up work");
-    features.until_idle().await?;
+    features.wait_until_idle().await?;
 
     let cpu_before_us = node.cpu_us()?;
     let loaded = connected.load().await?;
     let (load_cpu_us, load_ended) = (node.cpu_us()? - cpu_before_us, Instant::now());
     progress.stage("waiting for deferred work");
-    features.until_delivered().await?;
+    features.wait_until_delivered().await?;
     let catch_up_s = load_ended.elapsed().as_secs_f64();
     tokio::time::sleep(drain).await;
-    features.until_idle().await?;
+    features.wait_until_idle().await?;
     let cpu_us = node.cpu_us()? - cpu_before_us;
 
     let report = loaded.verify().await?;
@@ -70,7 +70,7 @@ async fn measure(features: &Features<'_>, trust: Option<Trust>, drain: Duration,
     evidence.check(&features.expected())?;
 
     let (deliver_p50_ms, deliver_p99_ms) = delivery_latency_ms(&report)?;
-    let load_us = scenario.lasts_us() as f64;
+    let load_us = scenario.duration_us() as f64;
     Ok(Trial {
         features: enabled.to_vec(),
         users: scenario.people.users,

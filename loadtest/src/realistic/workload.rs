@@ -2,8 +2,8 @@
 
 use anyhow::{Context, Result, anyhow, ensure};
 
-use crate::measure::Deed;
-use crate::plan::{Crowd, Doing, Plan};
+use crate::measure::ActionKind;
+use crate::plan::{Activity, Plan, Population};
 use crate::scenario::{Scenario, Span};
 
 const SCENARIO: &str = include_str!("../../scenarios/realistic.toml");
@@ -13,7 +13,7 @@ const SMALL_GROUP_MAX: usize = 20;
 
 pub struct Workload {
     pub scenario: Scenario,
-    pub crowd: Crowd,
+    pub population: Population,
     /// The rooms that also have one offline member, by ascending room number.
     pub offline_rooms: Vec<usize>,
     pub posts: u64,
@@ -26,7 +26,7 @@ pub struct Workload {
 impl Workload {
     /// `measured` replaces the duration of the last phase.
     pub fn new(users: u32, measured: Span) -> Result<Self> {
-        let mut scenario = Scenario::read(SCENARIO).map_err(|mistakes| anyhow!("the realistic scenario is invalid: {}", mistakes[0]))?;
+        let mut scenario = Scenario::read(SCENARIO).map_err(|errors| anyhow!("the realistic scenario is invalid: {}", errors[0]))?;
         for rooms in &mut scenario.rooms {
             rooms.count = rooms.count * users / scenario.people.users;
         }
@@ -34,26 +34,26 @@ impl Workload {
         scenario.people.users = users;
         scenario.phase.last_mut().context("the scenario has no phase")?.lasts = measured;
 
-        let crowd = Crowd::of(&scenario);
-        let has_offline_member = |number: &usize| match crowd.rooms[*number].members.len() {
+        let population = Population::of(&scenario);
+        let has_offline_member = |number: &usize| match population.rooms[*number].members.len() {
             1 => true,
             3..=SMALL_GROUP_MAX => number.is_multiple_of(OFFLINE_EVERY),
             _ => false,
         };
-        let offline_rooms: Vec<_> = (0..crowd.rooms.len()).filter(has_offline_member).collect();
-        let post_rooms = Plan::of(&scenario, 0, 1).filter_map(|intended| match intended.what {
-            Doing::Act { deed: Deed::Post, room, .. } => Some(room as usize),
+        let offline_rooms: Vec<_> = (0..population.rooms.len()).filter(has_offline_member).collect();
+        let post_rooms = Plan::of(&scenario, 0, 1).filter_map(|action| match action.what {
+            Activity::Act { deed: ActionKind::Post, room, .. } => Some(room as usize),
             _ => None,
         });
         let post_rooms: Vec<_> = post_rooms.collect();
         let pushes = post_rooms.iter().filter(|room| offline_rooms.binary_search(room).is_ok()).count() as u64;
         ensure!(pushes > 0, "the run is too small to cause a push; increase the users or the duration");
-        Ok(Self { scenario, crowd, offline_rooms, posts: post_rooms.len() as u64, pushes, first_room: post_rooms[0] })
+        Ok(Self { scenario, population, offline_rooms, posts: post_rooms.len() as u64, pushes, first_room: post_rooms[0] })
     }
 
     /// The duration of all phases.
     pub fn seconds(&self) -> f64 {
-        self.scenario.lasts_us() as f64 / 1e6
+        self.scenario.duration_us() as f64 / 1e6
     }
 }
 
@@ -65,15 +65,16 @@ mod tests {
 
     #[test]
     fn users_post_at_the_documented_rate() {
-        let workload = Workload::new(3_000, Span::of_us(58_000_000)).unwrap();
+        let workload = Workload::new(3_000, Span::from_us(58_000_000)).unwrap();
         assert!((5_700..6_300).contains(&workload.posts), "{}", workload.posts);
         assert!((workload.posts / 10..workload.posts / 5).contains(&workload.pushes), "{}", workload.pushes);
     }
 
     #[test]
     fn no_two_direct_rooms_have_the_same_members() {
-        let workload = Workload::new(333, Span::of_us(20_000_000)).unwrap();
-        let members: Vec<_> = workload.crowd.rooms.iter().filter(|room| room.members.len() == 2).flat_map(|room| &room.members).collect();
+        let workload = Workload::new(333, Span::from_us(20_000_000)).unwrap();
+        let members: Vec<_> =
+            workload.population.rooms.iter().filter(|room| room.members.len() == 2).flat_map(|room| &room.members).collect();
         assert_eq!((members.len(), members.iter().collect::<HashSet<_>>().len()), (332, 332));
     }
 }

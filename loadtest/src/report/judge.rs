@@ -1,32 +1,33 @@
-//! Pure. What a report means: whether its times can be believed, which thresholds it keeps, and the exit code.
+//! Pure. Evaluates a report: whether its latencies are certified, which thresholds it meets, and the exit code.
 
 use super::{Action, Integrity, Latency, Phase, RunReport, Threshold, Verdict};
-use crate::measure::Deed;
+use crate::measure::ActionKind;
 use crate::scenario;
 
+/// The exit code of a run that passed.
 pub const GREEN: u8 = 0;
-/// Red, or the run could not be carried out.
+/// The exit code of a run that had a violation or could not be completed.
 pub const RED: u8 = 1;
-/// There are thresholds, and the harness was too slow itself to judge them.
+/// The exit code of a run whose harness was too slow to evaluate a threshold.
 pub const NOT_CERTIFIED: u8 = 98;
 pub const THRESHOLD_MISSED: u8 = 99;
 
-/// Of one processor.
+/// A percentage of one core.
 pub const CPU_PERCENT_MAX: f64 = 80.0;
 pub const LAG_US_MAX: u64 = 5_000;
 
-pub const RULE: &str = "a run is certified when its busiest worker used at most 80 % of a core over the measured phases, and 99 % of actions were sent \
+pub const CERTIFICATION_RULE: &str = "a run is certified when its busiest worker used at most 80 % of a core over the measured phases, and 99 % of actions were sent \
  within 5 ms of their intended time";
 
-/// What a threshold is about.
+/// The metric that a threshold applies to.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Figure {
-    PerSecond(Deed),
-    Latency { deed: Deed, from_intended: bool, at: At },
+pub enum Metric {
+    PerSecond(ActionKind),
+    Latency { deed: ActionKind, from_intended: bool, at: Statistic },
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum At {
+pub enum Statistic {
     P50,
     P90,
     P99,
@@ -35,50 +36,50 @@ pub enum At {
     Mean,
 }
 
-impl Figure {
-    /// Errors: a sentence that says what there is.
-    pub fn read(text: &str) -> Result<Self, String> {
-        let wrong = || {
-            let deeds: Vec<_> = Deed::ALL.iter().map(|deed| deed.text()).collect();
+impl Metric {
+    /// The error message lists the valid metric names.
+    pub fn parse(text: &str) -> Result<Self, String> {
+        let invalid = || {
+            let kinds: Vec<_> = ActionKind::ALL.iter().map(|kind| kind.text()).collect();
             format!(
                 "unknown metric `{text}`; use <action>.<intended|actual>.<p50|p90|p99|p999|max|mean>_ms or <action>.per_second; \
                  actions are {}",
-                deeds.join(", ")
+                kinds.join(", ")
             )
         };
         let mut parts = text.split('.');
-        let deed = parts.next().and_then(Deed::of).ok_or_else(wrong)?;
-        let figure = match (parts.next(), parts.next(), parts.next()) {
-            (Some("per_second"), None, None) => Self::PerSecond(deed),
-            (Some(from @ ("intended" | "actual")), Some(at), None) => {
-                let at = at.strip_suffix("_ms").and_then(At::of).ok_or_else(wrong)?;
-                Self::Latency { deed, from_intended: from == "intended", at }
+        let kind = parts.next().and_then(ActionKind::of).ok_or_else(invalid)?;
+        let metric = match (parts.next(), parts.next(), parts.next()) {
+            (Some("per_second"), None, None) => Self::PerSecond(kind),
+            (Some(from @ ("intended" | "actual")), Some(statistic), None) => {
+                let statistic = statistic.strip_suffix("_ms").and_then(Statistic::parse).ok_or_else(invalid)?;
+                Self::Latency { deed: kind, from_intended: from == "intended", at: statistic }
             }
-            _ => return Err(wrong()),
+            _ => return Err(invalid()),
         };
-        Ok(figure)
+        Ok(metric)
     }
 
-    /// `None`: it did not happen.
-    pub fn found(&self, actions: &[Action]) -> Option<f64> {
-        let of = |deed: Deed| actions.iter().find(|action| action.name == deed.text());
+    /// Returns `None` if the action has no samples.
+    pub fn value(&self, actions: &[Action]) -> Option<f64> {
+        let find_action = |kind: ActionKind| actions.iter().find(|action| action.name == kind.text());
         match self {
-            Self::PerSecond(deed) => Some(of(*deed)?.per_second),
-            Self::Latency { deed, from_intended, at } => {
-                let action = of(*deed)?;
+            Self::PerSecond(kind) => Some(find_action(*kind)?.per_second),
+            Self::Latency { deed: kind, from_intended, at: statistic } => {
+                let action = find_action(*kind)?;
                 let latency = if *from_intended { &action.from_intended } else { &action.from_actual };
-                Some(at.ms(latency.as_ref()?))
+                Some(statistic.ms(latency.as_ref()?))
             }
         }
     }
 
-    fn is_a_time(&self) -> bool {
+    fn is_latency(&self) -> bool {
         matches!(self, Self::Latency { .. })
     }
 }
 
-impl At {
-    fn of(text: &str) -> Option<Self> {
+impl Statistic {
+    fn parse(text: &str) -> Option<Self> {
         Some(match text {
             "p50" => Self::P50,
             "p90" => Self::P90,
@@ -103,26 +104,26 @@ impl At {
     }
 }
 
-/// Whether the scenario's thresholds are kept by these actions. Times of a run that is not certified are not judged.
-pub fn thresholds(bounds: &[scenario::Threshold], actions: &[Action], certified: bool) -> Vec<Threshold> {
-    let judged = bounds.iter().filter_map(|bound| {
-        let figure = Figure::read(&bound.of).ok()?;
-        let found = figure.found(actions);
-        let keeps = |found: f64| bound.at_most.is_none_or(|most| found <= most) && bound.at_least.is_none_or(|least| found >= least);
-        let met = match found {
-            Some(_) if figure.is_a_time() && !certified => None,
-            // What never happened keeps no bound.
-            found => Some(found.is_some_and(keeps)),
+/// Evaluates the scenario's thresholds against `actions`. Latency thresholds are skipped unless the run is certified.
+pub fn thresholds(limits: &[scenario::Threshold], actions: &[Action], certified: bool) -> Vec<Threshold> {
+    let judged = limits.iter().filter_map(|threshold| {
+        let metric = Metric::parse(&threshold.of).ok()?;
+        let value = metric.value(actions);
+        let is_met = |value: f64| threshold.at_most.is_none_or(|max| value <= max) && threshold.at_least.is_none_or(|min| value >= min);
+        let met = match value {
+            Some(_) if metric.is_latency() && !certified => None,
+            // A metric without samples misses its threshold.
+            value => Some(value.is_some_and(is_met)),
         };
-        let limit = bound.at_most.or(bound.at_least).unwrap_or_default();
-        Some(Threshold { name: bound.of.clone(), bound: limit, found, met })
+        let limit = threshold.at_most.or(threshold.at_least).unwrap_or_default();
+        Some(Threshold { name: threshold.of.clone(), bound: limit, found: value, met })
     });
     judged.collect()
 }
 
-/// Why a phase is not one that was kept: a threshold that was missed, or a harness that gave in itself.
-pub fn why_not(phase: &Phase, bounds: &[scenario::Threshold]) -> Option<String> {
-    // First of all: when the harness is late, all times are.
+/// Returns why a phase failed, if it did: the harness was saturated, or a threshold was missed.
+pub fn failure_reason(phase: &Phase, limits: &[scenario::Threshold]) -> Option<String> {
+    // Saturation is checked first, because harness lag inflates every latency.
     if phase.generator_cpu_percent > CPU_PERCENT_MAX || phase.lag_p99_us > LAG_US_MAX {
         let lag_ms = phase.lag_p99_us as f64 / 1000.0;
         let cpu = phase.generator_cpu_percent;
@@ -131,29 +132,32 @@ pub fn why_not(phase: &Phase, bounds: &[scenario::Threshold]) -> Option<String> 
             phase.name
         ));
     }
-    let missed = thresholds(bounds, &phase.actions, true).into_iter().find(|threshold| threshold.met == Some(false))?;
-    let Threshold { name, bound, found, .. } = missed;
-    let found = found.map_or_else(|| "no samples".to_owned(), |found| format!("was {found:.2}"));
-    Some(format!("{name} {found} in `{}`, and the threshold is {bound}", phase.name))
+    let missed = thresholds(limits, &phase.actions, true).into_iter().find(|threshold| threshold.met == Some(false))?;
+    let Threshold { name, bound, found: value, .. } = missed;
+    let value = value.map_or_else(|| "no samples".to_owned(), |value| format!("was {value:.2}"));
+    Some(format!("{name} {value} in `{}`, and the threshold is {bound}", phase.name))
 }
 
-/// Of steps that get harder: the last that was kept, and why the next one was not.
-pub fn steps(phases: &[Phase], bounds: &[scenario::Threshold]) -> (Option<usize>, String) {
-    let mut kept = None;
-    for (place, phase) in phases.iter().enumerate().filter(|(_, phase)| phase.measured) {
-        if let Some(why) = why_not(phase, bounds) {
-            return (kept, why);
+/// For phases of increasing load, returns the index of the last one that passed and the reason why the next one did not.
+pub fn last_passed_step(phases: &[Phase], limits: &[scenario::Threshold]) -> (Option<usize>, String) {
+    let mut last_passed = None;
+    for (index, phase) in phases.iter().enumerate().filter(|(_, phase)| phase.measured) {
+        if let Some(reason) = failure_reason(phase, limits) {
+            return (last_passed, reason);
         }
-        kept = Some(place);
+        last_passed = Some(index);
     }
-    (kept, "no steps were left; increase --steps".to_owned())
+    (last_passed, "no steps were left; increase --steps".to_owned())
 }
 
 impl Integrity {
     pub fn verdict(&self) -> Verdict {
-        let offences = self.lost + self.doubled + self.reordered + self.unauthorised + self.wrong;
-        let whole = self.delivered == self.due && self.unknown == 0 && self.rooms_audited == self.rooms;
-        if self.unfinished.is_none() && offences == 0 && whole && self.checker.as_ref().is_none_or(|said| said.contains("every rule holds"))
+        let violations = self.lost + self.doubled + self.reordered + self.unauthorised + self.wrong;
+        let is_complete = self.delivered == self.due && self.unknown == 0 && self.rooms_audited == self.rooms;
+        if self.unfinished.is_none()
+            && violations == 0
+            && is_complete
+            && self.checker.as_ref().is_none_or(|output| output.contains("every rule holds"))
         {
             Verdict::Green
         } else {
@@ -162,18 +166,19 @@ impl Integrity {
     }
 }
 
-/// What somebody wanted of the node, besides a connection.
+/// Whether any request other than connecting or resuming had an outcome.
 fn is_work(action: &Action) -> bool {
-    action.done + action.refused + action.put_off > 0 && ![Deed::Connect, Deed::Resume].iter().any(|deed| deed.text() == action.name)
+    action.done + action.refused + action.put_off > 0
+        && ![ActionKind::Connect, ActionKind::Resume].iter().any(|kind| kind.text() == action.name)
 }
 
 impl RunReport {
-    /// Decides everything that follows from what was found.
-    pub fn judge(&mut self, bounds: &[scenario::Threshold]) {
-        self.generator.rule = RULE.to_owned();
-        self.generator.reasons = self.reasons();
+    /// Sets the certification, threshold results, verdict and exit code from the measurements.
+    pub fn judge(&mut self, limits: &[scenario::Threshold]) {
+        self.generator.rule = CERTIFICATION_RULE.to_owned();
+        self.generator.reasons = self.certification_failures();
         self.generator.certified = self.generator.reasons.is_empty();
-        self.thresholds = thresholds(bounds, &self.actions, self.generator.certified);
+        self.thresholds = thresholds(limits, &self.actions, self.generator.certified);
         if self.integrity.unfinished.is_none() && !self.actions.iter().any(is_work) {
             self.integrity.unfinished = Some("no actions ran: the scenario schedules none within its duration".to_owned());
         }
@@ -181,7 +186,7 @@ impl RunReport {
         self.exit_code = self.exit_code();
     }
 
-    fn reasons(&self) -> Vec<String> {
+    fn certification_failures(&self) -> Vec<String> {
         let mut reasons = Vec::new();
         let cpu = self.generator.cpu_percent;
         if cpu > CPU_PERCENT_MAX {

@@ -1,13 +1,13 @@
-//! Verdicts, certificates and exit codes, each by the least that makes it.
+//! Tests of verdicts, certification and exit codes on minimal reports.
 
 use super::*;
 use crate::measure::{Latencies, Tally};
 use crate::report::Generator;
 
-/// A green report whose posts took so long, sent with so much lag.
+/// Builds a passing report with the given post latency, harness lag and harness CPU use.
 fn report(post_us: u64, lag_us: u64, cpu_percent: f64) -> RunReport {
     let (mut tally, mut lag) = (Tally::default(), Latencies::default());
-    tally.done(Deed::Post, post_us, post_us);
+    tally.record_done(ActionKind::Post, post_us, post_us);
     lag.record(lag_us);
     let integrity = Integrity { rooms: 2, rooms_audited: 2, due: 10, delivered: 10, ..Integrity::default() };
     RunReport {
@@ -16,35 +16,35 @@ fn report(post_us: u64, lag_us: u64, cpu_percent: f64) -> RunReport {
         exit_code: 255,
         actions: tally.actions(1.0),
         integrity,
-        generator: Generator { cpu_percent, lag: lag.told(), ..Generator::default() },
+        generator: Generator { cpu_percent, lag: lag.summary(), ..Generator::default() },
         ..RunReport::default()
     }
 }
 
-fn bound(of: &str, at_most: Option<f64>, at_least: Option<f64>) -> scenario::Threshold {
+fn threshold(of: &str, at_most: Option<f64>, at_least: Option<f64>) -> scenario::Threshold {
     scenario::Threshold { of: of.to_owned(), at_most, at_least }
 }
 
-fn code(mut report: RunReport, bounds: &[scenario::Threshold]) -> u8 {
-    report.judge(bounds);
+fn exit_code(mut report: RunReport, thresholds: &[scenario::Threshold]) -> u8 {
+    report.judge(thresholds);
     report.exit_code
 }
 
 #[test]
-fn a_green_run_that_keeps_its_thresholds_ends_with_0() {
-    let bounds = [bound("post.intended.p99_ms", Some(10.0), None), bound("post.per_second", None, Some(1.0))];
-    assert_eq!(code(report(9_000, 100, 50.0), &bounds), GREEN);
+fn passing_run_within_its_thresholds_exits_with_0() {
+    let thresholds = [threshold("post.intended.p99_ms", Some(10.0), None), threshold("post.per_second", None, Some(1.0))];
+    assert_eq!(exit_code(report(9_000, 100, 50.0), &thresholds), GREEN);
 }
 
 #[test]
-fn a_missed_threshold_ends_with_99_also_one_on_what_never_happened() {
-    assert_eq!(code(report(11_000, 100, 50.0), &[bound("post.intended.p99_ms", Some(10.0), None)]), THRESHOLD_MISSED);
-    assert_eq!(code(report(1_000, 100, 50.0), &[bound("page.actual.max_ms", Some(10.0), None)]), THRESHOLD_MISSED);
+fn missed_or_unsampled_threshold_exits_with_99() {
+    assert_eq!(exit_code(report(11_000, 100, 50.0), &[threshold("post.intended.p99_ms", Some(10.0), None)]), THRESHOLD_MISSED);
+    assert_eq!(exit_code(report(1_000, 100, 50.0), &[threshold("page.actual.max_ms", Some(10.0), None)]), THRESHOLD_MISSED);
 }
 
 #[test]
-fn any_offence_and_any_delivery_that_is_missing_is_red_whatever_the_thresholds_say() {
-    let change: [fn(&mut Integrity); 9] = [
+fn violation_or_missing_delivery_fails_regardless_of_thresholds() {
+    let changes: [fn(&mut Integrity); 9] = [
         |it| it.lost = 1,
         |it| it.doubled = 1,
         |it| it.reordered = 1,
@@ -55,55 +55,56 @@ fn any_offence_and_any_delivery_that_is_missing_is_red_whatever_the_thresholds_s
         |it| it.rooms_audited = 1,
         |it| it.checker = Some("C5 violated 1 times".into()),
     ];
-    for (place, change) in change.into_iter().enumerate() {
+    for (index, change) in changes.into_iter().enumerate() {
         let mut report = report(11_000, 100, 50.0);
         change(&mut report.integrity);
-        assert_eq!(code(report, &[bound("post.intended.p99_ms", Some(10.0), None)]), RED, "change {place}");
+        assert_eq!(exit_code(report, &[threshold("post.intended.p99_ms", Some(10.0), None)]), RED, "change {index}");
     }
 }
 
 #[test]
-fn a_harness_that_was_the_bottleneck_certifies_nothing() {
-    let bounds = [bound("post.intended.p99_ms", Some(10.0), None)];
-    assert_eq!(code(report(1_000, 100, 81.0), &bounds), NOT_CERTIFIED);
-    assert_eq!(code(report(1_000, 6_000, 10.0), &bounds), NOT_CERTIFIED);
-    // What is not a time can be judged all the same, and without thresholds there is nothing to refuse.
-    assert_eq!(code(report(1_000, 6_000, 10.0), &[bound("post.per_second", None, Some(1.0))]), GREEN);
-    assert_eq!(code(report(1_000, 6_000, 10.0), &[]), GREEN);
+fn saturated_harness_cannot_certify_latencies() {
+    let thresholds = [threshold("post.intended.p99_ms", Some(10.0), None)];
+    assert_eq!(exit_code(report(1_000, 100, 81.0), &thresholds), NOT_CERTIFIED);
+    assert_eq!(exit_code(report(1_000, 6_000, 10.0), &thresholds), NOT_CERTIFIED);
+    // Rate thresholds are still evaluated, and a run without thresholds needs no certification.
+    assert_eq!(exit_code(report(1_000, 6_000, 10.0), &[threshold("post.per_second", None, Some(1.0))]), GREEN);
+    assert_eq!(exit_code(report(1_000, 6_000, 10.0), &[]), GREEN);
 }
 
 #[test]
-fn figures_are_named_as_the_manual_says() {
-    assert_eq!(Figure::read("post.per_second"), Ok(Figure::PerSecond(Deed::Post)));
-    let latency = Figure::Latency { deed: Deed::Deliver, from_intended: false, at: At::P999 };
-    assert_eq!(Figure::read("deliver.actual.p999_ms"), Ok(latency));
-    for wrong in ["post", "post.p99_ms", "pots.per_second", "post.intended.p98_ms", "post.intended.p99", "post.intended.p99_ms.x"] {
-        assert!(Figure::read(wrong).unwrap_err().contains("actions are post, edit"), "{wrong}");
+fn metric_names_are_parsed_as_documented() {
+    assert_eq!(Metric::parse("post.per_second"), Ok(Metric::PerSecond(ActionKind::Post)));
+    let latency = Metric::Latency { deed: ActionKind::Deliver, from_intended: false, at: Statistic::P999 };
+    assert_eq!(Metric::parse("deliver.actual.p999_ms"), Ok(latency));
+    for invalid in ["post", "post.p99_ms", "pots.per_second", "post.intended.p98_ms", "post.intended.p99", "post.intended.p99_ms.x"] {
+        assert!(Metric::parse(invalid).unwrap_err().contains("actions are post, edit"), "{invalid}");
     }
 }
 
 #[test]
-fn of_steps_that_get_harder_the_last_that_was_kept_counts() {
+fn capacity_is_the_last_step_before_the_first_failure() {
     let phase = |name: &str, post_us: u64, lag_p99_us: u64| {
         let actions = report(post_us, 0, 0.0).actions;
         Phase { name: name.to_owned(), measured: true, actions, lag_p99_us, ..Phase::default() }
     };
-    let bounds = [bound("post.intended.p99_ms", Some(10.0), None)];
-    let (kept, why) = steps(&[phase("a", 1_000, 0), phase("b", 9_000, 0), phase("c", 11_000, 0), phase("d", 1_000, 0)], &bounds);
-    assert_eq!((kept, why.as_str()), (Some(1), "post.intended.p99_ms was 11.01 in `c`, and the threshold is 10"));
-    let (kept, why) = steps(&[phase("a", 1_000, 0), phase("b", 1_000, 6_000)], &bounds);
-    assert!(kept == Some(0) && why.starts_with("the harness was saturated during `b`"), "{why}");
-    assert_eq!(steps(&[phase("a", 11_000, 0)], &bounds).0, None);
+    let thresholds = [threshold("post.intended.p99_ms", Some(10.0), None)];
+    let (last_passed, reason) =
+        last_passed_step(&[phase("a", 1_000, 0), phase("b", 9_000, 0), phase("c", 11_000, 0), phase("d", 1_000, 0)], &thresholds);
+    assert_eq!((last_passed, reason.as_str()), (Some(1), "post.intended.p99_ms was 11.01 in `c`, and the threshold is 10"));
+    let (last_passed, reason) = last_passed_step(&[phase("a", 1_000, 0), phase("b", 1_000, 6_000)], &thresholds);
+    assert!(last_passed == Some(0) && reason.starts_with("the harness was saturated during `b`"), "{reason}");
+    assert_eq!(last_passed_step(&[phase("a", 11_000, 0)], &thresholds).0, None);
 }
 
 #[test]
-fn a_run_that_was_not_judged_to_its_end_is_red_and_so_is_one_in_which_nobody_did_anything() {
-    let mut cut = report(1_000, 100, 50.0);
-    cut.integrity.unfinished = Some("the node ended".into());
-    assert_eq!(code(cut, &[]), RED);
+fn unfinished_or_idle_run_fails() {
+    let mut unfinished = report(1_000, 100, 50.0);
+    unfinished.integrity.unfinished = Some("the node ended".into());
+    assert_eq!(exit_code(unfinished, &[]), RED);
     let mut idle = report(1_000, 100, 50.0);
     let mut tally = Tally::default();
-    tally.done(Deed::Connect, 10, 10);
+    tally.record_done(ActionKind::Connect, 10, 10);
     idle.actions = tally.actions(1.0);
-    assert_eq!(code(idle, &[]), RED);
+    assert_eq!(exit_code(idle, &[]), RED);
 }

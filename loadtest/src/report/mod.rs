@@ -1,7 +1,7 @@
-//! What a run has found, and what that means.
+//! A run's report: its data, verdict, comparison and rendering.
 
 pub mod compare;
-pub mod figures;
+pub mod headline;
 pub mod html;
 pub mod judge;
 pub mod limit;

@@ -1,14 +1,14 @@
-//! Pure. `run.json`: everything that a run found, as one document for machines, pages and comparisons. Its JSON schema is
-//! `loadtest/run.schema.json`; fields are only ever added. It decides nothing: `judge` does.
+//! Pure. `run.json`: all results of a run, and the input for HTML reports and comparisons. Its JSON schema is `loadtest/run.schema.json`;
+//! fields are only ever added. `judge` computes the verdict.
 //!
-//! Times are seconds since the run's first intended action (`_s`) or microseconds (`_us`). What is not known is left out.
+//! Times are seconds since the run's first scheduled action (`_s`) or microseconds (`_us`). Unknown values are omitted.
 
 use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// Of the document; raised when a field changes its meaning.
+/// The format version. It is raised when a field changes its meaning.
 pub const FORMAT: u32 = 1;
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -126,7 +126,7 @@ pub struct Action {
     pub count: u64,
     pub done: u64,
     /// Number completed after the last phase. These count in latencies but not in rates.
-    #[serde(default, skip_serializing_if = "is_none")]
+    #[serde(default, skip_serializing_if = "is_zero")]
     pub late: u64,
     /// Number rejected permanently.
     pub refused: u64,
@@ -310,26 +310,25 @@ pub struct Figure {
     pub detail: String,
 }
 
-/// For what is left out where it is nothing.
-fn is_none(count: &u64) -> bool {
+fn is_zero(count: &u64) -> bool {
     *count == 0
 }
 
 impl Phase {
-    pub fn lasts_s(&self) -> f64 {
+    pub fn duration_s(&self) -> f64 {
         self.to_s - self.from_s
     }
 }
 
 impl RunReport {
-    /// How long all phases lasted.
-    pub fn lasts_s(&self) -> f64 {
+    /// The total duration of all phases.
+    pub fn duration_s(&self) -> f64 {
         self.phases.last().map_or(0.0, |phase| phase.to_s)
     }
 
-    /// How long those did that `actions` are over.
+    /// The duration of the measured phases, which `actions` covers.
     pub fn measured_s(&self) -> f64 {
-        self.phases.iter().filter(|phase| phase.measured).map(Phase::lasts_s).sum()
+        self.phases.iter().filter(|phase| phase.measured).map(Phase::duration_s).sum()
     }
 
     pub fn action(&self, name: &str) -> Option<&Action> {

@@ -1,5 +1,5 @@
-//! Pure. The answer to "how good is this node?": one sentence, and the few numbers that count, on one screen of 80 columns.
-//! All else that a run found is on `screen`, in its JSON and on its page.
+//! Pure. The short form of a report: one sentence and the key numbers, on one screen of 80 columns. `screen`, the JSON and the HTML report
+//! have the rest.
 
 use std::fmt::Write;
 
@@ -7,72 +7,77 @@ use super::limit::Limit;
 use super::screen::{grouped, ms};
 use super::{Integrity, Latency, RunReport, Verdict};
 
-const WIDE: usize = 80;
-/// Broken promises that are named here.
-const OFFENCES_MAX: usize = 3;
+const LINE_WIDTH: usize = 80;
+/// The number of violations that the summary lists.
+const VIOLATIONS_MAX: usize = 3;
 
 pub fn summary(report: &RunReport) -> String {
-    let mut text = wrapped(&sentence(report));
+    let mut text = wrap(&sentence(report));
     writeln!(text).ok();
-    numbers(report, &mut text).ok();
+    write_details(report, &mut text).ok();
     text
 }
 
-/// Whether every promise was kept, what the node took and how fast, and whether that is its limit.
+/// Returns the verdict and, for a passing run, the throughput, the latency and whether the node reached its limit.
 pub fn sentence(report: &RunReport) -> String {
-    let it = &report.integrity;
-    match (&it.unfinished, report.verdict) {
-        (Some(why), _) => format!("RED: verification did not finish: {why}"),
-        (None, Verdict::Red) => format!("RED: integrity check failed: {}.", broken(it)),
-        (None, Verdict::Green) => match took(report) {
-            Some(took) => format!("GREEN: integrity checks passed at {took}."),
+    let integrity = &report.integrity;
+    match (&integrity.unfinished, report.verdict) {
+        (Some(reason), _) => format!("RED: verification did not finish: {reason}"),
+        (None, Verdict::Red) => format!("RED: integrity check failed: {}.", violation_summary(integrity)),
+        (None, Verdict::Green) => match throughput_summary(report) {
+            Some(throughput) => format!("GREEN: integrity checks passed at {throughput}."),
             None => "GREEN: integrity checks passed; nothing was posted during measurement.".to_owned(),
         },
     }
 }
 
-/// What the node took, how fast, and whether it could take more; `None`: nothing was posted while it was measured.
-pub fn took(report: &RunReport) -> Option<String> {
+/// Describes throughput, latency and whether the node reached its limit. Returns `None` if nothing was posted during measurement.
+pub fn throughput_summary(report: &RunReport) -> Option<String> {
     let (post, deliver) = (report.action("post")?, report.action("deliver")?);
-    let (times, limit) = (deliver.from_intended.as_ref()?, Limit::of(report).text());
-    // What this program was late itself is in the times: the node is no slower than that.
-    let own = if report.generator.certified { "" } else { " at worst (includes harness lag)" };
+    let (latency, limit) = (deliver.from_intended.as_ref()?, Limit::of(report).text());
+    // Latencies include harness lag, so in an uncertified run they are an upper bound.
+    let lag_note = if report.generator.certified { "" } else { " at worst (includes harness lag)" };
     let (posts, deliveries) = (rate(post.per_second), rate(deliver.per_second));
-    Some(format!("{posts} messages and {deliveries} deliveries per second, delivery p99 {} ms{own}; {limit}", ms(times.p99_us)))
+    Some(format!("{posts} messages and {deliveries} deliveries per second, delivery p99 {} ms{lag_note}; {limit}", ms(latency.p99_us)))
 }
 
-fn broken(it: &Integrity) -> String {
+fn violation_summary(integrity: &Integrity) -> String {
     let kinds = [
-        (it.lost, "lost"),
-        (it.doubled, "duplicated"),
-        (it.reordered, "out of order"),
-        (it.unauthorised, "delivered to unauthorised users"),
-        (it.wrong, "other errors"),
-        (it.unknown, "unanswered"),
-        (it.rooms.saturating_sub(it.rooms_audited), "rooms that could not be audited"),
-        (it.due.saturating_sub(it.delivered), "expected deliveries missing"),
+        (integrity.lost, "lost"),
+        (integrity.doubled, "duplicated"),
+        (integrity.reordered, "out of order"),
+        (integrity.unauthorised, "delivered to unauthorised users"),
+        (integrity.wrong, "other errors"),
+        (integrity.unknown, "unanswered"),
+        (integrity.rooms.saturating_sub(integrity.rooms_audited), "rooms that could not be audited"),
+        (integrity.due.saturating_sub(integrity.delivered), "expected deliveries missing"),
     ];
-    let said: Vec<_> = kinds.iter().filter(|(count, _)| *count > 0).map(|(count, what)| format!("{} {what}", grouped(*count))).collect();
-    if said.is_empty() { "the history checker found a violation".to_owned() } else { said.join(", ") }
+    let parts: Vec<_> = kinds.iter().filter(|(count, _)| *count > 0).map(|(count, label)| format!("{} {label}", grouped(*count))).collect();
+    if parts.is_empty() { "the history checker found a violation".to_owned() } else { parts.join(", ") }
 }
 
-fn numbers(report: &RunReport, out: &mut String) -> std::fmt::Result {
-    let it = &report.integrity;
-    for offence in it.offences.iter().take(OFFENCES_MAX) {
-        out.push_str(&wrapped(&format!("{:?} in room {}: {}", offence.kind, offence.room, offence.what)));
+fn write_details(report: &RunReport, out: &mut String) -> std::fmt::Result {
+    let integrity = &report.integrity;
+    for violation in integrity.offences.iter().take(VIOLATIONS_MAX) {
+        out.push_str(&wrap(&format!("{:?} in room {}: {}", violation.kind, violation.room, violation.what)));
     }
-    if it.offences.len() > OFFENCES_MAX {
+    if integrity.offences.len() > VIOLATIONS_MAX {
         writeln!(out, "…and more; see the --json or --html report")?;
     }
-    times(report, out)?;
-    let all_s = report.lasts_s();
-    writeln!(out, "\nOver {all_s:.0} s, {} deliveries were expected and {} arrived.", grouped(it.due), grouped(it.delivered))?;
-    if let Some(back) = report.action("resume").and_then(|resume| resume.from_intended.as_ref()) {
-        let (half, most) = (back.p50_us as f64 / 1e6, back.max_us as f64 / 1e6);
-        writeln!(out, "{} connections resumed: median {half:.2} s, max {most:.2} s.", grouped(back.count))?;
+    write_latencies(report, out)?;
+    let total_s = report.duration_s();
+    writeln!(
+        out,
+        "\nOver {total_s:.0} s, {} deliveries were expected and {} arrived.",
+        grouped(integrity.due),
+        grouped(integrity.delivered)
+    )?;
+    if let Some(resumed) = report.action("resume").and_then(|resume| resume.from_intended.as_ref()) {
+        let (median, max) = (resumed.p50_us as f64 / 1e6, resumed.max_us as f64 / 1e6);
+        writeln!(out, "{} connections resumed: median {median:.2} s, max {max:.2} s.", grouped(resumed.count))?;
     }
     if let (Some(node), true) = (report.server.nodes.first(), report.server.nodes.len() == 1) {
-        let percent = node.cpu_us as f64 / 1e4 / all_s.max(1.0);
+        let percent = node.cpu_us as f64 / 1e4 / total_s.max(1.0);
         writeln!(out, "The node used {percent:.0} % of one core and at most {} MiB of memory.", node.memory_bytes_max >> 20)?;
     }
     if let Some(at_s) = report.stopped_s {
@@ -81,21 +86,21 @@ fn numbers(report: &RunReport, out: &mut String) -> std::fmt::Result {
     writeln!(out, "\nFind the maximum load:  hubbub-bench capacity --start")
 }
 
-fn times(report: &RunReport, out: &mut String) -> std::fmt::Result {
+fn write_latencies(report: &RunReport, out: &mut String) -> std::fmt::Result {
     let measured_s = report.measured_s();
     let rows = [("post", "messages acknowledged"), ("deliver", "deliveries")];
-    let told = rows.iter().filter_map(|(name, what)| {
+    let measured = rows.iter().filter_map(|(name, label)| {
         let action = report.action(name)?;
-        Some((what, rate(action.per_second), action.from_intended.as_ref()?))
+        Some((label, rate(action.per_second), action.from_intended.as_ref()?))
     });
-    for (place, (what, rate, times)) in told.enumerate() {
-        if place == 0 {
-            let head = format!("measured for {measured_s:.0} s");
-            writeln!(out, "{head:22} {:>10} {:>14} {:>14} {:>14}", "per second", "p50", "p99", "max")?;
+    for (index, (label, rate, latency)) in measured.enumerate() {
+        if index == 0 {
+            let header = format!("measured for {measured_s:.0} s");
+            writeln!(out, "{header:22} {:>10} {:>14} {:>14} {:>14}", "per second", "p50", "p99", "max")?;
         }
-        let Latency { p50_us, p99_us, max_us, .. } = times;
-        let [half, most, all] = [p50_us, p99_us, max_us].map(|us| format!("{} ms", ms(*us)));
-        writeln!(out, "{what:22} {rate:>10} {half:>14} {most:>14} {all:>14}")?;
+        let Latency { p50_us, p99_us, max_us, .. } = latency;
+        let [p50, p99, max] = [p50_us, p99_us, max_us].map(|us| format!("{} ms", ms(*us)));
+        writeln!(out, "{label:22} {rate:>10} {p50:>14} {p99:>14} {max:>14}")?;
     }
     Ok(())
 }
@@ -104,20 +109,20 @@ fn rate(per_second: f64) -> String {
     if per_second < 10.0 { format!("{per_second:.1}") } else { grouped(per_second.round() as u64) }
 }
 
-/// In lines that fit, cut between words.
-fn wrapped(text: &str) -> String {
-    let (mut out, mut wide) = (String::new(), 0);
+/// Wraps `text` at word boundaries to `LINE_WIDTH` columns.
+fn wrap(text: &str) -> String {
+    let (mut out, mut width) = (String::new(), 0);
     for word in text.split_whitespace() {
-        let more = word.chars().count();
-        if wide > 0 && wide + 1 + more > WIDE {
+        let word_width = word.chars().count();
+        if width > 0 && width + 1 + word_width > LINE_WIDTH {
             out.push('\n');
-            wide = 0;
-        } else if wide > 0 {
+            width = 0;
+        } else if width > 0 {
             out.push(' ');
-            wide += 1;
+            width += 1;
         }
         out.push_str(word);
-        wide += more;
+        width += word_width;
     }
     out.push('\n');
     out

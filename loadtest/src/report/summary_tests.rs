@@ -1,17 +1,17 @@
-//! What who asks "how good is this node?" reads, and that it fits on their screen.
+//! Tests of the summary's content and size.
 
 use super::*;
-use crate::measure::{Deed, Tally};
+use crate::measure::{ActionKind, Tally};
 use crate::report::{Fault, Generator, Node, Offence, Offending, Phase};
 
 fn report() -> RunReport {
     let mut tally = Tally::default();
     for n in 1..=3_000 {
-        tally.begun(Deed::Post);
-        tally.done(Deed::Post, n, n);
-        (0..20).for_each(|_| tally.done(Deed::Deliver, 2 * n, n));
+        tally.record_start(ActionKind::Post);
+        tally.record_done(ActionKind::Post, n, n);
+        (0..20).for_each(|_| tally.record_done(ActionKind::Deliver, 2 * n, n));
     }
-    (0..200).for_each(|n| tally.done(Deed::Resume, 1_000 * n, n));
+    (0..200).for_each(|n| tally.record_done(ActionKind::Resume, 1_000 * n, n));
     let phase = |from_s, to_s, measured| Phase { from_s, to_s, measured, ..Phase::default() };
     let node = Node { cpu_us: 4_700_000, memory_bytes_max: 64 << 20, ..Node::default() };
     RunReport {
@@ -26,42 +26,46 @@ fn report() -> RunReport {
     }
 }
 
-fn fits(text: &str) {
+fn assert_fits_screen(text: &str) {
     assert!(text.lines().count() <= 22, "{text}");
-    assert!(text.lines().all(|line| line.chars().count() <= WIDE), "{text}");
+    assert!(text.lines().all(|line| line.chars().count() <= LINE_WIDTH), "{text}");
 }
 
 #[test]
-fn one_sentence_says_whether_promises_were_kept_how_fast_and_whether_that_is_the_limit() {
-    let said = sentence(&report());
+fn summary_states_verdict_throughput_and_limit() {
+    let actual = sentence(&report());
     let expected = "GREEN: integrity checks passed at 100 messages and 2,000 deliveries per second, delivery p99 5.94 ms; \
                     this is the offered load, not the node's limit.";
-    assert_eq!(said, expected);
-    let shown = summary(&report());
-    fits(&shown);
+    assert_eq!(actual, expected);
+    let text_summary = summary(&report());
+    assert_fits_screen(&text_summary);
     for text in ["measured for 30 s", "Over 47 s, 81,234 deliveries were expected", "200 connections resumed", "10 % of one core"] {
-        assert!(shown.contains(text), "no {text} in\n{shown}");
+        assert!(text_summary.contains(text), "no {text} in\n{text_summary}");
     }
 }
 
 #[test]
-fn a_red_run_says_what_was_broken_and_still_fits() {
+fn failed_run_lists_violations_and_fits_the_screen() {
     let mut red = report();
     red.verdict = Verdict::Red;
-    let what = "user 7 never got seq 41, which was acknowledged to user 3 long before that ".repeat(2);
-    let offence = Offence { kind: Offending::Lost, room: "0193b0c4-7e07-7c11-9d5e-0123456789ab".into(), seq: Some(41), what };
-    (red.integrity.lost, red.integrity.offences) = (1_200, vec![offence; 20]);
+    let description = "user 7 never got seq 41, which was acknowledged to user 3 long before that ".repeat(2);
+    let violation =
+        Offence { kind: Offending::Lost, room: "0193b0c4-7e07-7c11-9d5e-0123456789ab".into(), seq: Some(41), what: description };
+    (red.integrity.lost, red.integrity.offences) = (1_200, vec![violation; 20]);
     red.integrity.delivered -= 1_200;
-    let shown = summary(&red);
-    fits(&shown);
-    assert!(shown.starts_with("RED: integrity check failed: 1,200 lost,") && shown.contains("user 7 never got seq 41"), "{shown}");
+    let text_summary = summary(&red);
+    assert_fits_screen(&text_summary);
+    assert!(
+        text_summary.starts_with("RED: integrity check failed: 1,200 lost,") && text_summary.contains("user 7 never got seq 41"),
+        "{text_summary}"
+    );
     red.integrity.unfinished = Some("the node ended".into());
     assert!(summary(&red).starts_with("RED: verification did not finish: the node ended"));
 }
 
 #[test]
-fn a_run_that_was_ended_before_anything_was_measured_has_a_sentence_too() {
+fn run_stopped_before_measurement_has_a_summary() {
     let early = RunReport { verdict: Verdict::Green, stopped_s: Some(2.0), ..RunReport::default() };
-    let shown = summary(&early);
-    assert!(shown.contains("nothing was posted") && shown.contains("interrupted after 2 s"), "{shown}");
+    let text_summary = summary(&early);
+    assert!(text_summary.contains("nothing was posted") && text_summary.contains("interrupted after 2 s"), "{text_summary}");
 }

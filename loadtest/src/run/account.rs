@@ -1,5 +1,5 @@
-//! The accounts behind a worker's virtual users, and their tokens. A refresh token is good once, so that one user at a time
-//! renews and the others take what that one got.
+//! The accounts and tokens of a worker's virtual users. A refresh token is single-use, so one user renews at a time and the others reuse
+//! the result.
 
 use std::cell::RefCell;
 use std::collections::HashMap;
@@ -8,63 +8,62 @@ use tokio::sync::Mutex;
 use tokio::time::Instant;
 
 use crate::client::{Api, Error, Target};
-use crate::people::{PASSWORD, Person};
+use crate::users::{PASSWORD, TestUser};
 
-/// A request is made with a token that is good for so long, in seconds.
-const API_S: u64 = 300;
+/// The remaining lifetime that a token must have for a REST request.
+const API_TOKEN_VALIDITY_MIN_S: u64 = 300;
 
 pub struct Accounts {
-    accounts: HashMap<u32, RefCell<Person>>,
+    accounts: HashMap<u32, RefCell<TestUser>>,
     renewing: Mutex<()>,
-    /// Of each: when its tokens were got.
-    since: HashMap<u32, RefCell<Instant>>,
+    issued_at: HashMap<u32, RefCell<Instant>>,
 }
 
 impl Accounts {
-    /// Each with its number; only these may be asked for.
-    pub fn new(accounts: Vec<(u32, Person)>) -> Self {
-        let since = accounts.iter().map(|(number, _)| (*number, RefCell::new(Instant::now()))).collect();
+    /// Takes each account with its number. The other methods panic for any other number.
+    pub fn new(accounts: Vec<(u32, TestUser)>) -> Self {
+        let issued_at = accounts.iter().map(|(number, _)| (*number, RefCell::new(Instant::now()))).collect();
         let accounts = accounts.into_iter().map(|(number, account)| (number, RefCell::new(account))).collect();
-        Self { accounts, renewing: Mutex::new(()), since }
+        Self { accounts, renewing: Mutex::new(()), issued_at }
     }
 
-    pub fn get(&self, account: u32) -> Person {
+    pub fn get(&self, account: u32) -> TestUser {
         self.accounts[&account].borrow().clone()
     }
-    pub fn access(&self, account: u32) -> String {
+    pub fn access_token(&self, account: u32) -> String {
         self.accounts[&account].borrow().tokens.access.clone()
     }
 
-    /// Gets new tokens, unless somebody has just done so.
+    /// Renews the tokens, unless another task renewed them while this one waited for the lock.
     pub async fn renew(&self, account: u32, target: Target) -> Result<(), Error> {
-        let before = self.access(account);
-        let _one_at_a_time = self.renewing.lock().await;
-        if self.access(account) != before {
+        let before = self.access_token(account);
+        let _guard = self.renewing.lock().await;
+        if self.access_token(account) != before {
             return Ok(());
         }
-        let Person { name, device, tokens } = self.get(account);
-        let nobody = Api::nobody(target);
+        let TestUser { name, device, tokens } = self.get(account);
+        let anonymous = Api::anonymous(target);
         let tokens = match &tokens.refresh {
-            Some(refresh) => nobody.refresh(refresh).await?,
-            None => nobody.log_in(&name, PASSWORD, device).await?,
+            Some(refresh) => anonymous.refresh(refresh).await?,
+            None => anonymous.log_in(&name, PASSWORD, device).await?,
         };
         self.accounts[&account].borrow_mut().tokens = tokens;
-        self.since[&account].replace(Instant::now());
+        self.issued_at[&account].replace(Instant::now());
         Ok(())
     }
 
-    /// A token that is good for so long yet, in seconds.
-    pub async fn good_for(&self, account: u32, target: Target, least_s: u64) -> Result<String, Error> {
-        let good_s = u64::from(self.accounts[&account].borrow().tokens.expires_in_s);
-        let age_s = self.since[&account].borrow().elapsed().as_secs();
-        if age_s + least_s > good_s {
+    /// Returns an access token that is valid for at least `min_s` more seconds, renewing it if necessary.
+    pub async fn token_valid_for(&self, account: u32, target: Target, min_s: u64) -> Result<String, Error> {
+        let lifetime_s = u64::from(self.accounts[&account].borrow().tokens.expires_in_s);
+        let age_s = self.issued_at[&account].borrow().elapsed().as_secs();
+        if age_s + min_s > lifetime_s {
             self.renew(account, target).await?;
         }
-        Ok(self.access(account))
+        Ok(self.access_token(account))
     }
 
-    /// The API as this account, with a token that is good for a while yet.
+    /// Returns a REST client that is authenticated as `account`.
     pub async fn api(&self, account: u32, target: Target) -> Result<Api, Error> {
-        Ok(Api::signed_in(target, &self.good_for(account, target, API_S).await?))
+        Ok(Api::signed_in(target, &self.token_valid_for(account, target, API_TOKEN_VALIDITY_MIN_S).await?))
     }
 }

@@ -1,30 +1,30 @@
-//! The clock that all workers of a run share: microseconds since the run's epoch. It reads the system's time once and goes
-//! on by the monotonic clock, so that a step of the system's time cannot make a latency.
+//! The clock that all workers of a run share: microseconds since the run's epoch. It reads the system time once and then follows the
+//! monotonic clock, so a system time step cannot distort latencies.
 
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 #[derive(Clone, Copy, Debug)]
 pub struct RunClock {
-    /// A moment, and what the run's clock said then.
-    seen: Instant,
-    seen_us: u64,
+    /// An instant, and the run time at that instant.
+    anchor: Instant,
+    anchor_us: u64,
 }
 
 impl RunClock {
-    /// `epoch_us`: microseconds since 1970, not in the future.
+    /// `epoch_us` is Unix time in microseconds and must not be in the future.
     pub fn since(epoch_us: u64) -> Self {
-        Self { seen: Instant::now(), seen_us: unix_us().saturating_sub(epoch_us) }
+        Self { anchor: Instant::now(), anchor_us: unix_us().saturating_sub(epoch_us) }
     }
 
     pub fn now_us(&self) -> u64 {
-        self.seen_us + self.seen.elapsed().as_micros() as u64
+        self.anchor_us + self.anchor.elapsed().as_micros() as u64
     }
 
     pub fn at(&self, us: u64) -> Instant {
-        if us >= self.seen_us {
-            self.seen + Duration::from_micros(us - self.seen_us)
+        if us >= self.anchor_us {
+            self.anchor + Duration::from_micros(us - self.anchor_us)
         } else {
-            self.seen.checked_sub(Duration::from_micros(self.seen_us - us)).unwrap_or(self.seen)
+            self.anchor.checked_sub(Duration::from_micros(self.anchor_us - us)).unwrap_or(self.anchor)
         }
     }
 }

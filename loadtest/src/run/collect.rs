@@ -1,162 +1,162 @@
-//! Pure. From what the workers said, second by second, to phases, totals and a timeline.
+//! Pure. Aggregates the workers' per-second statistics into phases, totals and a timeline.
 
 use std::collections::BTreeMap;
 
-use super::job::{Outcome, Second};
+use super::job::{Outcome, SecondStats};
 use super::slices::Slices;
-use crate::measure::{Deed, Tally};
+use crate::measure::{ActionKind, Tally};
 use crate::report::{self, Generator, Integrity, Moment, NodeMoment, Offending, Slice};
 use crate::scenario::Scenario;
 
 #[derive(Debug)]
-pub struct Collected {
+pub struct Collector {
     scenario: Scenario,
     workers: u32,
-    seconds: BTreeMap<u32, Open>,
+    seconds: BTreeMap<u32, PendingSecond>,
     phases: Vec<Tally>,
     timeline: Vec<Moment>,
     slices: Slices,
-    /// Where the phases ended, if that was before their time.
+    /// When the phases ended, if the run was stopped early.
     stopped_s: Option<f64>,
-    /// Of each phase: time of a processor, the busiest worker's, and over how many seconds.
+    /// For each phase, the CPU time of the busiest worker and the number of seconds that it covers.
     busy_us: Vec<(u64, u64)>,
 }
 
-/// A second that not all workers have told of yet.
+/// A second that some workers have not reported yet.
 #[derive(Debug, Default)]
-struct Open {
+struct PendingSecond {
     tally: Tally,
     connections: u64,
     cpu_us_max: u64,
     unanswered: u64,
-    offences: u64,
-    told: u32,
+    violations: u64,
+    workers_reported: u32,
 }
 
-impl Collected {
+impl Collector {
     pub fn new(scenario: &Scenario, workers: u32) -> Self {
         let phases = vec![Tally::default(); scenario.phase.len()];
         let busy_us = vec![(0, 0); scenario.phase.len()];
         let measured_s = scenario.phase.iter().filter(|phase| phase.measured).map(|phase| phase.lasts.seconds()).sum();
-        let (scenario, seconds, timeline, slices) = (scenario.clone(), BTreeMap::new(), Vec::new(), Slices::of(measured_s));
+        let (scenario, seconds, timeline, slices) = (scenario.clone(), BTreeMap::new(), Vec::new(), Slices::new(measured_s));
         Self { scenario, workers, seconds, phases, timeline, slices, stopped_s: None, busy_us }
     }
 
-    /// A worker's second; the moment of it, and all that was counted in it, once all workers have told of it.
-    pub fn second(&mut self, second: &Second, nodes: impl FnOnce() -> Vec<NodeMoment>) -> Option<(Moment, Tally)> {
-        let open = self.seconds.entry(second.number).or_default();
-        open.tally.merge(&second.tally);
-        open.connections += second.connections;
-        open.cpu_us_max = open.cpu_us_max.max(second.cpu_us);
-        open.unanswered += second.unanswered;
-        open.offences += second.offences;
-        open.told += 1;
-        if open.told < self.workers {
+    /// Adds one worker's statistics for a second. Once all workers have reported it, returns its timeline sample and merged tally.
+    pub fn add_second(&mut self, second: &SecondStats, nodes: impl FnOnce() -> Vec<NodeMoment>) -> Option<(Moment, Tally)> {
+        let pending = self.seconds.entry(second.number).or_default();
+        pending.tally.merge(&second.tally);
+        pending.connections += second.connections;
+        pending.cpu_us_max = pending.cpu_us_max.max(second.cpu_us);
+        pending.unanswered += second.unanswered;
+        pending.violations += second.offences;
+        pending.workers_reported += 1;
+        if pending.workers_reported < self.workers {
             return None;
         }
-        let open = self.seconds.remove(&second.number)?;
+        let pending = self.seconds.remove(&second.number)?;
         let phase = self.phase_of(second.number);
         let is_measured = self.scenario.phase[phase].measured;
         if self.is_past(second.number) {
-            let late = open.tally.clone().late();
+            let late = pending.tally.clone().into_late();
             self.phases[phase].merge(&late);
             if is_measured {
-                self.slices.late(&late);
+                self.slices.add_late(&late);
             }
         } else {
-            self.phases[phase].merge(&open.tally);
-            self.busy_us[phase] = (self.busy_us[phase].0 + open.cpu_us_max, self.busy_us[phase].1 + 1);
+            self.phases[phase].merge(&pending.tally);
+            self.busy_us[phase] = (self.busy_us[phase].0 + pending.cpu_us_max, self.busy_us[phase].1 + 1);
             if is_measured {
-                self.slices.second(second.number, &open.tally);
+                self.slices.add_second(second.number, &pending.tally);
             }
         }
         let moment = Moment {
             at_s: f64::from(second.number) + 1.0,
-            actions: open.tally.beats().collect(),
-            connections: open.connections,
-            unanswered: open.unanswered,
-            offences: open.offences,
-            lag_p99_us: open.tally.lag.at(0.99),
-            generator_cpu_percent: open.cpu_us_max as f64 / 10_000.0,
+            actions: pending.tally.samples().collect(),
+            connections: pending.connections,
+            unanswered: pending.unanswered,
+            offences: pending.violations,
+            lag_p99_us: pending.tally.lag.at(0.99),
+            generator_cpu_percent: pending.cpu_us_max as f64 / 10_000.0,
             nodes: nodes(),
         };
         self.timeline.push(moment.clone());
-        Some((moment, open.tally))
+        Some((moment, pending.tally))
     }
 
-    /// The phases end here, and not when the scenario says.
+    /// Ends the phases at `at_s` instead of at their scheduled end.
     pub fn stop(&mut self, at_s: f64) {
         self.stopped_s.get_or_insert(at_s);
     }
 
-    fn lasts_s(&self) -> f64 {
-        self.stopped_s.unwrap_or(self.scenario.lasts_us() as f64 / 1e6)
+    fn duration_s(&self) -> f64 {
+        self.stopped_s.unwrap_or(self.scenario.duration_us() as f64 / 1e6)
     }
 
     fn is_past(&self, second: u32) -> bool {
-        f64::from(second) >= self.lasts_s()
+        f64::from(second) >= self.duration_s()
     }
 
-    /// By the middle of the second. What is answered after the last phase was asked for in it.
+    /// Assigns a second to a phase by its midpoint. Responses after the last phase count towards that phase.
     fn phase_of(&self, second: u32) -> usize {
-        let middle = (f64::from(second) + 0.5).min(self.lasts_s() - 1e-6);
-        let mut until = 0.0;
-        let place = self.scenario.phase.iter().position(|phase| {
-            until += phase.lasts.seconds();
-            middle < until
+        let midpoint = (f64::from(second) + 0.5).min(self.duration_s() - 1e-6);
+        let mut phase_end = 0.0;
+        let index = self.scenario.phase.iter().position(|phase| {
+            phase_end += phase.lasts.seconds();
+            midpoint < phase_end
         });
-        place.unwrap_or(self.scenario.phase.len() - 1)
+        index.unwrap_or(self.scenario.phase.len() - 1)
     }
 
-    /// Of the measured phases; connecting and coming back count wherever they happened.
+    /// Sums the measured phases. Connects and resumes count in every phase.
     pub fn total(&self) -> Tally {
         let mut total = Tally::default();
         for (phase, tally) in self.scenario.phase.iter().zip(&self.phases) {
             if phase.measured {
                 total.merge(tally);
             } else {
-                [Deed::Connect, Deed::Resume].into_iter().for_each(|deed| total.of_mut(deed).merge(tally.of(deed)));
+                [ActionKind::Connect, ActionKind::Resume].into_iter().for_each(|kind| total.of_mut(kind).merge(tally.of(kind)));
             }
         }
         total
     }
 
-    /// The same, with rates over the time in which each was counted.
+    /// Returns the totals, with each rate over the duration in which its action was counted.
     pub fn actions(&self) -> Vec<report::Action> {
         let phases = self.phases();
-        let all_s = phases.iter().map(report::Phase::lasts_s).sum();
-        let measured_s = phases.iter().filter(|phase| phase.measured).map(report::Phase::lasts_s).sum();
-        self.total().actions_over(|deed| if matches!(deed, Deed::Connect | Deed::Resume) { all_s } else { measured_s })
+        let total_s = phases.iter().map(report::Phase::duration_s).sum();
+        let measured_s = phases.iter().filter(|phase| phase.measured).map(report::Phase::duration_s).sum();
+        self.total().actions_over(|kind| if matches!(kind, ActionKind::Connect | ActionKind::Resume) { total_s } else { measured_s })
     }
 
     pub fn phases(&self) -> Vec<report::Phase> {
         let mut from_s = 0.0;
-        let told = self.scenario.phase.iter().zip(&self.phases).zip(&self.busy_us).map(|((phase, tally), busy)| {
-            let (name, measured, lasts_s) = (phase.name.clone(), phase.measured, phase.lasts.seconds());
-            let to_s = (from_s + lasts_s).min(self.lasts_s());
+        let phases = self.scenario.phase.iter().zip(&self.phases).zip(&self.busy_us).map(|((phase, tally), busy)| {
+            let (name, measured, duration_s) = (phase.name.clone(), phase.measured, phase.lasts.seconds());
+            let to_s = (from_s + duration_s).min(self.duration_s());
             let (lag_p99_us, generator_cpu_percent) = (tally.lag.at(0.99), percent(*busy));
-            let told =
+            let summary =
                 report::Phase { name, from_s, to_s, measured, actions: tally.actions(to_s - from_s), lag_p99_us, generator_cpu_percent };
             from_s = to_s;
-            told
+            summary
         });
-        // Those that never began are none.
-        told.filter(|phase| phase.to_s > phase.from_s).collect()
+        // Phases that never started are omitted.
+        phases.filter(|phase| phase.to_s > phase.from_s).collect()
     }
 
-    /// The phase that ended with this second, if one did.
-    pub fn ended(&self, second: f64) -> Option<usize> {
+    /// Returns the phase that ended at `second`, if any.
+    pub fn phase_ended_at(&self, second: f64) -> Option<usize> {
         self.phases().iter().position(|phase| (phase.to_s - second).abs() < 0.5)
     }
 
-    /// What a worker used of a processor over the measured seconds, the busiest one in each.
+    /// The mean CPU use of each measured second's busiest worker, as a percentage of one core.
     pub fn cpu_percent(&self) -> f64 {
         let measured = self.scenario.phase.iter().zip(&self.busy_us).filter(|(phase, _)| phase.measured);
         percent(measured.fold((0, 0), |(busy, seconds), (_, more)| (busy + more.0, seconds + more.1)))
     }
 
     pub fn generator(&self, connections: u64) -> Generator {
-        let (lag, cpu_percent) = (self.total().lag.told(), self.cpu_percent());
+        let (lag, cpu_percent) = (self.total().lag.summary(), self.cpu_percent());
         Generator { workers: self.workers, connections, lag, cpu_percent, ..Generator::default() }
     }
 
@@ -169,7 +169,7 @@ fn percent((busy_us, seconds): (u64, u64)) -> f64 {
     busy_us as f64 / 10_000.0 / seconds.max(1) as f64
 }
 
-/// All workers' outcomes as one.
+/// Merges the outcomes of all workers.
 pub fn integrity(outcomes: Vec<Outcome>, rooms: u64) -> Integrity {
     let mut sum = Outcome::default();
     for outcome in outcomes {
@@ -182,7 +182,7 @@ pub fn integrity(outcomes: Vec<Outcome>, rooms: u64) -> Integrity {
         sum.uncompared += outcome.uncompared;
         sum.rooms_audited.extend(outcome.rooms_audited);
     }
-    let offences = &sum.offences;
+    let violations = &sum.offences;
     Integrity {
         rooms,
         receivers: sum.receivers,
@@ -193,11 +193,11 @@ pub fn integrity(outcomes: Vec<Outcome>, rooms: u64) -> Integrity {
         due: sum.due,
         delivered: sum.delivered,
         paged: sum.counts.paged,
-        lost: offences.count(Offending::Lost),
-        doubled: offences.count(Offending::Doubled),
-        reordered: offences.count(Offending::Reordered),
-        unauthorised: offences.count(Offending::Unauthorised),
-        wrong: offences.count(Offending::Wrong),
+        lost: violations.count(Offending::Lost),
+        doubled: violations.count(Offending::Doubled),
+        reordered: violations.count(Offending::Reordered),
+        unauthorised: violations.count(Offending::Unauthorised),
+        wrong: violations.count(Offending::Wrong),
         uncompared: sum.uncompared,
         rooms_audited: sum.rooms_audited.len() as u64,
         offences: sum.offences.kept,
@@ -218,71 +218,71 @@ mod tests {
         Scenario::read(text).unwrap()
     }
 
-    fn second(number: u32, us: u64) -> Second {
+    fn second(number: u32, us: u64) -> SecondStats {
         let mut tally = Tally::default();
-        tally.done(Deed::Post, us, us);
-        tally.done(Deed::Connect, us, us);
+        tally.record_done(ActionKind::Post, us, us);
+        tally.record_done(ActionKind::Connect, us, us);
         tally.lag.record(us);
-        Second { number, tally, connections: 5, cpu_us: us, unanswered: 1, offences: 0 }
+        SecondStats { number, tally, connections: 5, cpu_us: us, unanswered: 1, offences: 0 }
     }
 
     #[test]
-    fn a_second_is_told_when_all_workers_have_and_by_the_busiest() {
-        let mut collected = Collected::new(&scenario(), 2);
-        assert!(collected.second(&second(2, 100), Vec::new).is_none());
-        assert!(collected.second(&second(3, 700), Vec::new).is_none());
-        let (moment, tally) = collected.second(&second(2, 300), Vec::new).unwrap();
+    fn second_completes_when_all_workers_have_reported() {
+        let mut collector = Collector::new(&scenario(), 2);
+        assert!(collector.add_second(&second(2, 100), Vec::new).is_none());
+        assert!(collector.add_second(&second(3, 700), Vec::new).is_none());
+        let (moment, tally) = collector.add_second(&second(2, 300), Vec::new).unwrap();
         assert_eq!((moment.at_s, moment.connections, moment.actions["post"].count), (3.0, 10, 2));
-        assert_eq!((moment.unanswered, tally.of(Deed::Post).done), (2, 2));
-        assert_eq!(collected.cpu_percent(), 0.03);
+        assert_eq!((moment.unanswered, tally.of(ActionKind::Post).done), (2, 2));
+        assert_eq!(collector.cpu_percent(), 0.03);
     }
 
     #[test]
-    fn a_run_that_was_stopped_has_the_phases_that_it_had() {
-        let mut collected = Collected::new(&scenario(), 1);
+    fn stopped_run_reports_only_the_phases_it_reached() {
+        let mut collector = Collector::new(&scenario(), 1);
         for number in 0..4 {
-            collected.second(&second(number, 100), Vec::new);
+            collector.add_second(&second(number, 100), Vec::new);
         }
-        collected.stop(4.0);
-        collected.second(&second(4, 900), Vec::new);
-        let phase = &collected.phases()[1];
-        assert_eq!((phase.to_s, phase.lasts_s(), phase.actions[0].done), (4.0, 2.0, 3));
-        collected.stop(1.0);
-        let mut early = Collected::new(&scenario(), 1);
+        collector.stop(4.0);
+        collector.add_second(&second(4, 900), Vec::new);
+        let phase = &collector.phases()[1];
+        assert_eq!((phase.to_s, phase.duration_s(), phase.actions[0].done), (4.0, 2.0, 3));
+        collector.stop(1.0);
+        let mut early = Collector::new(&scenario(), 1);
         early.stop(2.0);
-        assert_eq!((early.phases().len(), collected.phases().len()), (1, 2));
+        assert_eq!((early.phases().len(), collector.phases().len()), (1, 2));
     }
 
     #[test]
-    fn only_measured_phases_count_and_late_answers_count_for_the_last() {
-        let mut collected = Collected::new(&scenario(), 1);
+    fn only_measured_phases_count_and_late_responses_go_to_the_last() {
+        let mut collector = Collector::new(&scenario(), 1);
         for (number, us) in [(0, 9_000), (1, 9_000), (2, 100), (4, 100), (7, 50_000)] {
-            collected.second(&second(number, us), Vec::new);
+            collector.add_second(&second(number, us), Vec::new);
         }
-        let total = collected.total();
-        assert_eq!((total.of(Deed::Post).done, total.of(Deed::Connect).done), (3, 5));
-        assert!(total.of(Deed::Post).from_intended.max() >= 50_000);
-        let phases = collected.phases();
+        let total = collector.total();
+        assert_eq!((total.of(ActionKind::Post).done, total.of(ActionKind::Connect).done), (3, 5));
+        assert!(total.of(ActionKind::Post).from_intended.max() >= 50_000);
+        let phases = collector.phases();
         assert_eq!((phases[0].actions[0].done, phases[1].actions[0].done), (2, 3));
         assert_eq!((phases[1].from_s, phases[1].to_s), (2.0, 5.0));
     }
 
     #[test]
-    fn a_rate_is_of_what_was_done_in_its_time_and_over_the_time_that_there_was() {
-        let mut collected = Collected::new(&scenario(), 1);
-        // Two of the phases' five seconds are measured before it is ended, and half of the posts come after that.
+    fn rates_exclude_late_completions_and_use_the_actual_duration() {
+        let mut collector = Collector::new(&scenario(), 1);
+        // The run stops after two measured seconds, and half of the posts complete after that.
         for number in 0..8 {
-            collected.second(&second(number, 100), Vec::new);
+            collector.add_second(&second(number, 100), Vec::new);
             if number == 3 {
-                collected.stop(4.0);
+                collector.stop(4.0);
             }
         }
-        let of = |actions: &[report::Action], name: &str| {
+        let counts_of = |actions: &[report::Action], name: &str| {
             let action = actions.iter().find(|action| action.name == name).unwrap();
             (action.done, action.late, action.per_second)
         };
-        assert_eq!(of(&collected.actions(), "post"), (6, 4, 1.0));
-        assert_eq!(of(&collected.phases()[1].actions, "post"), (6, 4, 1.0));
-        assert_eq!(of(&collected.actions(), "connect"), (8, 4, 1.0));
+        assert_eq!(counts_of(&collector.actions(), "post"), (6, 4, 1.0));
+        assert_eq!(counts_of(&collector.phases()[1].actions, "post"), (6, 4, 1.0));
+        assert_eq!(counts_of(&collector.actions(), "connect"), (8, 4, 1.0));
     }
 }

@@ -1,4 +1,4 @@
-//! What goes wrong on purpose, in order of time: connections that are cut by the workers, nodes that are broken from here.
+//! Injects a scenario's faults in time order. Workers cut connections; the coordinator injects node faults.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -10,24 +10,24 @@ use tokio::time::{Instant, sleep_until};
 
 use super::Options;
 use super::clock::RunClock;
-use super::nodes::Watched;
-use crate::group::Group;
+use super::nodes::MonitoredNode;
+use crate::cluster::LocalCluster;
 use crate::report;
 use crate::scenario::{Fault, FaultKind, Scenario};
 
-/// A fault of the node that is not over after this has broken the run.
-const PATIENCE: Duration = Duration::from_secs(180);
+/// A node fault that has not recovered within this time fails the run.
+const RECOVERY_TIMEOUT: Duration = Duration::from_secs(180);
 
-pub struct Faults {
+pub struct FaultInjector {
     due: VecDeque<(u64, Fault)>,
-    node: Option<Watched>,
-    group: Option<Arc<Group>>,
-    /// How many have happened to nodes.
-    turn: usize,
+    node: Option<MonitoredNode>,
+    cluster: Option<Arc<LocalCluster>>,
+    /// The number of node faults so far, which selects the next node in a cluster.
+    node_faults: usize,
     clock: RunClock,
-    go_us: u64,
-    under_way: Option<(report::Fault, JoinHandle<Result<u64>>)>,
-    told: Vec<report::Fault>,
+    start_us: u64,
+    in_flight: Option<(report::Fault, JoinHandle<Result<u64>>)>,
+    records: Vec<report::Fault>,
 }
 
 pub enum Step {
@@ -35,70 +35,71 @@ pub enum Step {
         share: f64,
         away_us: u64,
     },
-    /// One of them is over.
-    Told(report::Fault),
+    /// A node fault has started or has recovered.
+    Report(report::Fault),
 }
 
-impl Faults {
-    pub fn of(scenario: &Scenario, options: &Options, clock: RunClock, go_us: u64) -> Self {
-        let times = |fault: &Fault| {
+impl FaultInjector {
+    pub fn new(scenario: &Scenario, options: &Options, clock: RunClock, start_us: u64) -> Self {
+        let occurrences = |fault: &Fault| {
             let (at, every, fault) = (fault.at.us(), fault.every.map_or(0, |every| every.us()), fault.clone());
             (0..u64::from(fault.times)).map(move |n| (at + n * every, fault.clone()))
         };
-        let mut due: Vec<_> = scenario.fault.iter().flat_map(times).collect();
+        let mut due: Vec<_> = scenario.fault.iter().flat_map(occurrences).collect();
         due.sort_by_key(|(at, _)| *at);
-        let (node, group) = (options.nodes.first().cloned(), options.group.clone());
-        Self { due: due.into(), node, group, turn: 0, clock, go_us, under_way: None, told: Vec::new() }
+        let (node, cluster) = (options.nodes.first().cloned(), options.group.clone());
+        Self { due: due.into(), node, cluster, node_faults: 0, clock, start_us, in_flight: None, records: Vec::new() }
     }
 
     fn now_s(&self) -> f64 {
-        self.clock.now_us().saturating_sub(self.go_us) as f64 / 1e6
+        self.clock.now_us().saturating_sub(self.start_us) as f64 / 1e6
     }
 
-    /// The next thing to do or to tell; waits for ever when there is none. May be dropped without loss.
+    /// Waits for the next step, forever if there is none. Cancel-safe.
     pub async fn next(&mut self) -> Result<Step> {
-        if let Some((_, over)) = &mut self.under_way {
-            let until_us = tokio::time::timeout(PATIENCE, over).await.context("no recovery from the fault within three minutes")???;
-            let (mut fault, _) = self.under_way.take().context("the fault was still in progress")?;
-            fault.until_s = Some(until_us.saturating_sub(self.go_us) as f64 / 1e6);
-            self.told.push(fault.clone());
-            return Ok(Step::Told(fault));
+        if let Some((_, task)) = &mut self.in_flight {
+            let until_us =
+                tokio::time::timeout(RECOVERY_TIMEOUT, task).await.context("no recovery from the fault within three minutes")???;
+            let (mut fault, _) = self.in_flight.take().context("the fault was still in progress")?;
+            fault.until_s = Some(until_us.saturating_sub(self.start_us) as f64 / 1e6);
+            self.records.push(fault.clone());
+            return Ok(Step::Report(fault));
         }
         let Some((at_us, _)) = self.due.front() else { return std::future::pending().await };
-        sleep_until(Instant::from_std(self.clock.at(self.go_us + at_us))).await;
+        sleep_until(Instant::from_std(self.clock.at(self.start_us + at_us))).await;
         let Some((_, fault)) = self.due.pop_front() else { return std::future::pending().await };
-        let mut told = report::Fault { name: fault.kind.text().to_owned(), at_s: self.now_s(), until_s: None, detail: String::new() };
+        let mut record = report::Fault { name: fault.kind.text().to_owned(), at_s: self.now_s(), until_s: None, detail: String::new() };
         if fault.kind == FaultKind::Cut {
-            let away = if fault.away.us() > 0 { format!("offline for {}", fault.away) } else { "immediate reconnect".to_owned() };
-            told.detail = format!("{:.0} % of the connections, {away}", fault.share * 100.0);
-            self.told.push(told);
+            let outage = if fault.away.us() > 0 { format!("offline for {}", fault.away) } else { "immediate reconnect".to_owned() };
+            record.detail = format!("{:.0} % of the connections, {outage}", fault.share * 100.0);
+            self.records.push(record);
             return Ok(Step::Cut { share: fault.share, away_us: fault.away.us() });
         }
-        let (clock, away, turn) = (self.clock, fault.away.duration(), self.turn);
-        self.turn += 1;
-        told.detail = if fault.away.us() > 0 { format!("offline for {}", fault.away) } else { String::new() };
-        let breaking = match (self.group.clone(), self.node.clone()) {
-            (Some(group), _) => tokio::spawn(async move {
-                group.carry_out(&fault, turn).await?;
+        let (clock, duration, node_faults) = (self.clock, fault.away.duration(), self.node_faults);
+        self.node_faults += 1;
+        record.detail = if fault.away.us() > 0 { format!("offline for {}", fault.away) } else { String::new() };
+        let task = match (self.cluster.clone(), self.node.clone()) {
+            (Some(cluster), _) => tokio::spawn(async move {
+                cluster.inject(&fault, node_faults).await?;
                 Ok(clock.now_us())
             }),
             (None, node) => {
                 let node = node.context("no node to inject the fault into")?;
                 tokio::spawn(async move {
-                    node.break_it(fault.kind, away).await?;
+                    node.inject_fault(fault.kind, duration).await?;
                     Ok(clock.now_us())
                 })
             }
         };
-        self.under_way = Some((told.clone(), breaking));
-        Ok(Step::Told(told))
+        self.in_flight = Some((record.clone(), task));
+        Ok(Step::Report(record))
     }
 
-    /// All that happened; waits for the one under way.
+    /// Waits for the fault in flight and returns all faults that were injected.
     pub async fn finish(mut self) -> Result<Vec<report::Fault>> {
-        if self.under_way.is_some() {
+        if self.in_flight.is_some() {
             self.next().await?;
         }
-        Ok(self.told)
+        Ok(self.records)
     }
 }

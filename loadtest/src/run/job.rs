@@ -1,4 +1,4 @@
-//! What a coordinator and its workers say to each other, as values. Carries nothing itself.
+//! The messages between a coordinator and its workers.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -6,80 +6,78 @@ use std::path::PathBuf;
 use schema::RoomId;
 use serde::{Deserialize, Serialize};
 
-use super::books::Counts;
-use super::offences::Offences;
-use super::places::Places;
+use super::accounting::Counts;
+use super::targets::TargetConfig;
+use super::violations::Violations;
 use crate::measure::Tally;
-use crate::people::Person;
 use crate::scenario::Scenario;
+use crate::users::TestUser;
 
-/// What one worker is to carry out.
+/// One worker's share of a run.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Job {
     pub scenario: Scenario,
     pub worker: u32,
     pub workers: u32,
-    pub places: Places,
-    /// Those of this worker's users, by their numbers.
-    pub accounts: Vec<(u32, Person)>,
-    /// Rooms by their number in the plan, each with the head that it had before the run.
+    pub places: TargetConfig,
+    /// The accounts of this worker's users, sorted by account number.
+    pub accounts: Vec<(u32, TestUser)>,
+    /// Indexed by room number: each room's ID and its head before the run.
     pub rooms: Vec<(RoomId, u64)>,
-    /// Where devices write their histories; none: nowhere.
+    /// The directory for recorded histories; `None` disables recording.
     pub history: Option<PathBuf>,
-    /// When the run's clock began: microseconds since 1970.
+    /// The start of the run clock, as Unix time in microseconds.
     pub epoch_us: u64,
-    /// Connections that are being made at a time: before the run, and in it.
+    /// Concurrent connection attempts, before the run and during it.
     pub connecting_max: u32,
     pub reconnecting_max: u32,
-    /// How long to wait for everything to have arrived in the end.
+    /// How long to wait for outstanding deliveries after the last phase.
     pub converge_us: u64,
     /// Whether posts contain varied words instead of a fixed filler.
     #[serde(default)]
     pub prose: bool,
 }
 
-/// What a coordinator says.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum Order {
-    /// The first phase begins at this time of the run's clock.
+pub enum CoordinatorMessage {
+    /// Start the first phase at this time on the run clock.
     Go { at_us: u64 },
-    /// Cut this share of the connections for so long.
+    /// Cut this share of the connections for `away_us`.
     Cut { share: f64, away_us: u64 },
-    /// Nothing more is to be done: the phases end now.
+    /// End the phases now.
     Stop,
-    /// Nobody posts any more: read the heads of the rooms whose owners are yours, and say them.
+    /// The load has ended: report the heads of the rooms that this worker's accounts created.
     Heads,
-    /// The heads of the rooms after the last answer: wait until every device is as far, then say `Done`.
+    /// Wait until every device has reached these final room heads, then send `Done`.
     Converge { heads: Vec<u64> },
 }
 
-/// What a worker says.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum Said {
+pub enum WorkerMessage {
     Connecting {
         done: u32,
     },
     Connected,
-    /// One second is over.
-    Second(Box<Second>),
-    /// Nothing is intended any more, and all is answered; or the time for that is over.
+    /// Statistics for the second that has just ended.
+    Second(Box<SecondStats>),
+    /// The schedule has ended, and all requests were answered or the wait timed out.
     Quiet {
         unanswered: u64,
     },
-    /// Rooms by number, each with its head.
+    /// Pairs of room number and head.
     Heads(Vec<(u32, u64)>),
     Done(Box<Outcome>),
     Failed(String),
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Second {
-    /// Since the run began; before it, while connections are made, nothing is sent.
+pub struct SecondStats {
+    /// Seconds since the first phase started. No statistics are sent during the initial connect.
     pub number: u32,
     pub tally: Tally,
     pub connections: u64,
     pub cpu_us: u64,
-    /// Ordered requests without an answer yet, and broken promises so far.
+    /// Ordered requests in flight, and violations so far.
     pub unanswered: u64,
     pub offences: u64,
 }
@@ -88,12 +86,12 @@ pub struct Second {
 pub struct Outcome {
     pub counts: Counts,
     pub unknown: u64,
-    /// Events times devices that had to get them, and that got them.
+    /// Expected and actual deliveries, counted per event and device.
     pub due: u64,
     pub delivered: u64,
     pub receivers: u64,
     pub uncompared: u64,
-    /// By their numbers: several workers may have read the same one.
+    /// Room numbers rather than a count, because several workers may audit the same room.
     pub rooms_audited: BTreeSet<u32>,
-    pub offences: Offences,
+    pub offences: Violations,
 }

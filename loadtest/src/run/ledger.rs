@@ -1,269 +1,270 @@
-//! Pure. What one worker knows of the rooms' contents: who saw what at which seq, which messages of whom are there, and what
-//! was acknowledged. Every event is read once and compared by its hash from then on, so that a delivery costs a look-up.
+//! Pure. One worker's record of room contents: the event at each seq, each sender's messages, and the acknowledgements. An event is decoded
+//! once and then compared by hash, so a delivery costs one lookup.
 //!
-//! Keeps a bounded window of each room: an event that comes when it has been forgotten is counted as uncompared.
+//! Each room keeps a bounded window. An event that arrives after its entry was evicted counts as uncompared.
 
 use std::collections::{HashMap, HashSet, VecDeque};
 
 use schema::wire::Format;
 use schema::{Cmid, Event, EventBody, RoomId};
 
-use super::offences::Offences;
-use super::text::Mark;
+use super::text::Marker;
+use super::violations::Violations;
 use crate::report::Offending;
 
-/// A node that skips so many seqs is not believed.
+/// A seq further ahead than this is a violation.
 const AHEAD_MAX: u64 = 5_000_000;
 
 /// An event as it was first seen.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Known {
+pub struct LedgerEntry {
     pub cmid: Cmid,
     pub ordinal: u64,
-    pub mark: Option<Mark>,
+    pub marker: Option<Marker>,
     is_message: bool,
-    /// Of its bytes, by format; 0: not seen in that format.
+    /// The hash of the event's bytes in each format, or 0 if it was not seen in that format.
     hashes: [u64; 2],
 }
 
 #[derive(Debug)]
-struct Book {
+struct RoomLedger {
     room: RoomId,
     /// The seq before the first entry.
     base: u64,
-    entries: VecDeque<Option<Known>>,
-    /// Up to which seq all is there and numbers were compared.
+    entries: VecDeque<Option<LedgerEntry>>,
+    /// All entries up to this seq are present and their message numbers were checked.
     checked: u64,
-    /// By sender: the highest number, and those below it that have not come.
-    said: HashMap<u32, u32>,
+    /// The highest message number of each sender. `missing` holds the lower (sender, number) pairs that have not appeared.
+    highest_number: HashMap<u32, u32>,
     missing: HashSet<(u32, u32)>,
     refused: HashSet<(u32, u32)>,
-    /// Acknowledged at a seq, and not seen there yet.
+    /// Messages that were acknowledged at a seq but have not been seen there yet.
     acked: HashMap<(u32, u32), u64>,
     last_message: u64,
 }
 
 #[derive(Debug)]
 pub struct Ledger {
-    books: Vec<Book>,
+    rooms: Vec<RoomLedger>,
     entries_max: usize,
-    pub offences: Offences,
+    pub violations: Violations,
     pub uncompared: u64,
 }
 
-/// What a look at (room, seq) says.
+/// The result of looking up a room and seq.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Look {
-    Known(Known),
-    /// Read it and `learn` it.
+pub enum Lookup {
+    Found(LedgerEntry),
+    /// The caller must decode the event and `record` it.
     New,
-    Forgotten,
+    Evicted,
 }
 
-fn index(format: Format) -> usize {
+fn format_index(format: Format) -> usize {
     usize::from(format != Format::Json)
 }
 
 impl Ledger {
-    /// Of rooms by number, each with the head that it had before the run. All rooms together keep so many entries.
+    /// `rooms` is indexed by room number and holds each room's head before the run. `entries_max` is divided among all rooms.
     pub fn new(rooms: &[(RoomId, u64)], entries_max: usize) -> Self {
-        let books = rooms.iter().map(|(room, head)| Book {
+        let states = rooms.iter().map(|(room, head)| RoomLedger {
             room: *room,
             base: *head,
             entries: VecDeque::new(),
             checked: *head,
-            said: HashMap::new(),
+            highest_number: HashMap::new(),
             missing: HashSet::new(),
             refused: HashSet::new(),
             acked: HashMap::new(),
             last_message: 0,
         });
         let entries_max = (entries_max / rooms.len().max(1)).max(64);
-        Self { books: books.collect(), entries_max, offences: Offences::default(), uncompared: 0 }
+        Self { rooms: states.collect(), entries_max, violations: Violations::default(), uncompared: 0 }
     }
 
     pub fn id(&self, room: u32) -> RoomId {
-        self.books[room as usize].room
+        self.rooms[room as usize].room
     }
-    /// The latest message that anybody saw.
+    /// The seq of the latest message that any user has seen.
     pub fn last_message(&self, room: u32) -> Option<u64> {
-        Some(self.books[room as usize].last_message).filter(|seq| *seq > 0)
+        Some(self.rooms[room as usize].last_message).filter(|seq| *seq > 0)
     }
     pub fn ordinal(&self, room: u32, seq: u64) -> Option<u64> {
-        self.books[room as usize].known(seq).map(|known| known.ordinal)
+        self.rooms[room as usize].entry(seq).map(|entry| entry.ordinal)
     }
 
-    /// Whether these bytes say what others were told.
-    pub fn look(&mut self, room: u32, seq: u64, hash: u64, format: Format) -> Look {
-        let book = &mut self.books[room as usize];
-        if seq <= book.base {
+    /// Checks whether a frame with this hash was already recorded at `seq`.
+    pub fn lookup(&mut self, room: u32, seq: u64, hash: u64, format: Format) -> Lookup {
+        let state = &mut self.rooms[room as usize];
+        if seq <= state.base {
             self.uncompared += 1;
-            return Look::Forgotten;
+            return Lookup::Evicted;
         }
-        match book.known(seq) {
-            Some(known) if known.hashes[index(format)] == hash => Look::Known(known),
-            _ => Look::New,
+        match state.entry(seq) {
+            Some(entry) if entry.hashes[format_index(format)] == hash => Lookup::Found(entry),
+            _ => Lookup::New,
         }
     }
 
-    /// An event that was read whole: from a frame (with its hash) or from a page.
-    pub fn learn(&mut self, room: u32, event: &Event, bytes: Option<(u64, Format)>) -> Look {
-        let book = &mut self.books[room as usize];
+    /// Records a decoded event from a frame (with its hash and format) or from a history page.
+    pub fn record(&mut self, room: u32, event: &Event, bytes: Option<(u64, Format)>) -> Lookup {
+        let state = &mut self.rooms[room as usize];
         let seq = event.seq;
-        if seq <= book.base {
+        if seq <= state.base {
             self.uncompared += 1;
-            return Look::Forgotten;
+            return Lookup::Evicted;
         }
-        if seq - book.base > AHEAD_MAX {
-            let what = format!("seq {seq} arrived while the room was at {}", book.checked);
-            self.offences.add(Offending::Wrong, book.room, Some(seq), what);
-            return Look::Forgotten;
+        if seq - state.base > AHEAD_MAX {
+            let description = format!("seq {seq} arrived while the room was at {}", state.checked);
+            self.violations.add(Offending::Wrong, state.room, Some(seq), description);
+            return Lookup::Evicted;
         }
-        let mut known = Known::of(event);
+        let mut entry = LedgerEntry::of(event);
         if let Some((hash, format)) = bytes {
-            known.hashes[index(format)] = hash;
+            entry.hashes[format_index(format)] = hash;
         }
-        let place = (seq - book.base - 1) as usize;
-        if book.entries.len() <= place {
-            book.entries.resize(place + 1, None);
+        let index = (seq - state.base - 1) as usize;
+        if state.entries.len() <= index {
+            state.entries.resize(index + 1, None);
         }
-        match &mut book.entries[place] {
-            Some(before) if before.is_the_same(&known, bytes.map(|(_, format)| format)) => {
-                before.hashes.iter_mut().zip(known.hashes).filter(|(own, _)| **own == 0).for_each(|(own, hash)| *own = hash);
-                known = *before;
+        match &mut state.entries[index] {
+            Some(existing) if existing.matches(&entry, bytes.map(|(_, format)| format)) => {
+                existing.hashes.iter_mut().zip(entry.hashes).filter(|(own, _)| **own == 0).for_each(|(own, hash)| *own = hash);
+                entry = *existing;
             }
-            Some(before) => {
-                let what = format!("recipients disagree on seq {seq}: {} and {}", before.name(), known.name());
-                self.offences.add(Offending::Wrong, book.room, Some(seq), what);
+            Some(existing) => {
+                let description = format!("recipients disagree on seq {seq}: {} and {}", existing.name(), entry.name());
+                self.violations.add(Offending::Wrong, state.room, Some(seq), description);
             }
             empty => {
-                *empty = Some(known);
-                if known.mark.is_some_and(|mark| text_of(event).is_some_and(|text| !mark.matches(text))) {
-                    let what = format!("{} at seq {seq} differs from the posted text", known.name());
-                    self.offences.add(Offending::Wrong, book.room, Some(seq), what);
+                *empty = Some(entry);
+                if entry.marker.is_some_and(|marker| text_of(event).is_some_and(|text| !marker.matches(text))) {
+                    let description = format!("{} at seq {seq} differs from the posted text", entry.name());
+                    self.violations.add(Offending::Wrong, state.room, Some(seq), description);
                 }
-                if known.is_message {
-                    book.last_message = book.last_message.max(seq);
+                if entry.is_message {
+                    state.last_message = state.last_message.max(seq);
                 }
                 self.advance(room);
             }
         }
-        Look::Known(known)
+        Lookup::Found(entry)
     }
 
-    /// Compares the numbers of what has become contiguous, and forgets the oldest.
+    /// Checks the message numbers of newly contiguous entries and evicts the oldest entries.
     fn advance(&mut self, room: u32) {
-        let book = &mut self.books[room as usize];
-        while let Some(known) = book.known(book.checked + 1) {
-            book.checked += 1;
-            if let Some(mark) = known.mark {
-                book.count(room, mark, book.checked, &mut self.offences);
+        let state = &mut self.rooms[room as usize];
+        while let Some(entry) = state.entry(state.checked + 1) {
+            state.checked += 1;
+            if let Some(marker) = entry.marker {
+                state.check_marker(room, marker, state.checked, &mut self.violations);
             }
         }
-        // What was not compared yet is kept longer.
-        while book.entries.len() > self.entries_max && (book.base < book.checked || book.entries.len() > 16 * self.entries_max) {
-            book.entries.pop_front();
-            book.base += 1;
-            book.checked = book.checked.max(book.base);
+        // Unchecked entries are kept longer.
+        while state.entries.len() > self.entries_max && (state.base < state.checked || state.entries.len() > 16 * self.entries_max) {
+            state.entries.pop_front();
+            state.base += 1;
+            state.checked = state.checked.max(state.base);
         }
     }
 
-    pub fn acked(&mut self, room: u32, sender: u32, number: u32, seq: Option<u64>) {
-        let book = &mut self.books[room as usize];
+    pub fn record_ack(&mut self, room: u32, sender: u32, number: u32, seq: Option<u64>) {
+        let state = &mut self.rooms[room as usize];
         let Some(seq) = seq else {
-            let what = format!("message {number} of user {sender} was acknowledged without a seq");
-            return self.offences.add(Offending::Wrong, book.room, None, what);
+            let description = format!("message {number} of user {sender} was acknowledged without a seq");
+            return self.violations.add(Offending::Wrong, state.room, None, description);
         };
-        let counted = book.said.get(&sender).is_some_and(|highest| *highest >= number) && !book.missing.contains(&(sender, number));
-        match book.known(seq).map(|known| known.mark) {
-            Some(Some(mark)) if (mark.sender, mark.number) == (sender, number) => {}
+        let counted =
+            state.highest_number.get(&sender).is_some_and(|highest| *highest >= number) && !state.missing.contains(&(sender, number));
+        match state.entry(seq).map(|entry| entry.marker) {
+            Some(Some(marker)) if (marker.sender, marker.number) == (sender, number) => {}
             Some(_) => {
-                let what = format!("message {number} of user {sender} was acknowledged at seq {seq}, which holds another event");
-                self.offences.add(Offending::Wrong, book.room, Some(seq), what);
-                // It may not be anywhere at all.
-                book.acked.insert((sender, number), seq);
+                let description = format!("message {number} of user {sender} was acknowledged at seq {seq}, which holds another event");
+                self.violations.add(Offending::Wrong, state.room, Some(seq), description);
+                // The message may be missing from the history altogether.
+                state.acked.insert((sender, number), seq);
             }
-            // It was counted, and its entry has gone since.
-            None if counted && seq <= book.base => {}
+            // The message was checked, and its entry has since been evicted.
+            None if counted && seq <= state.base => {}
             None => {
-                book.acked.insert((sender, number), seq);
+                state.acked.insert((sender, number), seq);
             }
         }
     }
 
-    pub fn refused(&mut self, room: u32, sender: u32, number: u32) {
-        let book = &mut self.books[room as usize];
-        book.refused.insert((sender, number));
-        book.missing.remove(&(sender, number));
+    pub fn record_rejection(&mut self, room: u32, sender: u32, number: u32) {
+        let state = &mut self.rooms[room as usize];
+        state.refused.insert((sender, number));
+        state.missing.remove(&(sender, number));
     }
 
-    /// One event of the final log, in the order of their seqs.
-    pub fn audited(&mut self, room: u32, event: &Event) {
-        let book = &self.books[room as usize];
-        if let Some(before) = book.known(event.seq)
-            && before.cmid != event.cmid
+    /// Checks one event of the final history. Events must be passed in seq order.
+    pub fn audit_event(&mut self, room: u32, event: &Event) {
+        let state = &self.rooms[room as usize];
+        if let Some(existing) = state.entry(event.seq)
+            && existing.cmid != event.cmid
         {
-            let what = format!("{} was seen at seq {} and is gone: the history has another event there", before.name(), event.seq);
-            return self.offences.add(Offending::Lost, book.room, Some(event.seq), what);
+            let description = format!("{} was seen at seq {} and is gone: the history has another event there", existing.name(), event.seq);
+            return self.violations.add(Offending::Lost, state.room, Some(event.seq), description);
         }
-        if event.seq > book.base {
-            self.learn(room, event, None);
+        if event.seq > state.base {
+            self.record(room, event, None);
         }
     }
 
-    /// The final log ends here: what was acknowledged or seen and is not in it is lost.
-    pub fn closed(&mut self, room: u32, head: u64) {
-        let book = &mut self.books[room as usize];
-        let seen = book.base + book.entries.len() as u64;
+    /// Ends the audit at `head`. Events that were acknowledged or seen but are not in the history are lost.
+    pub fn finish_audit(&mut self, room: u32, head: u64) {
+        let state = &mut self.rooms[room as usize];
+        let seen = state.base + state.entries.len() as u64;
         for seq in head + 1..=seen {
-            if let Some(known) = book.known(seq) {
-                let what = format!("{} was seen at seq {seq}, and the history ends at {head}", known.name());
-                self.offences.add(Offending::Lost, book.room, Some(seq), what);
+            if let Some(entry) = state.entry(seq) {
+                let description = format!("{} was seen at seq {seq}, and the history ends at {head}", entry.name());
+                self.violations.add(Offending::Lost, state.room, Some(seq), description);
             }
         }
-        let mut lost: Vec<_> = book.acked.drain().collect();
+        let mut lost: Vec<_> = state.acked.drain().collect();
         lost.sort_unstable();
         for ((sender, number), seq) in lost {
-            let what = format!("message {number} of user {sender} was acknowledged at seq {seq} and is not in the history");
-            self.offences.add(Offending::Lost, book.room, Some(seq), what);
+            let description = format!("message {number} of user {sender} was acknowledged at seq {seq} and is not in the history");
+            self.violations.add(Offending::Lost, state.room, Some(seq), description);
         }
     }
 }
 
-impl Book {
-    fn known(&self, seq: u64) -> Option<Known> {
-        let place = seq.checked_sub(self.base + 1)?;
-        *self.entries.get(place as usize)?
+impl RoomLedger {
+    fn entry(&self, seq: u64) -> Option<LedgerEntry> {
+        let index = seq.checked_sub(self.base + 1)?;
+        *self.entries.get(index as usize)?
     }
 
-    fn count(&mut self, room: u32, mark: Mark, seq: u64, offences: &mut Offences) {
-        let Mark { sender, number, .. } = mark;
-        if mark.room != room {
-            let what = format!("message {number} of user {sender} was sent to room {} but appears here at seq {seq}", mark.room);
-            return offences.add(Offending::Wrong, self.room, Some(seq), what);
+    fn check_marker(&mut self, room: u32, marker: Marker, seq: u64, violations: &mut Violations) {
+        let Marker { sender, number, .. } = marker;
+        if marker.room != room {
+            let description = format!("message {number} of user {sender} was sent to room {} but appears here at seq {seq}", marker.room);
+            return violations.add(Offending::Wrong, self.room, Some(seq), description);
         }
         match self.acked.remove(&(sender, number)) {
             Some(acked) if acked != seq => {
-                let what = format!("message {number} of user {sender} was acknowledged at seq {acked} but appears at seq {seq}");
-                offences.add(Offending::Wrong, self.room, Some(seq), what);
+                let description = format!("message {number} of user {sender} was acknowledged at seq {acked} but appears at seq {seq}");
+                violations.add(Offending::Wrong, self.room, Some(seq), description);
             }
             _ => {}
         }
         if self.refused.contains(&(sender, number)) {
-            let what = format!("message {number} of user {sender} was refused but appears at seq {seq}");
-            offences.add(Offending::Wrong, self.room, Some(seq), what);
+            let description = format!("message {number} of user {sender} was refused but appears at seq {seq}");
+            violations.add(Offending::Wrong, self.room, Some(seq), description);
         }
-        let highest = self.said.entry(sender).or_default();
+        let highest = self.highest_number.entry(sender).or_default();
         if number > *highest {
             let between = (*highest + 1..number).map(|number| (sender, number)).filter(|it| !self.refused.contains(it));
             self.missing.extend(between);
             *highest = number;
         } else if self.missing.remove(&(sender, number)) {
-            let what = format!("message {number} of user {sender} appears at seq {seq}, after that user's message {highest}");
-            offences.add(Offending::Reordered, self.room, Some(seq), what);
+            let description = format!("message {number} of user {sender} appears at seq {seq}, after that user's message {highest}");
+            violations.add(Offending::Reordered, self.room, Some(seq), description);
         } else {
-            let what = format!("message {number} of user {sender} is duplicated at seq {seq}");
-            offences.add(Offending::Doubled, self.room, Some(seq), what);
+            let description = format!("message {number} of user {sender} is duplicated at seq {seq}");
+            violations.add(Offending::Doubled, self.room, Some(seq), description);
         }
     }
 }
@@ -276,26 +277,26 @@ fn text_of(event: &Event) -> Option<&str> {
     }
 }
 
-impl Known {
+impl LedgerEntry {
     fn of(event: &Event) -> Self {
-        let mark = text_of(event).and_then(Mark::of);
+        let marker = text_of(event).and_then(Marker::parse);
         let is_message = matches!(event.body, EventBody::Message(_));
-        Self { cmid: event.cmid, ordinal: event.ordinal, mark, is_message, hashes: [0; 2] }
+        Self { cmid: event.cmid, ordinal: event.ordinal, marker, is_message, hashes: [0; 2] }
     }
 
-    /// `format`: that both were seen in, if any, so that their bytes have to be equal.
-    fn is_the_same(&self, other: &Self, format: Option<Format>) -> bool {
-        let contents = |it: &Self| (it.cmid, it.ordinal, it.mark);
+    /// If both events were seen in `format`, their bytes must be equal too.
+    fn matches(&self, other: &Self, format: Option<Format>) -> bool {
+        let contents = |it: &Self| (it.cmid, it.ordinal, it.marker);
         let bytes_differ = format.is_some_and(|format| {
-            let (own, others) = (self.hashes[index(format)], other.hashes[index(format)]);
-            own != 0 && own != others
+            let (own, other_hash) = (self.hashes[format_index(format)], other.hashes[format_index(format)]);
+            own != 0 && own != other_hash
         });
         contents(self) == contents(other) && !bytes_differ
     }
 
     fn name(&self) -> String {
-        match self.mark {
-            Some(Mark { sender, number, .. }) => format!("message {number} of user {sender}"),
+        match self.marker {
+            Some(Marker { sender, number, .. }) => format!("message {number} of user {sender}"),
             None => format!("request {}", self.cmid),
         }
     }

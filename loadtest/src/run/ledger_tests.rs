@@ -1,4 +1,4 @@
-//! Every kind of offence that contents can show, named with its message; and that none is found where there is none.
+//! Tests that the ledger reports each kind of content violation with its message, and has no false positives.
 
 use schema::UserId;
 use schema::event::Message;
@@ -10,121 +10,120 @@ fn ledger() -> Ledger {
 }
 
 fn event(seq: u64, sender: u32, number: u32) -> Event {
-    let text = Mark { room: 0, sender, number, intended_us: 5, lag_us: 1 }.text(64);
+    let text = Marker { room: 0, sender, number, intended_us: 5, lag_us: 1 }.text(64);
     let cmid = Cmid::from_bytes([seq as u8; 16]);
     let body = EventBody::Message(Message { text, reply: None, origin: None, ..Default::default() });
     Event { room: RoomId::from_bytes([7; 16]), seq, ordinal: seq, at: seq, user: UserId::default(), cmid, body }
 }
 
-fn learnt(events: &[(u64, u32, u32)]) -> Ledger {
+fn ledger_with(events: &[(u64, u32, u32)]) -> Ledger {
     let mut ledger = ledger();
     for (seq, sender, number) in events {
-        ledger.learn(0, &event(*seq, *sender, *number), Some((*seq, Format::Json)));
+        ledger.record(0, &event(*seq, *sender, *number), Some((*seq, Format::Json)));
     }
     ledger
 }
 
-/// The one offence that there is.
-fn offence(ledger: &Ledger) -> (Offending, &str) {
-    let [offence] = ledger.offences.kept.as_slice() else { panic!("{:?}", ledger.offences.kept) };
-    (offence.kind, &offence.what)
+fn only_violation(ledger: &Ledger) -> (Offending, &str) {
+    let [violation] = ledger.violations.kept.as_slice() else { panic!("{:?}", ledger.violations.kept) };
+    (violation.kind, &violation.what)
 }
 
 #[test]
-fn messages_in_order_offend_nobody_in_whatever_order_they_are_seen() {
-    let mut ledger = learnt(&[(2, 4, 1), (4, 4, 3), (3, 4, 2), (5, 9, 1)]);
-    ledger.acked(0, 4, 1, Some(2));
-    ledger.acked(0, 4, 4, Some(6));
-    ledger.audited(0, &event(6, 4, 4));
-    ledger.closed(0, 6);
-    assert!(ledger.offences.is_empty(), "{:?}", ledger.offences);
+fn ordered_messages_pass_in_any_arrival_order() {
+    let mut ledger = ledger_with(&[(2, 4, 1), (4, 4, 3), (3, 4, 2), (5, 9, 1)]);
+    ledger.record_ack(0, 4, 1, Some(2));
+    ledger.record_ack(0, 4, 4, Some(6));
+    ledger.audit_event(0, &event(6, 4, 4));
+    ledger.finish_audit(0, 6);
+    assert!(ledger.violations.is_empty(), "{:?}", ledger.violations);
 }
 
 #[test]
-fn a_second_landing_of_a_message_is_doubled() {
-    let ledger = learnt(&[(2, 4, 1), (3, 4, 2), (4, 4, 1)]);
-    assert_eq!(offence(&ledger), (Offending::Doubled, "message 1 of user 4 is duplicated at seq 4"));
+fn message_committed_twice_is_a_duplicate() {
+    let ledger = ledger_with(&[(2, 4, 1), (3, 4, 2), (4, 4, 1)]);
+    assert_eq!(only_violation(&ledger), (Offending::Doubled, "message 1 of user 4 is duplicated at seq 4"));
 }
 
 #[test]
 fn a_message_after_its_successor_is_reordered() {
-    let ledger = learnt(&[(2, 4, 2), (3, 4, 1)]);
-    assert_eq!(offence(&ledger), (Offending::Reordered, "message 1 of user 4 appears at seq 3, after that user's message 2"));
+    let ledger = ledger_with(&[(2, 4, 2), (3, 4, 1)]);
+    assert_eq!(only_violation(&ledger), (Offending::Reordered, "message 1 of user 4 appears at seq 3, after that user's message 2"));
 }
 
 #[test]
 fn an_acknowledged_message_that_is_not_in_the_history_is_lost() {
-    let mut ledger = learnt(&[(2, 4, 1)]);
-    ledger.acked(0, 4, 2, Some(3));
-    ledger.closed(0, 2);
-    assert_eq!(offence(&ledger), (Offending::Lost, "message 2 of user 4 was acknowledged at seq 3 and is not in the history"));
+    let mut ledger = ledger_with(&[(2, 4, 1)]);
+    ledger.record_ack(0, 4, 2, Some(3));
+    ledger.finish_audit(0, 2);
+    assert_eq!(only_violation(&ledger), (Offending::Lost, "message 2 of user 4 was acknowledged at seq 3 and is not in the history"));
 }
 
 #[test]
-fn a_message_that_was_seen_and_is_gone_is_lost() {
-    let mut ledger = learnt(&[(2, 4, 1), (3, 4, 2)]);
-    ledger.audited(0, &event(2, 4, 1));
-    ledger.closed(0, 2);
-    assert_eq!(offence(&ledger), (Offending::Lost, "message 2 of user 4 was seen at seq 3, and the history ends at 2"));
-    let mut ledger = learnt(&[(2, 4, 1)]);
-    ledger.audited(0, &Event { cmid: Cmid::from_bytes([99; 16]), ..event(2, 4, 1) });
-    assert_eq!(offence(&ledger).0, Offending::Lost);
+fn delivered_message_missing_from_the_history_is_lost() {
+    let mut ledger = ledger_with(&[(2, 4, 1), (3, 4, 2)]);
+    ledger.audit_event(0, &event(2, 4, 1));
+    ledger.finish_audit(0, 2);
+    assert_eq!(only_violation(&ledger), (Offending::Lost, "message 2 of user 4 was seen at seq 3, and the history ends at 2"));
+    let mut ledger = ledger_with(&[(2, 4, 1)]);
+    ledger.audit_event(0, &Event { cmid: Cmid::from_bytes([99; 16]), ..event(2, 4, 1) });
+    assert_eq!(only_violation(&ledger).0, Offending::Lost);
 }
 
 #[test]
-fn an_ack_that_names_another_seq_is_wrong_before_and_after_the_event() {
+fn ack_with_another_seq_is_wrong_before_and_after_the_event() {
     let mut before = ledger();
-    before.acked(0, 4, 1, Some(3));
-    before.learn(0, &event(2, 4, 1), None);
-    assert_eq!(offence(&before), (Offending::Wrong, "message 1 of user 4 was acknowledged at seq 3 but appears at seq 2"));
-    let mut after = learnt(&[(2, 4, 1), (3, 5, 1)]);
-    after.acked(0, 4, 1, Some(3));
-    assert_eq!(offence(&after).0, Offending::Wrong);
+    before.record_ack(0, 4, 1, Some(3));
+    before.record(0, &event(2, 4, 1), None);
+    assert_eq!(only_violation(&before), (Offending::Wrong, "message 1 of user 4 was acknowledged at seq 3 but appears at seq 2"));
+    let mut after = ledger_with(&[(2, 4, 1), (3, 5, 1)]);
+    after.record_ack(0, 4, 1, Some(3));
+    assert_eq!(only_violation(&after).0, Offending::Wrong);
 }
 
 #[test]
-fn a_message_that_was_refused_may_be_missing_and_must_not_be_there() {
-    let mut missing = learnt(&[(2, 4, 1)]);
-    missing.refused(0, 4, 2);
-    missing.learn(0, &event(3, 4, 3), None);
-    assert!(missing.offences.is_empty());
-    missing.learn(0, &event(4, 4, 2), None);
-    assert!(missing.offences.kept.iter().any(|it| it.what == "message 2 of user 4 was refused but appears at seq 4"));
+fn rejected_message_may_be_missing_but_must_not_appear() {
+    let mut missing = ledger_with(&[(2, 4, 1)]);
+    missing.record_rejection(0, 4, 2);
+    missing.record(0, &event(3, 4, 3), None);
+    assert!(missing.violations.is_empty());
+    missing.record(0, &event(4, 4, 2), None);
+    assert!(missing.violations.kept.iter().any(|it| it.what == "message 2 of user 4 was refused but appears at seq 4"));
 }
 
 #[test]
-fn two_who_saw_different_things_are_found_by_bytes_and_by_contents() {
-    let mut bytes = learnt(&[(2, 4, 1)]);
-    assert_eq!(bytes.look(0, 2, 77, Format::Json), Look::New);
-    bytes.learn(0, &event(2, 4, 1), Some((77, Format::Json)));
-    assert_eq!(offence(&bytes).0, Offending::Wrong);
-    let mut contents = learnt(&[(2, 4, 1)]);
-    contents.learn(0, &event(2, 5, 1), Some((2, Format::MessagePack)));
-    assert_eq!(offence(&contents), (Offending::Wrong, "recipients disagree on seq 2: message 1 of user 4 and message 1 of user 5"));
-    let mut same = learnt(&[(2, 4, 1)]);
-    same.learn(0, &event(2, 4, 1), Some((55, Format::MessagePack)));
-    assert!(same.offences.is_empty() && matches!(same.look(0, 2, 55, Format::MessagePack), Look::Known(_)));
+fn disagreeing_recipients_are_detected_by_bytes_and_by_content() {
+    let mut bytes = ledger_with(&[(2, 4, 1)]);
+    assert_eq!(bytes.lookup(0, 2, 77, Format::Json), Lookup::New);
+    bytes.record(0, &event(2, 4, 1), Some((77, Format::Json)));
+    assert_eq!(only_violation(&bytes).0, Offending::Wrong);
+    let mut contents = ledger_with(&[(2, 4, 1)]);
+    contents.record(0, &event(2, 5, 1), Some((2, Format::MessagePack)));
+    assert_eq!(only_violation(&contents), (Offending::Wrong, "recipients disagree on seq 2: message 1 of user 4 and message 1 of user 5"));
+    let mut same = ledger_with(&[(2, 4, 1)]);
+    same.record(0, &event(2, 4, 1), Some((55, Format::MessagePack)));
+    assert!(same.violations.is_empty() && matches!(same.lookup(0, 2, 55, Format::MessagePack), Lookup::Found(_)));
 }
 
 #[test]
-fn what_was_forgotten_is_counted_as_uncompared() {
+fn evicted_events_count_as_uncompared() {
     let mut ledger = Ledger::new(&[(RoomId::default(), 0)], 64);
     for seq in 1..=100 {
-        ledger.learn(0, &event(seq, 1, seq as u32), Some((seq, Format::Json)));
+        ledger.record(0, &event(seq, 1, seq as u32), Some((seq, Format::Json)));
     }
-    assert_eq!(ledger.look(0, 20, 20, Format::Json), Look::Forgotten);
-    assert!(matches!(ledger.look(0, 50, 50, Format::Json), Look::Known(_)));
-    ledger.acked(0, 1, 20, Some(20));
-    ledger.closed(0, 100);
-    assert_eq!((ledger.uncompared, ledger.offences.is_empty()), (1, true));
+    assert_eq!(ledger.lookup(0, 20, 20, Format::Json), Lookup::Evicted);
+    assert!(matches!(ledger.lookup(0, 50, 50, Format::Json), Lookup::Found(_)));
+    ledger.record_ack(0, 1, 20, Some(20));
+    ledger.finish_audit(0, 100);
+    assert_eq!((ledger.uncompared, ledger.violations.is_empty()), (1, true));
 }
 
 #[test]
-fn a_text_that_is_not_the_one_that_was_posted_is_wrong() {
+fn altered_text_is_a_violation() {
     let mut ledger = ledger();
     let mut event = event(2, 4, 1);
     let EventBody::Message(message) = &mut event.body else { panic!("a message") };
     message.text = message.text.replace("fox", "cat");
-    ledger.learn(0, &event, None);
-    assert_eq!(offence(&ledger), (Offending::Wrong, "message 1 of user 4 at seq 2 differs from the posted text"));
+    ledger.record(0, &event, None);
+    assert_eq!(only_violation(&ledger), (Offending::Wrong, "message 1 of user 4 at seq 2 differs from the posted text"));
 }

@@ -1,29 +1,30 @@
-//! Carries out a scenario against a node and reports what was found. The coordinator is here; a worker does the talking.
+//! Runs a scenario against the nodes and builds the report. This file is the coordinator; workers generate the traffic.
 //!
-//! Pure within it: `text`, `prose`, `wire`, `ledger`, `books`, `offences`, `collect`, `user/core`, `user/hear`, `user/way`.
+//! These modules do no I/O: `text`, `prose`, `wire`, `ledger`, `accounting`, `violations`, `collect`, `user/core`, `user/receive`,
+//! `user/cursor`.
 
 mod account;
+mod accounting;
 mod audit;
-mod books;
+mod batch;
+mod build_report;
 mod clock;
 mod collect;
 mod faults;
 mod fleet;
 mod job;
-mod joined;
 mod ledger;
 mod nodes;
-mod offences;
-mod places;
 mod prepare;
 mod prose;
-mod reported;
 mod slices;
 mod stages;
 mod stop;
+mod targets;
 pub mod text;
 mod ticker;
 mod user;
+mod violations;
 mod wire;
 mod worker;
 
@@ -34,57 +35,58 @@ use std::time::Duration;
 
 use anyhow::{Result, bail, ensure};
 
-pub use fleet::{Guests, Hiring, KEY, WorkerKind, join};
-pub use nodes::Watched;
-pub use stop::Stop;
+pub use fleet::{KEY_ENV, RemoteWorkers, WorkerKind, WorkerOptions, join};
+pub use nodes::MonitoredNode;
+pub use stop::StopSignal;
 
 pub(crate) use clock::unix_us;
 pub(crate) use prepare::Prepared;
 pub(crate) use stages::Connected;
 
 use crate::client::Trust;
-use crate::group::Group;
+use crate::cluster::LocalCluster;
 use crate::measure::Tally;
 use crate::report::{self, Moment, RunReport};
-use crate::scenario::{Needs, Scenario};
+use crate::scenario::{FaultRequirement, Scenario};
 use clock::RunClock;
-use collect::Collected;
-use faults::Faults;
+use collect::Collector;
+use faults::FaultInjector;
 use fleet::Fleet;
-use job::{Order, Outcome, Said};
-use nodes::Watch;
+use job::{CoordinatorMessage, Outcome, WorkerMessage};
+use nodes::ResourceMonitor;
 use prepare::prepare;
 
-/// How a scenario is to be carried out.
+/// Options for running a scenario.
 #[derive(Clone)]
 pub struct Options {
-    /// For the report.
+    /// The subcommand name that the report shows.
     pub mode: String,
-    /// Nodes; several share nothing, unless they are a group, and people and rooms are dealt out among them. A fault of the
-    /// node is then the first one's.
+    /// The nodes' addresses. Unless they form a cluster, the nodes are independent: users and rooms are divided among them, and node faults
+    /// hit the first one.
     pub addresses: Vec<SocketAddr>,
-    /// Whom to believe when the nodes are spoken to by TLS; none: without it.
+    /// TLS trust settings; `None` disables TLS.
     pub trust: Option<Trust>,
-    /// Their processes, as far as they are known.
-    pub nodes: Vec<Watched>,
-    /// What the nodes are together, if this program started them so: then people go to any of them.
-    pub group: Option<Arc<Group>>,
-    /// What the nodes' configuration differs in from its defaults, if this program started it.
+    /// The nodes whose processes are known.
+    pub nodes: Vec<MonitoredNode>,
+    /// The cluster, if the harness started one. Users may then connect to any node.
+    pub group: Option<Arc<LocalCluster>>,
+    /// The nodes' config overrides, if the harness started them.
     pub config: Vec<String>,
-    pub hiring: Hiring,
-    /// Where histories go; none: nothing is written.
+    /// The number and kind of workers.
+    pub hiring: WorkerOptions,
+    /// The directory for recorded histories; `None` disables recording.
     pub history: Option<PathBuf>,
-    /// How long to wait for everything to have arrived when the phases are over.
+    /// How long to wait for outstanding deliveries after the last phase.
     pub converge: Duration,
-    /// Connections that each worker makes at a time: before the run, and in it.
+    /// Concurrent connection attempts per worker, before the run and during it.
     pub connecting_max: u32,
     pub reconnecting_max: u32,
-    /// End with the first phase in which a threshold is missed.
+    /// Whether to stop after the first phase that misses a threshold.
     pub until_missed: bool,
-    /// Connect only when nothing on the nodes is awake any more.
+    /// Whether to connect only after all rooms and sessions on the nodes are passive.
     pub until_asleep: bool,
-    /// Ends it by hand.
-    pub stop: Stop,
+    /// Stops the run early.
+    pub stop: StopSignal,
 }
 
 impl Options {
@@ -93,32 +95,32 @@ impl Options {
             mode: mode.to_owned(),
             addresses: vec![address],
             trust: None,
-            nodes: Watched::found(address).into_iter().collect(),
+            nodes: MonitoredNode::find_local(address).into_iter().collect(),
             group: None,
             config: Vec::new(),
-            hiring: Hiring { workers: 1, kind: WorkerKind::Process, guests: None },
+            hiring: WorkerOptions { workers: 1, kind: WorkerKind::Process, guests: None },
             history: None,
             converge: Duration::from_secs(30),
             connecting_max: 64,
             reconnecting_max: u32::MAX >> 8,
             until_missed: false,
             until_asleep: false,
-            stop: Stop::default(),
+            stop: StopSignal::default(),
         }
     }
 }
 
-/// What is going on, for who watches. Nothing depends on it.
+/// A progress event for observers. The run does not depend on how it is handled.
 #[derive(Clone, Debug)]
-pub enum News {
+pub enum RunEvent {
     Preparing {
         what: &'static str,
         done: u32,
         all: u32,
     },
-    /// Something has to be done by hand.
+    /// An instruction that the operator must follow.
     Wanted(String),
-    /// The first phase begins, and all of them last so long.
+    /// The first phase has started. `lasts_s` is the total duration of all phases.
     Begun {
         lasts_s: f64,
     },
@@ -128,30 +130,33 @@ pub enum News {
     Auditing,
 }
 
-pub type Tell<'a> = &'a (dyn Fn(News) + Sync);
+pub type RunEventSink<'a> = &'a (dyn Fn(RunEvent) + Sync);
 
-/// Prepares people and rooms, runs all phases, waits until all has arrived, audits, and judges.
-pub async fn run(scenario: &Scenario, options: &Options, tell: Tell<'_>) -> Result<RunReport> {
+/// Creates users and rooms, runs all phases, waits for outstanding deliveries, audits the rooms and judges the run.
+pub async fn run(scenario: &Scenario, options: &Options, on_event: RunEventSink<'_>) -> Result<RunReport> {
     let started_us = unix_us();
-    let scenario = &dealt(scenario, options)?;
-    let mut prepared = options.stop.or(prepare(scenario, options, tell)).await?;
-    options.stop.or(prepared.sign_in_again(options, tell)).await?;
-    Connected::new(scenario, options, prepared, started_us, tell).await?.load().await?.verify().await
+    let scenario = &fit_to_nodes(scenario, options)?;
+    let mut prepared = options.stop.cancel_on_request(prepare(scenario, options, on_event)).await?;
+    options.stop.cancel_on_request(prepared.renew_old_tokens(options, on_event)).await?;
+    Connected::new(scenario, options, prepared, started_us, on_event).await?.load().await?.verify().await
 }
 
-/// The scenario over as many nodes as there are. Errors: it does not fit, or wants what cannot be done to them.
-fn dealt(scenario: &Scenario, options: &Options) -> Result<Scenario> {
+/// Divides the scenario among the nodes. Fails if it does not fit, or if it needs faults or TLS that the setup does not support.
+fn fit_to_nodes(scenario: &Scenario, options: &Options) -> Result<Scenario> {
     ensure!(!options.addresses.is_empty(), "a run needs a node");
     for fault in &scenario.fault {
-        let (has, how) = match &options.group {
-            Some(group) if group.has_net() => (Needs::Net, ""),
-            Some(_) => (Needs::Group, "--net"),
-            None if options.nodes.first().is_some_and(Watched::is_breakable) => (Needs::Node, "--group"),
-            None => (Needs::Nothing, ""),
+        let (available, flag) = match &options.group {
+            Some(cluster) if cluster.has_net() => (FaultRequirement::Net, ""),
+            Some(_) => (FaultRequirement::Group, "--net"),
+            None if options.nodes.first().is_some_and(MonitoredNode::is_managed) => (FaultRequirement::Node, "--group"),
+            None => (FaultRequirement::Nothing, ""),
         };
-        let (name, needs) = (fault.kind.text(), fault.kind.needs());
-        ensure!(needs == Needs::Nothing || has != Needs::Nothing, "the fault `{name}` requires a node started by the harness: use --start");
-        ensure!(needs <= has, "the fault `{name}` requires a {}: use {how}", needs.text());
+        let (name, required) = (fault.kind.text(), fault.kind.requirement());
+        ensure!(
+            required == FaultRequirement::Nothing || available != FaultRequirement::Nothing,
+            "the fault `{name}` requires a node started by the harness: use --start"
+        );
+        ensure!(required <= available, "the fault `{name}` requires a {}: use {flag}", required.text());
     }
     ensure!(!scenario.tls || options.trust.is_some(), "the scenario requires TLS; use an https:// node URL");
     if options.hiring.guests.is_some() && options.history.is_some() {
@@ -159,130 +164,131 @@ fn dealt(scenario: &Scenario, options: &Options) -> Result<Scenario> {
     }
     let mut scenario = scenario.clone();
     scenario.people.nodes = Some(options.addresses.len() as u32).filter(|nodes| *nodes > 1 && options.group.is_none());
-    Scenario::read(&scenario.to_toml()).map_err(|mistakes| anyhow::anyhow!("{}", mistakes[0].what))
+    Scenario::read(&scenario.to_toml()).map_err(|errors| anyhow::anyhow!("{}", errors[0].what))
 }
 
-/// As many as were asked for, and so many that each one's connections fit into what it may open.
-fn workers(scenario: &Scenario, hiring: Hiring) -> u32 {
+/// Returns the requested number of local workers, raised so that each one's connections fit its open-file limit.
+fn worker_count(scenario: &Scenario, worker_options: WorkerOptions) -> u32 {
     let files = u32::try_from(crate::process::raise_open_files()).unwrap_or(u32::MAX);
-    let least = scenario.people.users.div_ceil(files.saturating_sub(FILES_SPARE).max(1));
-    let guests = hiring.all() - hiring.workers;
-    hiring.workers.max(least.saturating_sub(guests)).clamp(1, scenario.people.accounts().saturating_sub(guests).max(1))
+    let min = scenario.people.users.div_ceil(files.saturating_sub(FILES_RESERVED).max(1));
+    let remote_count = worker_options.total() - worker_options.workers;
+    worker_options.workers.max(min.saturating_sub(remote_count)).clamp(1, scenario.people.accounts().saturating_sub(remote_count).max(1))
 }
 
-async fn connected(fleet: &mut Fleet, users: u32, tell: Tell<'_>) -> Result<()> {
+async fn wait_until_connected(fleet: &mut Fleet, users: u32, on_event: RunEventSink<'_>) -> Result<()> {
     let mut done = vec![0; fleet.workers() as usize];
     let mut connected = 0;
     while connected < fleet.workers() {
-        match fleet.hear().await? {
-            (worker, Said::Connecting { done: some }) => done[worker as usize] = some,
-            (_, Said::Connected) => connected += 1,
-            (_, said) => bail!("unexpected message from a worker: {said:?}"),
+        match fleet.receive().await? {
+            (worker, WorkerMessage::Connecting { done: count }) => done[worker as usize] = count,
+            (_, WorkerMessage::Connected) => connected += 1,
+            (_, message) => bail!("unexpected message from a worker: {message:?}"),
         }
-        tell(News::Preparing { what: "connecting", done: done.iter().sum(), all: users });
+        on_event(RunEvent::Preparing { what: "connecting", done: done.iter().sum(), all: users });
     }
     Ok(())
 }
 
-/// What the phases brought.
-struct Found {
-    collected: Collected,
+struct LoadResults {
+    collector: Collector,
     faults: Vec<report::Fault>,
-    watch: Watch,
+    monitor: ResourceMonitor,
     stopped_s: Option<f64>,
-    /// Why nobody can be asked any more.
-    ended: Option<anyhow::Error>,
+    /// Why the run cannot be verified, such as a node that exited.
+    fatal_error: Option<anyhow::Error>,
 }
 
-/// Open files of a worker that are no connections of users.
-const FILES_SPARE: u32 = 500;
-/// Between the order to begin and the first intended action.
-const RUN_UP_US: u64 = 500_000;
+/// Open files that a worker needs besides its users' connections.
+const FILES_RESERVED: u32 = 500;
+/// The time between the start command and the first scheduled action.
+const START_DELAY_US: u64 = 500_000;
 
-async fn carry_out(
+async fn run_phases(
     scenario: &Scenario,
     options: &Options,
     fleet: &mut Fleet,
-    mut watch: Watch,
+    mut monitor: ResourceMonitor,
     clock: RunClock,
-    tell: Tell<'_>,
-) -> Result<Found> {
-    let at_us = clock.now_us() + RUN_UP_US;
-    fleet.order(&Order::Go { at_us }).await?;
-    tell(News::Begun { lasts_s: scenario.lasts_us() as f64 / 1e6 });
-    let mut faults = Faults::of(scenario, options, clock, at_us);
-    let (mut collected, mut quiet, mut stopped_s, mut ended) = (Collected::new(scenario, fleet.workers()), 0, None, None);
-    let is_left_alone = scenario.fault.iter().all(|fault| fault.kind.needs() == Needs::Nothing);
-    watch.begin(clock.now_us());
-    while quiet < fleet.workers() {
+    on_event: RunEventSink<'_>,
+) -> Result<LoadResults> {
+    let at_us = clock.now_us() + START_DELAY_US;
+    fleet.broadcast(&CoordinatorMessage::Go { at_us }).await?;
+    on_event(RunEvent::Begun { lasts_s: scenario.duration_us() as f64 / 1e6 });
+    let mut faults = FaultInjector::new(scenario, options, clock, at_us);
+    let (mut collector, mut quiet_workers, mut stopped_s, mut fatal_error) = (Collector::new(scenario, fleet.workers()), 0, None, None);
+    let has_no_node_faults = scenario.fault.iter().all(|fault| fault.kind.requirement() == FaultRequirement::Nothing);
+    monitor.start(clock.now_us());
+    while quiet_workers < fleet.workers() {
         tokio::select! {
-            said = fleet.hear() => match said? {
-                (_, Said::Second(second)) => {
-                    let moment = collected.second(&second, || watch.look(clock.now_us()));
+            message = fleet.receive() => match message? {
+                (_, WorkerMessage::Second(second)) => {
+                    let moment = collector.add_second(&second, || monitor.sample(clock.now_us()));
                     if let Some((moment, tally)) = moment {
-                        if options.until_missed && is_missed(scenario, &collected, moment.at_s) {
-                            collected.stop(moment.at_s);
-                            fleet.order(&Order::Stop).await?;
+                        if options.until_missed && has_phase_failed(scenario, &collector, moment.at_s) {
+                            collector.stop(moment.at_s);
+                            fleet.broadcast(&CoordinatorMessage::Stop).await?;
                         }
                         let at_s = moment.at_s;
-                        tell(News::Second(Box::new((moment, tally))));
-                        if is_left_alone && options.nodes.iter().any(Watched::has_ended) {
-                            collected.stop(at_s);
-                            ended = Some(anyhow::anyhow!("the node exited unexpectedly {at_s:.0} s into the run"));
+                        on_event(RunEvent::Second(Box::new((moment, tally))));
+                        if has_no_node_faults && options.nodes.iter().any(MonitoredNode::has_exited) {
+                            collector.stop(at_s);
+                            fatal_error = Some(anyhow::anyhow!("the node exited unexpectedly {at_s:.0} s into the run"));
                             break;
                         }
                     }
                 }
-                (_, Said::Quiet { .. }) => quiet += 1,
-                (_, said) => bail!("unexpected message from a worker: {said:?}"),
+                (_, WorkerMessage::Quiet { .. }) => quiet_workers += 1,
+                (_, message) => bail!("unexpected message from a worker: {message:?}"),
             },
-            () = options.stop.wanted(), if stopped_s.is_none() && quiet == 0 => {
+            () = options.stop.requested(), if stopped_s.is_none() && quiet_workers == 0 => {
                 let now_s = clock.now_us().saturating_sub(at_us) as f64 / 1e6;
                 stopped_s = Some(now_s);
-                collected.stop(now_s);
-                fleet.order(&Order::Stop).await?;
+                collector.stop(now_s);
+                fleet.broadcast(&CoordinatorMessage::Stop).await?;
             }
             step = faults.next(), if stopped_s.is_none() => match step? {
-                faults::Step::Cut { share, away_us } => fleet.order(&Order::Cut { share, away_us }).await?,
-                faults::Step::Told(fault) => tell(News::Fault(fault)),
+                faults::Step::Cut { share, away_us } => fleet.broadcast(&CoordinatorMessage::Cut { share, away_us }).await?,
+                faults::Step::Report(fault) => on_event(RunEvent::Fault(fault)),
             },
         }
     }
-    watch.look(clock.now_us());
-    Ok(Found { collected, faults: faults.finish().await?, watch, stopped_s, ended })
+    monitor.sample(clock.now_us());
+    Ok(LoadResults { collector, faults: faults.finish().await?, monitor, stopped_s, fatal_error })
 }
 
-/// A phase ended, and it was one too many.
-fn is_missed(scenario: &Scenario, collected: &Collected, at_s: f64) -> bool {
-    collected.ended(at_s).is_some_and(|place| report::judge::why_not(&collected.phases()[place], &scenario.threshold).is_some())
+/// Whether a phase ended at `at_s` and failed.
+fn has_phase_failed(scenario: &Scenario, collector: &Collector, at_s: f64) -> bool {
+    collector
+        .phase_ended_at(at_s)
+        .is_some_and(|index| report::judge::failure_reason(&collector.phases()[index], &scenario.threshold).is_some())
 }
 
-/// Asks for the heads when nobody posts any more, and lets the workers wait for them and audit.
-async fn converge(rooms: usize, fleet: &mut Fleet, found: &mut Found) -> Result<Vec<Outcome>> {
-    fleet.order(&Order::Heads).await?;
-    let (mut heads, mut told) = (vec![0; rooms], 0);
-    while told < fleet.workers() {
-        match fleet.hear().await? {
-            (_, Said::Heads(some)) => {
-                told += 1;
-                some.into_iter().for_each(|(room, head)| heads[room as usize] = head);
+/// Collects the room heads after the load, then has the workers wait until they reach them and audit the rooms.
+async fn converge(rooms: usize, fleet: &mut Fleet, results: &mut LoadResults) -> Result<Vec<Outcome>> {
+    fleet.broadcast(&CoordinatorMessage::Heads).await?;
+    let (mut heads, mut responses) = (vec![0; rooms], 0);
+    while responses < fleet.workers() {
+        match fleet.receive().await? {
+            (_, WorkerMessage::Heads(room_heads)) => {
+                responses += 1;
+                room_heads.into_iter().for_each(|(room, head)| heads[room as usize] = head);
             }
-            (_, said) => bail!("unexpected message from a worker: {said:?}"),
+            (_, message) => bail!("unexpected message from a worker: {message:?}"),
         }
     }
-    fleet.order(&Order::Converge { heads }).await?;
+    fleet.broadcast(&CoordinatorMessage::Converge { heads }).await?;
     let mut outcomes = Vec::new();
     while outcomes.len() < fleet.workers() as usize {
-        match fleet.hear().await? {
-            (_, Said::Second(second)) => drop(found.collected.second(&second, Vec::new)),
-            (_, Said::Done(outcome)) => outcomes.push(*outcome),
-            (_, said) => bail!("unexpected message from a worker: {said:?}"),
+        match fleet.receive().await? {
+            (_, WorkerMessage::Second(second)) => drop(results.collector.add_second(&second, Vec::new)),
+            (_, WorkerMessage::Done(outcome)) => outcomes.push(*outcome),
+            (_, message) => bail!("unexpected message from a worker: {message:?}"),
         }
     }
     Ok(outcomes)
 }
 
-/// Whether a history folder can be used: a run's history must not be mixed with another's.
+/// Fails if `folder` is not empty, because the histories of different runs must not be mixed.
 pub fn check_history_folder(folder: &std::path::Path) -> Result<()> {
     let is_used = std::fs::read_dir(folder).is_ok_and(|mut entries| entries.next().is_some());
     ensure!(!is_used, "{} is not empty; use a new directory for the history", folder.display());

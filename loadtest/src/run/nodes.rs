@@ -1,5 +1,5 @@
-//! The node under load as a process of this machine: found by its port or started by this program, watched, and broken on
-//! purpose when the scenario says so. A node elsewhere is only a name.
+//! Monitors the local processes of the nodes under load, and injects process faults. A process is started by the harness or found by its
+//! port; remote nodes cannot be monitored.
 
 use std::fs;
 use std::net::SocketAddr;
@@ -12,38 +12,38 @@ use futures_util::TryStreamExt;
 use futures_util::stream::FuturesUnordered;
 use tokio::sync::{Mutex, OwnedMutexGuard};
 
-use super::{News, Tell};
-use crate::people::{self, Person};
+use super::{RunEvent, RunEventSink};
 use crate::process::{self, Process};
 use crate::report::{Node, NodeMoment};
 use crate::scenario::FaultKind;
+use crate::users::{self, TestUser};
 
-/// A node that does not let go of its rooms in this time never will; memory that stays for so long has settled.
-const ASLEEP_MAX: Duration = Duration::from_secs(90);
-const SETTLED: Duration = Duration::from_secs(4);
+/// How long a node may take to passivate all its rooms and sessions.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(90);
+/// Memory has settled once it has not fallen for this long.
+const SETTLE_TIME: Duration = Duration::from_secs(4);
 
-/// One that was started here can be broken; one that was found is only watched.
+/// A local node process. Faults can be injected only if the harness started it.
 #[derive(Clone)]
-pub struct Watched {
+pub struct MonitoredNode {
     name: String,
     pid: Arc<AtomicU32>,
     process: Option<Arc<Mutex<Process>>>,
     version: Option<String>,
 }
 
-/// Waits for each of them, as `Watched::asleep`.
-pub async fn all_asleep(nodes: &[Watched], tell: Tell<'_>) -> anyhow::Result<()> {
-    let say = |done| tell(News::Preparing { what: "waiting for idle", done, all: nodes.len() as u32 });
-    let (mut awake, mut done) = (nodes.iter().map(Watched::asleep).collect::<FuturesUnordered<_>>(), 0);
-    say(done);
-    while awake.try_next().await?.is_some() {
+pub async fn wait_until_all_idle(nodes: &[MonitoredNode], on_event: RunEventSink<'_>) -> anyhow::Result<()> {
+    let report_progress = |done| on_event(RunEvent::Preparing { what: "waiting for idle", done, all: nodes.len() as u32 });
+    let (mut waits, mut done) = (nodes.iter().map(MonitoredNode::wait_until_idle).collect::<FuturesUnordered<_>>(), 0);
+    report_progress(done);
+    while waits.try_next().await?.is_some() {
         done += 1;
-        say(done);
+        report_progress(done);
     }
     Ok(())
 }
 
-impl Watched {
+impl MonitoredNode {
     pub async fn started(process: Process) -> Self {
         let (pid, version) = (process.pid(), process.version().await);
         let (name, pid) = (format!("node (process {pid})"), Arc::new(AtomicU32::new(pid)));
@@ -54,103 +54,104 @@ impl Watched {
         self.version.as_deref()
     }
 
-    /// The process of this machine that listens there, if it may be looked at.
-    pub fn found(address: SocketAddr) -> Option<Self> {
-        let pid = listener(address)?;
+    /// Finds the local process that listens on `address`, if permissions allow inspecting it.
+    pub fn find_local(address: SocketAddr) -> Option<Self> {
+        let pid = listening_pid(address)?;
         Some(Self { name: format!("node (process {pid})"), pid: Arc::new(AtomicU32::new(pid)), process: None, version: None })
     }
 
-    /// Makes so many people by the command line of a node that was started here.
-    pub async fn enrol(&self, prefix: &str, count: u32, tell: people::Tell<'_>) -> anyhow::Result<Vec<Person>> {
+    /// Creates `count` users through the node's CLI. The harness must have started the node.
+    pub async fn create_users(&self, prefix: &str, count: u32, on_progress: users::OnProgress<'_>) -> anyhow::Result<Vec<TestUser>> {
         let process = self.process.as_ref().context("admin commands require a node started by the harness")?;
-        people::enrol(&*process.lock().await, prefix, count, tell).await
+        users::provision(&*process.lock().await, prefix, count, on_progress).await
     }
 
-    /// Waits until none of its rooms and sessions is awake, and its memory falls no more; only for one that was started here.
-    pub async fn asleep(&self) -> anyhow::Result<()> {
+    /// Waits until no room or session is active and memory has stopped falling. Returns at once unless the harness started the node.
+    pub async fn wait_until_idle(&self) -> anyhow::Result<()> {
         let Some(process) = &self.process else { return Ok(()) };
-        let (process, begun) = (process.lock().await, Instant::now());
-        let (mut least, mut since) = (u64::MAX, Instant::now());
-        while since.elapsed() < SETTLED {
+        let (process, started) = (process.lock().await, Instant::now());
+        let (mut min_bytes, mut since) = (u64::MAX, Instant::now());
+        while since.elapsed() < SETTLE_TIME {
             tokio::time::sleep(Duration::from_millis(250)).await;
-            let awake = process.metric("hubbub_actors_sessions_awake").await? + process.metric("hubbub_actors_rooms_awake").await?;
+            let active = process.metric("hubbub_actors_sessions_awake").await? + process.metric("hubbub_actors_rooms_awake").await?;
             let memory_bytes = process.private_bytes()?;
-            if awake > 0.0 || memory_bytes < least - least / 4096 {
-                (least, since) = (memory_bytes, Instant::now());
+            if active > 0.0 || memory_bytes < min_bytes - min_bytes / 4096 {
+                (min_bytes, since) = (memory_bytes, Instant::now());
             }
             ensure!(
-                begun.elapsed() < ASLEEP_MAX,
-                "{} did not become idle within {} s: {awake} rooms and sessions are active",
+                started.elapsed() < IDLE_TIMEOUT,
+                "{} did not become idle within {} s: {active} rooms and sessions are active",
                 self.name,
-                ASLEEP_MAX.as_secs()
+                IDLE_TIMEOUT.as_secs()
             );
         }
         Ok(())
     }
 
-    /// Its process is no more. Only means something while nobody breaks it on purpose.
-    pub fn has_ended(&self) -> bool {
+    /// Meaningful only while no fault is being injected.
+    pub fn has_exited(&self) -> bool {
         !process::is_alive(self.pid.load(Ordering::Relaxed))
     }
 
-    pub fn is_breakable(&self) -> bool {
+    /// Whether the harness started this node.
+    pub fn is_managed(&self) -> bool {
         self.process.is_some()
     }
 
-    /// The process of one that was started here.
+    /// Locks the process. Fails unless the harness started it.
     pub async fn process(&self) -> anyhow::Result<OwnedMutexGuard<Process>> {
         let process = self.process.clone().context("faults require a node started by the harness")?;
         Ok(process.lock_owned().await)
     }
 
-    /// Does it; returns when the node is ready again.
-    pub async fn break_it(&self, kind: FaultKind, away: Duration) -> anyhow::Result<()> {
+    /// Injects the fault and returns when the node is ready again.
+    pub async fn inject_fault(&self, kind: FaultKind, duration: Duration) -> anyhow::Result<()> {
         let mut process = self.process().await?;
         match kind {
             FaultKind::Pause => {
                 process.pause()?;
-                tokio::time::sleep(away).await;
-                process.go_on()?;
+                tokio::time::sleep(duration).await;
+                process.resume()?;
             }
             FaultKind::Kill => {
                 process.kill()?;
-                tokio::time::sleep(away).await;
+                tokio::time::sleep(duration).await;
                 drop(process);
-                self.start_again().await?;
+                self.restart().await?;
             }
             FaultKind::Restart => {
                 process.terminate().await?;
-                tokio::time::sleep(away).await;
+                tokio::time::sleep(duration).await;
                 drop(process);
-                self.start_again().await?;
+                self.restart().await?;
             }
             other => anyhow::bail!("`{}` is not a single-node fault", other.text()),
         }
         Ok(())
     }
 
-    pub async fn start_again(&self) -> anyhow::Result<()> {
+    pub async fn restart(&self) -> anyhow::Result<()> {
         let mut process = self.process().await?;
-        process.start_again().await?;
+        process.restart().await?;
         self.pid.store(process.pid(), Ordering::Relaxed);
         Ok(())
     }
 
-    pub async fn last_words(&self) -> String {
+    pub async fn log_tail(&self) -> String {
         match &self.process {
-            Some(process) => process.lock().await.last_words(),
+            Some(process) => process.lock().await.log_tail(),
             None => String::new(),
         }
     }
 }
 
-/// All nodes of a run, and what was seen of them so far.
-pub struct Watch {
-    seen: Vec<(Watched, Reading)>,
-    looked_us: u64,
+/// Samples the CPU and memory use of all nodes in a run.
+pub struct ResourceMonitor {
+    readings: Vec<(MonitoredNode, Reading)>,
+    sampled_us: u64,
 }
 
-/// What was read of a process the last time, so that a restart is not a negative time.
+/// The last reading of a process. Its pid reveals a restart, which would otherwise give a negative CPU time.
 #[derive(Debug, Default)]
 struct Reading {
     pid: u32,
@@ -160,43 +161,43 @@ struct Reading {
     memory_bytes_max: u64,
 }
 
-impl Watch {
-    /// From now on, before anybody is connected.
-    pub fn over(nodes: &[Watched]) -> Self {
-        let seen = nodes.iter().map(|node| {
+impl ResourceMonitor {
+    /// Takes the baseline sample. It must be called before any user connects.
+    pub fn new(nodes: &[MonitoredNode]) -> Self {
+        let readings = nodes.iter().map(|node| {
             let mut reading = Reading::default();
-            reading.memory_bytes_before = reading.look(node, 1).memory_bytes;
+            reading.memory_bytes_before = reading.sample(node, 1).memory_bytes;
             (node.clone(), reading)
         });
-        Self { seen: seen.collect(), looked_us: 0 }
+        Self { readings: readings.collect(), sampled_us: 0 }
     }
 
-    /// What is used from now on is the run's.
-    pub fn begin(&mut self, now_us: u64) {
-        self.look(now_us);
-        self.seen.iter_mut().for_each(|(_, reading)| reading.total_cpu_us = 0);
+    /// Starts counting CPU time towards the run.
+    pub fn start(&mut self, now_us: u64) {
+        self.sample(now_us);
+        self.readings.iter_mut().for_each(|(_, reading)| reading.total_cpu_us = 0);
     }
 
-    /// What they used since the last look.
-    pub fn look(&mut self, now_us: u64) -> Vec<NodeMoment> {
-        let over_us = now_us - std::mem::replace(&mut self.looked_us, now_us);
-        self.seen.iter_mut().map(|(node, reading)| reading.look(node, over_us)).collect()
+    /// Returns each node's CPU use since the last sample, and its current memory.
+    pub fn sample(&mut self, now_us: u64) -> Vec<NodeMoment> {
+        let interval_us = now_us - std::mem::replace(&mut self.sampled_us, now_us);
+        self.readings.iter_mut().map(|(node, reading)| reading.sample(node, interval_us)).collect()
     }
 
-    /// Which node gave which delivery is not known: only one alone is told what each cost it.
-    pub fn told(&self, delivered: u64) -> Vec<Node> {
-        let delivered = if self.seen.len() == 1 { delivered } else { 0 };
-        let told = self.seen.iter().map(|(node, reading)| {
+    /// CPU time per delivery is reported only for a single node, because deliveries are not attributed to nodes.
+    pub fn summary(&self, delivered: u64) -> Vec<Node> {
+        let delivered = if self.readings.len() == 1 { delivered } else { 0 };
+        let nodes = self.readings.iter().map(|(node, reading)| {
             let Reading { total_cpu_us: cpu_us, memory_bytes_before, memory_bytes_max, .. } = *reading;
             let cpu_us_per_delivery = (delivered > 0).then(|| cpu_us as f64 / delivered as f64);
             Node { name: node.name.clone(), cpu_us, cpu_us_per_delivery, memory_bytes_before, memory_bytes_max }
         });
-        told.collect()
+        nodes.collect()
     }
 }
 
 impl Reading {
-    fn look(&mut self, node: &Watched, over_us: u64) -> NodeMoment {
+    fn sample(&mut self, node: &MonitoredNode, interval_us: u64) -> NodeMoment {
         let pid = node.pid.load(Ordering::Relaxed);
         let cpu_us = process::cpu_us(pid).unwrap_or(0);
         let used = if pid == self.pid { cpu_us.saturating_sub(self.cpu_us) } else { cpu_us };
@@ -204,12 +205,12 @@ impl Reading {
         self.memory_bytes_max = self.memory_bytes_max.max(memory_bytes);
         self.total_cpu_us += used;
         (self.pid, self.cpu_us) = (pid, cpu_us);
-        NodeMoment { cpu_percent: used as f64 * 100.0 / over_us.max(1) as f64, memory_bytes }
+        NodeMoment { cpu_percent: used as f64 * 100.0 / interval_us.max(1) as f64, memory_bytes }
     }
 }
 
-/// The process that owns the listening socket: by its inode in /proc/net/tcp, and who has that open.
-fn listener(address: SocketAddr) -> Option<u32> {
+/// Finds the listening socket's inode in /proc/net/tcp, and then the process that has it open.
+fn listening_pid(address: SocketAddr) -> Option<u32> {
     let table = fs::read_to_string(if address.is_ipv4() { "/proc/net/tcp" } else { "/proc/net/tcp6" }).ok()?;
     let port = format!(":{:04X}", address.port());
     let listening = table.lines().skip(1).map(|line| line.split_whitespace().collect::<Vec<_>>());
@@ -233,8 +234,8 @@ mod tests {
     #[test]
     fn a_listening_process_is_found_by_its_port() {
         let listening = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-        let found = Watched::found(listening.local_addr().unwrap()).unwrap();
+        let found = MonitoredNode::find_local(listening.local_addr().unwrap()).unwrap();
         assert_eq!(found.pid.load(Ordering::Relaxed), std::process::id());
-        assert!(!found.is_breakable() && !found.has_ended());
+        assert!(!found.is_managed() && !found.has_exited());
     }
 }

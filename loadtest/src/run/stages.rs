@@ -2,13 +2,13 @@
 
 use anyhow::{Context, Result};
 
+use super::build_report::{api_version, build_report, write_faults};
 use super::clock::RunClock;
-use super::fleet::{Fleet, Hiring};
-use super::nodes::{self, Watch, Watched};
+use super::fleet::{Fleet, WorkerOptions};
+use super::nodes::{self, MonitoredNode, ResourceMonitor};
 use super::prepare::Prepared;
-use super::reported::{protocol, reported, write_faults};
-use super::{Found, News, Options, Tell, carry_out, connected, converge, workers};
-use crate::check::{self, Bounds};
+use super::{LoadResults, Options, RunEvent, RunEventSink, converge, run_phases, wait_until_connected, worker_count};
+use crate::check::{self, Tolerances};
 use crate::history::Run;
 use crate::report::RunReport;
 use crate::scenario::Scenario;
@@ -20,67 +20,73 @@ struct Setup<'a> {
     /// Unix time at which the run's clock started.
     started_us: u64,
     clock: RunClock,
-    tell: Tell<'a>,
+    on_event: RunEventSink<'a>,
 }
 
 /// A run whose users are all connected.
 pub struct Connected<'a> {
     setup: Setup<'a>,
     fleet: Fleet,
-    watch: Watch,
+    monitor: ResourceMonitor,
 }
 
 /// A run whose phases are over. Its users are still connected.
 pub struct Loaded<'a> {
     setup: Setup<'a>,
     fleet: Fleet,
-    found: Found,
+    results: LoadResults,
 }
 
 impl<'a> Connected<'a> {
-    pub async fn new(scenario: &'a Scenario, options: &'a Options, prepared: Prepared, started_us: u64, tell: Tell<'a>) -> Result<Self> {
+    pub async fn new(
+        scenario: &'a Scenario,
+        options: &'a Options,
+        prepared: Prepared,
+        started_us: u64,
+        on_event: RunEventSink<'a>,
+    ) -> Result<Self> {
         let clock = RunClock::since(started_us);
-        let hiring = Hiring { workers: workers(scenario, options.hiring), ..options.hiring };
-        let job = |worker| prepared.job(scenario, options, worker, hiring.all(), started_us);
+        let worker_options = WorkerOptions { workers: worker_count(scenario, options.hiring), ..options.hiring };
+        let job = |worker| prepared.job(scenario, options, worker, worker_options.total(), started_us);
         if options.until_asleep {
-            options.stop.or(nodes::all_asleep(&options.nodes, tell)).await?;
+            options.stop.cancel_on_request(nodes::wait_until_all_idle(&options.nodes, on_event)).await?;
         }
-        let watch = Watch::over(&options.nodes);
-        let mut fleet = Fleet::start(hiring, job, |wanted| tell(News::Wanted(wanted))).await?;
-        options.stop.or(connected(&mut fleet, scenario.people.users, tell)).await?;
-        Ok(Self { setup: Setup { scenario, options, prepared, started_us, clock, tell }, fleet, watch })
+        let monitor = ResourceMonitor::new(&options.nodes);
+        let mut fleet = Fleet::start(worker_options, job, |instruction| on_event(RunEvent::Wanted(instruction))).await?;
+        options.stop.cancel_on_request(wait_until_connected(&mut fleet, scenario.people.users, on_event)).await?;
+        Ok(Self { setup: Setup { scenario, options, prepared, started_us, clock, on_event }, fleet, monitor })
     }
 
     /// Runs all phases and waits for the responses.
     pub async fn load(self) -> Result<Loaded<'a>> {
-        let Self { setup, mut fleet, watch } = self;
-        let found = carry_out(setup.scenario, setup.options, &mut fleet, watch, setup.clock, setup.tell).await?;
-        Ok(Loaded { setup, fleet, found })
+        let Self { setup, mut fleet, monitor } = self;
+        let results = run_phases(setup.scenario, setup.options, &mut fleet, monitor, setup.clock, setup.on_event).await?;
+        Ok(Loaded { setup, fleet, results })
     }
 }
 
 impl Loaded<'_> {
     /// Waits for all deliveries, audits every room and judges the run.
     pub async fn verify(self) -> Result<RunReport> {
-        let Self { setup: Setup { scenario, options, prepared, started_us, clock, tell }, mut fleet, mut found } = self;
-        tell(News::Converging);
-        let outcomes = match found.ended.take() {
-            Some(ended) => Err(ended),
-            None => converge(prepared.rooms.len(), &mut fleet, &mut found).await,
+        let Self { setup: Setup { scenario, options, prepared, started_us, clock, on_event }, mut fleet, mut results } = self;
+        on_event(RunEvent::Converging);
+        let outcomes = match results.fatal_error.take() {
+            Some(error) => Err(error),
+            None => converge(prepared.rooms.len(), &mut fleet, &mut results).await,
         };
         drop(fleet);
         // Partial results are still reported, which matters most when a node crashed.
-        let (outcomes, unfinished) = outcomes.map_or_else(|why| (Vec::new(), Some(format!("{why:#}"))), |outcomes| (outcomes, None));
-        let mut report = reported(scenario, options, found, outcomes, prepared.rooms.len(), started_us);
+        let (outcomes, unfinished) = outcomes.map_or_else(|reason| (Vec::new(), Some(format!("{reason:#}"))), |outcomes| (outcomes, None));
+        let mut report = build_report(scenario, options, results, outcomes, prepared.rooms.len(), started_us);
         report.integrity.unfinished = unfinished;
-        report.server.version = match options.nodes.first().and_then(Watched::version) {
+        report.server.version = match options.nodes.first().and_then(MonitoredNode::version) {
             Some(version) => Some(version.to_owned()),
-            None => protocol(prepared.places.open()?.node(options.addresses[0])).await,
+            None => api_version(prepared.target_config.build()?.node(options.addresses[0])).await,
         };
         if let Some(folder) = options.history.as_ref().filter(|_| report.integrity.unfinished.is_none()) {
-            tell(News::Auditing);
+            on_event(RunEvent::Auditing);
             write_faults(folder, scenario, &report).context("cannot write the complete history")?;
-            let bounds = if options.group.is_some() { Bounds::of_a_group() } else { Bounds::default() };
+            let bounds = if options.group.is_some() { Tolerances::for_cluster() } else { Tolerances::default() };
             let verdict = check::check(&Run::read(folder)?, bounds);
             report.integrity.history = Some(folder.display().to_string());
             report.integrity.checker = Some(verdict.to_string());

@@ -1,5 +1,4 @@
-//! The wish of whoever watches that a run end now, in good order: what was asked for is answered, audited and reported. Who
-//! wishes it twice does not wait for that.
+//! A request to stop a run early. After the first request, the run waits for responses, audits and reports; a second request aborts it.
 
 use std::sync::Arc;
 
@@ -7,33 +6,34 @@ use anyhow::{Result, bail};
 use tokio::sync::watch;
 
 #[derive(Clone, Debug, Default)]
-pub struct Stop(Arc<watch::Sender<u8>>);
+pub struct StopSignal(Arc<watch::Sender<u8>>);
 
-impl Stop {
-    pub fn now(&self) {
-        self.0.send_modify(|times| *times = times.saturating_add(1));
+impl StopSignal {
+    pub fn request(&self) {
+        self.0.send_modify(|count| *count = count.saturating_add(1));
     }
-    pub fn is_wanted(&self) -> bool {
+    pub fn is_requested(&self) -> bool {
         *self.0.borrow() > 0
     }
-    /// Waits for it; may be dropped without loss.
-    pub async fn wanted(&self) {
-        self.times(1).await;
+    /// Waits for the first request. Cancel-safe.
+    pub async fn requested(&self) {
+        self.wait_for_requests(1).await;
     }
-    pub async fn insisted(&self) {
-        self.times(2).await;
-    }
-
-    async fn times(&self, least: u8) {
-        // The sender is this very value: it cannot be gone.
-        self.0.subscribe().wait_for(|times| *times >= least).await.ok();
+    /// Waits for the second request.
+    pub async fn aborted(&self) {
+        self.wait_for_requests(2).await;
     }
 
-    /// What comes before the first phase is worth nothing by half.
-    pub async fn or<T>(&self, preparing: impl Future<Output = Result<T>>) -> Result<T> {
+    async fn wait_for_requests(&self, min: u8) {
+        // This cannot fail, because `self` holds the sender.
+        self.0.subscribe().wait_for(|count| *count >= min).await.ok();
+    }
+
+    /// Runs a preparation step and fails if a stop is requested first, because there are no results to report yet.
+    pub async fn cancel_on_request<T>(&self, preparing: impl Future<Output = Result<T>>) -> Result<T> {
         tokio::select! {
             prepared = preparing => prepared,
-            () = self.wanted() => bail!("stopped before the run began: there is nothing to report"),
+            () = self.requested() => bail!("stopped before the run began: there is nothing to report"),
         }
     }
 }

@@ -1,5 +1,5 @@
-//! Pure. The mark at the beginning of every message that a run posts: `[room/sender/number/intended/lag]`. By it every
-//! receiver knows what it got without asking anybody.
+//! Pure. The tracking marker at the start of every posted message: `[room/sender/number/intended/lag]`. It lets each recipient identify a
+//! message without coordination.
 
 use std::fmt::Write;
 
@@ -8,27 +8,27 @@ use serde::{Deserialize, Serialize};
 use super::prose;
 use crate::plan::Random;
 
-/// A text must have room for any mark.
-pub const MARK_BYTES_MAX: usize = 64;
+/// The minimum text length, which fits any marker.
+pub const MARKER_BYTES_MAX: usize = 64;
 
 const FILLER: &str = "canary-q7x the quick brown fox jumps over the lazy dog and lies down in the sun again, ";
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct Mark {
-    /// Room and virtual user by their numbers in the plan.
+pub struct Marker {
+    /// The room and user numbers from the plan.
     pub room: u32,
     pub sender: u32,
-    /// The sender's messages in this room, from 1, without gaps.
+    /// Counts the sender's messages in this room from 1, without gaps.
     pub number: u32,
-    /// Microseconds of the run's clock, and how much later it was really sent.
+    /// The scheduled time on the run clock, and how much later the message was sent.
     pub intended_us: u64,
     pub lag_us: u64,
 }
 
-impl Mark {
-    /// The whole text, at least as long as the mark.
+impl Marker {
+    /// Returns the marker padded with filler to `bytes`. The marker itself is never truncated.
     pub fn text(&self, bytes: usize) -> String {
-        let mut text = String::with_capacity(bytes.max(MARK_BYTES_MAX));
+        let mut text = String::with_capacity(bytes.max(MARKER_BYTES_MAX));
         let Self { room, sender, number, intended_us, lag_us } = self;
         write!(text, "[{room}/{sender}/{number}/{intended_us}/{lag_us}]").ok();
         while text.len() < bytes {
@@ -45,20 +45,20 @@ impl Mark {
         text
     }
 
-    /// Whether `text` is exactly what a sender posts with this mark.
+    /// Whether `text` is exactly what a sender posts with this marker.
     pub(super) fn matches(&self, text: &str) -> bool {
         self.text(text.len()) == text || self.prose(text.len()) == text
     }
 
-    /// Of a text that a run posted.
-    pub fn of(text: &str) -> Option<Self> {
+    /// Parses the marker at the start of `text`.
+    pub fn parse(text: &str) -> Option<Self> {
         let (inner, _) = text.strip_prefix('[')?.split_once(']')?;
         let mut parts = inner.split('/');
         let mut next = || parts.next()?.parse::<u64>().ok();
         let (room, sender, number) = (next()?, next()?, next()?);
         let (intended_us, lag_us) = (next()?, next()?);
-        let small = |n: u64| u32::try_from(n).ok();
-        Some(Self { room: small(room)?, sender: small(sender)?, number: small(number)?, intended_us, lag_us })
+        let to_u32 = |n: u64| u32::try_from(n).ok();
+        Some(Self { room: to_u32(room)?, sender: to_u32(sender)?, number: to_u32(number)?, intended_us, lag_us })
     }
 }
 
@@ -67,27 +67,27 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_mark_is_read_back_and_the_text_has_its_length() {
-        let mark = Mark { room: 3, sender: 99, number: 7, intended_us: 123_456_789, lag_us: 42 };
+    fn marker_round_trips_and_text_has_the_requested_length() {
+        let marker = Marker { room: 3, sender: 99, number: 7, intended_us: 123_456_789, lag_us: 42 };
         for bytes in [64, 128, 1000] {
-            let text = mark.text(bytes);
-            assert_eq!((text.len(), Mark::of(&text)), (bytes, Some(mark)));
+            let text = marker.text(bytes);
+            assert_eq!((text.len(), Marker::parse(&text)), (bytes, Some(marker)));
         }
-        assert_eq!((Mark::of("hello"), Mark::of("[1/2]"), Mark::of("[1/2/x/4/5] hi")), (None, None, None));
+        assert_eq!((Marker::parse("hello"), Marker::parse("[1/2]"), Marker::parse("[1/2/x/4/5] hi")), (None, None, None));
     }
 
     #[test]
-    fn prose_keeps_its_mark_and_an_altered_text_does_not_match() {
-        let mark = Mark { room: 3, sender: 99, number: 7, intended_us: 123_456_789, lag_us: 42 };
-        let text = mark.prose(128);
-        assert_eq!((text.len(), Mark::of(&text)), (128, Some(mark)));
-        assert!(mark.matches(&text) && mark.matches(&mark.text(128)));
-        assert!(!mark.matches(&text.replacen(' ', "_", 1)));
+    fn prose_keeps_its_marker_and_altered_text_does_not_match() {
+        let marker = Marker { room: 3, sender: 99, number: 7, intended_us: 123_456_789, lag_us: 42 };
+        let text = marker.prose(128);
+        assert_eq!((text.len(), Marker::parse(&text)), (128, Some(marker)));
+        assert!(marker.matches(&text) && marker.matches(&marker.text(128)));
+        assert!(!marker.matches(&text.replacen(' ', "_", 1)));
     }
 
     #[test]
-    fn the_longest_mark_fits() {
-        let most = Mark { room: 9_999_999, sender: 999_999, number: u32::MAX, intended_us: 10u64.pow(13) - 1, lag_us: 10u64.pow(10) };
-        assert!(most.text(0).len() <= MARK_BYTES_MAX);
+    fn longest_marker_fits_the_limit() {
+        let longest = Marker { room: 9_999_999, sender: 999_999, number: u32::MAX, intended_us: 10u64.pow(13) - 1, lag_us: 10u64.pow(10) };
+        assert!(longest.text(0).len() <= MARKER_BYTES_MAX);
     }
 }

@@ -1,27 +1,27 @@
-//! Waits for each intended moment on a thread of its own, and hands over what is due. It never skips: what could not be
-//! handed over in time is handed over late, and counts from when it was intended.
+//! Releases a plan's actions at their scheduled times. It never skips one: a delayed action is released late, and its latency counts from
+//! the scheduled time.
 //!
-//! A thread, because a runtime's timer is good to a millisecond and this is to be better.
+//! It runs on its own thread, because the runtime's timer has only millisecond resolution.
 
 use std::thread;
 use std::time::{Duration, Instant};
 
 use tokio::sync::mpsc;
 
-use crate::plan::{Intended, Plan};
+use crate::plan::{Plan, PlannedAction};
 
-/// Batches that wait for a worker that is late.
+/// The number of batches that may queue up for a lagging worker.
 const BATCHES_MAX: usize = 1_024;
 const BATCH_MAX: usize = 256;
 
 pub struct Ticker {
-    batches: mpsc::Receiver<Vec<Intended>>,
+    batches: mpsc::Receiver<Vec<PlannedAction>>,
 }
 
 impl Ticker {
-    pub fn start(plan: Plan, begin: Instant) -> Self {
+    pub fn start(plan: Plan, start: Instant) -> Self {
         let (sender, batches) = mpsc::channel(BATCHES_MAX);
-        thread::spawn(move || tick(plan, begin, &sender));
+        thread::spawn(move || tick(plan, start, &sender));
         Self { batches }
     }
 
@@ -29,18 +29,18 @@ impl Ticker {
         self.batches.close();
     }
 
-    /// What is due now; `None`: the plan is over.
-    pub async fn due(&mut self) -> Option<Vec<Intended>> {
+    /// Waits for the next due actions. Returns `None` when the plan has ended.
+    pub async fn next_batch(&mut self) -> Option<Vec<PlannedAction>> {
         self.batches.recv().await
     }
 }
 
-fn tick(plan: Plan, begin: Instant, sender: &mpsc::Sender<Vec<Intended>>) {
+fn tick(plan: Plan, start: Instant, sender: &mpsc::Sender<Vec<PlannedAction>>) {
     let mut plan = plan.peekable();
     while let Some(first) = plan.next() {
-        let due = begin + Duration::from_micros(first.at_us);
+        let due = start + Duration::from_micros(first.at_us);
         thread::sleep(due.saturating_duration_since(Instant::now()));
-        let now_us = begin.elapsed().as_micros() as u64;
+        let now_us = start.elapsed().as_micros() as u64;
         let mut batch = vec![first];
         while batch.len() < BATCH_MAX
             && let Some(next) = plan.next_if(|next| next.at_us <= now_us)
@@ -59,18 +59,18 @@ mod tests {
     use crate::scenario::Scenario;
 
     #[tokio::test]
-    async fn a_worker_that_was_late_still_gets_everything_with_its_intended_time() {
+    async fn late_worker_receives_every_action_with_its_scheduled_time() {
         let text = "name = \"x\"\n[people]\nusers = 20\n[[rooms]]\ncount = 2\nmembers = 10\n[persona.a]\nper_minute = 6000\n\
                     actions = { post = 1 }\n[[phase]]\nname = \"p\"\nlasts = \"300ms\"\n";
         let plan = || Plan::of(&Scenario::read(text).unwrap(), 0, 1);
-        // It should have begun a second ago: all of it is overdue.
-        let begun = Instant::now().checked_sub(Duration::from_secs(1)).unwrap();
-        let mut ticker = Ticker::start(plan(), begun);
-        let mut got = Vec::new();
-        while let Some(batch) = ticker.due().await {
-            got.extend(batch);
+        // The plan started a second ago, so every action is overdue.
+        let started = Instant::now().checked_sub(Duration::from_secs(1)).unwrap();
+        let mut ticker = Ticker::start(plan(), started);
+        let mut received = Vec::new();
+        while let Some(batch) = ticker.next_batch().await {
+            received.extend(batch);
         }
-        assert_eq!(got, plan().collect::<Vec<_>>());
-        assert!(got.len() > 400);
+        assert_eq!(received, plan().collect::<Vec<_>>());
+        assert!(received.len() > 400);
     }
 }

@@ -1,5 +1,5 @@
-//! One worker: connects its part of the users, does what the plan intends at the time it is intended, waits until everything
-//! has arrived, and audits. It is one thread; its coordinator is at the other end of two channels, in this process or not.
+//! A worker: connects its share of the users, performs the plan's actions on schedule, waits for all deliveries and audits. It runs on one
+//! thread and talks to a local or remote coordinator through two channels.
 
 use std::cell::{Cell, RefCell};
 use std::collections::HashMap;
@@ -12,22 +12,22 @@ use tokio::sync::{Semaphore, mpsc};
 use tokio::time::{Instant, MissedTickBehavior, interval, timeout};
 
 use super::account::Accounts;
+use super::accounting::Accounting;
 use super::audit;
-use super::books::Books;
 use super::clock::RunClock;
-use super::job::{Job, Order, Outcome, Said, Second};
+use super::job::{CoordinatorMessage, Job, Outcome, SecondStats, WorkerMessage};
 use super::ticker::Ticker;
-use super::user::{Core, Moments, Shared, User};
+use super::user::{Core, Shared, Timing, User};
 use crate::history::Recorder;
 use crate::measure::own;
-use crate::plan::{Doing, Intended, Plan};
+use crate::plan::{Activity, Plan, PlannedAction};
 use crate::report::Offending;
 use crate::scenario::{Codec, Scenario};
 
-/// Events of all rooms together whose contents are kept for comparing.
+/// The number of events, across all rooms, whose contents are kept for comparison.
 const ENTRIES_MAX: usize = 400_000;
-/// With a crowd on few processors each connection takes its time; but one comes after the other.
-const CONNECT_AGAIN: Duration = Duration::from_secs(60);
+/// Connecting fails only if it makes no progress for this long, because many users on few cores connect slowly.
+const CONNECT_STALL_TIMEOUT: Duration = Duration::from_secs(60);
 /// The audit starts after this time even if connections are still open.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(300);
 
@@ -36,21 +36,21 @@ struct Worker {
     plan: Option<Plan>,
     users: HashMap<u32, Rc<User>>,
     shared: Rc<Shared>,
-    said: mpsc::Sender<Said>,
-    /// When the first phase begins, on the run's clock.
-    go_us: u64,
+    outgoing: mpsc::Sender<WorkerMessage>,
+    /// The start of the first phase, on the run clock.
+    start_us: u64,
     seconds: u32,
     cpu_us: u64,
 }
 
-/// Carries out a job; what goes wrong is said to the coordinator as well.
-pub async fn work(job: Job, mut orders: mpsc::Receiver<Order>, said: mpsc::Sender<Said>) {
-    let worked = match Worker::new(job, said.clone()) {
-        Ok(worker) => worker.run(&mut orders).await,
+/// Runs a job and reports any failure to the coordinator.
+pub async fn run_job(job: Job, mut commands: mpsc::Receiver<CoordinatorMessage>, outgoing: mpsc::Sender<WorkerMessage>) {
+    let result = match Worker::new(job, outgoing.clone()) {
+        Ok(worker) => worker.run(&mut commands).await,
         Err(error) => Err(error),
     };
-    if let Err(error) = worked {
-        said.send(Said::Failed(format!("{error:#}"))).await.ok();
+    if let Err(error) = result {
+        outgoing.send(WorkerMessage::Failed(format!("{error:#}"))).await.ok();
     }
 }
 
@@ -63,163 +63,167 @@ fn format(scenario: &Scenario, user: u32) -> Format {
 }
 
 impl Worker {
-    fn new(job: Job, said: mpsc::Sender<Said>) -> Result<Self> {
+    fn new(job: Job, outgoing: mpsc::Sender<WorkerMessage>) -> Result<Self> {
         let plan = Plan::for_worker(&job.scenario, job.worker, job.workers);
         let recorder = match &job.history {
             Some(folder) => Recorder::worker(folder, job.worker).context("cannot write the history")?,
-            None => Recorder::nowhere(),
+            None => Recorder::disabled(),
         };
         let shared = Rc::new(Shared {
-            places: job.places.open()?,
-            books: RefCell::new(Books { prose: job.prose, ..Books::of(&job.rooms, ENTRIES_MAX) }),
+            targets: job.places.build()?,
+            accounting: RefCell::new(Accounting { prose: job.prose, ..Accounting::new(&job.rooms, ENTRIES_MAX) }),
             clock: RunClock::since(job.epoch_us),
             accounts: Accounts::new(job.accounts.clone()),
             recorder: RefCell::new(recorder),
-            opening: Semaphore::new(job.connecting_max as usize),
+            connect_permits: Semaphore::new(job.connecting_max as usize),
             connections: Cell::new(0),
-            trouble: RefCell::new(None),
+            last_error: RefCell::new(None),
         });
-        let crowd = plan.crowd();
-        let places = &shared.places;
-        let own: HashMap<_, _> = job.accounts.iter().map(|(number, account)| (*number, account)).collect();
+        let population = plan.population();
+        let targets = &shared.targets;
+        let own_accounts: HashMap<_, _> = job.accounts.iter().map(|(number, account)| (*number, account)).collect();
         let users = plan.users().map(|number| {
-            let account = crowd.account(number);
-            let known = own[&account];
-            let rooms: Vec<_> = crowd.rooms_of(number).iter().map(|room| (*room, job.rooms[*room as usize].0)).collect();
+            let account = population.account(number);
+            let credentials = own_accounts[&account];
+            let rooms: Vec<_> = population.rooms_of(number).iter().map(|room| (*room, job.rooms[*room as usize].0)).collect();
             let recording = job.history.is_some();
-            let (user, device) = (known.tokens.user, known.device);
+            let (user, device) = (credentials.tokens.user, credentials.device);
             let core = Core::new(number, user, device, format(&job.scenario, number), &rooms, recording);
-            (number, User::new(core, places.of(crowd, number), account))
+            (number, User::new(core, targets.for_user(population, number), account))
         });
         let users = users.collect();
-        Ok(Self { job, plan: Some(plan), users, shared, said, go_us: 0, seconds: 0, cpu_us: own::cpu_us() })
+        Ok(Self { job, plan: Some(plan), users, shared, outgoing, start_us: 0, seconds: 0, cpu_us: own::cpu_us() })
     }
 
-    async fn say(&self, said: Said) -> Result<()> {
-        self.said.send(said).await.context("the coordinator disconnected")
+    async fn send(&self, message: WorkerMessage) -> Result<()> {
+        self.outgoing.send(message).await.context("the coordinator disconnected")
     }
 
-    async fn run(mut self, orders: &mut mpsc::Receiver<Order>) -> Result<()> {
+    async fn run(mut self, commands: &mut mpsc::Receiver<CoordinatorMessage>) -> Result<()> {
         self.connect().await?;
-        let more = self.job.reconnecting_max.saturating_sub(self.job.connecting_max);
-        self.shared.opening.add_permits(more as usize);
-        self.say(Said::Connected).await?;
-        let order = orders.recv().await.context("the coordinator disconnected")?;
-        let Order::Go { at_us } = order else { bail!("the run has not started") };
-        self.go_us = at_us;
+        let extra_permits = self.job.reconnecting_max.saturating_sub(self.job.connecting_max);
+        self.shared.connect_permits.add_permits(extra_permits as usize);
+        self.send(WorkerMessage::Connected).await?;
+        let command = commands.recv().await.context("the coordinator disconnected")?;
+        let CoordinatorMessage::Go { at_us } = command else { bail!("the run has not started") };
+        self.start_us = at_us;
         let plan = self.plan.take().context("the run has already started")?;
         let mut ticker = Ticker::start(plan, self.shared.clock.at(at_us));
-        self.carry_out(&mut ticker, orders).await?;
+        self.run_phases(&mut ticker, commands).await?;
         let heads = loop {
-            match orders.recv().await.context("the coordinator disconnected")? {
-                Order::Heads => self.say(Said::Heads(audit::heads(&self.job, &self.shared).await?)).await?,
-                Order::Converge { heads } => break heads,
-                Order::Go { .. } | Order::Cut { .. } | Order::Stop => {}
+            match commands.recv().await.context("the coordinator disconnected")? {
+                CoordinatorMessage::Heads => self.send(WorkerMessage::Heads(audit::heads(&self.job, &self.shared).await?)).await?,
+                CoordinatorMessage::Converge { heads } => break heads,
+                CoordinatorMessage::Go { .. } | CoordinatorMessage::Cut { .. } | CoordinatorMessage::Stop => {}
             }
         };
         self.converge(&heads).await?;
         self.finish(&heads).await
     }
 
-    /// All connections, a stated number at a time; every post is then due to everybody. Room by room: who comes together is one change to those
-    /// who are told how many are there.
+    /// Connects all users with limited concurrency, so that every member must receive every post. Users connect room by room, which lets
+    /// the node combine their online-count updates.
     async fn connect(&self) -> Result<()> {
         let plan = self.plan.as_ref().context("the run has already started")?;
         let mut users: Vec<_> = self.users.iter().collect();
-        users.sort_by_key(|(number, _)| (plan.crowd().rooms_of(**number).first().copied(), **number));
+        users.sort_by_key(|(number, _)| (plan.population().rooms_of(**number).first().copied(), **number));
         for (_, user) in users {
-            tokio::task::spawn_local(Rc::clone(user).live(Rc::clone(&self.shared)));
+            tokio::task::spawn_local(Rc::clone(user).run(Rc::clone(&self.shared)));
         }
-        let (all, mut most, mut since) = (self.users.len(), 0, Instant::now());
-        // Of many it takes a while to look at each.
-        let every = Duration::from_millis(100 + all as u64 / 20);
+        let (total, mut best, mut progress_at) = (self.users.len(), 0, Instant::now());
+        // Counting many users takes time, so the interval grows with their number.
+        let poll_interval = Duration::from_millis(100 + total as u64 / 20);
         loop {
             let done = self.users.values().filter(|user| user.core().is_ready()).count();
-            if done == all {
+            if done == total {
                 return Ok(());
             }
-            if done > most {
-                (most, since) = (done, Instant::now());
-            } else if since.elapsed() > CONNECT_AGAIN {
-                let trouble = self.shared.trouble.borrow().clone().unwrap_or_else(|| "no reason was given".to_owned());
-                bail!("{most} of {all} connections established, none in the last {} s; last error: {trouble}", CONNECT_AGAIN.as_secs());
+            if done > best {
+                (best, progress_at) = (done, Instant::now());
+            } else if progress_at.elapsed() > CONNECT_STALL_TIMEOUT {
+                let last_error = self.shared.last_error.borrow().clone().unwrap_or_else(|| "no reason was given".to_owned());
+                bail!(
+                    "{best} of {total} connections established, none in the last {} s; last error: {last_error}",
+                    CONNECT_STALL_TIMEOUT.as_secs()
+                );
             }
-            self.say(Said::Connecting { done: done as u32 }).await?;
-            tokio::time::sleep(every).await;
+            self.send(WorkerMessage::Connecting { done: done as u32 }).await?;
+            tokio::time::sleep(poll_interval).await;
         }
     }
 
-    /// The phases, a second at a time, and after them until all is answered.
-    async fn carry_out(&mut self, ticker: &mut Ticker, orders: &mut mpsc::Receiver<Order>) -> Result<()> {
-        let start = Instant::from_std(self.shared.clock.at(self.go_us));
-        let mut second = tokio::time::interval_at(start + Duration::from_secs(1), Duration::from_secs(1));
-        second.set_missed_tick_behavior(MissedTickBehavior::Burst);
-        let mut over = start + Duration::from_micros(self.job.scenario.lasts_us());
-        let (patience, mut is_over) = (Duration::from_micros(self.job.converge_us), false);
-        let mut look = interval(Duration::from_millis(50));
+    /// Runs the phases and then waits for outstanding responses, reporting statistics every second.
+    async fn run_phases(&mut self, ticker: &mut Ticker, commands: &mut mpsc::Receiver<CoordinatorMessage>) -> Result<()> {
+        let start = Instant::from_std(self.shared.clock.at(self.start_us));
+        let mut second_timer = tokio::time::interval_at(start + Duration::from_secs(1), Duration::from_secs(1));
+        second_timer.set_missed_tick_behavior(MissedTickBehavior::Burst);
+        let mut end = start + Duration::from_micros(self.job.scenario.duration_us());
+        let (response_timeout, mut is_plan_done) = (Duration::from_micros(self.job.converge_us), false);
+        let mut poll_timer = interval(Duration::from_millis(50));
         loop {
             tokio::select! {
-                batch = ticker.due(), if !is_over => match batch {
-                    Some(batch) => batch.iter().for_each(|intended| self.dispatch(intended)),
-                    None => is_over = true,
+                batch = ticker.next_batch(), if !is_plan_done => match batch {
+                    Some(batch) => batch.iter().for_each(|action| self.dispatch(action)),
+                    None => is_plan_done = true,
                 },
-                order = orders.recv() => match order.context("the coordinator disconnected")? {
-                    Order::Cut { share, away_us } => self.cut(share, Duration::from_micros(away_us)),
-                    Order::Stop => {
-                        (is_over, over) = (true, Instant::now().min(over));
+                command = commands.recv() => match command.context("the coordinator disconnected")? {
+                    CoordinatorMessage::Cut { share, away_us } => self.cut(share, Duration::from_micros(away_us)),
+                    CoordinatorMessage::Stop => {
+                        (is_plan_done, end) = (true, Instant::now().min(end));
                         ticker.stop();
                     }
-                    Order::Go { .. } | Order::Heads | Order::Converge { .. } => bail!("the run is in progress"),
+                    CoordinatorMessage::Go { .. } | CoordinatorMessage::Heads | CoordinatorMessage::Converge { .. } => bail!("the run is in progress"),
                 },
-                _ = second.tick() => self.second().await?,
-                _ = look.tick(), if is_over => {
+                _ = second_timer.tick() => self.report_second().await?,
+                _ = poll_timer.tick(), if is_plan_done => {
                     let unanswered = self.unanswered();
                     let now = Instant::now();
-                    if now >= over && (unanswered == 0 || now >= over + patience) {
-                        self.second().await?;
-                        return self.say(Said::Quiet { unanswered }).await;
+                    if now >= end && (unanswered == 0 || now >= end + response_timeout) {
+                        self.report_second().await?;
+                        return self.send(WorkerMessage::Quiet { unanswered }).await;
                     }
                 }
             }
         }
     }
 
-    fn dispatch(&self, intended: &Intended) {
-        let Some(user) = self.users.get(&intended.user) else { return };
-        match intended.what {
-            Doing::Away { us } => user.cut(Duration::from_micros(us)),
-            Doing::Act { deed, room, bytes } => {
-                let (intended_us, actual_us) = (self.go_us + intended.at_us, self.shared.clock.now_us());
-                // Never before its time: a clock that is read twice may differ by a microsecond.
-                let moments = Moments { intended_us, actual_us: actual_us.max(intended_us) };
-                self.shared.books.borrow_mut().tally.lag.record(moments.actual_us - intended_us);
-                user.act(deed, room, bytes, moments, &self.shared);
+    fn dispatch(&self, action: &PlannedAction) {
+        let Some(user) = self.users.get(&action.user) else { return };
+        match action.what {
+            Activity::Away { us } => user.cut(Duration::from_micros(us)),
+            Activity::Act { deed: kind, room, bytes } => {
+                let (intended_us, actual_us) = (self.start_us + action.at_us, self.shared.clock.now_us());
+                // Two clock readings may differ by a microsecond, so the actual time is clamped to the scheduled time.
+                let timing = Timing { intended_us, actual_us: actual_us.max(intended_us) };
+                self.shared.accounting.borrow_mut().tally.lag.record(timing.actual_us - intended_us);
+                user.act(kind, room, bytes, timing, &self.shared);
             }
         }
     }
 
-    /// The first users by number: the same ones each time.
-    fn cut(&self, share: f64, away: Duration) {
+    /// Cuts the lowest-numbered users, so that every cut affects the same ones.
+    fn cut(&self, share: f64, duration: Duration) {
         let mut numbers: Vec<_> = self.users.keys().copied().collect();
         numbers.sort_unstable();
         numbers.truncate((numbers.len() as f64 * share).ceil() as usize);
-        numbers.iter().filter_map(|number| self.users.get(number)).for_each(|user| user.cut(away));
+        numbers.iter().filter_map(|number| self.users.get(number)).for_each(|user| user.cut(duration));
     }
 
     fn unanswered(&self) -> u64 {
-        self.users.values().map(|user| user.core().unanswered() as u64).sum()
+        self.users.values().map(|user| user.core().in_flight() as u64).sum()
     }
 
-    async fn second(&mut self) -> Result<()> {
+    async fn report_second(&mut self) -> Result<()> {
         let cpu = own::cpu_us();
-        let tally = self.shared.books.borrow_mut().tally.take();
+        let tally = self.shared.accounting.borrow_mut().tally.take();
         let (number, connections, cpu_us) = (self.seconds, self.shared.connections.get(), cpu - self.cpu_us);
         (self.seconds, self.cpu_us) = (self.seconds + 1, cpu);
-        let (unanswered, offences) = (self.unanswered(), self.shared.books.borrow().ledger.offences.total());
-        self.say(Said::Second(Box::new(Second { number, tally, connections, cpu_us, unanswered, offences }))).await
+        let (unanswered, violations) = (self.unanswered(), self.shared.accounting.borrow().ledger.violations.total());
+        self.send(WorkerMessage::Second(Box::new(SecondStats { number, tally, connections, cpu_us, unanswered, offences: violations })))
+            .await
     }
 
-    /// Until every device is as far as the rooms are, or the time for that is over: then who is not is named.
+    /// Waits until every device has reached `heads`. On timeout, records a violation for each one that has not.
     async fn converge(&mut self, heads: &[u64]) -> Result<()> {
         let settled = async {
             while !self.users.values().all(|user| user.core().is_settled(heads)) {
@@ -227,17 +231,17 @@ impl Worker {
             }
         };
         if timeout(Duration::from_micros(self.job.converge_us), settled).await.is_err() {
-            let mut books = self.shared.books.borrow_mut();
+            let mut accounting = self.shared.accounting.borrow_mut();
             for user in self.users.values() {
                 let core = user.core();
-                for (room, _, have) in core.ways().filter(|(room, _, have)| *have < heads[*room as usize]) {
-                    let (id, head) = (books.ledger.id(room), heads[room as usize]);
-                    let what = format!("user {} never got seq {} to {head}", core.number, have + 1);
-                    books.ledger.offences.add(Offending::Lost, id, Some(have + 1), what);
+                for (room, _, received) in core.room_progress().filter(|(room, _, received)| *received < heads[*room as usize]) {
+                    let (id, head) = (accounting.ledger.id(room), heads[room as usize]);
+                    let description = format!("user {} never got seq {} to {head}", core.number, received + 1);
+                    accounting.ledger.violations.add(Offending::Lost, id, Some(received + 1), description);
                 }
             }
         }
-        self.second().await
+        self.report_second().await
     }
 
     /// Closing a million connections can saturate the machine for longer than the audit retries a request.
@@ -256,18 +260,18 @@ impl Worker {
         recorder.finish().context("cannot write the complete history")?;
         let (mut due, mut delivered) = (0, 0);
         for user in self.users.values() {
-            for (room, base, have) in user.core().ways() {
+            for (room, base, received) in user.core().room_progress() {
                 due += heads[room as usize].saturating_sub(base);
-                delivered += have.saturating_sub(base);
+                delivered += received.saturating_sub(base);
             }
         }
-        let (offences, counts, uncompared) = {
-            let mut books = self.shared.books.borrow_mut();
-            (std::mem::take(&mut books.ledger.offences), books.counts, books.ledger.uncompared)
+        let (violations, counts, uncompared) = {
+            let mut accounting = self.shared.accounting.borrow_mut();
+            (std::mem::take(&mut accounting.ledger.violations), accounting.counts, accounting.ledger.uncompared)
         };
         let receivers = self.users.len() as u64;
         ensure!(receivers > 0, "a worker has no users; use fewer workers");
-        let outcome = Outcome { counts, unknown, due, delivered, receivers, uncompared, rooms_audited, offences };
-        self.say(Said::Done(Box::new(outcome))).await
+        let outcome = Outcome { counts, unknown, due, delivered, receivers, uncompared, rooms_audited, offences: violations };
+        self.send(WorkerMessage::Done(Box::new(outcome))).await
     }
 }

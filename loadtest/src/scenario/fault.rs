@@ -1,4 +1,4 @@
-//! Pure. What can go wrong on purpose, by name. How it is done is `run` and `group`.
+//! Pure. The kinds of fault that a scenario can inject. `run` and `cluster` implement them.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -46,19 +46,19 @@ pub enum FaultKind {
     Clock,
 }
 
-/// What there has to be for a fault.
+/// The setup that a fault requires. Each variant includes the ones before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Needs {
+pub enum FaultRequirement {
     Nothing,
-    /// A node that this program started.
+    /// A node started by the harness.
     Node,
-    /// A group that it started.
+    /// A cluster started by the harness.
     Group,
-    /// A group in a network of its own.
+    /// A cluster in network namespaces.
     Net,
 }
 
-impl Needs {
+impl FaultRequirement {
     pub fn text(self) -> &'static str {
         match self {
             Self::Nothing => "nodes",
@@ -94,12 +94,16 @@ impl FaultKind {
         }
     }
 
-    pub fn needs(self) -> Needs {
+    pub fn requirement(self) -> FaultRequirement {
         match self {
-            Self::Cut => Needs::Nothing,
-            Self::Kill | Self::Pause | Self::Restart => Needs::Node,
-            Self::KillTwo | Self::Roll | Self::Drain | Self::Replace | Self::StoreKill | Self::StorePause | Self::Clock => Needs::Group,
-            Self::Split | Self::Deaf | Self::Mute | Self::Alone | Self::Between | Self::Ring | Self::Loss | Self::StoreCut => Needs::Net,
+            Self::Cut => FaultRequirement::Nothing,
+            Self::Kill | Self::Pause | Self::Restart => FaultRequirement::Node,
+            Self::KillTwo | Self::Roll | Self::Drain | Self::Replace | Self::StoreKill | Self::StorePause | Self::Clock => {
+                FaultRequirement::Group
+            }
+            Self::Split | Self::Deaf | Self::Mute | Self::Alone | Self::Between | Self::Ring | Self::Loss | Self::StoreCut => {
+                FaultRequirement::Net
+            }
         }
     }
 }

@@ -1,5 +1,4 @@
-//! Pure. A load scenario as its author writes it: who is there, in which rooms, what they do and how often, and what goes
-//! wrong meanwhile. Only the wording: what follows from it for each person is `plan`.
+//! Pure. The scenario file format: users, rooms, personas, phases and faults. `plan` derives each user's schedule from it.
 
 pub mod access_log;
 mod built_in;
@@ -14,11 +13,11 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 pub use built_in::{BUILT_IN, built_in};
-pub use fault::{FaultKind, Needs, Which};
+pub use fault::{FaultKind, FaultRequirement, Which};
 pub use span::Span;
-pub use validate::Mistake;
+pub use validate::ScenarioError;
 
-use crate::measure::Deed;
+use crate::measure::ActionKind;
 
 /// A scenario file.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -29,7 +28,7 @@ pub struct Scenario {
     #[serde(default)]
     pub about: String,
     /// The same seed gives the same plan, to the microsecond.
-    #[serde(default = "one")]
+    #[serde(default = "default_seed")]
     pub seed: u64,
     #[serde(default)]
     pub codec: Codec,
@@ -46,7 +45,7 @@ pub struct Scenario {
     pub threshold: Vec<Threshold>,
 }
 
-fn one() -> u64 {
+fn default_seed() -> u64 {
     1
 }
 
@@ -91,14 +90,14 @@ pub struct Rooms {
     /// Accounts per room.
     pub members: u32,
     /// Relative probability of choosing a room of this size.
-    #[serde(default = "even")]
+    #[serde(default = "default_factor")]
     pub weight: f64,
     /// Popularity skew: the room of rank k has weight 1/k^zipf; 0 is uniform.
     #[serde(default)]
     pub zipf: f64,
 }
 
-fn even() -> f64 {
+fn default_factor() -> f64 {
     1.0
 }
 
@@ -107,7 +106,7 @@ fn even() -> f64 {
 #[serde(deny_unknown_fields)]
 pub struct Persona {
     /// Relative share of users with this persona.
-    #[serde(default = "even")]
+    #[serde(default = "default_factor")]
     pub share: f64,
     /// Actions per minute at load 1.
     pub per_minute: f64,
@@ -171,17 +170,17 @@ pub struct Phase {
     pub name: String,
     pub lasts: Span,
     /// Multiplier for the personas' rates.
-    #[serde(default = "even")]
+    #[serde(default = "default_factor")]
     pub load: f64,
     /// Load at the end of a ramp; the load is constant if omitted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub load_to: Option<f64>,
     /// Whether the phase counts towards results and thresholds.
-    #[serde(default = "yes")]
+    #[serde(default = "default_measured")]
     pub measured: bool,
 }
 
-fn yes() -> bool {
+fn default_measured() -> bool {
     true
 }
 
@@ -193,13 +192,13 @@ pub struct Fault {
     pub kind: FaultKind,
     /// Time since the start of the first phase.
     pub at: Span,
-    #[serde(default = "once")]
+    #[serde(default = "default_times")]
     pub times: u32,
     /// Interval between repetitions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub every: Option<Span>,
     /// Fraction of connections (`cut`) or packets (`loss`) affected; all by default.
-    #[serde(default = "even")]
+    #[serde(default = "default_factor")]
     pub share: f64,
     /// Duration of the fault.
     #[serde(default)]
@@ -209,7 +208,7 @@ pub struct Fault {
     pub node: Which,
 }
 
-fn once() -> u32 {
+fn default_times() -> u32 {
     1
 }
 
@@ -226,23 +225,24 @@ pub struct Threshold {
     pub at_least: Option<f64>,
 }
 
-/// What personas may do.
-pub const DOINGS: &[Deed] = &[Deed::Post, Deed::Edit, Deed::React, Deed::Read, Deed::Typing, Deed::Page, Deed::Ping];
+/// The actions that a persona may perform.
+pub const PERSONA_ACTIONS: &[ActionKind] =
+    &[ActionKind::Post, ActionKind::Edit, ActionKind::React, ActionKind::Read, ActionKind::Typing, ActionKind::Page, ActionKind::Ping];
 
 impl Scenario {
-    /// Reads and checks a file's text. Errors say the line and the key.
-    pub fn read(text: &str) -> Result<Self, Vec<Mistake>> {
-        let scenario: Self = toml::from_str(text).map_err(|error| vec![Mistake::unreadable(&error, text)])?;
-        let mistakes = scenario.mistakes(text);
-        if mistakes.is_empty() { Ok(scenario) } else { Err(mistakes) }
+    /// Parses and validates a scenario file. Each error has a line and a key.
+    pub fn read(text: &str) -> Result<Self, Vec<ScenarioError>> {
+        let scenario: Self = toml::from_str(text).map_err(|error| vec![ScenarioError::from_toml(&error, text)])?;
+        let errors = scenario.validate(text);
+        if errors.is_empty() { Ok(scenario) } else { Err(errors) }
     }
 
     pub fn to_toml(&self) -> String {
         toml::to_string(self).unwrap_or_default()
     }
 
-    /// Of all phases.
-    pub fn lasts_us(&self) -> u64 {
+    /// The total duration of all phases.
+    pub fn duration_us(&self) -> u64 {
         self.phase.iter().map(|phase| phase.lasts.us()).sum()
     }
 }

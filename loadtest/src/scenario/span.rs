@@ -1,4 +1,4 @@
-//! Pure. A length of time as people write it: `250ms`, `15s`, `2m`, `1m30s`, `1h`.
+//! Pure. A human-readable duration: `250ms`, `15s`, `2m`, `1m30s`, `1h`.
 
 use std::borrow::Cow;
 use std::fmt;
@@ -14,7 +14,7 @@ pub struct Span(u64);
 const UNITS: &[(&str, u64)] = &[("h", 3_600_000_000), ("m", 60_000_000), ("s", 1_000_000), ("ms", 1000), ("us", 1)];
 
 impl Span {
-    pub const fn of_us(us: u64) -> Self {
+    pub const fn from_us(us: u64) -> Self {
         Self(us)
     }
     pub fn us(self) -> u64 {
@@ -31,17 +31,17 @@ impl Span {
 impl FromStr for Span {
     type Err = String;
     fn from_str(text: &str) -> Result<Self, String> {
-        let wrong = || format!("`{text}` is not a duration; use a form such as 250ms, 15s, 2m or 1m30s");
+        let invalid = || format!("`{text}` is not a duration; use a form such as 250ms, 15s, 2m or 1m30s");
         let (mut rest, mut us) = (text.trim(), 0u64);
         if rest.is_empty() {
-            return Err(wrong());
+            return Err(invalid());
         }
         while !rest.is_empty() {
-            let digits = rest.find(|c: char| !c.is_ascii_digit()).ok_or_else(wrong)?;
+            let digits = rest.find(|c: char| !c.is_ascii_digit()).ok_or_else(invalid)?;
             let unit_end = rest[digits..].find(|c: char| c.is_ascii_digit()).map_or(rest.len(), |end| digits + end);
-            let count: u64 = rest[..digits].parse().map_err(|_| wrong())?;
-            let (_, unit_us) = UNITS.iter().find(|(unit, _)| *unit == &rest[digits..unit_end]).ok_or_else(wrong)?;
-            us = count.checked_mul(*unit_us).and_then(|more| us.checked_add(more)).ok_or_else(wrong)?;
+            let count: u64 = rest[..digits].parse().map_err(|_| invalid())?;
+            let (_, unit_us) = UNITS.iter().find(|(unit, _)| *unit == &rest[digits..unit_end]).ok_or_else(invalid)?;
+            us = count.checked_mul(*unit_us).and_then(|part_us| us.checked_add(part_us)).ok_or_else(invalid)?;
             rest = &rest[unit_end..];
         }
         Ok(Self(us))
@@ -50,13 +50,13 @@ impl FromStr for Span {
 
 impl fmt::Display for Span {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut left = self.0;
+        let mut remaining = self.0;
         for (unit, unit_us) in UNITS {
-            let (count, rest) = (left / unit_us, left % unit_us);
+            let (count, rest) = (remaining / unit_us, remaining % unit_us);
             if count > 0 {
                 write!(f, "{count}{unit}")?;
             }
-            left = rest;
+            remaining = rest;
         }
         if self.0 == 0 { f.write_str("0s") } else { Ok(()) }
     }
@@ -92,7 +92,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_written_is_read_back() {
+    fn durations_round_trip_through_text() {
         for (text, us) in [("250ms", 250_000), ("15s", 15_000_000), ("1m30s", 90_000_000), ("1h", 3_600_000_000), ("0s", 0)] {
             let span: Span = text.parse().unwrap();
             assert_eq!((span.us(), span.to_string().as_str()), (us, text));
@@ -100,7 +100,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_time_is_refused_with_an_example() {
+    fn invalid_durations_are_rejected_with_an_example() {
         for text in ["", "15", "s", "1x", "-1s", "99999999999999999999s", "99999999999h"] {
             assert!(text.parse::<Span>().unwrap_err().contains("1m30s"), "{text}");
         }

@@ -1,4 +1,4 @@
-//! Pure. The board as a screen.
+//! Pure. Renders the dashboard.
 
 use ratatui::Frame;
 use ratatui::layout::{Constraint, Layout, Rect};
@@ -6,91 +6,93 @@ use ratatui::style::{Color, Modifier, Style};
 use ratatui::text::{Line, Span};
 use ratatui::widgets::{Block, LineGauge, Paragraph, Row, Sparkline, Table, Wrap};
 
-use super::board::{Board, Stage};
-use super::interrupt::ENDING;
+use super::dashboard::{Dashboard, Stage};
+use super::interrupt::STOPPING_HINT;
 use super::lines::fault_line;
 use crate::report::judge::{CPU_PERCENT_MAX, LAG_US_MAX};
 use crate::report::screen::ms;
 
-const SHOWN: [&str; 6] = ["deliver", "post", "replay", "resume", "page", "connect"];
+const SHOWN_ACTIONS: [&str; 6] = ["deliver", "post", "replay", "resume", "page", "connect"];
 
-pub fn draw(frame: &mut Frame<'_>, board: &Board, is_stopping: bool) {
+pub fn draw(frame: &mut Frame<'_>, dashboard: &Dashboard, is_stopping: bool) {
     let rows = [
         Constraint::Length(2),
         Constraint::Length(8),
         Constraint::Length(5),
         Constraint::Length(7),
         Constraint::Min(0),
-        // What the next Ctrl-C does has to be read whole.
+        // The hint about a second Ctrl-C may wrap and must stay fully visible.
         Constraint::Length(if is_stopping { 2 } else { 1 }),
     ];
-    let [head, times, spark, states, faults, foot] = Layout::vertical(rows).areas(frame.area());
-    draw_head(frame, head, board, is_stopping);
-    draw_times(frame, times, board);
-    draw_spark(frame, spark, board);
+    let [header, latencies, spark, states, faults, footer] = Layout::vertical(rows).areas(frame.area());
+    draw_header(frame, header, dashboard, is_stopping);
+    draw_latencies(frame, latencies, dashboard);
+    draw_sparkline(frame, spark, dashboard);
     let [rate, nodes, checker] = Layout::horizontal([Constraint::Ratio(1, 3); 3]).areas(states);
-    draw_rate(frame, rate, board);
-    draw_nodes(frame, nodes, board);
-    draw_checker(frame, checker, board);
-    draw_faults(frame, faults, board);
-    let (said, style) = match board.stage {
-        _ if is_stopping => (ENDING, Style::new().fg(Color::Yellow)),
+    draw_rate(frame, rate, dashboard);
+    draw_nodes(frame, nodes, dashboard);
+    draw_checker(frame, checker, dashboard);
+    draw_faults(frame, faults, dashboard);
+    let (hint, style) = match dashboard.stage {
+        _ if is_stopping => (STOPPING_HINT, Style::new().fg(Color::Yellow)),
         Stage::Preparing { .. } => ("q or Ctrl-C to stop; nothing has been measured yet", Style::new().dim()),
         _ => ("q or Ctrl-C to stop and report the results so far", Style::new().dim()),
     };
-    frame.render_widget(Paragraph::new(said).style(style).wrap(Wrap { trim: true }), foot);
+    frame.render_widget(Paragraph::new(hint).style(style).wrap(Wrap { trim: true }), footer);
 }
 
-fn draw_head(frame: &mut Frame<'_>, area: Rect, board: &Board, is_stopping: bool) {
+fn draw_header(frame: &mut Frame<'_>, area: Rect, dashboard: &Dashboard, is_stopping: bool) {
     let [title, gauge] = Layout::vertical([Constraint::Length(1); 2]).areas(area);
-    let stage = match &board.stage {
-        Stage::Preparing { what, done, all } => format!("{what}: {done} of {all}"),
+    let stage = match &dashboard.stage {
+        Stage::Preparing { step, done, total } => format!("{step}: {done} of {total}"),
         Stage::Running => {
-            let (phase, place, all) = board.phase();
-            let at_s = board.now().map_or(0.0, |moment| moment.at_s);
-            format!("phase {phase}, {place} of {all} · {at_s:.0} of {:.0} s", board.lasts_s())
+            let (phase, index, total) = dashboard.phase();
+            let at_s = dashboard.latest().map_or(0.0, |moment| moment.at_s);
+            format!("phase {phase}, {index} of {total} · {at_s:.0} of {:.0} s", dashboard.duration_s())
         }
         Stage::Converging => "waiting for deliveries and auditing".to_owned(),
         Stage::Auditing => "checking the history".to_owned(),
     };
-    let mut line = vec![Span::styled(board.name().to_owned(), Style::new().add_modifier(Modifier::BOLD)), Span::raw(format!(" · {stage}"))];
+    let mut line =
+        vec![Span::styled(dashboard.name().to_owned(), Style::new().add_modifier(Modifier::BOLD)), Span::raw(format!(" · {stage}"))];
     if is_stopping {
         line.push(Span::styled(" · stopping", Style::new().fg(Color::Yellow)));
     }
     frame.render_widget(Paragraph::new(Line::from(line)), title);
-    frame.render_widget(LineGauge::default().ratio(board.progress()).filled_style(Style::new().fg(Color::Cyan)), gauge);
+    frame.render_widget(LineGauge::default().ratio(dashboard.progress()).filled_style(Style::new().fg(Color::Cyan)), gauge);
 }
 
-fn draw_times(frame: &mut Frame<'_>, area: Rect, board: &Board) {
-    let beats = board.now().map(|moment| &moment.actions);
-    let rows = SHOWN.iter().filter_map(|name| {
-        let beat = beats?.get(*name)?;
-        let cells = [(*name).to_owned(), beat.count.to_string(), ms(beat.p50_us), ms(beat.p99_us), ms(beat.max_us)];
+fn draw_latencies(frame: &mut Frame<'_>, area: Rect, dashboard: &Dashboard) {
+    let actions = dashboard.latest().map(|moment| &moment.actions);
+    let rows = SHOWN_ACTIONS.iter().filter_map(|name| {
+        let stats = actions?.get(*name)?;
+        let cells = [(*name).to_owned(), stats.count.to_string(), ms(stats.p50_us), ms(stats.p99_us), ms(stats.max_us)];
         Some(Row::new(cells))
     });
-    let head = Row::new(["", "per second", "p50 ms", "p99 ms", "max ms"]).style(Style::new().add_modifier(Modifier::DIM));
+    let header = Row::new(["", "per second", "p50 ms", "p99 ms", "max ms"]).style(Style::new().add_modifier(Modifier::DIM));
     let widths = [Constraint::Length(10), Constraint::Length(10), Constraint::Length(10), Constraint::Length(10), Constraint::Length(10)];
-    let table = Table::new(rows, widths).header(head).block(Block::bordered().title(" last second, from intended time "));
+    let table = Table::new(rows, widths).header(header).block(Block::bordered().title(" last second, from intended time "));
     frame.render_widget(table, area);
 }
 
-fn draw_spark(frame: &mut Frame<'_>, area: Rect, board: &Board) {
-    let p99 = |name: &str| board.moments.iter().map(|moment| moment.actions.get(name).map_or(0, |beat| beat.p99_us)).collect::<Vec<_>>();
-    let wide = usize::from(area.width.saturating_sub(2));
+fn draw_sparkline(frame: &mut Frame<'_>, area: Rect, dashboard: &Dashboard) {
+    let p99 =
+        |name: &str| dashboard.timeline.iter().map(|moment| moment.actions.get(name).map_or(0, |stats| stats.p99_us)).collect::<Vec<_>>();
+    let width = usize::from(area.width.saturating_sub(2));
     let values = p99("deliver");
-    let shown = &values[values.len().saturating_sub(wide)..];
-    let most = shown.iter().copied().max().unwrap_or(0);
-    let title = format!(" delivery p99 per second; full scale {} ms ", ms(most));
-    let spark = Sparkline::default().data(shown.iter().copied()).style(Style::new().fg(Color::Cyan));
+    let visible = &values[values.len().saturating_sub(width)..];
+    let max = visible.iter().copied().max().unwrap_or(0);
+    let title = format!(" delivery p99 per second; full scale {} ms ", ms(max));
+    let spark = Sparkline::default().data(visible.iter().copied()).style(Style::new().fg(Color::Cyan));
     frame.render_widget(spark.block(Block::bordered().title(title)), area);
 }
 
-fn draw_rate(frame: &mut Frame<'_>, area: Rect, board: &Board) {
-    let Some(now) = board.now() else { return frame.render_widget(Block::bordered().title(" load "), area) };
+fn draw_rate(frame: &mut Frame<'_>, area: Rect, dashboard: &Dashboard) {
+    let Some(now) = dashboard.latest() else { return frame.render_widget(Block::bordered().title(" load "), area) };
     let (is_late, is_busy) = (now.lag_p99_us > LAG_US_MAX, now.generator_cpu_percent > CPU_PERCENT_MAX);
     let warn = |is_bad: bool| if is_bad { Style::new().fg(Color::Yellow) } else { Style::new() };
     let lines = vec![
-        Line::raw(format!("intended {:.0}/s, sent {}/s", board.intended, board.begun)),
+        Line::raw(format!("intended {:.0}/s, sent {}/s", dashboard.intended, dashboard.sent)),
         Line::raw(format!("in flight {}", now.unanswered)),
         Line::raw(format!("connections {}", now.connections)),
         Line::styled(format!("harness lag p99 {} ms", ms(now.lag_p99_us)), warn(is_late)),
@@ -99,34 +101,35 @@ fn draw_rate(frame: &mut Frame<'_>, area: Rect, board: &Board) {
     frame.render_widget(Paragraph::new(lines).block(Block::bordered().title(" load ")), area);
 }
 
-fn draw_nodes(frame: &mut Frame<'_>, area: Rect, board: &Board) {
-    let nodes = board.now().map(|moment| moment.nodes.as_slice()).unwrap_or_default();
-    let line = |(place, node): (usize, &crate::report::NodeMoment)| {
-        Line::raw(format!("{}: {:.0} %, {} MiB", place + 1, node.cpu_percent, node.memory_bytes >> 20))
+fn draw_nodes(frame: &mut Frame<'_>, area: Rect, dashboard: &Dashboard) {
+    let nodes = dashboard.latest().map(|moment| moment.nodes.as_slice()).unwrap_or_default();
+    let line = |(index, node): (usize, &crate::report::NodeMoment)| {
+        Line::raw(format!("{}: {:.0} %, {} MiB", index + 1, node.cpu_percent, node.memory_bytes >> 20))
     };
     let lines: Vec<_> = nodes.iter().enumerate().map(line).collect();
-    let lines = if lines.is_empty() && board.now().is_some() { vec![Line::raw("not on this machine")] } else { lines };
+    let lines = if lines.is_empty() && dashboard.latest().is_some() { vec![Line::raw("not on this machine")] } else { lines };
     frame.render_widget(Paragraph::new(lines).block(Block::bordered().title(" nodes ")), area);
 }
 
-fn draw_checker(frame: &mut Frame<'_>, area: Rect, board: &Board) {
-    let broken = board.now().map_or(0, |moment| moment.offences);
-    let first = match broken {
+fn draw_checker(frame: &mut Frame<'_>, area: Rect, dashboard: &Dashboard) {
+    let violations = dashboard.latest().map_or(0, |moment| moment.offences);
+    let first = match violations {
         0 => Line::styled("no violations so far", Style::new().fg(Color::Green)),
-        broken => Line::styled(format!("VIOLATIONS: {broken}"), Style::new().fg(Color::Red).add_modifier(Modifier::BOLD)),
+        violations => Line::styled(format!("VIOLATIONS: {violations}"), Style::new().fg(Color::Red).add_modifier(Modifier::BOLD)),
     };
-    let more = board.refusals.iter().map(|(name, (refused, put_off))| Line::raw(format!("{name}: {refused} refused, {put_off} retried")));
+    let more =
+        dashboard.rejections.iter().map(|(name, (refused, deferred))| Line::raw(format!("{name}: {refused} refused, {deferred} retried")));
     let lines: Vec<_> = [first].into_iter().chain(more).collect();
     frame.render_widget(Paragraph::new(lines).block(Block::bordered().title(" checker and errors ")), area);
 }
 
-fn draw_faults(frame: &mut Frame<'_>, area: Rect, board: &Board) {
-    if let (Stage::Preparing { .. }, Some(wanted)) = (&board.stage, &board.wanted) {
-        let said = Paragraph::new(wanted.as_str()).wrap(Wrap { trim: true }).style(Style::new().fg(Color::Yellow));
-        return frame.render_widget(said.block(Block::bordered().title(" manual steps ")), area);
+fn draw_faults(frame: &mut Frame<'_>, area: Rect, dashboard: &Dashboard) {
+    if let (Stage::Preparing { .. }, Some(instruction)) = (&dashboard.stage, &dashboard.manual_step) {
+        let paragraph = Paragraph::new(instruction.as_str()).wrap(Wrap { trim: true }).style(Style::new().fg(Color::Yellow));
+        return frame.render_widget(paragraph.block(Block::bordered().title(" manual steps ")), area);
     }
-    let room = usize::from(area.height.saturating_sub(2));
-    let lines: Vec<_> = board.faults.iter().rev().take(room).map(|fault| Line::raw(fault_line(fault))).collect();
+    let rows = usize::from(area.height.saturating_sub(2));
+    let lines: Vec<_> = dashboard.faults.iter().rev().take(rows).map(|fault| Line::raw(fault_line(fault))).collect();
     frame.render_widget(Paragraph::new(lines).block(Block::bordered().title(" faults, latest first ")), area);
 }
 
@@ -136,41 +139,41 @@ mod tests {
     use ratatui::backend::TestBackend;
 
     use super::*;
-    use crate::measure::{Deed, Tally};
+    use crate::measure::{ActionKind, Tally};
     use crate::report::{Fault, Moment, NodeMoment};
-    use crate::run::News;
+    use crate::run::RunEvent;
     use crate::scenario::built_in;
 
-    fn screen(board: &Board, wide: u16, high: u16) -> String {
-        let mut terminal = Terminal::new(TestBackend::new(wide, high)).unwrap();
-        terminal.draw(|frame| draw(frame, board, false)).unwrap();
+    fn screen(dashboard: &Dashboard, width: u16, height: u16) -> String {
+        let mut terminal = Terminal::new(TestBackend::new(width, height)).unwrap();
+        terminal.draw(|frame| draw(frame, dashboard, false)).unwrap();
         terminal.backend().to_string()
     }
 
     #[test]
-    fn the_screen_says_what_is_going_on() {
-        let mut board = Board::of(&built_in("quick").unwrap());
-        board.hear(News::Preparing { what: "signing up", done: 3, all: 200 });
-        assert!(screen(&board, 80, 30).contains("signing up: 3 of 200"));
-        board.hear(News::Wanted("start a worker there".to_owned()));
-        assert!(screen(&board, 80, 30).contains("start a worker there"));
-        board.hear(News::Begun { lasts_s: 47.0 });
+    fn screen_shows_progress_latencies_and_faults() {
+        let mut dashboard = Dashboard::of(&built_in("quick").unwrap());
+        dashboard.on_event(RunEvent::Preparing { what: "signing up", done: 3, all: 200 });
+        assert!(screen(&dashboard, 80, 30).contains("signing up: 3 of 200"));
+        dashboard.on_event(RunEvent::Wanted("start a worker there".to_owned()));
+        assert!(screen(&dashboard, 80, 30).contains("start a worker there"));
+        dashboard.on_event(RunEvent::Begun { lasts_s: 47.0 });
         let mut tally = Tally::default();
-        (0..50).for_each(|_| tally.begun(Deed::Post));
-        (1..=100).for_each(|n| tally.done(Deed::Deliver, n * 1_000, n));
+        (0..50).for_each(|_| tally.record_start(ActionKind::Post));
+        (1..=100).for_each(|n| tally.record_done(ActionKind::Deliver, n * 1_000, n));
         let nodes = vec![NodeMoment { cpu_percent: 42.0, memory_bytes: 64 << 20 }];
         let moment = Moment {
             at_s: 7.0,
-            actions: tally.beats().collect(),
+            actions: tally.samples().collect(),
             connections: 200,
             unanswered: 9,
             offences: 2,
             nodes,
             ..Moment::default()
         };
-        board.hear(News::Second(Box::new((moment, tally))));
-        board.hear(News::Fault(Fault { name: "cut".into(), at_s: 6.5, ..Fault::default() }));
-        let shown = screen(&board, 80, 30);
+        dashboard.on_event(RunEvent::Second(Box::new((moment, tally))));
+        dashboard.on_event(RunEvent::Fault(Fault { name: "cut".into(), at_s: 6.5, ..Fault::default() }));
+        let visible = screen(&dashboard, 80, 30);
         for text in [
             "phase ",
             "7 of 47 s",
@@ -184,27 +187,27 @@ mod tests {
             "fault at 6.50 s: cut",
             "q or Ctrl-C",
         ] {
-            assert!(shown.contains(text), "no {text} in\n{shown}");
+            assert!(visible.contains(text), "no {text} in\n{visible}");
         }
     }
 
     #[test]
-    fn at_the_first_wish_to_end_the_screen_says_what_a_second_one_does() {
-        let mut board = Board::of(&built_in("quick").unwrap());
-        assert!(screen(&board, 80, 24).contains("nothing has been measured yet"));
-        board.hear(News::Begun { lasts_s: 47.0 });
+    fn first_stop_request_explains_how_to_abort() {
+        let mut dashboard = Dashboard::of(&built_in("quick").unwrap());
+        assert!(screen(&dashboard, 80, 24).contains("nothing has been measured yet"));
+        dashboard.on_event(RunEvent::Begun { lasts_s: 47.0 });
         let mut terminal = Terminal::new(TestBackend::new(80, 24)).unwrap();
-        terminal.draw(|frame| draw(frame, &board, true)).unwrap();
-        let shown = terminal.backend().to_string().replace(['"', '\n'], " ");
-        let shown = shown.split_whitespace().collect::<Vec<_>>().join(" ");
-        assert!(shown.contains(ENDING), "{shown}");
+        terminal.draw(|frame| draw(frame, &dashboard, true)).unwrap();
+        let visible = terminal.backend().to_string().replace(['"', '\n'], " ");
+        let visible = visible.split_whitespace().collect::<Vec<_>>().join(" ");
+        assert!(visible.contains(STOPPING_HINT), "{visible}");
     }
 
     #[test]
-    fn no_size_of_terminal_is_too_small_to_draw_on() {
-        let board = Board::of(&built_in("quick").unwrap());
-        for (wide, high) in [(1, 1), (10, 5), (40, 12), (300, 100)] {
-            screen(&board, wide, high);
+    fn drawing_works_at_any_terminal_size() {
+        let dashboard = Dashboard::of(&built_in("quick").unwrap());
+        for (width, height) in [(1, 1), (10, 5), (40, 12), (300, 100)] {
+            screen(&dashboard, width, height);
         }
     }
 }

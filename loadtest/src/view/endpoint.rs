@@ -1,4 +1,4 @@
-//! `--metrics ADDRESS`: `/metrics` for Prometheus while a run is under way. Serves nothing else, and nobody is let in by it.
+//! Serves `/metrics` for Prometheus during a run (`--metrics ADDRESS`). It exposes nothing else.
 
 use std::convert::Infallible;
 use std::net::SocketAddr;
@@ -18,15 +18,15 @@ use tokio::sync::Semaphore;
 use tokio::task::JoinHandle;
 
 use super::exposition::Exposition;
-use crate::run::News;
+use crate::run::RunEvent;
 
-/// At a time; who comes on top waits.
+/// Further connections wait until one closes.
 const CONNECTIONS_MAX: usize = 16;
-const HEADER_MAX: Duration = Duration::from_secs(10);
+const HEADER_TIMEOUT: Duration = Duration::from_secs(10);
 
 pub struct Endpoint {
     exposition: Arc<Mutex<Exposition>>,
-    serving: JoinHandle<()>,
+    task: JoinHandle<()>,
 }
 
 impl Endpoint {
@@ -34,40 +34,40 @@ impl Endpoint {
         let listener =
             TcpListener::bind(address).await.with_context(|| format!("cannot serve metrics at {address}: choose another --metrics"))?;
         let exposition = Arc::new(Mutex::new(Exposition::default()));
-        let serving = tokio::spawn(serve(listener, Arc::clone(&exposition)));
-        Ok(Self { exposition, serving })
+        let task = tokio::spawn(serve(listener, Arc::clone(&exposition)));
+        Ok(Self { exposition, task })
     }
 
-    pub fn tell(&self, news: &News) {
+    pub fn on_event(&self, event: &RunEvent) {
         if let Ok(mut exposition) = self.exposition.lock() {
-            exposition.hear(news);
+            exposition.on_event(event);
         }
     }
 }
 
 impl Drop for Endpoint {
     fn drop(&mut self) {
-        self.serving.abort();
+        self.task.abort();
     }
 }
 
 async fn serve(listener: TcpListener, exposition: Arc<Mutex<Exposition>>) {
-    let places = Arc::new(Semaphore::new(CONNECTIONS_MAX));
-    while let Ok(place) = Arc::clone(&places).acquire_owned().await {
+    let permits = Arc::new(Semaphore::new(CONNECTIONS_MAX));
+    while let Ok(permit) = Arc::clone(&permits).acquire_owned().await {
         let Ok((stream, _)) = listener.accept().await else { continue };
         let exposition = Arc::clone(&exposition);
         tokio::spawn(async move {
-            let answering = service_fn(|request| std::future::ready(Ok::<_, Infallible>(answer(&request, &exposition))));
+            let service = service_fn(|request| std::future::ready(Ok::<_, Infallible>(respond(&request, &exposition))));
             let mut http = hyper::server::conn::http1::Builder::new();
-            http.timer(TokioTimer::new()).header_read_timeout(HEADER_MAX);
-            // Who asked and went away misses nothing.
-            http.serve_connection(TokioIo::new(stream), answering).await.ok();
-            drop(place);
+            http.timer(TokioTimer::new()).header_read_timeout(HEADER_TIMEOUT);
+            // A client that disconnects early is not an error.
+            http.serve_connection(TokioIo::new(stream), service).await.ok();
+            drop(permit);
         });
     }
 }
 
-fn answer(request: &Request<Incoming>, exposition: &Mutex<Exposition>) -> Response<Full<Bytes>> {
+fn respond(request: &Request<Incoming>, exposition: &Mutex<Exposition>) -> Response<Full<Bytes>> {
     if request.uri().path() != "/metrics" {
         let mut response = Response::new(Full::from("metrics are served at /metrics\n"));
         *response.status_mut() = StatusCode::NOT_FOUND;
@@ -75,7 +75,7 @@ fn answer(request: &Request<Incoming>, exposition: &Mutex<Exposition>) -> Respon
     }
     let text = exposition.lock().map(|exposition| exposition.text()).unwrap_or_default();
     let mut response = Response::new(Full::from(text));
-    let kind = hyper::header::HeaderValue::from_static("text/plain; version=0.0.4; charset=utf-8");
-    response.headers_mut().insert(CONTENT_TYPE, kind);
+    let content_type = hyper::header::HeaderValue::from_static("text/plain; version=0.0.4; charset=utf-8");
+    response.headers_mut().insert(CONTENT_TYPE, content_type);
     response
 }

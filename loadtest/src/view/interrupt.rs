@@ -1,37 +1,38 @@
-//! Ctrl-C, and being asked to end, as the wish that the run end in good order; and the words for what the next one does.
+//! Turns SIGINT and SIGTERM into a graceful stop request.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use tokio::signal::unix::{SignalKind, signal};
 
-use crate::run::Stop;
+use crate::run::StopSignal;
 
-/// At the moment of the first.
-pub const ENDING: &str = "stopping: verification and the report take up to a minute; press Ctrl-C again to abort";
+/// Shown after the first stop request.
+pub const STOPPING_HINT: &str = "stopping: verification and the report take up to a minute; press Ctrl-C again to abort";
 
-/// From now on, until the runtime ends. `has_begun`, for where no screen shows it: what is said of it, on stderr, depends on
-/// whether there is anything to report yet.
-pub fn watch(stop: &Stop, has_begun: Option<&Arc<AtomicBool>>) {
+/// Handles signals until the runtime shuts down. Pass `has_started` if there is no live screen: the hint is then printed to stderr,
+/// provided that the run has started.
+pub fn handle_signals(stop: &StopSignal, has_started: Option<&Arc<AtomicBool>>) {
     for kind in [SignalKind::interrupt(), SignalKind::terminate()] {
-        // Without it the signal does what it always did.
+        // If registration fails, the signal keeps its default behaviour.
         let Ok(mut signal) = signal(kind) else { continue };
-        let (stop, has_begun) = (stop.clone(), has_begun.cloned());
+        let (stop, has_started) = (stop.clone(), has_started.cloned());
         tokio::spawn(async move {
             while signal.recv().await.is_some() {
-                let is_told = has_begun.as_ref().is_some_and(|begun| says_so(stop.is_wanted(), begun.load(Ordering::Relaxed)));
-                if is_told {
-                    eprintln!("{ENDING}");
+                let show_hint =
+                    has_started.as_ref().is_some_and(|started| should_show_hint(stop.is_requested(), started.load(Ordering::Relaxed)));
+                if show_hint {
+                    eprintln!("{STOPPING_HINT}");
                 }
-                stop.now();
+                stop.request();
             }
         });
     }
 }
 
-/// Before the run has begun, and the second time, it ends at once, with a sentence of its own.
-fn says_so(is_second: bool, has_begun: bool) -> bool {
-    has_begun && !is_second
+/// A second signal, or one before the run has started, aborts immediately with its own error message.
+fn should_show_hint(is_second: bool, has_started: bool) -> bool {
+    has_started && !is_second
 }
 
 #[cfg(test)]
@@ -39,9 +40,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_a_second_one_does_is_said_at_the_first_and_only_when_there_is_something_to_lose() {
-        assert!(says_so(false, true));
-        assert!(!says_so(true, true) && !says_so(false, false));
-        assert!(ENDING.contains("Ctrl-C again") && ENDING.len() < 100);
+    fn hint_is_shown_only_for_the_first_signal_of_a_started_run() {
+        assert!(should_show_hint(false, true));
+        assert!(!should_show_hint(true, true) && !should_show_hint(false, false));
+        assert!(STOPPING_HINT.contains("Ctrl-C again") && STOPPING_HINT.len() < 100);
     }
 }

@@ -1,51 +1,51 @@
-//! News as plain lines, a few a minute: for logs, pipes and CI. Decides which news is worth a line, and when.
+//! Turns run events into rate-limited plain lines for logs, pipes and CI.
 
 use std::time::{Duration, Instant};
 
 use crate::report::screen::ms;
 use crate::report::{Fault, Moment};
-use crate::run::News;
+use crate::run::RunEvent;
 
-/// Between two lines about the same.
-const EVERY: Duration = Duration::from_secs(5);
+/// The minimum time between two lines of the same kind.
+const LINE_INTERVAL: Duration = Duration::from_secs(5);
 
 #[derive(Debug, Default)]
-pub struct Lines {
-    /// What was told last of preparing, and when.
-    told: Option<(&'static str, Instant)>,
-    second: Option<Instant>,
+pub struct LineLogger {
+    /// The preparation step that was logged last, and when.
+    last_step: Option<(&'static str, Instant)>,
+    last_second_line: Option<Instant>,
 }
 
-impl Lines {
-    pub fn line(&mut self, news: &News) -> Option<String> {
-        self.line_at(news, Instant::now())
+impl LineLogger {
+    pub fn line(&mut self, event: &RunEvent) -> Option<String> {
+        self.line_at(event, Instant::now())
     }
 
-    fn line_at(&mut self, news: &News, now: Instant) -> Option<String> {
-        Some(match news {
-            News::Preparing { what, done, all } => {
-                let is_new = self.told.is_none_or(|(told, _)| told != *what);
-                let is_due = self.told.is_some_and(|(_, at)| now.duration_since(at) >= EVERY);
+    fn line_at(&mut self, event: &RunEvent, now: Instant) -> Option<String> {
+        Some(match event {
+            RunEvent::Preparing { what, done, all } => {
+                let is_new = self.last_step.is_none_or(|(step, _)| step != *what);
+                let is_due = self.last_step.is_some_and(|(_, at)| now.duration_since(at) >= LINE_INTERVAL);
                 if !is_new && !is_due && done < all {
                     return None;
                 }
-                // What is whole is told once.
-                if done == all && self.told.is_some_and(|(told, at)| told == *what && at > now) {
+                // A completed step is logged only once; its timestamp is then set in the future.
+                if done == all && self.last_step.is_some_and(|(step, at)| step == *what && at > now) {
                     return None;
                 }
-                self.told = Some((what, if done == all { now + Duration::from_secs(86_400) } else { now }));
+                self.last_step = Some((what, if done == all { now + Duration::from_secs(86_400) } else { now }));
                 format!("{what}: {done} of {all}")
             }
-            News::Wanted(what) => what.clone(),
-            News::Begun { lasts_s } => format!("run started, {lasts_s:.0} s"),
-            News::Fault(fault) => fault_line(fault),
-            News::Converging => "waiting for deliveries".to_owned(),
-            News::Auditing => "checking the history".to_owned(),
-            News::Second(second) => {
-                if self.second.is_some_and(|at| now.duration_since(at) < EVERY) {
+            RunEvent::Wanted(instruction) => instruction.clone(),
+            RunEvent::Begun { lasts_s: duration_s } => format!("run started, {duration_s:.0} s"),
+            RunEvent::Fault(fault) => fault_line(fault),
+            RunEvent::Converging => "waiting for deliveries".to_owned(),
+            RunEvent::Auditing => "checking the history".to_owned(),
+            RunEvent::Second(second) => {
+                if self.last_second_line.is_some_and(|at| now.duration_since(at) < LINE_INTERVAL) {
                     return None;
                 }
-                self.second = Some(now);
+                self.last_second_line = Some(now);
                 second_line(&second.0)
             }
         })
@@ -58,11 +58,11 @@ pub fn fault_line(fault: &Fault) -> String {
 }
 
 fn second_line(moment: &Moment) -> String {
-    let beat = |name: &str| moment.actions.get(name).cloned().unwrap_or_default();
-    let (post, deliver) = (beat("post"), beat("deliver"));
-    let broken = if moment.offences > 0 { format!(", {} VIOLATIONS", moment.offences) } else { String::new() };
+    let stats = |name: &str| moment.actions.get(name).cloned().unwrap_or_default();
+    let (post, deliver) = (stats("post"), stats("deliver"));
+    let violations = if moment.offences > 0 { format!(", {} VIOLATIONS", moment.offences) } else { String::new() };
     format!(
-        "{:>5.0} s  {} connections, {} posts/s p99 {} ms, {} deliveries/s p99 {} ms, {} in flight, harness lag p99 {} ms, CPU {:.0} %{broken}",
+        "{:>5.0} s  {} connections, {} posts/s p99 {} ms, {} deliveries/s p99 {} ms, {} in flight, harness lag p99 {} ms, CPU {:.0} %{violations}",
         moment.at_s,
         moment.connections,
         post.count,
@@ -80,24 +80,26 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_long_sign_up_is_told_from_time_to_time_and_its_end_once() {
-        let (mut lines, begun) = (Lines::default(), Instant::now());
-        let mut told = Vec::new();
+    fn long_step_is_logged_periodically_and_its_completion_once() {
+        let (mut logger, started) = (LineLogger::default(), Instant::now());
+        let mut output = Vec::new();
         for done in 1..=1_000 {
-            let news = News::Preparing { what: "signing up", done, all: 1_000 };
-            told.extend(lines.line_at(&news, begun + Duration::from_millis(20) * done));
+            let event = RunEvent::Preparing { what: "signing up", done, all: 1_000 };
+            output.extend(logger.line_at(&event, started + Duration::from_millis(20) * done));
         }
-        // The loop over connections tells the same twice.
-        told.extend(lines.line_at(&News::Preparing { what: "signing up", done: 1_000, all: 1_000 }, begun + Duration::from_secs(21)));
-        assert_eq!(told.first().map(String::as_str), Some("signing up: 1 of 1000"));
-        assert_eq!(told.last().map(String::as_str), Some("signing up: 1000 of 1000"));
-        assert_eq!(told.len(), 5, "{told:?}");
-        let next = News::Preparing { what: "making rooms", done: 1, all: 9 };
-        assert_eq!(lines.line_at(&next, begun).as_deref(), Some("making rooms: 1 of 9"));
+        // The connect loop reports its final count twice.
+        output.extend(
+            logger.line_at(&RunEvent::Preparing { what: "signing up", done: 1_000, all: 1_000 }, started + Duration::from_secs(21)),
+        );
+        assert_eq!(output.first().map(String::as_str), Some("signing up: 1 of 1000"));
+        assert_eq!(output.last().map(String::as_str), Some("signing up: 1000 of 1000"));
+        assert_eq!(output.len(), 5, "{output:?}");
+        let next = RunEvent::Preparing { what: "making rooms", done: 1, all: 9 };
+        assert_eq!(logger.line_at(&next, started).as_deref(), Some("making rooms: 1 of 9"));
     }
 
     #[test]
-    fn a_broken_promise_is_in_the_next_line() {
+    fn violations_appear_in_the_status_line() {
         assert!(second_line(&Moment { offences: 2, ..Moment::default() }).contains("2 VIOLATIONS"));
     }
 }

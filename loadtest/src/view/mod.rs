@@ -1,7 +1,7 @@
-//! What whoever waits for a run gets to see: a live screen on a terminal, plain lines off one, figures for Prometheus. It
-//! watches and decides nothing, except that it may ask the run to end.
+//! Shows a run's progress: a live screen on a terminal, plain lines elsewhere, and Prometheus metrics. Its only effect on the run is that
+//! it may request a stop.
 
-mod board;
+mod dashboard;
 mod draw;
 mod endpoint;
 mod exposition;
@@ -16,53 +16,53 @@ use std::sync::{Arc, Mutex};
 
 use anyhow::Result;
 
-use crate::run::{News, Stop};
+use crate::run::{RunEvent, StopSignal};
 use crate::scenario::Scenario;
-use board::Board;
+use dashboard::Dashboard;
 use endpoint::Endpoint;
-use lines::Lines;
-use terminal::Live;
+use lines::LineLogger;
+use terminal::LiveScreen;
 
-/// Gone from the terminal when it is dropped.
+/// Dropping the view restores the terminal.
 pub struct View {
-    shown: Shown,
-    /// Whether there will be something to report.
-    has_begun: Arc<AtomicBool>,
+    renderer: Renderer,
+    /// Whether the first phase has started, so that there are results to report.
+    has_started: Arc<AtomicBool>,
     endpoint: Option<Endpoint>,
 }
 
-enum Shown {
-    Live(Live),
-    Plain(Mutex<Lines>),
+enum Renderer {
+    Live(LiveScreen),
+    Plain(Mutex<LineLogger>),
 }
 
 impl View {
-    /// Errors: the address for `metrics` is not to be had.
-    pub async fn open(scenario: &Scenario, stop: &Stop, metrics: Option<SocketAddr>) -> Result<Self> {
+    /// Fails if the `metrics` address cannot be bound.
+    pub async fn open(scenario: &Scenario, stop: &StopSignal, metrics: Option<SocketAddr>) -> Result<Self> {
         let endpoint = match metrics {
             Some(address) => Some(Endpoint::open(address).await?),
             None => None,
         };
         let is_terminal = std::io::stderr().is_terminal() && std::env::var_os("TERM").is_some_and(|term| term != "dumb");
-        // A terminal that cannot do it gets lines.
-        let live = is_terminal.then(|| Live::open(Board::of(scenario), stop.clone()).ok()).flatten();
-        let has_begun = Arc::new(AtomicBool::new(false));
-        interrupt::watch(stop, live.is_none().then_some(&has_begun));
-        let shown = live.map_or_else(|| Shown::Plain(Mutex::new(Lines::default())), Shown::Live);
-        Ok(Self { shown, has_begun, endpoint })
+        // Fall back to plain lines if the terminal does not support the live screen.
+        let live = is_terminal.then(|| LiveScreen::open(Dashboard::of(scenario), stop.clone()).ok()).flatten();
+        let has_started = Arc::new(AtomicBool::new(false));
+        interrupt::handle_signals(stop, live.is_none().then_some(&has_started));
+        let renderer = live.map_or_else(|| Renderer::Plain(Mutex::new(LineLogger::default())), Renderer::Live);
+        Ok(Self { renderer, has_started, endpoint })
     }
 
-    pub fn tell(&self, news: News) {
+    pub fn on_event(&self, event: RunEvent) {
         if let Some(endpoint) = &self.endpoint {
-            endpoint.tell(&news);
+            endpoint.on_event(&event);
         }
-        if let News::Begun { .. } = news {
-            self.has_begun.store(true, Ordering::Relaxed);
+        if let RunEvent::Begun { .. } = event {
+            self.has_started.store(true, Ordering::Relaxed);
         }
-        match &self.shown {
-            Shown::Live(live) => live.tell(news),
-            Shown::Plain(lines) => {
-                let line = lines.lock().ok().and_then(|mut lines| lines.line(&news));
+        match &self.renderer {
+            Renderer::Live(live) => live.on_event(event),
+            Renderer::Plain(lines) => {
+                let line = lines.lock().ok().and_then(|mut lines| lines.line(&event));
                 line.iter().for_each(|line| eprintln!("{line}"));
             }
         }

@@ -1,5 +1,4 @@
-//! A terminal that the board is drawn on, and its keys: q and Ctrl-C. The terminal is as it was when this is dropped, also
-//! after a panic.
+//! Draws the dashboard on the terminal and handles `q` and Ctrl-C. The terminal is restored on drop and after a panic.
 
 use std::io::{self, Stderr, stderr};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -14,40 +13,39 @@ use ratatui::crossterm::event::{self, Event, KeyCode, KeyEvent, KeyEventKind, Ke
 use ratatui::crossterm::execute;
 use ratatui::crossterm::terminal::{EnterAlternateScreen, LeaveAlternateScreen, disable_raw_mode, enable_raw_mode};
 
-use super::board::Board;
+use super::dashboard::Dashboard;
 use super::draw::draw;
-use crate::run::{News, Stop};
+use crate::run::{RunEvent, StopSignal};
 
-/// Between two pictures.
-const EVERY: Duration = Duration::from_millis(200);
+const REDRAW_INTERVAL: Duration = Duration::from_millis(200);
 
-pub struct Live {
-    board: Arc<Mutex<Board>>,
-    is_over: Arc<AtomicBool>,
+pub struct LiveScreen {
+    dashboard: Arc<Mutex<Dashboard>>,
+    is_closed: Arc<AtomicBool>,
     thread: Option<JoinHandle<()>>,
 }
 
-impl Live {
-    /// Errors: the terminal cannot be drawn on.
-    pub fn open(board: Board, stop: Stop) -> io::Result<Self> {
+impl LiveScreen {
+    /// Fails if the terminal cannot be set up.
+    pub fn open(dashboard: Dashboard, stop: StopSignal) -> io::Result<Self> {
         enable_raw_mode()?;
         let terminal = enter().inspect_err(|_| restore())?;
-        let (board, is_over) = (Arc::new(Mutex::new(board)), Arc::new(AtomicBool::new(false)));
-        let (shown, end) = (Arc::clone(&board), Arc::clone(&is_over));
-        let thread = std::thread::spawn(move || watch(terminal, &shown, &stop, &end));
-        Ok(Self { board, is_over, thread: Some(thread) })
+        let (dashboard, is_closed) = (Arc::new(Mutex::new(dashboard)), Arc::new(AtomicBool::new(false)));
+        let (shared_dashboard, closed) = (Arc::clone(&dashboard), Arc::clone(&is_closed));
+        let thread = std::thread::spawn(move || run_ui(terminal, &shared_dashboard, &stop, &closed));
+        Ok(Self { dashboard, is_closed, thread: Some(thread) })
     }
 
-    pub fn tell(&self, news: News) {
-        if let Ok(mut board) = self.board.lock() {
-            board.hear(news);
+    pub fn on_event(&self, event: RunEvent) {
+        if let Ok(mut dashboard) = self.dashboard.lock() {
+            dashboard.on_event(event);
         }
     }
 }
 
-impl Drop for Live {
+impl Drop for LiveScreen {
     fn drop(&mut self) {
-        self.is_over.store(true, Ordering::Relaxed);
+        self.is_closed.store(true, Ordering::Relaxed);
         if let Some(thread) = self.thread.take() {
             thread.join().ok();
         }
@@ -56,40 +54,40 @@ impl Drop for Live {
 }
 
 fn enter() -> io::Result<Terminal<CrosstermBackend<Stderr>>> {
-    let before = std::panic::take_hook();
+    let previous_hook = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {
         restore();
-        before(panic);
+        previous_hook(panic);
     }));
     execute!(stderr(), EnterAlternateScreen, Hide)?;
     Terminal::new(CrosstermBackend::new(stderr()))
 }
 
 fn restore() {
-    // A terminal that is gone needs nothing.
+    // Errors are ignored: a closed terminal needs no restoring.
     disable_raw_mode().ok();
     execute!(stderr(), LeaveAlternateScreen, Show).ok();
 }
 
-fn watch(mut terminal: Terminal<CrosstermBackend<Stderr>>, board: &Mutex<Board>, stop: &Stop, is_over: &AtomicBool) {
-    while !is_over.load(Ordering::Relaxed) {
-        let drawn = match board.lock() {
-            Ok(board) => terminal.draw(|frame| draw(frame, &board, stop.is_wanted())).is_ok(),
+fn run_ui(mut terminal: Terminal<CrosstermBackend<Stderr>>, dashboard: &Mutex<Dashboard>, stop: &StopSignal, is_closed: &AtomicBool) {
+    while !is_closed.load(Ordering::Relaxed) {
+        let drawn = match dashboard.lock() {
+            Ok(dashboard) => terminal.draw(|frame| draw(frame, &dashboard, stop.is_requested())).is_ok(),
             Err(_) => false,
         };
-        // A terminal that went away ends the pictures, not the run.
+        // A closed terminal stops the drawing but not the run.
         if !drawn {
             return;
         }
-        match event::poll(EVERY).and_then(|is_there| if is_there { event::read().map(Some) } else { Ok(None) }) {
-            Ok(Some(Event::Key(key))) if is_end(key) => stop.now(),
+        match event::poll(REDRAW_INTERVAL).and_then(|has_event| if has_event { event::read().map(Some) } else { Ok(None) }) {
+            Ok(Some(Event::Key(key))) if is_stop_key(key) => stop.request(),
             Ok(_) => {}
             Err(_) => return,
         }
     }
 }
 
-fn is_end(key: KeyEvent) -> bool {
+fn is_stop_key(key: KeyEvent) -> bool {
     let is_control_c = key.code == KeyCode::Char('c') && key.modifiers.contains(KeyModifiers::CONTROL);
     key.kind == KeyEventKind::Press && (key.code == KeyCode::Char('q') || is_control_c)
 }

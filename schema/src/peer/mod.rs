@@ -1,14 +1,14 @@
-//! What nodes say to each other about rooms and people: words, which nobody answers, and questions.
+//! The protocol between nodes: one-way peer messages and RPCs about rooms and users.
 //!
-//! In MessagePack with names. Two releases talk to each other, so fields are only ever added, with a default; a reader passes
-//! over fields that it does not know. Who said something is known from the link.
+//! The encoding is MessagePack with named fields. Adjacent releases must interoperate, so fields are only ever added, with a default, and a
+//! reader ignores unknown fields. The link identifies the sender.
 
-mod question;
+mod message;
+mod rpc;
 pub mod trace;
-mod word;
 
-pub use question::{Answer, Question, RoomRpc};
-pub use word::{Act, Audience, Change, Forwarded, Outcome, Word};
+pub use message::{Audience, Forwarded, Outcome, PeerMessage, RoomCommand, UserChange};
+pub use rpc::{PeerRequest, PeerResponse, RoomRpc};
 
 use serde::{Deserialize, Serialize};
 
@@ -16,11 +16,11 @@ use crate::client::Status;
 use crate::event::{Event, Role, RoomKind, RoomSettings};
 use crate::id::{RoomId, UserId};
 
-/// A room as one looks at it from outside.
+/// A room's summary, without its member list or events.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RoomView {
     pub kind: RoomKind,
-    /// The two of a direct room.
+    /// The two users of a direct room.
     #[serde(default)]
     pub pair: Option<(UserId, UserId)>,
     pub settings: RoomSettings,
@@ -28,46 +28,47 @@ pub struct RoomView {
     pub head: u64,
     pub ordinal: u64,
     pub at: u64,
-    /// The last event by which anybody was out of the room, 0: never. `None`: it is not said.
+    /// The seq of the last event that removed a member, or 0 if there was none. `None`: unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub removed: Option<u64>,
-    /// How many members are here, as everybody was told last; 0: nobody was.
-    #[serde(default, skip_serializing_if = "crate::server::is_nobody")]
+    /// The online count that was last broadcast, or 0 if none was.
+    #[serde(default, skip_serializing_if = "crate::server::is_zero")]
     pub online: u32,
     /// The seq of the event that turned on end-to-end encryption.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub encrypted_since: Option<u64>,
 }
 
-/// A room that was awake, as its owner before knew it at the last of `events`.
+/// The state of an active room as of the last of `events`, which its previous owner sends during a handover.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct AwakeRoom {
+pub struct RoomSnapshot {
     pub kind: RoomKind,
     pub settings: RoomSettings,
-    /// With the seq that said so.
+    /// Each member with the role and the seq of the event that set it.
     pub members: Vec<(UserId, Role, u64)>,
-    /// Its newest, without a gap.
+    /// The room's newest events, without gaps.
     pub events: Vec<Event>,
 }
 
-/// How far somebody has read a room.
+/// How far a user has read a room.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Mark {
+pub struct ReadMarker {
     pub seq: u64,
     pub ordinal: u64,
-    /// Everything up to here reached one of the user's devices.
+    /// The highest seq that reached one of the user's devices.
     pub delivered: u64,
 }
 
 /// A room as the session of one of its members knows it. Empty fields are omitted so that 10,000 rooms fit in one link frame.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct OwnRoom {
+pub struct SessionRoom {
     pub room: RoomId,
     pub role: Role,
-    /// The event that said so; 0: it is not said.
+    /// The seq of the event that set the role, or 0 if unknown.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub since: u64,
-    pub mark: Mark,
+    /// The user's read marker.
+    pub mark: ReadMarker,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unread_from: Option<u64>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -76,37 +77,40 @@ pub struct OwnRoom {
     pub draft: String,
 }
 
-/// What somebody left in a room: a text that was not sent, and from where on it is unread for them.
+/// A user's draft and "mark as unread" position in a room.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Left {
+pub struct DraftState {
     pub text: String,
     pub unread_from: Option<u64>,
 }
 
-/// What nobody but the user's session changes.
+/// The state that only the user's session changes.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Personal {
+pub struct UserState {
+    /// The presence status that the user chose.
     pub chosen: Status,
-    pub marks: Vec<(RoomId, Mark)>,
-    pub left: Vec<(RoomId, Left)>,
+    /// Read markers, by room.
+    pub marks: Vec<(RoomId, ReadMarker)>,
+    /// Drafts and unread flags, by room.
+    pub left: Vec<(RoomId, DraftState)>,
 }
 
-/// What rooms say of a user.
+/// The part of a session's state that comes from room owners' notifications.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Told {
-    /// With the seq that said so.
+pub struct RoomUpdates {
+    /// Each room with the user's role and the seq of the event that set it.
     pub roles: Vec<(RoomId, Role, u64)>,
-    /// Where others named them, and they have not read it.
+    /// The seqs of unread mentions, by room.
     pub mentions: Vec<(RoomId, Vec<u64>)>,
 }
 
-/// What a session knew when it ended.
+/// The state of a session when it passivated or moved.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Known {
-    pub personal: Personal,
-    /// `None`: rooms may have said more since.
+pub struct SessionSnapshot {
+    pub personal: UserState,
+    /// Memberships and mentions. `None` if they may be stale and must be read from the store.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub told: Option<Told>,
+    pub told: Option<RoomUpdates>,
 }
 
 fn is_zero(number: &u64) -> bool {

@@ -1,29 +1,31 @@
-//! Where a message was, and when: what each node notes of those that are followed. No content, and no name but ids.
+//! Message traces: the steps that each node records for a traced message. Traces hold IDs and times, never content or names.
 
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use crate::id::{Cmid, RoomId, UserId};
 
-/// Names a message: by what its sender called it, or by its place.
+/// Identifies the message whose trace is wanted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Which {
+pub enum TraceQuery {
+    /// By its client message ID.
     Id { cmid: Cmid },
+    /// By its position in a room.
     Place { room: RoomId, seq: u64 },
 }
 
-/// What to follow from now on.
+/// The room or user whose messages are to be traced.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Whose {
+pub enum TraceTarget {
     Room(RoomId),
     User(UserId),
 }
 
-/// A message that is followed though it is in no sample, for the node that hears of it next.
+/// Tells the next node to trace a message even though it is not sampled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Followed {
+pub struct TracedMessage {
     pub cmid: Cmid,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub parent: Option<Parent>,
@@ -36,24 +38,24 @@ pub struct Parent {
     pub span: u64,
 }
 
-/// What one node knows of one message.
+/// The steps that one node recorded for one message.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Trace {
     pub cmid: Cmid,
     pub room: RoomId,
     pub user: UserId,
-    /// Once the room has given it one.
+    /// Set once the room has admitted the message.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub seq: Option<u64>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub parent: Option<Parent>,
-    /// In the order in which they were noted.
-    pub steps: Vec<Noted>,
+    /// In recording order.
+    pub steps: Vec<TraceStep>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Noted {
-    /// By the node's clock: microseconds since 1970.
+pub struct TraceStep {
+    /// Microseconds since the Unix epoch, by the recording node's clock.
     pub at_us: u64,
     pub step: Step,
 }
@@ -61,27 +63,28 @@ pub struct Noted {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Step {
-    /// A request came from a client.
+    /// The entry node received the request from a client.
     Received {},
-    /// It was passed on to the room's owner.
+    /// The entry node forwarded the request to the room's owner, node `to`.
     Passed { to: u64 },
-    /// The room's owner has it from another node.
+    /// The room's owner received the request from node `from`.
     Taken { from: u64 },
-    /// The room gave it its place.
+    /// The room assigned the seq.
     Admitted {},
-    /// It went to the store, as one of so many events.
+    /// The slot started to append the event, in a block of `events` events.
     Appending { events: u32 },
-    /// The store has it for good.
+    /// The store confirmed the append.
     Durable {},
-    /// It is shown here, and to these nodes.
+    /// The event was broadcast on this node and sent to the remote subscribers `nodes`.
     Shown { nodes: Vec<u64> },
-    /// Its sender is told what became of it; `refused`: why it did not land.
+    /// The sender got its response. `refused` is the error code if the request was rejected.
     Answered {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         refused: Option<crate::ErrorCode>,
     },
-    /// A lot wrote it to so many connections; what some did not take yet waits in their outboxes. `users`: whose, the first ones.
+    /// I/O worker `lot` wrote the event to `connections` connections, and for `waiting` connections it is still in the outbox. `users`
+    /// lists the first recipients.
     Written { lot: u16, connections: u32, waiting: u32, users: Vec<UserId> },
-    /// Somebody has read up to it, or beyond.
+    /// The user's read marker reached or passed the event.
     Read { user: UserId },
 }

@@ -1,4 +1,4 @@
-//! People and how they sign in.
+//! Records for users and their credentials.
 
 use serde::{Deserialize, Serialize};
 
@@ -32,7 +32,7 @@ impl Record for User {
     }
 }
 
-/// Whose a name is; put with `Absent`. One partition by the first two bytes, so that names can be found by prefix.
+/// Maps a username to its user, and is written with `Absent`. Rows are partitioned by the name's first two bytes, to allow prefix search.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Username {
     pub name: String,
@@ -83,7 +83,7 @@ pub struct Login {
     pub user: UserId,
     pub id: LoginId,
     pub device: DeviceId,
-    /// What the person calls it ("Firefox on Linux").
+    /// The device's display name, such as "Firefox on Linux".
     pub label: String,
     pub address: String,
     pub created_at: u64,
@@ -92,22 +92,22 @@ pub struct Login {
     /// SHA-256 of the valid refresh token.
     #[serde(with = "hash_bytes")]
     pub token_hash: [u8; 32],
-    /// Rises with every rotation; a token of an older one was used twice, which revokes the family.
+    /// Rises with every rotation. A token from an earlier rotation has been used twice, which revokes the family.
     pub rotation: u32,
     #[serde(default)]
     pub revoked: bool,
-    /// Of the last rotation: the device may have missed its answer.
+    /// Kept from the last rotation, because the device may have missed the response.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub previous: Option<Previous>,
+    pub previous: Option<PreviousToken>,
 }
 
-/// What the valid refresh token was made from.
+/// The inputs from which the current refresh token was derived.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Previous {
-    /// SHA-256 of the token before it.
+pub struct PreviousToken {
+    /// SHA-256 of the previous token.
     #[serde(with = "hash_bytes")]
     pub token_hash: [u8; 32],
-    /// With the token before it, and only with that, the secret of the valid one can be made again.
+    /// Together with the previous token, and only with it, this reproduces the current token's secret.
     #[serde(with = "hash_bytes")]
     pub salt: [u8; 32],
     /// Milliseconds since 1970.
@@ -131,7 +131,7 @@ impl Record for Login {
     }
 }
 
-/// A key of access tokens. The newest signs; all that are not retired verify.
+/// A key for access tokens. The newest key signs, and every key that is not retired verifies.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SigningKey {
     pub kid: String,
@@ -160,17 +160,17 @@ impl Record for SigningKey {
     }
 }
 
-/// Lets so many people sign up where sign-up is by invitation. The code itself is kept nowhere.
+/// Allows a limited number of sign-ups when sign-up is by invitation. The code itself is not stored.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Invite {
-    /// The beginning of the hash: it names the invitation and does not tell the code.
+    /// A prefix of the hash. It identifies the invitation without revealing the code.
     pub id: InviteId,
     /// SHA-256 of the code.
     #[serde(with = "hash_bytes")]
     pub code_hash: [u8; 32],
-    /// What it is for, in the maker's words.
+    /// The creator's description.
     pub note: String,
-    /// `None`: an operator.
+    /// `None` if an operator created it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub made_by: Option<UserId>,
     pub created_at: u64,
@@ -196,20 +196,20 @@ impl Record for Invite {
     }
 }
 
-/// An account that nobody may sign in to; what its user said stays.
+/// An account that cannot sign in. Its messages remain.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Disabled {
+pub struct DisabledAccount {
     pub user: UserId,
     pub since: u64,
 }
 
-impl Disabled {
+impl DisabledAccount {
     pub fn key_of(user: UserId) -> Key {
         Key::new(Table::DisabledUsers, &[user.as_bytes()], &[])
     }
 }
 
-impl Record for Disabled {
+impl Record for DisabledAccount {
     const TABLE: Table = Table::DisabledUsers;
     codec!();
     fn key(&self) -> Key {
@@ -217,12 +217,12 @@ impl Record for Disabled {
     }
 }
 
-/// A login whose access tokens are refused although they have not expired; a node that starts reads them all.
+/// A login whose unexpired access tokens are rejected. A node reads all revocations at start-up.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Revocation {
     pub login: LoginId,
     pub user: UserId,
-    /// When the last of its access tokens has expired: milliseconds since 1970.
+    /// When the login's last access token expires, in Unix milliseconds.
     pub until: u64,
 }
 

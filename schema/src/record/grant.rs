@@ -1,4 +1,4 @@
-//! What sessions, links and codes rest on.
+//! The grants behind sessions, links and codes.
 
 use serde::{Deserialize, Serialize};
 

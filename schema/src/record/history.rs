@@ -1,4 +1,4 @@
-//! Projections of the journal that hold what was said.
+//! Journal projections that hold message content.
 
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
@@ -31,7 +31,7 @@ impl Record for HistoryRow {
     }
 }
 
-/// The last edit, deletion, pin, or one person's use of one emoji on a message, as the event that did it; stamp = its seq.
+/// The latest event that edited, deleted or pinned a message, or set one user's reaction with one emoji. The stamp is its seq.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Annotation(pub Event);
@@ -41,7 +41,7 @@ impl Annotation {
     pub fn partition(room: RoomId, target: u64) -> Key {
         Key::new(Table::Annotations, &[room.as_bytes(), &HistoryRow::bucket(target).to_be_bytes()], &[])
     }
-    /// The pins that stand in a room, once more in one place, by the message's seq.
+    /// A second copy of a room's current pins, in one partition and sorted by the message's seq.
     pub fn pins(room: RoomId) -> Key {
         Key::new(Table::Annotations, &[room.as_bytes(), b"pins"], &[])
     }
@@ -72,7 +72,7 @@ impl Record for Annotation {
     }
 }
 
-/// What a REST caller's Idempotency-Key became.
+/// The event that a REST request with an `Idempotency-Key` produced.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RequestKey {
     pub room: RoomId,

@@ -1,4 +1,4 @@
-//! Projections of the journal about who is where. Stamp = the seq of the event that said so.
+//! Journal projections of rooms and their members. A row's stamp is the seq of the event that wrote it.
 
 use serde::{Deserialize, Serialize};
 
@@ -11,7 +11,7 @@ pub struct MemberRow {
     pub room: RoomId,
     pub user: UserId,
     pub role: Role,
-    /// The event that said so; also the row's stamp.
+    /// The seq of the event that set the role, which is also the row's stamp.
     pub seq: u64,
 }
 
@@ -29,12 +29,12 @@ impl Record for MemberRow {
     }
 }
 
-/// What a room is and stays, from its first event.
+/// A room's immutable properties, from its first event.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RoomRow {
     pub room: RoomId,
     pub kind: RoomKind,
-    /// The two of a direct room.
+    /// The two users of a direct room.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pair: Option<(UserId, UserId)>,
 }
@@ -53,7 +53,7 @@ impl Record for RoomRow {
     }
 }
 
-/// The end of a sleeping room. One partition a slot, so that a take-over reads it once.
+/// The head of a passive room. Each slot has one partition, so a takeover needs one read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RoomHead {
     pub slot: SlotId,
@@ -124,7 +124,7 @@ impl Record for Channel {
     }
 }
 
-/// Which channel has a name in its workspace; put with `Absent`.
+/// Maps a name to a channel within its workspace. It is written with `Absent`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ChannelName {
     pub workspace: RoomId,
@@ -146,7 +146,7 @@ impl Record for ChannelName {
     }
 }
 
-/// How many members a room has; stamp = the seq of the event that said so.
+/// A room's member count.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RoomSize {
     pub room: RoomId,
@@ -167,7 +167,7 @@ impl Record for RoomSize {
     }
 }
 
-/// The last event by which anybody was out of the room; stamp = its seq. Who was in it by a later one still is.
+/// The last event that removed any member from the room. A membership that dates from a later event is still valid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LastRemoval {
     pub room: RoomId,
@@ -188,7 +188,7 @@ impl Record for LastRemoval {
     }
 }
 
-/// A room's settings as they are; stamp = the seq of the event that said so.
+/// A room's current settings.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SettingsRow {
     pub room: RoomId,

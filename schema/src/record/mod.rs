@@ -1,7 +1,7 @@
-//! What is stored, besides the journal: typed records, each with a table, a partition and a sort key.
+//! Everything stored outside the journal: typed records, each with a table, a partition key and a sort key.
 //!
-//! A new kind of thing is a struct here, a line in `tables!`, its [fate](crate::fate) and a golden example.
-//! Values are named MessagePack: fields are only added, with a default; readers ignore what they do not know.
+//! A new record type needs a struct here, a line in `tables!`, its [fate](crate::fate) and a golden example. Values are MessagePack with
+//! named fields. Fields may only be added, with a default, and readers ignore unknown ones.
 
 /// Overrides the default [`Record::encode_row`] and [`Record::decode_row`], which are generic and so are compiled again in each crate that
 /// uses the record.
@@ -49,7 +49,7 @@ use serde::{Serialize, de::DeserializeOwned};
 
 use crate::wire::{DecodeError, from_msgpack, to_msgpack};
 
-pub use account::{Credential, Disabled, Invite, Login, Previous, Revocation, SigningKey, User, Username};
+pub use account::{Credential, DisabledAccount, Invite, Login, PreviousToken, Revocation, SigningKey, User, Username};
 pub use assistant::AssistantRoom;
 pub use calls::*;
 pub use documents::*;
@@ -67,28 +67,28 @@ pub use invite_link::InviteLink;
 pub use keyring::Keyring;
 pub use member::{Channel, ChannelName, LastRemoval, MemberRow, RoomHead, RoomListEntry, RoomRow, RoomSize, RoomTombstone, SettingsRow};
 pub use moderation::*;
-pub use node::{ActiveDay, BackupHold, GroupInvite, ImportCursor, Installation, LastGrant, SLOTS, Watermark};
+pub use node::{ActiveDay, BackupHold, ClusterInvite, ImportCursor, Installation, LastGrant, SLOTS, Watermark};
 pub use notify::*;
 pub use privacy::*;
 pub use profile::{DirectoryBackfill, DirectoryEntry, DirectoryVersion, PasswordReset, UserSettings};
 pub use rules::*;
 pub use search::*;
-pub use session::{Chosen, DraftRow, Marker, MentionRow, Receipt};
+pub use session::{ChosenStatus, DraftRow, Marker, MentionRow, Receipt};
 
-/// How a table's rows are written. One table, one mode: plain and conditional writes never mix.
+/// How a table's rows are written. Each table has one mode, so plain and conditional writes never mix.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mode {
     /// `put` and `delete` with a stamp; the higher stamp wins, a delete wins a tie.
     Stamped,
     /// `put` under `Expect::{Absent, Version}`; a row counts its versions from 1.
     Conditional,
-    /// `put_max`: kept only if its stamp is above the stored one.
+    /// `put_max`: the write takes effect only if its stamp is above the stored one.
     Max,
 }
 
 macro_rules! tables {
     ($($name:ident = $number:literal, $mode:ident, $what:literal;)*) => {
-        /// Every table, with its number in the embedded store (never used again for another).
+        /// Every table, with its number in the embedded store. Numbers are never reused.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
         pub enum Table { $(#[doc = $what] $name = $number,)* }
         impl Table {
@@ -102,34 +102,34 @@ macro_rules! tables {
 tables! {
     History = 1, Stamped, "a room's events as rows";
     Annotations = 2, Stamped, "the last edit, deletion, reaction, pin of each message";
-    Members = 3, Stamped, "who is in a room";
-    Rooms = 4, Stamped, "what a room is";
+    Members = 3, Stamped, "the members of each room";
+    Rooms = 4, Stamped, "the immutable properties of each room";
     RoomHeads = 5, Stamped, "head, ordinal and time of a slot's rooms";
     RoomList = 6, Stamped, "the rooms of a user";
     Channels = 7, Stamped, "the channels of a workspace";
-    Mentions = 8, Stamped, "where a user was named";
-    Watermarks = 9, Max, "how far a slot's journal is in the projections";
+    Mentions = 8, Stamped, "the messages that mention each user";
+    Watermarks = 9, Max, "how far each slot's journal is projected";
     Markers = 10, Max, "how far a user has read a room";
     Receipts = 11, Max, "how far a room's members have read";
     Drafts = 12, Stamped, "unsent texts";
-    Users = 13, Conditional, "people";
-    Usernames = 14, Conditional, "whose a name is";
+    Users = 13, Conditional, "user accounts";
+    Usernames = 14, Conditional, "the owner of each username";
     Credentials = 15, Conditional, "password hashes";
     Logins = 16, Conditional, "signed-in devices and their refresh tokens";
     SigningKeys = 17, Conditional, "keys of access tokens";
     ChannelNames = 18, Conditional, "which channel of a workspace has a name";
-    RequestKeys = 19, Stamped, "what a REST Idempotency-Key became";
-    Installations = 20, Conditional, "the identity of the data set, and how a node joins those that serve it";
-    ImportCursors = 21, Conditional, "how far an import came";
+    RequestKeys = 19, Stamped, "the result of each REST Idempotency-Key";
+    Installations = 20, Conditional, "the identity of the data set, and the join token of its cluster";
+    ImportCursors = 21, Conditional, "the progress of each import";
     RoomSizes = 22, Stamped, "how many members a room has";
     Revocations = 23, Conditional, "logins whose access tokens are refused until they expire";
     RoomSettings = 24, Stamped, "a room's name, topic and so on";
     Invites = 25, Conditional, "invitations to sign up";
-    DisabledUsers = 26, Conditional, "accounts that nobody may sign in to";
-    Grants = 27, Conditional, "the last grant that a process took where no group gives them";
-    Statuses = 28, Stamped, "what people want to be seen as";
-    ActiveUsers = 29, Conditional, "how many people were active on a day, and not who";
-    Removals = 30, Stamped, "when somebody was last out of a room";
+    DisabledUsers = 26, Conditional, "accounts that cannot sign in";
+    Grants = 27, Conditional, "the last grant that a process issued to itself without a cluster";
+    Statuses = 28, Stamped, "the status that each user has chosen";
+    ActiveUsers = 29, Conditional, "anonymous counts of daily active users";
+    Removals = 30, Stamped, "the last removal of a member from each room";
     // Tables from here on are additive: `cql::create_table` derives their CQL.
     FeedCursors = 31, Stamped, "how far each feed consumer has processed each room";
     // Before `Jobs`, so that an online backup never holds a cursor that is newer than the jobs.
@@ -210,13 +210,13 @@ tables! {
     KeyLogSegments = 153, Conditional, "the older entries of to-device inboxes and key backups";
 }
 
-/// Where a record lies. Parts are order-preserving bytes: ids as they are, numbers big-endian.
+/// A record's location. The parts are order-preserving bytes: IDs unchanged and numbers big-endian.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Key {
     pub table: Table,
-    /// Never empty: not every database takes such a one.
+    /// Never empty, because some databases reject an empty partition key.
     pub partition: Bytes,
-    /// Empty: the partition's only row.
+    /// Empty if this is the partition's only row.
     pub sort: Bytes,
 }
 
@@ -240,5 +240,5 @@ pub trait Record: Serialize + DeserializeOwned + Send + Sync {
     }
 }
 
-/// Erasures win over every late replay of the event they erase: their stamps lie above all seqs.
+/// The base of erasure stamps. It is above all seqs, so an erasure wins over any late replay of the erased event.
 pub const ERASURE_STAMP: u64 = 1 << 40;

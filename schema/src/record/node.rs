@@ -1,4 +1,4 @@
-//! What nodes keep about the data itself.
+//! Records about the data set itself.
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::{Key, Record, Table};
 use crate::id::{InstallationId, SlotId};
 
-/// Everything of the slot's journal up to and including this block is in the projections. `put_max`, stamp = `block`.
+/// The slot's journal is projected up to and including this block. It is written with `put_max`, and the stamp is `block`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Watermark {
     pub slot: SlotId,
@@ -27,23 +27,23 @@ impl Record for Watermark {
     }
 }
 
-/// Which data set this is; a restored or emptied one is another.
+/// The data set's identity. A restored or emptied data set gets a new one.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Installation {
     pub id: InstallationId,
     pub created_at: u64,
-    /// Into which rooms and sessions are divided; chosen once.
-    #[serde(default = "slots", skip_serializing_if = "are_as_ever")]
+    /// The number of slots that rooms and sessions are divided into. It is fixed at creation.
+    #[serde(default = "default_slots", skip_serializing_if = "is_default_slots")]
     pub slots: u16,
 }
 
-/// Of who did not choose.
+/// The default slot count.
 pub const SLOTS: u16 = 256;
 
-fn slots() -> u16 {
+fn default_slots() -> u16 {
     SLOTS
 }
-fn are_as_ever(slots: &u16) -> bool {
+fn is_default_slots(slots: &u16) -> bool {
     *slots == SLOTS
 }
 
@@ -61,24 +61,24 @@ impl Record for Installation {
     }
 }
 
-/// How a new node comes into the group that serves this data. Whoever can read it could read all that the group serves.
+/// A join token for the cluster that serves this data. Anyone who can read it can already read everything that the cluster serves.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct GroupInvite {
-    /// Of another, as after a restore, it is no invitation.
+pub struct ClusterInvite {
+    /// The invitation is invalid for any other installation, for example after a restore.
     pub installation: InstallationId,
-    /// Who wrote it, as other nodes reach them.
+    /// The advertised address of the node that wrote the row.
     pub by: String,
-    /// Good once; empty: whoever wrote this is about to begin the group.
+    /// A single-use token. Empty means that the writer is about to found the cluster.
     pub token: String,
 }
 
-impl GroupInvite {
+impl ClusterInvite {
     pub fn key_of() -> Key {
         Key::new(Table::Installations, &[b"group invite"], &[])
     }
 }
 
-impl Record for GroupInvite {
+impl Record for ClusterInvite {
     const TABLE: Table = Table::Installations;
     codec!();
     fn key(&self) -> Key {
@@ -86,7 +86,7 @@ impl Record for GroupInvite {
     }
 }
 
-/// The journals are read for a backup: until then nobody drops a part of them. Milliseconds since 1970, by whoever reads.
+/// Prevents journal trimming while a backup reads the journals. `until` is in Unix milliseconds, on the backup process's clock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BackupHold {
     pub until: u64,
@@ -106,7 +106,7 @@ impl Record for BackupHold {
     }
 }
 
-/// The last grant that a process took for itself, on a store that others may be on too and without a group that gives grants.
+/// The last grant that a process issued to itself, on a possibly shared store without a cluster to issue grants.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LastGrant {
     pub grant: u64,
@@ -126,14 +126,14 @@ impl Record for LastGrant {
     }
 }
 
-/// How far an import came: a second run goes on from here, however long the file is.
+/// An import's progress. A second run resumes from here, regardless of the file's length.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ImportCursor {
     /// SHA-256 of the room and of the file's first 64 KiB, hex.
     pub name: String,
-    /// Lines that are done.
+    /// The number of lines imported.
     pub lines: u64,
-    /// The room's head after them.
+    /// The room's head after those lines.
     pub head: u64,
 }
 
@@ -151,15 +151,15 @@ impl Record for ImportCursor {
     }
 }
 
-/// How many people were active on a day, as what all nodes saw, merged. Whom it counted cannot be read from it.
+/// A sketch of one day's active users, merged from all nodes. It does not reveal which users it counted.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ActiveDay {
-    /// In UTC, since 1970.
+    /// UTC days since 1970.
     pub day: u32,
-    /// Names the key by which people were hashed: what was counted by different ones cannot be merged.
+    /// Identifies the key that user IDs were hashed with. Sketches with different keys cannot be merged.
     pub hashed_by: u64,
-    /// A HyperLogLog of 2^14 registers, a byte each: the index is the hash's first 14 bits, the register the most zeros that the other
-    /// 50 began with, and one.
+    /// A HyperLogLog with 2^14 one-byte registers. A hash's first 14 bits select the register, which holds one plus the most leading zeros
+    /// seen in the other 50 bits.
     pub registers: Bytes,
 }
 

@@ -1,4 +1,4 @@
-//! What a user's devices share: markers, drafts, mentions.
+//! State that a user's devices share: read markers, drafts and mentions.
 
 use serde::{Deserialize, Serialize};
 
@@ -29,7 +29,7 @@ impl Record for Marker {
     }
 }
 
-/// The same seen from the room; a hint that may lag behind the marker. Stamp = `seq + delivered`: both only rise.
+/// A read marker, keyed by room. It is a hint that may lag behind the [`Marker`]. The stamp is `seq + delivered`, both of which only rise.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Receipt {
     pub room: RoomId,
@@ -52,8 +52,8 @@ impl Record for Receipt {
     }
 }
 
-/// What a user left behind in a room besides the marker: an unsent text, and from where they want it shown as unread.
-/// Stamp = the clock of the node that took it, in milliseconds: the last writer wins.
+/// A user's draft state in a room: the unsent text, and the seq from which the room is marked unread. The stamp is the receiving node's
+/// clock in milliseconds, so the last writer wins.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DraftRow {
     pub user: UserId,
@@ -78,20 +78,20 @@ impl Record for DraftRow {
     }
 }
 
-/// What a user wants to be seen as, if it is not `online`. Stamp = the clock of the node that took it, in milliseconds.
+/// The status that a user has chosen, if it is not `online`. The stamp is the receiving node's clock in milliseconds.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Chosen {
+pub struct ChosenStatus {
     pub user: UserId,
     pub status: Status,
 }
 
-impl Chosen {
+impl ChosenStatus {
     pub fn key_of(user: UserId) -> Key {
         Key::new(Table::Statuses, &[user.as_bytes()], &[])
     }
 }
 
-impl Record for Chosen {
+impl Record for ChosenStatus {
     const TABLE: Table = Table::Statuses;
     codec!();
     fn key(&self) -> Key {
@@ -99,7 +99,7 @@ impl Record for Chosen {
     }
 }
 
-/// A message that names a user; stamp = seq.
+/// A message that mentions a user. The stamp is `seq`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MentionRow {
     pub user: UserId,

@@ -65,7 +65,7 @@ pub struct UserProfiles {
     pub users: Vec<UserProfile>,
 }
 
-asked! {
+request_bodies! {
     /// `PATCH /v1/admin/users/{user}`: omitted fields stay unchanged.
     UpdateUser {
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -78,7 +78,7 @@ asked! {
     ResetPassword { code: String, password: String }
 }
 
-told! {
+response_bodies! {
     /// `GET /v1/server`
     ServerInfo {
         /// No administrator exists yet; the next account to sign up becomes one.

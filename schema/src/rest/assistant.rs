@@ -43,7 +43,7 @@ pub enum SummaryScope {
     Thread,
 }
 
-asked! {
+request_bodies! {
     /// Absent fields stay unchanged.
     UpdateRoomAssistant {
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -63,7 +63,7 @@ asked! {
     }
 }
 
-told! {
+response_bodies! {
     /// The server's assistant.
     AssistantInfo {
         /// False if the assistant is not configured or its account is disabled.

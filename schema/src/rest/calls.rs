@@ -33,7 +33,7 @@ pub enum CallOutcome {
     Declined,
 }
 
-asked! {
+request_bodies! {
     /// `POST /v1/rooms/{room}/call`
     JoinCall {
         peer: PeerId,
@@ -65,7 +65,7 @@ asked! {
     }
 }
 
-told! {
+response_bodies! {
     /// A device or a WHIP encoder that may publish.
     CallParticipant { user: UserId, peer: PeerId, encoder: bool }
     /// A call or stream in progress. Times are Unix time in milliseconds.

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::SnippetPart;
 use crate::{DocumentId, RoomId, UserId};
 
-asked! {
+request_bodies! {
     /// The fields of a new document, or those to change.
     DocumentFields {
         /// At most 200 characters. Empty means untitled.
@@ -17,7 +17,7 @@ asked! {
     }
 }
 
-told! {
+response_bodies! {
     /// A shared document. Times are Unix time in milliseconds.
     DocumentInfo { id: DocumentId, room: RoomId, title: String, created_by: UserId, created_at: u64, updated_at: u64 }
     /// A room's documents, most recently changed first.

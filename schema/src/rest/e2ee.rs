@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::id::{DeviceId, RoomId, UserId};
 
-asked! {
+request_bodies! {
     /// `PUT /v1/keys/devices/{device}`
     RegisterKeyDevice {
         /// The signed device keys.
@@ -88,7 +88,7 @@ asked! {
     }
 }
 
-told! {
+response_bodies! {
     /// A one-time or fallback key.
     PreKey { id: String, key: String }
     /// The keys that a device has left on the server.

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use crate::content::Attachment;
 use crate::{FileId, UserId};
 
-told! {
+response_bodies! {
     /// A file with signed download links. The links are paths below the server's base URL and need no token.
     FileInfo {
         /// Post this in a message's `attachments`.

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{FileId, InstallationId, UserId};
 
-asked! {
+request_bodies! {
     /// `POST /v1/rooms/{room}/folder/versions`
     AddFileVersion {
         /// Relative, with `/` between folders. It is stored in Unicode NFC, and case matters.
@@ -18,7 +18,7 @@ asked! {
     }
 }
 
-told! {
+response_bodies! {
     /// One version of a path in a room's folder.
     FileVersion {
         path: String,

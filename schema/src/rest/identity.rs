@@ -20,7 +20,7 @@ pub struct PasswordLogIn {
     pub code: Option<String>,
 }
 
-asked! {
+request_bodies! {
     /// `POST /v1/auth/exchange`
     ExchangeToken {
         /// A JWT from a configured issuer, with `iss`, `sub` and `exp`.
@@ -63,7 +63,7 @@ asked! {
     ConfirmTotp { code: String }
 }
 
-told! {
+response_bodies! {
     /// The server's OpenID Connect provider.
     SingleSignOn {
         name: String,

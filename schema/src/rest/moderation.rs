@@ -52,7 +52,7 @@ fn enabled() -> bool {
     true
 }
 
-asked! {
+request_bodies! {
     /// A list of moderation rules.
     ModerationRules { rules: Vec<ModerationRule> }
     /// `POST /v1/moderation/{scope}/dry-run`
@@ -108,7 +108,7 @@ asked! {
     }
 }
 
-told! {
+response_bodies! {
     /// A channel's posting limits. Moderators are exempt.
     PostingLimits {
         /// Minimum time between one user's messages, up to 6 hours. 0 turns slow mode off.

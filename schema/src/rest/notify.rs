@@ -35,7 +35,7 @@ choices! {
     ActivityKind { Mention, Reply, Reaction }
 }
 
-asked! {
+request_bodies! {
     /// A browser's `PushSubscription.toJSON()`, or a mobile app's `provider` and `token`.
     CreatePushSubscription {
         /// `web` by default.
@@ -107,7 +107,7 @@ asked! {
     }
 }
 
-told! {
+response_bodies! {
     /// What this server can send.
     NotifyCapabilities {
         /// The `applicationServerKey` for `pushManager.subscribe`, in base64url.

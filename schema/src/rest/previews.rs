@@ -2,12 +2,12 @@
 
 use serde::{Deserialize, Serialize};
 
-asked! {
+request_bodies! {
     /// `POST /v1/link-previews`
     LinkPreviewRequest { url: String }
 }
 
-told! {
+response_bodies! {
     /// Either a preview or the reason why there is none.
     LinkPreviewResult {
         #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -40,7 +40,7 @@ pub enum ErasureRequester {
     Ledger,
 }
 
-asked! {
+request_bodies! {
     /// Omitted fields stay unchanged, and 0 turns a setting off.
     UpdateRetention {
         /// Delete all messages, including existing ones, at this age in seconds.
@@ -54,7 +54,7 @@ asked! {
     }
 }
 
-told! {
+response_bodies! {
     /// When a room's messages are deleted, in seconds. 0 means never; the shortest other value applies.
     RetentionPolicy {
         max_age_s: u32,

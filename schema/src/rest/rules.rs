@@ -15,7 +15,7 @@ pub struct ServerSettings {
     pub require_recent_sign_in: bool,
 }
 
-asked! {
+request_bodies! {
     /// Omitted fields keep their value.
     UpdateServerSettings {
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -30,7 +30,7 @@ asked! {
     }
 }
 
-told! {
+response_bodies! {
     /// A room that a stranger added you to.
     RoomRequest {
         room: RoomId,

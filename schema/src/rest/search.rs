@@ -19,7 +19,7 @@ pub enum SearchBackend {
     Scan,
 }
 
-asked! {
+request_bodies! {
     /// `PUT /v1/rooms/{room}/threads/{seq}/read`.
     ReadThread {
         /// The last reply that was read.
@@ -27,7 +27,7 @@ asked! {
     }
 }
 
-told! {
+response_bodies! {
     /// A message as it reads now, with edits applied.
     CurrentMessage {
         room: RoomId,

@@ -2,21 +2,21 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::week;
+use super::default_invite_days;
 use crate::{InviteId, Role, RoomId, RoomSettings, UserId};
 
 fn default_uses() -> u32 {
     100
 }
 
-asked! {
+request_bodies! {
     /// `POST /v1/workspaces/{room}/invites`
     CreateWorkspaceInvite {
         /// Maximum number of users, 1 to 1000.
         #[serde(default = "default_uses")]
         uses: u32,
         /// Days until expiry, 1 to 365.
-        #[serde(default = "week")]
+        #[serde(default = "default_invite_days")]
         days: u32,
         /// The workspace role to grant: `member` by default. It must be below the creator's role.
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -32,7 +32,7 @@ asked! {
     InviteCode { code: String }
 }
 
-told! {
+response_bodies! {
     /// A workspace invitation link, without its code.
     WorkspaceInvite {
         id: InviteId,

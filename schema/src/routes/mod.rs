@@ -31,7 +31,7 @@ pub use rate::Rate;
 pub use table::ROUTES as CORE_ROUTES;
 
 use crate::ErrorCode::{self, *};
-use crate::rest::Landed;
+use crate::rest::Committed;
 
 /// Every route of the REST API.
 pub static ROUTES: LazyLock<Vec<Route>> = LazyLock::new(|| {
@@ -92,7 +92,7 @@ pub struct Route {
     pub description: &'static str,
     /// Whether the route requires an access token.
     pub authenticated: bool,
-    /// Whether the route appends a room event. Such a route accepts an `Idempotency-Key` and returns `Landed`.
+    /// Whether the route appends a room event. Such a route accepts an `Idempotency-Key` and returns `Committed`.
     pub ordered: bool,
     pub query: &'static [Parameter],
     /// Names of header parameters that the OpenAPI document defines.
@@ -197,7 +197,7 @@ impl Route {
         Self { response: Some(Body::of::<T>()), ..self }
     }
     const fn ordered(self) -> Self {
-        Self { ordered: true, ..self.response::<Landed>() }
+        Self { ordered: true, ..self.response::<Committed>() }
     }
     const fn query(self, query: &'static [Parameter]) -> Self {
         Self { query, ..self }

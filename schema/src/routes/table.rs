@@ -69,10 +69,10 @@ macro_rules! with_routes {
 
         get "/v1/invites" => invites::list, operation("invites", "invites", Rate::Read, "List usable sign-up invitations")
             .response::<Invites>().errors(&[Forbidden]);
-        post "/v1/invites" => invites::make, operation("makeInvite", "invites", Rate::Admin, "Create a sign-up invitation")
+        post "/v1/invites" => invites::create, operation("makeInvite", "invites", Rate::Admin, "Create a sign-up invitation")
             .audited().request::<MakeInvite>().response::<MadeInvite>().errors(&[Forbidden, ReadOnly])
             .description("Administrators only. The code is returned once and cannot be retrieved later.");
-        delete "/v1/invites/{invite}" => invites::take_back,
+        delete "/v1/invites/{invite}" => invites::revoke,
             operation("takeBackInvite", "invites", Rate::Admin, "Revoke a sign-up invitation")
             .audited().errors(&[Forbidden, NotFound]);
         get "/v1/workspaces/{room}/invites" => invite_links::list,
@@ -116,11 +116,11 @@ macro_rules! with_routes {
             .sensitive().audited().ordered().request::<AssignOwner>()
             .description("Refused while the workspace has an enabled owner.");
 
-        get "/v1/me" => people::me, operation("me", "people", Rate::Read, "Get your profile")
+        get "/v1/me" => users::me, operation("me", "people", Rate::Read, "Get your profile")
             .response::<UserProfile>();
-        patch "/v1/me" => people::change_me, operation("changeMe", "people", Rate::Event, "Update your profile")
+        patch "/v1/me" => users::change_me, operation("changeMe", "people", Rate::Event, "Update your profile")
             .request::<UpdateProfile>().response::<UserProfile>().errors(&[NameTaken, ReadOnly]);
-        get "/v1/users" => people::users, operation("users", "people", Rate::Read, "Look up or search users")
+        get "/v1/users" => users::users, operation("users", "people", Rate::Read, "Look up or search users")
             .query(&[
                 optional("ids", "string", "Up to 200 comma-separated user ids. Unknown ids are skipped."),
                 SEARCH,
@@ -190,18 +190,18 @@ macro_rules! with_routes {
             .response::<Page>().errors(&[NotFound])
             .description("Pass at most one of `before`, `after`, `around` and `at`; the default is the newest page. \
                 Apply `events`, then `marks`.");
-        post "/v1/rooms/{room}/messages" => messages::say, operation("post", "messages", Rate::Event, "Post a message")
+        post "/v1/rooms/{room}/messages" => messages::post, operation("post", "messages", Rate::Event, "Post a message")
             .ordered().request::<PostMessage>();
         patch "/v1/rooms/{room}/messages/{seq}" => messages::edit, operation("edit", "messages", Rate::Event, "Edit your message")
             .ordered().request::<EditMessage>();
-        delete "/v1/rooms/{room}/messages/{seq}" => messages::take_back,
+        delete "/v1/rooms/{room}/messages/{seq}" => messages::delete,
             operation("deleteMessage", "messages", Rate::Event, "Delete a message")
             .ordered().query(&[optional("reason", "string", "The moderator's reason. It is ignored for other users.")]).errors(&[TooLong])
             .description("Authors can delete their own messages; moderators can delete any. A direct room has no moderator.");
         put "/v1/rooms/{room}/messages/{seq}/reactions/{emoji}" => reactions::react,
             operation("react", "messages", Rate::Event, "Add a reaction")
             .ordered().errors(&[TooLong]);
-        delete "/v1/rooms/{room}/messages/{seq}/reactions/{emoji}" => reactions::take_back,
+        delete "/v1/rooms/{room}/messages/{seq}/reactions/{emoji}" => reactions::remove,
             operation("unreact", "messages", Rate::Event, "Remove your reaction")
             .ordered().errors(&[TooLong]);
         put "/v1/rooms/{room}/messages/{seq}/pin" => messages::pin, operation("pin", "messages", Rate::Event, "Pin a message")

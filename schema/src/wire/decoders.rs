@@ -3,7 +3,7 @@
 //! A generic decoder is compiled again in every crate that calls it, with everything that the type contains. These are compiled here.
 
 use super::{DecodeError, Format};
-use crate::peer::{Answer, Question, Word};
+use crate::peer::{PeerMessage, PeerRequest, PeerResponse};
 use crate::rest::Page;
 use crate::{ClientEvent, ServerEvent};
 
@@ -20,7 +20,7 @@ macro_rules! decoders {
 }
 
 decoders!(from_json: ClientEvent, ServerEvent);
-decoders!(from_msgpack: ClientEvent, ServerEvent, Word, Question, Answer, Page);
+decoders!(from_msgpack: ClientEvent, ServerEvent, PeerMessage, PeerRequest, PeerResponse, Page);
 
 impl ClientEvent {
     pub fn decode(format: Format, bytes: &[u8]) -> Result<Self, DecodeError> {

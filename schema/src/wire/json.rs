@@ -1,4 +1,4 @@
-//! JSON (RFC 8259) by serde_json, whose reader stops at 128 levels; we stop at `DEPTH_MAX`.
+//! JSON (RFC 8259) through serde_json. Its own depth limit is 128; ours is `DEPTH_MAX`.
 
 use bytes::Bytes;
 use serde::{Serialize, de::DeserializeOwned};
@@ -16,22 +16,22 @@ pub fn from_json<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, DecodeError> {
     }
     let mut reader = serde_json::Deserializer::from_slice(bytes);
     let value = T::deserialize(Named(&mut reader)).and_then(|value| reader.end().map(|()| value));
-    value.map_err(DecodeError::because)
+    value.map_err(DecodeError::from_decoder)
 }
 
-/// The deepest nesting, without building anything: brackets outside strings.
+/// Returns the maximum nesting depth by counting brackets outside strings, without parsing.
 fn depth(bytes: &[u8]) -> usize {
-    let (mut now, mut deepest, mut in_string, mut escaped) = (0usize, 0, false, false);
+    let (mut current, mut deepest, mut in_string, mut escaped) = (0usize, 0, false, false);
     for byte in bytes {
         match (in_string, byte) {
             (true, _) if escaped => escaped = false,
             (true, b'\\') => escaped = true,
             (_, b'"') => in_string = !in_string,
             (false, b'[' | b'{') => {
-                now += 1;
-                deepest = deepest.max(now);
+                current += 1;
+                deepest = deepest.max(current);
             }
-            (false, b']' | b'}') => now = now.saturating_sub(1),
+            (false, b']' | b'}') => current = current.saturating_sub(1),
             _ => {}
         }
     }
@@ -44,14 +44,14 @@ mod tests {
     use crate::ClientEvent;
 
     #[test]
-    fn ten_thousand_brackets_are_refused_in_a_sentence() {
+    fn deep_nesting_is_rejected_with_a_clear_error() {
         let deep = format!("{{\"post\":{}", "[".repeat(10_000));
         let error = from_json::<ClientEvent>(deep.as_bytes()).unwrap_err();
         assert_eq!(error.0, "nested deeper than 32 levels");
     }
 
     #[test]
-    fn brackets_in_text_are_not_depth() {
+    fn brackets_in_strings_do_not_count_as_nesting() {
         assert_eq!(depth(br#"{"a":"[[[\"[[["}"#), 1);
     }
 

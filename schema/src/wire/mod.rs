@@ -1,4 +1,4 @@
-//! Bytes to events and back. Every decoder bounds size and depth and refuses what is left over after the value.
+//! Encoding and decoding. Every decoder limits size and depth, and rejects trailing bytes.
 
 mod decoders;
 mod json;
@@ -11,12 +11,12 @@ use serde::{Serialize, de::DeserializeOwned};
 
 pub use json::{from_json, to_json};
 pub use msgpack::{from_msgpack, to_msgpack};
-pub use page::around_page;
+pub use page::page_envelope;
 
-/// How deep a value may nest; real ones need five.
+/// The maximum nesting depth. Real values need five levels.
 pub const DEPTH_MAX: usize = 32;
 
-/// One of the two ways to write the same types; the client picks it by subprotocol.
+/// An encoding of the wire types. The client selects it by subprotocol.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Default)]
 pub enum Format {
     #[default]
@@ -24,31 +24,31 @@ pub enum Format {
     MessagePack,
 }
 
-/// Why bytes are not a value, in a sentence for the person who wrote them.
+/// A human-readable explanation of why decoding failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct DecodeError(pub String);
 
-/// Of what somebody sent, so much is said back to him.
+/// The maximum length of client input that is quoted in an error.
 const EXCERPT_BYTES_MAX: usize = 300;
 
 impl DecodeError {
-    /// The decoder's sentence, which quotes what it could not read, and that may be as long as a message.
-    fn because(error: impl std::fmt::Display) -> Self {
+    /// Truncates the decoder's error, which quotes the input and could be as long as a whole message.
+    fn from_decoder(error: impl std::fmt::Display) -> Self {
         Self(excerpt(&error.to_string()))
     }
 }
 
-/// One line that can be shown: cut, and without characters that move a cursor.
+/// Returns `text` as one printable line: truncated, and with control characters replaced.
 pub fn excerpt(text: &str) -> String {
-    let mut shown: String = text.chars().map(|c| if c.is_control() { '\u{fffd}' } else { c }).take(EXCERPT_BYTES_MAX).collect();
+    let mut line: String = text.chars().map(|c| if c.is_control() { '\u{fffd}' } else { c }).take(EXCERPT_BYTES_MAX).collect();
     if text.len() > EXCERPT_BYTES_MAX {
-        while shown.len() > EXCERPT_BYTES_MAX {
-            shown.pop();
+        while line.len() > EXCERPT_BYTES_MAX {
+            line.pop();
         }
-        shown.push('…');
+        line.push('…');
     }
-    shown
+    line
 }
 
 impl Format {
@@ -66,7 +66,7 @@ impl Format {
             Self::MessagePack => to_msgpack(value),
         }
     }
-    /// Errors: not the format, deeper than `DEPTH_MAX`, unknown names where the type refuses them, trailing bytes.
+    /// Errors: malformed input, nesting deeper than `DEPTH_MAX`, unknown names where the type rejects them, or trailing bytes.
     pub fn decode<T: DeserializeOwned>(self, bytes: &[u8]) -> Result<T, DecodeError> {
         match self {
             Self::Json => from_json(bytes),

@@ -1,7 +1,7 @@
-//! Pure. A deserializer around another that takes structs by field name alone.
+//! Pure. A deserializer wrapper that accepts structs only as maps with field names.
 //!
-//! Derived readers also take a struct as an array of its fields in order, and a field or a variant by its number. That
-//! would make the order of fields part of the protocol, so nothing here gets that far. Errors inside a field name it.
+//! Derived deserializers also accept a struct as an array, and a field or variant by its index. That would make field order part of the
+//! protocol, so this wrapper rejects those forms. It also adds the field's name to errors.
 
 use std::fmt;
 
@@ -9,30 +9,30 @@ use serde::de::{self, DeserializeSeed, Deserializer, EnumAccess, Error, MapAcces
 
 pub struct Named<D>(pub D);
 
-/// What is read inside goes through `Named` too: a value, a visitor of it, an access to its parts.
-struct Within<T>(T);
-/// Visits what a struct is written as, which must be a map.
-struct Fields<V> {
+/// Wraps a seed, visitor or accessor so that nested values also go through `Named`.
+struct Nested<T>(T);
+/// A struct visitor that accepts only a map.
+struct StructVisitor<V> {
     visitor: V,
     names: &'static [&'static str],
 }
-/// The map that a struct is written as; remembers which field is being read.
-struct FieldsOf<A> {
+/// A struct's map, which tracks the field being read.
+struct StructAccess<A> {
     map: A,
     names: &'static [&'static str],
-    at: Option<&'static str>,
+    current_field: Option<&'static str>,
 }
-/// Reads a field's name and notes which it was.
+/// Reads a field's name and records it.
 struct NameSeed<'a, S> {
     seed: S,
     names: &'static [&'static str],
-    at: &'a mut Option<&'static str>,
+    current_field: &'a mut Option<&'static str>,
 }
-/// Reads the name of a field or of a variant: text, never a number or bytes.
-struct Name<'a, D> {
+/// Reads a field or variant name, which must be a string and not a number or bytes.
+struct NameDeserializer<'a, D> {
     reader: D,
     names: &'static [&'static str],
-    at: &'a mut Option<&'static str>,
+    current_field: &'a mut Option<&'static str>,
 }
 /// Passes a name on. It is not generic, so the format's reader is compiled for it once, rather than for every struct and enum.
 struct NameVisitor<'a>(&'a mut dyn FnMut(&str) -> Result<(), de::value::Error>);
@@ -40,7 +40,7 @@ struct NameVisitor<'a>(&'a mut dyn FnMut(&str) -> Result<(), de::value::Error>);
 macro_rules! forward {
     ($($method:ident)*) => { $(
         fn $method<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, D::Error> {
-            self.0.$method(Within(visitor))
+            self.0.$method(Nested(visitor))
         }
     )* };
 }
@@ -55,16 +55,16 @@ impl<'de, D: Deserializer<'de>> Deserializer<'de> for Named<D> {
         deserialize_unit deserialize_seq deserialize_map deserialize_ignored_any
     }
     fn deserialize_unit_struct<V: Visitor<'de>>(self, name: &'static str, visitor: V) -> Result<V::Value, D::Error> {
-        self.0.deserialize_unit_struct(name, Within(visitor))
+        self.0.deserialize_unit_struct(name, Nested(visitor))
     }
     fn deserialize_newtype_struct<V: Visitor<'de>>(self, name: &'static str, visitor: V) -> Result<V::Value, D::Error> {
-        self.0.deserialize_newtype_struct(name, Within(visitor))
+        self.0.deserialize_newtype_struct(name, Nested(visitor))
     }
     fn deserialize_tuple<V: Visitor<'de>>(self, len: usize, visitor: V) -> Result<V::Value, D::Error> {
-        self.0.deserialize_tuple(len, Within(visitor))
+        self.0.deserialize_tuple(len, Nested(visitor))
     }
     fn deserialize_tuple_struct<V: Visitor<'de>>(self, name: &'static str, len: usize, visitor: V) -> Result<V::Value, D::Error> {
-        self.0.deserialize_tuple_struct(name, len, Within(visitor))
+        self.0.deserialize_tuple_struct(name, len, Nested(visitor))
     }
     fn deserialize_struct<V: Visitor<'de>>(
         self,
@@ -72,7 +72,7 @@ impl<'de, D: Deserializer<'de>> Deserializer<'de> for Named<D> {
         names: &'static [&'static str],
         visitor: V,
     ) -> Result<V::Value, D::Error> {
-        self.0.deserialize_struct(name, names, Fields { visitor, names })
+        self.0.deserialize_struct(name, names, StructVisitor { visitor, names })
     }
     fn deserialize_enum<V: Visitor<'de>>(
         self,
@@ -80,17 +80,17 @@ impl<'de, D: Deserializer<'de>> Deserializer<'de> for Named<D> {
         variants: &'static [&'static str],
         visitor: V,
     ) -> Result<V::Value, D::Error> {
-        self.0.deserialize_enum(name, variants, Within(visitor))
+        self.0.deserialize_enum(name, variants, Nested(visitor))
     }
     fn deserialize_identifier<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, D::Error> {
-        Name { reader: self.0, names: &[], at: &mut None }.deserialize_any(visitor)
+        NameDeserializer { reader: self.0, names: &[], current_field: &mut None }.deserialize_any(visitor)
     }
     fn is_human_readable(&self) -> bool {
         self.0.is_human_readable()
     }
 }
 
-impl<'de, S: DeserializeSeed<'de>> DeserializeSeed<'de> for Within<S> {
+impl<'de, S: DeserializeSeed<'de>> DeserializeSeed<'de> for Nested<S> {
     type Value = S::Value;
     fn deserialize<D: Deserializer<'de>>(self, reader: D) -> Result<S::Value, D::Error> {
         self.0.deserialize(Named(reader))
@@ -105,7 +105,7 @@ macro_rules! plain {
     )* };
 }
 
-impl<'de, V: Visitor<'de>> Visitor<'de> for Within<V> {
+impl<'de, V: Visitor<'de>> Visitor<'de> for Nested<V> {
     type Value = V::Value;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -129,89 +129,91 @@ impl<'de, V: Visitor<'de>> Visitor<'de> for Within<V> {
         self.0.visit_newtype_struct(Named(reader))
     }
     fn visit_seq<A: SeqAccess<'de>>(self, access: A) -> Result<V::Value, A::Error> {
-        self.0.visit_seq(Within(access))
+        self.0.visit_seq(Nested(access))
     }
     fn visit_map<A: MapAccess<'de>>(self, access: A) -> Result<V::Value, A::Error> {
-        self.0.visit_map(Within(access))
+        self.0.visit_map(Nested(access))
     }
     fn visit_enum<A: EnumAccess<'de>>(self, access: A) -> Result<V::Value, A::Error> {
-        self.0.visit_enum(Within(access))
+        self.0.visit_enum(Nested(access))
     }
 }
 
-impl<'de, A: SeqAccess<'de>> SeqAccess<'de> for Within<A> {
+impl<'de, A: SeqAccess<'de>> SeqAccess<'de> for Nested<A> {
     type Error = A::Error;
     fn next_element_seed<S: DeserializeSeed<'de>>(&mut self, seed: S) -> Result<Option<S::Value>, A::Error> {
-        self.0.next_element_seed(Within(seed))
+        self.0.next_element_seed(Nested(seed))
     }
     fn size_hint(&self) -> Option<usize> {
         self.0.size_hint()
     }
 }
 
-impl<'de, A: MapAccess<'de>> MapAccess<'de> for Within<A> {
+impl<'de, A: MapAccess<'de>> MapAccess<'de> for Nested<A> {
     type Error = A::Error;
     fn next_key_seed<S: DeserializeSeed<'de>>(&mut self, seed: S) -> Result<Option<S::Value>, A::Error> {
-        self.0.next_key_seed(Within(seed))
+        self.0.next_key_seed(Nested(seed))
     }
     fn next_value_seed<S: DeserializeSeed<'de>>(&mut self, seed: S) -> Result<S::Value, A::Error> {
-        self.0.next_value_seed(Within(seed))
+        self.0.next_value_seed(Nested(seed))
     }
     fn size_hint(&self) -> Option<usize> {
         self.0.size_hint()
     }
 }
 
-impl<'de, A: EnumAccess<'de>> EnumAccess<'de> for Within<A> {
+impl<'de, A: EnumAccess<'de>> EnumAccess<'de> for Nested<A> {
     type Error = A::Error;
-    type Variant = Within<A::Variant>;
+    type Variant = Nested<A::Variant>;
     fn variant_seed<S: DeserializeSeed<'de>>(self, seed: S) -> Result<(S::Value, Self::Variant), A::Error> {
-        self.0.variant_seed(Within(seed)).map(|(value, variant)| (value, Within(variant)))
+        self.0.variant_seed(Nested(seed)).map(|(value, variant)| (value, Nested(variant)))
     }
 }
 
-impl<'de, A: VariantAccess<'de>> VariantAccess<'de> for Within<A> {
+impl<'de, A: VariantAccess<'de>> VariantAccess<'de> for Nested<A> {
     type Error = A::Error;
     fn unit_variant(self) -> Result<(), A::Error> {
         self.0.unit_variant()
     }
     fn newtype_variant_seed<S: DeserializeSeed<'de>>(self, seed: S) -> Result<S::Value, A::Error> {
-        self.0.newtype_variant_seed(Within(seed))
+        self.0.newtype_variant_seed(Nested(seed))
     }
     fn tuple_variant<V: Visitor<'de>>(self, len: usize, visitor: V) -> Result<V::Value, A::Error> {
-        self.0.tuple_variant(len, Within(visitor))
+        self.0.tuple_variant(len, Nested(visitor))
     }
     fn struct_variant<V: Visitor<'de>>(self, names: &'static [&'static str], visitor: V) -> Result<V::Value, A::Error> {
-        self.0.struct_variant(names, Fields { visitor, names })
+        self.0.struct_variant(names, StructVisitor { visitor, names })
     }
 }
 
-impl<'de, V: Visitor<'de>> Visitor<'de> for Fields<V> {
+impl<'de, V: Visitor<'de>> Visitor<'de> for StructVisitor<V> {
     type Value = V::Value;
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("an object with named fields")
     }
     fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<V::Value, A::Error> {
-        self.visitor.visit_map(FieldsOf { map, names: self.names, at: None })
+        self.visitor.visit_map(StructAccess { map, names: self.names, current_field: None })
     }
 }
 
-impl<'de, A: MapAccess<'de>> MapAccess<'de> for FieldsOf<A> {
+impl<'de, A: MapAccess<'de>> MapAccess<'de> for StructAccess<A> {
     type Error = A::Error;
     fn next_key_seed<S: DeserializeSeed<'de>>(&mut self, seed: S) -> Result<Option<S::Value>, A::Error> {
-        self.map.next_key_seed(NameSeed { seed, names: self.names, at: &mut self.at })
+        self.map.next_key_seed(NameSeed { seed, names: self.names, current_field: &mut self.current_field })
     }
     fn next_value_seed<S: DeserializeSeed<'de>>(&mut self, seed: S) -> Result<S::Value, A::Error> {
-        let at = self.at;
-        self.map.next_value_seed(Within(seed)).map_err(|error| at.map_or_else(|| A::Error::custom(&error), |at| inside(at, &error)))
+        let current_field = self.current_field;
+        self.map
+            .next_value_seed(Nested(seed))
+            .map_err(|error| current_field.map_or_else(|| A::Error::custom(&error), |current_field| with_field_path(current_field, &error)))
     }
     fn size_hint(&self) -> Option<usize> {
         self.map.size_hint()
     }
 }
 
-/// The error with the field that it is in, from the outermost on: `settings.name`.
-fn inside<E: de::Error>(field: &str, error: &E) -> E {
+/// Prefixes the error with the field's path, outermost first: `settings.name`.
+fn with_field_path<E: de::Error>(field: &str, error: &E) -> E {
     let text = error.to_string();
     match text.strip_prefix("field `") {
         Some(deeper) => E::custom(format_args!("field `{field}.{deeper}")),
@@ -222,18 +224,18 @@ fn inside<E: de::Error>(field: &str, error: &E) -> E {
 impl<'de, S: DeserializeSeed<'de>> DeserializeSeed<'de> for NameSeed<'_, S> {
     type Value = S::Value;
     fn deserialize<D: Deserializer<'de>>(self, reader: D) -> Result<S::Value, D::Error> {
-        self.seed.deserialize(Name { reader, names: self.names, at: self.at })
+        self.seed.deserialize(NameDeserializer { reader, names: self.names, current_field: self.current_field })
     }
 }
 
-/// Field names are asked for as identifiers, and so is everything here.
-impl<'de, D: Deserializer<'de>> Deserializer<'de> for Name<'_, D> {
+/// Every request is forwarded as `deserialize_identifier`.
+impl<'de, D: Deserializer<'de>> Deserializer<'de> for NameDeserializer<'_, D> {
     type Error = D::Error;
 
     fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, D::Error> {
         let (mut visitor, mut value) = (Some(visitor), None);
         self.reader.deserialize_identifier(NameVisitor(&mut |name| {
-            *self.at = find(self.names, name);
+            *self.current_field = find(self.names, name);
             value = Some(visitor.take().expect("a name is visited once").visit_str::<de::value::Error>(name)?);
             Ok(())
         }))?;

@@ -1,30 +1,30 @@
-//! Pure. A page of history that many get is encoded once: what answers one of them over a socket are the bytes of the page as
-//! REST has it, with the number of the request before its fields.
+//! Pure. Lets a history page be encoded once for many readers. The WebSocket response is the encoded REST page with the request ID inserted
+//! before its fields.
 
 use super::Format;
 
-/// What goes around an encoded `rest::Page` without its first byte, so that the whole is a `history` with this id.
-pub fn around_page(format: Format, id: u32) -> (Vec<u8>, &'static [u8]) {
+/// Returns the prefix and suffix that turn an encoded `rest::Page`, without its first byte, into a `history` event with this ID.
+pub fn page_envelope(format: Format, id: u32) -> (Vec<u8>, &'static [u8]) {
     match format {
-        // `{` of the page opens the object; here it is open already.
+        // The prefix opens the object, so it replaces the page's `{`.
         Format::Json => (format!("{{\"history\":{{\"id\":{id},").into_bytes(), b"}"),
         Format::MessagePack => {
-            let mut head = vec![0x81];
-            string(&mut head, "history");
-            // The page is a map of seven fields, this one of eight.
-            head.push(0x80 | (PAGE_FIELDS + 1));
-            string(&mut head, "id");
-            head.extend_from_slice(&super::to_msgpack(&id));
-            (head, b"")
+            let mut prefix = vec![0x81];
+            push_short_string(&mut prefix, "history");
+            // The response has the page's seven fields and the ID.
+            prefix.push(0x80 | (PAGE_FIELDS + 1));
+            push_short_string(&mut prefix, "id");
+            prefix.extend_from_slice(&super::to_msgpack(&id));
+            (prefix, b"")
         }
     }
 }
 
 const PAGE_FIELDS: u8 = 7;
 
-fn string(out: &mut Vec<u8>, short: &str) {
-    out.push(0xa0 | short.len() as u8);
-    out.extend_from_slice(short.as_bytes());
+fn push_short_string(out: &mut Vec<u8>, text: &str) {
+    out.push(0xa0 | text.len() as u8);
+    out.extend_from_slice(text.as_bytes());
 }
 
 #[cfg(test)]
@@ -35,7 +35,7 @@ mod tests {
     use crate::{Cmid, RoomId, UserId, rest};
 
     #[test]
-    fn a_page_with_a_number_before_it_is_the_answer_to_the_byte() {
+    fn spliced_page_equals_the_encoded_history_event() {
         let room = RoomId::from_bytes([7; 16]);
         let body = EventBody::Message(Message { text: "\"{}\" ü".into(), reply: Some(1), origin: None, ..Default::default() });
         let event = Event { room, seq: 2, ordinal: 1, at: 3, user: UserId::default(), cmid: Cmid::default(), body };
@@ -43,11 +43,11 @@ mod tests {
             for id in [0, 1, 127, 128, 70_000, u32::MAX] {
                 let (from, to, head, ordinal, marks) = (2, 2 + events.len() as u64, 90_000, 5, events.clone());
                 let page = rest::Page { room, from, to, head, ordinal, events: events.clone(), marks: marks.clone() };
-                let answer = ServerEvent::History(History { id, room, from, to, head, ordinal, events: events.clone(), marks });
+                let response = ServerEvent::History(History { id, room, from, to, head, ordinal, events: events.clone(), marks });
                 for format in [Format::Json, Format::MessagePack] {
-                    let (before, after) = around_page(format, id);
+                    let (before, after) = page_envelope(format, id);
                     let spliced = [&before, &format.encode(&page)[1..], after].concat();
-                    assert_eq!(spliced, format.encode(&answer), "{format:?}, id {id}");
+                    assert_eq!(spliced, format.encode(&response), "{format:?}, id {id}");
                 }
             }
         }

@@ -1,4 +1,4 @@
-//! What a client says.
+//! Samples of client events.
 
 use schema::client::*;
 use schema::{Role, RoomKind, RoomSettings};
@@ -10,10 +10,10 @@ use super::{files, samples};
 pub fn events() -> Vec<(&'static str, ClientEvent)> {
     let (id, room, cmid, after, prev) = (7, room(), cmid(), 41, Some(prev()));
     let first = Hello { token: Some("access".into()), ticket: None, device: device(), resume: vec![] };
-    let again = Hello { token: None, ticket: Some("ht_once".into()), device: device(), resume: vec![Resume { room, seq: 41 }] };
+    let resuming = Hello { token: None, ticket: Some("ht_once".into()), device: device(), resume: vec![Resume { room, seq: 41 }] };
     samples!(ClientEvent {
         Hello "hello" => ClientEvent::Hello(first),
-        Hello "hello_resume" => ClientEvent::Hello(again),
+        Hello "hello_resume" => ClientEvent::Hello(resuming),
         Post "post" => ClientEvent::Post(Post { id, room, cmid, after, prev, text: TEXT.into(), reply: Some(3), attachments: Vec::new(), thread: None, custom: None }),
         Post "post_first" => ClientEvent::Post(Post { id, room, cmid, after: 0, prev: None, text: "hi".into(), reply: None, attachments: Vec::new(), thread: None, custom: None }),
         Edit "edit" => ClientEvent::Edit(Edit { id, room, cmid, after, prev, target: 3, text: TEXT.into() }),
@@ -61,10 +61,10 @@ pub fn events() -> Vec<(&'static str, ClientEvent)> {
 }
 
 #[test]
-fn every_client_event_is_written_and_read_as_ever() {
+fn client_events_match_the_golden_files() {
     let samples = events();
     for (name, event) in &samples {
         files::check("client", name, event);
     }
-    files::all_read::<ClientEvent>("client", &samples.iter().map(|(name, _)| *name).collect::<Vec<_>>());
+    files::check_all_decode::<ClientEvent>("client", &samples.iter().map(|(name, _)| *name).collect::<Vec<_>>());
 }

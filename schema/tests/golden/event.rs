@@ -1,4 +1,4 @@
-//! What a room journals, and the block that holds it.
+//! Samples of room events and journal blocks.
 
 use schema::block::Block;
 use schema::ciphertext::Ciphertext;
@@ -58,19 +58,19 @@ fn block() -> Block {
 }
 
 #[test]
-fn every_event_is_written_and_read_as_ever() {
+fn events_match_the_golden_files() {
     let samples = bodies();
     for (name, body) in &samples {
         files::check("event", name, &event(7, 4, body.clone()));
     }
-    files::all_read::<Event>("event", &samples.iter().map(|(name, _)| *name).collect::<Vec<_>>());
+    files::check_all_decode::<Event>("event", &samples.iter().map(|(name, _)| *name).collect::<Vec<_>>());
 }
 
 #[test]
-fn a_block_is_written_and_read_as_ever() {
+fn blocks_match_the_golden_files() {
     files::check_msgpack("block", "all_events", &block());
     files::check_msgpack("block", "empty", &Block { events: vec![] });
-    files::all_read::<Block>("block", &["all_events", "empty"]);
+    files::check_all_decode::<Block>("block", &["all_events", "empty"]);
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! The state hash: what it is computed over must never change, or every client finds its room broken.
+//! The input of the state hash must never change, or every client would report a mismatch.
 
 use schema::fold::RoomFold;
 use schema::wire::to_msgpack;
@@ -22,7 +22,7 @@ fn event_at(seq: u64, body: EventBody) -> Event {
 }
 
 #[test]
-fn a_room_folds_to_the_same_hash_as_ever() {
+fn state_hash_matches_the_golden_files() {
     let fold = folded();
     files::check_json("fold", "hash", &fold.hash());
     let canonical: String = files::to_hex(&to_msgpack(&fold));

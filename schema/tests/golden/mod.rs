@@ -1,7 +1,7 @@
-//! Golden files: what level 1 of every event, body, record and block looks like, byte for byte. An old client and a
-//! stored row hold us to them, so files are only added: `cargo xtask gen --golden` writes those that are missing.
+//! Golden files with the exact level 1 encoding of every event, body, record and block. Old clients and stored rows depend on them, so
+//! files are only ever added. `cargo xtask gen --golden` writes the missing ones.
 //!
-//! A variant without a sample does not compile; a sample without a file fails; a file that no longer reads fails.
+//! A variant without a sample does not compile. A sample without a file fails, and so does a file that no longer decodes.
 
 mod client;
 mod event;
@@ -15,7 +15,7 @@ mod rest;
 mod sample;
 mod server;
 
-/// The samples of an enum: each variant at least once, or it does not compile.
+/// Lists the samples of an enum. It does not compile unless every variant has one.
 macro_rules! samples {
     ($type:ident { $($variant:ident $name:literal => $value:expr,)* }) => {{
         #[allow(unreachable_patterns)]

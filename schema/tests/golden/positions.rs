@@ -1,5 +1,5 @@
-//! Structs travel by the names of their fields: each object of each sample, written as an array of its values or with
-//! numbers for names, must be refused. A decoder that took those would make the order of fields part of the protocol.
+//! Structs must be encoded by field name. Each object in each sample must be rejected when it is written as an array or with numeric keys,
+//! or field order would become part of the protocol.
 
 use std::fmt;
 
@@ -7,7 +7,7 @@ use schema::wire::{Format, from_msgpack};
 use serde::de::{Deserialize, DeserializeOwned, Deserializer, MapAccess, SeqAccess, Visitor};
 use serde::ser::{Serialize, SerializeMap, Serializer};
 
-/// Any value, with the order of fields kept.
+/// A generic value that preserves field order.
 #[derive(Clone, Debug)]
 enum Tree {
     Null,
@@ -18,69 +18,68 @@ enum Tree {
     Bytes(Vec<u8>),
     List(Vec<Tree>),
     Object(Vec<(String, Tree)>),
-    /// As an object, with the places of fields for their names.
+    /// An object with field indexes instead of names as its keys.
     Numbered(Vec<Tree>),
 }
 
 type Fields = Vec<(String, Tree)>;
 
-/// What each object of the sample becomes.
-const WAYS: [fn(Fields) -> Tree; 2] =
+/// The positional encodings to try for each object.
+const REWRITES: [fn(Fields) -> Tree; 2] =
     [|fields| Tree::List(values(fields)), |fields| if fields.is_empty() { Tree::List(vec![]) } else { Tree::Numbered(values(fields)) }];
 
 fn values(fields: Fields) -> Vec<Tree> {
     fields.into_iter().map(|(_, value)| value).collect()
 }
 
-pub fn are_refused<T: DeserializeOwned>(what: &str, format: Format, sample: &impl Serialize) {
+pub fn assert_positional_forms_rejected<T: DeserializeOwned>(label: &str, format: Format, sample: &impl Serialize) {
     let tree: Tree = from_msgpack(&schema::wire::to_msgpack(sample)).expect("a sample is a value");
-    for way in 0..objects(&tree) * WAYS.len() {
-        let mut countdown = way / WAYS.len();
-        let bent = bend(tree.clone(), &mut countdown, WAYS[way % WAYS.len()]);
-        // JSON has no numbers for names.
-        if format == Format::MessagePack || way % WAYS.len() == 0 {
-            assert!(format.decode::<T>(&format.encode(&bent)).is_err(), "{what}: {bent:?} was taken in {format:?}");
+    for case in 0..count_objects(&tree) * REWRITES.len() {
+        let mut countdown = case / REWRITES.len();
+        let rewritten = rewrite_nth_object(tree.clone(), &mut countdown, REWRITES[case % REWRITES.len()]);
+        // JSON has no numeric keys.
+        if format == Format::MessagePack || case % REWRITES.len() == 0 {
+            assert!(format.decode::<T>(&format.encode(&rewritten)).is_err(), "{label}: {rewritten:?} was accepted in {format:?}");
         }
     }
 }
 
-/// Nodes of two releases talk to each other, and an older one reads what a newer one has written: a field that is not known is passed over,
-/// in whatever object it stands.
-pub fn newer_fields_are_passed_over<T: DeserializeOwned + Serialize + PartialEq>(what: &str, sample: &(impl Serialize + PartialEq<T>)) {
+/// An older node must be able to read what a newer one writes, so an unknown field in any object must be ignored.
+pub fn assert_unknown_fields_ignored<T: DeserializeOwned + Serialize + PartialEq>(label: &str, sample: &(impl Serialize + PartialEq<T>)) {
     let tree: Tree = from_msgpack(&schema::wire::to_msgpack(sample)).expect("a sample is a value");
-    for object in 0..objects(&tree) {
+    for object in 0..count_objects(&tree) {
         let newer = |fields: Fields| Tree::Object(fields.into_iter().chain([("newer".into(), Tree::Number(1))]).collect());
-        let bent = bend(tree.clone(), &mut { object }, newer);
-        match from_msgpack::<T>(&schema::wire::to_msgpack(&bent)) {
+        let rewritten = rewrite_nth_object(tree.clone(), &mut { object }, newer);
+        match from_msgpack::<T>(&schema::wire::to_msgpack(&rewritten)) {
             // Custom data is a free-form map, which keeps the field.
-            Ok(read) if schema::wire::to_msgpack(&read).len() == schema::wire::to_msgpack(&bent).len() => {}
-            Ok(read) => assert!(*sample == read, "{what} reads as something else with a newer field: {bent:?}"),
-            // What names a variant is no field.
-            Err(error) => assert!(!error.to_string().contains("unknown field"), "{what}: {error}: {bent:?}"),
+            Ok(decoded) if schema::wire::to_msgpack(&decoded).len() == schema::wire::to_msgpack(&rewritten).len() => {}
+            Ok(decoded) => assert!(*sample == decoded, "{label} decodes differently with an unknown field: {rewritten:?}"),
+            // An object that tags a variant may reject the extra key, but not as an unknown field.
+            Err(error) => assert!(!error.to_string().contains("unknown field"), "{label}: {error}: {rewritten:?}"),
         }
     }
 }
 
-fn objects(tree: &Tree) -> usize {
+fn count_objects(tree: &Tree) -> usize {
     match tree {
-        Tree::List(values) => values.iter().map(objects).sum(),
-        Tree::Object(fields) => 1 + fields.iter().map(|(_, value)| objects(value)).sum::<usize>(),
+        Tree::List(values) => values.iter().map(count_objects).sum(),
+        Tree::Object(fields) => 1 + fields.iter().map(|(_, value)| count_objects(value)).sum::<usize>(),
         _ => 0,
     }
 }
 
-/// The tree with its `countdown`th object written the other way.
-fn bend(tree: Tree, countdown: &mut usize, way: fn(Fields) -> Tree) -> Tree {
+/// Returns the tree with `rewrite` applied to its `countdown`th object.
+fn rewrite_nth_object(tree: Tree, countdown: &mut usize, rewrite: fn(Fields) -> Tree) -> Tree {
     match tree {
         Tree::Object(fields) if *countdown == 0 => {
             *countdown = usize::MAX;
-            way(fields)
+            rewrite(fields)
         }
         Tree::Object(fields) => {
             *countdown -= 1;
-            Tree::Object(fields.into_iter().map(|(name, value)| (name, bend(value, countdown, way))).collect())
+            Tree::Object(fields.into_iter().map(|(name, value)| (name, rewrite_nth_object(value, countdown, rewrite))).collect())
         }
-        Tree::List(values) => Tree::List(values.into_iter().map(|value| bend(value, countdown, way)).collect()),
+        Tree::List(values) => Tree::List(values.into_iter().map(|value| rewrite_nth_object(value, countdown, rewrite)).collect()),
         other => other,
     }
 }
@@ -93,7 +92,7 @@ impl Serialize for Tree {
             Tree::Number(value) => s.serialize_u64(*value),
             Tree::Fraction(value) => s.serialize_f64(*value),
             Tree::Text(value) => s.serialize_str(value),
-            // In JSON an id is text.
+            // JSON encodes an ID as text.
             Tree::Bytes(value) if s.is_human_readable() => match value.as_slice().try_into() {
                 Ok(id) => schema::Cmid::from_bytes(id).serialize(s),
                 Err(_) => s.serialize_bytes(value),
@@ -107,7 +106,7 @@ impl Serialize for Tree {
             }
             Tree::Numbered(values) => {
                 let mut map = s.serialize_map(Some(values.len()))?;
-                values.iter().enumerate().try_for_each(|(place, value)| map.serialize_entry(&place, value))?;
+                values.iter().enumerate().try_for_each(|(index, value)| map.serialize_entry(&index, value))?;
                 map.end()
             }
         }

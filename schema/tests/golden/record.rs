@@ -1,4 +1,4 @@
-//! What is stored. MessagePack alone: nobody else reads it.
+//! Samples of stored records, which use only MessagePack.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -14,7 +14,7 @@ thread_local! {
     static SEEN: RefCell<BTreeSet<Table>> = const { RefCell::new(BTreeSet::new()) };
 }
 
-/// The value, and where it lies: a key that changes would lose the row.
+/// Checks the value and the key. A changed key would make existing rows unreachable.
 pub fn check<R: Record + PartialEq>(name: &str, sample: &R) {
     SEEN.with_borrow_mut(|seen| seen.insert(R::TABLE));
     files::check_msgpack("record", name, sample);
@@ -23,10 +23,10 @@ pub fn check<R: Record + PartialEq>(name: &str, sample: &R) {
 }
 
 #[test]
-fn every_record_is_written_read_and_found_as_ever() {
-    said();
-    places();
-    people();
+fn record_values_and_keys_match_the_golden_files() {
+    history();
+    rooms_and_metadata();
+    users();
     accounts();
     features();
     markers();
@@ -38,7 +38,7 @@ fn every_record_is_written_read_and_found_as_ever() {
     });
 }
 
-fn said() {
+fn history() {
     let message = EventBody::Message(schema::event::Message { text: TEXT.into(), reply: Some(1), origin: None, ..Default::default() });
     check("history_row", &HistoryRow(event(4097, 4000, message)));
     check("history_row_erased", &HistoryRow(event(4096, 4000, EventBody::Erased)));
@@ -51,7 +51,7 @@ fn said() {
     check("request_key", &RequestKey { room: room(), user: ann(), cmid: cmid(), seq: 42, at: AT });
 }
 
-fn places() {
+fn rooms_and_metadata() {
     let (room, slot) = (room(), SlotId(255));
     check("member_row", &MemberRow { room, user: bob(), role: Role::Guest, seq: 5 });
     check("room_row", &RoomRow { room, kind: RoomKind::Direct, pair: Some((ann(), bob())) });
@@ -68,14 +68,14 @@ fn places() {
     check("installation_of_many_slots", &Installation { id: installation(), created_at: AT, slots: 4_096 });
     check(
         "group_invite",
-        &GroupInvite { installation: installation(), by: "10.0.0.1:7000".into(), token: "hubbub-join 10.0.0.1:7000 0a f0".into() },
+        &ClusterInvite { installation: installation(), by: "10.0.0.1:7000".into(), token: "hubbub-join 10.0.0.1:7000 0a f0".into() },
     );
     check("last_grant", &LastGrant { grant: 1 << 40 });
     check("active_day", &ActiveDay { day: 20_778, hashed_by: 0xab << 56, registers: vec![0, 1, 51].into() });
     check("import_cursor", &ImportCursor { name: "0f".repeat(32), lines: 18_341, head: 18_342 });
 }
 
-fn people() {
+fn users() {
     let user = ann();
     check("user", &User { id: user, name: "Ann".into(), display: "Ann B.".into(), admin: true, created_at: AT, last_seen: Some(AT) });
     check("username", &Username { name: "Ann".into(), user });
@@ -97,7 +97,7 @@ fn people() {
             previous: None,
         },
     );
-    let previous = Some(Previous { token_hash: [0xcd; 32], salt: [0xef; 32], at: AT });
+    let previous = Some(PreviousToken { token_hash: [0xcd; 32], salt: [0xef; 32], at: AT });
     check(
         "login_rotated",
         &Login {
@@ -117,7 +117,7 @@ fn people() {
     );
     let (id, code_hash, note, made_by) = (schema::InviteId::from_bytes([0xab; 16]), [0xab; 32], "for Bob".into(), Some(ann()));
     check("invite", &Invite { id, code_hash, note, made_by, created_at: AT, expires_at: AT + 1, uses: 1, uses_max: 2 });
-    check("disabled", &Disabled { user, since: AT });
+    check("disabled", &DisabledAccount { user, since: AT });
     check("revocation", &Revocation { login: login(), user, until: AT });
     check("signing_key", &SigningKey { kid: "k1".into(), pkcs8: vec![0x30, 0x2e, 0x02, 0x01], created_at: AT, retired_at: Some(AT) });
 }
@@ -159,6 +159,6 @@ fn markers() {
     check("marker", &Marker { user, room, seq: 41, ordinal: 30 });
     check("receipt", &Receipt { room, user, seq: 40, delivered: 41 });
     check("draft_row", &DraftRow { user, room, text: TEXT.into(), unread_from: Some(3) });
-    check("chosen", &Chosen { user, status: schema::client::Status::Invisible });
+    check("chosen", &ChosenStatus { user, status: schema::client::Status::Invisible });
     check("mention_row", &MentionRow { user, room, seq: 42 });
 }

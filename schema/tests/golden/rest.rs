@@ -1,4 +1,4 @@
-//! The bodies of the REST API. JSON alone: nothing else speaks it.
+//! Samples of REST bodies, which use only JSON.
 
 use schema::client::Status;
 use schema::rest::*;
@@ -10,13 +10,13 @@ use super::files;
 use super::sample::*;
 use super::server::{bare_room_state, room_state};
 
-/// The folder is read back type by type: several files may be of one.
+/// Checks one sample. A type may have several files.
 fn check<T: Serialize + DeserializeOwned + PartialEq>(name: &str, sample: &T) {
     files::check_json("rest", name, sample);
 }
 
 #[test]
-fn every_body_that_is_asked_is_written_and_read_as_ever() {
+fn request_bodies_match_the_golden_files() {
     let (name, password, device, label) = ("Ann".to_owned(), "correct horse".to_owned(), device(), "Firefox on Linux".to_owned());
     check(
         "sign_up",
@@ -50,7 +50,7 @@ fn every_body_that_is_asked_is_written_and_read_as_ever() {
 }
 
 #[test]
-fn every_body_that_is_told_about_people_is_written_and_read_as_ever() {
+fn user_response_bodies_match_the_golden_files() {
     let tokens = Tokens { user: ann(), login: login(), access: "jwt".into(), expires_in_s: 600, refresh: Some("hr_token".into()) };
     check("tokens_of_a_browser", &Tokens { refresh: None, ..tokens.clone() });
     check("tokens", &tokens);
@@ -84,7 +84,7 @@ fn every_body_that_is_told_about_people_is_written_and_read_as_ever() {
 }
 
 #[test]
-fn every_body_that_is_told_about_rooms_is_written_and_read_as_ever() {
+fn room_response_bodies_match_the_golden_files() {
     check("rooms", &Rooms { rooms: vec![room_state(), bare_room_state()] });
     let entry = MemberEntry { user: bob(), role: Role::Guest };
     check("members", &Members { members: vec![entry.clone()], cursor: Some("c".into()) });
@@ -96,7 +96,7 @@ fn every_body_that_is_told_about_rooms_is_written_and_read_as_ever() {
     let marks = vec![event(5, 1, EventBody::Pin { target: 3, on: true })];
     check("pins", &Pins { events: events.clone(), marks: marks.clone(), cursor: Some("c".into()) });
     check("page", &Page { room: room(), from: 3, to: 3, head: 41, ordinal: 30, events, marks });
-    check("landed", &Landed { room: room(), cmid: cmid(), seq: 42, ordinal: 31, at: AT });
+    check("landed", &Committed { room: room(), cmid: cmid(), seq: 42, ordinal: 31, at: AT });
     let entry = ReceiptEntry { user: bob(), seq: 40, delivered: 41 };
     check("receipts", &Receipts { receipts: vec![entry.clone()], cursor: None });
     check("receipt_entry", &entry);
@@ -109,7 +109,7 @@ fn every_body_has_a_golden_file() {
     let bodies: Vec<&str> = names
         .filter(|name| name.starts_with(|c: char| c.is_ascii_uppercase()) && name.bytes().all(|b| b.is_ascii_alphanumeric()))
         .collect();
-    assert!(bodies.len() > 25, "the bodies are found by their spelling: {bodies:?}");
+    assert!(bodies.len() > 25, "too few body types were found in the source: {bodies:?}");
     for body in bodies {
         let mut file = String::new();
         for letter in body.chars() {

@@ -1,10 +1,10 @@
-//! The values that the samples are made of: one person, one room, always the same.
+//! Fixed values from which the samples are built.
 
 use schema::{Cmid, DeviceId, InstallationId, LoginId, RoomId, UserId};
 use schema::{Event, EventBody};
 use uuid::Uuid;
 
-/// A UUIDv7 of a fixed time, told apart by its last byte.
+/// A UUIDv7 with a fixed time, distinguished by its last byte.
 fn id(number: u8) -> Uuid {
     let mut bytes = *uuid::uuid!("01937b2c-4e5f-7a6b-8c7d-9eafb0c1d200").as_bytes();
     bytes[15] = number;
@@ -41,7 +41,7 @@ pub fn installation() -> InstallationId {
 
 pub const AT: u64 = 1_732_181_400_000;
 
-/// Text that a careless writer would spoil.
+/// Text that needs careful escaping.
 pub const TEXT: &str = "héllo <@01937b2c-4e5f-7a6b-8c7d-9eafb0c1d202>, \"quoted\" \\ 👋🏽\n```rust\nlet x = 1;\n```";
 
 pub fn event(seq: u64, ordinal: u64, body: EventBody) -> Event {

@@ -1,4 +1,4 @@
-//! What a node says.
+//! Samples of server events.
 
 use schema::client::Status;
 use schema::server::*;
@@ -96,16 +96,16 @@ pub fn events() -> Vec<(&'static str, ServerEvent)> {
 }
 
 #[test]
-fn every_server_event_is_written_and_read_as_ever() {
+fn server_events_match_the_golden_files() {
     let samples = events();
     for (name, event) in &samples {
         files::check("server", name, event);
     }
-    files::all_read::<ServerEvent>("server", &samples.iter().map(|(name, _)| *name).collect::<Vec<_>>());
+    files::check_all_decode::<ServerEvent>("server", &samples.iter().map(|(name, _)| *name).collect::<Vec<_>>());
 }
 
 #[test]
-fn every_error_code_reads_as_ever() {
+fn error_and_close_codes_match_the_golden_files() {
     let texts: Vec<&str> = ErrorCode::ALL.iter().map(|code| code.text()).collect();
     let codes = ErrorCode::ALL.iter().map(|code| (code.number(), code.text().to_owned()));
     let (added, released): (Vec<_>, Vec<_>) = codes.partition(|(number, _)| matches!(number, 1010 | 1110..=1112));

@@ -1,5 +1,5 @@
-//! Bytes from outside: every decoder reads what it wrote, refuses what is wrong in a sentence, and survives noise.
+//! Tests with untrusted input. Every decoder must round-trip, reject invalid input with a clear error and survive random bytes.
 
 mod decoders;
-mod made;
 mod round_trip;
+mod strategies;

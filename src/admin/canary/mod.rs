@@ -3,8 +3,8 @@
 //! Each node has a canary user and a room of its own. Per `canary.every_ms`, a node opens two short connections, stores two messages and
 //! sends two signals, whatever the cluster's size.
 
+mod connection;
 mod core;
-mod line;
 mod probe;
 mod responder;
 mod schedule;
@@ -22,34 +22,34 @@ use schema::{ClientEvent, Cmid, DeviceId, InstallationId, LoginId, RoomId, RoomK
 use sha2::{Digest, Sha256};
 use uuid::Uuid;
 
-use self::line::Line;
+use self::connection::Connection;
 use self::schedule::Peer;
 use crate::auth::{Auth, Identity};
-use crate::edge::Lots;
+use crate::edge::IoWorkers;
 
 /// Interval between reconnects, and between pings.
-const AGAIN: Duration = Duration::from_secs(5);
+const RECONNECT_INTERVAL: Duration = Duration::from_secs(5);
 /// Well below the time after which a node that still uses the shared room counts a loss.
 const LEVEL_POLL: Duration = Duration::from_secs(1);
 const KIND: &str = "canary";
 
 pub struct Canary {
     pub auth: Auth,
-    pub lots: Weak<Lots>,
+    pub workers: Weak<IoWorkers>,
     pub member: Arc<Member>,
     pub installation: InstallationId,
-    pub every: Duration,
+    pub interval: Duration,
 }
 
-/// Whether this is no person but the canary of some installation.
+/// Returns whether the user is the canary of any installation.
 pub fn is_canary(user: UserId) -> bool {
-    is_of_1970(user.0)
+    has_zero_timestamp(user.0)
 }
-pub fn is_its_room(room: RoomId) -> bool {
-    is_of_1970(room.0)
+pub fn is_canary_room(room: RoomId) -> bool {
+    has_zero_timestamp(room.0)
 }
-/// See `Canary::id`: accounts and people's rooms are younger.
-fn is_of_1970(id: Uuid) -> bool {
+/// `Canary::id` uses timestamp 0, which real accounts and rooms never have.
+fn has_zero_timestamp(id: Uuid) -> bool {
     id.as_bytes()[..6] == [0; 6]
 }
 
@@ -92,13 +92,13 @@ impl Canary {
     }
 
     /// Opens a connection to this node and sends `hello`.
-    async fn connect(&self, user: UserId) -> anyhow::Result<Line> {
-        let lots = self.lots.upgrade().context("the node is stopping")?;
-        let mut line = Line::open(&lots).await?;
+    async fn connect(&self, user: UserId) -> anyhow::Result<Connection> {
+        let workers = self.workers.upgrade().context("the node is stopping")?;
+        let mut connection = Connection::open(&workers).await?;
         let identity = Identity { user, login: LoginId(Uuid::now_v7()), device: DeviceId(Uuid::now_v7()) };
-        let hello = Hello { token: Some(self.auth.own_token(identity)?), ticket: None, device: identity.device, resume: Vec::new() };
-        line.say(&ClientEvent::Hello(hello)).await?;
-        Ok(line)
+        let hello = Hello { token: Some(self.auth.internal_token(identity)?), ticket: None, device: identity.device, resume: Vec::new() };
+        connection.send(&ClientEvent::Hello(hello)).await?;
+        Ok(connection)
     }
 
     /// The canary user and room of a node.
@@ -106,9 +106,9 @@ impl Canary {
         (UserId(self.id(&format!("user {node}"))), RoomId(self.id(&format!("room {node}"))))
     }
 
-    /// The same on all nodes of an installation, in the form that a client's own ids have; no account has it.
-    fn id(&self, what: &str) -> Uuid {
-        let digest = Sha256::new().chain_update("hubbub canary").chain_update(what).chain_update(self.installation.0).finalize();
+    /// Derives an ID that is the same on all nodes of an installation. It has the form of a client's IDs, but no account has it.
+    fn id(&self, name: &str) -> Uuid {
+        let digest = Sha256::new().chain_update("hubbub canary").chain_update(name).chain_update(self.installation.0).finalize();
         let mut random = [0; 10];
         random.copy_from_slice(&digest[..10]);
         uuid::Builder::from_unix_timestamp_millis(0, &random).into_uuid()

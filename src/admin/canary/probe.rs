@@ -8,23 +8,23 @@ use schema::{ServerEvent, UserId};
 use tokio::time::{Instant, MissedTickBehavior, sleep, timeout};
 use uuid::Uuid;
 
-use super::core::LOST_US;
-use super::line::Line;
+use super::connection::Connection;
+use super::core::LOSS_TIMEOUT_US;
 use super::responder::room_name;
 use super::schedule::{Outcome, Peer, Schedule};
-use super::{AGAIN, Canary, KIND, post, series};
+use super::{Canary, KIND, RECONNECT_INTERVAL, post, series};
 
 const RECONNECT_AFTER: Duration = Duration::from_secs(1);
 
 impl Canary {
     pub(super) async fn probe_peers(&self) {
         let mut schedule = Schedule::new(self.node());
-        let mut rounds = tokio::time::interval_at(Instant::now() + AGAIN.min(self.every), self.every);
+        let mut rounds = tokio::time::interval_at(Instant::now() + RECONNECT_INTERVAL.min(self.interval), self.interval);
         rounds.set_missed_tick_behavior(MissedTickBehavior::Skip);
         loop {
             rounds.tick().await;
             // Numbered by the wall clock, so that nodes agree on the round whenever they started. Skew only makes the load less even.
-            let round = now_us() / self.every.as_micros() as u64;
+            let round = now_us() / self.interval.as_micros() as u64;
             let targets = schedule.targets(&self.peers(), round);
             let outcomes = join_all(targets.iter().map(|peer| self.probe(*peer))).await;
             let peers = self.peers();
@@ -47,35 +47,35 @@ impl Canary {
             }
         };
         // After a timeout, `outcome` says how far the probe got.
-        _ = timeout(Duration::from_micros(LOST_US), attempts).await;
+        _ = timeout(Duration::from_micros(LOSS_TIMEOUT_US), attempts).await;
         outcome
     }
 
     /// Fails if the connection ends before the outcome is final.
     async fn attempt(&self, peer: Peer, outcome: &mut Outcome) -> anyhow::Result<()> {
         let (user, room) = self.ids_of(peer.node);
-        let Some(mut line) = self.connect_or_skip(user).await else {
+        let Some(mut connection) = self.connect_or_skip(user).await else {
             *outcome = Outcome::Skipped;
             return Ok(());
         };
-        let ready = line.wait_for(|event| if let ServerEvent::Ready(ready) = event { Some(ready) } else { None }).await?;
+        let ready = connection.wait_for(|event| if let ServerEvent::Ready(ready) = event { Some(ready) } else { None }).await?;
         match ready.rooms.iter().find(|state| state.room == room && state.settings.name == room_name(peer.incarnation)) {
             None => *outcome = Outcome::Skipped,
             Some(state) => {
                 *outcome = Outcome::Unanswered;
                 let (nonce, sent_at) = (Uuid::now_v7().to_string(), Instant::now());
-                line.say(&post(1, room, state.head, nonce.clone())).await?;
+                connection.send(&post(1, room, state.head, nonce.clone())).await?;
                 let is_reply = |event| matches!(event, ServerEvent::Signal(signal) if signal.kind == KIND && signal.data == nonce);
-                line.wait_for(|event| is_reply(event).then_some(())).await?;
+                connection.wait_for(|event| is_reply(event).then_some(())).await?;
                 *outcome = Outcome::Answered(sent_at.elapsed());
             }
         }
-        line.close().await;
+        connection.close().await;
         Ok(())
     }
 
     /// A local socket failure says nothing about the peer.
-    async fn connect_or_skip(&self, user: UserId) -> Option<Line> {
+    async fn connect_or_skip(&self, user: UserId) -> Option<Connection> {
         self.connect(user).await.inspect_err(|error| tracing::debug!(%error, "canary probe skipped")).ok()
     }
 }

@@ -8,7 +8,7 @@ use schema::client::{Ping, Settings};
 use schema::{ClientEvent, Cmid, EventBody, RoomSettings, ServerEvent};
 use uuid::Uuid;
 
-use super::{AGAIN, Canary, create, reply};
+use super::{Canary, RECONNECT_INTERVAL, create, reply};
 
 pub fn room_name(incarnation: u64) -> String {
     format!("canary {incarnation}")
@@ -22,21 +22,21 @@ impl Canary {
             {
                 tracing::debug!(%error, "canary responder reconnecting");
             }
-            tokio::time::sleep(AGAIN).await;
+            tokio::time::sleep(RECONNECT_INTERVAL).await;
         }
     }
 
     async fn answer_until_disconnected(&self) -> anyhow::Result<()> {
         let ((user, room), incarnation) = (self.ids_of(self.node()), self.incarnation());
         let name = room_name(incarnation);
-        let mut line = self.connect(user).await?;
-        let mut pings = tokio::time::interval(AGAIN);
+        let mut connection = self.connect(user).await?;
+        let mut pings = tokio::time::interval(RECONNECT_INTERVAL);
         loop {
             let event = tokio::select! {
-                event = line.hear() => event.context("the connection closed")?,
+                event = connection.recv() => event.context("the connection closed")?,
                 _ = pings.tick() => {
                     anyhow::ensure!(self.incarnation() == incarnation, "the node has a new incarnation");
-                    line.say(&ClientEvent::Ping(Ping { id: 0 })).await?;
+                    connection.send(&ClientEvent::Ping(Ping { id: 0 })).await?;
                     continue;
                 }
             };
@@ -45,7 +45,7 @@ impl Canary {
                 ServerEvent::Room(state) if state.room == room => Some(state),
                 ServerEvent::Event(event) if event.room == room => {
                     if let EventBody::Message(message) = &event.body {
-                        line.say(&reply(room, message.text.clone())).await?;
+                        connection.send(&reply(room, message.text.clone())).await?;
                     }
                     continue;
                 }
@@ -54,11 +54,11 @@ impl Canary {
                 _ => continue,
             };
             match state {
-                None => line.say(&create(room, name.clone())).await?,
+                None => connection.send(&create(room, name.clone())).await?,
                 Some(state) if state.settings.name != name => {
                     let settings = RoomSettings { name: name.clone(), ..RoomSettings::default() };
                     let rename = Settings { id: 2, room, cmid: Cmid(Uuid::now_v7()), after: state.head, prev: None, settings };
-                    line.say(&ClientEvent::Settings(rename)).await?;
+                    connection.send(&ClientEvent::Settings(rename)).await?;
                 }
                 Some(_) => {}
             }

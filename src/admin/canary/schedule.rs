@@ -133,7 +133,7 @@ mod tests {
     }
 
     #[test]
-    fn one_node_probes_nobody_and_two_probe_each_other() {
+    fn single_node_sends_no_probes_and_two_probe_each_other() {
         assert_eq!(simulate(1, 1, |_, _| ANSWERED), [[]]);
         assert_eq!(simulate(2, 1, |_, _| ANSWERED), [[(0, 1, false), (1, 0, false)]]);
     }

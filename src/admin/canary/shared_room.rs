@@ -8,7 +8,7 @@ use schema::client::Ping;
 use schema::{ClientEvent, EventBody, RoomId, ServerEvent, UserId};
 
 use super::core::Core;
-use super::{AGAIN, Canary, KIND, create, post, reply, series};
+use super::{Canary, KIND, RECONNECT_INTERVAL, create, post, reply, series};
 
 impl Canary {
     pub(super) async fn run_shared_room(&self) {
@@ -19,7 +19,7 @@ impl Canary {
             {
                 tracing::debug!(%error, "canary reconnecting");
             }
-            tokio::time::sleep(AGAIN).await;
+            tokio::time::sleep(RECONNECT_INTERVAL).await;
         }
     }
 
@@ -30,28 +30,28 @@ impl Canary {
 
     async fn exchange_until_disconnected(&self, core: &mut Core) -> anyhow::Result<()> {
         let (user, room) = (UserId(self.id("user")), RoomId(self.id("room")));
-        let mut line = self.connect(user).await?;
+        let mut connection = self.connect(user).await?;
         let (mut head, mut id) = (0, 0);
-        let mut posts = tokio::time::interval(self.every);
-        let mut checks = tokio::time::interval(AGAIN);
+        let mut posts = tokio::time::interval(self.interval);
+        let mut checks = tokio::time::interval(RECONNECT_INTERVAL);
         loop {
             tokio::select! {
-                event = line.hear() => {
+                event = connection.recv() => {
                     let Some(event) = event else { return Ok(()) };
                     match event {
                         ServerEvent::Ready(ready) => match ready.rooms.iter().find(|state| state.room == room) {
                             Some(state) => head = state.head,
-                            None => line.say(&create(room, "canary".into())).await?,
+                            None => connection.send(&create(room, "canary".into())).await?,
                         },
                         ServerEvent::Room(state) if state.room == room => head = head.max(state.head),
                         ServerEvent::Event(event) if event.room == room => {
                             head = head.max(event.seq);
-                            if let EventBody::Message(message) = &event.body && let Some(data) = core.heard(&message.text) {
-                                line.say(&reply(room, data)).await?;
+                            if let EventBody::Message(message) = &event.body && let Some(data) = core.on_message(&message.text) {
+                                connection.send(&reply(room, data)).await?;
                             }
                         }
                         ServerEvent::Signal(signal) if signal.room == room && signal.kind == KIND => {
-                            if let Some((node, took_us)) = core.answered(&signal.data, now_us()) {
+                            if let Some((node, took_us)) = core.on_reply(&signal.data, now_us()) {
                                 series::latency(node.to_string()).record(Duration::from_micros(took_us));
                                 // `increase()` misses the first loss unless the series starts at 0.
                                 series::lost(node).increment(0);
@@ -63,11 +63,11 @@ impl Canary {
                 }
                 _ = posts.tick(), if head > 0 => {
                     id += 1;
-                    line.say(&post(id, room, head, core.post(&self.others(), now_us()))).await?;
+                    connection.send(&post(id, room, head, core.post(&self.others(), now_us()))).await?;
                 }
                 _ = checks.tick() => {
-                    core.lost(&self.others(), now_us()).into_iter().for_each(|node| series::lost(node).increment(1));
-                    line.say(&ClientEvent::Ping(Ping { id: 0 })).await?;
+                    core.take_lost(&self.others(), now_us()).into_iter().for_each(|node| series::lost(node).increment(1));
+                    connection.send(&ClientEvent::Ping(Ping { id: 0 })).await?;
                 }
             }
         }

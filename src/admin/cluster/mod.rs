@@ -1,7 +1,7 @@
 //! Cluster status, membership history and cluster commands for operators.
 
-mod news;
-pub mod order;
+pub mod command;
+mod history;
 mod overview;
 
 use std::sync::Arc;
@@ -11,22 +11,23 @@ use cluster::Member;
 
 use crate::telemetry::date_time;
 
-pub use news::{News, tell};
+pub use history::{MembershipHistory, record_history};
 pub use overview::{NodeEntry, Overview, of as overview_of};
 
-/// Why no other node can be beside this one; `None`: it may have company.
-pub type Alone = Option<&'static str>;
+/// The reason why this node must run alone, or `None` if other nodes may join it.
+pub type StandaloneReason = Option<&'static str>;
 
-/// This node's group, for who is asked about it.
+/// The cluster state that admin commands use.
 #[derive(Clone)]
-pub struct Group {
+pub struct ClusterHandle {
     pub member: Arc<Member>,
-    pub alone: Alone,
-    pub news: Arc<News>,
+    pub alone: StandaloneReason,
+    /// Recent membership changes.
+    pub news: Arc<MembershipHistory>,
 }
 
-/// As people and programs read it, to the second.
-pub fn at(time: SystemTime) -> String {
+/// Formats a time as RFC 3339 in UTC, to the second.
+pub fn format_time(time: SystemTime) -> String {
     let seconds = time.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_secs();
     date_time(seconds * 1_000).replace(".000Z", "Z")
 }

@@ -1,35 +1,35 @@
-//! *Pure.* The group as an operator wants to see it, in numbers and in lines.
+//! Pure. The cluster status for operators, as data and as text.
 
 use std::fmt;
 
-use cluster::membership::GroupStatus;
+use cluster::membership::ClusterStatus;
 use cluster::{NodeId, Status};
 use serde::{Deserialize, Serialize};
 
-use super::news::Happened;
+use super::history::MembershipEvent;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Overview {
-    /// Who says this.
+    /// The reporting node.
     pub node: u64,
-    /// Nobody, without a quorum.
+    /// `None` without a quorum.
     pub leader: Option<u64>,
     /// RFC 3339, in UTC.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub no_quorum_since: Option<String>,
     /// Rises with every election.
     pub term: u64,
-    /// Of the table; the same on all nodes that know all.
+    /// The table's version, which is the same on all up-to-date nodes.
     pub version: u64,
     pub slots: usize,
-    /// On their way from one node to another.
+    /// The number of slots that are moving between nodes.
     pub moving: usize,
-    /// As many may be.
+    /// Maximum concurrent slot moves.
     pub at_once: usize,
     pub nodes: Vec<NodeEntry>,
-    /// The last things that happened while that node ran, the oldest first.
+    /// The latest membership events since the reporting node started, oldest first.
     #[serde(default)]
-    pub news: Vec<Happened>,
+    pub news: Vec<MembershipEvent>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -41,12 +41,12 @@ pub struct NodeEntry {
     pub status: Status,
     pub votes: bool,
     pub slots: usize,
-    /// Of its program; empty: it is not known, as of one that was started while an older one led.
+    /// The node's software version. Empty if unknown, as for a node that started while an older release was the leader.
     #[serde(default)]
     pub release: String,
 }
 
-pub fn of(status: &GroupStatus) -> Overview {
+pub fn of(status: &ClusterStatus) -> Overview {
     let state = &status.state;
     let entry = |(id, node): (&NodeId, &cluster::Node)| NodeEntry {
         node: id.0,
@@ -55,13 +55,13 @@ pub fn of(status: &GroupStatus) -> Overview {
         weight: node.spec.weight,
         status: node.status,
         votes: status.voters.contains(id),
-        slots: state.owned_by(*id),
+        slots: state.slot_count_of(*id),
         release: node.spec.release.clone(),
     };
     Overview {
         node: status.node.0,
         leader: status.leader.map(|leader| leader.0),
-        no_quorum_since: status.no_quorum_since.map(super::at),
+        no_quorum_since: status.no_quorum_since.map(super::format_time),
         term: status.term,
         version: state.version,
         slots: state.slots.len(),
@@ -98,7 +98,7 @@ impl fmt::Display for Overview {
         if self.at_once == 0 {
             writeln!(out, "moves are paused; resume them with `hubbub cluster rebalance`")?;
         }
-        for Happened { at, node, what } in &self.news {
+        for MembershipEvent { at, node, what } in &self.news {
             writeln!(out, "{at}  node {node} {what}")?;
         }
         match (&self.no_quorum_since, self.leader) {
@@ -117,7 +117,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_person_sees_who_leads_and_who_is_down() {
+    fn status_text_shows_the_leader_and_down_nodes() {
         let entry = |node, status, votes, slots| NodeEntry {
             node,
             address: format!("n{node}:7000"),
@@ -129,7 +129,7 @@ mod tests {
             release: "0.1.0".into(),
         };
         let nodes = vec![entry(1, Status::Active, true, 256), entry(12, Status::Down, false, 0)];
-        let news = vec![Happened { at: "2026-01-01T00:00:00Z".into(), node: 12, what: "is down".into() }];
+        let news = vec![MembershipEvent { at: "2026-01-01T00:00:00Z".into(), node: 12, what: "is down".into() }];
         let mut overview = Overview {
             node: 1,
             leader: Some(1),
@@ -151,7 +151,7 @@ mod tests {
         assert!(overview.to_string().contains("moves are paused"));
         overview.leader = None;
         assert!(overview.to_string().contains("no leader"));
-        overview.no_quorum_since = Some(super::super::at(std::time::UNIX_EPOCH));
+        overview.no_quorum_since = Some(super::super::format_time(std::time::UNIX_EPOCH));
         assert!(overview.to_string().contains("no quorum since 1970-01-01T00:00:00Z"));
     }
 }

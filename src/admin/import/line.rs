@@ -1,4 +1,4 @@
-//! Pure. Lines of a conversation file: one JSON object each (`ts`, `user`, `text`, `thread`), with its number in the file.
+//! Pure. Parses the lines of a conversation file. Each line is one JSON object with `ts`, `user`, `text` and `thread`.
 
 use features::transfer::read::time;
 use serde::{Deserialize, Serialize};
@@ -6,22 +6,22 @@ use sha2::{Digest, Sha256};
 
 pub use crate::telemetry::date_time;
 
-/// One thing that somebody said somewhere else.
+/// One imported message.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Line {
-    /// In the file, from 1.
+    /// The line number, from 1.
     pub number: u64,
-    /// When it was said: milliseconds since 1970.
+    /// The original time, in milliseconds since 1970.
     pub at: u64,
     pub user: String,
-    /// May be empty: what was said elsewhere may have been a picture.
+    /// May be empty, for example if the original message was a picture.
     pub text: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub thread: Option<String>,
 }
 
-/// Why a line cannot be taken, and which.
+/// An invalid line's number and the reason.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("line {number}: {why}")]
 pub struct BadLine {
@@ -29,9 +29,9 @@ pub struct BadLine {
     pub why: String,
 }
 
-/// A line as it stands in a file. What else stands in it is left alone.
+/// A line as it appears in a file. Unknown fields are ignored.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Written {
+pub struct RawLine {
     pub ts: String,
     pub user: String,
     pub text: String,
@@ -39,39 +39,38 @@ pub struct Written {
     pub thread: Option<String>,
 }
 
-/// Longest `thread` that is kept, bytes.
 const THREAD_BYTES_MAX: usize = 200;
 
 impl Line {
-    /// Reads one line of the file. Empty ones are none.
+    /// Parses one line of the file. Returns `None` for a blank line.
     pub fn read(number: u64, bytes: &[u8]) -> Result<Option<Self>, BadLine> {
         let bad = |why: String| BadLine { number, why };
         if bytes.iter().all(u8::is_ascii_whitespace) {
             return Ok(None);
         }
-        let written: Written = schema::wire::from_json(bytes).map_err(|error| bad(in_line(&error.0)))?;
-        let at = time::parse(&written.ts.into()).map_err(bad)?;
-        if written.text.len() > schema::limits::TEXT_BYTES_MAX {
-            return Err(bad(format!("the text has {} bytes; the limit is {}", written.text.len(), schema::limits::TEXT_BYTES_MAX)));
+        let raw: RawLine = schema::wire::from_json(bytes).map_err(|error| bad(without_line_number(&error.0)))?;
+        let at = time::parse(&raw.ts.into()).map_err(bad)?;
+        if raw.text.len() > schema::limits::TEXT_BYTES_MAX {
+            return Err(bad(format!("the text has {} bytes; the limit is {}", raw.text.len(), schema::limits::TEXT_BYTES_MAX)));
         }
-        // A room refuses it, and would stop the import there.
-        if written.text.contains('\0') {
+        // A room would reject the text, which would stop the import at this line.
+        if raw.text.contains('\0') {
             return Err(bad("the text has a NUL character".to_owned()));
         }
-        if written.thread.as_ref().is_some_and(|thread| thread.len() > THREAD_BYTES_MAX) {
+        if raw.thread.as_ref().is_some_and(|thread| thread.len() > THREAD_BYTES_MAX) {
             return Err(bad(format!("the thread id is longer than {THREAD_BYTES_MAX} bytes")));
         }
-        crate::auth::check_username(&written.user).map_err(|error| bad(error.to_string()))?;
-        // Nothing but spaces says as much as nothing, which is what a picture leaves.
-        let text = if written.text.trim().is_empty() { String::new() } else { written.text };
-        Ok(Some(Self { number, at, user: written.user, text, thread: written.thread }))
+        crate::auth::check_username(&raw.user).map_err(|error| bad(error.to_string()))?;
+        // Whitespace-only text is treated as empty, like the text of a picture.
+        let text = if raw.text.trim().is_empty() { String::new() } else { raw.text };
+        Ok(Some(Self { number, at, user: raw.user, text, thread: raw.thread }))
     }
 }
 
-/// The reader counts lines too, and to it every line is the first.
-fn in_line(why: &str) -> String {
+/// Removes the JSON parser's line number from an error, because it is always 1.
+fn without_line_number(why: &str) -> String {
     match why.rsplit_once(" at line ") {
-        Some((what, place)) => match place.split_once(" column ") {
+        Some((what, position)) => match position.split_once(" column ") {
             Some((_, column)) => format!("{what} (column {column})"),
             None => what.to_owned(),
         },
@@ -79,10 +78,10 @@ fn in_line(why: &str) -> String {
     }
 }
 
-/// The name of an import: of this room, and of the file's first 64 KiB (unpacked).
-pub fn import_name(workspace: &str, room: &str, beginning: &[u8]) -> String {
+/// Derives an import's name from its room and the first 64 KiB of the decompressed file.
+pub fn import_name(workspace: &str, room: &str, prefix: &[u8]) -> String {
     let mut hash = Sha256::new();
-    for part in [workspace.as_bytes(), b"\0", room.as_bytes(), b"\0", &beginning[..beginning.len().min(64 * 1024)]] {
+    for part in [workspace.as_bytes(), b"\0", room.as_bytes(), b"\0", &prefix[..prefix.len().min(64 * 1024)]] {
         hash.update(part);
     }
     hash.finalize().iter().map(|byte| format!("{byte:02x}")).collect()
@@ -102,7 +101,7 @@ mod tests {
     }
 
     #[test]
-    fn a_bad_line_is_named_by_its_number() {
+    fn errors_include_the_line_number() {
         let line = Line::read(3, br#"{"ts":"2019-06-30T12:00:00","user":"Ann","text":"hi","thread":"1","more":true}"#).unwrap().unwrap();
         assert_eq!((line.user.as_str(), line.thread.as_deref()), ("Ann", Some("1")));
         let error = Line::read(4, br#"{"ts":"2019-06-30T12:00:00","user":"Ann"}"#).unwrap_err();
@@ -113,6 +112,6 @@ mod tests {
         let nul = Line::read(8, br#"{"ts":"2019-06-30T12:00:00","user":"ann","text":"a\u0000b"}"#).unwrap_err();
         assert_eq!(nul.to_string(), "line 8: the text has a NUL character");
         let spaces = Line::read(9, br#"{"ts":"2019-06-30T12:00:00","user":"ann","text":" \n "}"#).unwrap().unwrap();
-        assert_eq!(spaces.text, "", "a room takes an import's empty text, and refuses spaces");
+        assert_eq!(spaces.text, "", "a room accepts empty imported text but rejects whitespace");
     }
 }

@@ -3,15 +3,15 @@
 //! A line's cmid follows from the import's name and the line number, and a stored cursor records the last imported line. Repeating a
 //! batch, even after a crash, therefore adds nothing twice.
 
+pub mod export;
 pub mod line;
-pub mod said;
 
 use std::collections::HashMap;
 
 use actors::Node;
 use features::transfer::BatchWriter;
 use features::{Host, Rejected};
-use schema::client::Act;
+use schema::client::RoomCommand;
 use schema::event::Origin;
 use schema::limits::TEXT_BYTES_MAX;
 use schema::record::ImportCursor;
@@ -27,23 +27,22 @@ const CHUNK_LINES: usize = 64;
 /// The account that owns the rooms that imports create.
 const OWNER: &str = "importer";
 
-/// Some lines of one import, in the file's order.
+/// Consecutive lines of one import, in file order.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Batch {
     /// The same for every batch and every run of one file into one room (`line::import_name`).
     pub import: String,
     pub room: String,
-    /// In which workspace the room is, or is made.
+    /// The workspace that contains the room, or in which it is created.
     pub workspace: String,
     pub lines: Vec<Line>,
 }
 
-/// How far an import is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Progress {
     pub room: RoomId,
-    /// The last line that is in the room for good.
+    /// The number of the last committed line.
     pub lines: u64,
 }
 
@@ -61,8 +60,10 @@ pub enum Error {
     Auth(#[from] crate::auth::Error),
     #[error("the room refused line {line}: {message}")]
     Refused { line: u64, code: ErrorCode, message: String },
+    /// The workspace or channel could not be created.
     #[error("cannot create the import's workspace or channel: {0}")]
     Place(String),
+    /// The same import is running concurrently.
     #[error("another import of the same file into the same room is running; wait for it to finish")]
     Beside,
 }
@@ -88,7 +89,7 @@ impl Importer<'_> {
                 let author = accounts.get_or_create(&line.user).await?;
                 writer.add_member(author).await.map_err(room_error)?;
                 let (text, origin) = (accounts.resolve_mentions(&line.text).await?, Origin { at: line.at, thread: line.thread.clone() });
-                posts.push((line.number, author, Act::Post { text, reply: None, origin: Some(origin) }));
+                posts.push((line.number, author, RoomCommand::Post { text, reply: None, origin: Some(origin) }));
                 cursor.lines = line.number;
             }
             cursor.head = match writer.post(&batch.import, posts).await.map_err(room_error)? {
@@ -130,7 +131,7 @@ impl Accounts<'_> {
 
     async fn get_or_create(&mut self, name: &str) -> Result<UserId, Error> {
         if !self.by_name.contains_key(name) {
-            self.by_name.insert(name.to_owned(), self.auth.imported(name).await?);
+            self.by_name.insert(name.to_owned(), self.auth.ensure_imported_user(name).await?);
         }
         Ok(self.by_name[name])
     }

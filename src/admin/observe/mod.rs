@@ -1,5 +1,4 @@
-//! What an operator sees of all nodes from one of them: how they are (`hubbub top`), and where a message was (`hubbub trace`); and how
-//! traces leave for a collector.
+//! Cluster-wide views from any one node: status and load (`hubbub top`), message traces (`hubbub trace`), and trace export.
 
 pub mod board;
 mod console;
@@ -14,28 +13,28 @@ use parking_lot::Mutex;
 pub use crate::telemetry::sums;
 pub use crate::telemetry::traces::{Collector, export, journey, root, traceparent};
 pub use board::Board;
-pub use console::{Late, router};
+pub use console::{ObserverCell, router};
 
 use crate::admin::canary;
-use board::{Look, NAMES, between};
+use board::{NAMES, Sample, between};
 
-/// Rates are those since the look before; from one that is older nothing can be told of now.
-const LOOK_MS_MAX: u64 = 10_000;
-const FIRST_LOOK: Duration = Duration::from_millis(500);
+/// Rates are computed since the previous sample. An older sample says nothing about the current load.
+const SAMPLE_AGE_MS_MAX: u64 = 10_000;
+const FIRST_SAMPLE_INTERVAL: Duration = Duration::from_millis(500);
 
-/// Looks at all nodes, and remembers the last look for whoever asks next.
+/// Samples the metrics of all nodes, and keeps the last sample for the next caller.
 #[derive(Clone)]
 pub struct Observer {
     node: Node,
     member: Option<Arc<Member>>,
-    last: Arc<Mutex<Option<Look>>>,
+    last: Arc<Mutex<Option<Sample>>>,
 }
 
 impl Observer {
-    /// `member`: none on data that no node runs on.
+    /// `member` is `None` for offline data.
     pub fn new(node: Node, member: Option<Arc<Member>>) -> Self {
-        // So that they are shown before anything was exported.
-        let _ = crate::telemetry::traces::counted();
+        // Registers the export counters, so that they appear before the first export.
+        let _ = crate::telemetry::traces::export_counters();
         Self { node, member, last: Arc::default() }
     }
     pub fn node(&self) -> &Node {
@@ -43,19 +42,19 @@ impl Observer {
     }
 
     pub async fn board(&self) -> Board {
-        let recent = self.last.lock().clone().filter(|look| now_ms().saturating_sub(look.at_ms) < LOOK_MS_MAX);
+        let recent = self.last.lock().clone().filter(|sample| now_ms().saturating_sub(sample.at_ms) < SAMPLE_AGE_MS_MAX);
         let before = match recent {
-            Some(look) => look,
+            Some(sample) => sample,
             None => {
-                let first = self.look().await;
-                tokio::time::sleep(FIRST_LOOK).await;
+                let first = self.sample().await;
+                tokio::time::sleep(FIRST_SAMPLE_INTERVAL).await;
                 first
             }
         };
-        let after = self.look().await;
-        let group = self.member.as_ref().map(|member| crate::admin::cluster::overview_of(&member.membership().status()));
-        let board = between(&before, &after, group.as_ref());
-        // Two who look at the same time would leave each other nothing to count.
+        let after = self.sample().await;
+        let overview = self.member.as_ref().map(|member| crate::admin::cluster::overview_of(&member.membership().status()));
+        let board = between(&before, &after, overview.as_ref());
+        // If every call replaced the sample, concurrent callers would leave each other no interval to measure.
         let mut last = self.last.lock();
         if last.as_ref().is_none_or(|last| after.at_ms.saturating_sub(last.at_ms) >= 900) {
             *last = Some(after);
@@ -63,9 +62,9 @@ impl Observer {
         board
     }
 
-    async fn look(&self) -> Look {
-        let mut nodes = self.node.figures(&NAMES).await;
-        nodes.iter_mut().for_each(|node| node.rooms.retain(|(room, _)| !canary::is_its_room(*room)));
-        Look { at_ms: now_ms(), nodes }
+    async fn sample(&self) -> Sample {
+        let mut nodes = self.node.node_metrics(&NAMES).await;
+        nodes.iter_mut().for_each(|node| node.rooms.retain(|(room, _)| !canary::is_canary_room(*room)));
+        Sample { at_ms: now_ms(), nodes }
     }
 }

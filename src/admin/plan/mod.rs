@@ -1,22 +1,25 @@
-//! `hubbub plan`: what a crowd takes, from what was measured here. How it is reckoned, and why so: `core.rs`.
+//! `hubbub plan`: estimates the resources that a load needs, from local measurements. `core.rs` explains the method.
 //!
 //! ```text
-//! watch.rs   reads a running node's counters     record.rs   pure: keeps them, as stretches
-//! stored.rs  asks how much there is in the store  run.rs     pure: the report of a load run as the same
-//! core.rs    pure: from stretches to prices, from prices to nodes     fit.rs   pure: what each kind of work costs, and how sure
-//! answer.rs  pure: what is asked, and the answer for people
+//! sampler.rs   samples a running node's counters
+//! history.rs   pure: stores the samples as intervals
+//! run.rs       pure: converts a load test report to intervals
+//! stored.rs    measures the store's content
+//! fit.rs       pure: fits the cost of each kind of work, with its uncertainty
+//! core.rs      pure: intervals to a cost model, and the model to a node count
+//! answer.rs    pure: the request, and the estimate as text
 //! ```
 
-mod answer;
 mod core;
+mod estimate;
 mod fit;
-mod record;
+mod history;
 mod run;
+mod sampler;
 mod stored;
-mod watch;
 
-pub use self::core::{Bounds, Machine, Measured, Stored};
-pub use answer::{Asked, MEASURE, check, plan};
+pub use self::core::{Machine, Measurements, NodeLimits, StoreUsage};
+pub use estimate::{MEASURE_COMMAND, PlanRequest, check, plan};
 pub use run::read;
+pub use sampler::UsageSampler;
 pub use stored::messages;
-pub use watch::Watch;

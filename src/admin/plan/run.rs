@@ -1,24 +1,24 @@
-//! Pure. The report of a load run, as `hubbub-bench --json` writes it, as what each of its nodes was through. Knows of it what it needs.
+//! Pure. Converts a `hubbub-bench --json` report to per-node measurements. Only the fields needed for that are parsed.
 
 use std::collections::BTreeMap;
 
 use serde::Deserialize;
 
-use super::core::{Machine, Measured, Stretch};
+use super::core::{Interval, Machine, Measurements};
 
-/// The system counts a process's time in hundredths of a second: over so many seconds nobody sees that.
-const STRETCH: usize = 5;
+/// The kernel counts CPU time in hundredths of a second, which is negligible over this many seconds.
+const INTERVAL_S: usize = 5;
 
 #[derive(Deserialize)]
 struct Report {
-    machine: Seen,
+    machine: ReportMachine,
     server: Server,
     phases: Vec<Phase>,
-    timeline: Vec<Moment>,
+    timeline: Vec<Sample>,
 }
 
 #[derive(Deserialize)]
-struct Seen {
+struct ReportMachine {
     processors: u32,
     memory_bytes: u64,
 }
@@ -41,61 +41,62 @@ struct Phase {
     measured: bool,
 }
 
-/// A second, by its end.
+/// One second of the run, ending at `at_s`.
 #[derive(Deserialize)]
-struct Moment {
+struct Sample {
     at_s: f64,
-    actions: BTreeMap<String, Beat>,
+    actions: BTreeMap<String, ActionCount>,
     connections: u64,
-    nodes: Vec<NodeMoment>,
+    nodes: Vec<NodeSample>,
 }
 
 #[derive(Deserialize)]
-struct Beat {
+struct ActionCount {
     count: u64,
 }
 
 #[derive(Deserialize)]
-struct NodeMoment {
+struct NodeSample {
     cpu_percent: f64,
     memory_bytes: u64,
 }
 
-/// `all`: those phases too that the run did not measure, for there is something to learn from each. Errors: one sentence.
-pub fn read(text: &[u8], all: bool) -> Result<Measured, String> {
+/// `all_phases` includes the phases that the run did not measure, which are still useful data.
+pub fn read(text: &[u8], all_phases: bool) -> Result<Measurements, String> {
     let report: Report = serde_json::from_slice(text).map_err(|error| format!("not a `hubbub-bench --json` report: {error}"))?;
     let nodes = report.server.nodes.len();
     if nodes == 0 {
         return Err("the report has no node resource usage; run hubbub-bench on the node's machine".into());
     }
-    let alone_bytes = report.server.nodes.iter().map(|node| node.memory_bytes_before as f64).sum::<f64>() / nodes as f64;
-    let counts = |at_s: f64| report.phases.iter().any(|phase| (all || phase.measured) && at_s > phase.from_s && at_s <= phase.to_s);
-    let moments: Vec<&Moment> = report.timeline.iter().filter(|moment| counts(moment.at_s) && moment.nodes.len() == nodes).collect();
-    Ok(Measured {
+    let baseline_bytes = report.server.nodes.iter().map(|node| node.memory_bytes_before as f64).sum::<f64>() / nodes as f64;
+    let is_included =
+        |at_s: f64| report.phases.iter().any(|phase| (all_phases || phase.measured) && at_s > phase.from_s && at_s <= phase.to_s);
+    let samples: Vec<&Sample> = report.timeline.iter().filter(|sample| is_included(sample.at_s) && sample.nodes.len() == nodes).collect();
+    Ok(Measurements {
         machine: Machine { processors: report.machine.processors.into(), memory_bytes: report.machine.memory_bytes as f64 },
         nodes: nodes as u32,
-        alone_bytes,
-        stretches: moments.chunks(STRETCH).map(|moments| stretch(moments, nodes as f64, alone_bytes)).collect(),
+        alone_bytes: baseline_bytes,
+        stretches: samples.chunks(INTERVAL_S).map(|samples| interval(samples, nodes as f64, baseline_bytes)).collect(),
         stored: None,
     })
 }
 
-/// Of each node, if all did the same.
-fn stretch(moments: &[&Moment], nodes: f64, alone_bytes: f64) -> Stretch {
-    let seconds = moments.len() as f64;
-    let sum = |of: &dyn Fn(&Moment) -> f64| moments.iter().map(|moment| of(moment)).sum::<f64>() / nodes;
+/// Returns one node's share, assuming an even load.
+fn interval(samples: &[&Sample], nodes: f64, baseline_bytes: f64) -> Interval {
+    let seconds = samples.len() as f64;
+    let sum = |of: &dyn Fn(&Sample) -> f64| samples.iter().map(|sample| of(sample)).sum::<f64>() / nodes;
     let count = |names: [&str; 2]| {
-        sum(&|moment| names.iter().filter_map(|name| moment.actions.get(*name)).map(|beat| beat.count as f64).sum::<f64>())
+        sum(&|sample| names.iter().filter_map(|name| sample.actions.get(*name)).map(|action| action.count as f64).sum::<f64>())
     };
-    let memory_bytes = sum(&|moment| moment.nodes.iter().map(|node| node.memory_bytes as f64).sum()) / seconds;
-    Stretch {
+    let memory_bytes = sum(&|sample| sample.nodes.iter().map(|node| node.memory_bytes as f64).sum()) / seconds;
+    Interval {
         seconds,
-        cpu_s: sum(&|moment| moment.nodes.iter().map(|node| node.cpu_percent / 100.0).sum()),
+        cpu_s: sum(&|sample| sample.nodes.iter().map(|node| node.cpu_percent / 100.0).sum()),
         messages: count(["post", ""]),
         deliveries: count(["deliver", "replay"]),
         sign_ons: count(["connect", "resume"]),
-        connections: sum(&|moment| moment.connections as f64) / seconds,
-        grown_bytes: (memory_bytes - alone_bytes).max(0.0),
+        connections: sum(&|sample| sample.connections as f64) / seconds,
+        grown_bytes: (memory_bytes - baseline_bytes).max(0.0),
         store_bytes: 0.0,
     }
 }
@@ -106,13 +107,13 @@ mod tests {
 
     use super::*;
 
-    /// As the harness itself writes it: two nodes, two seconds of warm-up and six that are measured.
+    /// Builds a report with the harness's own types: two seconds of warm-up, then six measured seconds.
     fn report(nodes: usize) -> Vec<u8> {
-        let beat = |count| report::Beat { count, ..report::Beat::default() };
-        let moment = |at: u32| report::Moment {
+        let action = |count| report::Beat { count, ..report::Beat::default() };
+        let sample = |at: u32| report::Moment {
             at_s: at.into(),
             actions: [("post", 20), ("deliver", 180), ("replay", 20), ("connect", 2)]
-                .map(|(name, count)| (name.into(), beat(count)))
+                .map(|(name, count)| (name.into(), action(count)))
                 .into(),
             connections: 100,
             nodes: vec![report::NodeMoment { cpu_percent: 50.0, memory_bytes: 3_000 }; nodes],
@@ -126,18 +127,18 @@ mod tests {
                 ..report::Server::default()
             },
             phases: vec![phase(0.0, 2.0, false), phase(2.0, 8.0, true)],
-            timeline: (1..=9).map(moment).collect(),
+            timeline: (1..=9).map(sample).collect(),
             ..RunReport::default()
         };
         serde_json::to_vec(&report).unwrap()
     }
 
     #[test]
-    fn what_the_harness_writes_becomes_what_one_node_was_through() {
+    fn harness_report_converts_to_per_node_intervals() {
         let measured = read(&report(2), true).unwrap();
         let seconds: Vec<_> = measured.stretches.iter().map(|it| it.seconds).collect();
         assert_eq!((measured.nodes, measured.machine.processors, seconds), (2, 4.0, vec![5.0, 3.0]));
-        let first = Stretch {
+        let first = Interval {
             seconds: 5.0,
             cpu_s: 2.5,
             messages: 50.0,
@@ -152,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn a_run_that_saw_no_node_says_what_to_do() {
+    fn report_without_node_usage_gives_an_actionable_error() {
         assert!(read(&report(0), true).unwrap_err().ends_with("run hubbub-bench on the node's machine"));
         assert!(read(b"{}", true).is_err());
     }

@@ -1,5 +1,4 @@
-//! Pure. The days of people who were active: what this node saw, what the store has of all nodes, and what comes of both. A day is one
-//! of UTC, as its number since 1970.
+//! Pure. Merges this node's daily active-user sketches with the stored ones of all nodes. A day is a UTC day, numbered from 1970.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +7,7 @@ use store::{Error, Expect};
 
 use super::sketch::Sketch;
 
-/// Each ends with today; the longest is what is kept.
+/// Each window ends today. The longest one is the retention period.
 pub const WINDOWS: [(&str, u32); 3] = [("day", 1), ("week", 7), ("month", DAYS)];
 const DAYS: u32 = 30;
 const DAY_MS: u64 = 24 * 3600 * 1000;
@@ -17,7 +16,7 @@ pub fn day_of(now_ms: u64) -> u32 {
     (now_ms / DAY_MS) as u32
 }
 
-/// By this process, and not known to be in the store.
+/// The users seen by this process, by day, who may not be in the store yet.
 #[derive(Clone, Debug, Default)]
 pub struct Seen(BTreeMap<u32, Sketch>);
 
@@ -26,56 +25,55 @@ impl Seen {
         self.0.entry(day).or_default().add(hash);
     }
 
-    /// Everything is in the store. Who came in the last moment of yesterday may be added yet.
-    pub fn saved(&mut self, today: u32) {
+    /// Drops the days that are saved. Yesterday is kept, because users from its last moment may still be added.
+    pub fn drop_saved(&mut self, today: u32) {
         self.0.retain(|day, _| day + 1 >= today);
     }
 
-    /// For a store that is away for weeks: what counts no more is not kept for it.
-    pub fn forget(&mut self, today: u32) {
-        self.0.retain(|day, _| counts(*day, today, DAYS));
+    /// Drops the days outside every window, which limits memory during a store outage of several weeks.
+    pub fn drop_expired(&mut self, today: u32) {
+        self.0.retain(|day, _| is_in_window(*day, today, DAYS));
     }
 }
 
 #[derive(Debug, Default)]
 pub struct Merged {
-    /// As `WINDOWS` has them.
-    pub people: [u64; WINDOWS.len()],
-    /// Where this node saw somebody of whom the store does not know.
-    pub news: Vec<(ActiveDay, Expect)>,
-    /// Rows that count no more.
-    pub over: Vec<Key>,
+    /// The user counts, in the order of `WINDOWS`.
+    pub counts: [u64; WINDOWS.len()],
+    /// The rows to write, for days on which this node saw users that the store lacks.
+    pub updates: Vec<(ActiveDay, Expect)>,
+    pub expired: Vec<Key>,
 }
 
-/// `stored`: all rows that there are, with their versions. Errors: one cannot be read.
+/// `stored` must contain all rows, with their versions. Fails if a row is corrupt.
 pub fn merge(seen: &Seen, stored: Vec<(ActiveDay, u64)>, hashed_by: u64, today: u32) -> Result<Merged, Error> {
     let (mut days, mut merged) = (BTreeMap::new(), Merged::default());
     for (row, version) in stored {
         if row.day + DAYS <= today {
-            merged.over.push(row.key());
+            merged.expired.push(row.key());
         } else if row.hashed_by == hashed_by {
             let unreadable = || Error::Corrupt(format!("cannot read the active-user counts of day {}", row.day));
             days.insert(row.day, (Sketch::read(&row.registers).ok_or_else(unreadable)?, Expect::Version(version)));
         }
     }
-    for (day, here) in &seen.0 {
+    for (day, local) in &seen.0 {
         let (all, expect) = days.entry(*day).or_insert_with(|| (Sketch::default(), Expect::Absent));
         let before = all.clone();
-        all.merge(here);
+        all.merge(local);
         if *all != before {
-            merged.news.push((ActiveDay { day: *day, hashed_by, registers: all.registers() }, *expect));
+            merged.updates.push((ActiveDay { day: *day, hashed_by, registers: all.registers() }, *expect));
         }
     }
-    for (people, (_, length)) in merged.people.iter_mut().zip(WINDOWS) {
+    for (count, (_, length)) in merged.counts.iter_mut().zip(WINDOWS) {
         let mut all = Sketch::default();
-        days.iter().filter(|(day, _)| counts(**day, today, length)).for_each(|(_, (sketch, _))| all.merge(sketch));
-        *people = all.count();
+        days.iter().filter(|(day, _)| is_in_window(**day, today, length)).for_each(|(_, (sketch, _))| all.merge(sketch));
+        *count = all.count();
     }
     Ok(merged)
 }
 
-/// Clocks differ: to another node it may be tomorrow already.
-fn counts(day: u32, today: u32, length: u32) -> bool {
+/// Includes tomorrow, because another node's clock may be ahead.
+fn is_in_window(day: u32, today: u32, length: u32) -> bool {
     day <= today + 1 && day + length > today
 }
 
@@ -83,72 +81,72 @@ fn counts(day: u32, today: u32, length: u32) -> bool {
 mod tests {
     use super::*;
 
-    const US: u64 = 7;
+    const KEY_ID: u64 = 7;
 
-    /// People are numbers below 2^14, each with a register of their own.
+    /// Users are numbers below 2^14, so each has its own register.
     fn seen(days: &[(u32, &[u64])]) -> Seen {
         let mut seen = Seen::default();
-        days.iter().for_each(|(day, people)| people.iter().for_each(|person| seen.add(*day, person << 50)));
+        days.iter().for_each(|(day, users)| users.iter().for_each(|user| seen.add(*day, user << 50)));
         seen
     }
 
     type Rows = Vec<(ActiveDay, u64)>;
 
-    /// A node saves, and the store is as it is after that. Answers what the node knows then, and what it wrote.
+    /// Applies one node's save to `stored`. Returns the node's counts and the conditions of its writes.
     fn save(stored: &mut Rows, seen: &Seen, hashed_by: u64, today: u32) -> ([u64; 3], Vec<Expect>) {
-        let Merged { people, news, over } = merge(seen, stored.clone(), hashed_by, today).unwrap();
-        let written = news.iter().map(|(_, expect)| *expect).collect();
-        for (row, expect) in news {
+        let Merged { counts, updates, expired } = merge(seen, stored.clone(), hashed_by, today).unwrap();
+        let written = updates.iter().map(|(_, expect)| *expect).collect();
+        for (row, expect) in updates {
             stored.retain(|(old, _)| old.key() != row.key());
             stored.push((row, if let Expect::Version(version) = expect { version + 1 } else { 1 }));
         }
-        stored.retain(|(row, _)| !over.contains(&row.key()));
-        (people, written)
+        stored.retain(|(row, _)| !expired.contains(&row.key()));
+        (counts, written)
     }
 
     #[test]
-    fn somebody_counts_once_a_window_on_whatever_days_and_nodes() {
+    fn user_counts_once_per_window_across_days_and_nodes() {
         let mut stored = Rows::new();
         let one = seen(&[(100, &[1, 2]), (95, &[1, 3]), (80, &[4])]);
         let other = seen(&[(100, &[2, 5]), (94, &[6]), (93, &[7])]);
-        save(&mut stored, &one, US, 100);
-        assert_eq!(save(&mut stored, &other, US, 100).0, [3, 5, 7], "1 2 5, then 3 6, then 4 7");
-        assert_eq!(save(&mut stored, &one, US, 100).0, [3, 5, 7], "whoever asks");
+        save(&mut stored, &one, KEY_ID, 100);
+        assert_eq!(save(&mut stored, &other, KEY_ID, 100).0, [3, 5, 7], "1 2 5, then 3 6, then 4 7");
+        assert_eq!(save(&mut stored, &one, KEY_ID, 100).0, [3, 5, 7], "every node gets the same counts");
     }
 
     #[test]
-    fn nothing_is_written_that_the_store_knows() {
+    fn unchanged_days_are_not_rewritten() {
         let (mut stored, mut seen) = (Rows::new(), seen(&[(100, &[1, 2])]));
-        assert_eq!(save(&mut stored, &seen, US, 100).1, [Expect::Absent]);
-        assert_eq!(save(&mut stored, &seen, US, 100).1, []);
+        assert_eq!(save(&mut stored, &seen, KEY_ID, 100).1, [Expect::Absent]);
+        assert_eq!(save(&mut stored, &seen, KEY_ID, 100).1, []);
         seen.add(100, 3 << 50);
-        assert_eq!(save(&mut stored, &seen, US, 100).1, [Expect::Version(1)]);
+        assert_eq!(save(&mut stored, &seen, KEY_ID, 100).1, [Expect::Version(1)]);
     }
 
     #[test]
-    fn a_day_counts_for_thirty_days_and_goes_then() {
-        let (mut stored, nobody) = (Rows::new(), Seen::default());
-        save(&mut stored, &seen(&[(100, &[1])]), US, 100);
-        let people = [100, 106, 107, 129].map(|today| save(&mut stored, &nobody, US, today).0);
-        assert_eq!((people, stored.len()), ([[1, 1, 1], [0, 1, 1], [0, 0, 1], [0, 0, 1]], 1));
-        assert_eq!((save(&mut stored, &nobody, US, 130).0, stored), ([0; 3], Rows::new()));
+    fn days_expire_after_thirty_days() {
+        let (mut stored, empty) = (Rows::new(), Seen::default());
+        save(&mut stored, &seen(&[(100, &[1])]), KEY_ID, 100);
+        let counts = [100, 106, 107, 129].map(|today| save(&mut stored, &empty, KEY_ID, today).0);
+        assert_eq!((counts, stored.len()), ([[1, 1, 1], [0, 1, 1], [0, 0, 1], [0, 0, 1]], 1));
+        assert_eq!((save(&mut stored, &empty, KEY_ID, 130).0, stored), ([0; 3], Rows::new()));
     }
 
     #[test]
-    fn what_was_hashed_by_another_key_is_neither_counted_nor_written_over() {
+    fn rows_of_another_key_are_neither_counted_nor_overwritten() {
         let mut stored = Rows::new();
         save(&mut stored, &seen(&[(100, &[1, 2])]), 8, 100);
-        assert_eq!(save(&mut stored, &seen(&[(100, &[3])]), US, 100), ([1, 1, 1], vec![Expect::Absent]));
+        assert_eq!(save(&mut stored, &seen(&[(100, &[3])]), KEY_ID, 100), ([1, 1, 1], vec![Expect::Absent]));
         assert_eq!(stored.len(), 2);
     }
 
     #[test]
-    fn what_is_saved_is_let_go_but_for_yesterday_and_today() {
+    fn saving_keeps_only_yesterday_and_today() {
         let days = |seen: &Seen| seen.0.keys().copied().collect::<Vec<_>>();
         let mut seen = seen(&[(60, &[1]), (90, &[1]), (99, &[1]), (100, &[1])]);
-        seen.forget(100);
+        seen.drop_expired(100);
         assert_eq!(days(&seen), [90, 99, 100]);
-        seen.saved(100);
+        seen.drop_saved(100);
         assert_eq!(days(&seen), [99, 100]);
     }
 }

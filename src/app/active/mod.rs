@@ -1,8 +1,8 @@
-//! How many people are active, on all nodes together: on a day, in a week, in a month. Active is who signs on over a socket, or asks
-//! something of a room. Each node notes whom it sees in a sketch (`sketch.rs`) and merges that into the store's once a minute
-//! (`days.rs`): a few places' maxima, so that nodes need not agree on anything.
+//! Counts the daily, weekly and monthly active users of the whole cluster. A user is active after connecting a socket or making a room
+//! request. Each node records its users in a sketch (`sketch.rs`) and merges it into the stored one once a minute (`days.rs`). A merge
+//! takes each register's maximum, so nodes need no coordination.
 //!
-//! Invariant: nobody can be found in what is stored, nor be looked for, without the key that only nodes have.
+//! Invariant: no user can be identified in the stored data, or tested for, without the key that only nodes have.
 
 mod days;
 mod engagement;
@@ -22,38 +22,38 @@ use store::{Put, Range, Records, RecordsExt};
 use crate::admin::canary::is_canary;
 use days::{Merged, Seen, WINDOWS, day_of, merge};
 
-/// What a node that is killed may have seen for nothing. Who was on it comes again, elsewhere.
-const SAVED_EVERY: Duration = Duration::from_secs(60);
-/// Other nodes write the same row.
-const TRIES: usize = 8;
-/// Far above those of thirty days, and of some keys.
+/// A killed node loses at most this much activity. Its users reconnect to other nodes and are counted there.
+const SAVE_INTERVAL: Duration = Duration::from_secs(60);
+/// Writes can conflict, because other nodes update the same row.
+const ATTEMPTS_MAX: usize = 8;
+/// Far more than thirty days of rows under several keys.
 const ROWS_MAX: usize = 512;
 
-/// Of one node; a clone is the same.
+/// One node's active-user tracker. Clones share their state.
 #[derive(Clone)]
-pub struct Active(Arc<Inner>);
+pub struct ActiveUserTracker(Arc<Inner>);
 
 struct Inner {
     key: [u8; 32],
     records: Arc<dyn Records>,
     seen: Mutex<Seen>,
-    people: [Gauge; WINDOWS.len()],
+    gauges: [Gauge; WINDOWS.len()],
 }
 
-impl Active {
-    /// `key`: the same on all nodes that share the records.
+impl ActiveUserTracker {
+    /// `key` must be the same on all nodes that share the records.
     pub fn new(key: [u8; 32], records: Arc<dyn Records>) -> Self {
-        let people = WINDOWS.map(|(window, _)| {
+        let gauges = WINDOWS.map(|(window, _)| {
             gauge!(
                 description: "Estimated active users today (UTC), in 7 and in 30 days. Cluster-wide: aggregate with max, not sum.",
                 "hubbub_users_active", "window" => window
             )
         });
-        Self(Arc::new(Inner { key, records, seen: Mutex::default(), people }))
+        Self(Arc::new(Inner { key, records, seen: Mutex::default(), gauges }))
     }
 
-    /// One short hash and one register each, so that nobody has to ask whether it was said before.
-    pub fn saw(&self, users: impl IntoIterator<Item = UserId>) {
+    /// Costs one short hash and one register update per user, so callers need not deduplicate.
+    pub fn record(&self, users: impl IntoIterator<Item = UserId>) {
         let hashes: Vec<u64> = users.into_iter().filter(|user| !is_canary(*user)).map(|user| self.hash(user)).collect();
         if !hashes.is_empty() {
             let (today, mut seen) = (day_of(now_ms()), self.0.seen.lock());
@@ -61,16 +61,16 @@ impl Active {
         }
     }
 
-    /// Keeps store and metrics up to date until it is dropped.
+    /// Keeps the store and the metrics up to date until it is dropped.
     pub async fn run(self) {
-        let mut minutes = tokio::time::interval(SAVED_EVERY);
+        let mut ticks = tokio::time::interval(SAVE_INTERVAL);
         loop {
-            minutes.tick().await;
+            ticks.tick().await;
             self.save().await;
         }
     }
 
-    /// What cannot be written now is written later.
+    /// After a failure, the next call writes the unsaved counts.
     pub async fn save(&self) {
         if let Err(error) = self.merge().await {
             tracing::warn!(%error, "failed to save active-user counts; will retry");
@@ -79,28 +79,28 @@ impl Active {
 
     async fn merge(&self) -> Result<(), store::Error> {
         let today = day_of(now_ms());
-        self.0.seen.lock().forget(today);
-        for _ in 0..TRIES {
+        self.0.seen.lock().drop_expired(today);
+        for _ in 0..ATTEMPTS_MAX {
             let rows = self.0.records.list::<ActiveDay>(Range::all(ActiveDay::partition(), ROWS_MAX)).await?;
             let seen = self.0.seen.lock().clone();
-            let Merged { people, news, over } = merge(&seen, rows, self.hash(UserId::default()), today)?;
-            self.0.people.iter().zip(people).for_each(|(gauge, people)| gauge.set(people as f64));
+            let Merged { counts, updates, expired } = merge(&seen, rows, self.hash(UserId::default()), today)?;
+            self.0.gauges.iter().zip(counts).for_each(|(gauge, count)| gauge.set(count as f64));
             let mut is_saved = true;
-            for (day, expect) in news {
+            for (day, expect) in updates {
                 is_saved &= matches!(self.0.records.store(&day, expect).await?, Put::Done { .. });
             }
-            for key in over {
+            for key in expired {
                 self.0.records.delete(key).await?;
             }
             if is_saved {
-                self.0.seen.lock().saved(today);
+                self.0.seen.lock().drop_saved(today);
                 break;
             }
         }
         Ok(())
     }
 
-    /// SHA-256 over a secret and an id. Both have always the same length, so that this is all a MAC needs.
+    /// SHA-256 over the secret and the ID. Both have a fixed length, so this is a sufficient MAC.
     fn hash(&self, user: UserId) -> u64 {
         let digest = Sha256::new_with_prefix(self.0.key).chain_update(user.as_bytes()).finalize();
         u64::from_be_bytes(digest[..8].try_into().expect("eight of 32 bytes"))
@@ -114,23 +114,23 @@ mod tests {
 
     use super::*;
 
-    /// With a time in it, as accounts have.
+    /// Returns an ID with a timestamp, like that of a real account.
     fn user(number: u128) -> UserId {
         UserId::from_bytes((0x0194_0000_0000_u128 << 80 | number).to_be_bytes())
     }
 
-    async fn people(node: &Active) -> [u64; 3] {
+    async fn counts(node: &ActiveUserTracker) -> [u64; 3] {
         let rows = node.0.records.list::<ActiveDay>(Range::all(ActiveDay::partition(), ROWS_MAX)).await.unwrap();
-        merge(&Seen::default(), rows, node.hash(UserId::default()), day_of(now_ms())).unwrap().people
+        merge(&Seen::default(), rows, node.hash(UserId::default()), day_of(now_ms())).unwrap().counts
     }
 
     #[tokio::test]
-    async fn nodes_that_save_at_once_lose_nobody_and_count_nobody_twice() {
+    async fn concurrent_saves_count_each_user_exactly_once() {
         let store = SimStore::new(|_| Fault::Slow);
-        let nodes = [(); 4].map(|()| Active::new([1; 32], Arc::new(store.clone())));
+        let nodes = [(); 4].map(|()| ActiveUserTracker::new([1; 32], Arc::new(store.clone())));
         for number in 0..100 {
-            nodes[number % 4].saw([user(number as u128)]);
-            nodes[(number + 1) % 4].saw([user(number as u128)]);
+            nodes[number % 4].record([user(number as u128)]);
+            nodes[(number + 1) % 4].record([user(number as u128)]);
         }
         let saves: Vec<_> = nodes
             .iter()
@@ -149,18 +149,18 @@ mod tests {
         for save in saves {
             save.await.unwrap();
         }
-        let [day, week, month] = people(&nodes[0]).await;
+        let [day, week, month] = counts(&nodes[0]).await;
         assert!(week.abs_diff(100) <= 3 && week == month && day <= week, "{day} {week} {month}");
     }
 
     #[tokio::test]
-    async fn what_is_stored_names_nobody_counts_no_canary_and_says_nothing_without_the_key() {
+    async fn stored_counts_exclude_canaries_and_require_the_key() {
         let store = Arc::new(SimStore::default());
-        let (node, stranger) = (Active::new([1; 32], store.clone()), Active::new([2; 32], store.clone()));
-        node.saw([user(5)]);
-        node.saw([UserId::from_bytes(5_u128.to_be_bytes())]);
+        let (node, other_key) = (ActiveUserTracker::new([1; 32], store.clone()), ActiveUserTracker::new([2; 32], store.clone()));
+        node.record([user(5)]);
+        node.record([UserId::from_bytes(5_u128.to_be_bytes())]);
         node.save().await;
-        assert_ne!(node.hash(user(5)), stranger.hash(user(5)));
-        assert_eq!((people(&node).await[0], people(&stranger).await[0]), (1, 0));
+        assert_ne!(node.hash(user(5)), other_key.hash(user(5)));
+        assert_eq!((counts(&node).await[0], counts(&other_key).await[0]), (1, 0));
     }
 }

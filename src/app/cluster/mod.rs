@@ -1,8 +1,7 @@
-//! This node's part in its group, for the server: from the configuration to a running member, and what may not be; and how the
-//! node follows what the group agrees on (`place.rs`).
+//! Starts this node's cluster membership from the configuration, and rejects invalid setups. `placement.rs` applies the cluster's table.
 
 mod invite;
-pub mod place;
+pub mod placement;
 
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
@@ -10,8 +9,8 @@ use std::sync::Arc;
 
 use anyhow::{Context, bail};
 use cluster::Member;
-use cluster::link::Receive;
-use cluster::member::{CERTIFICATES_LAST, Token};
+use cluster::link::LinkHandler;
+use cluster::member::{NODE_CERTIFICATE_LIFETIME, Token};
 use cluster::state::SLOTS_MAX;
 use schema::record::SLOTS;
 
@@ -19,35 +18,37 @@ use crate::config::Config;
 use crate::telemetry::VERSION;
 use crate::telemetry::health::Health;
 
-pub use crate::admin::cluster::{Alone, Group, News, NodeEntry, Overview, at, order, overview_of, tell};
+pub use crate::admin::cluster::{
+    ClusterHandle, MembershipHistory, NodeEntry, Overview, StandaloneReason, command, format_time, overview_of, record_history,
+};
 pub use invite::Invites;
 
-/// Where the keys and the log of a node's group lie.
+/// Returns the directory of the node's cluster keys and Raft log.
 pub fn folder(data_dir: &Path) -> PathBuf {
     data_dir.join("cluster")
 }
 
-pub const OWN_STORE: &str = "a cluster needs a shared store, but this node uses the embedded store; run `hubbub store serve` and set store.backend to \
+pub const EMBEDDED_STORE_ERROR: &str = "a cluster needs a shared store, but this node uses the embedded store; run `hubbub store serve` and set store.backend to \
  \"remote\" on all nodes, or run a single node";
 
-/// Starts the group on this node. A new one joins by its token, by the invitation of the group that has the store already, or begins one.
-/// `slots`: of the data. `above`: the highest grant that the store has seen. `chat` hears what comes in on the chat lane. Errors: one sentence each.
+/// Starts the cluster member. A new node joins with its configured token or the one in the store, or else founds a cluster. `slots` is the
+/// data's slot count, `above` is the highest grant that the store has seen, and `chat` receives the chat lane's messages.
 pub async fn start(
     config: &Config,
-    alone: Alone,
+    standalone: StandaloneReason,
     (slots, above): (u16, u64),
     invites: &Invites,
-    chat: Arc<dyn Receive>,
+    chat: Arc<dyn LinkHandler>,
 ) -> anyhow::Result<Member> {
     let wanted = &config.cluster;
     let folder = folder(&config.node.data_dir);
     let token = (!wanted.token.is_empty()).then(|| wanted.token.parse::<Token>().context("cluster.token")).transpose()?;
-    if let Some(why) = alone
+    if let Some(reason) = standalone
         && (token.is_some() || !wanted.join.is_empty() && !folder.exists())
     {
-        bail!(why);
+        bail!(reason);
     }
-    // Before the group counts it in: a node that the others cannot reach would wait for them for ever.
+    // Checked before joining, because a node that the others cannot reach would wait for them forever.
     if token.is_some() && wanted.listen.is_empty() && !folder.exists() {
         bail!("a joining node must be reachable; set cluster.listen to an address and port of this machine, such as \"10.0.0.1:7000\"")
     }
@@ -62,50 +63,50 @@ pub async fn start(
         above,
         join: None,
         seeds: wanted.join.clone(),
-        certificates_last: CERTIFICATES_LAST,
+        certificates_last: NODE_CERTIFICATE_LIFETIME,
     };
-    let begin = |join| Member::start(cluster::member::Config { join, ..settings.clone() }, chat.clone());
-    let member = if alone.is_none() && token.is_none() {
-        let ours = if wanted.advertise.is_empty() { &wanted.listen } else { &wanted.advertise };
-        invites.begin(&settings.folder, settings.listen.map(|_| ours.as_str()), begin).await?
+    let start_member = |join| Member::start(cluster::member::Config { join, ..settings.clone() }, chat.clone());
+    let member = if standalone.is_none() && token.is_none() {
+        let own_address = if wanted.advertise.is_empty() { &wanted.listen } else { &wanted.advertise };
+        invites.start_member(&settings.folder, settings.listen.map(|_| own_address.as_str()), start_member).await?
     } else {
-        begin(token).await?
+        start_member(token).await?
     };
-    let in_group = member.ring().slots();
-    if in_group != slots {
+    let cluster_slots = member.ring().slots();
+    if cluster_slots != slots {
         member.stop().await;
         bail!(
-            "the cluster has {in_group} slots but the data has {slots}, so it belongs to another cluster; move {} away to \
+            "the cluster has {cluster_slots} slots but the data has {slots}, so it belongs to another cluster; move {} away to \
              create or join the cluster for this data",
             settings.folder.display()
         );
     }
-    if let Some(why) = alone
+    if let Some(reason) = standalone
         && member.membership().state().nodes.len() > 1
     {
         member.stop().await;
-        bail!(why);
+        bail!(reason);
     }
     Ok(member)
 }
 
-/// What probes are told of the group. A node that its group has removed gets no traffic; one without a quorum serves what it has.
-pub fn watch(member: &Arc<Member>, health: &Health) {
-    let (removed, group) = (member.clone(), member.clone());
+/// Adds the cluster's health checks. A removed node is not ready; a node without a quorum keeps serving its slots.
+pub fn add_health_checks(member: &Arc<Member>, health: &Health) {
+    let (removed, quorum) = (member.clone(), member.clone());
     health.ready_while("group", move || match removed.is_removed() {
         true => Err("this node was removed from the cluster; shutting down".into()),
         false => Ok(()),
     });
-    health.note_while("group", move || match group.membership().no_quorum_since() {
+    health.note_while("group", move || match quorum.membership().no_quorum_since() {
         Some(since) => Err(format!(
             "no quorum since {}: this node keeps serving its slots, but none can move until a majority of voters is reachable",
-            at(since)
+            format_time(since)
         )),
         None => Ok(()),
     });
 }
 
-/// Makes the keys of a group that a node on this data will begin, and says into how many slots that divides its data.
+/// Creates the keys for a cluster that this node will found, and records the requested slot count.
 pub fn init(config: &Config, slots: Option<u16>) -> anyhow::Result<()> {
     if let Some(slots) = slots.filter(|slots| !slots.is_power_of_two() || *slots > SLOTS_MAX) {
         bail!("--slots must be a power of two between 1 and {SLOTS_MAX}, not {slots}");
@@ -119,7 +120,7 @@ pub fn init(config: &Config, slots: Option<u16>) -> anyhow::Result<()> {
 
 const CHOSEN_SLOTS: &str = "slots";
 
-/// With the file that says it. Errors: it is there and says nothing.
+/// Returns the count requested by `hubbub cluster init`, and its file. Fails if the file exists but is invalid.
 pub fn chosen_slots(data_dir: &Path) -> anyhow::Result<Option<(u16, PathBuf)>> {
     let file = folder(data_dir).join(CHOSEN_SLOTS);
     match std::fs::read_to_string(&file) {

@@ -1,5 +1,5 @@
-//! The node's memory: looked at once a second, against what the container or the machine has. What follows from it is
-//! decided in `core`; who carries it out is wired elsewhere.
+//! Samples the node's memory usage once a second, against the limit of the container or machine. `core` decides on the response, and the
+//! caller applies it.
 
 mod core;
 
@@ -11,9 +11,9 @@ use parking_lot::Mutex;
 use crate::config::limits::Limits;
 use crate::telemetry::memory as system;
 
-pub use self::core::{Bounds, Core, Level, Measures};
+pub use self::core::{Core, Level, Measures, Thresholds};
 
-/// What this process may take: as configured, or as the system says.
+/// Returns the configured memory limit, or else the system's.
 pub fn limit_bytes(limits: &Limits) -> u64 {
     match limits.memory_bytes {
         0 => system::limit_bytes().unwrap_or(u64::MAX),
@@ -21,23 +21,23 @@ pub fn limit_bytes(limits: &Limits) -> u64 {
     }
 }
 
-/// What of this process is in memory now.
+/// Returns the process's resident memory.
 pub fn used_bytes() -> Option<u64> {
     system::used_bytes()
 }
 
-/// Of one node; a clone is the same.
+/// One node's memory monitor. Clones share their state.
 #[derive(Clone)]
 pub struct Memory(Arc<Inner>);
 
 struct Inner {
-    bounds: Bounds,
-    seen: Mutex<Seen>,
+    thresholds: Thresholds,
+    state: Mutex<State>,
     metrics: [Gauge; 4],
-    full: Gauge,
+    used_ratio: Gauge,
 }
 
-struct Seen {
+struct State {
     core: Core,
     used_bytes: u64,
     level: Level,
@@ -46,7 +46,7 @@ struct Seen {
 impl Memory {
     pub fn new(limits: &Limits) -> Self {
         let limit_bytes = limit_bytes(limits);
-        let bounds = Bounds { limit_bytes, soft_percent: limits.memory_soft_percent, hard_percent: limits.memory_hard_percent };
+        let thresholds = Thresholds { limit_bytes, soft_percent: limits.memory_soft_percent, hard_percent: limits.memory_hard_percent };
         let metrics = [
             gauge!(description: "Memory counted against the limit.", "hubbub_memory_used_bytes"),
             gauge!(description: "Memory limit of the process.", "hubbub_memory_limit_bytes"),
@@ -60,22 +60,22 @@ impl Memory {
             ),
         ];
         metrics[1].set(limit_bytes as f64);
-        let seen = Mutex::new(Seen { core: Core::new(bounds), used_bytes: 0, level: Level::Calm });
-        let full = gauge!("hubbub_queue_used_ratio", "queue" => "memory");
-        Self(Arc::new(Inner { bounds, seen, metrics, full }))
+        let state = Mutex::new(State { core: Core::new(thresholds), used_bytes: 0, level: Level::Calm });
+        let used_ratio = gauge!("hubbub_queue_used_ratio", "queue" => "memory");
+        Self(Arc::new(Inner { thresholds, state, metrics, used_ratio }))
     }
 
-    /// Looks, and says what is to be done until the next look.
-    pub fn look(&self) -> Measures {
+    /// Samples the usage and returns the measures that apply until the next sample.
+    pub fn sample(&self) -> Measures {
         let Some(used_bytes) = system::used_bytes() else { return Measures::default() };
-        let mut seen = self.0.seen.lock();
-        let measures = seen.core.look(used_bytes);
-        if measures.level != seen.level {
-            tracing::warn!(used_bytes, limit_bytes = self.0.bounds.limit_bytes, from = ?seen.level, to = ?measures.level, "memory pressure changed");
+        let mut state = self.0.state.lock();
+        let measures = state.core.update(used_bytes);
+        if measures.level != state.level {
+            tracing::warn!(used_bytes, limit_bytes = self.0.thresholds.limit_bytes, from = ?state.level, to = ?measures.level, "memory pressure changed");
         }
-        (seen.used_bytes, seen.level) = (used_bytes, measures.level);
+        (state.used_bytes, state.level) = (used_bytes, measures.level);
         self.0.metrics[0].set(used_bytes as f64);
-        self.0.full.set(used_bytes as f64 / self.0.bounds.limit_bytes.max(1) as f64);
+        self.0.used_ratio.set(used_bytes as f64 / self.0.thresholds.limit_bytes.max(1) as f64);
         self.0.metrics[2].set(f64::from(measures.level as u8));
         if let Some(allocated_bytes) = system::allocated_bytes() {
             self.0.metrics[3].set(allocated_bytes as f64);
@@ -83,10 +83,10 @@ impl Memory {
         measures
     }
 
-    /// For probes. Errors: what is not served for want of memory, in a sentence.
+    /// A health check whose error says what is rejected or shed under memory pressure.
     pub fn check(&self) -> Result<(), String> {
-        let seen = self.0.seen.lock();
-        let consequence = match seen.level {
+        let state = self.0.state.lock();
+        let consequence = match state.level {
             Level::Calm => return Ok(()),
             Level::NoSockets => "rejecting new connections",
             Level::ShedPresence => "rejecting new connections, closing slow ones and shedding presence",
@@ -94,6 +94,6 @@ impl Memory {
             Level::ShedSends => "rejecting new connections and requests, and closing slow connections",
         };
         let mib = |bytes: u64| bytes >> 20;
-        Err(format!("{} of {} MiB are in use: {consequence}", mib(seen.used_bytes), mib(self.0.bounds.limit_bytes)))
+        Err(format!("{} of {} MiB are in use: {consequence}", mib(state.used_bytes), mib(self.0.thresholds.limit_bytes)))
     }
 }

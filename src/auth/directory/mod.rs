@@ -70,7 +70,7 @@ impl Auth {
     }
 
     async fn search_by_prefix(&self, query: UserQuery) -> Result<Vec<User>, Error> {
-        if !query.text.bytes().all(|byte| name::REST.contains(&byte)) {
+        if !query.text.bytes().all(|byte| name::ALLOWED_CHARS.contains(&byte)) {
             return Ok(Vec::new());
         }
         let mut users = self.scan_names(query.text.as_bytes(), query.after().as_bytes(), query.limit).await?;

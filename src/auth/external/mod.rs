@@ -77,7 +77,7 @@ impl Auth {
                 self.reindex_user(id).await?;
                 return Err(Error::Again);
             }
-            metrics().accounts_made.increment(1);
+            metrics().accounts_created.increment(1);
             return Ok((self.secure_name(user).await?, true));
         }
         Err(Error::NameTaken)

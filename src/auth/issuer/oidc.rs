@@ -77,7 +77,7 @@ impl OidcProvider {
             return Err(Error::Rule("`redirect_uri` must be an absolute URL".to_owned()));
         }
         let metadata = self.metadata().await?;
-        let (state, verifier) = (secret::make()?, secret::make()?);
+        let (state, verifier) = (secret::generate()?, secret::generate()?);
         let scope =
             self.settings.scopes.iter().filter(|scope| *scope != "openid").fold("openid".to_owned(), |all, scope| all + " " + scope);
         let mut url = Url::parse(&metadata.authorization_endpoint).map_err(|_| unavailable())?;

@@ -46,7 +46,7 @@ impl Auth {
         let (factor, version) = stored.filter(|(factor, _)| !factor.enabled).ok_or(Error::Forbidden("no two-factor set-up is pending"))?;
         self.count(ATTEMPTS, who.user.as_bytes()).await?;
         let last_step = code::matching_step(&factor.secret, code, self.now()).ok_or_else(|| Error::of(ErrorCode::WrongCode))?;
-        self.give_back(ATTEMPTS, who.user.as_bytes()).await;
+        self.refund(ATTEMPTS, who.user.as_bytes()).await;
         // First, because a failure after the write would lose the recovery codes.
         self.log_out_all(who.user, Some(who.login)).await?;
         self.store_with_recovery_codes(TotpFactor { enabled: true, last_step, ..factor }, version).await
@@ -92,7 +92,7 @@ impl Auth {
             let code = code.filter(|code| !code.is_empty()).ok_or_else(|| Error::of(ErrorCode::TotpRequired))?;
             self.count(ATTEMPTS, user.as_bytes()).await?;
             let spent = spend(factor, code, self.now()).ok_or_else(|| Error::of(ErrorCode::WrongCode))?;
-            self.give_back(ATTEMPTS, user.as_bytes()).await;
+            self.refund(ATTEMPTS, user.as_bytes()).await;
             if let Put::Done { .. } = self.put(&spent, Expect::Version(version)).await? {
                 return Ok(());
             }

@@ -64,7 +64,7 @@ impl Engine {
     /// Runs passes until one has nothing to do, and returns the last.
     pub async fn sync(&mut self) -> anyhow::Result<Pass> {
         let mut pass = self.pass().await?;
-        // The flags answer for the files that were missing at the start, not for later accidents.
+        // The flags apply only to the files that were missing at the start, not to later accidents.
         self.missing = Missing::DeleteUnlessMost;
         for _ in 1..PASSES_MAX {
             if pass.needs_another && !self.is_watching {
@@ -153,7 +153,7 @@ impl Engine {
         loop {
             let page: FolderPage = self.api.get(&format!("/v1/rooms/{}/folder{query}", self.room)).await?;
             for version in page.files {
-                // The server's word is not enough to write to a path.
+                // A path from the server is validated before anything is written to it.
                 let path = normalize(&version.path).with_context(|| format!("the server listed the invalid path {:?}", version.path))?;
                 if let Some(file) = version.file.filter(|_| !path.split('/').any(scan::is_ignored)) {
                     files.insert(path, RemoteFile { file, number: version.number, size: version.size });

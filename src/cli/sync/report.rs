@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use indicatif::{HumanBytes, ProgressBar};
 use serde_json::json;
 
-use crate::cli::show;
+use crate::cli::output;
 
 pub struct Report {
     json: bool,
@@ -55,6 +55,6 @@ impl Report {
 
     fn print(&self, value: serde_json::Value, text: String) {
         let line = if self.json { value.to_string() } else { text };
-        self.spinner.suspend(|| show::print(&format!("{line}\n")));
+        self.spinner.suspend(|| output::print(&format!("{line}\n")));
     }
 }

@@ -27,7 +27,7 @@ pub async fn connect(args: &SyncArgs, server: Option<String>, directory: &Direct
             rooms => return Ok((api, rooms?)),
         }
     }
-    let mut api = Api::new(ask(args, server)?, directory.clone())?;
+    let mut api = Api::new(read_login(args, server)?, directory.clone())?;
     if let Some(name) = api.login.user.clone() {
         log_in(&mut api, name).await?;
     }
@@ -37,7 +37,7 @@ pub async fn connect(args: &SyncArgs, server: Option<String>, directory: &Direct
 }
 
 /// Returns a login with either a username or a token.
-fn ask(args: &SyncArgs, server: String) -> anyhow::Result<Login> {
+fn read_login(args: &SyncArgs, server: String) -> anyhow::Result<Login> {
     if let Some(path) = &args.token_file {
         let text = std::fs::read_to_string(path).with_context(|| format!("cannot read the token file {}", path.display()))?;
         return with_token(server, &text);

@@ -7,7 +7,7 @@ use schema::rest::{AppendKeyBackup, CreateKeyBackup, CurrentKeyBackup, KeyBackup
 use serde::Deserialize;
 
 use crate::http::Problem;
-use crate::http::request::{Asked, At, Body, Caller};
+use crate::http::request::{Body, Caller, PathParams, QueryParams};
 use crate::http::service::Service;
 
 #[derive(Default, Deserialize)]
@@ -36,7 +36,7 @@ pub async fn delete(Caller(who): Caller, Service(keys): Service<KeyServer>) -> R
 pub async fn append(
     Caller(who): Caller,
     Service(keys): Service<KeyServer>,
-    At(version): At<u64>,
+    PathParams(version): PathParams<u64>,
     Body(body): Body<AppendKeyBackup>,
 ) -> Result<StatusCode, Problem> {
     keys.append_backup(who.user, version, body).await?;
@@ -46,8 +46,8 @@ pub async fn append(
 pub async fn read(
     Caller(who): Caller,
     Service(keys): Service<KeyServer>,
-    At(version): At<u64>,
-    Asked(position): Asked<Position>,
+    PathParams(version): PathParams<u64>,
+    QueryParams(position): QueryParams<Position>,
 ) -> Result<Json<KeyBackupPage>, Problem> {
     Ok(Json(keys.read_backup(who.user, version, position.after).await?))
 }

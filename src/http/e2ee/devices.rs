@@ -8,7 +8,7 @@ use schema::rest::{AcknowledgeInbox, DeviceInbox, PreKeyCounts, RegisterKeyDevic
 
 use crate::auth::Identity;
 use crate::http::Problem;
-use crate::http::request::{At, Body, Caller};
+use crate::http::request::{Body, Caller, PathParams};
 use crate::http::service::Service;
 
 fn own(who: Identity, device: DeviceId) -> OwnDevice {
@@ -18,14 +18,18 @@ fn own(who: Identity, device: DeviceId) -> OwnDevice {
 pub async fn register(
     Caller(who): Caller,
     Service(keys): Service<KeyServer>,
-    At(device): At<DeviceId>,
+    PathParams(device): PathParams<DeviceId>,
     Body(body): Body<RegisterKeyDevice>,
 ) -> Result<StatusCode, Problem> {
     keys.register(own(who, device), body).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
-pub async fn remove(Caller(who): Caller, Service(keys): Service<KeyServer>, At(device): At<DeviceId>) -> Result<StatusCode, Problem> {
+pub async fn remove(
+    Caller(who): Caller,
+    Service(keys): Service<KeyServer>,
+    PathParams(device): PathParams<DeviceId>,
+) -> Result<StatusCode, Problem> {
     keys.remove_device(who.user, device).await?;
     Ok(StatusCode::NO_CONTENT)
 }
@@ -33,20 +37,24 @@ pub async fn remove(Caller(who): Caller, Service(keys): Service<KeyServer>, At(d
 pub async fn upload(
     Caller(who): Caller,
     Service(keys): Service<KeyServer>,
-    At(device): At<DeviceId>,
+    PathParams(device): PathParams<DeviceId>,
     Body(body): Body<UploadPreKeys>,
 ) -> Result<Json<PreKeyCounts>, Problem> {
     Ok(Json(keys.upload_pre_keys(own(who, device), body).await?))
 }
 
-pub async fn inbox(Caller(who): Caller, Service(keys): Service<KeyServer>, At(device): At<DeviceId>) -> Result<Json<DeviceInbox>, Problem> {
+pub async fn inbox(
+    Caller(who): Caller,
+    Service(keys): Service<KeyServer>,
+    PathParams(device): PathParams<DeviceId>,
+) -> Result<Json<DeviceInbox>, Problem> {
     Ok(Json(keys.inbox(own(who, device)).await?))
 }
 
 pub async fn acknowledge(
     Caller(who): Caller,
     Service(keys): Service<KeyServer>,
-    At(device): At<DeviceId>,
+    PathParams(device): PathParams<DeviceId>,
     Body(body): Body<AcknowledgeInbox>,
 ) -> Result<StatusCode, Problem> {
     keys.acknowledge(own(who, device), body.seq).await?;

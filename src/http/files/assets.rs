@@ -14,7 +14,7 @@ use schema::{ErrorCode, FileId, RoomId, RoomKind, UserId};
 use serde::Deserialize;
 
 use super::transfer::FileBody;
-use crate::http::request::{Asked, At, Caller};
+use crate::http::request::{Caller, PathParams, QueryParams};
 use crate::http::service::Service;
 use crate::http::{Http, Problem};
 
@@ -32,7 +32,7 @@ pub async fn pictures(
     State(http): State<Http>,
     Caller(who): Caller,
     Service(files): Service<Files>,
-    Asked(query): Asked<PictureQuery>,
+    QueryParams(query): QueryParams<PictureQuery>,
 ) -> Result<Json<Pictures>, Problem> {
     let mut pictures = Pictures { users: Vec::new(), rooms: Vec::new() };
     for (user, url) in look_up::<UserId>(&files, &query.users, AssetScope::UserPicture).await? {
@@ -76,7 +76,7 @@ pub async fn set_room(
     State(http): State<Http>,
     Caller(who): Caller,
     Service(files): Service<Files>,
-    At(room): At<RoomId>,
+    PathParams(room): PathParams<RoomId>,
     body: FileBody,
 ) -> Result<StatusCode, Problem> {
     http.permit(who.user, room, Action::SetPicture).await?;
@@ -88,7 +88,7 @@ pub async fn remove_room(
     State(http): State<Http>,
     Caller(who): Caller,
     Service(files): Service<Files>,
-    At(room): At<RoomId>,
+    PathParams(room): PathParams<RoomId>,
 ) -> Result<StatusCode, Problem> {
     http.permit(who.user, room, Action::SetPicture).await?;
     files.remove_picture(AssetScope::RoomPicture(room)).await?;
@@ -99,7 +99,7 @@ pub async fn emoji(
     State(http): State<Http>,
     Caller(who): Caller,
     Service(files): Service<Files>,
-    At(workspace): At<RoomId>,
+    PathParams(workspace): PathParams<RoomId>,
 ) -> Result<Json<CustomEmojiList>, Problem> {
     http.0.node.authorize(who.user, workspace, Action::Read).await?;
     Ok(Json(CustomEmojiList { emoji: files.emoji(workspace).await? }))
@@ -116,8 +116,8 @@ pub async fn add_emoji(
     State(http): State<Http>,
     Caller(who): Caller,
     Service(files): Service<Files>,
-    At(workspace): At<RoomId>,
-    Asked(query): Asked<EmojiQuery>,
+    PathParams(workspace): PathParams<RoomId>,
+    QueryParams(query): QueryParams<EmojiQuery>,
     body: FileBody,
 ) -> Result<Json<CustomEmoji>, Problem> {
     http.permit(who.user, workspace, Action::ManageEmoji).await?;
@@ -131,7 +131,7 @@ pub async fn remove_emoji(
     State(http): State<Http>,
     Caller(who): Caller,
     Service(files): Service<Files>,
-    At((workspace, file)): At<(RoomId, FileId)>,
+    PathParams((workspace, file)): PathParams<(RoomId, FileId)>,
 ) -> Result<StatusCode, Problem> {
     http.permit(who.user, workspace, Action::ManageEmoji).await?;
     files.remove_asset(AssetScope::Emoji(workspace), file).await?;

@@ -9,14 +9,14 @@ use schema::rest::{DeviceToken, Reauthentication};
 use schema::{DeviceId, ErrorCode};
 
 use crate::auth::issuer::OidcProvider;
-use crate::http::auth::Way;
+use crate::http::auth::ClientInfo;
 use crate::http::request::{Body, Caller};
 use crate::http::{Http, Problem};
 
 pub async fn create(
     State(http): State<Http>,
     Caller(who): Caller,
-    way: Way,
+    client: ClientInfo,
     Body(proof): Body<Reauthentication>,
 ) -> Result<Json<DeviceToken>, Problem> {
     http.require_upgrade()?;
@@ -29,6 +29,6 @@ pub async fn create(
     }
     http.0.auth.require_ceiling(who, Ceiling::Full).await?;
     http.0.auth.reauthenticate(who, &proof).await?;
-    let signed_in = http.0.auth.start_login(who.user, way.origin(DeviceId::default(), "File sync".to_owned())).await?;
+    let signed_in = http.0.auth.start_login(who.user, client.origin(DeviceId::default(), "File sync".to_owned())).await?;
     Ok(Json(DeviceToken { refresh: signed_in.refresh }))
 }

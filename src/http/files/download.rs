@@ -12,7 +12,7 @@ use serde::Deserialize;
 
 use super::transfer::text;
 use crate::http::Problem;
-use crate::http::request::{Asked, At};
+use crate::http::request::{PathParams, QueryParams};
 use crate::http::service::Service;
 
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'.').remove(b'-').remove(b'_');
@@ -30,8 +30,8 @@ pub struct Link {
 
 pub async fn serve(
     Service(files): Service<Files>,
-    At((file, variant)): At<(FileId, Variant)>,
-    Asked(link): Asked<Link>,
+    PathParams((file, variant)): PathParams<(FileId, Variant)>,
+    QueryParams(link): QueryParams<Link>,
     method: Method,
     headers: HeaderMap,
 ) -> Result<Response, Problem> {

@@ -10,7 +10,7 @@ use schema::{RoomId, UserId};
 use serde::Deserialize;
 use store::ephemeral::Budget;
 
-use crate::http::request::{Asked, At, Body, Caller};
+use crate::http::request::{Body, Caller, PathParams, QueryParams};
 use crate::http::service::Service;
 use crate::http::{Http, Problem};
 
@@ -46,8 +46,8 @@ pub async fn list(
     State(http): State<Http>,
     Caller(who): Caller,
     Service(files): Service<Files>,
-    At(room): At<RoomId>,
-    Asked(query): Asked<PageQuery>,
+    PathParams(room): PathParams<RoomId>,
+    QueryParams(query): QueryParams<PageQuery>,
 ) -> Result<Json<FolderPage>, Problem> {
     http.0.node.authorize(who.user, room, Action::Read).await?;
     Ok(Json(files.folder_page(room, query.cursor.unwrap_or(0)).await?))
@@ -57,7 +57,7 @@ pub async fn status(
     State(http): State<Http>,
     Caller(who): Caller,
     Service(files): Service<Files>,
-    At(room): At<RoomId>,
+    PathParams(room): PathParams<RoomId>,
 ) -> Result<Json<FolderStatus>, Problem> {
     http.0.node.authorize(who.user, room, Action::Read).await?;
     Ok(Json(files.folder_status(room).await?))
@@ -67,8 +67,8 @@ pub async fn versions(
     State(http): State<Http>,
     Caller(who): Caller,
     Service(files): Service<Files>,
-    At(room): At<RoomId>,
-    Asked(query): Asked<PathQuery>,
+    PathParams(room): PathParams<RoomId>,
+    QueryParams(query): QueryParams<PathQuery>,
 ) -> Result<Json<FileVersions>, Problem> {
     http.0.node.authorize(who.user, room, Action::Read).await?;
     Ok(Json(FileVersions { versions: files.versions(room, &query.path).await? }))
@@ -78,7 +78,7 @@ pub async fn add_version(
     State(http): State<Http>,
     Caller(who): Caller,
     Service(files): Service<Files>,
-    At(room): At<RoomId>,
+    PathParams(room): PathParams<RoomId>,
     Body(request): Body<AddFileVersion>,
 ) -> Result<Json<FileVersion>, Problem> {
     match request.file {
@@ -92,8 +92,8 @@ pub async fn purge(
     State(http): State<Http>,
     Caller(who): Caller,
     Service(files): Service<Files>,
-    At(room): At<RoomId>,
-    Asked(query): Asked<PurgeQuery>,
+    PathParams(room): PathParams<RoomId>,
+    QueryParams(query): QueryParams<PurgeQuery>,
 ) -> Result<StatusCode, Problem> {
     http.permit(who.user, room, Action::Read).await?;
     files.purge_versions(who.user, room, &query.path, query.version).await?;

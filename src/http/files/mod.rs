@@ -15,7 +15,7 @@ use schema::rest::{FileInfo, SharedFiles, StorageUsage};
 use schema::{FileId, RoomId, UserId};
 use serde::Deserialize;
 
-use super::request::{Asked, At, Caller, page_limit};
+use super::request::{Caller, PathParams, QueryParams, page_limit};
 use super::service::Service;
 use super::{Http, Problem};
 use transfer::FileBody;
@@ -44,8 +44,8 @@ pub async fn upload(
     State(http): State<Http>,
     Caller(who): Caller,
     Service(files): Service<Files>,
-    At(room): At<RoomId>,
-    Asked(query): Asked<UploadQuery>,
+    PathParams(room): PathParams<RoomId>,
+    QueryParams(query): QueryParams<UploadQuery>,
     body: FileBody,
 ) -> Result<Json<FileInfo>, Problem> {
     let destination = admit_upload(&http, &files, who.user, room, query.exact).await?;
@@ -65,14 +65,18 @@ pub async fn list(
     State(http): State<Http>,
     Caller(who): Caller,
     Service(files): Service<Files>,
-    At(room): At<RoomId>,
-    Asked(query): Asked<ListQuery>,
+    PathParams(room): PathParams<RoomId>,
+    QueryParams(query): QueryParams<ListQuery>,
 ) -> Result<Json<SharedFiles>, Problem> {
     http.0.node.authorize(who.user, room, Action::Read).await?;
     Ok(Json(files.list(room, query.before.unwrap_or(u64::MAX), page_limit(query.limit)?).await?))
 }
 
-pub async fn info(Caller(who): Caller, Service(files): Service<Files>, At(file): At<FileId>) -> Result<Json<FileInfo>, Problem> {
+pub async fn info(
+    Caller(who): Caller,
+    Service(files): Service<Files>,
+    PathParams(file): PathParams<FileId>,
+) -> Result<Json<FileInfo>, Problem> {
     Ok(Json(files.info(who.user, file).await?))
 }
 

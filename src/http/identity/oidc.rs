@@ -11,7 +11,7 @@ use schema::record::Ceiling;
 use schema::rest::{FinishOidc, LinkedIdentity, OidcFlow, OidcGrant, Reauthentication, StartOidc, StartOidcLink};
 
 use crate::auth::issuer::OidcProvider;
-use crate::http::auth::{Way, tokens};
+use crate::http::auth::{ClientInfo, tokens};
 use crate::http::request::{Body, Caller};
 use crate::http::{Http, Problem};
 
@@ -26,8 +26,8 @@ pub async fn start(State(http): State<Http>, Body(body): Body<StartOidc>) -> Res
     Ok(Json(provider(&http)?.start(&body.redirect_uri, body.prompt, None).await?))
 }
 
-pub async fn finish(State(http): State<Http>, way: Way, Body(body): Body<FinishOidc>) -> Result<Response, Problem> {
-    let (provider, auth, origin) = (provider(&http)?, &http.0.auth, way.origin(body.device, body.label));
+pub async fn finish(State(http): State<Http>, client: ClientInfo, Body(body): Body<FinishOidc>) -> Result<Response, Problem> {
+    let (provider, auth, origin) = (provider(&http)?, &http.0.auth, client.origin(body.device, body.label));
     let external = auth.limit_failures(origin.address, provider.finish(&body.grant, None)).await?;
     let known = auth.external_user(&external.issuer, &external.subject).await?;
     let user = match known {
@@ -36,7 +36,7 @@ pub async fn finish(State(http): State<Http>, way: Way, Body(body): Body<FinishO
         None => return Err(Problem::new(ErrorCode::Forbidden, "no account is linked to this identity; contact an administrator")),
     };
     let signed_in = auth.start_login(user.id, origin).await?;
-    Ok(tokens(&http, &way, signed_in, !way.is_native))
+    Ok(tokens(&http, &client, signed_in, !client.is_native))
 }
 
 pub async fn start_link(State(http): State<Http>, Caller(who): Caller, Body(body): Body<StartOidcLink>) -> Result<Json<OidcFlow>, Problem> {

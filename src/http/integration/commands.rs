@@ -5,13 +5,13 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use features::commands::{Commands, Invocation, Reply};
 use schema::authz::Action;
-use schema::client::Act;
+use schema::client::RoomCommand;
 use schema::event::Message;
 use schema::rest::{ApiScope, RemoteCommands, RunSlashCommand, SetSlashCommand, SigningSecret, SlashCommandResult, SlashCommands};
 use schema::{ErrorCode, RoomId, UserId};
 
 use super::Operator;
-use crate::http::request::{At, Body, Caller, Key};
+use crate::http::request::{Body, Caller, Key, PathParams};
 use crate::http::service::Service;
 use crate::http::{Http, Problem};
 
@@ -23,7 +23,7 @@ pub async fn run(
     State(http): State<Http>,
     Caller(who): Caller,
     Service(commands): Service<Commands>,
-    At(room): At<RoomId>,
+    PathParams(room): PathParams<RoomId>,
     key: Key,
     Body(body): Body<RunSlashCommand>,
 ) -> Result<Json<SlashCommandResult>, Problem> {
@@ -42,9 +42,9 @@ pub async fn run(
     if author != who.user && !is_active_member(&http, author, room).await? {
         return private(Some(text));
     }
-    let act = Act::post(Message { text, thread, ..Message::default() });
+    let act = RoomCommand::post(Message { text, thread, ..Message::default() });
     let done = http.submit(author, room, Key::internal(id.to_string()), None, act).await?;
-    Ok(Json(SlashCommandResult { text: None, seq: Some(done.landed.seq) }))
+    Ok(Json(SlashCommandResult { text: None, seq: Some(done.committed.seq) }))
 }
 
 async fn is_active_member(http: &Http, bot: UserId, room: RoomId) -> Result<bool, Problem> {
@@ -63,14 +63,18 @@ pub async fn list_remote(operator: Operator, Service(commands): Service<Commands
 pub async fn set(
     operator: Operator,
     Service(commands): Service<Commands>,
-    At(name): At<String>,
+    PathParams(name): PathParams<String>,
     Body(body): Body<SetSlashCommand>,
 ) -> Result<Json<SigningSecret>, Problem> {
     operator.require(ApiScope::Bots)?;
     Ok(Json(commands.set(&name, body).await?))
 }
 
-pub async fn delete(operator: Operator, Service(commands): Service<Commands>, At(name): At<String>) -> Result<StatusCode, Problem> {
+pub async fn delete(
+    operator: Operator,
+    Service(commands): Service<Commands>,
+    PathParams(name): PathParams<String>,
+) -> Result<StatusCode, Problem> {
     operator.require(ApiScope::Bots)?;
     commands.delete(&name).await?;
     Ok(StatusCode::NO_CONTENT)

@@ -4,13 +4,13 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use features::bots::{Bots, slack};
-use schema::client::Act;
+use schema::client::RoomCommand;
 use schema::rest::{ApiScope, CreateIncomingWebhook, CreatedIncomingWebhook, IncomingWebhook, IncomingWebhooks};
 use schema::{ErrorCode, IntegrationId};
 
 use super::Operator;
 use crate::http::moderation::audit;
-use crate::http::request::{At, Body, Key};
+use crate::http::request::{Body, Key, PathParams};
 use crate::http::service::Service;
 use crate::http::{Http, Problem};
 
@@ -35,7 +35,11 @@ pub async fn create(
     Ok(Json(created))
 }
 
-pub async fn delete(operator: Operator, Service(bots): Service<Bots>, At(id): At<IntegrationId>) -> Result<StatusCode, Problem> {
+pub async fn delete(
+    operator: Operator,
+    Service(bots): Service<Bots>,
+    PathParams(id): PathParams<IntegrationId>,
+) -> Result<StatusCode, Problem> {
     operator.require(ApiScope::Bots)?;
     bots.delete_incoming(id).await?;
     Ok(StatusCode::NO_CONTENT)
@@ -45,7 +49,7 @@ pub async fn delete(operator: Operator, Service(bots): Service<Bots>, At(id): At
 pub async fn receive(
     State(http): State<Http>,
     Service(bots): Service<Bots>,
-    At(secret): At<String>,
+    PathParams(secret): PathParams<String>,
     key: Key,
     body: axum::body::Body,
 ) -> Result<&'static str, Problem> {
@@ -56,7 +60,7 @@ pub async fn receive(
     }
     let too_long = |_| Problem::new(ErrorCode::TooLong, "the payload must have at most 256 KiB");
     let text = slack::message_text(&axum::body::to_bytes(body, PAYLOAD_BYTES_MAX).await.map_err(too_long)?)?;
-    match http.submit(bot, room, key, None, Act::Post { text, reply: None, origin: None }).await {
+    match http.submit(bot, room, key, None, RoomCommand::Post { text, reply: None, origin: None }).await {
         Err(problem) if problem.code == ErrorCode::NotFound => {
             Err(Problem::new(ErrorCode::NotFound, "this webhook's bot is no longer in its room"))
         }

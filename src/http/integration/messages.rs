@@ -7,17 +7,17 @@ use axum::extract::State;
 use features::Error;
 use features::server_api::batch::{self, Item};
 use futures_util::future::try_join_all;
-use schema::client::Act;
+use schema::client::RoomCommand;
 use schema::event::Message;
-use schema::rest::{ApiScope, BatchResults, Landed, MessageBatch, Page, ServerMessage};
+use schema::rest::{ApiScope, BatchResults, Committed, MessageBatch, Page, ServerMessage};
 use schema::{ErrorCode, RoomId, UserId};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
 use super::{Api, ServerKey};
-use crate::http::request::{Asked, At, Body, Key, page_limit};
+use crate::http::request::{Body, Key, PathParams, QueryParams, page_limit};
 use crate::http::service::Service;
-use crate::http::{Done, Http, Problem, json};
+use crate::http::{CommitResponse, Http, Problem, json};
 
 const BATCH_BYTES_MAX: usize = 4 << 20;
 const ACCOUNT_READS_IN_FLIGHT: usize = 64;
@@ -29,7 +29,7 @@ pub async fn post(
     Service(api): Api,
     header: Key,
     Body(body): Body<ServerMessage>,
-) -> Result<Json<Landed>, Problem> {
+) -> Result<Json<Committed>, Problem> {
     key.require(ApiScope::Messages)?;
     let (user, room) = (body.user, body.room);
     let cmid = own_key(&body)?.unwrap_or(header).cmid(user, room, None);
@@ -81,17 +81,22 @@ pub struct Range {
 pub async fn history(
     State(http): State<Http>,
     key: ServerKey,
-    At(room): At<RoomId>,
-    Asked(range): Asked<Range>,
+    PathParams(room): PathParams<RoomId>,
+    QueryParams(range): QueryParams<Range>,
 ) -> Result<Json<Page>, Problem> {
     key.require(ApiScope::Messages)?;
     let after = range.after.min(http.0.node.head(room).await?);
     Ok(Json(http.0.node.export(room, after, page_limit(range.limit)? as u64).await?))
 }
 
-pub async fn delete(State(http): State<Http>, key: ServerKey, At((room, target)): At<(RoomId, u64)>, header: Key) -> Result<Done, Problem> {
+pub async fn delete(
+    State(http): State<Http>,
+    key: ServerKey,
+    PathParams((room, target)): PathParams<(RoomId, u64)>,
+    header: Key,
+) -> Result<CommitResponse, Problem> {
     key.require(ApiScope::Messages)?;
-    http.submit(UserId::SYSTEM, room, header, None, Act::Delete { target, reason: None }).await
+    http.submit(UserId::SYSTEM, room, header, None, RoomCommand::Delete { target, reason: None }).await
 }
 
 pub(super) async fn read_batch<T: DeserializeOwned>(body: axum::body::Body) -> Result<T, Problem> {
@@ -113,6 +118,6 @@ fn own_key(message: &ServerMessage) -> Result<Option<Key>, Error> {
     }
 }
 
-fn act(ServerMessage { text, reply, thread, custom, .. }: ServerMessage) -> Act {
-    Act::post(Message { text, reply, thread, custom, ..Message::default() })
+fn act(ServerMessage { text, reply, thread, custom, .. }: ServerMessage) -> RoomCommand {
+    RoomCommand::post(Message { text, reply, thread, custom, ..Message::default() })
 }

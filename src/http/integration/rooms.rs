@@ -8,7 +8,7 @@ use schema::rest::{ApiScope, BatchResults, ChangeMembers, CustomData, EnsureRoom
 use schema::{RoomId, UserId};
 
 use super::{Api, ServerKey, users};
-use crate::http::request::{Asked, At, Body, Caller, List, cursor};
+use crate::http::request::{Body, Caller, List, PathParams, QueryParams, cursor};
 use crate::http::service::Service;
 use crate::http::{Http, Problem};
 
@@ -25,12 +25,12 @@ pub async fn ensure(
     Ok(Json(api.rooms.ensure(body).await?))
 }
 
-pub async fn show(key: ServerKey, Service(api): Api, At(room): At<RoomId>) -> Result<Json<ServerRoom>, Problem> {
+pub async fn show(key: ServerKey, Service(api): Api, PathParams(room): PathParams<RoomId>) -> Result<Json<ServerRoom>, Problem> {
     key.require(ApiScope::Rooms)?;
     Ok(Json(api.rooms.get(room).await?))
 }
 
-pub async fn custom(Caller(who): Caller, Service(api): Api, At(room): At<RoomId>) -> Result<Json<CustomData>, Problem> {
+pub async fn custom(Caller(who): Caller, Service(api): Api, PathParams(room): PathParams<RoomId>) -> Result<Json<CustomData>, Problem> {
     api.host.authorize(who.user, room, Action::Read).await?;
     Ok(Json(CustomData { custom: api.data.room(room).await?.custom.unwrap_or_default() }))
 }
@@ -38,7 +38,7 @@ pub async fn custom(Caller(who): Caller, Service(api): Api, At(room): At<RoomId>
 pub async fn set_custom(
     key: ServerKey,
     Service(api): Api,
-    At(room): At<RoomId>,
+    PathParams(room): PathParams<RoomId>,
     Body(body): Body<CustomData>,
 ) -> Result<StatusCode, Problem> {
     key.require(ApiScope::Rooms)?;
@@ -47,7 +47,12 @@ pub async fn set_custom(
     Ok(StatusCode::NO_CONTENT)
 }
 
-pub async fn members(key: ServerKey, Service(api): Api, At(room): At<RoomId>, Asked(list): Asked<List>) -> Result<Json<Members>, Problem> {
+pub async fn members(
+    key: ServerKey,
+    Service(api): Api,
+    PathParams(room): PathParams<RoomId>,
+    QueryParams(list): QueryParams<List>,
+) -> Result<Json<Members>, Problem> {
     key.require(ApiScope::Rooms)?;
     let (limit, after) = (list.limit()?, list.after()?.map(UserId));
     api.rooms.get(room).await?;
@@ -59,7 +64,7 @@ pub async fn members(key: ServerKey, Service(api): Api, At(room): At<RoomId>, As
 pub async fn change_members(
     key: ServerKey,
     Service(api): Api,
-    At(room): At<RoomId>,
+    PathParams(room): PathParams<RoomId>,
     body: axum::body::Body,
 ) -> Result<Json<BatchResults>, Problem> {
     key.require(ApiScope::Rooms)?;

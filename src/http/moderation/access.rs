@@ -1,4 +1,4 @@
-//! Who may moderate which scope.
+//! Checks the caller's right to moderate a scope.
 
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;

@@ -11,7 +11,7 @@ use serde::Deserialize;
 
 use super::access::Moderator;
 use super::audit;
-use crate::http::request::{Asked, At, Body, Caller, page_limit};
+use crate::http::request::{Body, Caller, PathParams, QueryParams, page_limit};
 use crate::http::service::Service;
 use crate::http::{Http, Problem};
 
@@ -38,7 +38,7 @@ pub async fn list(
     State(http): State<Http>,
     who: Moderator,
     Service(moderation): Service<Moderation>,
-    Asked(filter): Asked<Filter>,
+    QueryParams(filter): QueryParams<Filter>,
 ) -> Result<Json<MessageReports>, Problem> {
     let scope = who.scope(&http, filter.scope.as_deref().unwrap_or("server"), Action::ReviewModeration).await?;
     let cursor = filter.cursor.parse::<u64>().ok();
@@ -57,7 +57,7 @@ pub async fn context(
     State(http): State<Http>,
     who: Moderator,
     Service(moderation): Service<Moderation>,
-    At(id): At<ReportId>,
+    PathParams(id): PathParams<ReportId>,
 ) -> Result<Json<ReportDetails>, Problem> {
     let report = authorized(&http, who, &moderation, id).await?;
     let reported = moderation.reports.evidence(&report).await?;
@@ -68,7 +68,7 @@ pub async fn resolve(
     State(http): State<Http>,
     who: Moderator,
     Service(moderation): Service<Moderation>,
-    At(id): At<ReportId>,
+    PathParams(id): PathParams<ReportId>,
     Body(body): Body<ResolveReport>,
 ) -> Result<Json<MessageReport>, Problem> {
     let report = authorized(&http, who, &moderation, id).await?;

@@ -5,14 +5,14 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use features::moderation::{Moderation, SERVER};
 use schema::authz::{Action, Denial};
-use schema::client::Act;
+use schema::client::RoomCommand;
 use schema::rest::{PutSanction, Sanction, SanctionKind, Sanctions};
 use schema::{ErrorCode, Role, RoomId, UserId};
 use uuid::Uuid;
 
 use super::access::Moderator;
 use super::audit;
-use crate::http::request::{At, Body, Key};
+use crate::http::request::{Body, Key, PathParams};
 use crate::http::service::Service;
 use crate::http::{Http, Problem};
 
@@ -20,7 +20,7 @@ pub async fn list(
     State(http): State<Http>,
     who: Moderator,
     Service(moderation): Service<Moderation>,
-    At(scope): At<String>,
+    PathParams(scope): PathParams<String>,
 ) -> Result<Json<Sanctions>, Problem> {
     let (scope, channel) = who.scope_or_channel(&http, &scope, Action::ReviewModeration).await?;
     let mut sanctions = moderation.settings.sanctions(scope).await?;
@@ -33,7 +33,7 @@ pub async fn put(
     State(http): State<Http>,
     who: Moderator,
     Service(moderation): Service<Moderation>,
-    At((scope, user)): At<(String, UserId)>,
+    PathParams((scope, user)): PathParams<(String, UserId)>,
     Body(body): Body<PutSanction>,
 ) -> Result<Json<Sanction>, Problem> {
     let (scope, channel) = who.scope_or_channel(&http, &scope, Action::ReviewModeration).await?;
@@ -48,7 +48,7 @@ pub async fn put(
         SanctionKind::Ban if scope == SERVER => http.0.auth.set_banned(user, true).await?,
         SanctionKind::Ban => {
             let key = Key::internal(Uuid::now_v7().to_string());
-            if let Err(problem) = http.submit(who.user, channel.unwrap_or(scope), key, None, Act::Kick { user }).await
+            if let Err(problem) = http.submit(who.user, channel.unwrap_or(scope), key, None, RoomCommand::Kick { user }).await
                 && problem.code != ErrorCode::NotFound
             {
                 return Err(problem);
@@ -62,11 +62,11 @@ pub async fn lift(
     State(http): State<Http>,
     who: Moderator,
     Service(moderation): Service<Moderation>,
-    At((scope, user)): At<(String, UserId)>,
+    PathParams((scope, user)): PathParams<(String, UserId)>,
 ) -> Result<StatusCode, Problem> {
     let (scope, channel) = who.scope_or_channel(&http, &scope, Action::ReviewModeration).await?;
     let sanction = moderation.settings.sanction(scope, channel, user).await?.ok_or(ErrorCode::NotFound)?;
-    // A rule can time out an owner or an administrator, whom nobody outranks.
+    // A rule can time out an owner or an administrator, and no other user outranks them.
     if user == who.user && sanction.by != UserId::SYSTEM {
         return Err(Problem::new(ErrorCode::Forbidden, "you cannot lift your own sanction"));
     }

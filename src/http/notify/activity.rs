@@ -8,7 +8,7 @@ use serde::Deserialize;
 
 use super::Notifications;
 use crate::http::Problem;
-use crate::http::request::{Asked, Body, Caller, page_limit};
+use crate::http::request::{Body, Caller, QueryParams, page_limit};
 use crate::http::service::Service;
 
 #[derive(Default, Deserialize)]
@@ -23,7 +23,7 @@ pub struct Filter {
 pub async fn list(
     Caller(who): Caller,
     Service(notifier): Notifications,
-    Asked(filter): Asked<Filter>,
+    QueryParams(filter): QueryParams<Filter>,
 ) -> Result<Json<ActivityPage>, Problem> {
     let query = InboxQuery { kind: filter.kind, unread: filter.unread, cursor: filter.cursor, limit: page_limit(filter.limit)? };
     Ok(Json(notifier.inbox(who.user, query).await?))

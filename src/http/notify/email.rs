@@ -14,7 +14,7 @@ use store::ephemeral::Budget;
 use super::Notifications;
 use crate::auth::is_link_code;
 use crate::http::invite_links::retain_if_authorized;
-use crate::http::request::{Asked, Body, Caller};
+use crate::http::request::{Body, Caller, QueryParams};
 use crate::http::service::Service;
 use crate::http::{Http, Peer, Problem};
 
@@ -63,7 +63,7 @@ pub async fn verify(Service(notifier): Notifications, Body(request): Body<EmailC
     Ok(StatusCode::NO_CONTENT)
 }
 
-pub async fn unsubscribe(Service(notifier): Notifications, Asked(request): Asked<EmailCode>) -> Result<StatusCode, Problem> {
+pub async fn unsubscribe(Service(notifier): Notifications, QueryParams(request): QueryParams<EmailCode>) -> Result<StatusCode, Problem> {
     notifier.stop_digest(request.code.trim()).await?;
     Ok(StatusCode::NO_CONTENT)
 }

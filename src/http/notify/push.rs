@@ -12,7 +12,7 @@ use serde::Deserialize;
 use store::ephemeral::Budget;
 
 use super::Notifications;
-use crate::http::request::{Asked, At, Body, Caller};
+use crate::http::request::{Body, Caller, PathParams, QueryParams};
 use crate::http::service::Service;
 use crate::http::{Http, Problem};
 
@@ -34,7 +34,11 @@ pub async fn subscribe(
     Ok(Json(notifier.subscribe(who.user, who.login, request).await?))
 }
 
-pub async fn unsubscribe(Caller(who): Caller, Service(notifier): Notifications, At(id): At<String>) -> Result<StatusCode, Problem> {
+pub async fn unsubscribe(
+    Caller(who): Caller,
+    Service(notifier): Notifications,
+    PathParams(id): PathParams<String>,
+) -> Result<StatusCode, Problem> {
     notifier.unsubscribe(who.user, &id).await?;
     Ok(StatusCode::NO_CONTENT)
 }
@@ -67,8 +71,8 @@ pub async fn explain(
     State(http): State<Http>,
     Caller(who): Caller,
     Service(notifier): Notifications,
-    At((room, seq)): At<(RoomId, u64)>,
-    Asked(recipient): Asked<Recipient>,
+    PathParams((room, seq)): PathParams<(RoomId, u64)>,
+    QueryParams(recipient): QueryParams<Recipient>,
 ) -> Result<Json<NotifyExplanation>, Problem> {
     let user = recipient.user.unwrap_or(who.user);
     if user == who.user {

@@ -94,8 +94,8 @@ fn a_path_cannot_lead_out_of_the_directory_or_to_a_hidden_file() {
         "/%ff",
         "nothing",
     ] {
-        assert_eq!(inside(path), None, "{path}");
+        assert_eq!(safe_relative_path(path), None, "{path}");
     }
-    assert_eq!(inside("/"), Some(PathBuf::new()));
-    assert_eq!(inside("/assets/a%20b.js"), Some("assets/a b.js".into()));
+    assert_eq!(safe_relative_path("/"), Some(PathBuf::new()));
+    assert_eq!(safe_relative_path("/assets/a%20b.js"), Some("assets/a b.js".into()));
 }

@@ -7,7 +7,7 @@ use schema::UserId;
 use schema::rest::{ApiScope, DataExport};
 
 use crate::http::integration::ServerKey;
-use crate::http::request::{At, Caller};
+use crate::http::request::{Caller, PathParams};
 use crate::http::service::Service;
 use crate::http::{Http, Problem};
 
@@ -25,14 +25,19 @@ pub async fn start_for_user(
     State(http): State<Http>,
     key: ServerKey,
     Service(exports): Service<Exports>,
-    At(user): At<UserId>,
+    PathParams(user): PathParams<UserId>,
 ) -> Response {
     key.require(ApiScope::Privacy)?;
     http.0.auth.profile(user).await?;
     Ok(Json(exports.start(user).await?))
 }
 
-pub async fn show_for_user(State(http): State<Http>, key: ServerKey, Service(exports): Service<Exports>, At(user): At<UserId>) -> Response {
+pub async fn show_for_user(
+    State(http): State<Http>,
+    key: ServerKey,
+    Service(exports): Service<Exports>,
+    PathParams(user): PathParams<UserId>,
+) -> Response {
     key.require(ApiScope::Privacy)?;
     http.0.auth.profile(user).await?;
     Ok(Json(exports.status(user).await?))

@@ -12,7 +12,7 @@ use serde::Deserialize;
 
 use super::names::Names;
 use super::parse_cursor;
-use crate::http::request::{Asked, Caller};
+use crate::http::request::{Caller, QueryParams};
 use crate::http::service::Service;
 use crate::http::{Http, Problem};
 
@@ -28,7 +28,7 @@ pub async fn search(
     State(http): State<Http>,
     Caller(who): Caller,
     Service(documents): Service<Arc<Documents>>,
-    Asked(Parameters { q, tz, cursor }): Asked<Parameters>,
+    QueryParams(Parameters { q, tz, cursor }): QueryParams<Parameters>,
 ) -> Result<Json<DocumentHits>, Problem> {
     let cursor = parse_cursor(&cursor, |text| text.parse().ok().map(DocumentId))?;
     let (query, names) = (Query::parse(&q, &tz, features::now_ms()), Names::of(&http, who).await?);

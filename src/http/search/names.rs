@@ -102,9 +102,9 @@ impl<'a> Names<'a> {
     /// The caller's conversations with one of these names or ids; all of them without names. A user's name means the direct room,
     /// and a workspace's id its channels.
     pub async fn rooms(&self, names: &[String]) -> Result<Vec<RoomState>, Problem> {
-        let mut people = names.to_vec();
-        people.retain(|name| !name.starts_with('#'));
-        let peers = self.users(&people).await?;
+        let mut user_names = names.to_vec();
+        user_names.retain(|name| !name.starts_with('#'));
+        let peers = self.users(&user_names).await?;
         let is_named = |room: &RoomState, name: &str| match name.trim_matches(['<', '#', '>']).parse::<RoomId>() {
             Ok(id) => room.room == id || room.settings.workspace == Some(id),
             Err(_) => !name.starts_with('@') && !room.settings.name.is_empty() && normalize(name) == normalize(&room.settings.name),

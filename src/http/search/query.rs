@@ -8,7 +8,7 @@ use serde::Deserialize;
 
 use super::names::Names;
 use super::parse_cursor;
-use crate::http::request::{Asked, Caller, page_limit};
+use crate::http::request::{Caller, QueryParams, page_limit};
 use crate::http::service::Service;
 use crate::http::{Http, Problem};
 
@@ -40,7 +40,7 @@ pub async fn search(
     State(http): State<Http>,
     Caller(who): Caller,
     Service(search): Service<Search>,
-    Asked(Parameters { q, kind, tz, limit, cursor }): Asked<Parameters>,
+    QueryParams(Parameters { q, kind, tz, limit, cursor }): QueryParams<Parameters>,
 ) -> Result<Json<SearchResults>, Problem> {
     let (limit, cursor) = (page_limit(limit.or(Some(LIMIT_DEFAULT)))?, parse_cursor(&cursor, Position::from_cursor)?);
     let mut query = Query::parse(&q, &tz, features::now_ms());

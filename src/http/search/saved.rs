@@ -8,25 +8,29 @@ use schema::rest::{SavedInRoom, SavedMessages};
 
 use super::numeric_cursor;
 use crate::http::Problem;
-use crate::http::request::{Asked, At, Caller, List};
+use crate::http::request::{Caller, List, PathParams, QueryParams};
 use crate::http::service::Service;
 
 pub async fn list(
     Caller(who): Caller,
     Service(threads): Service<Threads>,
-    Asked(list): Asked<List>,
+    QueryParams(list): QueryParams<List>,
 ) -> Result<Json<SavedMessages>, Problem> {
     Ok(Json(threads.saved(who.user, numeric_cursor(&list.cursor)?, list.limit()?).await?))
 }
 
-pub async fn in_room(Caller(who): Caller, Service(threads): Service<Threads>, At(room): At<RoomId>) -> Result<Json<SavedInRoom>, Problem> {
+pub async fn in_room(
+    Caller(who): Caller,
+    Service(threads): Service<Threads>,
+    PathParams(room): PathParams<RoomId>,
+) -> Result<Json<SavedInRoom>, Problem> {
     Ok(Json(SavedInRoom { seqs: threads.saved_in(who.user, room).await? }))
 }
 
 pub async fn save(
     Caller(who): Caller,
     Service(threads): Service<Threads>,
-    At((room, seq)): At<(RoomId, u64)>,
+    PathParams((room, seq)): PathParams<(RoomId, u64)>,
 ) -> Result<StatusCode, Problem> {
     threads.save(who.user, room, seq).await?;
     Ok(StatusCode::NO_CONTENT)
@@ -35,7 +39,7 @@ pub async fn save(
 pub async fn remove(
     Caller(who): Caller,
     Service(threads): Service<Threads>,
-    At((room, seq)): At<(RoomId, u64)>,
+    PathParams((room, seq)): PathParams<(RoomId, u64)>,
 ) -> Result<StatusCode, Problem> {
     threads.unsave(who.user, room, seq).await?;
     Ok(StatusCode::NO_CONTENT)

@@ -19,7 +19,7 @@ pub struct Log {
 }
 
 impl Log {
-    /// For a command that ends soon, before the eyes of whoever gave it.
+    /// Returns the settings for a short-lived interactive command.
     pub fn quiet(&self) -> Self {
         Self { level: "warn".into(), sentry_dsn: String::new(), ..self.clone() }
     }

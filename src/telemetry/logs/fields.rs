@@ -1,28 +1,28 @@
-//! What a line says, as text: its message and those of its fields that somebody wants.
+//! Extracts a log event's message and selected fields as text.
 
 use std::fmt::Debug;
 
 use tracing::Event;
 use tracing::field::{Field, Visit};
 
-/// The sentence of a line.
+/// The field that holds an event's message.
 pub const MESSAGE: &str = "message";
 
-/// Those of `names` that the event has, each cut to so many bytes.
+/// Returns the event's fields that are listed in `names`, each truncated to `bytes_max`.
 pub fn fields(event: &Event<'_>, names: &[&str], bytes_max: usize) -> Vec<(&'static str, String)> {
-    let mut wanted = Wanted { names, bytes_max, found: Vec::new() };
-    event.record(&mut wanted);
-    wanted.found
+    let mut collector = FieldCollector { names, bytes_max, found: Vec::new() };
+    event.record(&mut collector);
+    collector.found
 }
 
-struct Wanted<'a> {
+struct FieldCollector<'a> {
     names: &'a [&'a str],
     bytes_max: usize,
     found: Vec<(&'static str, String)>,
 }
 
-impl Wanted<'_> {
-    fn take(&mut self, field: &Field, text: impl FnOnce() -> String) {
+impl FieldCollector<'_> {
+    fn collect(&mut self, field: &Field, text: impl FnOnce() -> String) {
         if self.names.contains(&field.name()) {
             let mut text = text();
             text.truncate(text.floor_char_boundary(self.bytes_max));
@@ -31,11 +31,11 @@ impl Wanted<'_> {
     }
 }
 
-impl Visit for Wanted<'_> {
+impl Visit for FieldCollector<'_> {
     fn record_str(&mut self, field: &Field, value: &str) {
-        self.take(field, || value.to_owned());
+        self.collect(field, || value.to_owned());
     }
     fn record_debug(&mut self, field: &Field, value: &dyn Debug) {
-        self.take(field, || format!("{value:?}"));
+        self.collect(field, || format!("{value:?}"));
     }
 }

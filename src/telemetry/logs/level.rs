@@ -1,4 +1,4 @@
-//! What is logged: a level for everything, or one a target. It can be changed while the process runs.
+//! The log level, global or per target. It can be changed while the process runs.
 
 use std::sync::OnceLock;
 
@@ -7,29 +7,29 @@ use tracing_subscriber::{Registry, reload};
 
 use super::Error;
 
-/// Unless they are named: ractor's spans at INFO double the cost of a send, the group says its every step, and the database's driver
-/// each connection.
-const ALWAYS: [(&str, &str); 3] = [("ractor", "warn"), store::cql::CHATTY, cluster::membership::CHATTY];
+/// Levels for noisy targets that the filter does not name: ractor's spans at INFO double the cost of a send, Raft logs every step, and the
+/// database driver logs every connection.
+const TARGET_DEFAULTS: [(&str, &str); 3] = [("ractor", "warn"), store::cql::DRIVER_LOG_FILTER, cluster::membership::OPENRAFT_LOG_FILTER];
 
 pub(super) type Handle = reload::Handle<EnvFilter, Registry>;
 
 static LEVEL: OnceLock<Handle> = OnceLock::new();
 
-/// What `set_level` changes from now on.
-pub(super) fn keep(handle: Handle) {
+/// Stores the handle that `set_level` uses.
+pub(super) fn set_handle(handle: Handle) {
     let _ = LEVEL.set(handle);
 }
 
-pub(super) fn is_kept() -> bool {
+pub(super) fn has_handle() -> bool {
     LEVEL.get().is_some()
 }
 
-/// Whether a level can be used. Errors: `Level`.
+/// Fails with `Error::Level` if the level is invalid.
 pub fn check(level: &str) -> Result<(), Error> {
     filter(level).map(|_| ())
 }
 
-/// From the next event on. Errors: `Level`, `NotStarted`.
+/// Takes effect from the next event. Fails with `Error::Level` or `Error::NotStarted`.
 pub fn set_level(level: &str) -> Result<(), Error> {
     let filter = filter(level)?;
     LEVEL.get().ok_or(Error::NotStarted)?.reload(filter).map_err(|_| Error::NotStarted)
@@ -44,9 +44,12 @@ pub(super) fn filter(level: &str) -> Result<EnvFilter, Error> {
     if level.trim().is_empty() || level.len() > 1024 {
         return Err(refused());
     }
-    let unnamed = ALWAYS.iter().filter(|(target, _)| !level.contains(target)).map(|(target, least)| format!(",{target}={least}"));
+    let unnamed = TARGET_DEFAULTS
+        .iter()
+        .filter(|(target, _)| !level.contains(target))
+        .map(|(target, default_level)| format!(",{target}={default_level}"));
     let text: String = std::iter::once(level.to_owned()).chain(unnamed).collect();
-    // A word alone is taken for a target's name; the only words that stand alone are levels.
+    // `EnvFilter` would treat any bare word as a target name, so only levels are accepted as bare words.
     let words_are_levels =
         level.split(',').all(|word| word.contains('=') || word.trim().parse::<tracing::Level>().is_ok() || word == "off");
     if !words_are_levels {
@@ -60,9 +63,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_level_is_understood_and_a_slip_is_refused() {
+    fn accepts_valid_levels_and_rejects_typos() {
         let default = filter("info").unwrap().to_string();
-        assert!(ALWAYS.iter().all(|(target, least)| default.contains(&format!("{target}={least}"))));
+        assert!(TARGET_DEFAULTS.iter().all(|(target, default_level)| default.contains(&format!("{target}={default_level}"))));
         assert!(filter("warn,hubbub=debug").is_ok());
         assert!(!filter("info,ractor=debug").unwrap().to_string().contains("ractor=warn"));
         for level in ["", "infoo", "info,,", "hubbub=loud", "x y"] {

@@ -1,4 +1,4 @@
-//! One line as the library writes it, and at its end whom it is about.
+//! Wraps tracing's line format and appends the fields of the current request or connection.
 
 use std::fmt;
 
@@ -7,7 +7,7 @@ use tracing_subscriber::fmt::format::Writer;
 use tracing_subscriber::fmt::{FmtContext, FormatEvent, FormatFields};
 use tracing_subscriber::registry::LookupSpan;
 
-use super::served;
+use super::context;
 
 pub struct Line<F> {
     format: F,
@@ -30,7 +30,7 @@ where
     F: FormatEvent<S, N>,
 {
     fn format_event(&self, context: &FmtContext<'_, S, N>, mut writer: Writer<'_>, event: &Event<'_>) -> fmt::Result {
-        let fields = served::fields();
+        let fields = context::fields();
         if fields.is_empty() {
             return self.format.format_event(context, writer, event);
         }

@@ -1,14 +1,14 @@
-//! Logs: to stderr, pretty on a terminal and one JSON object a line off one. A line names the request or the connection that it is
-//! about, what comes again and again is cut short, and errors are reported to a Sentry if one is named. What is logged is the business of
-//! whoever logs; secrets are in no type that can be printed.
+//! Logging to stderr: pretty on a terminal, otherwise one JSON object per line. Each line names its request or connection, repeated lines
+//! are suppressed, and errors go to Sentry if it is configured. Callers are responsible for what they log; no printable type holds a
+//! secret.
 
 mod config;
+mod context;
 mod fields;
 mod level;
 mod line;
 mod repeats;
 mod reports;
-mod served;
 
 use std::io::IsTerminal;
 use std::sync::OnceLock;
@@ -24,15 +24,15 @@ use self::repeats::Repeats;
 use self::reports::Reports;
 
 pub use config::{Log, LogFormat};
+pub use context::{LogContext, RequestId};
 pub use level::{check, level, set_level};
-pub use reports::{check as check_dsn, of_node};
-pub use served::{RequestId, Served};
+pub use reports::{check as check_dsn, set_node_id};
 
-/// How the event of a panic is called.
+/// The name of the tracing event for a panic.
 const PANIC: &str = "panic";
 
-/// What has to be said yet when the process ends.
-static LAST: OnceLock<(Repeats, Option<Reports>)> = OnceLock::new();
+/// The layers to flush when the process exits.
+static FLUSH_ON_EXIT: OnceLock<(Repeats, Option<Reports>)> = OnceLock::new();
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
@@ -46,10 +46,10 @@ pub enum Error {
     NotStarted,
 }
 
-/// Once a process; a second start changes the level only.
+/// Initialises logging once per process. A second call changes only the level.
 pub fn start(log: &Log) -> Result<(), Error> {
     let filter = level::filter(&log.level)?;
-    if level::is_kept() {
+    if level::has_handle() {
         return set_level(&log.level);
     }
     let (level, handle) = reload::Layer::new(filter);
@@ -59,7 +59,7 @@ pub fn start(log: &Log) -> Result<(), Error> {
         LogFormat::Pretty => true,
         LogFormat::Json => false,
     };
-    // Whoever reads the log may go; to complain of that on the same stream would be a panic.
+    // The log's reader may exit, and reporting that on the same stream would panic.
     let lines = tracing_subscriber::fmt::layer().with_writer(std::io::stderr).log_internal_errors(false);
     let lines = if pretty {
         lines.with_target(false).map_event_format(|format| Line::text(format.with_ansi(is_terminal))).boxed()
@@ -68,14 +68,14 @@ pub fn start(log: &Log) -> Result<(), Error> {
     };
     let reports = if log.sentry_dsn.is_empty() { None } else { Some(Reports::start(&log.sentry_dsn)?) };
     let repeats = Repeats::new(log.repeats_max);
-    // Another subscriber (a test's) stays; then the level is not ours to change.
+    // An existing subscriber, such as a test's, stays in place, and its level cannot be changed from here.
     if tracing_subscriber::registry().with(level).with(lines).with(reports.clone()).with(repeats.clone()).try_init().is_ok() {
-        level::keep(handle);
+        level::set_handle(handle);
         log_panics();
         if let Ok(runtime) = Handle::try_current() {
             runtime.spawn(upkeep(repeats.clone()));
         }
-        let _ = LAST.set((repeats, reports));
+        let _ = FLUSH_ON_EXIT.set((repeats, reports));
     }
     Ok(())
 }
@@ -85,21 +85,21 @@ async fn upkeep(repeats: Repeats) {
     let mut tick = tokio::time::interval(Duration::from_millis(repeats::INTERVAL_MS));
     loop {
         tick.tick().await;
-        repeats.tell();
-        reports::count_none();
+        repeats.log_summaries();
+        reports::register_counters();
     }
 }
 
-/// Says what is not said yet. A process that ends waits for it, for two seconds at most.
-pub async fn end() {
-    let Some((repeats, reports)) = LAST.get() else { return };
-    repeats.tell();
+/// Flushes suppression summaries and error reports before the process exits. Waits for at most two seconds.
+pub async fn flush() {
+    let Some((repeats, reports)) = FLUSH_ON_EXIT.get() else { return };
+    repeats.log_summaries();
     if let Some(reports) = reports {
-        reports.end().await;
+        reports.flush().await;
     }
 }
 
-/// A bug is one event in the log like any other, with where it was met; whoever waits for an answer gets `internal`.
+/// Logs each panic as an ordinary error event with its location. A client that is waiting for a response gets `internal`.
 fn log_panics() {
     std::panic::set_hook(Box::new(|panic| {
         let backtrace = std::backtrace::Backtrace::capture();

@@ -1,5 +1,5 @@
-//! Sends what was followed to a collector (OTLP over HTTP), as long as the node runs. Nothing waits for it: what cannot be sent is dropped
-//! and counted.
+//! Exports message traces to a collector (OTLP over HTTP) while the node runs. Nothing waits for the export: traces that cannot be sent are
+//! dropped and counted.
 
 use std::time::Duration;
 
@@ -14,14 +14,14 @@ use super::otlp;
 use crate::telemetry::VERSION;
 use crate::telemetry::outbound::{Outbound, outbound};
 
-const EVERY: Duration = Duration::from_secs(5);
-const WITHIN: Duration = Duration::from_secs(10);
-/// From when it begins until all nodes have noted what there is to note, but for slow readers.
+const EXPORT_INTERVAL: Duration = Duration::from_secs(5);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
+/// A trace is exported at this age, when all nodes have recorded their steps, except for slow readers.
 const AGE_US: u64 = 5_000_000;
-/// Messages of one request.
+/// Maximum traces per request.
 const MESSAGES_MAX: usize = 256;
 
-/// Where traces go.
+/// An OTLP endpoint and its client.
 pub struct Collector {
     traces: Uri,
     headers: Vec<(HeaderName, HeaderValue)>,
@@ -29,12 +29,12 @@ pub struct Collector {
 }
 
 impl Collector {
-    /// `url`: as OTEL_EXPORTER_OTLP_ENDPOINT has it, without a path of its own. `headers`: "name=value", with commas between.
-    /// Errors: one sentence.
+    /// `url` is a base URL as in `OTEL_EXPORTER_OTLP_ENDPOINT`, without the signal's path. `headers` has comma-separated `name=value`
+    /// pairs.
     pub fn new(url: &str, headers: &str) -> anyhow::Result<Self> {
-        let wrong = || anyhow::anyhow!("trace.otlp: \"{url}\" is not a collector URL such as \"http://127.0.0.1:4318\"");
-        let traces: Uri = format!("{}/v1/traces", url.trim_end_matches('/')).parse().map_err(|_| wrong())?;
-        anyhow::ensure!(matches!(traces.scheme_str(), Some("http" | "https")) && traces.host().is_some(), wrong());
+        let invalid_url = || anyhow::anyhow!("trace.otlp: \"{url}\" is not a collector URL such as \"http://127.0.0.1:4318\"");
+        let traces: Uri = format!("{}/v1/traces", url.trim_end_matches('/')).parse().map_err(|_| invalid_url())?;
+        anyhow::ensure!(matches!(traces.scheme_str(), Some("http" | "https")) && traces.host().is_some(), invalid_url());
         let header = |pair: &str| {
             let (name, value) = pair.split_once('=')?;
             // As in OTEL_EXPORTER_OTLP_HEADERS, values are percent-encoded.
@@ -52,14 +52,14 @@ impl Collector {
     async fn send(&self, body: Vec<u8>) -> anyhow::Result<()> {
         let mut request = Request::post(self.traces.clone()).header(header::CONTENT_TYPE, "application/json").body(Full::from(body))?;
         request.headers_mut().extend(self.headers.iter().cloned().map(|(name, value)| (Some(name), value)));
-        let answer = tokio::time::timeout(WITHIN, self.client.request(request)).await.context("request timed out")??;
-        anyhow::ensure!(answer.status().is_success(), "the collector returned {}", answer.status());
+        let response = tokio::time::timeout(REQUEST_TIMEOUT, self.client.request(request)).await.context("request timed out")??;
+        anyhow::ensure!(response.status().is_success(), "the collector returned {}", response.status());
         Ok(())
     }
 }
 
-/// Sent, and lost. They are there from the start, collector or not: a panel tells 0 from nothing.
-pub fn counted() -> [Counter; 2] {
+/// Returns the `sent` and `lost` counters. They exist even without a collector, because a dashboard distinguishes 0 from no data.
+pub fn export_counters() -> [Counter; 2] {
     ["sent", "lost"].map(|outcome| {
         counter!(
             description: "Message traces exported. Rising `lost`: the collector is not responding.",
@@ -68,10 +68,10 @@ pub fn counted() -> [Counter; 2] {
     })
 }
 
-/// Until it is dropped.
+/// Runs until it is dropped.
 pub async fn export(node: Node, collector: Collector) {
-    let [sent, lost] = counted();
-    let (mut ticks, mut was_good) = (tokio::time::interval(EVERY), true);
+    let [sent, lost] = export_counters();
+    let (mut ticks, mut was_ok) = (tokio::time::interval(EXPORT_INTERVAL), true);
     loop {
         ticks.tick().await;
         loop {
@@ -81,16 +81,16 @@ pub async fn export(node: Node, collector: Collector) {
             }
             let body = otlp::body(node.id(), VERSION, &traces).to_string();
             let result = collector.send(body.into()).await;
-            let is_good = result.is_ok();
+            let is_ok = result.is_ok();
             match result {
-                Err(error) if was_good => {
+                Err(error) if was_ok => {
                     tracing::warn!(collector = %collector.traces, %error, "trace export failed; dropping traces until the collector recovers")
                 }
-                Ok(()) if !was_good => tracing::info!(collector = %collector.traces, "trace export resumed"),
+                Ok(()) if !was_ok => tracing::info!(collector = %collector.traces, "trace export resumed"),
                 _ => {}
             }
-            (if is_good { &sent } else { &lost }).increment(traces.len() as u64);
-            was_good = is_good;
+            (if is_ok { &sent } else { &lost }).increment(traces.len() as u64);
+            was_ok = is_ok;
         }
     }
 }

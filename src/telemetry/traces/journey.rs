@@ -1,22 +1,22 @@
-//! *Pure.* A message's way in words, for a person who asks where it is.
+//! Pure. Renders a message's trace as text for operators.
 
 use std::fmt::Write;
 
-use actors::trace::Journey;
+use actors::trace::MergedTrace;
 use schema::peer::trace::Step;
 
 use crate::telemetry::date_time;
 
-pub const NOT_FOLLOWED: &str = "no trace found: the message was not sampled or its trace was evicted; identify a message as ROOM-ID/SEQ, or trace a room's new \
+pub const NOT_TRACED: &str = "no trace found: the message was not sampled or its trace was evicted; identify a message as ROOM-ID/SEQ, or trace a room's new \
  messages with `hubbub trace --room ROOM-ID`";
 
-/// How it is asked for.
-pub fn place(journey: &Journey) -> String {
+/// Returns the identifier that `hubbub trace` accepts: `ROOM/SEQ`, or the cmid if there is no seq.
+pub fn message_ref(journey: &MergedTrace) -> String {
     journey.seq.map_or_else(|| journey.cmid.to_string(), |seq| format!("{}/{seq}", journey.room))
 }
 
-/// A table with a line for each step, and what follows from them.
-pub fn as_text(journey: &Journey) -> String {
+/// Renders a table with one row per step, followed by a summary.
+pub fn as_text(journey: &MergedTrace) -> String {
     let mut text = String::new();
     let number = journey.seq.map_or_else(|| "a request".to_owned(), |seq| format!("event {seq}"));
     let _ = writeln!(text, "{number} of room {}, by {}, id {}", journey.room, journey.user, journey.cmid);
@@ -26,23 +26,23 @@ pub fn as_text(journey: &Journey) -> String {
     for leg in &journey.legs {
         let (after, took) = (ms(leg.after_us), ms(leg.after_us - before));
         before = leg.after_us;
-        let _ = writeln!(text, "{after:>9} ms  {took:>7} ms  {:>5}  {}", leg.node, said(&leg.step));
+        let _ = writeln!(text, "{after:>9} ms  {took:>7} ms  {:>5}  {}", leg.node, describe_step(&leg.step));
     }
-    let _ = writeln!(text, "\n{}", sum(journey));
+    let _ = writeln!(text, "\n{}", summary(journey));
     for (node, by_us) in &journey.clocks {
-        let way = if *by_us > 0 { "behind" } else { "ahead" };
-        let _ = writeln!(text, "the clock of node {node} is at least {} ms {way}; its times are adjusted", ms(by_us.unsigned_abs()));
+        let direction = if *by_us > 0 { "behind" } else { "ahead" };
+        let _ = writeln!(text, "the clock of node {node} is at least {} ms {direction}; its times are adjusted", ms(by_us.unsigned_abs()));
     }
     text
 }
 
-/// One line for a list of many.
-pub fn as_line(journey: &Journey) -> String {
-    format!("{}  {}  {}", date_time(journey.at_us / 1000), place(journey), sum(journey))
+/// Renders one line for a list of traces.
+pub fn as_line(journey: &MergedTrace) -> String {
+    format!("{}  {}  {}", date_time(journey.at_us / 1000), message_ref(journey), summary(journey))
 }
 
-/// How it ended, as far as is known.
-pub fn sum(journey: &Journey) -> String {
+/// Summarises the outcome, as far as it is known.
+pub fn summary(journey: &MergedTrace) -> String {
     let answered = journey.legs.iter().rev().find_map(|leg| match &leg.step {
         Step::Answered { refused: None } => Some(format!("acknowledged after {} ms", ms(leg.after_us))),
         Step::Answered { refused: Some(code) } => Some(format!("refused after {} ms: {}", ms(leg.after_us), code.sentence())),
@@ -51,8 +51,8 @@ pub fn sum(journey: &Journey) -> String {
     let mut parts = vec![answered.unwrap_or_else(|| "not answered yet".into())];
     let (mut connections, mut waiting, mut last_us) = (0, 0, None);
     for leg in &journey.legs {
-        if let Step::Written { connections: of_lot, waiting: of_them, .. } = leg.step {
-            (connections, waiting, last_us) = (connections + of_lot, waiting + of_them, Some(leg.after_us));
+        if let Step::Written { connections: written, waiting: queued, .. } = leg.step {
+            (connections, waiting, last_us) = (connections + written, waiting + queued, Some(leg.after_us));
         }
     }
     if let Some(last_us) = last_us {
@@ -68,7 +68,7 @@ pub fn sum(journey: &Journey) -> String {
     parts.join("; ")
 }
 
-pub fn said(step: &Step) -> String {
+pub fn describe_step(step: &Step) -> String {
     match step {
         Step::Received {} => "received from its sender".into(),
         Step::Passed { to } => format!("forwarded to the room's owner, node {to}"),
@@ -84,9 +84,11 @@ pub fn said(step: &Step) -> String {
         }
         Step::Answered { refused: None } => "acknowledged to its sender".into(),
         Step::Answered { refused: Some(code) } => format!("refused: {}", code.sentence()),
-        Step::Written { lot, connections, waiting: 0, .. } => format!("written to {connections} connections by I/O worker {lot}"),
-        Step::Written { lot, connections, waiting, .. } => {
-            format!("written to {connections} connections by I/O worker {lot}, still queued for {waiting}")
+        Step::Written { lot: worker, connections, waiting: 0, .. } => {
+            format!("written to {connections} connections by I/O worker {worker}")
+        }
+        Step::Written { lot: worker, connections, waiting, .. } => {
+            format!("written to {connections} connections by I/O worker {worker}, still queued for {waiting}")
         }
         Step::Read { user } => format!("read by {user}"),
     }
@@ -99,22 +101,22 @@ fn ms(us: u64) -> String {
 
 #[cfg(test)]
 mod tests {
-    use actors::trace::Leg;
+    use actors::trace::MergedStep;
     use schema::{Cmid, ErrorCode, RoomId, UserId};
 
     use super::*;
 
-    fn journey(steps: Vec<(u64, Step)>) -> Journey {
-        let legs = steps.into_iter().map(|(after_us, step)| Leg { after_us, node: 1, step }).collect();
+    fn journey(steps: Vec<(u64, Step)>) -> MergedTrace {
+        let legs = steps.into_iter().map(|(after_us, step)| MergedStep { after_us, node: 1, step }).collect();
         let (cmid, room, user) = (Cmid::default(), RoomId::default(), UserId::default());
-        Journey { cmid, room, user, seq: Some(7), at_us: 0, legs, clocks: vec![(3, -2_500)] }
+        MergedTrace { cmid, room, user, seq: Some(7), at_us: 0, legs, clocks: vec![(3, -2_500)] }
     }
     fn written(connections: u32, waiting: u32) -> Step {
         Step::Written { lot: 0, connections, waiting, users: Vec::new() }
     }
 
     #[test]
-    fn the_steps_add_up_to_what_the_last_line_says() {
+    fn summary_matches_the_steps() {
         let steps = vec![(0, Step::Received {}), (1_250, Step::Answered { refused: None }), (1_300, written(3, 0)), (2_000, written(4, 1))];
         let text = as_text(&journey(steps));
         assert!(text.contains("    1.250 ms    1.250 ms      1  acknowledged to its sender"), "{text}");
@@ -125,9 +127,9 @@ mod tests {
     }
 
     #[test]
-    fn a_message_without_an_end_says_so() {
-        assert_eq!(sum(&journey(vec![(0, Step::Received {})])), "not answered yet");
-        let refused = sum(&journey(vec![(5, Step::Answered { refused: Some(ErrorCode::Busy) })]));
+    fn summary_reports_unanswered_and_refused_messages() {
+        assert_eq!(summary(&journey(vec![(0, Step::Received {})])), "not answered yet");
+        let refused = summary(&journey(vec![(5, Step::Answered { refused: Some(ErrorCode::Busy) })]));
         assert!(refused.starts_with("refused after 0.005 ms: "), "{refused}");
     }
 }

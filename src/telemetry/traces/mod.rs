@@ -5,6 +5,6 @@ pub mod journey;
 mod otlp;
 pub mod traceparent;
 
-pub(crate) use export::counted;
+pub(crate) use export::export_counters;
 pub use export::{Collector, export};
 pub use otlp::root;

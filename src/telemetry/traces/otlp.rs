@@ -1,19 +1,19 @@
-//! *Pure.* Traces as spans for a collector: OpenTelemetry Protocol 1.x, JSON encoding. Every node sends what it noted itself; ids that
-//! follow from the message's own make one tree of it at the collector.
+//! Pure. Converts traces to spans in the JSON encoding of OpenTelemetry Protocol 1.x. Each node sends the steps that it recorded. Span IDs
+//! are derived from the message's ID, so the collector can assemble one tree.
 
 use schema::Cmid;
-use schema::peer::trace::{Noted, Step, Trace};
+use schema::peer::trace::{Step, Trace, TraceStep};
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
-use super::journey::said;
+use super::journey::describe_step;
 
-/// Kinds of spans.
+/// Span kinds.
 const INTERNAL: u8 = 1;
 const SERVER: u8 = 2;
 const CLIENT: u8 = 3;
 
-/// The body of one request to `/v1/traces`. `node`: who noted all this.
+/// Returns the body of one request to `/v1/traces`. `node` is the node that recorded the traces.
 pub fn body(node: u64, version: &str, traces: &[Trace]) -> Value {
     let spans: Vec<Value> = traces.iter().flat_map(|trace| spans(node, trace)).collect();
     let resource = [text("service.name", "hubbub"), text("service.version", version), text("service.instance.id", &node.to_string())];
@@ -23,16 +23,16 @@ pub fn body(node: u64, version: &str, traces: &[Trace]) -> Value {
     }] })
 }
 
-/// Of the whole message, on whatever node: the parent of what all nodes did for it.
+/// Returns the ID of a message's root span. It is the same on every node, and is the parent of all nodes' spans.
 pub fn root(message: Cmid) -> u64 {
     span_id(message, 0, "message")
 }
 
 fn spans(node: u64, trace: &Trace) -> Vec<Value> {
-    // Who reads it does so when they like: that is no part of how long it took.
-    let steps: Vec<&Noted> = trace.steps.iter().filter(|noted| !matches!(noted.step, Step::Read { .. })).collect();
-    let (Some(first), Some(last)) = (steps.first(), steps.iter().map(|noted| noted.at_us).max()) else { return Vec::new() };
-    let time = |is: &dyn Fn(&Step) -> bool| steps.iter().rev().find(|noted| is(&noted.step)).map(|noted| noted.at_us);
+    // Users read at any time, so read steps are not part of the latency.
+    let steps: Vec<&TraceStep> = trace.steps.iter().filter(|entry| !matches!(entry.step, Step::Read { .. })).collect();
+    let (Some(first), Some(last)) = (steps.first(), steps.iter().map(|entry| entry.at_us).max()) else { return Vec::new() };
+    let time = |matches_step: &dyn Fn(&Step) -> bool| steps.iter().rev().find(|entry| matches_step(&entry.step)).map(|entry| entry.at_us);
     let is_received = first.step == Step::Received {};
     let (id, parent) = match is_received {
         true => (root(trace.cmid), trace.parent.map(|parent| parent.span)),
@@ -63,15 +63,15 @@ struct Span {
 }
 
 impl Span {
-    fn with_steps(self, trace: &Trace, steps: &[&Noted]) -> Value {
-        let of = trace.parent.map_or(trace.cmid.0, |parent| parent.trace);
+    fn with_steps(self, trace: &Trace, steps: &[&TraceStep]) -> Value {
+        let trace_id = trace.parent.map_or(trace.cmid.0, |parent| parent.trace);
         let events: Vec<Value> =
-            steps.iter().map(|noted| json!({ "timeUnixNano": nanos(noted.at_us), "name": said(&noted.step) })).collect();
+            steps.iter().map(|entry| json!({ "timeUnixNano": nanos(entry.at_us), "name": describe_step(&entry.step) })).collect();
         let mut attributes = vec![text("hubbub.room", &trace.room.to_string()), text("hubbub.message", &trace.cmid.to_string())];
         attributes.extend(trace.seq.map(|seq| json!({ "key": "hubbub.seq", "value": { "intValue": seq.to_string() } })));
-        let refused = steps.iter().any(|noted| matches!(noted.step, Step::Answered { refused: Some(_) }));
+        let refused = steps.iter().any(|entry| matches!(entry.step, Step::Answered { refused: Some(_) }));
         json!({
-            "traceId": format!("{:032x}", of.as_u128()),
+            "traceId": format!("{:032x}", trace_id.as_u128()),
             "spanId": format!("{:016x}", self.id),
             "parentSpanId": self.parent.map_or_else(String::new, |parent| format!("{parent:016x}")),
             "name": self.name,
@@ -106,12 +106,12 @@ mod tests {
     use super::*;
 
     fn trace(parent: Option<Parent>, steps: &[(u64, Step)]) -> Trace {
-        let steps = steps.iter().map(|(at_us, step)| Noted { at_us: *at_us, step: step.clone() }).collect();
+        let steps = steps.iter().map(|(at_us, step)| TraceStep { at_us: *at_us, step: step.clone() }).collect();
         Trace { cmid: Cmid(Uuid::from_u128(0xabc)), room: RoomId::default(), user: UserId::default(), seq: Some(3), parent, steps }
     }
 
     #[test]
-    fn what_two_nodes_send_is_one_tree_below_the_callers_span() {
+    fn spans_of_two_nodes_form_one_tree_under_the_caller() {
         let parent = Parent { trace: Uuid::from_u128(0xfeed), span: 0xbeef };
         let written = Step::Written { lot: 0, connections: 2, waiting: 0, users: Vec::new() };
         let one = trace(Some(parent), &[(10, Step::Received {}), (11, Step::Passed { to: 2 }), (90, Step::Answered { refused: None })]);
@@ -134,11 +134,11 @@ mod tests {
         assert_eq!(spans[1]["parentSpanId"], spans[0]["spanId"]);
         assert_eq!((&spans[2]["parentSpanId"], &spans[3]["parentSpanId"]), (&spans[1]["spanId"], &spans[1]["spanId"]));
         assert_eq!((&spans[2]["startTimeUnixNano"], &spans[2]["endTimeUnixNano"]), (&json!("30000"), &json!("50000")));
-        assert_eq!(spans[1]["endTimeUnixNano"], "60000", "reading is no part of it");
+        assert_eq!(spans[1]["endTimeUnixNano"], "60000", "read steps do not extend the span");
     }
 
     #[test]
-    fn without_a_caller_the_messages_own_id_names_the_trace() {
+    fn trace_id_is_the_cmid_without_a_parent() {
         let spans = spans(1, &trace(None, &[(10, Step::Received {})]));
         assert_eq!((&spans[0]["traceId"], &spans[0]["parentSpanId"]), (&json!(format!("{:032x}", 0xabc)), &json!("")));
     }

@@ -1,10 +1,10 @@
-//! *Pure.* The header by which a caller says which of its spans a request belongs to (W3C Trace Context, section 3.2), and the one by
-//! which it hears that this was followed (`traceresponse`, W3C Trace Context Level 2, section 4).
+//! Pure. Parses the `traceparent` header, which names the caller's span (W3C Trace Context, section 3.2), and formats `traceresponse`,
+//! which confirms that the request was traced (W3C Trace Context Level 2, section 4).
 
 use schema::peer::trace::Parent;
 use uuid::Uuid;
 
-/// `None`: it is not well-formed, which is to be ignored, or the caller does not record this one.
+/// Returns `None` if the header is malformed, which must be ignored, or if the caller has not sampled the request.
 pub fn parse(header: &str) -> Option<Parent> {
     let mut parts = header.trim().split('-');
     let (version, trace, span, flags) = (parts.next()?, parts.next()?, parts.next()?, parts.next()?);
@@ -12,7 +12,7 @@ pub fn parse(header: &str) -> Option<Parent> {
     if !is_hex(version, 2) || version == "ff" || !is_hex(trace, 32) || !is_hex(span, 16) || !is_hex(flags, 2) {
         return None;
     }
-    // Version 00 ends here; a later one may go on.
+    // Version 00 ends here, but later versions may have more fields.
     if version == "00" && parts.next().is_some() {
         return None;
     }
@@ -30,7 +30,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_the_standard_allows_is_taken_and_all_else_ignored() {
+    fn parses_valid_headers_and_ignores_the_rest() {
         let good = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
         let parent = parse(good).unwrap();
         assert_eq!(response(parent, parent.span), good);

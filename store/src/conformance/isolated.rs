@@ -6,7 +6,7 @@ use bytes::Bytes;
 use schema::SlotId;
 use schema::record::Key;
 
-use crate::{Answer, Append, Appended, Barrier, Error, Expect, Fenced, Journal, Put, Range, Records, Row, StoredBlock, Write};
+use crate::{Append, Appended, Barrier, Error, Expect, Fenced, Journal, Put, Range, Records, Row, StoreFuture, StoredBlock, Write};
 
 /// More than any check uses.
 const SLOTS: u16 = 512;
@@ -33,21 +33,21 @@ impl<S> Isolated<S> {
     }
 }
 
-fn back(row: Row) -> Row {
+fn strip_prefix(row: Row) -> Row {
     Row { key: Key { partition: row.key.partition.slice(2..), ..row.key }, ..row }
 }
 
 impl<S: Journal> Journal for Isolated<S> {
-    fn fence(&self, slot: SlotId, epoch: u64) -> Answer<'_, Result<Fenced, Error>> {
+    fn fence(&self, slot: SlotId, epoch: u64) -> StoreFuture<'_, Result<Fenced, Error>> {
         self.store.fence(self.slot(slot), epoch)
     }
-    fn append(&self, append: Append) -> Answer<'_, Result<Appended, Error>> {
+    fn append(&self, append: Append) -> StoreFuture<'_, Result<Appended, Error>> {
         self.store.append(Append { slot: self.slot(append.slot), ..append })
     }
-    fn read(&self, slot: SlotId, from: u64, limit: usize) -> Answer<'_, Result<Vec<StoredBlock>, Error>> {
+    fn read(&self, slot: SlotId, from: u64, limit: usize) -> StoreFuture<'_, Result<Vec<StoredBlock>, Error>> {
         self.store.read(self.slot(slot), from, limit)
     }
-    fn trim(&self, slot: SlotId, upto: u64) -> Answer<'_, Result<(), Error>> {
+    fn trim(&self, slot: SlotId, upto: u64) -> StoreFuture<'_, Result<(), Error>> {
         self.store.trim(self.slot(slot), upto)
     }
     fn grant(&self) -> u64 {
@@ -56,28 +56,28 @@ impl<S: Journal> Journal for Isolated<S> {
 }
 
 impl<S: Records> Records for Isolated<S> {
-    fn get(&self, key: Key) -> Answer<'_, Result<Option<Row>, Error>> {
-        Box::pin(async move { Ok(self.store.get(self.key(key)).await?.map(back)) })
+    fn get(&self, key: Key) -> StoreFuture<'_, Result<Option<Row>, Error>> {
+        Box::pin(async move { Ok(self.store.get(self.key(key)).await?.map(strip_prefix)) })
     }
-    fn scan(&self, range: Range) -> Answer<'_, Result<Vec<Row>, Error>> {
-        Box::pin(async move { Ok(self.store.scan(self.range(range)).await?.into_iter().map(back).collect()) })
+    fn scan(&self, range: Range) -> StoreFuture<'_, Result<Vec<Row>, Error>> {
+        Box::pin(async move { Ok(self.store.scan(self.range(range)).await?.into_iter().map(strip_prefix).collect()) })
     }
-    fn put(&self, key: Key, value: Bytes, expect: Expect) -> Answer<'_, Result<Put, Error>> {
+    fn put(&self, key: Key, value: Bytes, expect: Expect) -> StoreFuture<'_, Result<Put, Error>> {
         self.store.put(self.key(key), value, expect)
     }
-    fn put_many(&self, writes: Vec<Write>) -> Answer<'_, Result<(), Error>> {
+    fn put_many(&self, writes: Vec<Write>) -> StoreFuture<'_, Result<(), Error>> {
         self.store.put_many(writes.into_iter().map(|write| Write { key: self.key(write.key), ..write }).collect())
     }
-    fn put_max(&self, key: Key, value: Bytes, stamp: u64) -> Answer<'_, Result<(), Error>> {
+    fn put_max(&self, key: Key, value: Bytes, stamp: u64) -> StoreFuture<'_, Result<(), Error>> {
         self.store.put_max(self.key(key), value, stamp)
     }
-    fn delete(&self, key: Key) -> Answer<'_, Result<(), Error>> {
+    fn delete(&self, key: Key) -> StoreFuture<'_, Result<(), Error>> {
         self.store.delete(self.key(key))
     }
-    fn write_barrier(&self) -> Answer<'_, Result<Option<Barrier<'_>>, Error>> {
+    fn write_barrier(&self) -> StoreFuture<'_, Result<Option<Barrier<'_>>, Error>> {
         self.store.write_barrier()
     }
-    fn sync(&self) -> Answer<'_, Result<(), Error>> {
+    fn sync(&self) -> StoreFuture<'_, Result<(), Error>> {
         self.store.sync()
     }
 }

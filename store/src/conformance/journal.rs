@@ -1,4 +1,4 @@
-//! The promises of `Journal`.
+//! Conformance checks for `Journal`.
 
 use bytes::Bytes;
 use schema::SlotId;
@@ -6,7 +6,7 @@ use schema::limits::{BLOCK_BYTES_MAX, SEGMENT_BLOCKS_MAX};
 use schema::record::Watermark;
 use uuid::Uuid;
 
-use super::{Subject, lose_answer};
+use super::{Subject, lose_response};
 use crate::{Append, Appended, Error, Fenced, Journal, RecordsExt, StoredBlock};
 
 const SLOT: SlotId = SlotId(7);
@@ -15,7 +15,7 @@ fn batch(number: u128) -> Uuid {
     Uuid::from_u128(number)
 }
 
-/// Its bytes name its batch, so that a log says who wrote it.
+/// The block contains its batch number, so that the log shows which append wrote it.
 fn append(slot: SlotId, epoch: u64, head: u64, id: u128) -> Append {
     Append { slot, epoch, head, batch: batch(id), block: Bytes::from(format!("batch {id}")) }
 }
@@ -25,14 +25,14 @@ fn moved(epoch: u64, head: u64, last: Option<u128>) -> Appended {
 }
 
 async fn fence(store: &impl Journal, epoch: u64) -> Fenced {
-    store.fence(SLOT, epoch).await.expect("a fence is answered")
+    store.fence(SLOT, epoch).await.expect("the fence succeeds")
 }
 
 async fn try_append(store: &impl Journal, epoch: u64, head: u64, id: u128) -> Appended {
-    store.append(append(SLOT, epoch, head, id)).await.expect("an append is answered")
+    store.append(append(SLOT, epoch, head, id)).await.expect("the append returns a result")
 }
 
-/// Blocks 1 to `count`, with batches of the same numbers.
+/// Appends blocks 1 to `count`, using each block's number as its batch.
 async fn fill(store: &impl Journal, epoch: u64, count: u64) {
     assert_eq!(fence(store, epoch).await, Fenced::Ok { head: 0 });
     for head in 0..count {
@@ -40,11 +40,11 @@ async fn fill(store: &impl Journal, epoch: u64, count: u64) {
     }
 }
 
-async fn log(store: &impl Journal, slot: SlotId) -> Vec<StoredBlock> {
+async fn read_all(store: &impl Journal, slot: SlotId) -> Vec<StoredBlock> {
     let mut blocks: Vec<StoredBlock> = Vec::new();
     loop {
         let from = blocks.last().map_or(1, |block| block.number + 1);
-        let page = store.read(slot, from, 500).await.expect("a read is answered");
+        let page = store.read(slot, from, 500).await.expect("the read succeeds");
         if page.is_empty() {
             return blocks;
         }
@@ -58,7 +58,7 @@ fn texts(blocks: &[StoredBlock]) -> Vec<(u64, String)> {
 
 pub async fn a_virgin_slot_is_fenced_at_head_zero(subject: impl Subject) {
     assert_eq!(fence(&*subject.store(), 5).await, Fenced::Ok { head: 0 });
-    assert_eq!(log(&*subject.store(), SLOT).await, []);
+    assert_eq!(read_all(&*subject.store(), SLOT).await, []);
 }
 
 pub async fn a_fence_below_the_current_epoch_is_stale(subject: impl Subject) {
@@ -83,7 +83,7 @@ pub async fn an_append_writes_the_block_after_its_head(subject: impl Subject) {
     let store = subject.store();
     fill(&*store, 5, 3).await;
     let expected: Vec<(u64, String)> = (1..=3).map(|number| (number, format!("batch {number}"))).collect();
-    assert_eq!(texts(&log(&*store, SLOT).await), expected);
+    assert_eq!(texts(&read_all(&*store, SLOT).await), expected);
 }
 
 pub async fn a_stale_epoch_append_is_refused(subject: impl Subject) {
@@ -118,7 +118,7 @@ pub async fn an_identical_repeat_is_told_that_it_landed(subject: impl Subject) {
     for _ in 0..3 {
         assert_eq!(try_append(&*store, 5, 0, 1).await, moved(5, 1, Some(1)));
     }
-    assert_eq!(log(&*store, SLOT).await.len(), 1);
+    assert_eq!(read_all(&*store, SLOT).await.len(), 1);
 }
 
 pub async fn an_identical_repeat_after_a_takeover_is_told_that_it_landed(subject: impl Subject) {
@@ -139,18 +139,18 @@ pub async fn an_unknown_append_repeated_identically_lands_once(subject: impl Sub
     assert_eq!(fence(&*store, 5).await, Fenced::Ok { head: 0 });
     for head in 0..50 {
         let id = u128::from(head) + 1;
-        let _unheard = lose_answer(store.append(append(SLOT, 5, head, id)));
-        // A database that is asked twice at once may not know either.
-        let mut repeated = Err(Error::Unknown(String::new()));
-        while let Err(Error::Unknown(_)) = repeated {
-            repeated = store.append(append(SLOT, 5, head, id)).await;
+        let _lost = lose_response(store.append(append(SLOT, 5, head, id)));
+        // A database may also return `Unknown` for the retry while the first attempt is in flight.
+        let mut retried = Err(Error::Unknown(String::new()));
+        while let Err(Error::Unknown(_)) = retried {
+            retried = store.append(append(SLOT, 5, head, id)).await;
         }
-        let repeated = repeated.expect("a repeat is answered");
-        let landed = repeated == Appended::Applied || repeated == moved(5, head + 1, Some(id));
-        assert!(landed, "{repeated:?}");
+        let retried = retried.expect("the retry returns a result");
+        let is_committed = retried == Appended::Applied || retried == moved(5, head + 1, Some(id));
+        assert!(is_committed, "{retried:?}");
     }
     let expected: Vec<(u64, String)> = (1..=50).map(|number| (number, format!("batch {number}"))).collect();
-    assert_eq!(texts(&log(&*store, SLOT).await), expected);
+    assert_eq!(texts(&read_all(&*store, SLOT).await), expected);
 }
 
 pub async fn a_refused_append_leaves_nothing(mut subject: impl Subject) {
@@ -159,20 +159,20 @@ pub async fn a_refused_append_leaves_nothing(mut subject: impl Subject) {
     try_append(&*subject.store(), 5, 0, 3).await;
     try_append(&*subject.store(), 5, 7, 4).await;
     subject.reopen();
-    assert_eq!(texts(&log(&*subject.store(), SLOT).await), [(1, "batch 1".into())]);
+    assert_eq!(texts(&read_all(&*subject.store(), SLOT).await), [(1, "batch 1".into())]);
 }
 
-/// What an owner knows of its blocks.
+/// The outcomes that one owner observed.
 #[derive(Default)]
-struct Known {
+struct Outcomes {
     acked: Vec<(u64, u128)>,
-    /// Each may have landed, once.
+    /// Each of these may have committed, at most once.
     unknown: Vec<u128>,
 }
 
-/// Takes the slot over again and again. Who does not hear what became of a block gives the slot up.
-async fn fight(store: impl AsRef<dyn Journal>, owner: u64) -> Known {
-    let (store, mut known) = (store.as_ref(), Known::default());
+/// Takes over the slot repeatedly. After an unknown outcome, the owner abandons its epoch.
+async fn compete(store: impl AsRef<dyn Journal>, owner: u64) -> Outcomes {
+    let (store, mut outcomes) = (store.as_ref(), Outcomes::default());
     for round in 0..40 {
         let epoch = round * 2 + owner + 1;
         let mut head = match store.fence(SLOT, epoch).await {
@@ -185,42 +185,42 @@ async fn fight(store: impl AsRef<dyn Journal>, owner: u64) -> Known {
             match store.append(append(SLOT, epoch, head, id)).await {
                 Ok(Appended::Applied) => {
                     head += 1;
-                    known.acked.push((head, id));
+                    outcomes.acked.push((head, id));
                 }
                 Err(Error::Unknown(_)) => {
-                    known.unknown.push(id);
+                    outcomes.unknown.push(id);
                     break;
                 }
                 Err(error) => panic!("an append fails: {error}"),
-                Ok(Appended::Moved { epoch: now, .. }) => {
-                    assert!(now > epoch, "refused in its own epoch {epoch}, though nobody else writes in it");
+                Ok(Appended::Moved { epoch: current, .. }) => {
+                    assert!(current > epoch, "rejected in its own epoch {epoch}, which has no other writer");
                     break;
                 }
             }
         }
     }
-    known
+    outcomes
 }
 
 pub async fn two_owners_in_a_duel_lose_and_double_nothing(subject: impl Subject) {
     let owner = |owner| {
         let store: std::sync::Arc<dyn Journal> = subject.store();
-        tokio::spawn(fight(store, owner))
+        tokio::spawn(compete(store, owner))
     };
     let (one, two) = (owner(0), owner(1));
-    let (one, two) = (one.await.expect("the first owner ends"), two.await.expect("the second owner ends"));
+    let (one, two) = (one.await.expect("the first owner finishes"), two.await.expect("the second owner finishes"));
     let text = |id: &u128| format!("batch {id}");
-    let mut log = texts(&log(&*subject.store(), SLOT).await);
-    assert!(log.iter().zip(1..).all(|((number, _), due)| *number == due), "{log:?}");
+    let mut log = texts(&read_all(&*subject.store(), SLOT).await);
+    assert!(log.iter().zip(1..).all(|((number, _), expected)| *number == expected), "{log:?}");
     let acked: Vec<(u64, String)> = one.acked.iter().chain(&two.acked).map(|(number, id)| (*number, text(id))).collect();
     assert!(!acked.is_empty());
     for block in acked {
-        let place = log.iter().position(|there| *there == block);
-        log.remove(place.unwrap_or_else(|| panic!("{block:?} was acknowledged and is not there")));
+        let index = log.iter().position(|stored| *stored == block);
+        log.remove(index.unwrap_or_else(|| panic!("{block:?} was acknowledged but is missing")));
     }
     let unknown: Vec<String> = one.unknown.iter().chain(&two.unknown).map(text).collect();
-    for (number, left) in log {
-        assert!(unknown.contains(&left), "block {number}, {left}, was refused or is there twice");
+    for (number, unacked) in log {
+        assert!(unknown.contains(&unacked), "block {number}, {unacked}, was rejected or is duplicated");
     }
 }
 
@@ -229,11 +229,11 @@ pub async fn slots_are_apart(subject: impl Subject) {
     fill(&*store, 5, 2).await;
     for other in [SlotId(0), SlotId(6), SlotId(8), SlotId(SLOT.0 + 256)] {
         assert_eq!(store.fence(other, 1).await.unwrap(), Fenced::Ok { head: 0 });
-        assert_eq!(log(&*store, other).await, []);
+        assert_eq!(read_all(&*store, other).await, []);
         assert_eq!(store.append(append(other, 1, 0, 77)).await.unwrap(), Appended::Applied);
     }
     assert_eq!(fence(&*store, 5).await, Fenced::Ok { head: 2 });
-    assert_eq!(texts(&log(&*store, SLOT).await), [(1, "batch 1".into()), (2, "batch 2".into())]);
+    assert_eq!(texts(&read_all(&*store, SLOT).await), [(1, "batch 1".into()), (2, "batch 2".into())]);
 }
 
 pub async fn all_slots_append_at_once(subject: impl Subject) {
@@ -249,12 +249,12 @@ pub async fn all_slots_append_at_once(subject: impl Subject) {
     };
     let owners: Vec<_> = (0..256).map(SlotId).map(owner).collect();
     for owner in owners {
-        owner.await.expect("an owner ends");
+        owner.await.expect("the owner task finishes");
     }
     for slot in (0..256).map(SlotId) {
         let expected: Vec<(u64, String)> =
             (0..10).map(|head| (head + 1, format!("batch {}", u128::from(slot.0) << 64 | u128::from(head)))).collect();
-        assert_eq!(texts(&log(&*subject.store(), slot).await), expected);
+        assert_eq!(texts(&read_all(&*subject.store(), slot).await), expected);
     }
 }
 
@@ -264,7 +264,7 @@ pub async fn the_largest_block_is_taken_whole(mut subject: impl Subject) {
     let largest = Append { slot: SLOT, epoch: 5, head: 0, batch: batch(1), block: block.clone() };
     assert_eq!(subject.store().append(largest).await.unwrap(), Appended::Applied);
     subject.reopen();
-    assert_eq!(log(&*subject.store(), SLOT).await, [StoredBlock { number: 1, block }]);
+    assert_eq!(read_all(&*subject.store(), SLOT).await, [StoredBlock { number: 1, block }]);
 }
 
 pub async fn blocks_are_read_in_order_up_to_the_limit(subject: impl Subject) {
@@ -278,10 +278,10 @@ pub async fn blocks_are_read_in_order_up_to_the_limit(subject: impl Subject) {
     assert_eq!(store.read(SLOT, 1, 0).await.unwrap(), []);
 }
 
-/// The first block that is left.
+/// Returns the number of the first retained block.
 async fn first_after_trim(store: &impl Journal, upto: u64) -> u64 {
-    store.trim(SLOT, upto).await.expect("a trim is answered");
-    store.read(SLOT, 1, 1).await.expect("a read is answered")[0].number
+    store.trim(SLOT, upto).await.expect("the trim succeeds");
+    store.read(SLOT, 1, 1).await.expect("the read succeeds")[0].number
 }
 
 pub async fn trim_drops_whole_sealed_segments_only(mut subject: impl Subject) {
@@ -296,8 +296,8 @@ pub async fn trim_drops_whole_sealed_segments_only(mut subject: impl Subject) {
         assert_eq!(first_after_trim(&*subject.store(), upto).await, first, "trimmed up to {upto}");
     }
     subject.reopen();
-    let left = log(&*subject.store(), SLOT).await;
-    assert_eq!((left.len(), left[0].number), (10, 2 * SEGMENT_BLOCKS_MAX + 1));
+    let retained = read_all(&*subject.store(), SLOT).await;
+    assert_eq!((retained.len(), retained[0].number), (10, 2 * SEGMENT_BLOCKS_MAX + 1));
     assert_eq!(fence(&*subject.store(), 6).await, Fenced::Ok { head: HEAD });
 }
 
@@ -307,11 +307,11 @@ pub async fn a_slot_trimmed_to_its_head_goes_on_from_there(mut subject: impl Sub
     subject.store().trim(SLOT, HEAD).await.unwrap();
     subject.reopen();
     let store = subject.store();
-    assert_eq!(log(&*store, SLOT).await, []);
+    assert_eq!(read_all(&*store, SLOT).await, []);
     assert_eq!(try_append(&*store, 5, HEAD - 1, u128::from(HEAD)).await, moved(5, HEAD, Some(u128::from(HEAD))));
     assert_eq!(fence(&*store, 6).await, Fenced::Ok { head: HEAD });
     assert_eq!(try_append(&*store, 6, HEAD, 9999).await, Appended::Applied);
-    assert_eq!(texts(&log(&*store, SLOT).await), [(HEAD + 1, "batch 9999".into())]);
+    assert_eq!(texts(&read_all(&*store, SLOT).await), [(HEAD + 1, "batch 9999".into())]);
 }
 
 pub async fn a_trim_makes_the_watermark_before_it_durable(mut subject: impl Subject) {
@@ -329,7 +329,7 @@ pub async fn reopening_keeps_every_acknowledged_block(mut subject: impl Subject)
     subject.reopen();
     let store = subject.store();
     let expected: Vec<(u64, String)> = (1..=20).map(|number| (number, format!("batch {number}"))).collect();
-    assert_eq!(texts(&log(&*store, SLOT).await), expected);
+    assert_eq!(texts(&read_all(&*store, SLOT).await), expected);
     assert_eq!(try_append(&*store, 5, 19, 20).await, moved(5, 20, Some(20)));
     assert_eq!(try_append(&*store, 5, 20, 21).await, Appended::Applied);
 }

@@ -1,5 +1,7 @@
-//! What every backend promises, one named test per promise. `store::conformance!(name, subject)` makes a module of them,
-//! each on a fresh subject. Asks only through the two traits; what a backend alone can do is tested where it lives.
+//! The conformance suite: one named check per guarantee of a backend. `store::conformance!(name, subject)` generates a test module that
+//! runs each check on a fresh subject. The checks use only `Journal` and `Records`; backend-specific behaviour is tested with its backend.
+//!
+//! `hubbub schema verify --deep` prints the names of the journal and record checks, also as JSON, so those names must stay stable.
 
 pub mod ephemeral;
 mod isolated;
@@ -14,22 +16,22 @@ use std::task::{Context, Poll, Waker};
 pub use self::isolated::Isolated;
 use crate::{Journal, Records};
 
-/// A store under test, with the data under it.
+/// A store under test, together with its data.
 pub trait Subject: Send + 'static {
     type Store: Journal + Records;
     fn store(&self) -> Arc<Self::Store>;
-    /// The process ends in good order and another one starts on the same data. Nobody holds the old store any more.
+    /// Simulates a clean shutdown and a restart on the same data. The caller must have dropped all references to the old store.
     fn reopen(&mut self);
 }
 
-/// Each promise runs on two workers of its own.
-pub fn run(promise: impl Future<Output = ()>) {
+/// Runs a check on its own runtime with two worker threads.
+pub fn run(check: impl Future<Output = ()>) {
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().expect("a runtime starts");
-    runtime.block_on(promise);
+    runtime.block_on(check);
 }
 
-/// Sends a call off and never hears the answer, as a time-out looks from outside.
-pub fn lose_answer<T>(call: impl Future<Output = T>) -> Poll<T> {
+/// Starts a call and drops it before the response, which is how a timeout looks to the caller.
+pub fn lose_response<T>(call: impl Future<Output = T>) -> Poll<T> {
     pin!(call).poll(&mut Context::from_waker(Waker::noop()))
 }
 

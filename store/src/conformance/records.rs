@@ -1,4 +1,4 @@
-//! The promises of `Records`.
+//! Conformance checks for `Records`.
 
 use bytes::Bytes;
 use schema::record::{Key, Table};
@@ -24,30 +24,30 @@ fn write(key: &Key, stamp: u64, text: &str) -> Write {
 }
 
 async fn put(store: &impl Records, key: &Key, stamp: u64, text: &str) {
-    store.put_many(vec![write(key, stamp, text)]).await.expect("a batch is taken");
+    store.put_many(vec![write(key, stamp, text)]).await.expect("the write succeeds");
 }
 async fn delete(store: &impl Records, key: &Key, stamp: u64) {
-    store.put_many(vec![Write::delete(key.clone(), stamp)]).await.expect("a batch is taken");
+    store.put_many(vec![Write::delete(key.clone(), stamp)]).await.expect("the write succeeds");
 }
 async fn text(store: &impl Records, key: &Key) -> Option<String> {
-    found(store, key).await.map(|(text, _)| text)
+    text_and_stamp(store, key).await.map(|(text, _)| text)
 }
-async fn found(store: &impl Records, key: &Key) -> Option<(String, u64)> {
+async fn text_and_stamp(store: &impl Records, key: &Key) -> Option<(String, u64)> {
     let row = store.get(key.clone()).await.expect("a row is read")?;
     assert_eq!(row.key, *key);
     Some((String::from_utf8_lossy(&row.value).into_owned(), row.stamp))
 }
-async fn sorts(store: &impl Records, range: Range) -> Vec<String> {
+async fn sort_keys(store: &impl Records, range: Range) -> Vec<String> {
     let rows: Vec<Row> = store.scan(range).await.expect("a range is read");
     rows.iter().map(|row| String::from_utf8_lossy(&row.key.sort).into_owned()).collect()
 }
 
 pub async fn an_absent_row_is_none(subject: impl Subject) {
     let store = subject.store();
-    assert_eq!(found(&*store, &stamped(b"p", b"s")).await, None);
-    assert_eq!(found(&*store, &conditional("nobody")).await, None);
-    assert_eq!(found(&*store, &maximum()).await, None);
-    assert_eq!(sorts(&*store, Range::all(stamped(b"p", b""), 10)).await, [""; 0]);
+    assert_eq!(text_and_stamp(&*store, &stamped(b"p", b"s")).await, None);
+    assert_eq!(text_and_stamp(&*store, &conditional("nobody")).await, None);
+    assert_eq!(text_and_stamp(&*store, &maximum()).await, None);
+    assert_eq!(sort_keys(&*store, Range::all(stamped(b"p", b""), 10)).await, [""; 0]);
 }
 
 pub async fn the_higher_stamp_wins_in_both_orders(subject: impl Subject) {
@@ -56,8 +56,8 @@ pub async fn the_higher_stamp_wins_in_both_orders(subject: impl Subject) {
     put(&*store, &rising, 2, "new").await;
     put(&*store, &falling, 2, "new").await;
     put(&*store, &falling, 1, "old").await;
-    assert_eq!(found(&*store, &rising).await, Some(("new".into(), 2)));
-    assert_eq!(found(&*store, &falling).await, Some(("new".into(), 2)));
+    assert_eq!(text_and_stamp(&*store, &rising).await, Some(("new".into(), 2)));
+    assert_eq!(text_and_stamp(&*store, &falling).await, Some(("new".into(), 2)));
 }
 
 pub async fn a_late_lower_stamp_changes_nothing(subject: impl Subject) {
@@ -65,7 +65,7 @@ pub async fn a_late_lower_stamp_changes_nothing(subject: impl Subject) {
     put(&*store, &key, 5, "five").await;
     put(&*store, &key, 4, "four").await;
     delete(&*store, &key, 4).await;
-    assert_eq!(found(&*store, &key).await, Some(("five".into(), 5)));
+    assert_eq!(text_and_stamp(&*store, &key).await, Some(("five".into(), 5)));
 }
 
 pub async fn a_delete_wins_a_tie_in_both_orders(subject: impl Subject) {
@@ -87,7 +87,7 @@ pub async fn a_deleted_row_comes_back_only_above_its_stamp(mut subject: impl Sub
     put(&*subject.store(), &key, 3, "late").await;
     assert_eq!(text(&*subject.store(), &key).await, None);
     put(&*subject.store(), &key, 4, "back").await;
-    assert_eq!(found(&*subject.store(), &key).await, Some(("back".into(), 4)));
+    assert_eq!(text_and_stamp(&*subject.store(), &key).await, Some(("back".into(), 4)));
 }
 
 pub async fn repeating_a_batch_changes_nothing(subject: impl Subject) {
@@ -96,24 +96,24 @@ pub async fn repeating_a_batch_changes_nothing(subject: impl Subject) {
     for _ in 0..3 {
         store.put_many(batch.clone()).await.unwrap();
     }
-    assert_eq!(found(&*store, &one).await, Some(("one".into(), 1)));
+    assert_eq!(text_and_stamp(&*store, &one).await, Some(("one".into(), 1)));
     put(&*store, &one, 2, "newer").await;
     store.put_many(batch[..1].to_vec()).await.unwrap();
-    assert_eq!(found(&*store, &one).await, Some(("newer".into(), 2)));
+    assert_eq!(text_and_stamp(&*store, &one).await, Some(("newer".into(), 2)));
     assert_eq!(text(&*store, &two).await, None);
 }
 
 pub async fn a_batch_that_names_a_row_twice_keeps_the_higher_stamp(subject: impl Subject) {
     let (store, key) = (subject.store(), stamped(b"p", b"s"));
     store.put_many(vec![write(&key, 2, "two"), write(&key, 1, "one"), write(&key, 3, "three"), write(&key, 2, "two")]).await.unwrap();
-    assert_eq!(found(&*store, &key).await, Some(("three".into(), 3)));
+    assert_eq!(text_and_stamp(&*store, &key).await, Some(("three".into(), 3)));
 }
 
 pub async fn a_maximum_only_rises(subject: impl Subject) {
     let (store, key) = (subject.store(), maximum());
     for (stamp, expected) in [(3, 3), (2, 3), (3, 3), (7, 7), (1, 7)] {
         store.put_max(key.clone(), bytes(&stamp.to_string()), stamp).await.unwrap();
-        assert_eq!(found(&*store, &key).await, Some((expected.to_string(), expected)));
+        assert_eq!(text_and_stamp(&*store, &key).await, Some((expected.to_string(), expected)));
     }
 }
 
@@ -121,7 +121,7 @@ pub async fn absent_is_put_once(subject: impl Subject) {
     let (store, key) = (subject.store(), conditional("name"));
     assert_eq!(store.put(key.clone(), bytes("ada"), Expect::Absent).await.unwrap(), Put::Done { version: 1 });
     assert_eq!(store.put(key.clone(), bytes("bob"), Expect::Absent).await.unwrap(), Put::Conflict { version: 1 });
-    assert_eq!(found(&*store, &key).await, Some(("ada".into(), 1)));
+    assert_eq!(text_and_stamp(&*store, &key).await, Some(("ada".into(), 1)));
 }
 
 pub async fn a_version_must_match(subject: impl Subject) {
@@ -134,7 +134,7 @@ pub async fn a_version_must_match(subject: impl Subject) {
     for version in [1, 3] {
         assert_eq!(store.put(key.clone(), bytes("late"), Expect::Version(version)).await.unwrap(), Put::Conflict { version: 2 });
     }
-    assert_eq!(found(&*store, &key).await, Some(("two".into(), 2)));
+    assert_eq!(text_and_stamp(&*store, &key).await, Some(("two".into(), 2)));
 }
 
 pub async fn any_is_put_over_everything(subject: impl Subject) {
@@ -150,7 +150,7 @@ pub async fn a_deleted_conditional_row_is_absent(subject: impl Subject) {
     store.put(key.clone(), bytes("ada"), Expect::Absent).await.unwrap();
     store.delete(key.clone()).await.unwrap();
     assert_eq!(text(&*store, &key).await, None);
-    assert_eq!(sorts(&*store, Range::all(key.clone(), 10)).await, [""; 0]);
+    assert_eq!(sort_keys(&*store, Range::all(key.clone(), 10)).await, [""; 0]);
     assert_eq!(store.put(key.clone(), bytes("bob"), Expect::Version(1)).await.unwrap(), Put::Conflict { version: 0 });
     assert_eq!(store.put(key, bytes("bob"), Expect::Absent).await.unwrap(), Put::Done { version: 1 });
 }
@@ -162,24 +162,24 @@ pub async fn one_of_many_at_once_wins_a_name(subject: impl Subject) {
     };
     let (mut winners, mut unknown) = (Vec::new(), Vec::new());
     for (number, claimed) in (0..50).map(claim).collect::<Vec<_>>().into_iter().enumerate() {
-        match claimed.await.expect("a claim ends") {
+        match claimed.await.expect("the claim task finishes") {
             Ok(Put::Done { version }) => winners.push((number.to_string(), version)),
             Ok(Put::Conflict { .. }) => {}
-            // Of so many at once a database may give up some without knowing what became of them.
+            // Under this much contention a database may time out some calls with an unknown outcome.
             Err(Error::Unknown(_)) => unknown.push(number.to_string()),
             Err(error) => panic!("a claim fails: {error}"),
         }
     }
-    let has = text(&*subject.store(), &conditional("name")).await.expect("somebody has the name");
+    let holder = text(&*subject.store(), &conditional("name")).await.expect("one claim wins the name");
     match winners.as_slice() {
-        [(winner, 1)] => assert_eq!(*winner, has),
-        [] => assert!(unknown.contains(&has), "{has} has the name and was refused it"),
-        _ => panic!("they all have the name: {winners:?}"),
+        [(winner, 1)] => assert_eq!(*winner, holder),
+        [] => assert!(unknown.contains(&holder), "{holder} holds the name although its claim was rejected"),
+        _ => panic!("several claims won the name: {winners:?}"),
     }
 }
 
-/// Rows a, b, c, d, e of one partition.
-async fn alphabet(store: &impl Records) {
+/// Writes rows a, b, c, d and e to one partition.
+async fn write_alphabet(store: &impl Records) {
     let writes = ["c", "a", "e", "b", "d"].map(|sort| write(&stamped(b"p", sort.as_bytes()), 1, sort));
     store.put_many(writes.into()).await.unwrap();
 }
@@ -202,36 +202,36 @@ pub async fn a_scan_is_in_the_order_of_sort_keys(subject: impl Subject) {
 
 pub async fn a_scan_keeps_to_its_bounds(subject: impl Subject) {
     let store = subject.store();
-    alphabet(&*store).await;
-    assert_eq!(sorts(&*store, all().from("b")).await, ["b", "c", "d", "e"]);
-    assert_eq!(sorts(&*store, all().to("d")).await, ["a", "b", "c"]);
-    assert_eq!(sorts(&*store, all().from("b").to("d")).await, ["b", "c"]);
-    assert_eq!(sorts(&*store, all().from("bb").to("dd")).await, ["c", "d"]);
-    assert_eq!(sorts(&*store, all().from("d").to("b")).await, [""; 0]);
-    assert_eq!(sorts(&*store, Range { limit: 2, ..all().from("b") }).await, ["b", "c"]);
-    assert_eq!(sorts(&*store, Range { limit: 0, ..all() }).await, [""; 0]);
+    write_alphabet(&*store).await;
+    assert_eq!(sort_keys(&*store, all().from("b")).await, ["b", "c", "d", "e"]);
+    assert_eq!(sort_keys(&*store, all().to("d")).await, ["a", "b", "c"]);
+    assert_eq!(sort_keys(&*store, all().from("b").to("d")).await, ["b", "c"]);
+    assert_eq!(sort_keys(&*store, all().from("bb").to("dd")).await, ["c", "d"]);
+    assert_eq!(sort_keys(&*store, all().from("d").to("b")).await, [""; 0]);
+    assert_eq!(sort_keys(&*store, Range { limit: 2, ..all().from("b") }).await, ["b", "c"]);
+    assert_eq!(sort_keys(&*store, Range { limit: 0, ..all() }).await, [""; 0]);
 }
 
 pub async fn a_scan_from_the_newest_end_keeps_to_its_bounds(subject: impl Subject) {
     let store = subject.store();
-    alphabet(&*store).await;
-    assert_eq!(sorts(&*store, Range { limit: 2, ..all().newest_first() }).await, ["e", "d"]);
-    assert_eq!(sorts(&*store, all().from("b").to("d").newest_first()).await, ["c", "b"]);
-    assert_eq!(sorts(&*store, Range { limit: 1, ..all().to("d").newest_first() }).await, ["c"]);
+    write_alphabet(&*store).await;
+    assert_eq!(sort_keys(&*store, Range { limit: 2, ..all().newest_first() }).await, ["e", "d"]);
+    assert_eq!(sort_keys(&*store, all().from("b").to("d").newest_first()).await, ["c", "b"]);
+    assert_eq!(sort_keys(&*store, Range { limit: 1, ..all().to("d").newest_first() }).await, ["c"]);
 }
 
 pub async fn deleted_rows_do_not_count_in_a_scan(subject: impl Subject) {
     let store = subject.store();
-    alphabet(&*store).await;
+    write_alphabet(&*store).await;
     delete(&*store, &stamped(b"p", b"a"), 2).await;
     delete(&*store, &stamped(b"p", b"d"), 2).await;
-    assert_eq!(sorts(&*store, Range { limit: 2, ..all() }).await, ["b", "c"]);
-    assert_eq!(sorts(&*store, Range { limit: 2, ..all().newest_first() }).await, ["e", "c"]);
+    assert_eq!(sort_keys(&*store, Range { limit: 2, ..all() }).await, ["b", "c"]);
+    assert_eq!(sort_keys(&*store, Range { limit: 2, ..all().newest_first() }).await, ["e", "c"]);
 }
 
 pub async fn several_scans_at_once_are_answered_in_their_order(subject: impl Subject) {
     let store = subject.store();
-    alphabet(&*store).await;
+    write_alphabet(&*store).await;
     put(&*store, &stamped(b"q", b"b"), 1, "other").await;
     let one = |partition, sort| Range::one(stamped(partition, sort));
     let ranges = vec![all().from("d"), one(b"q", b"b"), one(b"q", b"a"), all().newest_first(), one(b"p", b"b"), one(b"p", b"")];
@@ -247,7 +247,7 @@ pub async fn several_scans_at_once_are_answered_in_their_order(subject: impl Sub
 
 pub async fn partitions_do_not_leak_into_each_other(subject: impl Subject) {
     let store = subject.store();
-    // Each is a prefix of another, with and without its sort key, or ends where a neighbour begins.
+    // Each partition is a prefix of another, with or without its sort key, or ends where a neighbour starts.
     let partitions: [&[u8]; 6] = [b"a", b"ab", b"abc", b"b", b"\xff", b"\xff\xff"];
     for partition in partitions {
         for sort in [&b""[..], b"a", b"bc", b"\xff"] {
@@ -280,7 +280,7 @@ pub async fn a_row_without_a_sort_key_is_found(subject: impl Subject) {
     let (store, key) = (subject.store(), stamped(b"p", b""));
     put(&*store, &key, 1, "only").await;
     assert_eq!(text(&*store, &key).await.as_deref(), Some("only"));
-    assert_eq!(sorts(&*store, all()).await, [""]);
+    assert_eq!(sort_keys(&*store, all()).await, [""]);
 }
 
 pub async fn a_row_that_is_too_large_is_refused_whole(subject: impl Subject) {
@@ -292,8 +292,8 @@ pub async fn a_row_that_is_too_large_is_refused_whole(subject: impl Subject) {
         assert_eq!(text(&*store, &small).await, None);
     }
     let long = Key { table: Table::Usernames, ..long };
-    assert_eq!(found(&*store, &long).await, None);
-    assert_eq!(sorts(&*store, Range::all(long.clone(), 10)).await, [""; 0]);
+    assert_eq!(text_and_stamp(&*store, &long).await, None);
+    assert_eq!(sort_keys(&*store, Range::all(long.clone(), 10)).await, [""; 0]);
     assert!(matches!(store.put(long.clone(), Bytes::new(), Expect::Absent).await, Err(Error::Unusable(_))));
     assert!(matches!(store.delete(long).await, Err(Error::Unusable(_))));
     let largest = Write { key: small.clone(), stamp: 1, value: Some(vec![b'x'; VALUE_BYTES_MAX].into()) };
@@ -303,24 +303,24 @@ pub async fn a_row_that_is_too_large_is_refused_whole(subject: impl Subject) {
 
 pub async fn reopening_keeps_what_was_synced(mut subject: impl Subject) {
     let store = subject.store();
-    alphabet(&*store).await;
+    write_alphabet(&*store).await;
     delete(&*store, &stamped(b"p", b"c"), 2).await;
     store.put_max(maximum(), bytes("seven"), 7).await.unwrap();
     store.sync().await.unwrap();
     drop(store);
     subject.reopen();
-    assert_eq!(sorts(&*subject.store(), all()).await, ["a", "b", "d", "e"]);
-    assert_eq!(found(&*subject.store(), &maximum()).await, Some(("seven".into(), 7)));
+    assert_eq!(sort_keys(&*subject.store(), all()).await, ["a", "b", "d", "e"]);
+    assert_eq!(text_and_stamp(&*subject.store(), &maximum()).await, Some(("seven".into(), 7)));
 }
 
 pub async fn reopening_keeps_conditional_rows_without_a_sync(mut subject: impl Subject) {
-    let (kept, gone) = (conditional("kept"), conditional("gone"));
-    subject.store().put(kept.clone(), bytes("ada"), Expect::Absent).await.unwrap();
-    subject.store().put(gone.clone(), bytes("bob"), Expect::Absent).await.unwrap();
-    subject.store().delete(gone.clone()).await.unwrap();
+    let (retained, deleted) = (conditional("kept"), conditional("gone"));
+    subject.store().put(retained.clone(), bytes("ada"), Expect::Absent).await.unwrap();
+    subject.store().put(deleted.clone(), bytes("bob"), Expect::Absent).await.unwrap();
+    subject.store().delete(deleted.clone()).await.unwrap();
     subject.reopen();
-    assert_eq!(found(&*subject.store(), &kept).await, Some(("ada".into(), 1)));
-    assert_eq!(found(&*subject.store(), &gone).await, None);
+    assert_eq!(text_and_stamp(&*subject.store(), &retained).await, Some(("ada".into(), 1)));
+    assert_eq!(text_and_stamp(&*subject.store(), &deleted).await, None);
 }
 
 pub async fn a_scan_crosses_a_thousand_deleted_rows(subject: impl Subject) {

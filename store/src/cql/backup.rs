@@ -1,8 +1,9 @@
-//! A backup of the database while nodes write to it. Its rows are read table by table, which is no moment of anything; so the journals are
-//! read beside them, from where the rows were when it began until after the last one was read. Whoever opens the restored data carries
-//! those blocks into the rows again, as after a crash, and has the moment at which the last block was read.
+//! Online backup of a database. Rows are read table by table, which is not a snapshot, so the journals are copied concurrently: from the
+//! watermarks at the start until after the last of those rows is read. Opening the restored data projects these blocks again, as after a
+//! crash, which yields the state at the time the last block was read.
 //!
-//! Invariant: whatever a row or a block names is read after it, or is in a block: names before people, people after all that they said.
+//! Invariant: anything that a row or block refers to is read after it, or is in a block. Names are read before users, and users after all
+//! of their messages.
 
 use std::ops::ControlFlow;
 use std::path::PathBuf;
@@ -20,114 +21,115 @@ use tokio::sync::mpsc::{Sender, channel};
 
 use super::Cql;
 use super::records::row;
-use super::reply::sentence;
+use super::reply::root_message;
 use crate::clock::now_ms;
-use crate::embedded::draft::{self, Piece};
-use crate::{BackupSummary, Error, Expect, Journal, Range, Records, RecordsExt, Row, insist};
+use crate::embedded::backup_stream::{self, Chunk};
+use crate::{BackupSummary, Error, Expect, Journal, Range, Records, RecordsExt, Row, retry_unknown};
 
-/// Rows of one page; the largest have 64 KiB.
+/// Rows per page. The largest rows have 64 KiB.
 const PAGE_ROWS: i32 = 500;
-/// Read and not written yet: 64 MB of the largest rows.
-const PIECES_MAX: usize = 2;
-/// Blocks of one slot that are read at once.
-const BLOCKS: usize = 64;
-const SLOTS_AT_ONCE: usize = 16;
-/// Between two looks at the journals.
-const EVERY: Duration = Duration::from_secs(2);
-/// For so long after each look nothing of them is dropped.
-const HELD_MS: u64 = 120_000;
+/// Chunks that are read but not yet written: 64 MB with the largest rows.
+const CHUNKS_MAX: usize = 2;
+/// Blocks per read of one slot.
+const PAGE_BLOCKS: usize = 64;
+const SLOTS_IN_FLIGHT_MAX: usize = 16;
+/// The interval between polls of the journals.
+const POLL_INTERVAL: Duration = Duration::from_secs(2);
+/// How long each poll suspends journal trimming.
+const HOLD_MS: u64 = 120_000;
 
-/// Read while the journals are followed: what follows from them, and whatever stands for somebody or something that comes later.
-fn goes_first(table: Table) -> bool {
+/// Returns whether the table is read while the journals are copied: projections, and names that refer to rows read later.
+fn is_read_first(table: Table) -> bool {
     table.mode() != Mode::Conditional || matches!(table, Table::Usernames | Table::ChannelNames)
 }
 
 impl Cql {
-    /// Writes everything into `to`, a folder that is absent or empty, while everything goes on. `slots`: of the installation.
-    /// Errors: one sentence; then nothing is left there.
+    /// Writes an online backup into `to`, a directory that is absent or empty. `slots` is the installation's slot count. On an error, the
+    /// partial backup is removed.
     pub async fn backup(&self, to: PathBuf, slots: u16) -> Result<BackupSummary, Error> {
-        let Ok(_running) = self.backups.try_lock() else {
+        let Ok(_running) = self.backup_lock.try_lock() else {
             return Err(Error::Unusable("a backup is already running; wait for it to finish".into()));
         };
-        let (pieces, taken) = channel(PIECES_MAX);
-        let writer = tokio::task::spawn_blocking(move || draft::write(&to, taken));
-        let read = self.send_all(slots, &pieces).await;
-        drop(pieces);
+        let (chunks, receiver) = channel(CHUNKS_MAX);
+        let writer = tokio::task::spawn_blocking(move || backup_stream::write(&to, receiver));
+        let read = self.send_all(slots, &chunks).await;
+        drop(chunks);
         let written =
             writer.await.unwrap_or_else(|_| Err(Error::Unusable("the backup is incomplete because of an internal error".into())))?;
-        read.and_then(|()| written.ok_or_else(gone))
+        read.and_then(|()| written.ok_or_else(cancelled))
     }
 
-    async fn send_all(&self, slots: u16, pieces: &Sender<Piece>) -> Result<(), Error> {
-        self.hold().await?;
-        let mut heads = self.watermarks(slots, pieces).await?;
-        let is_read = AtomicBool::new(false);
+    async fn send_all(&self, slots: u16, chunks: &Sender<Chunk>) -> Result<(), Error> {
+        self.hold_trims().await?;
+        let mut heads = self.watermarks(slots, chunks).await?;
+        let rows_done = AtomicBool::new(false);
         let rows = async {
-            self.send_tables(goes_first, pieces).await?;
-            is_read.store(true, Ordering::Release);
+            self.send_tables(is_read_first, chunks).await?;
+            rows_done.store(true, Ordering::Release);
             Ok::<_, Error>(())
         };
         let journals = async {
-            let mut looks = tokio::time::interval(EVERY);
+            let mut ticks = tokio::time::interval(POLL_INTERVAL);
             loop {
-                looks.tick().await;
-                let is_last = is_read.load(Ordering::Acquire);
-                self.hold().await?;
-                heads = self.follow(std::mem::take(&mut heads), pieces).await?;
+                ticks.tick().await;
+                let is_last = rows_done.load(Ordering::Acquire);
+                self.hold_trims().await?;
+                heads = self.send_blocks(std::mem::take(&mut heads), chunks).await?;
                 if is_last {
                     return Ok(heads);
                 }
             }
         };
         let ((), heads) = tokio::try_join!(rows, journals)?;
-        self.send_tables(|table| !goes_first(table), pieces).await?;
-        send(pieces, Piece::End(heads)).await
+        self.send_tables(|table| !is_read_first(table), chunks).await?;
+        send(chunks, Chunk::End(heads)).await
     }
 
-    /// Nobody drops a part of the journals for a while. It ends by itself: another node may make a backup too, and this one may die.
-    async fn hold(&self) -> Result<(), Error> {
-        let hold = BackupHold { until: now_ms() + HELD_MS };
-        insist(|| self.store(&hold, Expect::Any)).await.map(drop)
+    /// Suspends journal trimming on all nodes. The hold expires rather than being released, because another node may also be running a
+    /// backup, and this one may crash.
+    async fn hold_trims(&self) -> Result<(), Error> {
+        let hold = BackupHold { until: now_ms() + HOLD_MS };
+        retry_unknown(|| self.store(&hold, Expect::Any)).await.map(drop)
     }
 
-    /// Up to where each slot's journal is in the rows for certain.
-    async fn watermarks(&self, slots: u16, pieces: &Sender<Piece>) -> Result<Vec<(SlotId, u64)>, Error> {
+    /// Returns, for each slot, the last block that is certainly projected.
+    async fn watermarks(&self, slots: u16, chunks: &Sender<Chunk>) -> Result<Vec<(SlotId, u64)>, Error> {
         let ranges: Vec<Range> = (0..slots).map(|slot| Range::all(Watermark::key_of(SlotId(slot)), 1)).collect();
-        let rows: Vec<Row> = insist(|| self.scan_all(ranges.clone())).await?.into_iter().flatten().collect();
-        let at = |slot: u16| rows.iter().find(|row| row.key == Watermark::key_of(SlotId(slot))).map_or(0, |row| row.stamp);
-        let heads = (0..slots).map(|slot| (SlotId(slot), at(slot))).collect();
-        send(pieces, Piece::Rows(rows)).await?;
+        let rows: Vec<Row> = retry_unknown(|| self.scan_all(ranges.clone())).await?.into_iter().flatten().collect();
+        let watermark = |slot: u16| rows.iter().find(|row| row.key == Watermark::key_of(SlotId(slot))).map_or(0, |row| row.stamp);
+        let heads = (0..slots).map(|slot| (SlotId(slot), watermark(slot))).collect();
+        send(chunks, Chunk::Rows(rows)).await?;
         Ok(heads)
     }
 
-    /// What came after these blocks, and the last ones by now.
-    async fn follow(&self, heads: Vec<(SlotId, u64)>, pieces: &Sender<Piece>) -> Result<Vec<(SlotId, u64)>, Error> {
-        let slots = stream::iter(heads).map(|(slot, head)| self.follow_slot(slot, head, pieces));
-        slots.buffer_unordered(SLOTS_AT_ONCE).try_collect().await
+    /// Sends the blocks after `heads` and returns the new heads.
+    async fn send_blocks(&self, heads: Vec<(SlotId, u64)>, chunks: &Sender<Chunk>) -> Result<Vec<(SlotId, u64)>, Error> {
+        let slots = stream::iter(heads).map(|(slot, head)| self.send_slot_blocks(slot, head, chunks));
+        slots.buffer_unordered(SLOTS_IN_FLIGHT_MAX).try_collect().await
     }
 
-    async fn follow_slot(&self, slot: SlotId, mut head: u64, pieces: &Sender<Piece>) -> Result<(SlotId, u64), Error> {
+    async fn send_slot_blocks(&self, slot: SlotId, mut head: u64, chunks: &Sender<Chunk>) -> Result<(SlotId, u64), Error> {
         loop {
-            let blocks = insist(|| self.read(slot, head + 1, BLOCKS)).await?;
+            let blocks = retry_unknown(|| self.read(slot, head + 1, PAGE_BLOCKS)).await?;
             let Some(last) = blocks.last().map(|block| block.number) else { return Ok((slot, head)) };
             if blocks[0].number != head + 1 {
                 let why = "journals were trimmed before the backup could read them; retry when the database is under less load";
                 return Err(Error::Unusable(why.into()));
             }
             head = last;
-            send(pieces, Piece::Blocks(slot, blocks)).await?;
+            send(chunks, Chunk::Blocks(slot, blocks)).await?;
         }
     }
 
-    async fn send_tables(&self, which: fn(Table) -> bool, pieces: &Sender<Piece>) -> Result<(), Error> {
-        for table in Table::ALL.iter().copied().filter(|table| which(*table) && *table != Table::Watermarks) {
-            let statement = self.whole_table(table).await?;
-            let mut at = PagingState::start();
+    async fn send_tables(&self, filter: fn(Table) -> bool, chunks: &Sender<Chunk>) -> Result<(), Error> {
+        for table in Table::ALL.iter().copied().filter(|table| filter(*table) && *table != Table::Watermarks) {
+            let statement = self.prepare_table_scan(table).await?;
+            let mut paging = PagingState::start();
             loop {
-                let (rows, next) = insist(|| self.page(&statement, table, at.clone())).await?;
-                send(pieces, Piece::Rows(rows)).await?;
+                let (rows, next) = retry_unknown(|| self.page(&statement, table, paging.clone())).await?;
+                send(chunks, Chunk::Rows(rows)).await?;
                 match next.into_paging_control_flow() {
-                    ControlFlow::Continue(next) => at = next,
+                    ControlFlow::Continue(next) => paging = next,
                     ControlFlow::Break(()) => break,
                 }
             }
@@ -135,31 +137,36 @@ impl Cql {
         Ok(())
     }
 
-    /// Made when it is needed: nobody else asks for more than a partition.
-    async fn whole_table(&self, table: Table) -> Result<PreparedStatement, Error> {
+    /// Prepared on demand, because only a backup reads across partitions.
+    async fn prepare_table_scan(&self, table: Table) -> Result<PreparedStatement, Error> {
         let stamp = if table.mode() == Mode::Conditional { "version" } else { "WRITETIME(value)" };
         let text = format!("SELECT partition_key, sort_key, value, {stamp} FROM {}", self.config.table(&table_name(table)));
-        let mut statement = self.session.prepare(text).await.map_err(|error| Error::Unknown(sentence(&error)))?;
+        let mut statement = self.session.prepare(text).await.map_err(|error| Error::Unknown(root_message(&error)))?;
         statement.set_page_size(PAGE_ROWS.min(self.statements.paging.rows as i32));
         statement.set_is_idempotent(true);
         Ok(statement)
     }
 
-    async fn page(&self, statement: &PreparedStatement, table: Table, at: PagingState) -> Result<(Vec<Row>, PagingStateResponse), Error> {
+    async fn page(
+        &self,
+        statement: &PreparedStatement,
+        table: Table,
+        paging: PagingState,
+    ) -> Result<(Vec<Row>, PagingStateResponse), Error> {
         self.metrics.reads.increment(1);
-        let (result, next) = self.session.execute_single_page(statement, (), at).await.map_err(|error| self.failed(error))?;
+        let (result, next) = self.session.execute_single_page(statement, (), paging).await.map_err(|error| self.record_error(error))?;
         let found: Vec<(Bytes, Bytes, Option<Bytes>, Option<i64>)> = super::send::rows(result)?;
-        let of = |partition, sort| super::request_keys::logical(Key { table, partition, sort });
-        let rows = found.into_iter().filter_map(|(partition, sort, value, stamp)| row(of(partition, sort), (value, stamp)));
+        let key_of = |partition, sort| super::request_keys::logical(Key { table, partition, sort });
+        let rows = found.into_iter().filter_map(|(partition, sort, value, stamp)| row(key_of(partition, sort), (value, stamp)));
         Ok((rows.collect(), next))
     }
 }
 
-async fn send(pieces: &Sender<Piece>, piece: Piece) -> Result<(), Error> {
-    pieces.send(piece).await.map_err(|_| gone())
+async fn send(chunks: &Sender<Chunk>, chunk: Chunk) -> Result<(), Error> {
+    chunks.send(chunk).await.map_err(|_| cancelled())
 }
 
-/// Told only where the writer has no better word.
-fn gone() -> Error {
+/// Reported only if the writer has no more specific error.
+fn cancelled() -> Error {
     Error::Unusable("the backup was cancelled".into())
 }

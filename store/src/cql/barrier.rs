@@ -20,7 +20,7 @@ use crate::{Barrier, Error};
 /// The default of both databases, which is assumed if the setting cannot be read.
 const DEFAULT_PERIOD: Duration = Duration::from_secs(10);
 /// How long to trust that a database syncs every write.
-const RECHECK: Duration = Duration::from_secs(60);
+const RECHECK_INTERVAL: Duration = Duration::from_secs(60);
 
 /// One run of a database node's process.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -80,7 +80,7 @@ impl Cql {
         let called = Instant::now();
         let mut last = self.last_survey.lock().await;
         if let Some(last) = last.as_ref()
-            && (last.started > called || (last.syncs_every_write() && last.started.elapsed() < RECHECK))
+            && (last.started > called || (last.syncs_every_write() && last.started.elapsed() < RECHECK_INTERVAL))
         {
             return last.clone();
         }

@@ -1,5 +1,4 @@
-//! The way to the database, and how each kind of statement is sent: with what consistency, within what time, and whether the driver
-//! may repeat it.
+//! Connects to the database, and sets the consistency, timeout and retry policy for each kind of statement.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -12,22 +11,22 @@ use scylla::policies::load_balancing::DefaultPolicy;
 use scylla::policies::retry::{DefaultRetryPolicy, FallthroughRetryPolicy, RetryPolicy};
 use scylla::statement::{Consistency, SerialConsistency};
 
-use super::reply::sentence;
+use super::reply::root_message;
 use crate::Error;
 
 #[derive(Clone)]
 pub struct CqlConfig {
-    /// "host:port" of some of the database's nodes; the others are found.
+    /// "host:port" of some database nodes. The driver discovers the others.
     pub contact_points: Vec<String>,
     pub keyspace: String,
-    /// Whose nodes are asked, and make up a quorum. Empty: there is only one.
+    /// The data centre that serves requests and forms the quorum. Leave it empty if there is only one.
     pub data_center: String,
-    /// Empty: nobody has to sign in.
+    /// Empty disables authentication.
     pub user: String,
     pub password: String,
-    /// A PEM file: whose certificates are believed. `None`: no TLS.
+    /// A PEM file of trusted CA certificates. `None` disables TLS.
     pub authority: Option<PathBuf>,
-    /// How long a read or a plain write may take.
+    /// The timeout for a read or a plain write.
     pub within: Duration,
 }
 
@@ -44,64 +43,64 @@ impl CqlConfig {
         }
     }
 
-    /// A table's whole name: which keyspace a connection is in is nobody's business.
+    /// Returns the table's qualified name, so that statements do not depend on a connection's current keyspace.
     pub(super) fn table(&self, name: &str) -> String {
         format!("\"{}\".{name}", self.keyspace.replace('"', "\"\""))
     }
 }
 
-/// Above what a server gives a write by default (2 s), so that a repeat does not race the try before it.
-const CONDITIONAL_WITHIN: Duration = Duration::from_secs(3);
-const CONNECT_WITHIN: Duration = Duration::from_secs(5);
-/// A database node that is silently cut off looks like a slow one. So long without an answer to a question that is asked this often, and the
-/// others are asked instead; the driver's own 30 s and 30 s are a minute in which nobody can post.
-const SILENT_FOR: Duration = Duration::from_secs(4);
-const ASKED_EVERY: Duration = Duration::from_secs(2);
+/// Above the server's default write timeout (2 s), so that a retry does not race the previous attempt.
+const CONDITIONAL_TIMEOUT: Duration = Duration::from_secs(3);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
+/// A silently partitioned database node looks like a slow one until a keepalive times out; the driver then uses the other nodes. The
+/// driver's defaults, 30 s each for interval and timeout, would block posting for a minute.
+const KEEPALIVE_TIMEOUT: Duration = Duration::from_secs(4);
+const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(2);
 
 pub async fn connect(config: &CqlConfig) -> Result<Session, Error> {
     let mut builder = SessionBuilder::new()
         .known_nodes(&config.contact_points)
-        .connection_timeout(CONNECT_WITHIN)
-        .keepalive_interval(ASKED_EVERY)
-        .keepalive_timeout(SILENT_FOR)
+        .connection_timeout(CONNECT_TIMEOUT)
+        .keepalive_interval(KEEPALIVE_INTERVAL)
+        .keepalive_timeout(KEEPALIVE_TIMEOUT)
         .keyspaces_to_fetch([&config.keyspace])
         // Only migrations change the schema, and they do not use its metadata.
         .refresh_metadata_on_auto_schema_agreement(false)
         .fetch_full_schema_metadata(false)
-        .default_execution_profile_handle(plain(config));
+        .default_execution_profile_handle(plain_profile(config));
     if !config.user.is_empty() {
         builder = builder.user(&config.user, &config.password);
     }
     if let Some(authority) = &config.authority {
         builder = builder.tls_context(Some(super::tls::context(authority, &config.contact_points)?));
     }
-    builder.build().await.map_err(|error| Error::Unusable(unreached(&config.contact_points.join(", "), &sentence(&error))))
+    builder.build().await.map_err(|error| Error::Unusable(connect_error_message(&config.contact_points.join(", "), &root_message(&error))))
 }
 
-/// `why`: as the driver says it, with a reason in every reason.
-fn unreached(points: &str, why: &str) -> String {
-    let (said, why) = why.rsplit_once("reason: ").or(why.rsplit_once("failed with: ")).unwrap_or(("", why));
+/// `why` is the driver's message, which nests several reasons.
+fn connect_error_message(points: &str, why: &str) -> String {
+    let (context, why) = why.rsplit_once("reason: ").or(why.rsplit_once("failed with: ")).unwrap_or(("", why));
     if why.contains("certificate") {
         return format!("cannot verify the database at {points} ({why}); check cql.tls_ca and the host names in cql.contact_points");
     }
-    // The first thing that is said on a connection, which any database understands.
-    if said.contains("Request: OPTIONS") {
+    // OPTIONS is the first request on a connection, and every CQL server understands it.
+    if context.contains("Request: OPTIONS") {
         return format!("{points} is not a CQL endpoint ({why}); set cql.contact_points to the client port (9042 by default)");
     }
     format!("cannot connect to the database at {points} ({why}); start it or correct cql.contact_points")
 }
 
-/// Reads and plain writes: the driver may ask another node.
-pub fn plain(config: &CqlConfig) -> ExecutionProfileHandle {
+/// The profile for reads and plain writes, which the driver may retry on another node.
+pub fn plain_profile(config: &CqlConfig) -> ExecutionProfileHandle {
     profile(config, config.within, Arc::new(DefaultRetryPolicy::new()))
 }
 
-/// Conditional statements: once.
-pub fn conditional(config: &CqlConfig) -> ExecutionProfileHandle {
-    profile(config, config.within.max(CONDITIONAL_WITHIN), Arc::new(FallthroughRetryPolicy))
+/// The profile for conditional statements, which the driver must not retry.
+pub fn conditional_profile(config: &CqlConfig) -> ExecutionProfileHandle {
+    profile(config, config.within.max(CONDITIONAL_TIMEOUT), Arc::new(FallthroughRetryPolicy))
 }
 
-fn profile(config: &CqlConfig, within: Duration, retry: Arc<dyn RetryPolicy>) -> ExecutionProfileHandle {
+fn profile(config: &CqlConfig, timeout: Duration, retry: Arc<dyn RetryPolicy>) -> ExecutionProfileHandle {
     let mut nodes = DefaultPolicy::builder().token_aware(true);
     if !config.data_center.is_empty() {
         nodes = nodes.prefer_datacenter(config.data_center.clone());
@@ -109,7 +108,7 @@ fn profile(config: &CqlConfig, within: Duration, retry: Arc<dyn RetryPolicy>) ->
     ExecutionProfile::builder()
         .consistency(Consistency::LocalQuorum)
         .serial_consistency(Some(SerialConsistency::LocalSerial))
-        .request_timeout(Some(within))
+        .request_timeout(Some(timeout))
         .load_balancing_policy(nodes.build())
         .retry_policy(retry)
         .speculative_execution_policy(None)
@@ -119,19 +118,19 @@ fn profile(config: &CqlConfig, within: Duration, retry: Arc<dyn RetryPolicy>) ->
 
 #[cfg(test)]
 mod tests {
-    use super::unreached;
+    use super::connect_error_message;
 
     #[test]
-    fn who_names_a_port_of_something_else_is_told_which_to_name() {
+    fn connect_error_names_the_cql_port_for_a_non_cql_endpoint() {
         let refused = "The pool is broken; Last connection failed with: Connection refused (os error 111)";
-        let refused = unreached("10.0.0.1:9042", refused);
+        let refused = connect_error_message("10.0.0.1:9042", refused);
         assert_eq!(
             refused,
             "cannot connect to the database at 10.0.0.1:9042 (Connection refused (os error 111)); start it or correct cql.contact_points"
         );
         let other = "The pool is broken; Last connection failed with: Failed to perform a connection setup request. Request: OPTIONS, \
                      reason: Connection broken, reason: Failed to deserialize frame: Failed to read the frame header: early eof";
-        let other = unreached("10.0.0.1:80", other);
+        let other = connect_error_message("10.0.0.1:80", other);
         assert!(other.starts_with("10.0.0.1:80 is not a CQL endpoint") && other.contains("9042"), "{other}");
     }
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use tokio::runtime::{Handle, Runtime};
 
 use super::connect::connect;
-use super::{Cql, CqlConfig, look, migrate};
+use super::{Cql, CqlConfig, inspect, migrate};
 use crate::conformance::{Isolated, Subject};
 use crate::{Error, Records};
 
@@ -26,7 +26,7 @@ pub struct CheckResult {
 pub fn verify_deep(config: &CqlConfig, progress: fn(&CheckResult)) -> Result<Vec<CheckResult>, Error> {
     let runtime = Runtime::new().map_err(|error| Error::Unusable(format!("cannot start a runtime: {error}")))?;
     let session = runtime.block_on(connect(config))?;
-    let factors = runtime.block_on(look::replication(&session, &config.keyspace));
+    let factors = runtime.block_on(inspect::replication(&session, &config.keyspace));
     let factor = factors.iter().find(|(name, _)| *name == config.data_center).or(factors.first()).map_or(1, |(_, factor)| *factor);
     let keyspace = format!("hubbub_verify_{:016x}", rand::random::<u64>());
     let scratch = CqlConfig { keyspace: keyspace.clone(), within: CALL_TIMEOUT, ..config.clone() };

@@ -1,5 +1,5 @@
-//! How many conditional statements are under way at once. Beyond some number a database only gets slower, and then collapses; what
-//! waits here makes larger blocks instead. The number follows what the database bears.
+//! An adaptive concurrency limit for conditional statements. Beyond some concurrency a database only gets slower, and then collapses.
+//! Appends that queue here lead to larger blocks instead.
 
 use std::future::Future;
 use std::time::Duration;
@@ -11,42 +11,42 @@ use tokio::time::Instant;
 use super::metrics::Metrics;
 use crate::Error;
 
-const FIRST: usize = 32;
-const LEAST: usize = 4;
-const MOST: usize = 64;
-/// An answer that takes longer waited in the database, behind others of ours.
-const SLOW: Duration = Duration::from_millis(100);
+const LIMIT_INITIAL: usize = 32;
+const LIMIT_MIN: usize = 4;
+const LIMIT_MAX: usize = 64;
+/// A slower response indicates that the statement queued in the database behind our other statements.
+const SLOW_THRESHOLD: Duration = Duration::from_millis(100);
 
-/// Pure. Up by one when a round of answers was quick and somebody waited; down by a fifth after a slow one, by half after one that
-/// did not come; at most once a round (Chiu and Jain, 1989: additive increase, multiplicative decrease).
+/// Pure. The limit rises by one after a fast response while callers are queued, falls by a fifth after a slow response, and halves after an
+/// unknown outcome. It changes at most once per round (Chiu and Jain, 1989: additive increase, multiplicative decrease).
 #[derive(Debug)]
 struct Limit {
     max: usize,
-    /// Answers until it may change again.
+    /// Responses left until the limit may change again.
     round: usize,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Heard {
-    Quick { somebody_waits: bool },
+enum Sample {
+    Fast { has_waiters: bool },
     Slow,
-    Nothing,
+    Unknown,
 }
 
 impl Limit {
     fn new() -> Self {
-        Self { max: FIRST, round: FIRST }
+        Self { max: LIMIT_INITIAL, round: LIMIT_INITIAL }
     }
 
-    fn learn(&mut self, heard: Heard) {
+    fn record(&mut self, sample: Sample) {
         self.round = self.round.saturating_sub(1);
-        let max = match heard {
-            Heard::Nothing => self.max / 2,
-            Heard::Slow => self.max * 4 / 5,
-            Heard::Quick { somebody_waits: true } => self.max + 1,
-            Heard::Quick { somebody_waits: false } => self.max,
+        let max = match sample {
+            Sample::Unknown => self.max / 2,
+            Sample::Slow => self.max * 4 / 5,
+            Sample::Fast { has_waiters: true } => self.max + 1,
+            Sample::Fast { has_waiters: false } => self.max,
         };
-        let max = max.clamp(LEAST, MOST);
+        let max = max.clamp(LIMIT_MIN, LIMIT_MAX);
         if max != self.max && self.round == 0 {
             *self = Self { max, round: max };
         }
@@ -54,62 +54,62 @@ impl Limit {
 }
 
 pub struct Gate {
-    places: Semaphore,
+    permits: Semaphore,
     state: Mutex<State>,
     metrics: Metrics,
 }
 
 struct State {
     limit: Limit,
-    /// Places there are; more than the limit while too many are taken.
-    places: usize,
+    /// Permits in existence. This exceeds the limit until the surplus permits are returned.
+    permits: usize,
     waiting: usize,
 }
 
 impl Gate {
     pub fn new(metrics: Metrics) -> Self {
-        metrics.conditional_max.set(FIRST as f64);
-        let state = State { limit: Limit::new(), places: FIRST, waiting: 0 };
-        Self { places: Semaphore::new(FIRST), state: state.into(), metrics }
+        metrics.conditional_max.set(LIMIT_INITIAL as f64);
+        let state = State { limit: Limit::new(), permits: LIMIT_INITIAL, waiting: 0 };
+        Self { permits: Semaphore::new(LIMIT_INITIAL), state: state.into(), metrics }
     }
 
-    /// Carries a statement out in its turn. Who goes away meanwhile gives the place back.
-    pub async fn pass<T>(&self, statement: impl Future<Output = Result<T, Error>>) -> Result<T, Error> {
-        let waits = Waits::new(self);
-        // It is never closed.
-        let place = self.places.acquire().await;
-        drop(waits);
+    /// Runs a statement once a permit is free. Cancelling the call releases the permit.
+    pub async fn run<T>(&self, statement: impl Future<Output = Result<T, Error>>) -> Result<T, Error> {
+        let waiting = WaitGuard::new(self);
+        // The semaphore is never closed.
+        let permit = self.permits.acquire().await;
+        drop(waiting);
         let started = Instant::now();
-        let answer = statement.await;
-        let took = started.elapsed();
-        self.metrics.conditional_seconds.record(took);
-        let is_unknown = matches!(answer, Err(Error::Unknown(_)));
+        let result = statement.await;
+        let elapsed = started.elapsed();
+        self.metrics.conditional_seconds.record(elapsed);
+        let is_unknown = matches!(result, Err(Error::Unknown(_)));
         let mut state = self.state.lock();
-        let somebody_waits = state.waiting > 0;
-        state.limit.learn(match is_unknown {
-            true => Heard::Nothing,
-            false if took > SLOW => Heard::Slow,
-            false => Heard::Quick { somebody_waits },
+        let has_waiters = state.waiting > 0;
+        state.limit.record(match is_unknown {
+            true => Sample::Unknown,
+            false if elapsed > SLOW_THRESHOLD => Sample::Slow,
+            false => Sample::Fast { has_waiters },
         });
         let max = state.limit.max;
-        if state.places > max {
-            state.places -= 1;
-            if let Ok(place) = place {
-                place.forget();
+        if state.permits > max {
+            state.permits -= 1;
+            if let Ok(permit) = permit {
+                permit.forget();
             }
-        } else if state.places < max {
-            self.places.add_permits(max - state.places);
-            state.places = max;
+        } else if state.permits < max {
+            self.permits.add_permits(max - state.permits);
+            state.permits = max;
         }
         self.metrics.conditional_max.set(max as f64);
-        answer
+        result
     }
 }
 
-/// Counts one that waits for a place, for as long as it does.
-struct Waits<'a>(&'a Gate);
+/// Counts a caller as queued until it is dropped.
+struct WaitGuard<'a>(&'a Gate);
 
-impl<'a> Waits<'a> {
+impl<'a> WaitGuard<'a> {
     fn new(gate: &'a Gate) -> Self {
         gate.state.lock().waiting += 1;
         gate.metrics.conditional_waiting.increment(1.0);
@@ -117,7 +117,7 @@ impl<'a> Waits<'a> {
     }
 }
 
-impl Drop for Waits<'_> {
+impl Drop for WaitGuard<'_> {
     fn drop(&mut self) {
         self.0.state.lock().waiting -= 1;
         self.0.metrics.conditional_waiting.decrement(1.0);
@@ -128,38 +128,38 @@ impl Drop for Waits<'_> {
 mod tests {
     use super::*;
 
-    fn after(rounds: usize, heard: Heard) -> usize {
+    fn limit_after(rounds: usize, sample: Sample) -> usize {
         let mut limit = Limit::new();
         (0..rounds).for_each(|_| {
             let round = limit.round;
-            (0..round).for_each(|_| limit.learn(heard));
+            (0..round).for_each(|_| limit.record(sample));
         });
         limit.max
     }
 
     #[test]
-    fn a_quick_database_gets_one_more_a_round_while_somebody_waits() {
-        assert_eq!(after(3, Heard::Quick { somebody_waits: true }), FIRST + 3);
-        assert_eq!(after(3, Heard::Quick { somebody_waits: false }), FIRST);
-        assert_eq!(after(MOST, Heard::Quick { somebody_waits: true }), MOST);
+    fn limit_grows_by_one_per_round_while_callers_wait() {
+        assert_eq!(limit_after(3, Sample::Fast { has_waiters: true }), LIMIT_INITIAL + 3);
+        assert_eq!(limit_after(3, Sample::Fast { has_waiters: false }), LIMIT_INITIAL);
+        assert_eq!(limit_after(LIMIT_MAX, Sample::Fast { has_waiters: true }), LIMIT_MAX);
     }
 
     #[test]
-    fn one_that_does_not_answer_gets_half_a_round_and_never_none() {
-        assert_eq!(after(1, Heard::Nothing), FIRST / 2);
-        assert_eq!(after(1, Heard::Slow), FIRST * 4 / 5);
-        assert_eq!(after(20, Heard::Nothing), LEAST);
+    fn limit_shrinks_after_slow_or_unknown_responses_to_the_minimum() {
+        assert_eq!(limit_after(1, Sample::Unknown), LIMIT_INITIAL / 2);
+        assert_eq!(limit_after(1, Sample::Slow), LIMIT_INITIAL * 4 / 5);
+        assert_eq!(limit_after(20, Sample::Unknown), LIMIT_MIN);
     }
 
     #[tokio::test]
-    async fn places_follow_the_limit_and_none_is_lost() {
+    async fn permits_follow_the_limit_and_do_not_leak() {
         let gate = Gate::new(Metrics::new());
         for _ in 0..200 {
-            let _ = gate.pass(async { Err::<(), _>(Error::Unknown(String::new())) }).await;
+            let _ = gate.run(async { Err::<(), _>(Error::Unknown(String::new())) }).await;
         }
-        assert_eq!((gate.state.lock().places, gate.places.available_permits()), (LEAST, LEAST));
-        let given_up = gate.pass(std::future::pending::<Result<(), Error>>());
-        drop(crate::conformance::lose_answer(given_up));
-        assert_eq!(gate.places.available_permits(), LEAST);
+        assert_eq!((gate.state.lock().permits, gate.permits.available_permits()), (LIMIT_MIN, LIMIT_MIN));
+        let cancelled = gate.run(std::future::pending::<Result<(), Error>>());
+        drop(crate::conformance::lose_response(cancelled));
+        assert_eq!(gate.permits.available_permits(), LIMIT_MIN);
     }
 }

@@ -1,4 +1,4 @@
-//! What the database is asked, by kind, and how long it takes.
+//! Counts and latencies of CQL statements, by kind.
 
 use metrics::{Counter, Gauge, Histogram, counter, gauge, histogram};
 

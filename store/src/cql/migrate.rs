@@ -1,4 +1,4 @@
-//! The schema of a keyspace: which files of `schema/cql` it has seen, and carrying out those that it has not. A node only looks.
+//! Tracks which migrations of `schema/cql` a keyspace has, and applies the missing ones. A node only reads this state.
 
 use std::time::Duration;
 
@@ -8,8 +8,8 @@ use scylla::errors::{DbError, ExecutionError, RequestAttemptError};
 use scylla::statement::Statement;
 use tokio::time::Instant;
 
-use super::connect::{CqlConfig, conditional, connect};
-use super::reply::{meaning, refusal, unreadable};
+use super::connect::{CqlConfig, conditional_profile, connect};
+use super::reply::{decode_error, refusal, to_store_error};
 use crate::Error;
 
 const TABLE: &str = "schema_migrations";
@@ -17,9 +17,9 @@ const TABLE: &str = "schema_migrations";
 const ADDITIONS: &str = "schema_additions";
 /// An additive migration's number is this plus its table's number.
 const ADDITIVE_FROM: u32 = 1_000;
-/// Whoever began a migration and died is forgotten after so many seconds.
+/// The claim of a process that died during a migration expires after this many seconds.
 const CLAIM_SECONDS: i32 = 300;
-const LOOK_AGAIN: Duration = Duration::from_secs(1);
+const CLAIM_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// A migration, and the table that records it.
 struct Step {
@@ -45,28 +45,28 @@ fn steps(qualified: impl Fn(&str) -> String) -> Vec<Step> {
     numbered.chain(additive).collect()
 }
 
-/// What a keyspace has seen, beside what this program knows.
+/// A keyspace's applied migrations, compared with those that this release knows.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct SchemaState {
-    /// Numbers and names, in their order.
+    /// Numbers and names of the applied migrations, in order.
     pub done: Vec<(u32, String)>,
-    /// What `migrate` would do.
+    /// The migrations that `migrate` would apply.
     pub missing: Vec<&'static str>,
-    /// Of a newer program.
+    /// Migrations applied by a newer release.
     pub unknown: Vec<String>,
 }
 
 impl SchemaState {
     fn new(mut done: Vec<(u32, String)>) -> Self {
         done.sort_unstable();
-        let is_done = |migration: &&Step| !done.iter().any(|(number, _)| *number == migration.number);
-        let missing = steps(str::to_owned).iter().filter(is_done).map(|migration| migration.name).collect();
+        let is_missing = |migration: &&Step| !done.iter().any(|(number, _)| *number == migration.number);
+        let missing = steps(str::to_owned).iter().filter(is_missing).map(|migration| migration.name).collect();
         let is_known = |number: u32| number >= ADDITIVE_FROM || MIGRATIONS.iter().any(|migration| migration.number == number);
         let unknown = done.iter().filter(|(number, _)| !is_known(*number)).map(|(_, name)| name.clone()).collect();
         Self { done, missing, unknown }
     }
 
-    /// Errors: a sentence that says which of the two is too old.
+    /// Errors: `Unusable`, with a message that says whether the keyspace or this release is too old.
     pub fn ensure_current(&self, keyspace: &str) -> Result<(), Error> {
         if !self.unknown.is_empty() {
             let newer = self.unknown.join(", ");
@@ -97,17 +97,17 @@ pub async fn ensure_current(session: &Session, config: &CqlConfig) -> Result<boo
     Ok(state.done.iter().any(|(number, _)| *number == ADDITIVE_FROM))
 }
 
-/// Makes the keyspace if there is none, with so many copies of everything, and brings its schema up to date. Several may do it at once.
-/// Answers the names of the migrations that were carried out now.
+/// Creates the keyspace with the given replication factor if it is absent, and applies missing migrations. Several processes may call this
+/// concurrently. Returns the names of the migrations that this call applied.
 pub async fn migrate(config: &CqlConfig, replication: u16) -> Result<Vec<&'static str>, Error> {
     let session = connect(config).await?;
     // Even with IF NOT EXISTS, creating a keyspace needs a permission on all keyspaces.
-    if super::look::replication(&session, &config.keyspace).await.is_empty() {
-        make_keyspace(&session, config, replication).await?;
+    if super::inspect::replication(&session, &config.keyspace).await.is_empty() {
+        create_keyspace(&session, config, replication).await?;
     }
-    let seen = "(number int PRIMARY KEY, name text, done boolean) WITH comment = 'which files of schema/cql this keyspace has seen'";
+    let definition = "(number int PRIMARY KEY, name text, done boolean) WITH comment = 'which files of schema/cql this keyspace has seen'";
     for log in [TABLE, ADDITIONS] {
-        run(&session, &format!("CREATE TABLE IF NOT EXISTS {} {seen}", config.table(log))).await?;
+        run(&session, &format!("CREATE TABLE IF NOT EXISTS {} {definition}", config.table(log))).await?;
     }
     let (missing, mut done) = (read(&session, config).await?.missing, Vec::new());
     for migration in &steps(|table| config.table(table)) {
@@ -125,7 +125,7 @@ pub async fn migrate(config: &CqlConfig, replication: u16) -> Result<Vec<&'stati
 /// Records a migration that nodes of the base feature level do not know. They then refuse to start and print its name.
 pub async fn refuse_base_level(session: &Session, config: &CqlConfig) -> Result<(), Error> {
     let text = format!("INSERT INTO {} (number, name, done) VALUES (?, 'feature level 1', true) IF NOT EXISTS", config.table(TABLE));
-    session.query_unpaged(conditionally(config, &text), (ADDITIVE_FROM as i32,)).await.map_err(meaning).map(drop)
+    session.query_unpaged(conditional_statement(config, &text), (ADDITIVE_FROM as i32,)).await.map_err(to_store_error).map(drop)
 }
 
 async fn read(session: &Session, config: &CqlConfig) -> Result<SchemaState, Error> {
@@ -135,20 +135,20 @@ async fn read(session: &Session, config: &CqlConfig) -> Result<SchemaState, Erro
 async fn read_log(session: &Session, config: &CqlConfig, log: &str) -> Result<Vec<(u32, String)>, Error> {
     let result = session.query_unpaged(format!("SELECT number, name, done FROM {}", config.table(log)), ()).await;
     let rows = match result {
-        Ok(result) => result.into_rows_result().map_err(|error| unreadable(&error))?,
-        // There is no such table, or no such keyspace: nobody has made any.
+        Ok(result) => result.into_rows_result().map_err(|error| decode_error(&error))?,
+        // The table or the keyspace does not exist yet.
         Err(ExecutionError::LastAttemptError(RequestAttemptError::DbError(DbError::Invalid, _))) => return Ok(Vec::new()),
         Err(ExecutionError::LastAttemptError(RequestAttemptError::DbError(DbError::Unauthorized, reason))) => {
             return Err(Error::Unusable(format!("{reason}; grant SELECT and MODIFY on keyspace \"{}\" to cql.user", config.keyspace)));
         }
-        Err(error) => return Err(meaning(error)),
+        Err(error) => return Err(to_store_error(error)),
     };
-    let rows = rows.rows::<(i32, Option<String>, Option<bool>)>().map_err(|error| unreadable(&error))?;
+    let rows = rows.rows::<(i32, Option<String>, Option<bool>)>().map_err(|error| decode_error(&error))?;
     let done = rows.filter_map(Result::ok).filter(|(_, _, done)| *done == Some(true));
     Ok(done.map(|(number, name, _)| (number as u32, name.unwrap_or_default())).collect())
 }
 
-async fn make_keyspace(session: &Session, config: &CqlConfig, replication: u16) -> Result<(), Error> {
+async fn create_keyspace(session: &Session, config: &CqlConfig, replication: u16) -> Result<(), Error> {
     let data_center = if config.data_center.is_empty() {
         let state = session.get_cluster_state();
         state.get_nodes_info().iter().find_map(|node| node.datacenter.clone()).unwrap_or_else(|| "datacenter1".into())
@@ -174,46 +174,46 @@ fn explain_tablets(error: Error) -> Error {
     }
 }
 
-/// Whether it is ours to carry out. Waits while somebody else does it.
+/// Returns `true` if this process must apply the migration. Waits while another process holds the claim.
 async fn claim(session: &Session, config: &CqlConfig, migration: &Step) -> Result<bool, Error> {
     let deadline = Instant::now() + Duration::from_secs(2 * CLAIM_SECONDS as u64);
     while Instant::now() < deadline {
         let table = config.table(migration.log);
         let text = format!("INSERT INTO {table} (number, name, done) VALUES (?, ?, false) IF NOT EXISTS USING TTL ?");
-        let statement = conditionally(config, &text);
+        let statement = conditional_statement(config, &text);
         let values = (migration.number as i32, migration.name, CLAIM_SECONDS);
-        match refusal(session.query_unpaged(statement, values).await.map_err(meaning)?)? {
+        match refusal(session.query_unpaged(statement, values).await.map_err(to_store_error)?)? {
             None => return Ok(true),
             Some(refusal) if refusal.is_set("done") => return Ok(false),
-            Some(_) => tokio::time::sleep(LOOK_AGAIN).await,
+            Some(_) => tokio::time::sleep(CLAIM_POLL_INTERVAL).await,
         }
     }
     Err(Error::Unusable(format!("another process has been running migration \"{}\" for ten minutes; check that process", migration.name)))
 }
 
 async fn finish(session: &Session, config: &CqlConfig, migration: &Step) -> Result<(), Error> {
-    // Written without a time to live, the row stays.
+    // This write has no TTL, so the row becomes permanent.
     let text = format!("UPDATE {} SET name = ?, done = true WHERE number = ? IF EXISTS", config.table(migration.log));
-    let statement = conditionally(config, &text);
+    let statement = conditional_statement(config, &text);
     let values = (migration.name, migration.number as i32);
-    match refusal(session.query_unpaged(statement, values).await.map_err(meaning)?)? {
+    match refusal(session.query_unpaged(statement, values).await.map_err(to_store_error)?)? {
         None => Ok(()),
         Some(_) => Err(Error::Unusable(format!("migration \"{}\" timed out; run it again", migration.name))),
     }
 }
 
-fn conditionally(config: &CqlConfig, text: &str) -> Statement {
+fn conditional_statement(config: &CqlConfig, text: &str) -> Statement {
     let mut statement = Statement::new(text);
-    statement.set_execution_profile_handle(Some(conditional(config)));
+    statement.set_execution_profile_handle(Some(conditional_profile(config)));
     statement
 }
 
-/// The driver waits until all nodes agree on what a change of the schema made.
+/// The driver waits for schema agreement between all nodes.
 pub async fn run(session: &Session, statement: &str) -> Result<(), Error> {
     let mut statement = Statement::new(statement);
     // Dropping a keyspace removes every table in one statement.
     statement.set_request_timeout(Some(Duration::from_secs(180)));
-    session.query_unpaged(statement, ()).await.map_err(meaning).map(drop)
+    session.query_unpaged(statement, ()).await.map_err(to_store_error).map(drop)
 }
 
 #[cfg(test)]
@@ -221,7 +221,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_keyspace_that_is_behind_or_ahead_is_refused_with_what_to_do() {
+    fn older_or_newer_keyspace_is_rejected_with_instructions() {
         let all: Vec<_> = steps(str::to_owned).iter().map(|migration| (migration.number, migration.name.to_owned())).collect();
         assert_eq!(SchemaState::new(all.clone()).ensure_current("chat"), Ok(()));
         let with_unknown_addition = [all.clone(), vec![(ADDITIVE_FROM + 255, "Polls".into())]].concat();

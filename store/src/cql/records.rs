@@ -1,5 +1,5 @@
-//! Rows of the typed tables. Stamped and maximum rows carry their stamp as the database's own timestamp, so that the higher one
-//! wins there too, whatever comes late; rows with a version change by conditional statements alone.
+//! The record tables. Stamped and max rows use their stamp as the database's write timestamp, so the higher stamp wins in any order of
+//! arrival. Versioned rows change only through conditional statements.
 
 use std::collections::HashMap;
 use std::sync::atomic::Ordering;
@@ -15,21 +15,21 @@ use super::request_keys::{own_partition, relocate};
 use super::tombstones::{is_marker, marker_key};
 use crate::clock::now_ms;
 use crate::op::{Op, fits};
-use crate::{Answer, Barrier, Error, Expect, Put, Range, Records, Row, Write};
+use crate::{Barrier, Error, Expect, Put, Range, Records, Row, StoreFuture, Write};
 
-/// Rows of one partition go together up to here.
+/// The size limit for a batch of rows of one partition.
 const BATCH_BYTES_MAX: usize = 512 * 1024;
 /// Request keys have a partition each and still share batches. Cassandra warns about batches over more partitions than this.
 const REQUEST_KEYS_PER_BATCH: usize = 10;
-/// Batches of one call that are under way at once.
-const BATCHES_AT_ONCE: usize = 16;
-/// Ranges of one call that are read at once.
-const SCANS_AT_ONCE: usize = 32;
-/// Of a put over anything, and a delete: others change the row meanwhile.
-const TRIES: usize = 16;
+/// Concurrent batches per call.
+const BATCHES_IN_FLIGHT_MAX: usize = 16;
+/// Concurrent range reads per call.
+const SCANS_IN_FLIGHT_MAX: usize = 32;
+/// Attempts of a put with `Expect::Any` while other writers keep changing the row.
+const ATTEMPTS_MAX: usize = 16;
 
 /// A value, and its stamp or version.
-type Found = (Option<Bytes>, Option<i64>);
+type RawRow = (Option<Bytes>, Option<i64>);
 
 impl Cql {
     pub(super) async fn get_row(&self, key: Key) -> Result<Option<Row>, Error> {
@@ -37,7 +37,7 @@ impl Cql {
             return Ok(None);
         }
         let (get, partition, sort) = (&self.table(key.table).await?.get, key.partition.clone(), key.sort.clone());
-        let found: Vec<Found> = match key.table {
+        let found: Vec<RawRow> = match key.table {
             Table::RequestKeys => self.select(get, (partition, own_partition(&key), sort)).await?,
             _ => self.select(get, (partition, sort)).await?,
         };
@@ -55,7 +55,7 @@ impl Cql {
         // A marker repeats its row's key, which would keep an erased username readable.
         if refusal.is_none() && self.is_upgraded() && key.table != Table::Usernames {
             // The row is gone either way, and scans tolerate missing markers.
-            let _ = self.write(&statements.mark, marker(&key)).await;
+            let _ = self.write(&statements.marker, marker(&key)).await;
         }
         Ok(())
     }
@@ -67,11 +67,11 @@ impl Cql {
             Expect::Version(version) => self.replace(&key, &value, version).await,
             Expect::Any => {
                 let mut version = self.version(&key).await?;
-                for _ in 0..TRIES {
+                for _ in 0..ATTEMPTS_MAX {
                     let put = if version == 0 { self.put_new(&key, &value).await? } else { self.replace(&key, &value, version).await? };
                     match put {
                         Put::Done { .. } => return Ok(put),
-                        Put::Conflict { version: now } => version = now,
+                        Put::Conflict { version: current } => version = current,
                     }
                 }
                 Err(Error::Unknown(format!("too many concurrent writes to a row of {}", key.table.name())))
@@ -95,8 +95,8 @@ impl Cql {
         Ok(self.get_row(key.clone()).await?.map_or(0, |row| row.stamp))
     }
 
-    /// One of `batches`, at most `BATCH_BYTES_MAX` but for a single larger one.
-    async fn write_together(&self, writes: Vec<Write>) -> Result<(), Error> {
+    /// Writes one batch from `batches`. It has at most `BATCH_BYTES_MAX`, unless it is a single larger row.
+    async fn write_batch(&self, writes: Vec<Write>) -> Result<(), Error> {
         self.metrics.writes.increment(1);
         self.metrics.rows.increment(writes.len() as u64);
         let Some(first) = writes.first() else { return Ok(()) };
@@ -110,7 +110,7 @@ impl Cql {
                 writes.iter().map(|write| (stamp(write.stamp), write.key.partition.clone(), write.key.sort.clone())).collect();
             if self.is_upgraded() {
                 for write in &writes {
-                    batch.append_statement(statements.mark.clone());
+                    batch.append_statement(statements.marker.clone());
                     values.push(marker(&write.key));
                 }
             }
@@ -120,18 +120,19 @@ impl Cql {
                 writes.iter().map(|write| (&write.key.partition, &write.key.sort, &write.value, stamp(write.stamp))).collect();
             self.session.batch(&batch, values).await
         };
-        result.map_err(|error| self.failed(error)).map(drop)
+        result.map_err(|error| self.record_error(error)).map(drop)
     }
 
     async fn write_plain(&self, mut writes: Vec<Write>) -> Result<(), Error> {
         if self.is_upgraded() {
             relocate(&mut writes);
         }
-        stream::iter(batches(writes)).map(|batch| self.write_together(batch)).buffer_unordered(BATCHES_AT_ONCE).try_collect().await
+        stream::iter(batches(writes)).map(|batch| self.write_batch(batch)).buffer_unordered(BATCHES_IN_FLIGHT_MAX).try_collect().await
     }
 }
 
-/// Pure. What goes together: puts or deletes of one partition. Of a row that is named twice, both go: the stamps decide.
+/// Pure. Groups writes into batches of either puts or deletes for one partition. If a row appears twice, both writes are sent and the
+/// stamps decide.
 fn batches(writes: Vec<Write>) -> Vec<Vec<Write>> {
     let mut partitions: HashMap<(Key, bool), Vec<Write>> = HashMap::new();
     for write in writes {
@@ -145,13 +146,13 @@ fn batches(writes: Vec<Write>) -> Vec<Vec<Write>> {
     for writes in partitions.into_values() {
         let (mut batch, mut bytes) = (Vec::new(), 0);
         for write in writes {
-            let more = write.key.partition.len() + write.key.sort.len() + write.value.as_ref().map_or(0, Bytes::len);
+            let size = write.key.partition.len() + write.key.sort.len() + write.value.as_ref().map_or(0, Bytes::len);
             let is_full = write.key.table == Table::RequestKeys && batch.len() == REQUEST_KEYS_PER_BATCH;
-            if is_full || (bytes + more > BATCH_BYTES_MAX && !batch.is_empty()) {
+            if is_full || (bytes + size > BATCH_BYTES_MAX && !batch.is_empty()) {
                 batches.push(std::mem::take(&mut batch));
                 bytes = 0;
             }
-            bytes += more;
+            bytes += size;
             batch.push(write);
         }
         batches.push(batch);
@@ -159,7 +160,7 @@ fn batches(writes: Vec<Write>) -> Vec<Vec<Write>> {
     batches
 }
 
-/// The database's timestamps have a sign; ours never come near it.
+/// Database timestamps are signed. Real stamps stay far below the sign bit.
 fn stamp(stamp: u64) -> i64 {
     i64::try_from(stamp).unwrap_or(i64::MAX)
 }
@@ -169,8 +170,8 @@ fn marker(key: &Key) -> (i64, Bytes, Bytes) {
     (stamp(now_ms() * 1_000), key.partition.clone(), marker_key(&key.sort))
 }
 
-/// A row without a value is one that a conditional delete is taking away.
-pub(super) fn row(key: Key, (value, stamp): Found) -> Option<Row> {
+/// Returns `None` for a page marker, and for a row without a value, which a conditional delete is removing.
+pub(super) fn row(key: Key, (value, stamp): RawRow) -> Option<Row> {
     let value = value.filter(|value| !is_marker(&key.sort, value))?;
     Some(Row { key, value, stamp: stamp?.try_into().ok()? })
 }
@@ -180,51 +181,51 @@ fn conflict(refusal: Refusal) -> Put {
 }
 
 impl Records for Cql {
-    fn get(&self, key: Key) -> Answer<'_, Result<Option<Row>, Error>> {
+    fn get(&self, key: Key) -> StoreFuture<'_, Result<Option<Row>, Error>> {
         Box::pin(self.get_row(key))
     }
-    fn scan(&self, range: Range) -> Answer<'_, Result<Vec<Row>, Error>> {
+    fn scan(&self, range: Range) -> StoreFuture<'_, Result<Vec<Row>, Error>> {
         Box::pin(self.scan_rows(range))
     }
-    fn scan_all(&self, ranges: Vec<Range>) -> Answer<'_, Result<Vec<Vec<Row>>, Error>> {
-        Box::pin(stream::iter(ranges).map(|range| self.scan_rows(range)).buffered(SCANS_AT_ONCE).try_collect())
+    fn scan_all(&self, ranges: Vec<Range>) -> StoreFuture<'_, Result<Vec<Vec<Row>>, Error>> {
+        Box::pin(stream::iter(ranges).map(|range| self.scan_rows(range)).buffered(SCANS_IN_FLIGHT_MAX).try_collect())
     }
-    fn put(&self, key: Key, value: Bytes, expect: Expect) -> Answer<'_, Result<Put, Error>> {
+    fn put(&self, key: Key, value: Bytes, expect: Expect) -> StoreFuture<'_, Result<Put, Error>> {
         Box::pin(async move {
             Op::Put { key: key.clone(), value: value.clone(), expect }.check()?;
             self.put_row(key, value, expect).await
         })
     }
-    fn put_many(&self, writes: Vec<Write>) -> Answer<'_, Result<(), Error>> {
+    fn put_many(&self, writes: Vec<Write>) -> StoreFuture<'_, Result<(), Error>> {
         Box::pin(async move {
             let op = Op::PutMany(writes);
             op.check()?;
-            let Op::PutMany(writes) = op else { unreachable!("it was made above") };
+            let Op::PutMany(writes) = op else { unreachable!("the operation was built as PutMany") };
             self.write_plain(writes).await
         })
     }
-    fn put_max(&self, key: Key, value: Bytes, stamp: u64) -> Answer<'_, Result<(), Error>> {
+    fn put_max(&self, key: Key, value: Bytes, stamp: u64) -> StoreFuture<'_, Result<(), Error>> {
         Box::pin(async move {
             Op::PutMax { key: key.clone(), value: value.clone(), stamp }.check()?;
             debug_assert_eq!(key.table.mode(), Mode::Max);
-            self.write_together(vec![Write { key, stamp, value: Some(value) }]).await
+            self.write_batch(vec![Write { key, stamp, value: Some(value) }]).await
         })
     }
-    fn delete(&self, key: Key) -> Answer<'_, Result<(), Error>> {
+    fn delete(&self, key: Key) -> StoreFuture<'_, Result<(), Error>> {
         Box::pin(async move {
             Op::Delete(key.clone()).check()?;
             self.delete_row(key).await
         })
     }
-    fn write_barrier(&self) -> Answer<'_, Result<Option<Barrier<'_>>, Error>> {
+    fn write_barrier(&self) -> StoreFuture<'_, Result<Option<Barrier<'_>>, Error>> {
         Box::pin(self.barrier())
     }
     /// CQL has no statement that syncs: either every write is synced already, or there is a write barrier.
-    fn sync(&self) -> Answer<'_, Result<(), Error>> {
+    fn sync(&self) -> StoreFuture<'_, Result<(), Error>> {
         Box::pin(async { Ok(()) })
     }
 
-    fn refuse_base_level(&self) -> Answer<'_, Result<(), Error>> {
+    fn refuse_base_level(&self) -> StoreFuture<'_, Result<(), Error>> {
         Box::pin(async {
             super::migrate::refuse_base_level(&self.session, &self.config).await?;
             self.upgraded.store(true, Ordering::Relaxed);

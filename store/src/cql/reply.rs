@@ -1,5 +1,5 @@
-//! Pure. What a conditional statement answered, by the names of its columns (Cassandra and ScyllaDB send different ones), and what
-//! the driver's errors mean to a caller.
+//! Pure. Decodes the results of conditional statements, and maps driver errors to store errors. Columns are read by name, because Cassandra
+//! and ScyllaDB return different ones.
 
 use scylla::errors::{DbError, ExecutionError, RequestAttemptError};
 use scylla::response::query_result::QueryResult;
@@ -8,12 +8,13 @@ use uuid::Uuid;
 
 use crate::Error;
 
-/// What stood in the way; a column that is absent or null is `None`. An absent partition has none.
+/// The current column values that a rejected conditional statement returned. An absent or null column is `None`, as is every column of an
+/// absent partition.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Refusal(Vec<(String, Option<CqlValue>)>);
 
 impl Refusal {
-    /// Columns that hold numbers hold no negative ones.
+    /// Numeric columns are never negative.
     pub fn number(&self, name: &str) -> Option<u64> {
         match self.value(name)? {
             CqlValue::BigInt(number) => u64::try_from(*number).ok(),
@@ -34,11 +35,11 @@ impl Refusal {
     }
 }
 
-/// `Ok(None)`: it was applied.
+/// Returns `Ok(None)` if the statement was applied.
 pub fn refusal(result: QueryResult) -> Result<Option<Refusal>, Error> {
-    let result = result.into_rows_result().map_err(|error| unreadable(&error))?;
+    let result = result.into_rows_result().map_err(|error| decode_error(&error))?;
     let names: Vec<String> = result.column_specs().iter().map(|column| column.name().to_owned()).collect();
-    let row = result.first_row::<Row>().map_err(|error| unreadable(&error))?;
+    let row = result.first_row::<Row>().map_err(|error| decode_error(&error))?;
     let columns: Vec<_> = names.into_iter().zip(row.columns).collect();
     match columns.first() {
         Some((_, Some(CqlValue::Boolean(true)))) => Ok(None),
@@ -47,13 +48,13 @@ pub fn refusal(result: QueryResult) -> Result<Option<Refusal>, Error> {
     }
 }
 
-pub fn unreadable(error: &dyn std::error::Error) -> Error {
-    Error::Corrupt(format!("cannot decode the database response: {}", sentence(error)))
+pub fn decode_error(error: &dyn std::error::Error) -> Error {
+    Error::Corrupt(format!("cannot decode the database response: {}", root_message(error)))
 }
 
-/// Of anything but a statement that can never work, nobody knows whether it happened.
-pub fn meaning(error: ExecutionError) -> Error {
-    let never = match &error {
+/// A statement that can never succeed is `Unusable`. Every other error is `Unknown`, because the statement may have been applied.
+pub fn to_store_error(error: ExecutionError) -> Error {
+    let is_permanent = match &error {
         ExecutionError::BadQuery(_) => true,
         ExecutionError::LastAttemptError(RequestAttemptError::DbError(error, _)) => matches!(
             error,
@@ -61,8 +62,8 @@ pub fn meaning(error: ExecutionError) -> Error {
         ),
         _ => false,
     };
-    let sentence = sentence(&error);
-    if never { Error::Unusable(format!("the database rejected a statement: {sentence}")) } else { Error::Unknown(sentence) }
+    let message = root_message(&error);
+    if is_permanent { Error::Unusable(format!("the database rejected a statement: {message}")) } else { Error::Unknown(message) }
 }
 
 /// Whether Cassandra aborted a read at `tombstone_failure_threshold`. Protocol version 4 gives the reason only as text.
@@ -70,13 +71,13 @@ pub fn is_tombstone_overflow(error: &Error) -> bool {
     matches!(error, Error::Unknown(reason) if reason.contains("READ_TOO_MANY_TOMBSTONES"))
 }
 
-/// The innermost reason, in the database's words where it gave one: what wraps it repeats it.
-pub fn sentence(error: &dyn std::error::Error) -> String {
+/// Returns the innermost error message, in the database's own words if it gave any. The wrapping errors only repeat it.
+pub fn root_message(error: &dyn std::error::Error) -> String {
     let mut error = error;
     while let Some(source) = error.source() {
         error = source;
     }
     let text = error.to_string().replace('\n', " ");
-    let said = text.split_once("Error message: ").map_or(text.as_str(), |(_, said)| said);
-    said.trim_end_matches('.').to_owned()
+    let message = text.split_once("Error message: ").map_or(text.as_str(), |(_, message)| message);
+    message.trim_end_matches('.').to_owned()
 }

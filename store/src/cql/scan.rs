@@ -13,7 +13,7 @@ use crate::{Error, Range, Row};
 const SPLIT_BYTES: usize = 32;
 
 /// A sort key, its value, and its stamp or version.
-type Found = (Bytes, Option<Bytes>, Option<i64>);
+type RawRow = (Bytes, Option<Bytes>, Option<i64>);
 
 impl Cql {
     pub(super) async fn scan_rows(&self, range: Range) -> Result<Vec<Row>, Error> {
@@ -52,7 +52,7 @@ impl Cql {
         Ok(rows)
     }
 
-    async fn scan_page(&self, range: Range) -> Result<Vec<Found>, Error> {
+    async fn scan_page(&self, range: Range) -> Result<Vec<RawRow>, Error> {
         let Range { partition: Key { table, partition, .. }, from, to, limit, newest_first } = range;
         let statement = self.table(table).await?.scan(newest_first, !to.is_empty());
         if to.is_empty() {

@@ -1,4 +1,4 @@
-//! The ways a statement goes to the database, each counted, so that a test can say what an action costs.
+//! Executes statements and counts them by kind, so that tests can assert what an action costs.
 
 use std::ops::ControlFlow;
 
@@ -11,29 +11,29 @@ use scylla::serialize::row::SerializeRow;
 use scylla::statement::prepared::PreparedStatement;
 
 use super::Cql;
-use super::reply::{Refusal, meaning, refusal, unreadable};
+use super::reply::{Refusal, decode_error, refusal, to_store_error};
 use super::statements::TableStatements;
 use crate::Error;
 
 impl Cql {
     pub(super) async fn table(&self, table: Table) -> Result<&TableStatements, Error> {
         // The schema was checked at start-up, so a failure is worth a retry.
-        self.statements.of(&self.session, &self.config, table).await.map_err(|error| Error::Unknown(error.to_string()))
+        self.statements.for_table(&self.session, &self.config, table).await.map_err(|error| Error::Unknown(error.to_string()))
     }
 
-    /// In its turn; `Ok(None)` is applied.
+    /// Waits for a permit from the gate. Returns `Ok(None)` if the statement was applied.
     pub(super) async fn conditional(&self, statement: &PreparedStatement, values: impl SerializeRow) -> Result<Option<Refusal>, Error> {
         let sent = async {
             self.metrics.conditional.increment(1);
-            let result = self.session.execute_unpaged(statement, values).await.map_err(|error| self.failed(error))?;
+            let result = self.session.execute_unpaged(statement, values).await.map_err(|error| self.record_error(error))?;
             refusal(result)
         };
-        self.gate.pass(sent).await
+        self.gate.run(sent).await
     }
 
     pub(super) async fn write(&self, statement: &PreparedStatement, values: impl SerializeRow) -> Result<(), Error> {
         self.metrics.writes.increment(1);
-        self.session.execute_unpaged(statement, values).await.map_err(|error| self.failed(error)).map(drop)
+        self.session.execute_unpaged(statement, values).await.map_err(|error| self.record_error(error)).map(drop)
     }
 
     pub(super) async fn select_serial<R>(&self, statement: &PreparedStatement, values: impl SerializeRow) -> Result<Vec<R>, Error>
@@ -52,9 +52,9 @@ impl Cql {
         self.rows(statement, values).await
     }
 
-    /// Whatever was asked.
-    pub(super) fn failed(&self, error: ExecutionError) -> Error {
-        let error = meaning(error);
+    /// Converts the error of any statement, and counts unknown outcomes.
+    pub(super) fn record_error(&self, error: ExecutionError) -> Error {
+        let error = to_store_error(error);
         if matches!(error, Error::Unknown(_)) {
             self.metrics.unknown.increment(1);
         }
@@ -68,7 +68,8 @@ impl Cql {
         // ScyllaDB limits the memory of unpaged reads, and may return short or empty pages.
         let (mut found, mut state) = (Vec::new(), PagingState::start());
         loop {
-            let (result, next) = self.session.execute_single_page(statement, &values, state).await.map_err(|error| self.failed(error))?;
+            let (result, next) =
+                self.session.execute_single_page(statement, &values, state).await.map_err(|error| self.record_error(error))?;
             found.extend(rows::<R>(result)?);
             match next.into_paging_control_flow() {
                 ControlFlow::Continue(next) => state = next,
@@ -82,7 +83,7 @@ pub(super) fn rows<R>(result: QueryResult) -> Result<Vec<R>, Error>
 where
     R: for<'frame, 'metadata> DeserializeRow<'frame, 'metadata>,
 {
-    let result = result.into_rows_result().map_err(|error| unreadable(&error))?;
-    let rows = result.rows::<R>().map_err(|error| unreadable(&error))?;
-    rows.collect::<Result<_, _>>().map_err(|error| unreadable(&error))
+    let result = result.into_rows_result().map_err(|error| decode_error(&error))?;
+    let rows = result.rows::<R>().map_err(|error| decode_error(&error))?;
+    rows.collect::<Result<_, _>>().map_err(|error| decode_error(&error))
 }

@@ -1,5 +1,5 @@
-//! Every statement there is, prepared once, so that the driver knows which node has the rows. Those of additive tables are prepared
-//! on first use, because most belong to optional features.
+//! All statements, prepared once so that the driver can route them to the right replicas. Statements of additive tables are prepared on
+//! first use, because most belong to optional features.
 
 use std::collections::HashMap;
 
@@ -12,8 +12,8 @@ use scylla::statement::prepared::PreparedStatement;
 use scylla::statement::{Consistency, Statement};
 use tokio::sync::OnceCell;
 
-use super::connect::{CqlConfig, conditional, plain};
-use super::reply::sentence;
+use super::connect::{CqlConfig, conditional_profile, plain_profile};
+use super::reply::root_message;
 use super::tombstones::Paging;
 use crate::Error;
 
@@ -26,33 +26,33 @@ pub struct Statements {
 pub struct JournalStatements {
     pub segments: PreparedStatement,
     pub segment_below: PreparedStatement,
-    pub open_segment: PreparedStatement,
+    pub list_segment: PreparedStatement,
     pub mark_dropped: PreparedStatement,
-    pub forget_segments: PreparedStatement,
-    pub begin: PreparedStatement,
+    pub unlist_segments: PreparedStatement,
+    pub create_segment: PreparedStatement,
     pub fence: PreparedStatement,
     pub append: PreparedStatement,
     pub seal: PreparedStatement,
-    pub end: PreparedStatement,
-    pub settled_end: PreparedStatement,
+    pub state: PreparedStatement,
+    pub settled_state: PreparedStatement,
     pub blocks: PreparedStatement,
     pub drop: PreparedStatement,
 }
 
 pub struct TableStatements {
     pub get: PreparedStatement,
-    /// By `newest_first`, and whether the range has an end.
+    /// Indexed by `newest_first` and by whether the range has an end.
     scans: [PreparedStatement; 4],
-    /// Plain with a stamp, or into an absent row.
+    /// A plain stamped write or, for a conditional table, an insert if absent.
     pub put: PreparedStatement,
-    /// Of conditional tables: over a row of a known version.
+    /// Conditional tables only: replaces a row of a known version.
     pub replace: Option<PreparedStatement>,
     pub delete: PreparedStatement,
     /// Writes a page marker. It takes the same values as a plain delete, so that the two can share a batch.
-    pub mark: PreparedStatement,
+    pub marker: PreparedStatement,
 }
 
-/// How statements of a kind are sent.
+/// Prepares statements with the execution profile of their kind.
 struct Preparer<'a> {
     session: &'a Session,
     config: &'a CqlConfig,
@@ -65,12 +65,12 @@ impl Statements {
         let journal = JournalStatements::prepare(&Preparer::new(session, config)).await?;
         let tables = Table::ALL.iter().map(|table| (*table, OnceCell::new())).collect();
         let statements = Self { journal, tables, paging: Paging::read(session, &config.keyspace).await? };
-        let prepared: Vec<_> = eager.iter().map(|table| statements.of(session, config, *table)).collect();
+        let prepared: Vec<_> = eager.iter().map(|table| statements.for_table(session, config, *table)).collect();
         try_join_all(prepared).await?;
         Ok(statements)
     }
 
-    pub async fn of(&self, session: &Session, config: &CqlConfig, table: Table) -> Result<&TableStatements, Error> {
+    pub async fn for_table(&self, session: &Session, config: &CqlConfig, table: Table) -> Result<&TableStatements, Error> {
         let marker_ttl_s = self.paging.marker_ttl_s;
         // Boxed, so that every store call does not carry this future's size.
         let prepare = || Box::pin(async move { TableStatements::prepare(&Preparer::new(session, config), table, marker_ttl_s).await });
@@ -86,18 +86,19 @@ impl JournalStatements {
         Ok(Self {
             segments: preparer.plain(&list).await?,
             segment_below: preparer.plain(&format!("{list} AND segment < ? ORDER BY segment DESC LIMIT 1")).await?,
-            open_segment: preparer
+            list_segment: preparer
                 .conditional(&format!("INSERT INTO {segments} (slot, segment, opened_at) VALUES (?, ?, ?) IF NOT EXISTS"))
                 .await?,
             mark_dropped: preparer.plain(&format!("INSERT INTO {segments} (slot, segment, dropped) VALUES (?, ?, true)")).await?,
-            forget_segments: preparer.plain(&format!("DELETE FROM {segments} USING TIMESTAMP ? WHERE slot = ? AND segment <= ?")).await?,
-            begin: preparer
+            unlist_segments: preparer.plain(&format!("DELETE FROM {segments} USING TIMESTAMP ? WHERE slot = ? AND segment <= ?")).await?,
+            create_segment: preparer
                 .conditional(&format!(
                     "INSERT INTO {journal} (slot, segment, epoch, head, last_batch) VALUES (?, ?, ?, ?, ?) IF NOT EXISTS"
                 ))
                 .await?,
             fence: preparer.conditional(&format!("UPDATE {journal} SET epoch = ? {SEGMENT} IF epoch <= ?")).await?,
-            // What a refusal tells is what stands after IF: `last_batch` has to, and an absent one differs from every other.
+            // A rejection returns only the columns in the IF clause, so `last_batch` must be there. A null `last_batch` differs from every
+            // batch.
             append: preparer
                 .conditional(&format!(
                     "UPDATE {journal} SET head = ?, last_batch = ?, sealed = ?, block = ? {SEGMENT} AND number = ? \
@@ -105,8 +106,8 @@ impl JournalStatements {
                 ))
                 .await?,
             seal: preparer.conditional(&format!("UPDATE {journal} SET sealed = true {SEGMENT} IF epoch = ? AND head = ?")).await?,
-            end: preparer.serial(&format!("SELECT epoch, head, last_batch, sealed FROM {journal} {SEGMENT} LIMIT 1")).await?,
-            settled_end: preparer.plain(&format!("SELECT epoch, head, last_batch, sealed FROM {journal} {SEGMENT} LIMIT 1")).await?,
+            state: preparer.serial(&format!("SELECT epoch, head, last_batch, sealed FROM {journal} {SEGMENT} LIMIT 1")).await?,
+            settled_state: preparer.plain(&format!("SELECT epoch, head, last_batch, sealed FROM {journal} {SEGMENT} LIMIT 1")).await?,
             blocks: preparer.serial(&format!("SELECT number, block FROM {journal} {SEGMENT} AND number >= ? LIMIT ?")).await?,
             drop: preparer.plain(&format!("DELETE FROM {journal} USING TIMESTAMP ? {SEGMENT}")).await?,
         })
@@ -130,14 +131,14 @@ impl TableStatements {
         let row = if table == Table::RequestKeys { "WHERE partition_key IN (?, ?) AND sort_key = ?" } else { ROW };
         let get = preparer.plain(&format!("SELECT value, {stamp} FROM {name} {row}")).await?;
         // An INSERT would add a row marker, which Cassandra counts as a tombstone after it expires.
-        let mark = preparer.plain(&format!("UPDATE {name} USING TIMESTAMP ? AND TTL {marker_ttl_s} SET value = 0x {ROW}")).await?;
+        let marker = preparer.plain(&format!("UPDATE {name} USING TIMESTAMP ? AND TTL {marker_ttl_s} SET value = 0x {ROW}")).await?;
         if is_conditional {
             let put = format!("INSERT INTO {name} (partition_key, sort_key, value, version) VALUES (?, ?, ?, 1) IF NOT EXISTS");
             let replace = format!("UPDATE {name} SET value = ?, version = ? {ROW} IF version = ?");
             return Ok(Self {
                 get,
                 scans,
-                mark,
+                marker,
                 put: preparer.conditional(&put).await?,
                 replace: Some(preparer.conditional(&replace).await?),
                 delete: preparer.conditional(&format!("DELETE FROM {name} {ROW} IF EXISTS")).await?,
@@ -145,7 +146,7 @@ impl TableStatements {
         }
         let put = format!("INSERT INTO {name} (partition_key, sort_key, value) VALUES (?, ?, ?) USING TIMESTAMP ?");
         let delete = format!("DELETE FROM {name} USING TIMESTAMP ? {ROW}");
-        Ok(Self { get, scans, mark, put: preparer.plain(&put).await?, replace: None, delete: preparer.plain(&delete).await? })
+        Ok(Self { get, scans, marker, put: preparer.plain(&put).await?, replace: None, delete: preparer.plain(&delete).await? })
     }
 
     pub fn scan(&self, newest_first: bool, has_end: bool) -> &PreparedStatement {
@@ -155,17 +156,17 @@ impl TableStatements {
 
 impl<'a> Preparer<'a> {
     fn new(session: &'a Session, config: &'a CqlConfig) -> Self {
-        Self { session, config, plain: plain(config), conditional: conditional(config) }
+        Self { session, config, plain: plain_profile(config), conditional: conditional_profile(config) }
     }
 
-    /// May be repeated: it changes nothing more.
+    /// Prepares an idempotent statement, which the driver may retry.
     async fn plain(&self, text: &str) -> Result<PreparedStatement, Error> {
         self.prepare(text, &self.plain, None, true).await
     }
     async fn conditional(&self, text: &str) -> Result<PreparedStatement, Error> {
         self.prepare(text, &self.conditional, None, false).await
     }
-    /// Sees what every conditional statement before it did, one whose outcome nobody heard among them.
+    /// Prepares a read that observes every earlier conditional statement, including those with an unknown outcome.
     async fn serial(&self, text: &str) -> Result<PreparedStatement, Error> {
         self.prepare(text, &self.plain, Some(Consistency::LocalSerial), true).await
     }
@@ -175,15 +176,15 @@ impl<'a> Preparer<'a> {
         text: &str,
         profile: &ExecutionProfileHandle,
         consistency: Option<Consistency>,
-        repeats: bool,
+        is_idempotent: bool,
     ) -> Result<PreparedStatement, Error> {
         let mut statement = Statement::new(text);
         statement.set_execution_profile_handle(Some(profile.clone()));
-        statement.set_is_idempotent(repeats);
+        statement.set_is_idempotent(is_idempotent);
         if let Some(consistency) = consistency {
             statement.set_consistency(consistency);
         }
         let prepared = self.session.prepare(statement).await;
-        prepared.map_err(|error| Error::Unusable(format!("cannot prepare the statement \"{text}\": {}", sentence(&error))))
+        prepared.map_err(|error| Error::Unusable(format!("cannot prepare the statement \"{text}\": {}", root_message(&error))))
     }
 }

@@ -8,7 +8,7 @@ use scylla::policies::load_balancing::{NodeIdentifier, SingleTargetLoadBalancing
 use scylla::statement::{Consistency, Statement};
 use scylla::value::CqlValue;
 
-use super::reply::meaning;
+use super::reply::to_store_error;
 use super::send::rows;
 use crate::Error;
 
@@ -20,7 +20,7 @@ pub async fn value(session: &Session, node: Option<&Arc<Node>>, text: &str) -> R
     }
     statement.set_consistency(Consistency::One);
     statement.set_is_idempotent(true);
-    match session.query_unpaged(statement, ()).await.map_err(meaning) {
+    match session.query_unpaged(statement, ()).await.map_err(to_store_error) {
         Ok(result) => Ok(rows::<(Option<CqlValue>,)>(result)?.pop().and_then(|(value,)| value)),
         Err(Error::Unusable(_)) => Ok(None),
         Err(error) => Err(error),

@@ -7,7 +7,7 @@
 use bytes::Bytes;
 use scylla::client::session::Session;
 
-use super::reply::meaning;
+use super::reply::to_store_error;
 use super::send::rows;
 use super::system::setting;
 use crate::Error;
@@ -30,7 +30,7 @@ impl Paging {
     pub async fn read(session: &Session, keyspace: &str) -> Result<Self, Error> {
         let threshold = setting(session, None, "tombstone_failure_threshold").await?.and_then(|value| value.parse::<usize>().ok());
         let text = "SELECT gc_grace_seconds FROM system_schema.tables WHERE keyspace_name = ?";
-        let tables: Vec<(Option<i32>,)> = rows(session.query_unpaged(text, (keyspace,)).await.map_err(meaning)?)?;
+        let tables: Vec<(Option<i32>,)> = rows(session.query_unpaged(text, (keyspace,)).await.map_err(to_store_error)?)?;
         let grace_s = tables.into_iter().filter_map(|(seconds,)| seconds).max().unwrap_or(0);
         Ok(Self {
             rows: threshold.map_or(PAGE_ROWS_MAX, |threshold| (threshold / 2).clamp(1, PAGE_ROWS_MAX)),

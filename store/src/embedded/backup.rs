@@ -1,6 +1,6 @@
-//! Backup of a running store into a folder, and restore of one into a new data set. A backup is one moment of the data: a
-//! snapshot is read while writing goes on, every row's checksum is looked at on the way, and the manifest comes last, so
-//! that an unfinished backup is none. Increments, encryption and far places are for the tools that copy folders.
+//! Online backup into a directory, and restore into a new data directory. A backup reads a snapshot and verifies every row's checksum. The
+//! manifest is written last, so an unfinished backup cannot be restored. Incremental, encrypted and off-site backups are left to
+//! file-copying tools.
 
 use std::fs::File;
 use std::io::{BufReader, BufWriter, Read, Write};
@@ -17,7 +17,7 @@ use super::EmbeddedConfig;
 use super::disk::Space;
 use super::layout;
 use super::lock::Lock;
-use super::open::{Tables, make_folder, storage, unusable};
+use super::open::{Tables, create_folder, storage_error, unusable};
 use crate::Error;
 use crate::clock::now_ms;
 
@@ -25,13 +25,13 @@ use crate::clock::now_ms;
 const FORMAT: u64 = 2;
 const MANIFEST: &str = "manifest";
 pub const PARTS: [&str; 2] = ["journal", "records"];
-/// In a data set that is being restored; it goes last, and until then the data is not opened.
-const UNFINISHED: &str = "restoring";
+/// A marker file that exists during a restore and is removed last. The store refuses to open while it exists.
+const RESTORE_MARKER: &str = "restoring";
 const BATCH_BYTES: usize = 4 << 20;
-/// How much is written between two looks at the target's free space.
-const LOOK_BYTES: u64 = 16 << 20;
-/// Instead of a key's length: the end of the file, followed by the number of rows and a checksum of everything before it.
-const END: u32 = u32::MAX;
+/// Bytes written between checks of the target's free space.
+const SPACE_CHECK_BYTES: u64 = 16 << 20;
+/// In place of a key length, marks the end of the file. The row count and a checksum of all preceding bytes follow.
+const END_MARKER: u32 = u32::MAX;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct BackupSummary {
@@ -39,54 +39,54 @@ pub struct BackupSummary {
     pub bytes: u64,
 }
 
-/// `to` is absent or empty.
+/// `to` must be absent or empty.
 pub fn backup(tables: &Tables, to: &Path, space: &Space) -> Result<BackupSummary, Error> {
-    begin(to, || {
-        let view = tables.db.snapshot();
-        let journal = write_part(&view, &tables.journal, &to.join(PARTS[0]), space)?;
-        let records = write_part(&view, &tables.records, &to.join(PARTS[1]), space)?;
+    write_or_clean_up(to, || {
+        let snapshot = tables.db.snapshot();
+        let journal = write_part(&snapshot, &tables.journal, &to.join(PARTS[0]), space)?;
+        let records = write_part(&snapshot, &tables.records, &to.join(PARTS[1]), space)?;
         write_manifest(to, [&journal, &records]).map(Some)
     })?
     .ok_or_else(|| unusable("the backup was cancelled".into()))
 }
 
-/// What `write` began is removed when it cannot finish it, or does not want to.
-pub fn begin(to: &Path, write: impl FnOnce() -> Result<Option<BackupSummary>, Error>) -> Result<Option<BackupSummary>, Error> {
-    // A path that was mistyped is not made: the backup would be where nobody looks for it.
+/// Runs `write` in the empty directory `to`, and removes its files if it fails or returns `None`.
+pub fn write_or_clean_up(to: &Path, write: impl FnOnce() -> Result<Option<BackupSummary>, Error>) -> Result<Option<BackupSummary>, Error> {
+    // Missing parents are not created, because a mistyped path would put the backup where the operator does not expect it.
     if let Some(parent) = to.parent().filter(|parent| !parent.as_os_str().is_empty() && !parent.is_dir()) {
         return Err(unusable(format!("{} is not a directory; create it or correct the path", parent.display())));
     }
-    empty_folder(to, "back up")?;
+    require_empty_folder(to, "back up")?;
     let written = write();
     if !matches!(written, Ok(Some(_))) {
         for name in PARTS.iter().chain([&MANIFEST]) {
-            // It may not have been made yet.
+            // The file may not exist yet.
             let _ = std::fs::remove_file(to.join(name));
         }
     }
     written
 }
 
-/// By it a backup is one.
+/// The manifest marks the backup as complete.
 pub fn write_manifest(to: &Path, parts: [&Part<BufWriter<File>>; 2]) -> Result<BackupSummary, Error> {
     let sum = |of: fn(&Part<BufWriter<File>>) -> u64| parts.into_iter().map(of).sum();
     let summary = BackupSummary { rows: sum(|part| part.count), bytes: sum(|part| part.bytes) };
     let manifest = format!("hubbub backup\nformat {FORMAT}\ncreated_at {}\nrows {}\nbytes {}\n", now_ms(), summary.rows, summary.bytes);
-    write_last(&to.join(MANIFEST), manifest.as_bytes())?;
+    write_atomically(&to.join(MANIFEST), manifest.as_bytes())?;
     Ok(summary)
 }
 
-fn write_part(view: &Snapshot, keyspace: &Keyspace, path: &Path, space: &Space) -> Result<Part<BufWriter<File>>, Error> {
+fn write_part(snapshot: &Snapshot, keyspace: &Keyspace, path: &Path, space: &Space) -> Result<Part<BufWriter<File>>, Error> {
     let mut part = Part::create(path)?;
-    let mut looked_at = 0;
-    for row in view.iter(keyspace) {
-        let (key, value) = row.into_inner().map_err(|error| storage("reading for the backup", error))?;
+    let mut checked_at = 0;
+    for row in snapshot.iter(keyspace) {
+        let (key, value) = row.into_inner().map_err(|error| storage_error("reading for the backup", error))?;
         check_row(keyspace, &key, &value)?;
         if space.is_closing.load(Ordering::Relaxed) {
             return Err(unusable("the store was closed before the backup finished".into()));
         }
-        if part.count == 0 || part.bytes - looked_at > LOOK_BYTES {
-            looked_at = part.bytes;
+        if part.count == 0 || part.bytes - checked_at > SPACE_CHECK_BYTES {
+            checked_at = part.bytes;
             check_space(path, space)?;
         }
         part.write_row(&key, &value).map_err(|error| cannot_write(path, &error))?;
@@ -110,14 +110,14 @@ pub fn check_bytes(is_record: bool, key: &[u8], value: &[u8]) -> Result<(), Erro
 
 pub fn check_space(path: &Path, space: &Space) -> Result<(), Error> {
     let folder = path.parent().unwrap_or(path);
-    let free = (space.free_of)(folder).map_err(|error| cannot_write(path, &error))?;
+    let free = (space.probe_free)(folder).map_err(|error| cannot_write(path, &error))?;
     if free < space.reserve_bytes {
         return Err(Error::ReadOnly(format!("the disk holding {} is nearly full; back up to another disk", folder.display())));
     }
     Ok(())
 }
 
-/// A file of rows: `key length ‖ value length ‖ key ‖ value`, then the end.
+/// A file of rows, each `key length ‖ value length ‖ key ‖ value`, followed by the end marker.
 pub struct Part<F> {
     file: F,
     crc: u32,
@@ -141,7 +141,7 @@ impl Part<BufWriter<File>> {
     }
 
     pub fn write_end(&mut self) -> std::io::Result<()> {
-        self.put(&END.to_be_bytes())?;
+        self.put(&END_MARKER.to_be_bytes())?;
         self.put(&self.count.to_be_bytes())?;
         let crc = self.crc.to_be_bytes();
         self.put(&crc)?;
@@ -164,14 +164,14 @@ impl Part<BufReader<File>> {
         Ok(Self { file: BufReader::with_capacity(1 << 20, file), crc: 0, count: 0, bytes: 0 })
     }
 
-    /// `None`: the end, whole and in order.
+    /// Returns `None` at the end of the file, after verifying its row count and checksum.
     pub fn read_row(&mut self, path: &Path) -> Result<Option<KeyValue>, Error> {
         let key_length = u32::from_be_bytes(self.take(path, 4)?.try_into().expect("four bytes"));
-        if key_length == END {
+        if key_length == END_MARKER {
             let count = u64::from_be_bytes(self.take(path, 8)?.try_into().expect("eight bytes"));
             let crc = self.crc.to_be_bytes();
-            let is_whole = count == self.count && self.take(path, 4)? == crc;
-            return if is_whole { Ok(None) } else { Err(damaged(path)) };
+            let is_intact = count == self.count && self.take(path, 4)? == crc;
+            return if is_intact { Ok(None) } else { Err(damaged(path)) };
         }
         let value_length = u32::from_be_bytes(self.take(path, 4)?.try_into().expect("four bytes"));
         let (key, value) = (self.take(path, key_length)?, self.take(path, value_length)?);
@@ -180,7 +180,7 @@ impl Part<BufReader<File>> {
     }
 
     fn take(&mut self, path: &Path, length: u32) -> Result<Vec<u8>, Error> {
-        // A damaged length must not ask for more memory than the file has bytes.
+        // The buffer grows as it is read, so a corrupt length cannot allocate more than the file's size.
         let mut bytes = Vec::new();
         let read = (&mut self.file).take(u64::from(length)).read_to_end(&mut bytes);
         if read.is_err() || bytes.len() != length as usize {
@@ -191,29 +191,29 @@ impl Part<BufReader<File>> {
     }
 }
 
-/// Makes a data set of a backup. It gets an installation id of its own: clients drop what they keep of the other one, whose
-/// heads may have been higher. `to` is absent or empty.
+/// Restores a backup into `to`, which must be absent or empty. The restored data gets a new installation ID, so that clients discard their
+/// cached state, whose heads may be higher.
 pub fn restore(from: impl AsRef<Path>, to: impl AsRef<Path>) -> Result<InstallationId, Error> {
     let (from, to) = (from.as_ref(), to.as_ref());
     check_manifest(from)?;
-    empty_folder(to, "restore")?;
+    require_empty_folder(to, "restore")?;
     let _lock = Lock::take(to)?;
-    write_last(&to.join(UNFINISHED), b"")?;
+    write_atomically(&to.join(RESTORE_MARKER), b"")?;
     let tables = Tables::open(to, &EmbeddedConfig::default())?;
     for (name, keyspace) in PARTS.iter().zip([&tables.journal, &tables.records]) {
         read_part(&tables, keyspace, &from.join(name))?;
     }
     let id = renew_installation(&tables)?;
-    tables.db.persist(PersistMode::SyncAll).map_err(|error| storage("restoring", error))?;
+    tables.db.persist(PersistMode::SyncAll).map_err(|error| storage_error("restoring", error))?;
     drop(tables);
-    let done = std::fs::remove_file(to.join(UNFINISHED)).and_then(|()| File::open(to)?.sync_all());
+    let done = std::fs::remove_file(to.join(RESTORE_MARKER)).and_then(|()| File::open(to)?.sync_all());
     done.map_err(|error| cannot_write(to, &error))?;
     Ok(id)
 }
 
-/// Asked at every start.
+/// Fails if a restore into the directory was interrupted. Runs at every start.
 pub fn check_finished(folder: &Path) -> Result<(), Error> {
-    if !folder.join(UNFINISHED).exists() {
+    if !folder.join(RESTORE_MARKER).exists() {
         return Ok(());
     }
     Err(unusable(format!("the restore into {} did not finish; empty the directory and restore again", folder.display())))
@@ -221,7 +221,7 @@ pub fn check_finished(folder: &Path) -> Result<(), Error> {
 
 fn read_part(tables: &Tables, keyspace: &Keyspace, path: &Path) -> Result<(), Error> {
     let mut part = Part::open(path)?;
-    let restoring = |error| storage("restoring", error);
+    let restoring = |error| storage_error("restoring", error);
     let (mut batch, mut bytes) = (tables.db.batch(), 0);
     while let Some((key, value)) = part.read_row(path)? {
         check_row(keyspace, &key, &value)?;
@@ -237,16 +237,16 @@ fn read_part(tables: &Tables, keyspace: &Keyspace, path: &Path) -> Result<(), Er
 
 fn renew_installation(tables: &Tables) -> Result<InstallationId, Error> {
     let key = layout::record_key(&Installation::key_of());
-    let before = tables.records.get(&key).map_err(|error| storage("reading the installation", error))?;
+    let before = tables.records.get(&key).map_err(|error| storage_error("reading the installation", error))?;
     let before = before.map(|value| layout::decode_cell(&key, &value)).transpose()?;
     let version = before.as_ref().map_or(0, |cell| cell.stamp);
-    let known = before.and_then(|cell| cell.value).map(|value| from_msgpack::<Installation>(&value)).transpose();
-    let known = known.map_err(|error| unusable(format!("cannot read the backup's installation record: {error}")))?;
-    // Where rooms lie follows from it.
-    let slots = known.map_or(SLOTS, |known| known.slots);
+    let previous = before.and_then(|cell| cell.value).map(|value| from_msgpack::<Installation>(&value)).transpose();
+    let previous = previous.map_err(|error| unusable(format!("cannot read the backup's installation record: {error}")))?;
+    // The slot count must be preserved, because it determines each room's slot.
+    let slots = previous.map_or(SLOTS, |previous| previous.slots);
     let installation = Installation { id: InstallationId(Uuid::now_v7()), created_at: now_ms(), slots };
     let value = layout::encode_cell(&key, version + 1, Some(&schema::wire::to_msgpack(&installation)));
-    tables.records.insert(key, value).map_err(|error| storage("writing the installation", error))?;
+    tables.records.insert(key, value).map_err(|error| storage_error("writing the installation", error))?;
     Ok(installation.id)
 }
 
@@ -261,22 +261,22 @@ fn check_manifest(from: &Path) -> Result<(), Error> {
     }
 }
 
-fn empty_folder(folder: &Path, what: &str) -> Result<(), Error> {
-    make_folder(folder)?;
+fn require_empty_folder(folder: &Path, action: &str) -> Result<(), Error> {
+    create_folder(folder)?;
     let mut entries = std::fs::read_dir(folder).map_err(|error| unusable(format!("cannot read {}: {error}", folder.display())))?;
     if entries.next().is_some() {
-        return Err(unusable(format!("{} is not empty; {what} into a new directory", folder.display())));
+        return Err(unusable(format!("{} is not empty; {action} into a new directory", folder.display())));
     }
     Ok(())
 }
 
-/// Appears whole or not at all, after everything else in its folder.
-fn write_last(path: &Path, bytes: &[u8]) -> Result<(), Error> {
+/// The file appears completely or not at all, and after everything else in its directory.
+fn write_atomically(path: &Path, bytes: &[u8]) -> Result<(), Error> {
     let folder = path.parent().map_or_else(PathBuf::new, Path::to_owned);
-    let draft = path.with_extension("new");
-    let written = File::create(&draft)
+    let temporary = path.with_extension("new");
+    let written = File::create(&temporary)
         .and_then(|mut file| file.write_all(bytes).and_then(|()| file.sync_all()))
-        .and_then(|()| std::fs::rename(&draft, path))
+        .and_then(|()| std::fs::rename(&temporary, path))
         .and_then(|()| File::open(&folder)?.sync_all());
     written.map_err(|error| cannot_write(path, &error))
 }

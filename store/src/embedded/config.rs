@@ -1,30 +1,30 @@
-//! What an embedded store is opened with. The defaults are good for one node; where values come from is the server's matter.
+//! Settings of the embedded store. The defaults suit a single node; the server maps its configuration onto them.
 
 use std::fmt;
 use std::time::Duration;
 
 use super::disk::{self, FreeBytes};
 
-/// Told once that the disk failed; the process must end, and by default does.
+/// Called once if the disk fails. It must end the process, which the default does.
 pub type OnFatal = Box<dyn FnOnce(String) + Send>;
 
 pub struct EmbeddedConfig {
-    /// The database's cache; a quarter of the memory unless told.
+    /// The block cache size. The default is a quarter of the memory.
     pub cache_bytes: u64,
-    /// Of each of the two keyspaces: small, so that a start after a crash has little to read again.
+    /// The memtable size of each of the two keyspaces. It is small so that crash recovery has little to replay.
     pub memtable_bytes: u64,
     /// Threads that flush and compact.
     pub workers: usize,
     pub readers: usize,
-    /// What may wait for the writer; beyond it callers wait.
+    /// The size of the writer's queue. Callers wait while it is full.
     pub queue_bytes: usize,
-    /// After so much the writer commits, even if more waits.
+    /// The writer commits after this many bytes, even if more are queued.
     pub group_bytes: usize,
-    /// Kept free on the disk: below it nothing new is written.
+    /// Disk space to keep free. Below it, the store accepts no new data.
     pub reserve_bytes: u64,
-    /// A file that is given up when the reserve is reached.
+    /// The size of a file that is deleted when free space falls to the reserve.
     pub ballast_bytes: u64,
-    /// How often the disk's free space is looked at, at most.
+    /// The minimum interval between routine checks of free disk space.
     pub disk_interval: Duration,
     pub free_bytes: FreeBytes,
     pub on_fatal: OnFatal,
@@ -45,7 +45,7 @@ impl Default for EmbeddedConfig {
             free_bytes: Box::new(disk::free_bytes),
             on_fatal: Box::new(|why| {
                 tracing::error!("{why}");
-                // Who listens to no log is told as well: a process must not end without a word.
+                // Without a log subscriber the reason goes to stderr, so that the process never exits silently.
                 if !tracing::dispatcher::has_been_set() {
                     eprintln!("{why}");
                 }

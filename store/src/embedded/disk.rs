@@ -1,6 +1,6 @@
-//! Free space, looked at before a write: the database must never meet a full disk, it would poison itself. Below the
-//! reserve nothing new is taken, while what was taken is finished (projections, fences, trims); below half of it nothing
-//! is written at all. A ballast file is given up at the reserve, so that background work has room, and taken back later.
+//! Checks free space before each write, because a full disk poisons the database. Below the reserve, the store rejects new data but
+//! finishes accepted work (projections, fences, trims). Below half of the reserve, it writes nothing. A ballast file is deleted at the
+//! reserve to make room for background work, and is recreated later.
 
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -14,41 +14,42 @@ use super::open::unusable;
 use crate::Error;
 use crate::metrics::Metrics;
 
-/// Free bytes of the disk under a folder.
+/// Returns the free bytes of the disk that holds a directory.
 pub type FreeBytes = Box<dyn Fn(&Path) -> std::io::Result<u64> + Send + Sync>;
 
-/// What must stay free, how one looks, and what was seen last.
+/// The free-space reserve and probe, and the status that all of the store's threads share.
 pub struct Space {
-    pub free_of: FreeBytes,
+    pub probe_free: FreeBytes,
     pub reserve_bytes: u64,
     pub is_read_only: AtomicBool,
-    /// What takes long is given up.
+    /// Cancels long-running work.
     pub is_closing: AtomicBool,
 }
 
-/// Opening needs a little room itself; the ballast may give it.
+/// The space that opening the database needs. Deleting the ballast file may provide it.
 const START_BYTES: u64 = 16 << 20;
 pub const BALLAST: &str = "ballast";
 
 impl Space {
-    pub fn new(free_of: FreeBytes, reserve_bytes: u64) -> Self {
-        Self { free_of, reserve_bytes, is_read_only: AtomicBool::default(), is_closing: AtomicBool::default() }
+    pub fn new(probe_free: FreeBytes, reserve_bytes: u64) -> Self {
+        Self { probe_free, reserve_bytes, is_read_only: AtomicBool::default(), is_closing: AtomicBool::default() }
     }
 
-    /// Asked before the database is opened, which a full disk would break.
+    /// Must run before the database is opened, because a full disk would break it.
     pub fn check_start(&self, folder: &Path) -> Result<(), Error> {
         let needed = START_BYTES.min(self.reserve_bytes / 2);
-        let free =
-            || (self.free_of)(folder).map_err(|error| unusable(format!("cannot determine free space for {}: {error}", folder.display())));
+        let free = || {
+            (self.probe_free)(folder).map_err(|error| unusable(format!("cannot determine free space for {}: {error}", folder.display())))
+        };
         if free()? < needed && std::fs::remove_file(folder.join(BALLAST)).is_ok() {
             tracing::warn!("disk is full; deleted the ballast file in order to start");
         }
-        let left = free()?;
-        if left < needed {
+        let available = free()?;
+        if available < needed {
             return Err(unusable(format!(
                 "the disk holding {} has {} KiB left; free some space and restart",
                 folder.display(),
-                left >> 10
+                available >> 10
             )));
         }
         Ok(())
@@ -61,11 +62,12 @@ pub fn free_bytes(folder: &Path) -> std::io::Result<u64> {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Room {
-    /// Everything is written.
+pub enum SpaceStatus {
+    /// All writes are accepted.
     Open,
-    /// Only what finishes earlier work.
+    /// Only writes that finish earlier work are accepted.
     Finishing,
+    /// No writes are accepted.
     Shut,
 }
 
@@ -75,11 +77,11 @@ pub struct Disk {
     ballast_bytes: u64,
     interval: Duration,
     metrics: Metrics,
-    looked: Option<Instant>,
+    checked_at: Option<Instant>,
     free: u64,
-    /// Since it was looked at, times what the log, a flush and a compaction make of it.
+    /// Bytes written since the last check, multiplied by the write amplification of the log, flushes and compactions.
     written: u64,
-    room: Room,
+    status: SpaceStatus,
     has_ballast: bool,
 }
 
@@ -89,32 +91,43 @@ impl Disk {
     pub fn new(folder: &Path, space: Arc<Space>, ballast_bytes: u64, interval: Duration, metrics: Metrics) -> Self {
         let folder = folder.to_owned();
         let has_ballast = folder.join(BALLAST).exists();
-        Self { folder, space, ballast_bytes, interval, metrics, looked: None, free: 0, written: 0, room: Room::Open, has_ballast }
+        Self {
+            folder,
+            space,
+            ballast_bytes,
+            interval,
+            metrics,
+            checked_at: None,
+            free: 0,
+            written: 0,
+            status: SpaceStatus::Open,
+            has_ballast,
+        }
     }
 
-    pub fn wrote(&mut self, bytes: usize) {
+    pub fn record_write(&mut self, bytes: usize) {
         self.written += bytes as u64 * WRITE_AMPLIFICATION;
     }
 
-    /// What may be written now. Looks at the disk once an interval; in between it counts what was written.
-    pub fn room(&mut self, now: Instant) -> Room {
-        let is_due = self.looked.is_none_or(|looked| now.duration_since(looked) >= self.interval);
+    /// Returns which writes are allowed now. It checks the disk once per interval, and in between estimates from the bytes written.
+    pub fn status(&mut self, now: Instant) -> SpaceStatus {
+        let is_due = self.checked_at.is_none_or(|checked_at| now.duration_since(checked_at) >= self.interval);
         if is_due || self.free.saturating_sub(self.written) < self.space.reserve_bytes {
-            self.look(now);
+            self.check_free(now);
         }
-        let before = self.room;
-        self.room = self.judge();
-        if self.room > Room::Open && self.has_ballast {
-            self.drop_ballast(now);
-        } else if self.room == Room::Open && !self.has_ballast {
-            self.take_ballast();
+        let before = self.status;
+        self.status = self.classify();
+        if self.status > SpaceStatus::Open && self.has_ballast {
+            self.delete_ballast(now);
+        } else if self.status == SpaceStatus::Open && !self.has_ballast {
+            self.create_ballast();
         }
-        if before != self.room {
-            tracing::warn!(free_bytes = self.free, reserve_bytes = self.space.reserve_bytes, room = ?self.room, "disk space status changed");
-            self.space.is_read_only.store(self.room > Room::Open, Ordering::Relaxed);
-            self.metrics.read_only.set(f64::from(u8::from(self.room > Room::Open)));
+        if before != self.status {
+            tracing::warn!(free_bytes = self.free, reserve_bytes = self.space.reserve_bytes, room = ?self.status, "disk space status changed");
+            self.space.is_read_only.store(self.status > SpaceStatus::Open, Ordering::Relaxed);
+            self.metrics.read_only.set(f64::from(u8::from(self.status > SpaceStatus::Open)));
         }
-        self.room
+        self.status
     }
 
     pub fn refusal(&self) -> Error {
@@ -127,31 +140,34 @@ impl Disk {
         ))
     }
 
-    /// For who wonders why something failed: what the disk has left now.
-    pub fn left(&self) -> String {
+    /// Describes the current free space, for error messages.
+    pub fn describe_free_space(&self) -> String {
         let folder = self.folder.display();
-        match (self.space.free_of)(&self.folder) {
+        match (self.space.probe_free)(&self.folder) {
             Ok(bytes) => format!("the disk holding {folder} has {} MiB left", bytes >> 20),
             Err(error) => format!("cannot determine free space for {folder}: {error}"),
         }
     }
 
-    fn judge(&self) -> Room {
+    fn classify(&self) -> SpaceStatus {
         let free = self.free.saturating_sub(self.written);
-        // Coming back wants more than going down did, else the ballast flaps.
-        let back =
-            if self.room == Room::Open { 0 } else { self.space.reserve_bytes / 8 + if self.has_ballast { 0 } else { self.ballast_bytes } };
-        if free >= self.space.reserve_bytes + back {
-            Room::Open
-        } else if free >= self.space.reserve_bytes / 2 {
-            Room::Finishing
+        // Recovery requires more space than the reserve; otherwise the ballast file would flap.
+        let hysteresis = if self.status == SpaceStatus::Open {
+            0
         } else {
-            Room::Shut
+            self.space.reserve_bytes / 8 + if self.has_ballast { 0 } else { self.ballast_bytes }
+        };
+        if free >= self.space.reserve_bytes + hysteresis {
+            SpaceStatus::Open
+        } else if free >= self.space.reserve_bytes / 2 {
+            SpaceStatus::Finishing
+        } else {
+            SpaceStatus::Shut
         }
     }
 
-    fn look(&mut self, now: Instant) {
-        match (self.space.free_of)(&self.folder) {
+    fn check_free(&mut self, now: Instant) {
+        match (self.space.probe_free)(&self.folder) {
             Ok(free) => self.free = free,
             Err(error) => {
                 tracing::warn!(%error, "cannot determine free disk space; assuming the disk is full");
@@ -159,31 +175,32 @@ impl Disk {
             }
         }
         self.written = 0;
-        self.looked = Some(now);
+        self.checked_at = Some(now);
         self.metrics.disk_free_bytes.set(self.free as f64);
     }
 
-    fn drop_ballast(&mut self, now: Instant) {
+    fn delete_ballast(&mut self, now: Instant) {
         self.has_ballast = false;
         if let Err(error) = std::fs::remove_file(self.folder.join(BALLAST)) {
             tracing::warn!(%error, "cannot remove the ballast file");
         }
-        let room = self.room;
-        self.look(now);
-        // Giving it up never opens the store again by itself: it is there to finish with.
-        self.room = if room == Room::Shut && self.free >= self.space.reserve_bytes / 2 { Room::Finishing } else { room };
+        let status = self.status;
+        self.check_free(now);
+        // Deleting the ballast never reopens the store by itself: that space is only for finishing accepted work.
+        self.status =
+            if status == SpaceStatus::Shut && self.free >= self.space.reserve_bytes / 2 { SpaceStatus::Finishing } else { status };
     }
 
-    fn take_ballast(&mut self) {
+    fn create_ballast(&mut self) {
         self.has_ballast = true;
         if self.ballast_bytes == 0 || self.free < self.space.reserve_bytes + self.ballast_bytes {
             self.has_ballast = self.ballast_bytes == 0;
             return;
         }
         let path = self.folder.join(BALLAST);
-        let made = File::create(&path)
+        let created = File::create(&path)
             .and_then(|file| fallocate(&file, FallocateFlags::empty(), 0, self.ballast_bytes).map_err(std::io::Error::from));
-        match made {
+        match created {
             Ok(()) => self.free -= self.ballast_bytes,
             Err(error) => tracing::warn!(%error, "cannot create the ballast file; relying on reserved space only"),
         }

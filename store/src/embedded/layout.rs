@@ -1,8 +1,8 @@
-//! Pure. How journals and records lie in the two keyspaces, byte by byte, with a CRC32C over key and value in front of
-//! every value. What cannot be read back is `Error::Corrupt` with the row's name.
+//! Pure. The byte layout of journals and records in the two keyspaces. Every value starts with a CRC32C of its key and value. A row that
+//! fails to decode yields `Error::Corrupt` with the row's name.
 //!
-//! `journal`: `0 ‖ name` counters · `1 ‖ slot` epoch, head, last batch at the last fence or trim · `2 ‖ slot ‖ first` segments ·
-//! `3 ‖ slot ‖ number` blocks. `records`: `table ‖ length of partition ‖ partition ‖ sort`. Numbers are big-endian.
+//! `journal`: `0 ‖ name` counters · `1 ‖ slot` epoch, head, last batch at the last fence or trim · `2 ‖ slot ‖ first` segments · `3 ‖ slot
+//! ‖ number` blocks. `records`: `table ‖ length of partition ‖ partition ‖ sort`. Numbers are big-endian.
 
 use bytes::{BufMut, Bytes};
 use schema::SlotId;
@@ -63,7 +63,7 @@ pub fn number_of(key: &[u8]) -> Option<u64> {
     Some(u64::from_be_bytes(key.get(3..11)?.try_into().ok()?))
 }
 
-/// Of a key that fits (`crate::op::fits`).
+/// The key must be within the size limit (`crate::op::fits`).
 pub fn record_key(key: &Key) -> Vec<u8> {
     let mut bytes = partition_prefix_with(key, key.sort.len());
     bytes.extend_from_slice(&key.sort);
@@ -72,9 +72,9 @@ pub fn record_key(key: &Key) -> Vec<u8> {
 pub fn partition_prefix(key: &Key) -> Vec<u8> {
     partition_prefix_with(key, 0)
 }
-fn partition_prefix_with(key: &Key, room: usize) -> Vec<u8> {
+fn partition_prefix_with(key: &Key, extra_capacity: usize) -> Vec<u8> {
     let length = u16::try_from(key.partition.len()).expect("a key that fits is below 64 KiB");
-    let mut bytes = Vec::with_capacity(3 + key.partition.len() + room);
+    let mut bytes = Vec::with_capacity(3 + key.partition.len() + extra_capacity);
     bytes.push(key.table as u8);
     bytes.put_u16(length);
     bytes.extend_from_slice(&key.partition);
@@ -93,13 +93,13 @@ pub fn after_prefix(prefix: &[u8]) -> Vec<u8> {
     vec![u8::MAX; KEY_BYTES_MAX + 3]
 }
 
-/// `value` has room for the checksum in front.
-fn seal(key: &[u8], mut value: Vec<u8>) -> Vec<u8> {
+/// `value` must start with space for the checksum.
+fn add_checksum(key: &[u8], mut value: Vec<u8>) -> Vec<u8> {
     let crc = crc32c::crc32c_append(crc32c::crc32c(key), &value[CRC_BYTES..]);
     value[..CRC_BYTES].copy_from_slice(&crc.to_be_bytes());
     value
 }
-fn open<'a>(key: &[u8], value: &'a [u8]) -> Option<&'a [u8]> {
+fn verify_checksum<'a>(key: &[u8], value: &'a [u8]) -> Option<&'a [u8]> {
     let (crc, rest) = value.split_at_checked(CRC_BYTES)?;
     (crc32c::crc32c_append(crc32c::crc32c(key), rest).to_be_bytes() == crc).then_some(rest)
 }
@@ -111,11 +111,11 @@ pub fn encode_cell(key: &[u8], stamp: u64, value: Option<&[u8]>) -> Vec<u8> {
     bytes.put_u8(u8::from(value.is_none()));
     bytes.put_u64(stamp);
     bytes.extend_from_slice(body);
-    seal(key, bytes)
+    add_checksum(key, bytes)
 }
 
 pub fn decode_cell(key: &[u8], value: &[u8]) -> Result<Cell, Error> {
-    let parts = open(key, value).and_then(|rest| rest.split_at_checked(CELL_HEAD_BYTES - CRC_BYTES));
+    let parts = verify_checksum(key, value).and_then(|rest| rest.split_at_checked(CELL_HEAD_BYTES - CRC_BYTES));
     let Some((head, body)) = parts else { return Err(Error::Corrupt(format!("{} does not match its checksum", record_name(key)))) };
     let stamp = u64::from_be_bytes(head[1..].try_into().expect("eight bytes"));
     let value = (head[0] == 0).then(|| Bytes::copy_from_slice(body));
@@ -139,13 +139,13 @@ fn parts(key: &[u8]) -> (Option<Table>, Option<(&[u8], &[u8])>) {
     (table.copied(), parts)
 }
 
-/// Where a row lies, without its sort key.
+/// Decodes the table and partition of a row's key, without the sort key.
 pub fn partition_of(key: &[u8]) -> Result<Key, Error> {
     let (Some(table), Some((partition, _))) = parts(key) else { return Err(Error::Corrupt(record_name(key))) };
     Ok(Key::new(table, &[partition], &[]))
 }
 
-/// "a row of Users (partition 0192…, sort )".
+/// Names a row for error messages, such as "the row of Usernames at 6164/616461".
 pub fn record_name(key: &[u8]) -> String {
     let hex = |bytes: &[u8]| bytes.iter().take(40).map(|byte| format!("{byte:02x}")).collect::<String>();
     match parts(key) {
@@ -168,11 +168,11 @@ pub fn encode_head(key: &[u8], head: &StoredHead) -> Vec<u8> {
     bytes.put_u64(head.head);
     bytes.put_u8(u8::from(head.last_batch.is_some()));
     bytes.extend_from_slice(head.last_batch.unwrap_or_default().as_bytes());
-    seal(key, bytes)
+    add_checksum(key, bytes)
 }
 
 pub fn decode_head(slot: SlotId, key: &[u8], value: &[u8]) -> Result<StoredHead, Error> {
-    let rest = open(key, value).filter(|rest| rest.len() == 33);
+    let rest = verify_checksum(key, value).filter(|rest| rest.len() == 33);
     let Some(rest) = rest else { return Err(Error::Corrupt(format!("the head of slot {}'s journal does not match its checksum", slot.0))) };
     let number = |at: usize| u64::from_be_bytes(rest[at..at + 8].try_into().expect("eight bytes"));
     let batch = Uuid::from_slice(&rest[17..]).expect("sixteen bytes");
@@ -185,12 +185,12 @@ pub fn encode_block(key: &[u8], epoch: u64, batch: Uuid, block: &[u8]) -> Vec<u8
     bytes.put_u64(epoch);
     bytes.extend_from_slice(batch.as_bytes());
     bytes.extend_from_slice(block);
-    seal(key, bytes)
+    add_checksum(key, bytes)
 }
 
 /// Epoch, batch and the block itself.
 pub fn decode_block<'a>(key: &[u8], value: &'a [u8]) -> Result<(u64, Uuid, &'a [u8]), Error> {
-    let parts = open(key, value).and_then(|rest| rest.split_at_checked(BLOCK_HEAD_BYTES - CRC_BYTES));
+    let parts = verify_checksum(key, value).and_then(|rest| rest.split_at_checked(BLOCK_HEAD_BYTES - CRC_BYTES));
     let Some((head, block)) = parts else { return Err(Error::Corrupt(format!("{} does not match its checksum", block_name(key)))) };
     let epoch = u64::from_be_bytes(head[..8].try_into().expect("eight bytes"));
     Ok((epoch, Uuid::from_slice(&head[8..]).expect("sixteen bytes"), block))
@@ -203,22 +203,22 @@ pub fn block_name(key: &[u8]) -> String {
     }
 }
 
-/// A lone number: a counter, a segment's time.
+/// Encodes a single number: a counter, or a segment's opening time.
 pub fn encode_number(key: &[u8], number: u64) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(CRC_BYTES + 8);
     bytes.put_u32(0);
     bytes.put_u64(number);
-    seal(key, bytes)
+    add_checksum(key, bytes)
 }
 
 pub fn decode_number(key: &[u8], value: &[u8]) -> Result<u64, Error> {
-    let number = open(key, value).and_then(|rest| Some(u64::from_be_bytes(rest.try_into().ok()?)));
+    let number = verify_checksum(key, value).and_then(|rest| Some(u64::from_be_bytes(rest.try_into().ok()?)));
     number.ok_or_else(|| {
-        let what = match key {
+        let name = match key {
             [0, name @ ..] => format!("the counter \"{}\"", name[..name.len().min(40)].escape_ascii()),
             _ => block_name(key).replace("block", "the segment at block"),
         };
-        Error::Corrupt(format!("{what} does not match its checksum"))
+        Error::Corrupt(format!("{name} does not match its checksum"))
     })
 }
 
@@ -230,9 +230,9 @@ mod tests {
         bytes.iter().map(|byte| format!("{byte:02x}")).collect()
     }
 
-    /// Data sets hold these bytes: a change here is a new format.
+    /// Existing data contains these bytes, so any change is a new format.
     #[test]
-    fn rows_lie_as_they_always_did() {
+    fn row_encoding_matches_the_stored_format() {
         let key = Key::new(Table::Members, &[b"room"], &[b"user"]);
         assert_eq!(hex(&record_key(&key)), "030004726f6f6d75736572");
         assert_eq!(hex(&encode_cell(&record_key(&key), 7, Some(b"row"))), "e53d0e00000000000000000007726f77");
@@ -252,7 +252,7 @@ mod tests {
     }
 
     #[test]
-    fn a_value_under_another_key_does_not_match() {
+    fn checksum_fails_under_a_different_key() {
         let (one, two) = (block_key(SlotId(1), 1), block_key(SlotId(1), 2));
         let value = encode_block(&one, 1, Uuid::nil(), b"block");
         assert!(decode_block(&one, &value).is_ok());

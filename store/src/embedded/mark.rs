@@ -1,7 +1,7 @@
-//! How many groups were acknowledged, in a file beside the database. fjall takes a log that was cut for one that a crash
-//! left unfinished, and drops the rest in silence; a database that ends before the mark is refused instead.
+//! Records the number of acknowledged group commits in a file beside the database. fjall treats a truncated log like one torn by a crash
+//! and silently drops the rest. With the mark, a database that ends too early is rejected instead.
 //!
-//! The mark is written after the group's fsync and never synced itself: it may lag behind after a power cut, never lead.
+//! The mark is written after the group's fsync and is never synced itself, so after a power cut it may lag but never lead.
 
 use std::fs::{File, OpenOptions};
 use std::os::unix::fs::FileExt;
@@ -17,7 +17,7 @@ pub struct Mark {
 }
 
 impl Mark {
-    /// Also answers the last group that was marked; a mark that cannot be read (torn by a power cut) counts as none.
+    /// Also returns the last marked group. An unreadable mark, such as one torn by a power cut, counts as 0.
     pub fn open(folder: &Path) -> Result<(Self, u64), Error> {
         let path = folder.join(FILE);
         let file = OpenOptions::new().read(true).write(true).create(true).truncate(false).open(&path);

@@ -1,13 +1,13 @@
-//! The store of one machine, on fjall: one writer thread that commits whatever waits with one fsync, a few reader threads,
-//! and guard rails (lock, free space, checksums, a mark of what was acknowledged). No fjall type leaves this folder.
+//! The single-machine store, built on fjall. One writer thread commits everything queued with one fsync, and a few threads serve reads. Its
+//! safeguards are a lock file, a free-space reserve, checksums and a count of acknowledged commits. No fjall type leaves this module.
 
 mod backup;
 mod backup_keys;
+pub(crate) mod backup_stream;
 mod config;
 #[doc(hidden)]
 pub mod decoders;
 mod disk;
-pub(crate) mod draft;
 mod layout;
 mod lock;
 mod mark;
@@ -40,36 +40,36 @@ pub use disk::{FreeBytes, free_bytes};
 pub use lock::Lock;
 pub use scan::{FileMatches, Matches, scan_words};
 
-use crate::metrics::{Metrics, Reads};
+use crate::metrics::{Metrics, ReadCounters};
 use crate::op::Op;
-use crate::{Answer, Append, Appended, Error, Expect, Fenced, Journal, Put, Range, Records, Row, StoredBlock, Write};
-use open::{Tables, make_folder, storage, unusable};
+use crate::{Append, Appended, Error, Expect, Fenced, Journal, Put, Range, Records, Row, StoreFuture, StoredBlock, Write};
+use open::{Tables, create_folder, storage_error, unusable};
 
-/// Dropping it writes out what waits and lets the data go; do that off an async worker.
+/// Dropping the store writes all queued operations and releases the lock. That blocks, so do it off the async workers.
 pub struct Embedded {
     folder: PathBuf,
     grant: u64,
     queue: Arc<queue::Queue>,
     writer: Option<JoinHandle<()>>,
     readers: readers::Readers,
-    reads: Reads,
+    reads: ReadCounters,
     tables: Tables,
     space: Arc<disk::Space>,
-    /// One permit: one backup at a time.
-    backups: Arc<Semaphore>,
-    /// The one that runs, or ran last.
+    /// Has one permit, so only one backup runs at a time.
+    backup_permit: Arc<Semaphore>,
+    /// The thread of the current or most recent backup.
     backup: Mutex<Option<JoinHandle<()>>>,
     scrubber: Arc<scrub::Scrubber>,
     scrub_schedule: Mutex<Option<JoinHandle<()>>>,
-    /// Last: the next process may come in when everything else has ended.
+    /// Declared last, so that the lock is released after everything else has stopped.
     _lock: lock::Lock,
 }
 
 impl Embedded {
-    /// Makes the folder if it is not there. Blocks (for seconds after a crash); one process per folder.
+    /// Opens the store, and creates the directory if necessary. Blocks, for seconds after a crash. Only one process may open a directory.
     pub fn open(path: impl AsRef<Path>, mut config: EmbeddedConfig) -> Result<Self, Error> {
         let folder = path.as_ref().to_owned();
-        make_folder(&folder)?;
+        create_folder(&folder)?;
         let lock = lock::Lock::take(&folder)?;
         backup::check_finished(&folder)?;
         let space = Arc::new(disk::Space::new(std::mem::replace(&mut config.free_bytes, Box::new(disk::free_bytes)), config.reserve_bytes));
@@ -78,13 +78,15 @@ impl Embedded {
         let metrics = Metrics::new();
         let disk = disk::Disk::new(&folder, space.clone(), config.ballast_bytes, config.disk_interval, metrics.clone());
         let (grant, tables) = (opened.grant, opened.tables.clone());
-        let no_thread = |error: std::io::Error| unusable(format!("cannot start a thread: {error}"));
-        let readers = readers::Readers::start(config.readers, &tables, &metrics).map_err(no_thread)?;
+        let spawn_error = |error: std::io::Error| unusable(format!("cannot start a thread: {error}"));
+        let readers = readers::Readers::start(config.readers, &tables, &metrics).map_err(spawn_error)?;
         let queue = Arc::new(queue::Queue::new(config.queue_bytes));
         let writer = writer::Writer::new(opened, disk, metrics, config.group_bytes);
-        let (work, on_fatal) = (queue.clone(), config.on_fatal);
-        let writer =
-            std::thread::Builder::new().name("store-write".into()).spawn(move || writer.run(&work, on_fatal)).map_err(no_thread)?;
+        let (writer_queue, on_fatal) = (queue.clone(), config.on_fatal);
+        let writer = std::thread::Builder::new()
+            .name("store-write".into())
+            .spawn(move || writer.run(&writer_queue, on_fatal))
+            .map_err(spawn_error)?;
         let scrubber = Arc::new(scrub::Scrubber::new(tables.clone(), &folder, space.clone()));
         Ok(Self {
             folder,
@@ -92,10 +94,10 @@ impl Embedded {
             queue,
             writer: Some(writer),
             readers,
-            reads: Reads::new(),
+            reads: ReadCounters::new(),
             tables,
             space,
-            backups: Arc::new(Semaphore::new(1)),
+            backup_permit: Arc::new(Semaphore::new(1)),
             backup: Mutex::default(),
             scrubber,
             scrub_schedule: Mutex::default(),
@@ -107,33 +109,33 @@ impl Embedded {
         &self.folder
     }
 
-    /// The disk is nearly full: appends and conditional writes are refused until there is space again.
+    /// Returns whether the disk is nearly full. Appends and conditional writes are then rejected until space is freed.
     pub fn is_read_only(&self) -> bool {
         self.space.is_read_only.load(Ordering::Relaxed)
     }
 
-    /// Takes no more writes, and cancels a backup or scrub; what was taken is still written and answered.
+    /// Stops accepting writes and cancels any backup or scrub. Writes that were already accepted still complete.
     pub fn close(&self) {
         self.queue.close();
         self.space.is_closing.store(true, Ordering::Relaxed);
         self.scrubber.wake();
     }
 
-    /// Writes one moment of the data into `to`, a folder that is absent or empty, while everything goes on. One at a time;
-    /// closing the store gives it up.
+    /// Writes a consistent online backup into `to`, a directory that is absent or empty. Only one backup runs at a time, and closing the
+    /// store cancels it.
     pub async fn backup(&self, to: impl Into<PathBuf>) -> Result<BackupSummary, Error> {
-        let running = self.backups.clone().try_acquire_owned();
+        let running = self.backup_permit.clone().try_acquire_owned();
         let running = running.map_err(|_| unusable("a backup is already running; wait for it to finish".into()))?;
         let (to, tables, space) = (to.into(), self.tables.clone(), self.space.clone());
-        let (reply, answer) = tokio::sync::oneshot::channel();
+        let (reply, result) = tokio::sync::oneshot::channel();
         let thread = std::thread::Builder::new().name("store-backup".into()).spawn(move || {
             let written = backup::backup(&tables, &to, &space);
             drop((tables, running));
-            // Whoever asked may have gone; the backup is there or it is not.
+            // The caller may have been cancelled, which does not affect the backup.
             let _ = reply.send(written);
         });
         *self.backup.lock() = Some(thread.map_err(|error| unusable(format!("cannot start a thread: {error}")))?);
-        answer.await.unwrap_or_else(|_| Err(unusable("the backup is incomplete because of an internal error".into())))
+        result.await.unwrap_or_else(|_| Err(unusable("the backup is incomplete because of an internal error".into())))
     }
 
     /// Removes from the store's files every row and journal block that was deleted, overwritten or trimmed before this call. Only
@@ -154,7 +156,7 @@ impl Embedded {
         self.scrubber.init_schedule()?;
         let scrubber = self.scrubber.clone();
         let thread = std::thread::Builder::new().name("store-scrub".into()).spawn(move || {
-            open::give_way();
+            open::lower_priority();
             scrubber.run_schedule(interval);
         });
         *schedule = Some(thread.map_err(|error| unusable(format!("cannot start a thread: {error}")))?);
@@ -167,14 +169,14 @@ impl Embedded {
         futures_util::future::try_join_all(watermarks.into_iter().map(|(slot, block)| self.trim(slot, block))).await.map(drop)
     }
 
-    /// Rows of all tables in an order of their own, deleted ones apart; those after `after`, at most `limit`.
+    /// Returns up to `limit` live rows of all tables after `after`, in storage order.
     pub async fn rows(&self, after: Option<Key>, limit: usize) -> Result<Vec<Row>, Error> {
         self.readers.read(move |tables| read::rows(tables, after.as_ref(), limit)).await
     }
 
-    /// What the data takes on the disk, the ballast apart.
+    /// The disk space that the data uses, excluding the ballast file.
     pub fn disk_bytes(&self) -> Result<u64, Error> {
-        self.tables.db.disk_space().map_err(|error| storage("measuring the data size", error))
+        self.tables.db.disk_space().map_err(|error| storage_error("measuring the data size", error))
     }
 }
 
@@ -190,16 +192,16 @@ impl Drop for Embedded {
 }
 
 impl Journal for Embedded {
-    fn fence(&self, slot: SlotId, epoch: u64) -> Answer<'_, Result<Fenced, Error>> {
+    fn fence(&self, slot: SlotId, epoch: u64) -> StoreFuture<'_, Result<Fenced, Error>> {
         Box::pin(async move { Ok(self.queue.submit(Op::Fence { slot, epoch }).await?.fenced()) })
     }
-    fn append(&self, append: Append) -> Answer<'_, Result<Appended, Error>> {
+    fn append(&self, append: Append) -> StoreFuture<'_, Result<Appended, Error>> {
         Box::pin(async move { Ok(self.queue.submit(Op::Append(append)).await?.appended()) })
     }
-    fn read(&self, slot: SlotId, from: u64, limit: usize) -> Answer<'_, Result<Vec<StoredBlock>, Error>> {
+    fn read(&self, slot: SlotId, from: u64, limit: usize) -> StoreFuture<'_, Result<Vec<StoredBlock>, Error>> {
         Box::pin(self.readers.read(move |tables| read::blocks(tables, slot, from, limit)))
     }
-    fn trim(&self, slot: SlotId, upto: u64) -> Answer<'_, Result<(), Error>> {
+    fn trim(&self, slot: SlotId, upto: u64) -> StoreFuture<'_, Result<(), Error>> {
         Box::pin(async move { self.queue.submit(Op::Trim { slot, upto }).await.map(drop) })
     }
     fn grant(&self) -> u64 {
@@ -208,31 +210,31 @@ impl Journal for Embedded {
 }
 
 impl Records for Embedded {
-    fn get(&self, key: Key) -> Answer<'_, Result<Option<Row>, Error>> {
+    fn get(&self, key: Key) -> StoreFuture<'_, Result<Option<Row>, Error>> {
         self.reads.count(key.table);
         Box::pin(self.readers.read(move |tables| read::get(tables, key)))
     }
-    fn scan(&self, range: Range) -> Answer<'_, Result<Vec<Row>, Error>> {
+    fn scan(&self, range: Range) -> StoreFuture<'_, Result<Vec<Row>, Error>> {
         self.reads.count(range.partition.table);
         Box::pin(self.readers.read(move |tables| read::scan(tables, &range)))
     }
-    fn scan_all(&self, ranges: Vec<Range>) -> Answer<'_, Result<Vec<Vec<Row>>, Error>> {
+    fn scan_all(&self, ranges: Vec<Range>) -> StoreFuture<'_, Result<Vec<Vec<Row>>, Error>> {
         ranges.iter().for_each(|range| self.reads.count(range.partition.table));
         Box::pin(self.readers.read(move |tables| ranges.iter().map(|range| read::scan(tables, range)).collect()))
     }
-    fn put(&self, key: Key, value: Bytes, expect: Expect) -> Answer<'_, Result<Put, Error>> {
+    fn put(&self, key: Key, value: Bytes, expect: Expect) -> StoreFuture<'_, Result<Put, Error>> {
         Box::pin(async move { Ok(self.queue.submit(Op::Put { key, value, expect }).await?.put()) })
     }
-    fn put_many(&self, writes: Vec<Write>) -> Answer<'_, Result<(), Error>> {
+    fn put_many(&self, writes: Vec<Write>) -> StoreFuture<'_, Result<(), Error>> {
         Box::pin(async move { self.queue.submit(Op::PutMany(writes)).await.map(drop) })
     }
-    fn put_max(&self, key: Key, value: Bytes, stamp: u64) -> Answer<'_, Result<(), Error>> {
+    fn put_max(&self, key: Key, value: Bytes, stamp: u64) -> StoreFuture<'_, Result<(), Error>> {
         Box::pin(async move { self.queue.submit(Op::PutMax { key, value, stamp }).await.map(drop) })
     }
-    fn delete(&self, key: Key) -> Answer<'_, Result<(), Error>> {
+    fn delete(&self, key: Key) -> StoreFuture<'_, Result<(), Error>> {
         Box::pin(async move { self.queue.submit(Op::Delete(key)).await.map(drop) })
     }
-    fn sync(&self) -> Answer<'_, Result<(), Error>> {
+    fn sync(&self) -> StoreFuture<'_, Result<(), Error>> {
         Box::pin(async move { self.queue.submit(Op::Sync).await.map(drop) })
     }
 }

@@ -1,5 +1,5 @@
-//! Opening a data set: the lock, the database, a start counted, every slot's ledger, and a look at all blocks above the
-//! watermarks, so that damage is named before anybody is served. Repairs nothing by guessing.
+//! Opens the data: opens the database, counts the start, loads every slot's ledger, and verifies all blocks above the watermarks, so that
+//! corruption is reported before any request is served. It never guesses at a repair.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::fs::DirBuilder;
@@ -40,17 +40,17 @@ pub fn unusable(text: String) -> Error {
     Error::Unusable(text)
 }
 
-/// An error of the database while it read or wrote `what`.
-pub fn storage(what: &str, error: fjall::Error) -> Error {
-    let text = format!("{what}: {}", plainly(&error));
+/// Converts a database error. `what` describes the operation that failed.
+pub fn storage_error(what: &str, error: fjall::Error) -> Error {
+    let text = format!("{what}: {}", describe_error(&error));
     match error {
         fjall::Error::Storage(error) if !matches!(error, fjall::LsmError::Io(_)) => Error::Corrupt(text),
         _ => Error::Unusable(text),
     }
 }
 
-/// The database's errors are for its authors; a person wants to know what happened to the files.
-fn plainly(error: &fjall::Error) -> String {
+/// Describes an error in terms of the files, because fjall's own messages are written for its developers.
+fn describe_error(error: &fjall::Error) -> String {
     use fjall::LsmError as Lsm;
     match error {
         fjall::Error::Io(error) | fjall::Error::Storage(Lsm::Io(error)) => error.to_string(),
@@ -64,10 +64,10 @@ fn plainly(error: &fjall::Error) -> String {
     }
 }
 
-/// For its owner alone: keys and password hashes lie in it. A folder that is there stays as it is.
-pub fn make_folder(folder: &Path) -> Result<(), Error> {
-    let made = DirBuilder::new().recursive(true).mode(0o700).create(folder);
-    made.map_err(|error| unusable(format!("cannot create the directory {}: {error}", folder.display())))
+/// Creates a directory that only its owner can access, because it holds keys and password hashes. An existing directory is unchanged.
+pub fn create_folder(folder: &Path) -> Result<(), Error> {
+    let created = DirBuilder::new().recursive(true).mode(0o700).create(folder);
+    created.map_err(|error| unusable(format!("cannot create the directory {}: {error}", folder.display())))
 }
 
 pub fn database_folder(folder: &Path) -> PathBuf {
@@ -75,14 +75,14 @@ pub fn database_folder(folder: &Path) -> PathBuf {
 }
 
 impl Tables {
-    /// Panics of the database on a damaged file end here, as an error.
+    /// Converts a panic of the database on a corrupt file into an error.
     pub fn open(folder: &Path, config: &EmbeddedConfig) -> Result<Self, Error> {
         let path = database_folder(folder);
-        // By a thread of its own, which gives way: the database's workers, who flush and compact, inherit that from it.
+        // A separate low-priority thread opens the database, so that its flush and compaction workers inherit that priority.
         let EmbeddedConfig { cache_bytes, memtable_bytes, workers, .. } = *config;
         let opened = std::thread::scope(|scope| {
             let open = || {
-                give_way();
+                lower_priority();
                 Self::open_database(&path, cache_bytes, memtable_bytes, workers)
             };
             scope.spawn(open).join()
@@ -91,7 +91,7 @@ impl Tables {
             |why: String| Error::Corrupt(format!("cannot read the database in {} ({why}); restore the last backup", path.display()));
         match opened {
             Ok(Ok(tables)) => Ok(tables),
-            Ok(Err(error)) => Err(damaged(plainly(&error))),
+            Ok(Err(error)) => Err(damaged(describe_error(&error))),
             Err(_) => Err(damaged("a file is corrupt".into())),
         }
     }
@@ -101,7 +101,7 @@ impl Tables {
             .cache_size(cache_bytes)
             .worker_threads(workers)
             .max_journaling_size(256 << 20)
-            // Blocks are compressed when they reach the tables; on the way in the processor is dearer than the disk.
+            // Blocks are compressed when they reach the tables. On the write path, CPU time costs more than disk bandwidth.
             .journal_compression(fjall::CompressionType::None)
             .with_compaction_filter_factories(Arc::new(scrub::cancel::filter_factory))
             .open()?;
@@ -112,14 +112,14 @@ impl Tables {
 
     pub fn counter(&self, name: &str) -> Result<u64, Error> {
         let key = layout::counter_key(name);
-        let value = self.journal.get(&key).map_err(|error| storage("reading a counter", error))?;
+        let value = self.journal.get(&key).map_err(|error| storage_error("reading a counter", error))?;
         value.map_or(Ok(0), |value| layout::decode_number(&key, &value))
     }
 }
 
-/// Threads that this one makes, and itself, get a third of what others get of a busy processor: nobody waits for them until
-/// they are far behind.
-pub fn give_way() {
+/// Lowers this thread, and the threads it spawns, to about a third of a normal thread's share of a busy CPU. No request waits for
+/// background work until it is far behind.
+pub fn lower_priority() {
     const NICE: i32 = 5;
     if let Err(error) = rustix::process::nice(NICE) {
         tracing::warn!(%error, "cannot lower the priority of the store's background threads");
@@ -150,29 +150,29 @@ pub fn open(folder: &Path, config: &EmbeddedConfig) -> Result<Opened, Error> {
     for (slot, ledger) in &ledgers {
         verify(&tables, *slot, ledger)?;
     }
-    let seen = ledgers.values().map(|ledger| ledger.epoch() >> 16).max().unwrap_or(0);
-    let grant = tables.counter("starts")?.max(seen).max(last_taken(&tables)?) + 1;
+    let highest_fenced = ledgers.values().map(|ledger| ledger.epoch() >> 16).max().unwrap_or(0);
+    let grant = tables.counter("starts")?.max(highest_fenced).max(last_remote_grant(&tables)?) + 1;
     let mut batch = tables.db.batch().durability(Some(PersistMode::SyncAll));
     for (name, number) in [("format", FORMAT), ("starts", grant), ("group", group + 1)] {
         let key = layout::counter_key(name);
         let value = layout::encode_number(&key, number);
         batch.insert(&tables.journal, key, value);
     }
-    batch.commit().map_err(|error| storage("updating the start counter", error))?;
+    batch.commit().map_err(|error| storage_error("updating the start counter", error))?;
     Ok(Opened { tables, ledgers, grant, group: group + 1, mark })
 }
 
-/// The last grant that a node took for itself while this data was a store process's.
-fn last_taken(tables: &Tables) -> Result<u64, Error> {
+/// Returns the last grant that a node allocated while a store process served this data.
+fn last_remote_grant(tables: &Tables) -> Result<u64, Error> {
     let key = layout::record_key(&LastGrant::key_of());
-    let row = tables.records.get(&key).map_err(|error| storage("reading the last grant", error))?;
+    let row = tables.records.get(&key).map_err(|error| storage_error("reading the last grant", error))?;
     let value = row.map(|row| layout::decode_cell(&key, &row)).transpose()?.and_then(|cell| cell.value);
     let damaged = |error| Error::Corrupt(format!("cannot read {}: {error}", layout::record_name(&key)));
     value.map_or(Ok(0), |value| from_msgpack::<LastGrant>(&value).map(|last| last.grant).map_err(damaged))
 }
 
 fn load_ledgers(tables: &Tables) -> Result<BTreeMap<SlotId, Ledger>, Error> {
-    let reading = |error| storage("reading the journals' heads", error);
+    let reading = |error| storage_error("reading the journals' heads", error);
     let mut ledgers = BTreeMap::new();
     for row in tables.journal.prefix(layout::slots_prefix()) {
         let (key, value) = row.into_inner().map_err(reading)?;
@@ -182,9 +182,9 @@ fn load_ledgers(tables: &Tables) -> Result<BTreeMap<SlotId, Ledger>, Error> {
     Ok(ledgers)
 }
 
-/// The head is where the blocks end, or where it was when they were trimmed.
+/// The head is the last block's number, or the stored head if all blocks were trimmed.
 fn load_ledger(tables: &Tables, slot: SlotId, stored: layout::StoredHead) -> Result<Ledger, Error> {
-    let reading = |error| storage(&format!("reading slot {}'s journal", slot.0), error);
+    let reading = |error| storage_error(&format!("reading slot {}'s journal", slot.0), error);
     let mut segments = VecDeque::new();
     for row in tables.journal.prefix(layout::segments_prefix(slot)) {
         let (key, value) = row.into_inner().map_err(reading)?;
@@ -206,15 +206,16 @@ fn load_ledger(tables: &Tables, slot: SlotId, stored: layout::StoredHead) -> Res
     Ok(Ledger::load(stored.epoch, head, last_batch, segments))
 }
 
-/// Every block above the watermark is there and is what was written; below it the projections have it.
+/// Checks that every block above the watermark is present and intact. The projections hold everything below it.
 fn verify(tables: &Tables, slot: SlotId, ledger: &Ledger) -> Result<(), Error> {
     let key = layout::record_key(&Watermark::key_of(slot));
-    let row = tables.records.get(&key).map_err(|error| storage("reading a watermark", error))?;
+    let row = tables.records.get(&key).map_err(|error| storage_error("reading a watermark", error))?;
     let watermark = row.map_or(Ok(0), |row| layout::decode_cell(&key, &row).map(|cell| cell.stamp))?;
-    let mut expected = ledger.kept().max(watermark + 1);
+    let mut expected = ledger.first_retained().max(watermark + 1);
     let rows = tables.journal.range(layout::block_key(slot, expected)..=layout::block_key(slot, ledger.head()));
     for row in (expected <= ledger.head()).then_some(rows).into_iter().flatten() {
-        let (key, value) = row.into_inner().map_err(|error| storage(&format!("reading block {expected} of slot {}", slot.0), error))?;
+        let (key, value) =
+            row.into_inner().map_err(|error| storage_error(&format!("reading block {expected} of slot {}", slot.0), error))?;
         if layout::number_of(&key) != Some(expected) {
             break;
         }

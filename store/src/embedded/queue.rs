@@ -1,5 +1,5 @@
-//! The way to the writer thread: a queue bounded in bytes, taken whole. When it is full callers wait in order; nothing is
-//! dropped. After it is closed nothing gets in.
+//! The writer thread's queue. It is limited in bytes, and the writer drains it all at once. When it is full, callers wait in order and
+//! nothing is dropped. A closed queue accepts nothing.
 
 use std::sync::Arc;
 
@@ -14,20 +14,20 @@ use crate::op::{Done, Op};
 pub struct Job {
     pub op: Op,
     pub reply: Reply,
-    _room: OwnedSemaphorePermit,
+    _permit: OwnedSemaphorePermit,
 }
 
 pub struct Queue {
-    waiting: Mutex<Waiting>,
+    state: Mutex<State>,
     ready: Condvar,
-    /// Half of the bytes are kept for what people wait for, half for plain writes: neither keeps the other out.
+    /// Half of the capacity is reserved for urgent writes and half for plain ones, so neither starves the other.
     urgent: Arc<Semaphore>,
     plain: Arc<Semaphore>,
     units_max: u32,
 }
 
 #[derive(Default)]
-struct Waiting {
+struct State {
     jobs: Vec<Job>,
     is_closed: bool,
 }
@@ -41,29 +41,29 @@ impl Drop for NotifyOnDrop<'_> {
     }
 }
 
-/// Permits count KiB: a semaphore counts to 2^29 only, and small calls bound the queue's length by it too.
+/// One permit is a KiB, because a semaphore counts only to 2^29. Rounding up also limits the number of small operations.
 const UNIT_BYTES: usize = 1024;
 
 impl Queue {
     pub fn new(bytes_max: usize) -> Self {
         let units_max = u32::try_from((bytes_max / UNIT_BYTES / 2).max(64)).unwrap_or(1 << 28);
-        let room = || Arc::new(Semaphore::new(units_max as usize));
-        Self { waiting: Mutex::default(), ready: Condvar::new(), urgent: room(), plain: room(), units_max }
+        let new_semaphore = || Arc::new(Semaphore::new(units_max as usize));
+        Self { state: Mutex::default(), ready: Condvar::new(), urgent: new_semaphore(), plain: new_semaphore(), units_max }
     }
 
     pub async fn submit(&self, op: Op) -> Result<Done, Error> {
         op.check()?;
         let units = u32::try_from(op.bytes().div_ceil(UNIT_BYTES)).unwrap_or(u32::MAX).clamp(1, self.units_max);
-        let room = if op.is_plain() { &self.plain } else { &self.urgent };
-        let room = room.clone().acquire_many_owned(units).await.map_err(|_| stopped())?;
-        let (sender, answer) = oneshot::channel();
+        let semaphore = if op.is_plain() { &self.plain } else { &self.urgent };
+        let permit = semaphore.clone().acquire_many_owned(units).await.map_err(|_| stopped())?;
+        let (sender, result) = oneshot::channel();
         let (reply, is_append) = (Reply { sender, runtime: Handle::try_current().ok() }, matches!(op, Op::Append(_)));
         {
-            let mut waiting = self.waiting.lock();
-            if waiting.is_closed {
+            let mut state = self.state.lock();
+            if state.is_closed {
                 return Err(stopped());
             }
-            waiting.jobs.push(Job { op, reply, _room: room });
+            state.jobs.push(Job { op, reply, _permit: permit });
         }
         let wake_writer = NotifyOnDrop(&self.ready);
         if is_append {
@@ -71,36 +71,36 @@ impl Queue {
             tokio::task::yield_now().await;
         }
         drop(wake_writer);
-        // The writer answers everything it took, unless it died: then nobody knows.
-        answer.await.unwrap_or_else(|_| Err(Error::Unknown("the store stopped before responding".into())))
+        // The writer responds to every job that it takes, unless it dies. The outcome is then unknown.
+        result.await.unwrap_or_else(|_| Err(Error::Unknown("the store stopped before responding".into())))
     }
 
-    /// Takes all that waits, and waits for some unless `is_busy`. `false`: closed, and nothing is left.
-    pub fn take(&self, jobs: &mut Vec<Job>, is_busy: bool) -> bool {
-        let mut waiting = self.waiting.lock();
-        while waiting.jobs.is_empty() && !waiting.is_closed && !is_busy {
-            self.ready.wait(&mut waiting);
+    /// Takes all queued jobs. Waits for at least one unless `is_busy`. Returns `false` once the queue is closed and no work is left.
+    pub fn drain_into(&self, jobs: &mut Vec<Job>, is_busy: bool) -> bool {
+        let mut state = self.state.lock();
+        while state.jobs.is_empty() && !state.is_closed && !is_busy {
+            self.ready.wait(&mut state);
         }
-        std::mem::swap(&mut waiting.jobs, jobs);
+        std::mem::swap(&mut state.jobs, jobs);
         !jobs.is_empty() || is_busy
     }
 
     pub fn close(&self) {
-        self.waiting.lock().is_closed = true;
+        self.state.lock().is_closed = true;
         self.urgent.close();
         self.plain.close();
         self.ready.notify_all();
     }
 
-    /// Closes it when nobody will take from it any more; those who wait are told that they cannot know.
+    /// Closes the queue after the writer has failed. Queued callers get `Unknown`.
     pub fn abandon(&self) {
         self.close();
-        self.waiting.lock().jobs.clear();
+        self.state.lock().jobs.clear();
     }
 
-    /// What waits, and what was taken and is not decided yet.
+    /// Bytes of jobs that are queued, or taken by the writer but not yet processed.
     pub fn bytes(&self) -> usize {
-        let used = |room: &Semaphore| (self.units_max as usize).saturating_sub(room.available_permits()) * UNIT_BYTES;
+        let used = |semaphore: &Semaphore| (self.units_max as usize).saturating_sub(semaphore.available_permits()) * UNIT_BYTES;
         used(&self.urgent) + used(&self.plain)
     }
 }

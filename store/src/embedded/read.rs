@@ -1,4 +1,4 @@
-//! What the reader threads do: one row, a part of a partition, a page of blocks. Every value is checked on its way out.
+//! The reads that run on the reader threads: a row, a range, or a page of blocks. Every value's checksum is verified.
 
 use std::ops::Bound;
 
@@ -8,11 +8,11 @@ use schema::SlotId;
 use schema::record::{Key, Watermark};
 
 use super::layout;
-use super::open::{Tables, storage};
+use super::open::{Tables, storage_error};
 use crate::op::fits;
 use crate::{Error, Range, Row, StoredBlock};
 
-/// Of one page, however many a caller asks for.
+/// The page size limit, whatever the caller requests.
 const BLOCKS_MAX: usize = 512;
 
 pub fn get(tables: &Tables, key: Key) -> Result<Option<Row>, Error> {
@@ -20,7 +20,7 @@ pub fn get(tables: &Tables, key: Key) -> Result<Option<Row>, Error> {
         return Ok(None);
     }
     let bytes = layout::record_key(&key);
-    let value = tables.records.get(&bytes).map_err(|error| storage(&layout::record_name(&bytes), error))?;
+    let value = tables.records.get(&bytes).map_err(|error| storage_error(&layout::record_name(&bytes), error))?;
     let cell = value.map(|value| layout::decode_cell(&bytes, &value)).transpose()?;
     Ok(cell.and_then(|cell| Some(Row { key, value: cell.value?, stamp: cell.stamp })))
 }
@@ -44,13 +44,13 @@ pub fn scan(tables: &Tables, range: &Range) -> Result<Vec<Row>, Error> {
     while found.len() < range.limit
         && let Some(row) = if range.newest_first { rows.next_back() } else { rows.next() }
     {
-        let (key, value) = row.into_inner().map_err(|error| storage(&layout::record_name(&prefix), error))?;
+        let (key, value) = row.into_inner().map_err(|error| storage_error(&layout::record_name(&prefix), error))?;
         found.extend(layout::decode_row(&range.partition, &key, &value)?);
     }
     Ok(found)
 }
 
-/// Of every partition, in the order of the database.
+/// Returns rows of all partitions, in storage order.
 pub fn rows(tables: &Tables, after: Option<&Key>, limit: usize) -> Result<Vec<Row>, Error> {
     let start = after.map_or(Bound::Unbounded, |key| Bound::Excluded(layout::record_key(key)));
     let mut found = Vec::new();
@@ -58,7 +58,7 @@ pub fn rows(tables: &Tables, after: Option<&Key>, limit: usize) -> Result<Vec<Ro
         if found.len() == limit {
             break;
         }
-        let (key, value) = row.into_inner().map_err(|error| storage("reading all rows", error))?;
+        let (key, value) = row.into_inner().map_err(|error| storage_error("reading all rows", error))?;
         let partition = layout::partition_of(&key)?;
         found.extend(layout::decode_row(&partition, &key, &value)?);
     }
@@ -69,22 +69,22 @@ pub fn rows(tables: &Tables, after: Option<&Key>, limit: usize) -> Result<Vec<Ro
 pub fn watermarks(tables: &Tables) -> Result<Vec<(SlotId, u64)>, Error> {
     let mut found = Vec::new();
     for row in tables.journal.prefix(layout::slots_prefix()) {
-        let key = row.key().map_err(|error| storage("reading the journals' heads", error))?;
+        let key = row.key().map_err(|error| storage_error("reading the journals' heads", error))?;
         let slot = layout::slot_of(&key).ok_or_else(|| Error::Corrupt("a journal has no slot".into()))?;
         found.extend(get(tables, Watermark::key_of(slot))?.map(|row| (slot, row.stamp)));
     }
     Ok(found)
 }
 
-/// From one moment of the data: a read must not see half a trim.
+/// Reads from a snapshot, so that a partly applied trim is never visible.
 pub fn blocks(tables: &Tables, slot: SlotId, from: u64, limit: usize) -> Result<Vec<StoredBlock>, Error> {
-    let reading = |error| storage(&format!("reading slot {}'s journal", slot.0), error);
-    let view = tables.db.snapshot();
-    let Some(first) = view.prefix(&tables.journal, layout::segments_prefix(slot)).next() else { return Ok(Vec::new()) };
-    let kept = layout::number_of(&first.key().map_err(reading)?).unwrap_or(1);
-    let start = from.max(kept);
+    let reading = |error| storage_error(&format!("reading slot {}'s journal", slot.0), error);
+    let snapshot = tables.db.snapshot();
+    let Some(first) = snapshot.prefix(&tables.journal, layout::segments_prefix(slot)).next() else { return Ok(Vec::new()) };
+    let first_retained = layout::number_of(&first.key().map_err(reading)?).unwrap_or(1);
+    let start = from.max(first_retained);
     let mut blocks = Vec::new();
-    for (row, expected) in view
+    for (row, expected) in snapshot
         .range(&tables.journal, layout::block_key(slot, start)..=layout::block_key(slot, u64::MAX))
         .zip(start..)
         .take(limit.min(BLOCKS_MAX))

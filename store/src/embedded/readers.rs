@@ -1,5 +1,4 @@
-//! Threads that read: a page that comes from the disk must not stop an async worker. A few threads, a bounded queue;
-//! callers wait in order when it is full.
+//! A small pool of reader threads, so that disk reads never block an async worker. Callers wait in order while its queue is full.
 
 use std::collections::VecDeque;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -25,7 +24,7 @@ pub struct Readers {
 
 struct Queue {
     state: Mutex<State>,
-    room: Semaphore,
+    permits: Semaphore,
 }
 
 #[derive(Default)]
@@ -38,7 +37,7 @@ struct State {
 
 impl Readers {
     pub fn start(threads: usize, tables: &Tables, metrics: &Metrics) -> std::io::Result<Self> {
-        let queue = Arc::new(Queue { state: Mutex::default(), room: Semaphore::new(QUEUE_MAX) });
+        let queue = Arc::new(Queue { state: Mutex::default(), permits: Semaphore::new(QUEUE_MAX) });
         let spawn = |number| {
             let (queue, tables, metrics) = (queue.clone(), tables.clone(), metrics.clone());
             std::thread::Builder::new().name(format!("store-read-{number}")).spawn(move || queue.run(&tables, &metrics))
@@ -47,14 +46,14 @@ impl Readers {
         Ok(Self { queue, threads })
     }
 
-    /// A panic of the database on bytes that it does not understand is answered as `Corrupt`.
+    /// If the database panics on corrupt bytes, the read returns `Corrupt`.
     pub async fn read<T: Send + 'static>(&self, read: impl FnOnce(&Tables) -> Result<T, Error> + Send + 'static) -> Result<T, Error> {
-        let _room = self.queue.room.acquire().await.map_err(|_| closed())?;
-        let (reply, answer) = oneshot::channel();
+        let _permit = self.queue.permits.acquire().await.map_err(|_| closed())?;
+        let (reply, receiver) = oneshot::channel();
         let run: Read = Box::new(move |tables| {
             let result = catch_unwind(AssertUnwindSafe(|| read(tables)));
             let result = result.unwrap_or_else(|_| Err(Error::Corrupt("the database files are corrupt".into())));
-            // Whoever asked may have gone: nobody is left to tell.
+            // The caller may have been cancelled.
             let _ = reply.send(result);
         });
         let idle = {
@@ -68,7 +67,7 @@ impl Readers {
         if let Some(thread) = idle {
             thread.unpark();
         }
-        answer.await.unwrap_or_else(|_| Err(closed()))
+        receiver.await.unwrap_or_else(|_| Err(closed()))
     }
 }
 
@@ -104,7 +103,7 @@ impl Drop for Readers {
         self.queue.state.lock().is_closed = true;
         for thread in self.threads.drain(..) {
             thread.thread().unpark();
-            // Reads catch their panics, so there is nothing to hear from the thread.
+            // Reads catch their own panics, so the thread has no result to report.
             let _ = thread.join();
         }
     }

@@ -12,25 +12,25 @@ pub struct Reply {
     pub runtime: Option<Handle>,
 }
 
-pub type Answer = (Reply, Result<Done, Error>);
+pub type Completion = (Reply, Result<Done, Error>);
 
 /// Callers on one runtime are woken by one task. From the writer's thread, each would cost a thread switch.
-pub fn send(answers: Vec<Answer>) {
-    match shared_runtime(&answers) {
-        Some(runtime) => drop(runtime.spawn(async move { send_each(answers) })),
-        None => send_each(answers),
+pub fn send(completions: Vec<Completion>) {
+    match shared_runtime(&completions) {
+        Some(runtime) => drop(runtime.spawn(async move { send_each(completions) })),
+        None => send_each(completions),
     }
 }
 
-fn shared_runtime(answers: &[Answer]) -> Option<Handle> {
-    let ((first, _), others) = answers.split_first().filter(|(_, others)| !others.is_empty())?;
+fn shared_runtime(completions: &[Completion]) -> Option<Handle> {
+    let ((first, _), others) = completions.split_first().filter(|(_, others)| !others.is_empty())?;
     let runtime = first.runtime.as_ref()?;
     others.iter().all(|(reply, _)| reply.runtime.as_ref().map(Handle::id) == Some(runtime.id())).then(|| runtime.clone())
 }
 
-fn send_each(answers: Vec<Answer>) {
-    for (reply, result) in answers {
-        // A caller that went away learns the outcome from the journal when it asks again.
+fn send_each(completions: Vec<Completion>) {
+    for (reply, result) in completions {
+        // A cancelled caller learns the outcome from the journal when it retries.
         let _ = reply.sender.send(result);
     }
 }
@@ -42,16 +42,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_runtime_that_is_not_running_delays_no_caller_of_another() {
+    fn an_idle_runtime_does_not_delay_callers_on_another() {
         let runtimes = [(); 2].map(|()| Builder::new_current_thread().build().unwrap());
         for callers in [[0, 1, 1], [1, 1, 1]] {
-            let (mut answers, mut receivers) = (Vec::new(), Vec::new());
+            let (mut completions, mut receivers) = (Vec::new(), Vec::new());
             for caller in callers {
                 let (sender, receiver) = oneshot::channel();
-                answers.push((Reply { sender, runtime: Some(runtimes[caller].handle().clone()) }, Ok(Done::Written)));
+                completions.push((Reply { sender, runtime: Some(runtimes[caller].handle().clone()) }, Ok(Done::Written)));
                 receivers.push(receiver);
             }
-            send(answers);
+            send(completions);
             for receiver in receivers {
                 assert_eq!(runtimes[1].block_on(receiver).unwrap().unwrap(), Done::Written);
             }

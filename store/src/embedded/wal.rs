@@ -1,9 +1,8 @@
-//! A look at fjall's log files before fjall opens them. fjall drops whatever follows the first thing it cannot read, as if a
-//! crash had left it, and refuses some torn ends that a power cut does leave. Here the two are told apart by the group
-//! numbers in the log: a torn end above the mark was never acknowledged and is cut off; anything else is damage, and named
-//! before a byte is changed.
+//! Checks fjall's log files before fjall opens them. fjall drops everything after the first unreadable entry, as if a crash had torn it,
+//! yet rejects some torn tails that a power cut really leaves. This check tells the two apart by the group numbers in the log. A torn tail
+//! above the mark was never acknowledged and is truncated. Anything else is corruption, and is reported before any byte changes.
 //!
-//! Knows the log format of the one fjall version that is pinned (`fjall::journal::entry`).
+//! This module depends on the log format of the pinned fjall version (`fjall::journal::entry`).
 
 use std::fs::{File, OpenOptions};
 use std::io::{BufReader, ErrorKind, Read};
@@ -17,22 +16,22 @@ use crate::Error;
 
 const MAGIC: [u8; 4] = [b'F', b'J', b'L', 3];
 
-/// What a log file holds up to the end of its last whole batch.
+/// A summary of a log file up to the end of its last complete batch.
 #[derive(Debug, Default, PartialEq, Eq)]
 struct Scan {
     end: u64,
     first_group: Option<u64>,
     last_group: Option<u64>,
-    /// After `end` comes something other than the zeros of a file made longer ahead of time.
+    /// Whether anything other than preallocated zeros follows `end`.
     is_torn: bool,
 }
 
-/// `marked`: the last group that was acknowledged. Nothing is there on a first start.
+/// `marked` is the last acknowledged group. On the first start there are no log files.
 pub fn check(database: &Path, marked: u64) -> Result<(), Error> {
     let mut files = log_files(database)?;
     let Some((_, active)) = files.pop() else { return Ok(()) };
     let mut last_group = None;
-    let mut follows = |path: &Path, scan: &Scan| {
+    let mut check_sequence = |path: &Path, scan: &Scan| {
         let expected = last_group.map(|group| group + 1);
         let is_next = scan.first_group.is_none() || expected.is_none() || scan.first_group == expected;
         last_group = scan.last_group.or(last_group);
@@ -43,10 +42,10 @@ pub fn check(database: &Path, marked: u64) -> Result<(), Error> {
         if scan.is_torn {
             return Err(damaged(path, format!("unreadable from byte {}", scan.end)));
         }
-        follows(path, &scan)?;
+        check_sequence(path, &scan)?;
     }
     let scan = scan_file(&active)?;
-    follows(&active, &scan)?;
+    check_sequence(&active, &scan)?;
     if !scan.is_torn {
         return Ok(());
     }
@@ -54,9 +53,9 @@ pub fn check(database: &Path, marked: u64) -> Result<(), Error> {
         return Err(damaged(&active, format!("unreadable from byte {}, and {marked} writes were acknowledged", scan.end)));
     }
     if last_group.is_none() && marked > 0 {
-        // All that was acknowledged may lie in the tables, or here: whoever opens the tables next compares. Lose nothing until then.
-        let kept = active.with_extension("cut");
-        std::fs::copy(&active, &kept).map_err(|error| unusable(format!("cannot write {}: {error}", kept.display())))?;
+        // The acknowledged writes may be in the tables or in this file. The caller checks that after opening the tables, so keep a copy.
+        let copy = active.with_extension("cut");
+        std::fs::copy(&active, &copy).map_err(|error| unusable(format!("cannot write {}: {error}", copy.display())))?;
     }
     tracing::warn!(file = %active.display(), end = scan.end, "discarded an incomplete, unacknowledged write at the end of the log");
     let cut = OpenOptions::new().write(true).open(&active).and_then(|file| file.set_len(scan.end).and_then(|()| file.sync_all()));
@@ -99,9 +98,9 @@ fn scan_file(path: &Path) -> Result<Scan, Error> {
     let mut scan = Scan::default();
     loop {
         match log.batch(&mut scan).map_err(unreadable)? {
-            Found::Batch => scan.end = log.at,
-            Found::End => return Ok(scan),
-            Found::Torn => {
+            Parsed::Batch => scan.end = log.at,
+            Parsed::End => return Ok(scan),
+            Parsed::Torn => {
                 scan.is_torn = true;
                 return Ok(scan);
             }
@@ -109,7 +108,7 @@ fn scan_file(path: &Path) -> Result<Scan, Error> {
     }
 }
 
-enum Found {
+enum Parsed {
     Batch,
     /// Only zeros, or nothing, are left.
     End,
@@ -123,36 +122,36 @@ struct Log {
 }
 
 impl Log {
-    fn batch(&mut self, scan: &mut Scan) -> std::io::Result<Found> {
+    fn batch(&mut self, scan: &mut Scan) -> std::io::Result<Parsed> {
         let (mut tag, mut start) = ([0], [0; 12]);
         if !self.fill(&mut tag)? {
-            return Ok(Found::End);
+            return Ok(Parsed::End);
         }
         if tag == [0] {
             return self.only_zeros_left();
         }
         if tag != [1] || !self.fill(&mut start)? {
-            return Ok(Found::Torn);
+            return Ok(Parsed::Torn);
         }
         let items = u32::from_le_bytes(start[..4].try_into().expect("four bytes"));
         let (mut hash, mut group) = (Xxh3::new(), None);
         for _ in 0..items {
             match self.item(&mut hash)? {
                 Some(found) => group = found.or(group),
-                None => return Ok(Found::Torn),
+                None => return Ok(Parsed::Torn),
             }
         }
         let mut end = [0; 13];
-        let whole = self.fill(&mut end)? && end[0] == 3 && end[1..9] == hash.digest().to_le_bytes() && end[9..] == MAGIC;
-        if !whole {
-            return Ok(Found::Torn);
+        let is_complete = self.fill(&mut end)? && end[0] == 3 && end[1..9] == hash.digest().to_le_bytes() && end[9..] == MAGIC;
+        if !is_complete {
+            return Ok(Parsed::Torn);
         }
         scan.first_group = scan.first_group.or(group);
         scan.last_group = group.or(scan.last_group);
-        Ok(Found::Batch)
+        Ok(Parsed::Batch)
     }
 
-    /// `None`: torn. `Some(Some(group))`: the row that counts groups.
+    /// Returns `None` for a torn item, and `Some(Some(group))` for the group counter's row.
     fn item(&mut self, hash: &mut Xxh3) -> std::io::Result<Option<Option<u64>>> {
         const HEAD: usize = 3 + 8 + 2 + 4 + 4;
         let mut head = [0; HEAD];
@@ -184,18 +183,18 @@ impl Log {
         Ok(Some(if is_group { layout::decode_number(key, value).ok() } else { None }))
     }
 
-    fn only_zeros_left(&mut self) -> std::io::Result<Found> {
+    fn only_zeros_left(&mut self) -> std::io::Result<Parsed> {
         let mut page = [0; 4096];
         loop {
             match self.bytes.read(&mut page)? {
-                0 => return Ok(Found::End),
-                read if page[..read].iter().any(|byte| *byte != 0) => return Ok(Found::Torn),
+                0 => return Ok(Parsed::End),
+                read if page[..read].iter().any(|byte| *byte != 0) => return Ok(Parsed::Torn),
                 _ => {}
             }
         }
     }
 
-    /// `false`: the file ends before.
+    /// Returns `false` if the file ends before the buffer is full.
     fn fill(&mut self, buffer: &mut [u8]) -> std::io::Result<bool> {
         if buffer.len() as u64 > self.length - self.at {
             return Ok(false);

@@ -1,7 +1,8 @@
-//! The one thread that writes. It takes whatever waits, decides each call in order, puts all of it into one batch with one
-//! fsync, and answers: what arrives meanwhile is the next group. Plain writes come along in small shares, so that nobody's
-//! message waits for a flood of projections. A commit that fails is never tried again: nobody knows
-//! what reached the disk, so the process stops and the next start reads what is there.
+//! The single writer thread. It takes the queued operations, decides each in order, commits them as one batch with one fsync, and then
+//! responds. Operations that arrive meanwhile form the next group. Plain writes join in small shares, so that a flood of projections delays
+//! no message.
+//!
+//! A failed commit is never retried, because the disk's state is unknown. The process stops, and the next start recovers what is there.
 
 use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -13,12 +14,12 @@ use schema::SlotId;
 use schema::record::Key;
 
 use super::OnFatal;
-use super::disk::{Disk, Room};
+use super::disk::{Disk, SpaceStatus};
 use super::layout::{self, StoredHead};
 use super::mark::Mark;
-use super::open::{Opened, Tables, storage};
+use super::open::{Opened, Tables, storage_error};
 use super::queue::{Job, Queue};
-use super::replies::{self, Answer};
+use super::replies::{self, Completion};
 use crate::cell::{self, Cell};
 use crate::clock::now_ms;
 use crate::ledger::Ledger;
@@ -36,53 +37,53 @@ pub struct Writer {
     group_bytes_max: usize,
     /// Rows were committed without an fsync since the last one.
     is_dirty: bool,
-    /// Taken from the queue; people wait for the urgent ones.
+    /// Jobs taken from the queue. Users wait for the urgent ones.
     urgent: VecDeque<Job>,
     plain: VecDeque<Job>,
-    /// Of the group that is being written.
-    answers: Vec<Answer>,
+    /// The results of the group that is being written.
+    completions: Vec<Completion>,
 }
 
-/// Plain writes that come along with urgent ones, or make a group of their own: what comes meanwhile waits for it.
+/// The share of plain writes in a group, with or without urgent ones. It is small because later arrivals wait for the group.
 const PLAIN_SHARE_BYTES: usize = 64 << 10;
-/// With much that is urgent comes more: an event's rows take more than the event, and the projections must keep pace.
+/// The plain share grows with the urgent bytes: an event's rows are larger than the event, and projections must keep pace.
 const PLAIN_PER_URGENT: usize = 2;
 
-/// What becomes one commit.
+/// The contents of one commit.
 struct Group {
     batch: OwnedWriteBatch,
-    /// Rows of this group, which the tables do not show yet.
+    /// Rows written by this group, which are not yet visible in the tables.
     rows: HashMap<Slice, Option<Cell>>,
     bytes: usize,
     rows_written: u64,
     needs_sync: bool,
-    room: Room,
+    space_status: SpaceStatus,
     now_ms: u64,
 }
 
 impl Writer {
     pub fn new(opened: Opened, disk: Disk, metrics: Metrics, group_bytes_max: usize) -> Self {
         let Opened { tables, ledgers, group, mark, .. } = opened;
-        let (urgent, plain, answers) = (VecDeque::new(), VecDeque::new(), Vec::new());
-        Self { tables, ledgers, group, mark, disk, metrics, group_bytes_max, is_dirty: false, urgent, plain, answers }
+        let (urgent, plain, completions) = (VecDeque::new(), VecDeque::new(), Vec::new());
+        Self { tables, ledgers, group, mark, disk, metrics, group_bytes_max, is_dirty: false, urgent, plain, completions }
     }
 
-    /// Until the queue is closed and empty, or a commit fails.
+    /// Runs until the queue is closed and empty, or a commit fails.
     pub fn run(mut self, queue: &Arc<Queue>, on_fatal: OnFatal) {
-        let ended = catch_unwind(AssertUnwindSafe(|| self.write_all(queue)));
-        let failed = match ended {
+        let result = catch_unwind(AssertUnwindSafe(|| self.write_all(queue)));
+        let reason = match result {
             Ok(Ok(())) => return,
-            Ok(Err(error)) => format!("disk write failed, stopping the process: {error}; {}", self.disk.left()),
+            Ok(Err(error)) => format!("disk write failed, stopping the process: {error}; {}", self.disk.describe_free_space()),
             Err(_) => "internal error in the store writer, stopping the process".into(),
         };
-        // First, so that the process ends before anybody is told anything.
-        on_fatal(failed);
+        // This comes first, so that the process ends before any caller gets a response.
+        on_fatal(reason);
         queue.abandon();
     }
 
     fn write_all(&mut self, queue: &Arc<Queue>) -> Result<(), Error> {
         let mut jobs = Vec::new();
-        while queue.take(&mut jobs, !(self.urgent.is_empty() && self.plain.is_empty())) {
+        while queue.drain_into(&mut jobs, !(self.urgent.is_empty() && self.plain.is_empty())) {
             for job in jobs.drain(..) {
                 if job.op.is_plain() { self.plain.push_back(job) } else { self.urgent.push_back(job) }
             }
@@ -90,7 +91,7 @@ impl Writer {
             self.metrics.queue_bytes.set(queue.bytes() as f64);
             self.write_group()?;
         }
-        self.tables.db.persist(PersistMode::SyncAll).map_err(|error| storage("the last fsync", error))
+        self.tables.db.persist(PersistMode::SyncAll).map_err(|error| storage_error("the last fsync", error))
     }
 
     fn write_group(&mut self) -> Result<(), Error> {
@@ -100,7 +101,7 @@ impl Writer {
             bytes: 0,
             rows_written: 0,
             needs_sync: false,
-            room: self.disk.room(Instant::now()),
+            space_status: self.disk.status(Instant::now()),
             now_ms: now_ms(),
         };
         while group.bytes < self.group_bytes_max
@@ -116,14 +117,14 @@ impl Writer {
             self.admit(&mut group, job);
         }
         self.commit(group)?;
-        replies::send(std::mem::take(&mut self.answers));
+        replies::send(std::mem::take(&mut self.completions));
         Ok(())
     }
 
     fn admit(&mut self, group: &mut Group, job: Job) {
         group.bytes += job.op.bytes();
-        let answer = self.decide(group, job.op);
-        self.answers.push((job.reply, answer));
+        let result = self.decide(group, job.op);
+        self.completions.push((job.reply, result));
     }
 
     fn commit(&mut self, mut group: Group) -> Result<(), Error> {
@@ -139,25 +140,25 @@ impl Writer {
         }
         let started = Instant::now();
         let mode = if sync { PersistMode::SyncData } else { PersistMode::Buffer };
-        group.batch.durability(Some(mode)).commit().map_err(|error| storage("committing a batch", error))?;
+        group.batch.durability(Some(mode)).commit().map_err(|error| storage_error("committing a batch", error))?;
         if sync {
             self.metrics.fsync_seconds.record(started.elapsed());
             self.mark.set(self.group).map_err(|error| Error::Unusable(format!("recording a committed batch: {error}")))?;
         }
         self.is_dirty = !sync;
-        self.disk.wrote(group.bytes);
+        self.disk.record_write(group.bytes);
         self.metrics.rows.increment(group.rows_written);
-        self.metrics.group_ops.record(self.answers.len() as f64);
+        self.metrics.group_ops.record(self.completions.len() as f64);
         self.metrics.group_bytes.record(group.bytes as f64);
         Ok(())
     }
 
     fn decide(&mut self, group: &mut Group, op: Op) -> Result<Done, Error> {
-        let needs = match op {
-            Op::Append(_) | Op::Put { .. } => Room::Open,
-            _ => Room::Finishing,
+        let required_status = match op {
+            Op::Append(_) | Op::Put { .. } => SpaceStatus::Open,
+            _ => SpaceStatus::Finishing,
         };
-        if group.room > needs && op != Op::Sync {
+        if group.space_status > required_status && op != Op::Sync {
             return Err(self.disk.refusal());
         }
         match op {
@@ -263,14 +264,14 @@ impl Writer {
         if let Some(cell) = group.rows.get(key) {
             return Ok(cell.clone());
         }
-        let value = self.tables.records.get(key).map_err(|error| storage(&layout::record_name(key), error))?;
+        let value = self.tables.records.get(key).map_err(|error| storage_error(&layout::record_name(key), error))?;
         value.map(|value| layout::decode_cell(key, &value)).transpose()
     }
 
     fn store(&self, group: &mut Group, key: Slice, stamp: u64, value: Option<&[u8]>) {
         group.batch.insert(&self.tables.records, key.clone(), layout::encode_cell(&key, stamp, value));
         group.rows_written += 1;
-        // The modes look at stamps and at whether there is a value; its bytes they never see.
+        // The write modes compare only stamps and the presence of a value, so the bytes are not needed.
         group.rows.insert(key, Some(Cell { stamp, value: value.map(|_| bytes::Bytes::new()) }));
     }
 }

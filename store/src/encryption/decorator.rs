@@ -7,7 +7,7 @@ use schema::SlotId;
 use schema::record::{BackupHold, Installation, Key, Keyring, StoredLevel, Table};
 
 use super::cipher::Keys;
-use crate::{Answer, Append, Appended, Error, Expect, Fenced, Journal, Put, Range, Records, Row, StoredBlock, Write};
+use crate::{Append, Appended, Error, Expect, Fenced, Journal, Put, Range, Records, Row, StoreFuture, StoredBlock, Write};
 
 /// Values and blocks must leave [`OVERHEAD`](super::OVERHEAD) bytes below the backend's limits.
 pub struct Encrypted<S: ?Sized> {
@@ -58,55 +58,55 @@ pub(crate) fn block_context(slot: SlotId) -> [u8; 2] {
 // A defaulted method that is not forwarded would silently bypass the backend.
 #[deny(clippy::missing_trait_methods)]
 impl<S: Records + ?Sized> Records for Encrypted<S> {
-    fn get(&self, key: Key) -> Answer<'_, Result<Option<Row>, Error>> {
+    fn get(&self, key: Key) -> StoreFuture<'_, Result<Option<Row>, Error>> {
         let row = self.inner.get(key);
         Box::pin(async move { row.await?.map(|row| self.decrypt(row)).transpose() })
     }
-    fn scan(&self, range: Range) -> Answer<'_, Result<Vec<Row>, Error>> {
+    fn scan(&self, range: Range) -> StoreFuture<'_, Result<Vec<Row>, Error>> {
         let rows = self.inner.scan(range);
         Box::pin(async move { self.decrypt_all(rows.await?) })
     }
-    fn scan_all(&self, ranges: Vec<Range>) -> Answer<'_, Result<Vec<Vec<Row>>, Error>> {
+    fn scan_all(&self, ranges: Vec<Range>) -> StoreFuture<'_, Result<Vec<Vec<Row>>, Error>> {
         let results = self.inner.scan_all(ranges);
         Box::pin(async move { results.await?.into_iter().map(|rows| self.decrypt_all(rows)).collect() })
     }
-    fn put(&self, key: Key, value: Bytes, expect: Expect) -> Answer<'_, Result<Put, Error>> {
+    fn put(&self, key: Key, value: Bytes, expect: Expect) -> StoreFuture<'_, Result<Put, Error>> {
         let value = self.encrypt(&key, value);
         self.inner.put(key, value, expect)
     }
-    fn put_many(&self, mut writes: Vec<Write>) -> Answer<'_, Result<(), Error>> {
+    fn put_many(&self, mut writes: Vec<Write>) -> StoreFuture<'_, Result<(), Error>> {
         for write in &mut writes {
             write.value = write.value.take().map(|value| self.encrypt(&write.key, value));
         }
         self.inner.put_many(writes)
     }
-    fn put_max(&self, key: Key, value: Bytes, stamp: u64) -> Answer<'_, Result<(), Error>> {
+    fn put_max(&self, key: Key, value: Bytes, stamp: u64) -> StoreFuture<'_, Result<(), Error>> {
         let value = self.encrypt(&key, value);
         self.inner.put_max(key, value, stamp)
     }
-    fn delete(&self, key: Key) -> Answer<'_, Result<(), Error>> {
+    fn delete(&self, key: Key) -> StoreFuture<'_, Result<(), Error>> {
         self.inner.delete(key)
     }
-    fn write_barrier(&self) -> Answer<'_, Result<Option<crate::Barrier<'_>>, Error>> {
+    fn write_barrier(&self) -> StoreFuture<'_, Result<Option<crate::Barrier<'_>>, Error>> {
         self.inner.write_barrier()
     }
-    fn sync(&self) -> Answer<'_, Result<(), Error>> {
+    fn sync(&self) -> StoreFuture<'_, Result<(), Error>> {
         self.inner.sync()
     }
-    fn refuse_base_level(&self) -> Answer<'_, Result<(), Error>> {
+    fn refuse_base_level(&self) -> StoreFuture<'_, Result<(), Error>> {
         self.inner.refuse_base_level()
     }
 }
 
 #[deny(clippy::missing_trait_methods)]
 impl<S: Journal + ?Sized> Journal for Encrypted<S> {
-    fn fence(&self, slot: SlotId, epoch: u64) -> Answer<'_, Result<Fenced, Error>> {
+    fn fence(&self, slot: SlotId, epoch: u64) -> StoreFuture<'_, Result<Fenced, Error>> {
         self.inner.fence(slot, epoch)
     }
-    fn append(&self, append: Append) -> Answer<'_, Result<Appended, Error>> {
+    fn append(&self, append: Append) -> StoreFuture<'_, Result<Appended, Error>> {
         self.inner.append(Append { block: self.keys.encrypt(&block_context(append.slot), &append.block), ..append })
     }
-    fn read(&self, slot: SlotId, from: u64, limit: usize) -> Answer<'_, Result<Vec<StoredBlock>, Error>> {
+    fn read(&self, slot: SlotId, from: u64, limit: usize) -> StoreFuture<'_, Result<Vec<StoredBlock>, Error>> {
         let blocks = self.inner.read(slot, from, limit);
         let decrypt = move |StoredBlock { number, block }: StoredBlock| match self.keys.decrypt(&block_context(slot), &block) {
             Some(block) => Ok(StoredBlock { number, block }),
@@ -114,7 +114,7 @@ impl<S: Journal + ?Sized> Journal for Encrypted<S> {
         };
         Box::pin(async move { blocks.await?.into_iter().map(decrypt).collect() })
     }
-    fn trim(&self, slot: SlotId, upto: u64) -> Answer<'_, Result<(), Error>> {
+    fn trim(&self, slot: SlotId, upto: u64) -> StoreFuture<'_, Result<(), Error>> {
         self.inner.trim(slot, upto)
     }
     fn grant(&self) -> u64 {

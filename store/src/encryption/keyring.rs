@@ -5,7 +5,7 @@ use schema::level::FeatureLevel;
 use schema::record::{Installation, Keyring};
 
 use super::cipher::Keys;
-use crate::{Error, Expect, Put, Records, RecordsExt, insist, level};
+use crate::{Error, Expect, Put, Records, RecordsExt, level, retry_unknown};
 
 pub type MasterKey = [u8; 32];
 
@@ -25,11 +25,11 @@ pub async fn open(records: &dyn Records, master: Option<&MasterKey>) -> Result<O
     let Some(master) = master else {
         return if is_encrypted(records).await? { Err(Error::Unusable(MISSING.into())) } else { Ok(None) };
     };
-    if insist(|| records.get(Installation::key_of())).await?.is_none() {
+    if retry_unknown(|| records.get(Installation::key_of())).await?.is_none() {
         // Releases without encryption must not open this store.
         level::raise(records, FeatureLevel::WORKSPACES).await?;
         let fresh = Keyring { wrapped: vec![wrap(master, &rand::random())] };
-        insist(|| records.store(&fresh, Expect::Absent)).await?;
+        retry_unknown(|| records.store(&fresh, Expect::Absent)).await?;
     }
     let (keyring, _) = fetch(records).await?.ok_or_else(|| Error::Unusable(PLAIN.into()))?;
     unlock(&keyring, master).map(Some)
@@ -55,14 +55,14 @@ async fn rewrap(records: &dyn Records, current: &MasterKey, new: &MasterKey, kee
         let entry = wrap(new, &unwrap(&keyring, current)?);
         keyring.wrapped.retain(|other| keep_others && *other != entry);
         keyring.wrapped.push(entry);
-        if let Put::Done { .. } = insist(|| records.store(&keyring, Expect::Version(version))).await? {
+        if let Put::Done { .. } = retry_unknown(|| records.store(&keyring, Expect::Version(version))).await? {
             return Ok(());
         }
     }
 }
 
 async fn fetch(records: &dyn Records) -> Result<Option<(Keyring, u64)>, Error> {
-    insist(|| records.fetch::<Keyring>(Keyring::key_of())).await
+    retry_unknown(|| records.fetch::<Keyring>(Keyring::key_of())).await
 }
 
 fn wrap(master: &MasterKey, data_key: &[u8; 32]) -> Bytes {

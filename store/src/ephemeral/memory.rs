@@ -1,4 +1,4 @@
-//! The ephemeral of one process: a bounded table of what was left, and a fixed one a budget.
+//! The in-process ephemeral store: a limited table of single-use values, a cache, and one fixed-size throttle table per budget.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
@@ -7,49 +7,49 @@ use std::time::Duration;
 use bytes::Bytes;
 use parking_lot::Mutex;
 
-use super::remembered::Remembered;
 use super::throttle::Throttle;
-use super::{Budget, Digest, Ephemeral, REMEMBERED_BYTES_MAX, Taken, VALUE_BYTES_MAX};
+use super::ttl_cache::TtlCache;
+use super::{Budget, CACHED_BYTES_MAX, Digest, Ephemeral, Taken, VALUE_BYTES_MAX};
 use crate::clock::now_ms;
-use crate::{Answer, Error};
+use crate::{Error, StoreFuture};
 
-/// Things that are left and not over yet, taken or not.
-const LEFT_MAX: usize = 50_000;
+/// The limit on unexpired single-use values, whether consumed or not.
+const TICKETS_MAX: usize = 50_000;
 
 /// Milliseconds since 1970.
 pub type Clock = Arc<dyn Fn() -> u64 + Send + Sync>;
 
 pub struct Memory {
     clock: Clock,
-    /// Of the throttles: nobody outside can choose who shares a budget.
+    /// The throttles' hash seed. It is random, so that an attacker cannot choose which keys share a budget.
     seed: u64,
-    left: Mutex<Left>,
-    remembered: Mutex<Remembered>,
+    tickets: Mutex<Tickets>,
+    cache: Mutex<TtlCache>,
     throttles: Mutex<HashMap<&'static str, Throttle>>,
 }
 
 #[derive(Default)]
-struct Left {
-    /// Until when, and the value while nobody has taken it.
-    things: HashMap<Digest, (u64, Option<Bytes>)>,
-    /// The same by their end.
-    ends: BTreeSet<(u64, Digest)>,
+struct Tickets {
+    /// The expiry time, and the value until it is consumed.
+    entries: HashMap<Digest, (u64, Option<Bytes>)>,
+    /// The same keys, ordered by expiry.
+    by_expiry: BTreeSet<(u64, Digest)>,
 }
 
 impl Memory {
     pub fn new() -> Self {
-        Self::at(Arc::new(now_ms))
+        Self::with_clock(Arc::new(now_ms))
     }
 
-    pub fn at(clock: Clock) -> Self {
-        Self { clock, seed: rand::random(), left: Mutex::default(), remembered: Mutex::default(), throttles: Mutex::default() }
+    pub fn with_clock(clock: Clock) -> Self {
+        Self { clock, seed: rand::random(), tickets: Mutex::default(), cache: Mutex::default(), throttles: Mutex::default() }
     }
 
-    fn throttled<T>(&self, budget: Budget, act: impl FnOnce(&mut Throttle, u64) -> T) -> T {
+    fn with_throttle<T>(&self, budget: Budget, action: impl FnOnce(&mut Throttle, u64) -> T) -> T {
         let now = (self.clock)();
         let mut throttles = self.throttles.lock();
         let new = || Throttle::new(self.seed, budget.burst, budget.interval_ms);
-        act(throttles.entry(budget.name).or_insert_with(new), now)
+        action(throttles.entry(budget.name).or_insert_with(new), now)
     }
 }
 
@@ -59,30 +59,30 @@ impl Default for Memory {
     }
 }
 
-impl Left {
-    fn forget_over(&mut self, now: u64) {
-        while let Some(&(until, key)) = self.ends.first()
-            && until < now
+impl Tickets {
+    fn remove_expired(&mut self, now: u64) {
+        while let Some(&(expires_at, key)) = self.by_expiry.first()
+            && expires_at < now
         {
-            self.ends.pop_first();
-            self.things.remove(&key);
+            self.by_expiry.pop_first();
+            self.entries.remove(&key);
         }
     }
 
-    fn leave(&mut self, key: Digest, value: Bytes, until: u64) -> Result<(), Error> {
-        if let Some((before, _)) = self.things.remove(&key) {
-            self.ends.remove(&(before, key));
+    fn insert(&mut self, key: Digest, value: Bytes, expires_at: u64) -> Result<(), Error> {
+        if let Some((old_expiry, _)) = self.entries.remove(&key) {
+            self.by_expiry.remove(&(old_expiry, key));
         }
-        if self.things.len() >= LEFT_MAX {
-            return Err(Error::ReadOnly(format!("the limit of {LEFT_MAX} outstanding tickets is reached; retry later")));
+        if self.entries.len() >= TICKETS_MAX {
+            return Err(Error::ReadOnly(format!("the limit of {TICKETS_MAX} outstanding tickets is reached; retry later")));
         }
-        self.things.insert(key, (until, Some(value)));
-        self.ends.insert((until, key));
+        self.entries.insert(key, (expires_at, Some(value)));
+        self.by_expiry.insert((expires_at, key));
         Ok(())
     }
 
     fn take(&mut self, key: &Digest) -> Taken {
-        match self.things.get_mut(key) {
+        match self.entries.get_mut(key) {
             Some((_, value)) => value.take().map_or(Taken::Gone, Taken::Yours),
             None => Taken::Unknown,
         }
@@ -90,45 +90,45 @@ impl Left {
 }
 
 impl Ephemeral for Memory {
-    fn leave(&self, key: Digest, value: Bytes, life: Duration) -> Answer<'_, Result<(), Error>> {
+    fn leave(&self, key: Digest, value: Bytes, ttl: Duration) -> StoreFuture<'_, Result<(), Error>> {
         let now = (self.clock)();
-        let mut left = self.left.lock();
-        left.forget_over(now);
+        let mut tickets = self.tickets.lock();
+        tickets.remove_expired(now);
         let outcome = match value.len() {
-            0..=VALUE_BYTES_MAX => left.leave(key, value, now + life.as_millis() as u64),
+            0..=VALUE_BYTES_MAX => tickets.insert(key, value, now + ttl.as_millis() as u64),
             _ => Err(too_large(VALUE_BYTES_MAX)),
         };
         Box::pin(std::future::ready(outcome))
     }
 
-    fn take(&self, key: Digest) -> Answer<'_, Result<Taken, Error>> {
-        let mut left = self.left.lock();
-        left.forget_over((self.clock)());
-        let taken = left.take(&key);
+    fn take(&self, key: Digest) -> StoreFuture<'_, Result<Taken, Error>> {
+        let mut tickets = self.tickets.lock();
+        tickets.remove_expired((self.clock)());
+        let taken = tickets.take(&key);
         Box::pin(std::future::ready(Ok(taken)))
     }
 
-    fn count(&self, budget: Budget, who: Digest) -> Answer<'_, Result<Result<(), u32>, Error>> {
-        let counted = self.throttled(budget, |throttle, now| throttle.take(&who, now));
+    fn count(&self, budget: Budget, key: Digest) -> StoreFuture<'_, Result<Result<(), u32>, Error>> {
+        let counted = self.with_throttle(budget, |throttle, now| throttle.take(&key, now));
         Box::pin(std::future::ready(Ok(counted)))
     }
 
-    fn give_back(&self, budget: Budget, who: Digest) -> Answer<'_, Result<(), Error>> {
-        self.throttled(budget, |throttle, _| throttle.give_back(&who));
+    fn give_back(&self, budget: Budget, key: Digest) -> StoreFuture<'_, Result<(), Error>> {
+        self.with_throttle(budget, |throttle, _| throttle.refund(&key));
         Box::pin(std::future::ready(Ok(())))
     }
 
-    fn remember(&self, key: Digest, value: Bytes, life: Duration) -> Answer<'_, Result<(), Error>> {
-        let fits = value.len() <= REMEMBERED_BYTES_MAX;
+    fn remember(&self, key: Digest, value: Bytes, ttl: Duration) -> StoreFuture<'_, Result<(), Error>> {
+        let fits = value.len() <= CACHED_BYTES_MAX;
         if fits {
-            self.remembered.lock().remember(key, value, (self.clock)() + life.as_millis() as u64);
+            self.cache.lock().insert(key, value, (self.clock)() + ttl.as_millis() as u64);
         }
-        Box::pin(std::future::ready(if fits { Ok(()) } else { Err(too_large(REMEMBERED_BYTES_MAX)) }))
+        Box::pin(std::future::ready(if fits { Ok(()) } else { Err(too_large(CACHED_BYTES_MAX)) }))
     }
 
-    fn recall(&self, key: Digest) -> Answer<'_, Result<Option<Bytes>, Error>> {
-        let recalled = self.remembered.lock().recall(key, (self.clock)());
-        Box::pin(std::future::ready(Ok(recalled)))
+    fn recall(&self, key: Digest) -> StoreFuture<'_, Result<Option<Bytes>, Error>> {
+        let cached = self.cache.lock().get(key, (self.clock)());
+        Box::pin(std::future::ready(Ok(cached)))
     }
 }
 
@@ -143,24 +143,24 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn more_than_the_bound_is_refused_until_some_are_over() {
+    async fn tickets_over_the_limit_are_rejected_until_some_expire() {
         let now = Arc::new(AtomicU64::new(0));
         let clock = now.clone();
-        let memory = Memory::at(Arc::new(move || clock.load(Ordering::Relaxed)));
+        let memory = Memory::with_clock(Arc::new(move || clock.load(Ordering::Relaxed)));
         let leave = |number: usize| {
             let mut key = Digest::default();
             key[..8].copy_from_slice(&number.to_le_bytes());
             memory.leave(key, Bytes::new(), Duration::from_secs(30))
         };
-        for number in 0..LEFT_MAX {
+        for number in 0..TICKETS_MAX {
             leave(number).await.unwrap();
         }
-        leave(0).await.expect("one that is there already takes no more room");
+        leave(0).await.expect("replacing an entry needs no extra capacity");
         now.store(30_000, Ordering::Relaxed);
-        assert!(matches!(leave(LEFT_MAX).await, Err(Error::ReadOnly(_))));
+        assert!(matches!(leave(TICKETS_MAX).await, Err(Error::ReadOnly(_))));
         now.store(30_001, Ordering::Relaxed);
-        leave(LEFT_MAX).await.unwrap();
-        let left = memory.left.lock();
-        assert_eq!((left.things.len(), left.ends.len()), (1, 1));
+        leave(TICKETS_MAX).await.unwrap();
+        let tickets = memory.tickets.lock();
+        assert_eq!((tickets.entries.len(), tickets.by_expiry.len()), (1, 1));
     }
 }

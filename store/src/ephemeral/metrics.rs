@@ -1,17 +1,17 @@
-//! How the ephemeral that all nodes share answers this one.
+//! Metrics of this node's calls to the shared ephemeral store.
 
 use metrics::{Counter, Gauge, Histogram, counter, gauge, histogram};
 
 pub struct Metrics {
-    pub answered: Counter,
-    /// It has no room for more.
+    pub succeeded: Counter,
+    /// Calls rejected because the backend is full.
     pub full: Counter,
-    /// It did not answer in time, or not at all.
+    /// Calls that timed out or got no response.
     pub failed: Counter,
-    /// Not asked, since it did not answer those before.
+    /// Calls not sent because the circuit breaker is open.
     pub skipped: Counter,
     pub seconds: Histogram,
-    pub away: Gauge,
+    pub unavailable: Gauge,
 }
 
 impl Metrics {
@@ -23,12 +23,12 @@ impl Metrics {
             )
         };
         Self {
-            answered: calls("answered"),
+            succeeded: calls("answered"),
             full: calls("full"),
             failed: calls("failed"),
             skipped: calls("skipped"),
             seconds: histogram!(description: "Redis call latency.", "hubbub_store_redis_seconds"),
-            away: gauge!(description: "1 while Redis is unreachable. Nodes fall back to local state.", "hubbub_store_redis_away"),
+            unavailable: gauge!(description: "1 while Redis is unreachable. Nodes fall back to local state.", "hubbub_store_redis_away"),
         }
     }
 }

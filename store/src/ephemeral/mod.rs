@@ -1,69 +1,72 @@
-//! What nodes tell each other and may forget: tickets that are good once, how often somebody has tried, and pages that one of them has read.
+//! Disposable state that nodes share: single-use tickets, attempt counters and cached pages.
 //!
-//! Soft: a backend that is away, slow, emptied or full makes things slower and nothing wrong, so no message, right or
-//! membership may depend on it. Everything in it ends by itself. `Memory` is of one process, `Redis` of all nodes, and `Soft`
-//! is what a node uses: the second with the first to fall back on.
+//! A backend that is unavailable, slow, flushed or full may cost performance but never correctness, so no message, permission or membership
+//! may depend on it. Every entry expires. `Memory` is local to a process, `Redis` is shared by all nodes, and `FallbackEphemeral`, which
+//! nodes use, is Redis with a fallback to memory.
 //!
-//! Keys are digests: a backend never holds a ticket that works, nor a name or an address to read.
+//! Keys are digests, so a backend never holds a usable ticket, a readable name or an address.
 
 mod cache;
+mod fallback;
 mod memory;
 mod metrics;
-mod remembered;
 mod remote;
-mod soft;
 mod throttle;
+mod ttl_cache;
 
 use std::time::Duration;
 
 use bytes::Bytes;
 
 pub use self::cache::Cache;
+pub use self::fallback::FallbackEphemeral;
 pub use self::memory::{Clock, Memory};
 pub use self::remote::{Redis, RedisConfig};
-pub use self::soft::Soft;
-use crate::{Answer, Error};
+use crate::{Error, StoreFuture};
 
 pub type Digest = [u8; 32];
 
 /// Larger values are refused as `Unusable`.
 pub const VALUE_BYTES_MAX: usize = 1024;
-/// The same of what is remembered.
-pub const REMEMBERED_BYTES_MAX: usize = 1 << 20;
+/// The size limit for cached values.
+pub const CACHED_BYTES_MAX: usize = 1 << 20;
 
-/// Errors of all calls: `ReadOnly` while there is no room for more, `Unknown` if nobody answered.
+/// Every call may fail with `ReadOnly` while the backend is full, or with `Unknown` if it does not respond.
 pub trait Ephemeral: Send + Sync + 'static {
-    /// Keeps a value for `life`, for whoever takes it first; over what was left there before.
-    fn leave(&self, key: Digest, value: Bytes, life: Duration) -> Answer<'_, Result<(), Error>>;
+    /// Stores a single-use value for `ttl`, for the first caller of `take`. Replaces any previous value under the key.
+    fn leave(&self, key: Digest, value: Bytes, ttl: Duration) -> StoreFuture<'_, Result<(), Error>>;
 
-    fn take(&self, key: Digest) -> Answer<'_, Result<Taken, Error>>;
+    /// Consumes a value that `leave` stored.
+    fn take(&self, key: Digest) -> StoreFuture<'_, Result<Taken, Error>>;
 
-    /// Counts an attempt of `who`. `Ok(Err(_))`: milliseconds until the next one is allowed; that attempt is not counted.
-    fn count(&self, budget: Budget, who: Digest) -> Answer<'_, Result<Result<(), u32>, Error>>;
+    /// Counts an attempt by `key`. `Ok(Err(_))` rejects the attempt without counting it, and holds the milliseconds until the next one is
+    /// allowed.
+    fn count(&self, budget: Budget, key: Digest) -> StoreFuture<'_, Result<Result<(), u32>, Error>>;
 
-    /// Takes back one attempt that turned out to be fine.
-    fn give_back(&self, budget: Budget, who: Digest) -> Answer<'_, Result<(), Error>>;
+    /// Refunds one attempt that turned out to be legitimate.
+    fn give_back(&self, budget: Budget, key: Digest) -> StoreFuture<'_, Result<(), Error>>;
 
-    /// Keeps a value for `life` at the most, for whoever asks, as often as they do.
-    fn remember(&self, key: Digest, value: Bytes, life: Duration) -> Answer<'_, Result<(), Error>>;
+    /// Caches a value for at most `ttl`. It can be read any number of times.
+    fn remember(&self, key: Digest, value: Bytes, ttl: Duration) -> StoreFuture<'_, Result<(), Error>>;
 
-    /// `None`: it was never there, it is over, or it was forgotten.
-    fn recall(&self, key: Digest) -> Answer<'_, Result<Option<Bytes>, Error>>;
+    /// Returns a cached value, or `None` if it never existed, expired or was evicted.
+    fn recall(&self, key: Digest) -> StoreFuture<'_, Result<Option<Bytes>, Error>>;
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Taken {
+    /// This call consumed the value.
     Yours(Bytes),
-    /// Somebody took it before.
+    /// An earlier call consumed the value.
     Gone,
-    /// It was never there, it is over, or it was forgotten.
+    /// The value never existed, expired or was lost.
     Unknown,
 }
 
-/// So many attempts at once, then one per interval (GCRA: ITU-T I.371, as one point in time per key).
+/// A rate limit: a burst of attempts, then one per interval (GCRA, ITU-T I.371, stored as one timestamp per key).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Budget {
-    /// What is counted: the same key has another budget under another name.
+    /// What is counted. A key has a separate budget under each name.
     pub name: &'static str,
     pub burst: u32,
     pub interval_ms: u64,

@@ -1,7 +1,7 @@
-//! Pure. How often a key (an account, an address) may try: a burst, then one per interval (GCRA).
+//! Pure. Limits attempts per key, such as an account or an address: a burst, then one per interval (GCRA).
 //!
-//! A fixed table of slots by keyed hash, so that no number of keys takes more memory; two keys that share a slot share
-//! its budget, and nobody outside can choose which.
+//! Keys map to a fixed table of slots by a keyed hash, so memory use is constant. Keys in the same slot share its budget, but an attacker
+//! cannot choose which keys collide.
 
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
@@ -9,7 +9,7 @@ const SLOTS: usize = 1 << 14;
 
 #[derive(Debug)]
 pub struct Throttle {
-    /// When each slot is free of debt: milliseconds.
+    /// The time in milliseconds at which each slot's debt is paid off.
     free_at: Box<[u64]>,
     seed: u64,
     interval_ms: u64,
@@ -25,7 +25,7 @@ impl Throttle {
     pub fn take(&mut self, key: &[u8], now: u64) -> Result<(), u32> {
         let (interval, debt_max) = (self.interval_ms, self.burst * self.interval_ms);
         let slot = self.slot(key);
-        // More debt than may be is a clock that was set back; nobody waits for it to catch up.
+        // Debt above the maximum means that the clock was set back. Clamping it avoids a lockout until the clock catches up.
         *slot = (*slot).clamp(now, now + debt_max);
         let free_at = *slot + interval;
         if free_at - now > debt_max {
@@ -35,8 +35,8 @@ impl Throttle {
         Ok(())
     }
 
-    /// Takes back one attempt that turned out to be fine.
-    pub fn give_back(&mut self, key: &[u8]) {
+    /// Refunds one attempt that turned out to be legitimate.
+    pub fn refund(&mut self, key: &[u8]) {
         let interval = self.interval_ms;
         let slot = self.slot(key);
         *slot = slot.saturating_sub(interval);
@@ -52,7 +52,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn after_the_burst_one_attempt_an_interval_is_let_through() {
+    fn one_attempt_per_interval_is_allowed_after_the_burst() {
         let mut throttle = Throttle::new(7, 3, 1000);
         let now = 1_000_000;
         assert!((0..3).all(|_| throttle.take(b"ada", now).is_ok()));
@@ -63,16 +63,16 @@ mod tests {
     }
 
     #[test]
-    fn a_good_attempt_costs_nothing() {
+    fn a_refunded_attempt_costs_nothing() {
         let mut throttle = Throttle::new(7, 1, 1000);
         for _ in 0..100 {
             throttle.take(b"ada", 5_000_000).unwrap();
-            throttle.give_back(b"ada");
+            throttle.refund(b"ada");
         }
     }
 
     #[test]
-    fn a_clock_set_back_locks_nobody_out_for_longer_than_an_interval() {
+    fn a_clock_set_back_blocks_for_at_most_one_interval() {
         let mut throttle = Throttle::new(7, 2, 1000);
         throttle.take(b"ada", 10_000_000).unwrap();
         let back = 10_000_000 - 3_600_000;

@@ -1,5 +1,5 @@
-//! *Pure.* Between the traits' own words and the wire's: calls and their answers, and what a call counts for while it is
-//! under way. What came over the wire is checked here: a backend may rely on its contract, a server may not.
+//! Pure. Converts calls and responses between the traits' types and the wire types, and sizes calls for flow control. Incoming calls are
+//! validated here: a backend may rely on the traits' contract, but a server may not.
 
 use bytes::Bytes;
 use schema::SlotId;
@@ -7,20 +7,20 @@ use schema::limits::BLOCK_BYTES_MAX;
 use schema::record::{Key, Mode, Table};
 
 use super::codec::FrameError;
-use super::frame::{Answered, Call, Expected, Failure, FoundRow, NumberedBlock, RowKey, RowWrite};
+use super::frame::{Call, Expected, Failure, FoundRow, NumberedBlock, Response, RowKey, RowWrite};
 use crate::op::{Done, Op, VALUE_BYTES_MAX, fits};
 use crate::{Append, Appended, Error, Expect, Fenced, Put, Range, Row, StoredBlock, Write};
 
-/// Of the rows or blocks of one answer; a longer one is asked for in pages.
+/// The size limit for the rows or blocks of one response. Longer results are paged.
 pub const PAGE_BYTES: usize = 256 << 10;
-/// Of one `PutMany`; more is sent as several.
+/// The size limit for one `PutMany`. Larger batches are split.
 pub const WRITES_BYTES: usize = 256 << 10;
-/// Rows or blocks that are looked for at once, whatever was asked for.
+/// The most rows or blocks that the server reads for one call, whatever limit was requested.
 pub const PAGE_ROWS: usize = 512;
-/// What a read counts for: its answer's length is not known before.
+/// The flow-control size of a read, whose response length is not known in advance.
 const READ_BYTES: usize = 4 << 10;
 
-/// A call as the server carries it out.
+/// A validated call, ready for the server to execute.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Work {
     Write(Op),
@@ -38,7 +38,7 @@ impl Call {
         matches!(self, Self::PutMany { .. } | Self::PutMax { .. } | Self::Trim { .. })
     }
 
-    /// What it holds while it is under way, on either side.
+    /// The bytes that the call counts for while it is in flight, on both sides.
     pub fn bytes(&self) -> usize {
         let row = |key: &RowKey, value: usize| key.partition.len() + key.sort.len() + value + 64;
         64 + match self {
@@ -51,38 +51,38 @@ impl Call {
         }
     }
 
-    /// Errors: it breaks the contract that callers of the traits keep.
+    /// Validates the call. Errors: it violates the contract of the store traits.
     pub fn work(self) -> Result<Work, FrameError> {
         let op = match self {
             Self::Read { slot, from, limit } => return Ok(Work::Read { slot, from, limit: (limit as usize).min(PAGE_ROWS) }),
-            Self::Get { key } => return Ok(Work::Get(opened(key)?)),
+            Self::Get { key } => return Ok(Work::Get(decode_key(key)?)),
             Self::Scan { partition, from, to, limit, newest_first } => {
                 let limit = (limit as usize).min(PAGE_ROWS);
-                return Ok(Work::Scan(Range { partition: opened(partition)?, from, to, limit, newest_first }));
+                return Ok(Work::Scan(Range { partition: decode_key(partition)?, from, to, limit, newest_first }));
             }
             Self::Fence { slot, epoch } => Op::Fence { slot, epoch },
             Self::Append { slot, epoch, head, batch, block } => Op::Append(Append { slot, epoch, head, batch, block }),
             Self::Trim { slot, upto } => Op::Trim { slot, upto },
-            Self::Put { key, value, expect } => Op::Put { key: opened(key)?, value, expect: expect.into() },
-            Self::PutMax { key, value, stamp } => Op::PutMax { key: opened(key)?, value, stamp },
-            Self::Delete { key } => Op::Delete(opened(key)?),
+            Self::Put { key, value, expect } => Op::Put { key: decode_key(key)?, value, expect: expect.into() },
+            Self::PutMax { key, value, stamp } => Op::PutMax { key: decode_key(key)?, value, stamp },
+            Self::Delete { key } => Op::Delete(decode_key(key)?),
             Self::PutMany { writes } => {
-                let open = |RowWrite { key, stamp, value }| Ok(Write { key: opened(key)?, stamp, value });
-                Op::PutMany(writes.into_iter().map(open).collect::<Result<_, FrameError>>()?)
+                let decode_write = |RowWrite { key, stamp, value }| Ok(Write { key: decode_key(key)?, stamp, value });
+                Op::PutMany(writes.into_iter().map(decode_write).collect::<Result<_, FrameError>>()?)
             }
         };
-        keeps_contract(&op)?;
+        check_contract(&op)?;
         Ok(Work::Write(op))
     }
 }
 
-fn opened(key: RowKey) -> Result<Key, FrameError> {
+fn decode_key(key: RowKey) -> Result<Key, FrameError> {
     let table = Table::ALL.iter().find(|table| **table as u8 == key.table);
     let table = *table.ok_or(FrameError::Contract("unknown table"))?;
     Ok(Key { table, partition: key.partition, sort: key.sort })
 }
 
-fn keeps_contract(op: &Op) -> Result<(), FrameError> {
+fn check_contract(op: &Op) -> Result<(), FrameError> {
     let row = |key: &Key, mode: Mode, value: usize| {
         if key.table.mode() != mode {
             return Err(FrameError::Contract("wrong write mode for the table"));
@@ -102,8 +102,8 @@ fn keeps_contract(op: &Op) -> Result<(), FrameError> {
     }
 }
 
-/// `None`: of a sync, which is not sent.
-pub fn call(op: Op) -> Option<Call> {
+/// Returns `None` for a sync, which is never sent.
+pub fn to_call(op: Op) -> Option<Call> {
     Some(match op {
         Op::Fence { slot, epoch } => Call::Fence { slot, epoch },
         Op::Append(Append { slot, epoch, head, batch, block }) => Call::Append { slot, epoch, head, batch, block },
@@ -118,24 +118,24 @@ pub fn call(op: Op) -> Option<Call> {
     })
 }
 
-/// Parts that fit a frame each, in their order: a part of a batch may be repeated, so it may go alone too.
-pub fn in_parts(writes: Vec<Write>) -> Vec<Vec<Write>> {
+/// Splits a batch, in order, into parts that each fit a frame. This is safe because any part of a batch is idempotent.
+pub fn split_writes(writes: Vec<Write>) -> Vec<Vec<Write>> {
     let (mut parts, mut bytes): (Vec<Vec<Write>>, usize) = (Vec::new(), 0);
     for write in writes {
-        let more = write.key.partition.len() + write.key.sort.len() + write.value.as_ref().map_or(0, Bytes::len) + 64;
+        let size = write.key.partition.len() + write.key.sort.len() + write.value.as_ref().map_or(0, Bytes::len) + 64;
         match parts.last_mut() {
-            Some(part) if bytes + more <= WRITES_BYTES => part.push(write),
+            Some(part) if bytes + size <= WRITES_BYTES => part.push(write),
             _ => {
                 parts.push(vec![write]);
                 bytes = 0;
             }
         }
-        bytes += more;
+        bytes += size;
     }
     parts
 }
 
-/// The longest beginning that fits an answer, at least one.
+/// Returns the longest prefix that fits a response, but at least one item, and whether items were cut off.
 pub fn page<T>(items: Vec<T>, bytes: impl Fn(&T) -> usize) -> (Vec<T>, bool) {
     let (count, mut total) = (items.len(), 0);
     let mut items: Vec<T> = items
@@ -152,22 +152,22 @@ pub fn page<T>(items: Vec<T>, bytes: impl Fn(&T) -> usize) -> (Vec<T>, bool) {
     (items, is_cut)
 }
 
-impl Answered {
-    pub fn of_blocks(blocks: Vec<StoredBlock>) -> Self {
+impl Response {
+    pub fn from_blocks(blocks: Vec<StoredBlock>) -> Self {
         let (blocks, _) = page(blocks, |block| block.block.len());
         Self::Blocks { blocks: blocks.into_iter().map(|StoredBlock { number, block }| NumberedBlock { number, block }).collect() }
     }
-    pub fn of_row(row: Option<Row>) -> Self {
-        Self::Row { row: row.map(found) }
+    pub fn from_row(row: Option<Row>) -> Self {
+        Self::Row { row: row.map(to_found_row) }
     }
-    /// `limit`: of the scan that found them.
-    pub fn of_rows(rows: Vec<Row>, limit: usize) -> Self {
+    /// `limit` is the limit of the scan that returned the rows.
+    pub fn from_rows(rows: Vec<Row>, limit: usize) -> Self {
         let is_full = rows.len() == limit;
         let (rows, is_cut) = page(rows, |row| row.key.sort.len() + row.value.len());
-        Self::Rows { rows: rows.into_iter().map(found).collect(), more: is_full || is_cut }
+        Self::Rows { rows: rows.into_iter().map(to_found_row).collect(), more: is_full || is_cut }
     }
 
-    /// What a write was answered. `None`: with something else.
+    /// Returns the result of a write, or `None` for any other response.
     pub fn done(&self) -> Option<Done> {
         Some(match *self {
             Self::Fenced { head } => Done::Fenced(Fenced::Ok { head }),
@@ -182,17 +182,17 @@ impl Answered {
     }
 }
 
-fn found(Row { key, value, stamp }: Row) -> FoundRow {
+fn to_found_row(Row { key, value, stamp }: Row) -> FoundRow {
     FoundRow { sort: key.sort, value, stamp }
 }
 
 impl FoundRow {
-    pub fn of(self, partition: &Key) -> Row {
+    pub fn into_row(self, partition: &Key) -> Row {
         Row { key: Key { sort: self.sort, ..partition.clone() }, value: self.value, stamp: self.stamp }
     }
 }
 
-impl From<Done> for Answered {
+impl From<Done> for Response {
     fn from(done: Done) -> Self {
         match done {
             Done::Fenced(Fenced::Ok { head }) => Self::Fenced { head },
@@ -232,7 +232,7 @@ impl From<Expected> for Expect {
     }
 }
 
-/// A store process that cannot be used as it is may be so in a moment: it is being stopped, or started.
+/// `Unusable` becomes `Unknown`, because a store process that is stopping or starting may be usable again in a moment.
 impl From<Error> for Failure {
     fn from(error: Error) -> Self {
         match error {

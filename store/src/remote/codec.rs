@@ -1,4 +1,4 @@
-//! *Pure.* Frames to bytes and back: four bytes of length (big endian), then the frame in MessagePack.
+//! Pure. Encodes and decodes frames: a four-byte big-endian length, then the frame in MessagePack.
 
 use bytes::{Buf, BytesMut};
 use schema::wire::{from_msgpack, to_msgpack};
@@ -6,15 +6,15 @@ use schema::wire::{from_msgpack, to_msgpack};
 use super::frame::Frame;
 use crate::op::{KEY_BYTES_MAX, VALUE_BYTES_MAX};
 
-/// Of a whole frame, its length not counted: the largest row, and what stands around it.
+/// The frame size limit, excluding the length prefix: the largest row plus overhead.
 pub const FRAME_BYTES_MAX: usize = VALUE_BYTES_MAX + KEY_BYTES_MAX + (64 << 10);
-/// Before it is known who it is.
-pub const GREETING_BYTES_MAX: usize = 1024;
+/// The frame size limit before the peer has authenticated.
+pub const HANDSHAKE_BYTES_MAX: usize = 1024;
 const LENGTH_BYTES: usize = 4;
-/// What stays allocated when nothing is left over.
-const KEPT_BYTES: usize = 64 << 10;
+/// The buffer capacity that an empty decoder may keep.
+const IDLE_CAPACITY_MAX: usize = 64 << 10;
 
-/// The other side broke the protocol: the connection is of no use any more.
+/// The peer violated the protocol, so the connection must be closed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum FrameError {
     #[error("frame of {0} bytes exceeds the limit")]
@@ -31,12 +31,12 @@ pub enum FrameError {
 
 pub fn encode(frame: &Frame, to: &mut Vec<u8>) {
     let bytes = to_msgpack(frame);
-    debug_assert!(bytes.len() <= FRAME_BYTES_MAX, "what is in a frame is bounded where it is taken");
+    debug_assert!(bytes.len() <= FRAME_BYTES_MAX, "frame contents are limited when a call is accepted");
     to.extend_from_slice(&(bytes.len() as u32).to_be_bytes());
     to.extend_from_slice(&bytes);
 }
 
-/// Whole frames out of bytes as they come.
+/// Assembles frames from a byte stream.
 pub struct Decoder {
     bytes: BytesMut,
     frame_bytes_max: usize,
@@ -44,7 +44,7 @@ pub struct Decoder {
 
 impl Default for Decoder {
     fn default() -> Self {
-        Self { bytes: BytesMut::new(), frame_bytes_max: GREETING_BYTES_MAX }
+        Self { bytes: BytesMut::new(), frame_bytes_max: HANDSHAKE_BYTES_MAX }
     }
 }
 
@@ -53,12 +53,12 @@ impl Decoder {
         self.bytes.extend_from_slice(bytes);
     }
 
-    /// The other side showed that it has the secret.
+    /// Allows full-size frames. Call this once the peer has authenticated.
     pub fn trust(&mut self) {
         self.frame_bytes_max = FRAME_BYTES_MAX;
     }
 
-    /// `None`: not whole yet. Errors: the rest is of no use.
+    /// Returns the next frame, or `None` if it is incomplete. After an error the rest of the stream is unusable.
     pub fn frame(&mut self) -> Result<Option<Frame>, FrameError> {
         let Some(length) = self.bytes.first_chunk::<LENGTH_BYTES>() else { return Ok(None) };
         let length = u32::from_be_bytes(*length) as usize;
@@ -70,7 +70,7 @@ impl Decoder {
         }
         self.bytes.advance(LENGTH_BYTES);
         let frame = self.bytes.split_to(length);
-        if self.bytes.is_empty() && self.bytes.capacity() > KEPT_BYTES {
+        if self.bytes.is_empty() && self.bytes.capacity() > IDLE_CAPACITY_MAX {
             self.bytes = BytesMut::new();
         }
         from_msgpack(&frame).map(Some).map_err(|error| FrameError::Malformed(error.0))
@@ -82,15 +82,15 @@ mod tests {
     use bytes::Bytes;
 
     use super::*;
-    use crate::remote::frame::{Answered, Call, Expected, FoundRow, RowKey};
+    use crate::remote::frame::{Call, Expected, FoundRow, Response, RowKey};
 
     #[test]
-    fn frames_come_out_as_they_went_in_wherever_the_bytes_are_cut() {
+    fn frames_round_trip_at_every_chunk_size() {
         let key = RowKey { table: 1, partition: Bytes::from_static(b"\x00\xff"), sort: Bytes::new() };
         let frames = [
             Frame::Ping {},
             Frame::Ask { id: u64::MAX, within_ms: 7, call: Call::Get { key } },
-            Frame::Answer { id: 1, answered: Answered::Row { row: None } },
+            Frame::Answer { id: 1, answered: Response::Row { row: None } },
         ];
         let mut bytes = Vec::new();
         frames.iter().for_each(|frame| encode(frame, &mut bytes));
@@ -107,10 +107,10 @@ mod tests {
     }
 
     #[test]
-    fn whoever_has_not_shown_the_secret_gets_no_room_for_a_long_frame() {
+    fn large_frames_are_rejected_before_authentication() {
         let mut decoder = Decoder::default();
-        decoder.push(&(GREETING_BYTES_MAX as u32 + 1).to_be_bytes());
-        assert_eq!(decoder.frame(), Err(FrameError::TooLong(GREETING_BYTES_MAX + 1)));
+        decoder.push(&(HANDSHAKE_BYTES_MAX as u32 + 1).to_be_bytes());
+        assert_eq!(decoder.frame(), Err(FrameError::TooLong(HANDSHAKE_BYTES_MAX + 1)));
         decoder.trust();
         assert_eq!(decoder.frame(), Ok(None));
         let mut decoder = Decoder::default();
@@ -120,13 +120,13 @@ mod tests {
     }
 
     #[test]
-    fn the_largest_row_fits_a_frame_both_ways() {
+    fn the_largest_row_fits_a_frame_in_both_directions() {
         let row = Bytes::from(vec![0xff; VALUE_BYTES_MAX]);
         let key =
             RowKey { table: 1, partition: Bytes::from(vec![0xff; KEY_BYTES_MAX / 2]), sort: Bytes::from(vec![0xff; KEY_BYTES_MAX / 2]) };
         let sort = Bytes::from(vec![0xff; KEY_BYTES_MAX]);
         let put = Call::Put { key, value: row.clone(), expect: Expected::Version(u64::MAX) };
-        let found = Answered::Rows { rows: vec![FoundRow { sort, value: row, stamp: u64::MAX }], more: true };
+        let found = Response::Rows { rows: vec![FoundRow { sort, value: row, stamp: u64::MAX }], more: true };
         for frame in [Frame::Ask { id: u64::MAX, within_ms: u32::MAX, call: put }, Frame::Answer { id: u64::MAX, answered: found }] {
             let mut bytes = Vec::new();
             encode(&frame, &mut bytes);

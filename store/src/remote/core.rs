@@ -1,21 +1,21 @@
-//! *Pure.* The node's side: what waits to be sent, what waits for an answer, and what becomes of both when the connection goes.
+//! Pure. The client's state: queued calls, calls in flight, and their outcome when the connection is lost.
 //!
-//! A write that was sent and not answered is lost with its connection, and whoever asked is told so: nobody can know. A read
-//! is sent again. What was not sent waits for the next connection, until its deadline.
+//! A write in flight fails with its connection, and its outcome is unknown. A read in flight is resent. A queued call waits for the next
+//! connection until its deadline.
 //!
-//! Urgent and plain calls (`Op::is_plain`) have windows of their own: neither keeps the other out.
+//! Urgent and plain calls (`Op::is_plain`) have separate windows, so neither starves the other.
 
 use std::collections::{HashMap, VecDeque};
 
 use super::codec::FrameError;
-use super::frame::{Answered, Call, Frame, Welcome};
+use super::frame::{Call, Frame, Response, Welcome};
 
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
-    /// Calls that wait to be sent, urgent or plain; over it they are refused at once.
+    /// The limit on queued calls of each kind, urgent or plain. Further calls are rejected immediately.
     pub waiting_calls_max: usize,
     pub waiting_bytes_max: usize,
-    /// Nothing was heard for so long: the connection is dead. A third of it without a word is a reason to ask.
+    /// The connection is dead after this long without a received frame. A ping is sent after a third of it.
     pub silence_ms: u64,
 }
 
@@ -25,62 +25,62 @@ impl Default for Limits {
     }
 }
 
-/// Why there is no answer. Of a write none says whether it happened.
+/// Why a call got no response. No variant tells whether a write took effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Unanswered {
+pub enum RequestError {
     #[error("connection to the store process lost before the response arrived")]
-    Lost,
+    ConnectionLost,
     #[error("request to the store process timed out")]
-    Late,
+    TimedOut,
     #[error("the store process is unreachable")]
-    Away,
+    Unreachable,
     #[error("the request queue for the store process is full")]
-    Full,
+    QueueFull,
 }
 
-/// What somebody who waits is told.
-pub type Told<T> = (T, Result<Answered, Unanswered>);
+/// A waiter, and the result to deliver to it.
+pub type Completion<T> = (T, Result<Response, RequestError>);
 
-struct Ask<T> {
+struct Queued<T> {
     id: u64,
     call: Call,
     bytes: usize,
-    until_ms: u64,
-    waits: T,
+    deadline_ms: u64,
+    waiter: T,
 }
 
-/// Under way: sent, and not answered.
-struct Sent<T> {
-    /// Of a read, to be sent again.
+/// A call that was sent and has no response yet.
+struct InFlight<T> {
+    /// Kept only for a read, in order to resend it.
     call: Option<Call>,
     is_plain: bool,
     bytes: usize,
-    until_ms: u64,
-    /// `None`: nobody waits any more, and it takes its place until it is answered.
-    waits: Option<T>,
+    deadline_ms: u64,
+    /// `None` after a timeout. The call still occupies its window until the response arrives.
+    waiter: Option<T>,
 }
 
 struct Window<T> {
-    waiting: VecDeque<Ask<T>>,
+    waiting: VecDeque<Queued<T>>,
     waiting_bytes: usize,
     sent_calls: usize,
     sent_bytes: usize,
 }
 
-/// `T`: whom to tell of an answer.
+/// `T` identifies the waiter of a call.
 pub struct Core<T> {
     limits: Limits,
-    /// What the store process lets be under way; `None`: there is no connection.
+    /// The store process's limits for calls in flight. `None` while disconnected.
     welcome: Option<Welcome>,
     urgent: Window<T>,
     plain: Window<T>,
-    sent: HashMap<u64, Sent<T>>,
+    sent: HashMap<u64, InFlight<T>>,
     next_id: u64,
-    heard_ms: u64,
+    last_received_ms: u64,
     wants_ping: bool,
     pinged: bool,
-    /// Nobody has time pass here for those who wait, since nobody does.
-    rests: bool,
+    /// The expiry timer is suspended because no call is pending.
+    is_timer_idle: bool,
 }
 
 impl<T> Default for Window<T> {
@@ -98,14 +98,14 @@ impl<T> Core<T> {
             plain: Window::default(),
             sent: HashMap::new(),
             next_id: 1,
-            heard_ms: 0,
+            last_received_ms: 0,
             wants_ping: false,
             pinged: false,
-            rests: false,
+            is_timer_idle: false,
         }
     }
 
-    pub fn is_up(&self) -> bool {
+    pub fn is_connected(&self) -> bool {
         self.welcome.is_some()
     }
     pub fn waiting_calls(&self) -> usize {
@@ -121,49 +121,49 @@ impl<T> Core<T> {
         self.urgent.sent_bytes + self.plain.sent_bytes
     }
 
-    pub fn connected(&mut self, welcome: Welcome, now_ms: u64) {
+    pub fn on_connected(&mut self, welcome: Welcome, now_ms: u64) {
         assert!(self.welcome.is_none() && self.sent.is_empty(), "one connection at a time");
-        (self.welcome, self.heard_ms, self.wants_ping, self.pinged) = (Some(welcome), now_ms, false, false);
+        (self.welcome, self.last_received_ms, self.wants_ping, self.pinged) = (Some(welcome), now_ms, false, false);
     }
 
-    /// The connection is over. Answers whom to tell, and how many reads are to be sent again.
-    pub fn lost(&mut self) -> (Vec<Told<T>>, usize) {
+    /// Handles a lost connection. Returns the failed writes, and the number of reads that will be resent.
+    pub fn on_disconnected(&mut self) -> (Vec<Completion<T>>, usize) {
         self.welcome = None;
         (self.urgent.sent_calls, self.urgent.sent_bytes) = (0, 0);
         (self.plain.sent_calls, self.plain.sent_bytes) = (0, 0);
-        let mut sent: Vec<(u64, Sent<T>)> = self.sent.drain().collect();
-        // The oldest are to be the first again.
+        let mut sent: Vec<(u64, InFlight<T>)> = self.sent.drain().collect();
+        // Requeue the newest first, so that the oldest ends up at the front.
         sent.sort_unstable_by_key(|(id, _)| std::cmp::Reverse(*id));
-        let (mut told, mut again) = (Vec::new(), 0);
-        for (id, Sent { call, bytes, until_ms, waits, .. }) in sent {
-            match (call, waits) {
-                (Some(call), Some(waits)) => {
+        let (mut completions, mut resent) = (Vec::new(), 0);
+        for (id, InFlight { call, bytes, deadline_ms, waiter, .. }) in sent {
+            match (call, waiter) {
+                (Some(call), Some(waiter)) => {
                     self.urgent.waiting_bytes += bytes;
-                    self.urgent.waiting.push_front(Ask { id, call, bytes, until_ms, waits });
-                    again += 1;
+                    self.urgent.waiting.push_front(Queued { id, call, bytes, deadline_ms, waiter });
+                    resent += 1;
                 }
-                (None, Some(waits)) => told.push((waits, Err(Unanswered::Lost))),
+                (None, Some(waiter)) => completions.push((waiter, Err(RequestError::ConnectionLost))),
                 (_, None) => {}
             }
         }
-        (told, again)
+        (completions, resent)
     }
 
-    /// `waits` is told exactly once: here, if it is not taken, or later.
-    pub fn ask(&mut self, call: Call, until_ms: u64, waits: T) -> Result<(), Told<T>> {
+    /// Queues a call. `waiter` is completed exactly once: in the returned error if the queue is full, or else later.
+    pub fn enqueue(&mut self, call: Call, deadline_ms: u64, waiter: T) -> Result<(), Completion<T>> {
         let (limits, bytes) = (self.limits, call.bytes());
         let window = if call.is_plain() { &mut self.plain } else { &mut self.urgent };
         if window.waiting.len() >= limits.waiting_calls_max || window.waiting_bytes + bytes > limits.waiting_bytes_max {
-            return Err((waits, Err(Unanswered::Full)));
+            return Err((waiter, Err(RequestError::QueueFull)));
         }
         window.waiting_bytes += bytes;
-        window.waiting.push_back(Ask { id: self.next_id, call, bytes, until_ms, waits });
+        window.waiting.push_back(Queued { id: self.next_id, call, bytes, deadline_ms, waiter });
         self.next_id += 1;
         Ok(())
     }
 
-    /// Frames that may go out now, about as many as `bytes_max` of each kind. What nobody wants any more is left out.
-    pub fn take(&mut self, now_ms: u64, bytes_max: usize, is_wanted: impl Fn(&T) -> bool, frames: &mut Vec<Frame>) {
+    /// Appends the frames that may be sent now, about `bytes_max` of each kind. Calls whose waiter has gone are dropped.
+    pub fn take_frames(&mut self, now_ms: u64, bytes_max: usize, is_wanted: impl Fn(&T) -> bool, frames: &mut Vec<Frame>) {
         let Some(welcome) = self.welcome else { return };
         if std::mem::take(&mut self.wants_ping) {
             frames.push(Frame::Ping {});
@@ -171,76 +171,77 @@ impl<T> Core<T> {
         for (window, is_plain) in [(&mut self.urgent, false), (&mut self.plain, true)] {
             let mut bytes = 0;
             while bytes < bytes_max
-                && let Some(ask) = window.waiting.front()
+                && let Some(queued) = window.waiting.front()
             {
-                if is_wanted(&ask.waits) && !window.has_room(&welcome, ask.bytes) {
+                if is_wanted(&queued.waiter) && !window.has_capacity(&welcome, queued.bytes) {
                     break;
                 }
-                let Ask { id, call, bytes: of_call, until_ms, waits } = window.waiting.pop_front().expect("it was looked at");
-                window.waiting_bytes -= of_call;
-                if !is_wanted(&waits) {
+                let Queued { id, call, bytes: call_bytes, deadline_ms, waiter } =
+                    window.waiting.pop_front().expect("the queue has a front entry");
+                window.waiting_bytes -= call_bytes;
+                if !is_wanted(&waiter) {
                     continue;
                 }
                 window.sent_calls += 1;
-                window.sent_bytes += of_call;
-                bytes += of_call;
-                let again = call.is_read().then(|| call.clone());
-                self.sent.insert(id, Sent { call: again, is_plain, bytes: of_call, until_ms, waits: Some(waits) });
-                let within_ms = u32::try_from(until_ms.saturating_sub(now_ms)).unwrap_or(u32::MAX);
+                window.sent_bytes += call_bytes;
+                bytes += call_bytes;
+                let resend = call.is_read().then(|| call.clone());
+                self.sent.insert(id, InFlight { call: resend, is_plain, bytes: call_bytes, deadline_ms, waiter: Some(waiter) });
+                let within_ms = u32::try_from(deadline_ms.saturating_sub(now_ms)).unwrap_or(u32::MAX);
                 frames.push(Frame::Ask { id, within_ms, call });
             }
         }
     }
 
-    /// Whom to tell what. Errors: the connection is to be closed.
-    pub fn hear(&mut self, frame: Frame, now_ms: u64) -> Result<Option<Told<T>>, FrameError> {
-        (self.heard_ms, self.pinged) = (now_ms, false);
+    /// Handles a received frame and returns the call that it completes, if any. After an error the connection must be closed.
+    pub fn handle_frame(&mut self, frame: Frame, now_ms: u64) -> Result<Option<Completion<T>>, FrameError> {
+        (self.last_received_ms, self.pinged) = (now_ms, false);
         match frame {
             Frame::Answer { id, answered } => {
                 let Some(sent) = self.sent.remove(&id) else { return Err(FrameError::OutOfPlace("response without a request")) };
                 let window = if sent.is_plain { &mut self.plain } else { &mut self.urgent };
                 window.sent_calls -= 1;
                 window.sent_bytes -= sent.bytes;
-                Ok(sent.waits.map(|waits| (waits, Ok(answered))))
+                Ok(sent.waiter.map(|waiter| (waiter, Ok(answered))))
             }
             Frame::Pong {} => Ok(None),
             _ => Err(FrameError::OutOfPlace("frame from the store process")),
         }
     }
 
-    /// Time passes for those who wait.
-    pub fn expire(&mut self, now_ms: u64, told: &mut Vec<Told<T>>) {
-        let unanswered = if self.welcome.is_some() { Unanswered::Late } else { Unanswered::Away };
+    /// Fails the calls whose deadline has passed.
+    pub fn expire(&mut self, now_ms: u64, completions: &mut Vec<Completion<T>>) {
+        let error = if self.welcome.is_some() { RequestError::TimedOut } else { RequestError::Unreachable };
         for window in [&mut self.urgent, &mut self.plain] {
-            // Deadlines are near each other, and those at the front waited longest.
-            while let Some(ask) = window.waiting.pop_front_if(|ask| ask.until_ms <= now_ms) {
-                window.waiting_bytes -= ask.bytes;
-                told.push((ask.waits, Err(unanswered)));
+            // Deadlines are roughly in queue order, so only the front is checked.
+            while let Some(queued) = window.waiting.pop_front_if(|queued| queued.deadline_ms <= now_ms) {
+                window.waiting_bytes -= queued.bytes;
+                completions.push((queued.waiter, Err(error)));
             }
         }
-        for sent in self.sent.values_mut().filter(|sent| sent.until_ms <= now_ms) {
-            told.extend(sent.waits.take().map(|waits| (waits, Err(Unanswered::Late))));
+        for sent in self.sent.values_mut().filter(|sent| sent.deadline_ms <= now_ms) {
+            completions.extend(sent.waiter.take().map(|waiter| (waiter, Err(RequestError::TimedOut))));
         }
     }
 
-    /// Whether nobody waits: then no time need pass for them until `rouse` says so.
-    pub fn rest(&mut self) -> bool {
-        self.rests = self.waiting_calls() + self.sent.len() == 0;
-        self.rests
+    /// Suspends the expiry timer if no call is pending, and returns whether it is suspended.
+    pub fn suspend_timer(&mut self) -> bool {
+        self.is_timer_idle = self.waiting_calls() + self.sent.len() == 0;
+        self.is_timer_idle
     }
-    /// To be asked after somebody began to wait. True: who rests has to be woken.
-    pub fn rouse(&mut self) -> bool {
-        std::mem::take(&mut self.rests)
+    /// Must be called after `enqueue`. Returns `true` if the timer was suspended and needs a wake-up.
+    pub fn resume_timer(&mut self) -> bool {
+        std::mem::take(&mut self.is_timer_idle)
     }
 
-    /// The store process is to be asked for a word, by the next `take`.
+    /// Returns whether the next `take_frames` will send a ping.
     pub fn wants_ping(&self) -> bool {
         self.wants_ping
     }
 
-    /// Time passes for the connection. `false`: it is dead.
-    pub fn lives(&mut self, now_ms: u64) -> bool {
-        let silence_ms = now_ms.saturating_sub(self.heard_ms);
+    /// Schedules a ping if one is due. Returns `false` if the connection is dead.
+    pub fn check_liveness(&mut self, now_ms: u64) -> bool {
+        let silence_ms = now_ms.saturating_sub(self.last_received_ms);
         if !self.pinged && silence_ms >= self.limits.silence_ms / 3 {
             (self.pinged, self.wants_ping) = (true, true);
         }
@@ -249,8 +250,8 @@ impl<T> Core<T> {
 }
 
 impl<T> Window<T> {
-    /// Where nothing is under way, anything may be.
-    fn has_room(&self, welcome: &Welcome, bytes: usize) -> bool {
+    /// An empty window admits a call of any size.
+    fn has_capacity(&self, welcome: &Welcome, bytes: usize) -> bool {
         self.sent_calls == 0 || (self.sent_calls < welcome.calls_max as usize && self.sent_bytes + bytes <= welcome.bytes_max as usize)
     }
 }
@@ -281,90 +282,90 @@ mod tests {
     }
     fn ids(core: &mut Core<&'static str>) -> Vec<u64> {
         let mut frames = Vec::new();
-        core.take(0, usize::MAX, |_| true, &mut frames);
+        core.take_frames(0, usize::MAX, |_| true, &mut frames);
         frames.iter().map(|frame| if let Frame::Ask { id, .. } = frame { *id } else { 0 }).collect()
     }
-    fn answer(id: u64) -> Frame {
-        Frame::Answer { id, answered: Answered::Applied {} }
+    fn response(id: u64) -> Frame {
+        Frame::Answer { id, answered: Response::Applied {} }
     }
 
     #[test]
-    fn with_the_connection_a_sent_write_is_lost_and_a_sent_read_goes_again_first() {
+    fn disconnect_fails_sent_writes_and_resends_reads_first() {
         let mut core = core();
-        core.connected(WELCOME, 0);
-        core.ask(append(1), 100, "append").unwrap();
-        core.ask(get(), 100, "get").unwrap();
+        core.on_connected(WELCOME, 0);
+        core.enqueue(append(1), 100, "append").unwrap();
+        core.enqueue(get(), 100, "get").unwrap();
         assert_eq!(ids(&mut core), [1, 2]);
-        core.ask(append(1), 100, "not sent").unwrap();
-        assert_eq!(core.lost(), (vec![("append", Err(Unanswered::Lost))], 1));
-        core.connected(WELCOME, 0);
+        core.enqueue(append(1), 100, "not sent").unwrap();
+        assert_eq!(core.on_disconnected(), (vec![("append", Err(RequestError::ConnectionLost))], 1));
+        core.on_connected(WELCOME, 0);
         assert_eq!(ids(&mut core), [2, 3]);
-        assert_eq!(core.hear(answer(3), 0), Ok(Some(("not sent", Ok(Answered::Applied {})))));
+        assert_eq!(core.handle_frame(response(3), 0), Ok(Some(("not sent", Ok(Response::Applied {})))));
     }
 
     #[test]
-    fn no_more_is_under_way_than_the_store_process_lets_and_plain_calls_keep_nobody_out() {
+    fn windows_limit_calls_in_flight_separately_per_kind() {
         let mut core = core();
-        core.connected(WELCOME, 0);
-        for who in ["one", "two", "three"] {
-            core.ask(trim(), 100, who).unwrap();
+        core.on_connected(WELCOME, 0);
+        for name in ["one", "two", "three"] {
+            core.enqueue(trim(), 100, name).unwrap();
         }
         assert_eq!(ids(&mut core), [1, 2]);
-        core.ask(append(1), 100, "urgent").unwrap();
+        core.enqueue(append(1), 100, "urgent").unwrap();
         assert_eq!(ids(&mut core), [4]);
-        core.hear(answer(1), 0).unwrap();
+        core.handle_frame(response(1), 0).unwrap();
         assert_eq!(ids(&mut core), [3]);
     }
 
     #[test]
-    fn what_is_too_much_to_wait_is_refused_at_once() {
+    fn a_full_queue_rejects_calls_immediately() {
         let mut core = core();
-        core.ask(append(9_000), 100, "large").unwrap();
-        assert_eq!(core.ask(append(2_000), 100, "too large"), Err(("too large", Err(Unanswered::Full))));
-        core.ask(append(0), 100, "two").unwrap();
-        core.ask(append(0), 100, "three").unwrap();
-        assert_eq!(core.ask(append(0), 100, "one too many"), Err(("one too many", Err(Unanswered::Full))));
+        core.enqueue(append(9_000), 100, "large").unwrap();
+        assert_eq!(core.enqueue(append(2_000), 100, "too large"), Err(("too large", Err(RequestError::QueueFull))));
+        core.enqueue(append(0), 100, "two").unwrap();
+        core.enqueue(append(0), 100, "three").unwrap();
+        assert_eq!(core.enqueue(append(0), 100, "one too many"), Err(("one too many", Err(RequestError::QueueFull))));
     }
 
     #[test]
-    fn who_waits_too_long_is_told_and_the_place_is_free_when_the_answer_comes() {
+    fn a_timed_out_call_holds_its_window_until_the_response() {
         let mut core = core();
-        core.connected(Welcome { calls_max: 1, ..WELCOME }, 0);
-        core.ask(append(1), 100, "sent").unwrap();
-        core.ask(append(1), 200, "waiting").unwrap();
+        core.on_connected(Welcome { calls_max: 1, ..WELCOME }, 0);
+        core.enqueue(append(1), 100, "sent").unwrap();
+        core.enqueue(append(1), 200, "waiting").unwrap();
         assert_eq!(ids(&mut core), [1]);
-        let mut told = Vec::new();
-        core.expire(150, &mut told);
-        assert_eq!(told, [("sent", Err(Unanswered::Late))]);
+        let mut completions = Vec::new();
+        core.expire(150, &mut completions);
+        assert_eq!(completions, [("sent", Err(RequestError::TimedOut))]);
         assert!(ids(&mut core).is_empty());
-        assert_eq!(core.hear(answer(1), 160), Ok(None));
+        assert_eq!(core.handle_frame(response(1), 160), Ok(None));
         assert_eq!(ids(&mut core), [2]);
         assert_eq!((core.sent_calls(), core.sent_bytes(), core.waiting_bytes()), (1, 65, 0));
     }
 
     #[test]
-    fn a_store_process_that_is_away_is_named_and_a_silent_one_is_given_up() {
-        let (mut core, mut told) = (core(), Vec::new());
-        core.ask(append(1), 100, "away").unwrap();
-        core.expire(100, &mut told);
-        assert_eq!(told, [("away", Err(Unanswered::Away))]);
-        core.connected(WELCOME, 1_000);
-        assert!(core.lives(1_000) && ids(&mut core).is_empty());
-        assert!(core.lives(1_100));
+    fn unreachable_and_silent_store_processes_are_detected() {
+        let (mut core, mut completions) = (core(), Vec::new());
+        core.enqueue(append(1), 100, "away").unwrap();
+        core.expire(100, &mut completions);
+        assert_eq!(completions, [("away", Err(RequestError::Unreachable))]);
+        core.on_connected(WELCOME, 1_000);
+        assert!(core.check_liveness(1_000) && ids(&mut core).is_empty());
+        assert!(core.check_liveness(1_100));
         assert_eq!(ids(&mut core), [0]);
-        core.hear(Frame::Pong {}, 1_200).unwrap();
-        assert!(core.lives(1_499));
-        assert!(!core.lives(1_500));
+        core.handle_frame(Frame::Pong {}, 1_200).unwrap();
+        assert!(core.check_liveness(1_499));
+        assert!(!core.check_liveness(1_500));
     }
 
     #[test]
-    fn what_nobody_wants_any_more_is_not_sent() {
+    fn cancelled_calls_are_not_sent() {
         let mut core = core();
-        core.connected(WELCOME, 0);
-        core.ask(append(1), 100, "gone").unwrap();
-        core.ask(append(1), 100, "here").unwrap();
+        core.on_connected(WELCOME, 0);
+        core.enqueue(append(1), 100, "gone").unwrap();
+        core.enqueue(append(1), 100, "here").unwrap();
         let mut frames = Vec::new();
-        core.take(0, usize::MAX, |who| *who == "here", &mut frames);
+        core.take_frames(0, usize::MAX, |name| *name == "here", &mut frames);
         assert!(matches!(frames[..], [Frame::Ask { id: 2, .. }]));
         assert_eq!(core.waiting_bytes(), 0);
     }

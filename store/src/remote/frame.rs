@@ -1,24 +1,24 @@
-//! *Pure.* What stands on the wire between a node and the store process. Named fields, and a field that is not known is
-//! passed over: a node of this release talks to a store process of the next.
+//! Pure. The wire format between a node and the store process. Fields are named and unknown fields are ignored, so a node can talk to a
+//! store process of the next release.
 
 use bytes::Bytes;
 use schema::SlotId;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-/// The wire's own versions that a build speaks, both ends included.
+/// The inclusive range of protocol versions that a build supports.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Speaks {
+pub struct VersionRange {
     pub oldest: u16,
     pub newest: u16,
 }
 
-impl Speaks {
+impl VersionRange {
     /// The version is one more than the feature level, because each level can add tables.
-    pub const OURS: Self = Self { oldest: 1, newest: 1 + schema::level::FeatureLevel::CURRENT.0 };
+    pub const SUPPORTED: Self = Self { oldest: 1, newest: 1 + schema::level::FeatureLevel::CURRENT.0 };
 
-    /// The newest that both speak; `None`: they are too far apart.
-    pub fn agree(self, other: Self) -> Option<u16> {
+    /// Returns the newest common version, or `None` if the ranges do not overlap.
+    pub fn negotiate(self, other: Self) -> Option<u16> {
         let newest = self.newest.min(other.newest);
         (newest >= self.oldest.max(other.oldest)).then_some(newest)
     }
@@ -27,12 +27,12 @@ impl Speaks {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Frame {
-    /// The first, of the node.
+    /// The first frame, sent by the node.
     Hello {
-        speaks: Speaks,
+        speaks: VersionRange,
         nonce: Bytes,
     },
-    /// The store process shows that it has the secret, and asks for the same.
+    /// The store process proves that it has the secret, and requests the same proof.
     Challenge {
         version: u16,
         nonce: Bytes,
@@ -42,20 +42,20 @@ pub enum Frame {
         proof: Bytes,
     },
     Welcome(Welcome),
-    /// Instead of a challenge or a welcome; the connection closes.
+    /// Sent instead of a challenge or a welcome. The connection then closes.
     Refused {
         why: Refusal,
     },
-    /// Wants an answer within `within_ms` of its arrival; afterwards nobody waits for it.
+    /// A request. The node stops waiting `within_ms` after its arrival.
     Ask {
         id: u64,
         within_ms: u32,
         call: Call,
     },
-    /// In any order; one for each that was asked.
+    /// A response. Each request gets one, in any order.
     Answer {
         id: u64,
-        answered: Answered,
+        answered: Response,
     },
     Ping {},
     Pong {},
@@ -63,9 +63,9 @@ pub enum Frame {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Welcome {
-    /// Every grant of the data that the process serves is at most this, but for those in `LastGrant`.
+    /// An upper bound for all grants on the served data, except those counted in `LastGrant`.
     pub grant: u64,
-    /// Without an answer at a time; the same again of plain calls.
+    /// The limit on calls in flight. It applies separately to urgent and plain calls.
     pub calls_max: u32,
     pub bytes_max: u32,
 }
@@ -73,15 +73,15 @@ pub struct Welcome {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Refusal {
-    /// No version that both speak.
+    /// There is no common protocol version.
     Version,
-    /// The secret is another one.
+    /// The secret does not match.
     Secret,
-    /// As many are connected as may be.
+    /// The connection limit is reached.
     Full,
 }
 
-/// The two traits' calls. `sync` is none of them: what is answered here is durable.
+/// The calls of `Journal` and `Records`. There is no `sync`, because every acknowledged write is durable.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Call {
@@ -109,7 +109,7 @@ pub struct RowKey {
 pub struct RowWrite {
     pub key: RowKey,
     pub stamp: u64,
-    /// Absent: deletes.
+    /// An absent value deletes the row.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub value: Option<Bytes>,
 }
@@ -124,7 +124,7 @@ pub enum Expected {
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Answered {
+pub enum Response {
     Fenced {
         head: u64,
     },
@@ -137,14 +137,14 @@ pub enum Answered {
         head: u64,
         last_batch: Option<Uuid>,
     },
-    /// As many as fit; none: there is none.
+    /// As many blocks as fit. An empty list means that there are no more.
     Blocks {
         blocks: Vec<NumberedBlock>,
     },
     Row {
         row: Option<FoundRow>,
     },
-    /// `more`: there may be others behind the last.
+    /// `more` means that further rows may follow the last one.
     Rows {
         rows: Vec<FoundRow>,
         more: bool,
@@ -165,7 +165,7 @@ pub struct NumberedBlock {
     pub block: Bytes,
 }
 
-/// Table and partition are those that were asked for.
+/// A row without its table and partition, which are those of the request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FoundRow {
     #[serde(default, skip_serializing_if = "Bytes::is_empty")]
@@ -177,7 +177,7 @@ pub struct FoundRow {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Failure {
-    /// It may have happened or not.
+    /// The call may or may not have taken effect.
     Unknown {
         why: String,
     },
@@ -198,9 +198,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn neighbours_speak_the_newest_that_both_know_and_strangers_in_time_do_not_speak() {
-        let speaks = |oldest, newest| Speaks { oldest, newest };
-        assert_eq!(speaks(1, 2).agree(speaks(2, 3)), Some(2));
-        assert_eq!(speaks(1, 2).agree(speaks(3, 4)), None);
+    fn negotiation_picks_the_newest_common_version() {
+        let range = |oldest, newest| VersionRange { oldest, newest };
+        assert_eq!(range(1, 2).negotiate(range(2, 3)), Some(2));
+        assert_eq!(range(1, 2).negotiate(range(3, 4)), None);
     }
 }

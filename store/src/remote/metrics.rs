@@ -1,4 +1,4 @@
-//! What both sides count, through handles that are looked up once.
+//! Metrics of the client and the server. The handles are created once.
 
 use std::sync::OnceLock;
 
@@ -14,9 +14,9 @@ pub struct Metrics {
     pub waiting_bytes: Gauge,
     pub sent_calls: Gauge,
     pub sent_bytes: Gauge,
-    pub away: Gauge,
+    pub unreachable: Gauge,
     pub nodes: Gauge,
-    pub turned_away: Counter,
+    pub rejected_connections: Counter,
     pub served: Counter,
     pub overflowed: Counter,
 }
@@ -45,9 +45,9 @@ pub fn metrics() -> &'static Metrics {
         waiting_bytes: gauge!(description: "Bytes of calls queued for the store process.", "hubbub_store_remote_waiting_bytes"),
         sent_calls: gauge!(description: "Calls in flight to the store process.", "hubbub_store_remote_sent_calls"),
         sent_bytes: gauge!(description: "Bytes of calls in flight to the store process.", "hubbub_store_remote_sent_bytes"),
-        away: gauge!(description: "1 while the store process is unreachable. Posts and uncached reads fail.", "hubbub_store_remote_away"),
+        unreachable: gauge!(description: "1 while the store process is unreachable. Posts and uncached reads fail.", "hubbub_store_remote_away"),
         nodes: gauge!(description: "Nodes connected to this store process.", "hubbub_store_remote_nodes"),
-        turned_away: counter!(
+        rejected_connections: counter!(
             description: "Connections rejected by this store process. Usually a wrong secret.",
             "hubbub_store_remote_turned_away_total"
         ),

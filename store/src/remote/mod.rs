@@ -1,32 +1,32 @@
-//! A store process for many nodes: one process serves its store (the embedded one, as a rule) over TCP, and every node has it
-//! as its `Journal` and `Records`. So a cluster runs without a database; the store process is its single point of failure.
+//! The store process: one process serves a store, usually the embedded one, over TCP, and every node uses it as its `Journal` and
+//! `Records`. A cluster can thus run without a database, with the store process as its single point of failure.
 //!
 //! ```text
-//! client.rs   the traits ──▶ calls        call.rs    pure: between the traits' words and the wire's; what may be asked
-//! core.rs     pure: what waits, what is under way, what becomes of it when the connection goes
-//! line.rs     keeps one connection        greet.rs   version and shared secret   tls.rs   where it is not one machine
-//! server.rs   any store ◀── calls         frame.rs, codec.rs   pure: what stands on the wire
+//! client.rs      the traits as remote calls     call.rs       pure: conversion to and from wire types; validation
+//! core.rs        pure: queued and in-flight calls, and their outcome when the connection is lost
+//! connection.rs  maintains one connection       handshake.rs  version and shared secret     tls.rs  TLS between machines
+//! server.rs      serves any store               frame.rs, codec.rs   pure: the wire format
 //! ```
 //!
-//! Calls are pipelined and answered in any order: whoever needs one to be before another waits for its answer, as with every
-//! backend. Two calls that were under way together may happen either way round, or late, and fencing is what makes that harmless.
+//! Calls are pipelined and complete in any order. As with every backend, a caller that needs an order must await the first response.
+//! Concurrent calls may take effect in either order, or late; fencing makes that harmless.
 //!
-//! Invariant: a write that was sent and not answered is `Unknown`, never taken for one that failed, and never sent again from
-//! here: who asked repeats it identically, and knows what its answer means then. A read is sent again, within its deadline.
+//! Invariant: a write that was sent but got no response is `Unknown`. This module never treats it as failed and never resends it: the
+//! caller retries the identical call and interprets the result. A read is resent until its deadline.
 //!
-//! **Epochs.** The store process gives none. An owner's epoch is `grant << 16 | activation`, and the grant of a slot is in the
-//! table of owners (`cluster::Ring::placement(slot).grant`): from the Raft log where there is a group. `Fenced::Stale { epoch }` of
-//! an owner whose grant is the table's newest means that the data has seen higher ones (a rebuilt group, a restored backup): the
-//! group raises that slot's grant above `epoch >> 16`. A node that is alone without a group takes `Journal::grant`, which is
-//! unlike every other that a process ever had on this data (`../grant.rs`).
+//! **Epochs.** The store process issues none. An owner's epoch is `grant << 16 | activation`, and in a cluster the Raft log puts each
+//! slot's grant in the ownership table (`cluster::Ring::placement(slot).grant`). If the owner with the newest grant gets `Fenced::Stale {
+//! epoch }`, the data has seen higher grants, for example after a cluster rebuild or a restore. The cluster then raises that slot's grant
+//! above `epoch >> 16`. A standalone node uses `Journal::grant`, which is unique among all processes that ever used this data
+//! (`../grant.rs`).
 
 mod call;
 mod client;
 mod codec;
+mod connection;
 mod core;
 mod frame;
-mod greet;
-mod line;
+mod handshake;
 mod metrics;
 mod secret;
 mod server;
@@ -37,9 +37,11 @@ mod tls;
 pub use self::client::{Remote, RemoteConfig};
 pub use self::codec::{Decoder, FrameError, encode};
 pub use self::core::Limits;
-pub use self::frame::{Answered, Call, Expected, Failure, FoundRow, Frame, NumberedBlock, Refusal, RowKey, RowWrite, Speaks, Welcome};
+pub use self::frame::{
+    Call, Expected, Failure, FoundRow, Frame, NumberedBlock, Refusal, Response, RowKey, RowWrite, VersionRange, Welcome,
+};
 pub use self::secret::{SECRET_BYTES_MIN, Secret};
 #[doc(hidden)]
 pub use self::server::check;
 pub use self::server::{Server, ServerConfig};
-pub use self::tls::{Door, is_loopback};
+pub use self::tls::{Acceptor, is_loopback};

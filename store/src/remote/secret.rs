@@ -1,5 +1,5 @@
-//! What a node and its store process both know, and how each shows the other that it does without saying it: HMAC-SHA-256
-//! (RFC 2104) over two nonces, another text for each side so that no proof can be sent back. Compared in constant time.
+//! The secret that a node and its store process share. Each side proves that it has the secret without sending it, by an HMAC-SHA-256 (RFC
+//! 2104) over two nonces. Each side uses its own label, so a proof cannot be reflected. Proofs are compared in constant time.
 
 use std::io;
 use std::path::Path;
@@ -9,7 +9,7 @@ use bytes::Bytes;
 
 use crate::Error;
 
-/// Shorter ones could be guessed by whoever heard a greeting.
+/// A shorter secret could be brute-forced from a recorded handshake.
 pub const SECRET_BYTES_MIN: usize = 32;
 const SECRET_BYTES_MAX: u64 = 4096;
 pub const NONCE_BYTES: usize = 32;
@@ -17,7 +17,7 @@ pub const NONCE_BYTES: usize = 32;
 #[derive(Clone)]
 pub struct Secret(hmac::Key);
 
-/// Who shows it.
+/// The side that presents a proof.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Side {
     Node,
@@ -34,7 +34,7 @@ impl Secret {
         Ok(Self(hmac::Key::new(hmac::HMAC_SHA256, bytes)))
     }
 
-    /// From a file; line ends at its end do not count.
+    /// Reads the secret from a file, ignoring trailing line endings.
     pub fn read(file: &Path) -> Result<Self, Error> {
         let failed = |why: String| Error::Unusable(format!("cannot use the secret file {}: {why}", file.display()));
         let length = std::fs::metadata(file).map_err(|error| failed(error.to_string()))?.len();
@@ -49,26 +49,26 @@ impl Secret {
     }
 
     pub fn prove(&self, side: Side, nonces: &Nonces) -> Bytes {
-        Bytes::copy_from_slice(hmac::sign(&self.0, &nonces.text(side)).as_ref())
+        Bytes::copy_from_slice(hmac::sign(&self.0, &nonces.transcript(side)).as_ref())
     }
     pub fn is_proof(&self, side: Side, nonces: &Nonces, proof: &[u8]) -> bool {
-        hmac::verify(&self.0, &nonces.text(side), proof).is_ok()
+        hmac::verify(&self.0, &nonces.transcript(side), proof).is_ok()
     }
 }
 
-/// One greeting's: without both a proof could be one of another greeting.
+/// The nonces of one handshake. Both are needed to prevent the replay of a proof from another handshake.
 pub struct Nonces {
     pub node: Bytes,
     pub store: Bytes,
 }
 
 impl Nonces {
-    fn text(&self, side: Side) -> Vec<u8> {
+    fn transcript(&self, side: Side) -> Vec<u8> {
         let name: &[u8] = match side {
             Side::Node => b"hubbub node",
             Side::Store => b"hubbub store",
         };
-        // Lengths before, so that two different pairs never give one text.
+        // Length prefixes keep the encoding unambiguous.
         [name, &[self.node.len() as u8], &self.node, &[self.store.len() as u8], &self.store].concat()
     }
 }
@@ -88,19 +88,19 @@ mod tests {
     }
 
     #[test]
-    fn a_proof_is_of_one_side_one_greeting_and_one_secret() {
-        let (ours, theirs) = (Secret::new(&[1; 32]).unwrap(), Secret::new(&[2; 32]).unwrap());
-        let proof = ours.prove(Side::Node, &nonces(1, 2));
-        assert!(ours.is_proof(Side::Node, &nonces(1, 2), &proof));
-        assert!(!ours.is_proof(Side::Store, &nonces(1, 2), &proof));
-        assert!(!ours.is_proof(Side::Node, &nonces(1, 3), &proof));
-        assert!(!ours.is_proof(Side::Node, &nonces(3, 2), &proof));
-        assert!(!theirs.is_proof(Side::Node, &nonces(1, 2), &proof));
-        assert!(!ours.is_proof(Side::Node, &nonces(1, 2), &[]));
+    fn a_proof_is_bound_to_side_nonces_and_secret() {
+        let (secret, other_secret) = (Secret::new(&[1; 32]).unwrap(), Secret::new(&[2; 32]).unwrap());
+        let proof = secret.prove(Side::Node, &nonces(1, 2));
+        assert!(secret.is_proof(Side::Node, &nonces(1, 2), &proof));
+        assert!(!secret.is_proof(Side::Store, &nonces(1, 2), &proof));
+        assert!(!secret.is_proof(Side::Node, &nonces(1, 3), &proof));
+        assert!(!secret.is_proof(Side::Node, &nonces(3, 2), &proof));
+        assert!(!other_secret.is_proof(Side::Node, &nonces(1, 2), &proof));
+        assert!(!secret.is_proof(Side::Node, &nonces(1, 2), &[]));
     }
 
     #[test]
-    fn a_short_secret_is_refused_and_a_line_end_is_no_part_of_one() {
+    fn short_secret_is_rejected_and_trailing_newline_is_ignored() {
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join("secret");
         std::fs::write(&file, format!("{}\n", "s".repeat(31))).unwrap();

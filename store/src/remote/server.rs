@@ -1,8 +1,8 @@
-//! The store process's side: serves one `Journal` and `Records` to many nodes at once. Decides nothing about who owns what:
-//! fencing does, in the store behind it.
+//! The server side of the store process. It serves one `Journal` and `Records` to many nodes at once. It knows nothing about ownership,
+//! which fencing in the underlying store enforces.
 //!
-//! Invariant: what is answered is durable, plain writes too. A node that goes on after this process was replaced could not
-//! know which of what it wrote a later `sync` is about.
+//! Invariant: every acknowledged write is durable, plain writes included. A node that outlives a restart of this process could not know
+//! which of its writes a later `sync` covers.
 
 use std::io;
 use std::net::SocketAddr;
@@ -21,27 +21,27 @@ use tokio::time::Instant;
 
 use super::call::Work;
 use super::codec::{Decoder, FrameError, encode};
-use super::frame::{Answered, Call, Failure, Frame, Welcome};
-use super::greet::{GreetError, Stream, meet_node};
-use super::line::CHUNK_BYTES;
+use super::connection::CHUNK_BYTES;
+use super::frame::{Call, Failure, Frame, Response, Welcome};
+use super::handshake::{HandshakeError, Stream, server_handshake};
 use super::metrics::metrics;
 use super::secret::Secret;
-use super::tls::{Door, is_loopback};
+use super::tls::{Acceptor, is_loopback};
 use crate::op::{Done, Op};
 use crate::{Error, Journal, Records};
 
 #[derive(Clone)]
 pub struct ServerConfig {
     pub secret: Secret,
-    /// Needed on an address that is not this machine's alone.
-    pub door: Door,
+    /// Accepts connections. It must have TLS unless the address is a loopback address.
+    pub door: Acceptor,
     pub nodes_max: usize,
-    /// Of one node without an answer, urgent ones and plain ones each.
+    /// The limit on one node's calls in flight. It applies separately to urgent and plain calls.
     pub calls_max: u32,
     pub bytes_max: u32,
-    /// Answers that a node has not read; over it, it is hung up on.
+    /// A node with more unread response bytes than this is disconnected.
     pub answer_bytes_max: usize,
-    /// Nothing was heard from a node for so long: it is hung up on.
+    /// A node that sends nothing for this long is disconnected.
     pub silence: Duration,
 }
 
@@ -49,7 +49,7 @@ impl ServerConfig {
     pub fn new(secret: Secret) -> Self {
         Self {
             secret,
-            door: Door::default(),
+            door: Acceptor::default(),
             nodes_max: 256,
             calls_max: 2_048,
             bytes_max: 16 << 20,
@@ -66,14 +66,14 @@ pub struct Server {
     task: JoinHandle<()>,
 }
 
-const GREET_WITHIN: Duration = Duration::from_secs(5);
-/// Greetings under way at a time; others wait in the kernel.
-const GREETINGS_MAX: usize = 64;
-/// After an accept that failed, for want of files as a rule.
-const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
+/// The limit on concurrent handshakes. Further connections wait in the kernel's backlog.
+const HANDSHAKES_MAX: usize = 64;
+/// The delay after a failed accept, which usually means that file descriptors ran out.
+const ACCEPT_RETRY_DELAY: Duration = Duration::from_millis(100);
 
 impl Server {
-    /// Errors: an address that others can reach, without TLS.
+    /// Errors: the address is reachable from other machines and TLS is not configured.
     pub fn start<S: Journal + Records>(listener: TcpListener, store: Arc<S>, config: ServerConfig) -> Result<Self, Error> {
         let address = listener.local_addr().map_err(|error| Error::Unusable(format!("the listener has no address: {error}")))?;
         if !config.door.has_tls() && !is_loopback(&address.to_string()) {
@@ -81,14 +81,14 @@ impl Server {
             return Err(Error::Unusable(why));
         }
         let (stop, stopped) = oneshot::channel();
-        let house = Arc::new(House { store, nodes: Semaphore::new(config.nodes_max), config });
+        let service = Arc::new(Service { store, node_permits: Semaphore::new(config.nodes_max), config });
         let task = tokio::spawn(async move {
-            let mut talks = JoinSet::new();
+            let mut connections = JoinSet::new();
             tokio::select! {
-                () = accept(listener, house, &mut talks) => {}
+                () = accept(listener, service, &mut connections) => {}
                 _ = stopped => {}
             }
-            talks.shutdown().await;
+            connections.shutdown().await;
         });
         Ok(Self { address, stop: Some(stop), task })
     }
@@ -97,10 +97,10 @@ impl Server {
         self.address
     }
 
-    /// Hangs up on everybody; nobody has the store any more when this returns. What is under way is unknown to them.
+    /// Disconnects all nodes, whose calls in flight get an unknown outcome. When this returns, no task holds the store.
     pub async fn stop(mut self) {
         drop(self.stop.take());
-        // It ends by itself, or it panicked and has nothing any more.
+        // The task either finishes or has panicked, and releases the store in both cases.
         let _ = (&mut self.task).await;
     }
 }
@@ -111,90 +111,91 @@ impl Drop for Server {
     }
 }
 
-struct House<S> {
+struct Service<S> {
     store: Arc<S>,
     config: ServerConfig,
-    nodes: Semaphore,
+    node_permits: Semaphore,
 }
 
-async fn accept<S: Journal + Records>(listener: TcpListener, house: Arc<House<S>>, talks: &mut JoinSet<()>) {
-    let greetings = Arc::new(Semaphore::new(GREETINGS_MAX));
+async fn accept<S: Journal + Records>(listener: TcpListener, service: Arc<Service<S>>, connections: &mut JoinSet<()>) {
+    let handshakes = Arc::new(Semaphore::new(HANDSHAKES_MAX));
     loop {
-        let place = greetings.clone().acquire_owned().await.expect("nobody closes it");
+        let handshake_permit = handshakes.clone().acquire_owned().await.expect("the semaphore is never closed");
         match listener.accept().await {
             Ok((stream, from)) => {
-                let house = house.clone();
-                talks.spawn(async move {
-                    match tokio::time::timeout(GREET_WITHIN, house.greet(stream)).await {
-                        Ok(Ok((decoder, stream, _seat))) => {
-                            drop(place);
-                            house.talk(from, decoder, stream).await;
+                let service = service.clone();
+                connections.spawn(async move {
+                    match tokio::time::timeout(HANDSHAKE_TIMEOUT, service.handshake(stream)).await {
+                        Ok(Ok((decoder, stream, _node_permit))) => {
+                            drop(handshake_permit);
+                            service.serve_node(from, decoder, stream).await;
                         }
-                        // Somebody looked whether it listens.
-                        Ok(Err(GreetError::Broken(error))) => tracing::debug!(%from, %error, "handshake interrupted"),
-                        Ok(Err(error)) => turned_away(from, &error),
-                        Err(_) => turned_away(from, &"handshake timed out"),
+                        // Probably a port probe.
+                        Ok(Err(HandshakeError::Broken(error))) => tracing::debug!(%from, %error, "handshake interrupted"),
+                        Ok(Err(error)) => record_rejection(from, &error),
+                        Err(_) => record_rejection(from, &"handshake timed out"),
                     }
                 });
             }
             Err(error) => {
                 tracing::warn!(%error, "failed to accept a node connection");
-                tokio::time::sleep(ACCEPT_PAUSE).await;
+                tokio::time::sleep(ACCEPT_RETRY_DELAY).await;
             }
         }
-        while talks.try_join_next().is_some() {}
+        while connections.try_join_next().is_some() {}
     }
 }
 
-fn turned_away(from: SocketAddr, why: &dyn std::fmt::Display) {
-    metrics().turned_away.increment(1);
+fn record_rejection(from: SocketAddr, why: &dyn std::fmt::Display) {
+    metrics().rejected_connections.increment(1);
     tracing::warn!(%from, %why, "rejected an unauthenticated connection");
 }
 
-impl<S: Journal + Records> House<S> {
-    /// With the node's place, if there is one.
-    async fn greet(&self, stream: TcpStream) -> Result<(Decoder, Box<dyn Stream>, Option<SemaphorePermit<'_>>), GreetError> {
-        let mut stream = self.config.door.open(stream).await?;
-        let seat = self.nodes.try_acquire().ok();
-        let welcome = seat.as_ref().map(|_| Welcome {
+impl<S: Journal + Records> Service<S> {
+    /// Also returns the node's connection permit, if one was free.
+    async fn handshake(&self, stream: TcpStream) -> Result<(Decoder, Box<dyn Stream>, Option<SemaphorePermit<'_>>), HandshakeError> {
+        let mut stream = self.config.door.accept(stream).await?;
+        let node_permit = self.node_permits.try_acquire().ok();
+        let welcome = node_permit.as_ref().map(|_| Welcome {
             grant: self.store.grant(),
             calls_max: self.config.calls_max,
             bytes_max: self.config.bytes_max,
         });
-        let decoder = meet_node(&mut stream, &self.config.secret, welcome, &*self.store).await?;
-        Ok((decoder, stream, seat))
+        let decoder = server_handshake(&mut stream, &self.config.secret, welcome, &*self.store).await?;
+        Ok((decoder, stream, node_permit))
     }
 
-    async fn talk(&self, from: SocketAddr, decoder: Decoder, stream: Box<dyn Stream>) {
+    async fn serve_node(&self, from: SocketAddr, decoder: Decoder, stream: Box<dyn Stream>) {
         metrics().nodes.increment(1.0);
         let (read, write) = tokio::io::split(stream);
-        let talk = Talk { begun: Instant::now(), heard_ms: AtomicU64::new(0), out: Mutex::default(), wake: Notify::new() };
+        let connection =
+            NodeConnection { started: Instant::now(), last_received_ms: AtomicU64::new(0), out: Mutex::default(), wake: Notify::new() };
         let why = tokio::select! {
-            why = self.hear(&talk, decoder, read) => why,
-            why = talk.speak(write) => why,
-            why = talk.watch(self.config.silence) => why,
+            why = self.read_loop(&connection, decoder, read) => why,
+            why = connection.write_loop(write) => why,
+            why = connection.liveness_loop(self.config.silence) => why,
         };
         metrics().nodes.decrement(1.0);
         tracing::info!(%from, %why, "node disconnected");
     }
 
-    async fn hear(&self, talk: &Talk, mut decoder: Decoder, mut read: ReadHalf<Box<dyn Stream>>) -> io::Error {
-        let (mut bytes, mut under_way) = (vec![0; CHUNK_BYTES], FuturesUnordered::new());
+    async fn read_loop(&self, connection: &NodeConnection, mut decoder: Decoder, mut read: ReadHalf<Box<dyn Stream>>) -> io::Error {
+        let (mut bytes, mut in_flight) = (vec![0; CHUNK_BYTES], FuturesUnordered::new());
         let (mut urgent, mut plain) = (Window::default(), Window::default());
         loop {
             loop {
                 match decoder.frame() {
                     Ok(Some(Frame::Ask { id, within_ms, call })) => {
-                        let (is_plain, of_call) = (call.is_plain(), call.bytes());
+                        let (is_plain, call_bytes) = (call.is_plain(), call.bytes());
                         let window = if is_plain { &mut plain } else { &mut urgent };
-                        let work = match window.take(&self.config, of_call).and_then(|()| call.work()) {
+                        let work = match window.acquire(&self.config, call_bytes).and_then(|()| call.work()) {
                             Ok(work) => work,
-                            Err(error) => return overflowed(error),
+                            Err(error) => return record_overflow(error),
                         };
-                        let answer = self.answer(work, Duration::from_millis(within_ms.into()));
-                        under_way.push(async move { (id, is_plain, of_call, answer.await) });
+                        let response = self.respond(work, Duration::from_millis(within_ms.into()));
+                        in_flight.push(async move { (id, is_plain, call_bytes, response.await) });
                     }
-                    Ok(Some(Frame::Ping {})) => talk.say(&Frame::Pong {}),
+                    Ok(Some(Frame::Ping {})) => connection.send(&Frame::Pong {}),
                     Ok(Some(_)) => return io::Error::other(FrameError::OutOfPlace("frame from the node")),
                     Ok(None) => break,
                     Err(error) => return io::Error::other(error),
@@ -204,39 +205,39 @@ impl<S: Journal + Records> House<S> {
                 count = read.read(&mut bytes) => match count {
                     Ok(0) => return io::ErrorKind::UnexpectedEof.into(),
                     Ok(count) => {
-                        talk.heard();
+                        connection.record_activity();
                         decoder.push(&bytes[..count]);
                     }
                     Err(error) => return error,
                 },
-                Some((id, is_plain, of_call, answered)) = under_way.next() => {
+                Some((id, is_plain, call_bytes, answered)) = in_flight.next() => {
                     let window = if is_plain { &mut plain } else { &mut urgent };
-                    window.give_back(of_call);
+                    window.release(call_bytes);
                     metrics().served.increment(1);
-                    talk.say(&Frame::Answer { id, answered });
-                    if talk.out.lock().len() > self.config.answer_bytes_max {
-                        return overflowed(FrameError::OverWindow);
+                    connection.send(&Frame::Answer { id, answered });
+                    if connection.out.lock().len() > self.config.answer_bytes_max {
+                        return record_overflow(FrameError::OverWindow);
                     }
                 }
             }
         }
     }
 
-    /// Nobody waits after `within`: what has not happened by then need not.
-    async fn answer(&self, work: Work, within: Duration) -> Answered {
-        let answered = tokio::time::timeout(within, self.carry_out(work)).await;
-        let answered = answered.unwrap_or_else(|_| Err(Error::Unknown("the store was too slow".into())));
-        answered.unwrap_or_else(|error| Answered::Failed(Failure::from(error)))
+    /// The node stops waiting after `timeout`, so unfinished work is abandoned then.
+    async fn respond(&self, work: Work, timeout: Duration) -> Response {
+        let result = tokio::time::timeout(timeout, self.execute(work)).await;
+        let result = result.unwrap_or_else(|_| Err(Error::Unknown("the store was too slow".into())));
+        result.unwrap_or_else(|error| Response::Failed(Failure::from(error)))
     }
 
-    async fn carry_out(&self, work: Work) -> Result<Answered, Error> {
+    async fn execute(&self, work: Work) -> Result<Response, Error> {
         let store = &self.store;
         let done = match work {
-            Work::Read { slot, from, limit } => return store.read(slot, from, limit).await.map(Answered::of_blocks),
-            Work::Get(key) => return store.get(key).await.map(Answered::of_row),
+            Work::Read { slot, from, limit } => return store.read(slot, from, limit).await.map(Response::from_blocks),
+            Work::Get(key) => return store.get(key).await.map(Response::from_row),
             Work::Scan(range) => {
                 let limit = range.limit;
-                return store.scan(range).await.map(|rows| Answered::of_rows(rows, limit));
+                return store.scan(range).await.map(|rows| Response::from_rows(rows, limit));
             }
             Work::Write(Op::Fence { slot, epoch }) => Done::Fenced(store.fence(slot, epoch).await?),
             Work::Write(Op::Append(append)) => Done::Appended(store.append(append).await?),
@@ -257,12 +258,12 @@ impl<S: Journal + Records> House<S> {
     }
 }
 
-fn overflowed(error: FrameError) -> io::Error {
+fn record_overflow(error: FrameError) -> io::Error {
     metrics().overflowed.increment(1);
     io::Error::other(error)
 }
 
-/// What is under way of one node; it keeps to the same rule (`core.rs`), so more than that is no node.
+/// One node's calls in flight. The client enforces the same limits (`core.rs`), so exceeding them is a protocol violation.
 #[derive(Default)]
 struct Window {
     calls: usize,
@@ -270,41 +271,41 @@ struct Window {
 }
 
 impl Window {
-    fn take(&mut self, config: &ServerConfig, bytes: usize) -> Result<(), FrameError> {
-        let has_room = self.calls < config.calls_max as usize && self.bytes + bytes <= config.bytes_max as usize;
-        if self.calls > 0 && !has_room {
+    fn acquire(&mut self, config: &ServerConfig, bytes: usize) -> Result<(), FrameError> {
+        let has_capacity = self.calls < config.calls_max as usize && self.bytes + bytes <= config.bytes_max as usize;
+        if self.calls > 0 && !has_capacity {
             return Err(FrameError::OverWindow);
         }
         self.calls += 1;
         self.bytes += bytes;
         Ok(())
     }
-    fn give_back(&mut self, bytes: usize) {
+    fn release(&mut self, bytes: usize) {
         self.calls -= 1;
         self.bytes -= bytes;
     }
 }
 
-/// One connection, as its halves share it.
-struct Talk {
-    begun: Instant,
-    heard_ms: AtomicU64,
-    /// Encoded, and not written yet.
+/// The state that a connection's read and write loops share.
+struct NodeConnection {
+    started: Instant,
+    last_received_ms: AtomicU64,
+    /// Encoded frames that are not yet written.
     out: Mutex<Vec<u8>>,
     wake: Notify,
 }
 
-impl Talk {
-    fn heard(&self) {
-        self.heard_ms.store(self.begun.elapsed().as_millis() as u64, Ordering::Relaxed);
+impl NodeConnection {
+    fn record_activity(&self) {
+        self.last_received_ms.store(self.started.elapsed().as_millis() as u64, Ordering::Relaxed);
     }
 
-    fn say(&self, frame: &Frame) {
+    fn send(&self, frame: &Frame) {
         encode(frame, &mut self.out.lock());
         self.wake.notify_one();
     }
 
-    async fn speak(&self, mut write: WriteHalf<Box<dyn Stream>>) -> io::Error {
+    async fn write_loop(&self, mut write: WriteHalf<Box<dyn Stream>>) -> io::Error {
         let mut bytes = Vec::new();
         loop {
             std::mem::swap(&mut *self.out.lock(), &mut bytes);
@@ -321,19 +322,19 @@ impl Talk {
         }
     }
 
-    async fn watch(&self, silence: Duration) -> io::Error {
-        let mut every = tokio::time::interval((silence / 4).max(Duration::from_millis(10)));
+    async fn liveness_loop(&self, silence: Duration) -> io::Error {
+        let mut ticks = tokio::time::interval((silence / 4).max(Duration::from_millis(10)));
         loop {
-            every.tick().await;
-            let heard = Duration::from_millis(self.heard_ms.load(Ordering::Relaxed));
-            if self.begun.elapsed().saturating_sub(heard) >= silence {
+            ticks.tick().await;
+            let last_received = Duration::from_millis(self.last_received_ms.load(Ordering::Relaxed));
+            if self.started.elapsed().saturating_sub(last_received) >= silence {
                 return io::Error::new(io::ErrorKind::TimedOut, "connection timed out");
             }
         }
     }
 }
 
-/// Carries out what a node put on the wire, if it may be: for whoever feeds it noise (`tests/fuzz`).
+/// Validates a call from the wire and applies it if it is a write. For fuzzing (`tests/fuzz`).
 #[doc(hidden)]
 pub fn check(call: Call, store: &crate::SimStore) {
     if let Ok(Work::Write(op)) = call.work() {

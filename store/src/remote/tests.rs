@@ -1,4 +1,4 @@
-//! Who is no node, or breaks the rules of the wire, met by a server: hung up on, and nobody else notices.
+//! The server disconnects unauthenticated clients and protocol violators, without affecting other nodes.
 
 use std::io;
 use std::sync::Arc;
@@ -11,8 +11,8 @@ use tokio::io::AsyncReadExt;
 use tokio::net::{TcpListener, TcpStream};
 use uuid::Uuid;
 
-use super::frame::{Answered, Call, Expected, Frame, Refusal, RowKey, RowWrite, Speaks};
-use super::greet::{meet_store, say};
+use super::frame::{Call, Expected, Frame, Refusal, Response, RowKey, RowWrite, VersionRange};
+use super::handshake::{client_handshake, write_frame};
 use super::secret::nonce;
 use super::{Decoder, Secret, Server, ServerConfig};
 use crate::SimStore;
@@ -27,30 +27,30 @@ async fn serve(store: Arc<SimStore>, change: impl FnOnce(&mut ServerConfig)) -> 
     Server::start(TcpListener::bind("127.0.0.1:0").await.unwrap(), store, config).unwrap()
 }
 
-/// Frames by hand, instead of a node.
-struct Raw {
+/// A client that sends hand-built frames.
+struct RawClient {
     stream: TcpStream,
     decoder: Decoder,
 }
 
-impl Raw {
+impl RawClient {
     async fn connect(server: &Server) -> Self {
         Self { stream: TcpStream::connect(server.address()).await.unwrap(), decoder: Decoder::default() }
     }
-    async fn greeted(server: &Server) -> Self {
+    async fn authenticated(server: &Server) -> Self {
         let mut raw = Self::connect(server).await;
-        raw.decoder = meet_store(&mut raw.stream, &secret()).await.unwrap().1;
+        raw.decoder = client_handshake(&mut raw.stream, &secret()).await.unwrap().1;
         raw
     }
-    async fn say(&mut self, frame: Frame) {
-        // It may have hung up already: what is read says so.
-        let _ = say(&mut self.stream, &frame).await;
+    async fn send(&mut self, frame: Frame) {
+        // The server may have disconnected already, which the next read shows.
+        let _ = write_frame(&mut self.stream, &frame).await;
     }
-    async fn ask(&mut self, id: u64, call: Call) {
-        self.say(Frame::Ask { id, within_ms: 10_000, call }).await;
+    async fn request(&mut self, id: u64, call: Call) {
+        self.send(Frame::Ask { id, within_ms: 10_000, call }).await;
     }
-    /// `None`: it hung up.
-    async fn hear(&mut self) -> Option<Frame> {
+    /// Returns `None` if the server disconnected.
+    async fn receive(&mut self) -> Option<Frame> {
         let mut bytes = [0; 4096];
         loop {
             if let Some(frame) = self.decoder.frame().unwrap() {
@@ -71,15 +71,15 @@ fn get() -> Call {
 }
 
 #[tokio::test]
-async fn whoever_does_not_have_the_secret_is_told_so_and_nothing_else() {
+async fn a_client_without_the_secret_is_rejected() {
     let server = serve(Arc::default(), |_| {}).await;
-    let mut raw = Raw::connect(&server).await;
-    raw.say(Frame::Hello { speaks: Speaks::OURS, nonce: nonce().unwrap() }).await;
-    let Some(Frame::Challenge { proof, .. }) = raw.hear().await else { panic!("no challenge") };
-    // The store process's own proof is not the node's.
-    raw.say(Frame::Proof { proof }).await;
-    assert_eq!(raw.hear().await, Some(Frame::Refused { why: Refusal::Secret }));
-    assert_eq!(raw.hear().await, None);
+    let mut raw = RawClient::connect(&server).await;
+    raw.send(Frame::Hello { speaks: VersionRange::SUPPORTED, nonce: nonce().unwrap() }).await;
+    let Some(Frame::Challenge { proof, .. }) = raw.receive().await else { panic!("no challenge") };
+    // A reflected proof must be rejected.
+    raw.send(Frame::Proof { proof }).await;
+    assert_eq!(raw.receive().await, Some(Frame::Refused { why: Refusal::Secret }));
+    assert_eq!(raw.receive().await, None);
 }
 
 #[tokio::test]
@@ -87,9 +87,9 @@ async fn an_older_node_connects_until_the_feature_level_rises() {
     let store = Arc::<crate::SimStore>::default();
     let server = serve(store.clone(), |_| {}).await;
     let hello = async || {
-        let mut raw = Raw::connect(&server).await;
-        raw.say(Frame::Hello { speaks: Speaks { oldest: 1, newest: 1 }, nonce: nonce().unwrap() }).await;
-        raw.hear().await
+        let mut raw = RawClient::connect(&server).await;
+        raw.send(Frame::Hello { speaks: VersionRange { oldest: 1, newest: 1 }, nonce: nonce().unwrap() }).await;
+        raw.receive().await
     };
     assert!(matches!(hello().await, Some(Frame::Challenge { version: 1, .. })));
     crate::level::raise(&*store, schema::level::FeatureLevel::WORKSPACES).await.unwrap();
@@ -97,50 +97,50 @@ async fn an_older_node_connects_until_the_feature_level_rises() {
 }
 
 #[tokio::test]
-async fn a_call_before_the_greeting_is_hung_up_on() {
+async fn a_call_before_the_handshake_closes_the_connection() {
     let server = serve(Arc::default(), |_| {}).await;
-    let mut raw = Raw::connect(&server).await;
-    raw.ask(1, get()).await;
-    assert_eq!(raw.hear().await, None);
+    let mut raw = RawClient::connect(&server).await;
+    raw.request(1, get()).await;
+    assert_eq!(raw.receive().await, None);
 }
 
 #[tokio::test]
-async fn a_node_that_is_too_far_in_time_is_told_so() {
+async fn an_incompatible_version_is_rejected() {
     let server = serve(Arc::default(), |_| {}).await;
-    let mut raw = Raw::connect(&server).await;
-    raw.say(Frame::Hello { speaks: Speaks { oldest: 900, newest: 901 }, nonce: nonce().unwrap() }).await;
-    assert_eq!(raw.hear().await, Some(Frame::Refused { why: Refusal::Version }));
+    let mut raw = RawClient::connect(&server).await;
+    raw.send(Frame::Hello { speaks: VersionRange { oldest: 900, newest: 901 }, nonce: nonce().unwrap() }).await;
+    assert_eq!(raw.receive().await, Some(Frame::Refused { why: Refusal::Version }));
 }
 
 #[tokio::test]
-async fn one_node_more_than_may_connect_is_turned_away_until_another_goes() {
+async fn connection_limit_rejects_nodes_until_one_disconnects() {
     let server = serve(Arc::default(), |config| config.nodes_max = 1).await;
-    let first = Raw::greeted(&server).await;
-    let mut second = Raw::connect(&server).await;
-    assert!(meet_store(&mut second.stream, &secret()).await.is_err());
+    let first = RawClient::authenticated(&server).await;
+    let mut second = RawClient::connect(&server).await;
+    assert!(client_handshake(&mut second.stream, &secret()).await.is_err());
     drop(first);
-    while meet_store(&mut Raw::connect(&server).await.stream, &secret()).await.is_err() {}
+    while client_handshake(&mut RawClient::connect(&server).await.stream, &secret()).await.is_err() {}
 }
 
 #[tokio::test]
-async fn a_node_with_more_under_way_than_it_may_is_hung_up_on() {
+async fn a_node_that_exceeds_its_window_is_disconnected() {
     let store = Arc::new(SimStore::default());
     store.stall_reads(true);
     let server = serve(store, |config| config.calls_max = 2).await;
-    let mut raw = Raw::greeted(&server).await;
+    let mut raw = RawClient::authenticated(&server).await;
     for id in 0..2 {
-        raw.ask(id, get()).await;
+        raw.request(id, get()).await;
     }
-    raw.say(Frame::Ping {}).await;
-    assert_eq!(raw.hear().await, Some(Frame::Pong {}));
-    raw.ask(2, get()).await;
-    assert_eq!(raw.hear().await, None);
+    raw.send(Frame::Ping {}).await;
+    assert_eq!(raw.receive().await, Some(Frame::Pong {}));
+    raw.request(2, get()).await;
+    assert_eq!(raw.receive().await, None);
 }
 
 #[tokio::test]
-async fn what_no_caller_of_the_traits_may_ask_is_hung_up_on_and_others_go_on() {
+async fn invalid_calls_disconnect_only_their_sender() {
     let server = serve(Arc::default(), |_| {}).await;
-    let mut other = Raw::greeted(&server).await;
+    let mut other = RawClient::authenticated(&server).await;
     let (slot, batch, value) = (SlotId(1), Uuid::nil(), Bytes::new());
     let key = |table: u8| RowKey { table, partition: Bytes::new(), sort: Bytes::new() };
     let long = RowKey { partition: Bytes::from(vec![0; crate::op::KEY_BYTES_MAX + 1]), ..key(Table::Members as u8) };
@@ -157,18 +157,18 @@ async fn what_no_caller_of_the_traits_may_ask_is_hung_up_on_and_others_go_on() {
         write(long),
         Call::Get { key: key(0) },
     ] {
-        let mut raw = Raw::greeted(&server).await;
-        let said = format!("{call:?}");
-        raw.ask(1, call).await;
-        assert_eq!(raw.hear().await, None, "{said:.100}");
-        other.ask(1, get()).await;
-        assert_eq!(other.hear().await, Some(Frame::Answer { id: 1, answered: Answered::Row { row: None } }));
+        let mut raw = RawClient::authenticated(&server).await;
+        let description = format!("{call:?}");
+        raw.request(1, call).await;
+        assert_eq!(raw.receive().await, None, "{description:.100}");
+        other.request(1, get()).await;
+        assert_eq!(other.receive().await, Some(Frame::Answer { id: 1, answered: Response::Row { row: None } }));
     }
 }
 
 #[tokio::test]
-async fn a_node_that_says_nothing_is_hung_up_on() {
+async fn a_silent_node_is_disconnected() {
     let server = serve(Arc::default(), |config| config.silence = std::time::Duration::from_millis(100)).await;
-    let mut raw = Raw::greeted(&server).await;
-    assert_eq!(raw.hear().await, None);
+    let mut raw = RawClient::authenticated(&server).await;
+    assert_eq!(raw.receive().await, None);
 }

@@ -1,5 +1,5 @@
-//! TLS 1.3 between a node and its store process where they are not on one machine: the store process shows a certificate
-//! that the node's own file vouches for. Who the node is, the greeting says.
+//! TLS 1.3 between a node and a store process on different machines. The node verifies the store process's certificate against its CA file.
+//! The node itself authenticates in the handshake.
 
 use std::io;
 use std::net::IpAddr;
@@ -13,10 +13,10 @@ use rustls_pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use tokio::net::TcpStream;
 use tokio_rustls::{TlsAcceptor, TlsConnector};
 
-use super::greet::Stream;
+use super::handshake::Stream;
 use crate::Error;
 
-/// Whether this "host:port" can be reached from this machine alone.
+/// Returns whether this "host:port" is reachable only from this machine.
 pub fn is_loopback(address: &str) -> bool {
     let host = host(address);
     host == "localhost" || host.parse().is_ok_and(|ip: IpAddr| ip.is_loopback())
@@ -27,16 +27,15 @@ fn host(address: &str) -> &str {
     host.trim_start_matches('[').trim_end_matches(']')
 }
 
-/// How a node dials.
+/// Opens a node's connections to the store process.
 #[derive(Clone)]
-pub struct Dial {
+pub struct Dialer {
     address: String,
     tls: Option<(TlsConnector, ServerName<'static>)>,
 }
 
-impl Dial {
-    /// `authority`: a PEM file of whoever signed the store process's certificate, or of that itself. Errors: without one where
-    /// others could listen.
+impl Dialer {
+    /// `authority` is a PEM file with the store process's certificate or its CA. Errors: it is missing for a non-loopback address.
     pub fn new(address: &str, authority: Option<&Path>) -> Result<Self, Error> {
         let Some(authority) = authority else {
             if !is_loopback(address) {
@@ -70,12 +69,12 @@ impl Dial {
     }
 }
 
-/// How a store process lets in.
+/// Accepts the store process's connections, with TLS if it is configured.
 #[derive(Clone, Default)]
-pub struct Door(Option<TlsAcceptor>);
+pub struct Acceptor(Option<TlsAcceptor>);
 
-impl Door {
-    /// PEM files.
+impl Acceptor {
+    /// `chain` and `key` are PEM files.
     pub fn new(chain: &Path, key: &Path) -> Result<Self, Error> {
         let private = PrivateKeyDer::from_pem_file(key).map_err(|error| unusable(key, &error))?;
         let config = ServerConfig::builder_with_provider(Arc::new(default_provider()))
@@ -91,7 +90,7 @@ impl Door {
         self.0.is_some()
     }
 
-    pub async fn open(&self, stream: TcpStream) -> io::Result<Box<dyn Stream>> {
+    pub async fn accept(&self, stream: TcpStream) -> io::Result<Box<dyn Stream>> {
         stream.set_nodelay(true)?;
         Ok(match &self.0 {
             Some(acceptor) => Box::new(acceptor.accept(stream).await?),
@@ -118,13 +117,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_this_machine_is_talked_to_in_the_clear() {
-        for near in ["127.0.0.1:7700", "127.9.9.9:1", "[::1]:7700", "localhost:7700"] {
-            assert!(is_loopback(near) && Dial::new(near, None).is_ok(), "{near}");
+    fn plaintext_is_allowed_only_on_loopback() {
+        for local in ["127.0.0.1:7700", "127.9.9.9:1", "[::1]:7700", "localhost:7700"] {
+            assert!(is_loopback(local) && Dialer::new(local, None).is_ok(), "{local}");
         }
-        for far in ["10.0.0.1:7700", "store.example:7700", "[2001:db8::1]:7700", "localhost.example:1", "0.0.0.0:1"] {
-            assert!(!is_loopback(far), "{far}");
-            let refused = Dial::new(far, None).err().unwrap().to_string();
+        for remote in ["10.0.0.1:7700", "store.example:7700", "[2001:db8::1]:7700", "localhost.example:1", "0.0.0.0:1"] {
+            assert!(!is_loopback(remote), "{remote}");
+            let refused = Dialer::new(remote, None).err().unwrap().to_string();
             assert!(refused.ends_with("set store.tls_ca to its CA certificate"), "{refused}");
         }
     }

@@ -1,5 +1,5 @@
-//! Pure. A store as a value: the same rules as every backend, and the faults of a network and a power cut on demand. The
-//! world outside says which fault each call meets, when a held call lands, what time it is: nothing here is random.
+//! Pure. A store as a value, with the same rules as every backend, and with network faults and power cuts on demand. The caller chooses
+//! each call's fault, when a held call takes effect, and the time. Nothing here is random.
 
 use std::collections::BTreeMap;
 
@@ -12,38 +12,38 @@ use crate::ledger::Ledger;
 use crate::op::{Done, Op};
 use crate::{Append, Appended, Error, Expect, Put, Range, Row, StoredBlock};
 
-/// What befalls one writing call.
+/// The fault injected into one write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Fault {
     None,
-    /// Refused as if the disk were full.
+    /// Rejected as if the disk were full.
     ReadOnly,
-    /// Never carried out; the caller cannot know.
+    /// Never executed; the caller gets `Unknown`.
     Never,
-    /// Carried out; the caller cannot know.
+    /// Executed, but the caller gets `Unknown`.
     AnswerLost,
-    /// Held; the caller cannot know, and it may be carried out at any later time, or never.
+    /// Held, and the caller gets `Unknown`. It may be executed at any later time, or never.
     Late,
-    /// Held, and the caller waits: carried out and answered when it is released.
+    /// Held while the caller waits. It is executed and completed when it is released.
     Slow,
 }
 
-/// Names a held call.
+/// Identifies a held call.
 pub type Ticket = u64;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome {
     Answered(Result<Done, Error>),
-    /// Of a `Fault::Slow`: the answer is what `release` returns.
+    /// The outcome of `Fault::Slow`. `release` returns the call's result.
     Waiting(Ticket),
 }
 
-/// Journal and conditional writes are durable at once; plain rows (stamped, max) with the next `Sync`, as the contract has it.
+/// Journal and conditional writes are durable immediately, and plain rows (stamped, max) after the next `Sync`, as the contract says.
 #[derive(Clone, Debug)]
 pub struct SimCore {
     slots: BTreeMap<SlotId, Slot>,
     rows: BTreeMap<Key, Cell>,
-    /// What a power cut leaves for certain.
+    /// The rows that are certain to survive a power cut.
     synced: BTreeMap<Key, Cell>,
     /// Plain writes since the last sync, in order: any part of them may survive.
     unsynced: Vec<(Key, Cell)>,
@@ -81,11 +81,11 @@ impl SimCore {
         }
         let unknown = || Outcome::Answered(Err(Error::Unknown("the store did not answer in time".into())));
         match fault {
-            Fault::None => Outcome::Answered(Ok(self.carry_out(op))),
+            Fault::None => Outcome::Answered(Ok(self.execute(op))),
             Fault::ReadOnly => Outcome::Answered(Err(Error::ReadOnly("the disk is nearly full".into()))),
             Fault::Never => unknown(),
             Fault::AnswerLost => {
-                self.carry_out(op);
+                self.execute(op);
                 unknown()
             }
             Fault::Late => {
@@ -96,18 +96,18 @@ impl SimCore {
         }
     }
 
-    /// Calls that may still be carried out, oldest first.
+    /// Calls that may still be executed, oldest first.
     pub fn held(&self) -> impl Iterator<Item = (Ticket, &Op)> {
         self.held.iter().map(|(ticket, op)| (*ticket, op))
     }
 
-    /// Carries a held call out, now. `None`: there is none of this name (any more).
+    /// Executes a held call. Returns `None` if no call is held under this ticket.
     pub fn release(&mut self, ticket: Ticket) -> Option<Done> {
         let op = self.held.remove(&ticket)?;
-        Some(self.carry_out(op))
+        Some(self.execute(op))
     }
 
-    /// A held call never lands.
+    /// Discards a held call.
     pub fn forget(&mut self, ticket: Ticket) -> Option<Op> {
         self.held.remove(&ticket)
     }
@@ -120,13 +120,13 @@ impl SimCore {
         self.grant
     }
 
-    /// A process starts on this data again; nothing is lost by that.
+    /// Simulates a process restart without data loss.
     pub fn restart(&mut self) {
         self.grant += 1;
     }
 
-    /// A power cut, and a start: of the plain writes since the last sync only those survive that `survives` keeps, whatever
-    /// their order was. Held calls stay held: they were on their way, not in the store.
+    /// Simulates a power cut and a restart. Of the plain writes since the last sync, only those that `survives` selects remain, regardless
+    /// of their order. Held calls stay held, because they were still in the network.
     pub fn crash(&mut self, mut survives: impl FnMut(&Key) -> bool) {
         for (key, cell) in std::mem::take(&mut self.unsynced) {
             if survives(&key) {
@@ -167,7 +167,7 @@ impl SimCore {
         self.tickets
     }
 
-    fn carry_out(&mut self, op: Op) -> Done {
+    fn execute(&mut self, op: Op) -> Done {
         match op {
             Op::Fence { slot, epoch } => return Done::Fenced(self.slots.entry(slot).or_default().ledger.fence(epoch)),
             Op::Append(append) => return Done::Appended(self.append(append)),
@@ -176,13 +176,13 @@ impl SimCore {
             Op::PutMany(writes) => {
                 for write in writes {
                     if cell::stamped_wins(self.rows.get(&write.key), write.stamp, write.value.is_none()) {
-                        self.plain(write.key, Cell { stamp: write.stamp, value: write.value });
+                        self.write_plain(write.key, Cell { stamp: write.stamp, value: write.value });
                     }
                 }
             }
             Op::PutMax { key, value, stamp } => {
                 if cell::max_wins(self.rows.get(&key), stamp) {
-                    self.plain(key, Cell { stamp, value: Some(value) });
+                    self.write_plain(key, Cell { stamp, value: Some(value) });
                 }
             }
             Op::Delete(key) => {
@@ -227,13 +227,13 @@ impl SimCore {
         self.synced.extend(std::mem::take(&mut self.unsynced));
     }
 
-    fn plain(&mut self, key: Key, cell: Cell) {
+    fn write_plain(&mut self, key: Key, cell: Cell) {
         self.unsynced.push((key.clone(), cell.clone()));
         self.rows.insert(key, cell);
     }
 }
 
-/// A write that survived, over what was synced: the modes' rules hold for what a disk kept, too.
+/// Merges a surviving write into the synced rows, by the same stamp rule as a normal write.
 fn merge(rows: &mut BTreeMap<Key, Cell>, key: Key, cell: Cell) {
     if cell::stamped_wins(rows.get(&key), cell.stamp, cell.value.is_none()) {
         rows.insert(key, cell);

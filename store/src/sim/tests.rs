@@ -1,4 +1,4 @@
-//! What the simulated faults do. That the store itself keeps its promises is the conformance suite's matter.
+//! Tests of the simulated faults. The conformance suite covers the store's normal behaviour.
 
 use bytes::Bytes;
 use schema::SlotId;
@@ -31,19 +31,19 @@ fn is_unknown(outcome: &Outcome) -> bool {
 }
 
 #[test]
-fn a_lost_answer_was_carried_out_and_a_repeat_says_so() {
+fn append_with_a_lost_response_is_detected_by_its_retry() {
     let mut core = fenced();
     assert!(is_unknown(&core.apply(append(0, 1), Fault::AnswerLost)));
     assert_eq!(core.read(SLOT, 1, 10).len(), 1);
-    let mine = Some(Uuid::from_u128(1));
+    let own_batch = Some(Uuid::from_u128(1));
     assert_eq!(
         core.apply(append(0, 1), Fault::None),
-        Outcome::Answered(Ok(Done::Appended(Appended::Moved { epoch: 7, head: 1, last_batch: mine })))
+        Outcome::Answered(Ok(Done::Appended(Appended::Moved { epoch: 7, head: 1, last_batch: own_batch })))
     );
 }
 
 #[test]
-fn a_late_append_lands_when_released_unless_the_slot_was_fenced() {
+fn a_late_append_commits_on_release_unless_fenced() {
     let mut core = fenced();
     assert!(is_unknown(&core.apply(append(0, 1), Fault::Late)));
     assert!(core.read(SLOT, 1, 10).is_empty());
@@ -57,7 +57,7 @@ fn a_late_append_lands_when_released_unless_the_slot_was_fenced() {
 }
 
 #[test]
-fn what_never_or_read_only_met_is_not_there() {
+fn dropped_and_read_only_appends_write_nothing() {
     let mut core = fenced();
     assert!(is_unknown(&core.apply(append(0, 1), Fault::Never)));
     assert!(matches!(core.apply(append(0, 1), Fault::ReadOnly), Outcome::Answered(Err(Error::ReadOnly(_)))));
@@ -65,31 +65,31 @@ fn what_never_or_read_only_met_is_not_there() {
 }
 
 #[test]
-fn a_slow_call_is_answered_when_released() {
+fn a_slow_call_completes_when_released() {
     let mut core = fenced();
-    let Outcome::Waiting(ticket) = core.apply(append(0, 1), Fault::Slow) else { panic!("it was answered at once") };
+    let Outcome::Waiting(ticket) = core.apply(append(0, 1), Fault::Slow) else { panic!("the call completed immediately") };
     assert!(core.read(SLOT, 1, 10).is_empty());
     assert_eq!(core.release(ticket), Some(Done::Appended(Appended::Applied)));
 }
 
 #[test]
-fn a_crash_keeps_the_journal_and_what_was_synced() {
+fn a_crash_keeps_the_journal_and_synced_rows() {
     let mut core = fenced();
     core.apply(append(0, 1), Fault::None);
     core.apply(draft(1, "synced"), Fault::None);
     core.apply(Op::Sync, Fault::None);
     core.apply(draft(2, "not synced"), Fault::None);
-    let mut lucky = core.clone();
+    let mut all_survive = core.clone();
     core.crash(|_| false);
     assert_eq!(draft_text(&core).unwrap(), "synced");
     assert_eq!(core.read(SLOT, 1, 10).len(), 1);
     assert_eq!(core.grant(), 2);
-    lucky.crash(|_| true);
-    assert_eq!(draft_text(&lucky).unwrap(), "not synced");
+    all_survive.crash(|_| true);
+    assert_eq!(draft_text(&all_survive).unwrap(), "not synced");
 }
 
 #[tokio::test]
-async fn a_read_fails_as_often_as_it_was_told() {
+async fn fail_reads_fails_the_given_number_of_reads() {
     let store = SimStore::default();
     store.fail_reads(2);
     assert!(matches!(store.read(SLOT, 1, 1).await, Err(Error::Unknown(_))));
@@ -110,6 +110,6 @@ async fn a_caller_waits_until_its_slow_call_is_released() {
     assert_eq!(store.held(), []);
 }
 
-fn poll_once<T>(call: &mut crate::Answer<'_, T>) -> std::task::Poll<T> {
+fn poll_once<T>(call: &mut crate::StoreFuture<'_, T>) -> std::task::Poll<T> {
     call.as_mut().poll(&mut std::task::Context::from_waker(std::task::Waker::noop()))
 }

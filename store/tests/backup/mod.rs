@@ -1,4 +1,4 @@
-//! Backup of a store that is being written to, and what restore makes of it.
+//! Online backup and restore of the embedded store.
 
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
@@ -21,7 +21,7 @@ fn row(number: u64) -> Key {
     Key::new(Table::History, &[b"room"], &[&number.to_be_bytes()])
 }
 
-/// A block, its row, and the watermark above it.
+/// Writes a block, its row and the watermark.
 async fn write(store: &Embedded, number: u64) {
     let block = Bytes::from(format!("block {number}"));
     let append = Append { slot: SLOT, epoch: EPOCH, head: number - 1, batch: Uuid::from_u128(u128::from(number)), block };
@@ -38,7 +38,7 @@ async fn fill(store: &Embedded, blocks: u64) {
     }
 }
 
-/// How many blocks there are, after a look at whether they and what follows from them fit together.
+/// Checks that blocks, rows and watermark are consistent, and returns the number of blocks.
 async fn check(store: &Embedded) -> u64 {
     let blocks = store.read(SLOT, 1, 500).await.unwrap();
     assert!(blocks.iter().zip(1..).all(|(block, number)| block.number == number && block.block == format!("block {number}")));
@@ -50,12 +50,12 @@ async fn check(store: &Embedded) -> u64 {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_backup_during_writes_is_one_moment_of_the_data() {
+async fn a_backup_during_writes_is_consistent() {
     let (data, copies) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let store = Arc::new(open(data.path()).unwrap());
     fill(&store, 50).await;
-    let (writing, until) = (store.clone(), Arc::new(tokio::sync::Notify::new()));
-    let done = until.clone();
+    let (writing, stop) = (store.clone(), Arc::new(tokio::sync::Notify::new()));
+    let done = stop.clone();
     let writer = tokio::spawn(async move {
         let mut number = 51;
         let mut done = std::pin::pin!(done.notified());
@@ -67,7 +67,7 @@ async fn a_backup_during_writes_is_one_moment_of_the_data() {
     for copy in ["1", "2", "3"] {
         store.backup(copies.path().join(copy)).await.unwrap();
     }
-    until.notify_one();
+    stop.notify_one();
     writer.await.unwrap();
     for copy in ["1", "2", "3"] {
         let restored = copies.path().join(format!("restored {copy}"));
@@ -77,7 +77,7 @@ async fn a_backup_during_writes_is_one_moment_of_the_data() {
 }
 
 #[tokio::test]
-async fn a_restored_data_set_is_another_installation_and_goes_on() {
+async fn restored_data_gets_a_new_installation_id_and_stays_usable() {
     let folder = tempfile::tempdir().unwrap();
     let [data, copy, restored] = ["data", "copy", "restored"].map(|name| folder.path().join(name));
     let store = open(&data).unwrap();
@@ -86,7 +86,7 @@ async fn a_restored_data_set_is_another_installation_and_goes_on() {
     fill(&store, 5).await;
     let summary = store.backup(&copy).await.unwrap();
     for folder in [&data, &copy] {
-        assert_eq!(std::fs::metadata(folder).unwrap().permissions().mode() & 0o777, 0o700, "keys lie in it");
+        assert_eq!(std::fs::metadata(folder).unwrap().permissions().mode() & 0o777, 0o700, "the directory holds keys");
     }
     assert!(summary.rows > 10 && summary.bytes > 500, "{summary:?}");
     write(&store, 6).await;
@@ -102,54 +102,56 @@ async fn a_restored_data_set_is_another_installation_and_goes_on() {
 }
 
 #[tokio::test]
-async fn a_damaged_backup_is_refused_and_what_it_left_is_not_opened() {
+async fn a_corrupt_backup_is_rejected_and_its_partial_restore_cannot_open() {
     let folder = tempfile::tempdir().unwrap();
     let copy = folder.path().join("copy");
     let store = open(&folder.path().join("data")).unwrap();
     fill(&store, 20).await;
     store.backup(&copy).await.unwrap();
-    let whole = std::fs::read(copy.join("journal")).unwrap();
-    for (number, at) in [2, whole.len() / 2, whole.len() - 6].into_iter().enumerate() {
-        let mut bytes = whole.clone();
+    let intact = std::fs::read(copy.join("journal")).unwrap();
+    for (number, at) in [2, intact.len() / 2, intact.len() - 6].into_iter().enumerate() {
+        let mut bytes = intact.clone();
         bytes[at] ^= 1;
         std::fs::write(copy.join("journal"), bytes).unwrap();
         let target = folder.path().join(number.to_string());
         assert!(matches!(store::restore(&copy, &target), Err(Error::Corrupt(_))), "byte {at}");
-        let Err(Error::Unusable(sentence)) = open(&target) else { panic!("half a restore was opened") };
-        assert!(sentence.contains("did not finish; empty the directory"), "{sentence}");
+        let Err(Error::Unusable(message)) = open(&target) else { panic!("a partial restore was opened") };
+        assert!(message.contains("did not finish; empty the directory"), "{message}");
     }
-    std::fs::write(copy.join("journal"), &whole[..whole.len() - 1]).unwrap();
+    std::fs::write(copy.join("journal"), &intact[..intact.len() - 1]).unwrap();
     assert!(matches!(store::restore(&copy, folder.path().join("cut")), Err(Error::Corrupt(_))));
 }
 
 #[tokio::test]
-async fn an_unfinished_backup_and_a_used_folder_are_refused() {
+async fn incomplete_backups_and_non_empty_targets_are_rejected() {
     let folder = tempfile::tempdir().unwrap();
     let (data, copy) = (folder.path().join("data"), folder.path().join("copy"));
     let store = open(&data).unwrap();
     fill(&store, 1).await;
     store.backup(&copy).await.unwrap();
-    let Err(Error::Unusable(sentence)) = store.backup(&copy).await else { panic!("it was written over") };
-    assert!(sentence.contains("is not empty; back up into a new directory"), "{sentence}");
-    let Err(Error::Unusable(sentence)) = store::restore(&copy, &data) else { panic!("it was written over") };
-    assert!(sentence.contains("is not empty; restore into a new directory"), "{sentence}");
+    let Err(Error::Unusable(message)) = store.backup(&copy).await else { panic!("the backup was overwritten") };
+    assert!(message.contains("is not empty; back up into a new directory"), "{message}");
+    let Err(Error::Unusable(message)) = store::restore(&copy, &data) else { panic!("the data was overwritten") };
+    assert!(message.contains("is not empty; restore into a new directory"), "{message}");
     std::fs::remove_file(copy.join("manifest")).unwrap();
-    let Err(Error::Unusable(sentence)) = store::restore(&copy, folder.path().join("new")) else { panic!("it was restored") };
-    assert!(sentence.contains("is not a complete backup"), "{sentence}");
+    let Err(Error::Unusable(message)) = store::restore(&copy, folder.path().join("new")) else {
+        panic!("an incomplete backup was restored")
+    };
+    assert!(message.contains("is not a complete backup"), "{message}");
 }
 
-/// The backup is caught between two rows, by the look at its disk.
+/// The free-space probe pauses the backup between two rows.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn closing_the_store_gives_up_a_backup_and_a_second_one_has_to_wait() {
+async fn a_running_backup_rejects_a_second_and_is_cancelled_by_close() {
     let folder = tempfile::tempdir().unwrap();
     let (data, copy) = (folder.path().join("data"), folder.path().join("copy"));
-    let (looked, looks) = std::sync::mpsc::channel();
-    let (go_on, may_go_on) = std::sync::mpsc::channel::<()>();
-    let (target, may_go_on) = (copy.clone(), std::sync::Mutex::new(may_go_on));
+    let (paused, on_paused) = std::sync::mpsc::channel();
+    let (resume, on_resume) = std::sync::mpsc::channel::<()>();
+    let (target, on_resume) = (copy.clone(), std::sync::Mutex::new(on_resume));
     let free_bytes = Box::new(move |path: &Path| {
         if path == target {
-            looked.send(()).unwrap();
-            may_go_on.lock().unwrap().recv().expect_err("the test lets go of its end");
+            paused.send(()).unwrap();
+            on_resume.lock().unwrap().recv().expect_err("the test drops the sender");
         }
         Ok(1 << 40)
     });
@@ -158,11 +160,11 @@ async fn closing_the_store_gives_up_a_backup_and_a_second_one_has_to_wait() {
     fill(&store, 5).await;
     let (backing_up, to) = (store.clone(), copy.clone());
     let backup = tokio::spawn(async move { backing_up.backup(to).await });
-    looks.recv().unwrap();
+    on_paused.recv().unwrap();
     let second = store.backup(folder.path().join("other")).await;
     assert_eq!(second, Err(Error::Unusable("a backup is already running; wait for it to finish".into())));
     store.close();
-    drop(go_on);
+    drop(resume);
     assert_eq!(backup.await.unwrap(), Err(Error::Unusable("the store was closed before the backup finished".into())));
     assert_eq!(std::fs::read_dir(&copy).unwrap().count(), 0, "an unfinished backup was left");
     assert!(matches!(store.sync().await, Err(Error::Unusable(_))));

@@ -1,4 +1,4 @@
-//! Every backend against the one suite.
+//! Runs the conformance suite on every backend that needs no external service.
 
 use std::future::Future;
 use std::sync::{Arc, LazyLock};
@@ -32,11 +32,11 @@ impl OnDisk {
 impl Subject for OnDisk {
     type Store = Embedded;
     fn store(&self) -> Arc<Embedded> {
-        self.store.clone().expect("it is open")
+        self.store.clone().expect("the store is open")
     }
     fn reopen(&mut self) {
         let closed = self.store.take().and_then(Arc::into_inner);
-        drop(closed.expect("nobody else holds the store"));
+        drop(closed.expect("no other reference to the store exists"));
         self.store = Some(open(&self.folder));
     }
 }
@@ -48,44 +48,44 @@ impl Subject for Simulated {
     fn store(&self) -> Arc<SimStore> {
         self.0.clone()
     }
-    /// The hardest restart that the contract allows.
+    /// Simulates the worst restart that the contract allows.
     fn reopen(&mut self) {
         self.0.with(|core| core.crash(|_| false));
     }
 }
 
-/// Another store behind a store process of its own, met over a socket.
+/// Another subject, served by its own store process over a socket.
 struct Served<S: Subject> {
-    behind: S,
+    inner: S,
     process: Option<(Server, Arc<Remote>)>,
 }
 
-/// Of the store processes and the nodes' lines: promises come with runtimes that end before those.
+/// Runs the servers and client connections, which outlive each check's own runtime.
 static RUNTIME: LazyLock<Runtime> = LazyLock::new(|| Runtime::new().expect("a runtime starts"));
 
-fn wait<T>(future: impl Future<Output = T>) -> T {
+fn block_on<T>(future: impl Future<Output = T>) -> T {
     tokio::task::block_in_place(|| RUNTIME.block_on(future))
 }
 
 impl<S: Subject> Served<S> {
-    fn new(behind: S) -> Self {
-        let mut served = Self { behind, process: None };
+    fn new(inner: S) -> Self {
+        let mut served = Self { inner, process: None };
         served.start();
         served
     }
     fn start(&mut self) {
-        let (store, secret) = (self.behind.store(), Secret::new(&[7; 32]).expect("it is long enough"));
-        self.process = Some(wait(async {
+        let (store, secret) = (self.inner.store(), Secret::new(&[7; 32]).expect("the secret is long enough"));
+        self.process = Some(block_on(async {
             let listener = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
-            let server = Server::start(listener, store, ServerConfig::new(secret.clone())).expect("it serves");
+            let server = Server::start(listener, store, ServerConfig::new(secret.clone())).expect("the server starts");
             let remote = Remote::open(RemoteConfig::new(server.address().to_string(), secret)).await;
-            (server, Arc::new(remote.expect("it is let in")))
+            (server, Arc::new(remote.expect("the client connects")))
         }));
     }
     fn stop(&mut self) {
         if let Some((server, remote)) = self.process.take() {
             drop(remote);
-            wait(server.stop());
+            block_on(server.stop());
         }
     }
 }
@@ -93,12 +93,12 @@ impl<S: Subject> Served<S> {
 impl<S: Subject> Subject for Served<S> {
     type Store = Remote;
     fn store(&self) -> Arc<Remote> {
-        self.process.as_ref().expect("it runs").1.clone()
+        self.process.as_ref().expect("the store process is running").1.clone()
     }
-    /// The store process and the node, both.
+    /// Restarts both the store process and the client.
     fn reopen(&mut self) {
         self.stop();
-        self.behind.reopen();
+        self.inner.reopen();
         self.start();
     }
 }

@@ -1,5 +1,5 @@
-//! The tables change under nodes that run, as the next version's migration would change them. In a keyspace of its own: a database may
-//! fail what others ask meanwhile.
+//! Alters the tables under running nodes, as a later release's migration would. The test has its own keyspace, because a database may fail
+//! other requests during a schema change.
 
 use std::time::Duration;
 
@@ -12,15 +12,15 @@ use store::conformance::run;
 use store::cql::migrate;
 use store::{Cql, CqlConfig, Expect, Put, Records};
 
-use super::duel::{Acked, judge, own};
 use super::keyspace::KEYSPACE;
+use super::owners::{Acked, fence_and_append, verify_journal};
 
 const SLOT: SlotId = SlotId(7);
 const BLOCKS: u64 = 300;
 
-/// A column more in the journal and in every core table of records, one after the other.
+/// Adds a column to the journal and to every core record table, one at a time.
 async fn alter(config: CqlConfig) {
-    let session = SessionBuilder::new().known_nodes(&config.contact_points).build().await.expect("the database is there");
+    let session = SessionBuilder::new().known_nodes(&config.contact_points).build().await.expect("the database is reachable");
     let tables = Table::ALL
         .iter()
         .filter(|table| **table <= Table::Removals)
@@ -33,21 +33,21 @@ async fn alter(config: CqlConfig) {
 }
 
 #[test]
-fn nodes_go_on_while_every_table_gets_a_column_more() {
+fn nodes_keep_working_while_columns_are_added() {
     let config = CqlConfig { keyspace: format!("altered_{}", std::process::id()), ..KEYSPACE.clone() };
     run(async {
         migrate(&config, config.contact_points.len() as u16).await.expect("the schema is made");
         let (store, mut acked) = (Cql::open(&config).await.expect("a node starts"), Acked::new());
         let key = Installation::key_of();
         let Ok(Put::Done { version }) = store.put(key.clone(), Bytes::from("before"), Expect::Absent).await else {
-            panic!("a row is not made");
+            panic!("the row was not created");
         };
         let altered = tokio::spawn(alter(config.clone()));
-        own(&store, SLOT, 1, BLOCKS, |_| Duration::from_secs(60), &mut acked).await;
+        fence_and_append(&store, SLOT, 1, BLOCKS, |_| Duration::from_secs(60), &mut acked).await;
         altered.await.expect("the tables change");
         let put = store.put(key.clone(), Bytes::from("after"), Expect::Version(version)).await;
         assert!(matches!(put, Ok(Put::Done { .. })), "{put:?}");
-        assert_eq!(store.get(key).await.expect("it is read").expect("it is there").value, "after");
-        judge(&Cql::open(&config).await.expect("another node starts"), SLOT, &acked).await;
+        assert_eq!(store.get(key).await.expect("the read succeeds").expect("the row exists").value, "after");
+        verify_journal(&Cql::open(&config).await.expect("another node starts"), SLOT, &acked).await;
     });
 }

@@ -1,15 +1,15 @@
-//! The suite that every backend passes, on a real Cassandra or ScyllaDB, and what only a database can get wrong. Runs only when it is
-//! asked for, with `HUBBUB_CQL` naming a node of it: `cargo xtask test --only cassandra` starts one.
+//! The conformance suite and database-specific tests, on a real Cassandra or ScyllaDB. They run only on request, with `HUBBUB_CQL` naming a
+//! database node; `cargo xtask test --only cassandra` starts one.
 
 mod altered;
-mod asked;
 mod cluster;
-mod duel;
-mod given_up;
-mod held;
 mod keyspace;
+mod owners;
+mod ownership_probe;
 mod recreated;
+mod timeouts;
+mod trim_hold;
 
-use keyspace::Part;
+use keyspace::Scope;
 
-store::conformance!(cql, Part::new());
+store::conformance!(cql, Scope::new());

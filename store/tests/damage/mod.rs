@@ -1,5 +1,5 @@
-//! Whatever file of the data set is damaged or cut, wherever: the store says so in an error, or it was not hurt. It never
-//! answers with something else than was written, and never panics at whoever asks.
+//! Corrupts or truncates every file of the store at several positions. The store must report an error or be unaffected. It must never
+//! return wrong data or panic in the caller.
 
 use std::path::{Path, PathBuf};
 
@@ -13,7 +13,7 @@ const SLOT: SlotId = SlotId(1);
 const BLOCKS: u64 = 60;
 
 fn open(folder: &Path) -> Result<Embedded, Error> {
-    // Small memtables: a part of the data is in tables, a part in the log.
+    // Small memtables put part of the data in tables and part in the log.
     let config =
         EmbeddedConfig { cache_bytes: 8 << 20, memtable_bytes: 1 << 20, reserve_bytes: 0, ballast_bytes: 0, ..EmbeddedConfig::default() };
     Embedded::open(folder, config)
@@ -38,7 +38,7 @@ async fn fill(folder: &Path) {
     store.sync().await.unwrap();
 }
 
-/// An error that names what is wrong, or everything as it was written.
+/// Returns the store's error, or asserts that all data is as written.
 async fn read_all(folder: &Path) -> Result<(), Error> {
     let store = open(folder)?;
     let blocks = store.read(SLOT, 1, 500).await?;
@@ -74,26 +74,26 @@ fn copy(from: &Path, to: &Path) {
 #[tokio::test]
 async fn damage_anywhere_is_an_error_or_harmless() {
     let folder = tempfile::tempdir().unwrap();
-    let whole = folder.path().join("whole");
-    fill(&whole).await;
-    read_all(&whole).await.unwrap();
+    let intact = folder.path().join("whole");
+    fill(&intact).await;
+    read_all(&intact).await.unwrap();
     let mut paths = Vec::new();
-    files(&whole, &mut paths);
+    files(&intact, &mut paths);
     paths.sort();
-    let mut named = 0;
+    let mut detected = 0;
     for path in &paths {
-        for part in 0..=4 {
-            let hurt = folder.path().join("hurt");
-            copy(&whole, &hurt);
-            damage(&hurt.join(path.strip_prefix(&whole).unwrap()), part);
-            named += usize::from(read_all(&hurt).await.is_err());
-            std::fs::remove_dir_all(&hurt).unwrap();
+        for quarter in 0..=4 {
+            let damaged = folder.path().join("hurt");
+            copy(&intact, &damaged);
+            damage(&damaged.join(path.strip_prefix(&intact).unwrap()), quarter);
+            detected += usize::from(read_all(&damaged).await.is_err());
+            std::fs::remove_dir_all(&damaged).unwrap();
         }
     }
-    assert!(named > paths.len(), "{named} of {} files' damages were met", paths.len());
+    assert!(detected > paths.len(), "only {detected} errors were reported for {} files", paths.len());
 }
 
-/// At quarters of what is used of a file: a byte flipped, or the rest cut off.
+/// Flips a byte or truncates the file, at a quarter of its used length.
 fn damage(path: &Path, quarter: usize) {
     let mut bytes = std::fs::read(path).unwrap();
     let used = bytes.iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1);

@@ -1,5 +1,5 @@
-//! The embedded store's own promises, those that the conformance suite cannot ask of every backend: what it says about
-//! damage, a second process and a full disk. Kills and failing disks are in `process.rs`.
+//! Guarantees specific to the embedded store: how it reports corruption, a second process and a full disk. Kills and failing disks are in
+//! `process.rs`.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -42,7 +42,7 @@ fn user() -> Key {
     Key::new(Table::Usernames, &[b"ad"], &[b"ada"])
 }
 
-/// The database without the store around it, to do to it what a bad disk does.
+/// Opens the database directly, to corrupt it as a bad disk would.
 fn tamper(folder: &Path, keyspace: &str, change: impl FnOnce(&fjall::Keyspace)) {
     let db = fjall::Database::builder(folder.join("db")).open().unwrap();
     let keyspace = db.keyspace(keyspace, fjall::KeyspaceCreateOptions::default).unwrap();
@@ -61,11 +61,11 @@ fn block_key(number: u64) -> Vec<u8> {
 }
 
 #[test]
-fn a_second_process_on_the_same_data_is_told_who_has_it() {
+fn a_second_open_fails_and_names_the_lock_holder() {
     let folder = tempfile::tempdir().unwrap();
     let _store = open(folder.path()).unwrap();
-    let Err(Error::Unusable(sentence)) = open(folder.path()) else { panic!("it was opened twice") };
-    assert!(sentence.contains(&format!("in use by process {}; stop that process", std::process::id())), "{sentence}");
+    let Err(Error::Unusable(message)) = open(folder.path()) else { panic!("the store opened twice") };
+    assert!(message.contains(&format!("in use by process {}; stop that process", std::process::id())), "{message}");
 }
 
 #[tokio::test]
@@ -78,29 +78,29 @@ async fn the_grant_rises_above_every_epoch_that_was_fenced() {
 }
 
 #[tokio::test]
-async fn a_corrupted_block_is_named_at_the_start() {
+async fn a_corrupt_block_is_reported_at_startup() {
     let folder = tempfile::tempdir().unwrap();
     let store = open(folder.path()).unwrap();
     fill(&store, 5).await;
     drop(store);
     tamper(folder.path(), "journal", |journal| flip_last_byte(journal, &block_key(3)));
-    let Err(error) = open(folder.path()) else { panic!("it was opened") };
+    let Err(error) = open(folder.path()) else { panic!("the store opened") };
     assert_eq!(error, Error::Corrupt("block 3 of slot 9's journal does not match its checksum".into()));
 }
 
 #[tokio::test]
-async fn a_missing_block_is_named_at_the_start() {
+async fn a_missing_block_is_reported_at_startup() {
     let folder = tempfile::tempdir().unwrap();
     let store = open(folder.path()).unwrap();
     fill(&store, 5).await;
     drop(store);
     tamper(folder.path(), "journal", |journal| journal.remove(block_key(2)).unwrap());
-    let Err(error) = open(folder.path()) else { panic!("it was opened") };
+    let Err(error) = open(folder.path()) else { panic!("the store opened") };
     assert_eq!(error, Error::MissingBlock { slot: 9, block: 2 });
 }
 
 #[tokio::test]
-async fn a_damaged_block_below_the_watermark_is_named_when_it_is_read() {
+async fn a_corrupt_block_below_the_watermark_is_reported_on_read() {
     let folder = tempfile::tempdir().unwrap();
     let store = open(folder.path()).unwrap();
     fill(&store, 5).await;
@@ -118,7 +118,7 @@ async fn a_damaged_block_below_the_watermark_is_named_when_it_is_read() {
 }
 
 #[tokio::test]
-async fn a_corrupted_row_is_named_when_it_is_read_or_written() {
+async fn a_corrupt_row_is_reported_on_read_and_write() {
     let folder = tempfile::tempdir().unwrap();
     let store = open(folder.path()).unwrap();
     store.put(user(), Bytes::from_static(b"whose"), Expect::Absent).await.unwrap();
@@ -126,9 +126,9 @@ async fn a_corrupted_row_is_named_when_it_is_read_or_written() {
     let key = [&[Table::Usernames as u8, 0, 2][..], b"ad", b"ada"].concat();
     tamper(folder.path(), "records", |records| flip_last_byte(records, &key));
     let store = open(folder.path()).unwrap();
-    let named = Error::Corrupt("the row of Usernames at 6164/616461 does not match its checksum".into());
-    assert_eq!(store.get(user()).await, Err(named.clone()));
-    assert_eq!(store.put(user(), Bytes::new(), Expect::Any).await, Err(named));
+    let expected = Error::Corrupt("the row of Usernames at 6164/616461 does not match its checksum".into());
+    assert_eq!(store.get(user()).await, Err(expected.clone()));
+    assert_eq!(store.put(user(), Bytes::new(), Expect::Any).await, Err(expected));
 }
 
 fn log_file(folder: &Path) -> PathBuf {
@@ -136,25 +136,25 @@ fn log_file(folder: &Path) -> PathBuf {
     entries.filter(|path| path.extension().is_some_and(|extension| extension == "jnl")).max().expect("there is a log")
 }
 
-/// Where the bytes of a block lie in the log.
+/// Returns the offset of a block's bytes in the log.
 fn position(log: &[u8], number: u64) -> usize {
     let text = block(number);
     log.windows(text.len()).position(|window| window == text).expect("the block is in the log")
 }
 
 #[tokio::test]
-async fn a_log_that_was_cut_is_refused_and_not_touched() {
+async fn a_truncated_log_is_rejected_and_preserved() {
     let folder = tempfile::tempdir().unwrap();
     let store = open(folder.path()).unwrap();
     fill(&store, 5).await;
     drop(store);
     let log = std::fs::read(log_file(folder.path())).unwrap();
-    // The last one leaves nothing that says how much is missing: what is cut off there is kept beside.
-    for (end, left) in [(position(&log, 4), None), (position(&log, 3) + 10, None), (20, Some(0))] {
+    // The last case leaves no group number that shows how much is missing, so the store saves a copy before it truncates.
+    for (end, remaining) in [(position(&log, 4), None), (position(&log, 3) + 10, None), (20, Some(0))] {
         std::fs::write(log_file(folder.path()), &log[..end]).unwrap();
-        let Err(Error::Corrupt(sentence)) = open(folder.path()) else { panic!("a log cut at {end} was opened") };
-        assert!(sentence.contains("restore the last backup"), "{sentence}");
-        assert_eq!(std::fs::metadata(log_file(folder.path())).unwrap().len(), left.unwrap_or(end as u64));
+        let Err(Error::Corrupt(message)) = open(folder.path()) else { panic!("a log cut at {end} was opened") };
+        assert!(message.contains("restore the last backup"), "{message}");
+        assert_eq!(std::fs::metadata(log_file(folder.path())).unwrap().len(), remaining.unwrap_or(end as u64));
     }
     assert_eq!(std::fs::read(log_file(folder.path()).with_extension("cut")).unwrap(), &log[..20]);
     std::fs::write(log_file(folder.path()), &log).unwrap();
@@ -162,7 +162,7 @@ async fn a_log_that_was_cut_is_refused_and_not_touched() {
 }
 
 #[tokio::test]
-async fn a_log_damaged_in_the_middle_is_refused() {
+async fn a_log_corrupted_in_the_middle_is_rejected() {
     let folder = tempfile::tempdir().unwrap();
     let store = open(folder.path()).unwrap();
     fill(&store, 5).await;
@@ -171,13 +171,13 @@ async fn a_log_damaged_in_the_middle_is_refused() {
     let at = position(&log, 2);
     log[at + 7] ^= 1;
     std::fs::write(log_file(folder.path()), &log).unwrap();
-    let Err(Error::Corrupt(sentence)) = open(folder.path()) else { panic!("it was opened") };
-    assert!(sentence.contains("writes were acknowledged; restore the last backup"), "{sentence}");
+    let Err(Error::Corrupt(message)) = open(folder.path()) else { panic!("the store opened") };
+    assert!(message.contains("writes were acknowledged; restore the last backup"), "{message}");
 }
 
-/// What a power cut in the middle of a write leaves: pages reach the disk in any order.
+/// Simulates a power cut during a write, whose pages reach the disk in any order.
 #[tokio::test]
-async fn a_torn_end_that_was_never_acknowledged_is_cut_off() {
+async fn an_unacknowledged_torn_tail_is_truncated() {
     let folder = tempfile::tempdir().unwrap();
     let store = open(folder.path()).unwrap();
     fill(&store, 3).await;
@@ -197,7 +197,7 @@ async fn a_torn_end_that_was_never_acknowledged_is_cut_off() {
 }
 
 #[tokio::test]
-async fn data_of_a_newer_version_is_left_alone() {
+async fn data_from_a_newer_version_is_rejected() {
     let folder = tempfile::tempdir().unwrap();
     drop(open(folder.path()).unwrap());
     tamper(folder.path(), "journal", |journal| {
@@ -206,8 +206,8 @@ async fn data_of_a_newer_version_is_left_alone() {
         let crc = crc32c::crc32c_append(crc32c::crc32c(&key), &number).to_be_bytes();
         journal.insert(&key, [&crc[..], &number].concat()).unwrap();
     });
-    let Err(Error::Unusable(sentence)) = open(folder.path()) else { panic!("it was opened") };
-    assert!(sentence.contains("written by a newer version (format 99"), "{sentence}");
+    let Err(Error::Unusable(message)) = open(folder.path()) else { panic!("the store opened") };
+    assert!(message.contains("written by a newer version (format 99"), "{message}");
 }
 
 const MIB: u64 = 1 << 20;
@@ -215,12 +215,12 @@ const MIB: u64 = 1 << 20;
 /// A store on a disk whose free space the test sets.
 fn open_on_disk(folder: &Path) -> (Embedded, Arc<AtomicU64>) {
     let free = Arc::new(AtomicU64::new(1000 * MIB));
-    let told = free.clone();
+    let reported = free.clone();
     let config = EmbeddedConfig {
         reserve_bytes: 100 * MIB,
         ballast_bytes: MIB,
         disk_interval: Duration::ZERO,
-        free_bytes: Box::new(move |_| Ok(told.load(Ordering::Relaxed))),
+        free_bytes: Box::new(move |_| Ok(reported.load(Ordering::Relaxed))),
         ..config()
     };
     (Embedded::open(folder, config).unwrap(), free)
@@ -231,14 +231,14 @@ fn member(stamp: u64) -> Vec<Write> {
 }
 
 #[tokio::test]
-async fn a_nearly_full_disk_takes_nothing_new_but_finishes_what_it_took() {
+async fn a_nearly_full_disk_rejects_new_data_but_finishes_accepted_work() {
     let folder = tempfile::tempdir().unwrap();
     let (store, free) = open_on_disk(folder.path());
     fill(&store, 2).await;
     assert!(folder.path().join("ballast").exists());
     free.store(99 * MIB, Ordering::Relaxed);
-    let Err(Error::ReadOnly(sentence)) = store.append(append(2)).await else { panic!("it was taken") };
-    assert!(sentence.contains("has 99 MiB left and 100 MiB are reserved; free some space"), "{sentence}");
+    let Err(Error::ReadOnly(message)) = store.append(append(2)).await else { panic!("the append was accepted") };
+    assert!(message.contains("has 99 MiB left and 100 MiB are reserved; free some space"), "{message}");
     assert!(!folder.path().join("ballast").exists() && store.is_read_only());
     assert!(matches!(store.put(user(), Bytes::new(), Expect::Any).await, Err(Error::ReadOnly(_))));
     store.put_many(member(1)).await.unwrap();
@@ -250,7 +250,7 @@ async fn a_nearly_full_disk_takes_nothing_new_but_finishes_what_it_took() {
 }
 
 #[tokio::test]
-async fn a_full_disk_is_only_read() {
+async fn a_full_disk_allows_only_reads() {
     let folder = tempfile::tempdir().unwrap();
     let (store, free) = open_on_disk(folder.path());
     fill(&store, 2).await;
@@ -264,61 +264,61 @@ async fn a_full_disk_is_only_read() {
 }
 
 #[tokio::test]
-async fn writing_goes_on_when_there_is_space_again() {
+async fn writes_resume_when_space_is_freed() {
     let folder = tempfile::tempdir().unwrap();
     let (store, free) = open_on_disk(folder.path());
     fill(&store, 2).await;
     free.store(10 * MIB, Ordering::Relaxed);
     assert!(matches!(store.append(append(2)).await, Err(Error::ReadOnly(_))));
     free.store(105 * MIB, Ordering::Relaxed);
-    assert!(matches!(store.append(append(2)).await, Err(Error::ReadOnly(_))), "it flaps at its bound");
+    assert!(matches!(store.append(append(2)).await, Err(Error::ReadOnly(_))), "the status must not flap at the threshold");
     free.store(200 * MIB, Ordering::Relaxed);
     assert_eq!(store.append(append(2)).await.unwrap(), Appended::Applied);
     assert!(folder.path().join("ballast").exists());
 }
 
 #[test]
-fn a_full_disk_is_said_before_the_database_is_touched() {
+fn a_full_disk_is_reported_before_the_database_opens() {
     let folder = tempfile::tempdir().unwrap();
     let with_free = |free: u64| EmbeddedConfig { reserve_bytes: 100 * MIB, free_bytes: Box::new(move |_| Ok(free)), ..config() };
-    let Err(Error::Unusable(sentence)) = Embedded::open(folder.path(), with_free(MIB)) else { panic!("it was opened") };
-    assert!(sentence.ends_with("has 1024 KiB left; free some space and restart"), "{sentence}");
+    let Err(Error::Unusable(message)) = Embedded::open(folder.path(), with_free(MIB)) else { panic!("the store opened") };
+    assert!(message.ends_with("has 1024 KiB left; free some space and restart"), "{message}");
     assert!(!folder.path().join("db").exists());
     Embedded::open(folder.path(), with_free(20 * MIB)).unwrap();
 }
 
-/// A store whose writer looks at the disk once a group, and waits there until the test lets it pass.
-struct Held {
-    /// First, so that it is dropped first: then everything passes.
-    pass: std::sync::mpsc::Sender<()>,
+/// A store whose writer blocks in its free-space check, once per group, until the test releases it.
+struct GatedStore {
+    /// Declared first so that it is dropped first, which releases the writer for good.
+    release: std::sync::mpsc::Sender<()>,
     store: Embedded,
-    holds: Arc<AtomicBool>,
-    /// Groups that were begun while it held.
-    begun: Arc<AtomicU64>,
+    is_gated: Arc<AtomicBool>,
+    /// Groups started while the gate was active.
+    groups_started: Arc<AtomicU64>,
 }
 
-impl Held {
+impl GatedStore {
     fn open(folder: &Path) -> Self {
-        let (pass, may_pass) = std::sync::mpsc::channel::<()>();
-        let (may_pass, holds) = (std::sync::Mutex::new(may_pass), Arc::new(AtomicBool::new(false)));
-        let begun = Arc::new(AtomicU64::new(0));
-        let (held, begins) = (holds.clone(), begun.clone());
+        let (release, on_release) = std::sync::mpsc::channel::<()>();
+        let (on_release, is_gated) = (std::sync::Mutex::new(on_release), Arc::new(AtomicBool::new(false)));
+        let groups_started = Arc::new(AtomicU64::new(0));
+        let (probe_is_gated, probe_groups) = (is_gated.clone(), groups_started.clone());
         let free_bytes = Box::new(move |_: &Path| {
-            if held.load(Ordering::SeqCst) {
-                begins.fetch_add(1, Ordering::SeqCst);
-                // An error: the test is over, everything passes.
-                let _ = may_pass.lock().unwrap().recv();
+            if probe_is_gated.load(Ordering::SeqCst) {
+                probe_groups.fetch_add(1, Ordering::SeqCst);
+                // An error means that the test is over and the gate is open.
+                let _ = on_release.lock().unwrap().recv();
             }
             Ok(1 << 40)
         });
         let store = Embedded::open(folder, EmbeddedConfig { disk_interval: Duration::ZERO, free_bytes, ..config() }).unwrap();
-        Self { pass, store, holds, begun }
+        Self { release, store, is_gated, groups_started }
     }
 
-    /// A flood of rows, then these appends, and two groups: the writer may have taken the first rows alone, the appends are in
-    /// its next group then. How many rows were written by then.
+    /// Queues a flood of rows and then the appends, and releases two groups: the first may hold only rows, in which case the appends are in
+    /// the second. Returns the number of rows written by then.
     async fn rows_written_with(&self, flood: u64, appends: Vec<Append>) -> usize {
-        self.holds.store(true, Ordering::SeqCst);
+        self.is_gated.store(true, Ordering::SeqCst);
         let row = |number: u64| Key::new(Table::History, &[b"room"], &[&number.to_be_bytes()]);
         let write = |number| self.store.put_many(vec![Write { key: row(number), stamp: 1, value: Some(vec![0; 60_000].into()) }]);
         let mut plain: Vec<_> = (0..flood).map(write).collect();
@@ -326,17 +326,18 @@ impl Held {
         assert!(plain.iter_mut().all(|call| call.as_mut().poll(&mut context).is_pending()));
         let mut appends: Vec<_> = appends.into_iter().map(|append| self.store.append(append)).collect();
         assert!(appends.iter_mut().all(|append| append.as_mut().poll(&mut context).is_pending()));
-        self.pass.send(()).unwrap();
-        self.pass.send(()).unwrap();
+        self.release.send(()).unwrap();
+        self.release.send(()).unwrap();
         for append in appends {
             assert_eq!(append.await.unwrap(), Appended::Applied);
         }
-        // The third has begun: everything in the first two is answered.
-        while self.begun.load(Ordering::SeqCst) < 3 {
+        // Once the third group has started, everything in the first two has completed.
+        while self.groups_started.load(Ordering::SeqCst) < 3 {
             std::thread::yield_now();
         }
-        let mut is_written =
-            |call: &mut store::Answer<'_, Result<(), Error>>| matches!(call.as_mut().poll(&mut context), std::task::Poll::Ready(Ok(())));
+        let mut is_written = |call: &mut store::StoreFuture<'_, Result<(), Error>>| {
+            matches!(call.as_mut().poll(&mut context), std::task::Poll::Ready(Ok(())))
+        };
         plain.iter_mut().map(|call| usize::from(is_written(call))).sum()
     }
 }
@@ -344,25 +345,25 @@ impl Held {
 #[tokio::test]
 async fn an_append_does_not_wait_for_a_flood_of_projections() {
     let folder = tempfile::tempdir().unwrap();
-    let held = Held::open(folder.path());
-    fill(&held.store, 1).await;
-    let written = held.rows_written_with(100, vec![append(1)]).await;
+    let gated = GatedStore::open(folder.path());
+    fill(&gated.store, 1).await;
+    let written = gated.rows_written_with(100, vec![append(1)]).await;
     assert!(written < 10, "{written} of 100 rows were written before the append");
 }
 
-/// The rows of what is appended take more bytes than that: a flood of appends must not leave them behind.
+/// Projected rows are larger than their blocks, and must keep pace with a flood of appends.
 #[tokio::test]
 async fn with_large_appends_projections_get_twice_as_many_bytes() {
     let folder = tempfile::tempdir().unwrap();
-    let held = Held::open(folder.path());
-    fill(&held.store, 1).await;
+    let gated = GatedStore::open(folder.path());
+    fill(&gated.store, 1).await;
     let large = |head| Append { block: vec![0; 60_000].into(), ..append(head) };
-    let written = held.rows_written_with(100, (1..=5).map(large).collect()).await;
+    let written = gated.rows_written_with(100, (1..=5).map(large).collect()).await;
     assert!((10..20).contains(&written), "{written} of 100 rows were written with 5 blocks of the same size");
 }
 
 #[tokio::test]
-async fn a_typed_row_survives_the_way_to_the_disk_and_back() {
+async fn a_typed_row_round_trips() {
     let folder = tempfile::tempdir().unwrap();
     let store = open(folder.path()).unwrap();
     let watermark = Watermark { slot: SLOT, block: 77 };

@@ -1,4 +1,4 @@
-//! The ephemerals that need nothing but this process: against their suite, and with the shared one away, forgetful or back.
+//! Tests of the in-process ephemeral stores: the conformance suite, and a shared store that fails, loses its data or recovers.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -7,8 +7,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use parking_lot::Mutex;
 use store::conformance::ephemeral::Subject;
-use store::ephemeral::{Budget, Digest, Memory, Redis, RedisConfig, Soft, Taken};
-use store::{Answer, Ephemeral, Error};
+use store::ephemeral::{Budget, Digest, FallbackEphemeral, Memory, Redis, RedisConfig, Taken};
+use store::{Ephemeral, Error, StoreFuture};
 
 #[derive(Clone, Default)]
 struct Clock(Arc<AtomicU64>);
@@ -16,55 +16,55 @@ struct Clock(Arc<AtomicU64>);
 impl Clock {
     fn memory(&self) -> Memory {
         let now = self.0.clone();
-        Memory::at(Arc::new(move || now.load(Ordering::SeqCst)))
+        Memory::with_clock(Arc::new(move || now.load(Ordering::SeqCst)))
     }
 }
 
-/// One over memory that can be taken away, silenced and emptied.
-struct Fickle {
+/// An in-memory store that can be made to fail, hang or lose its data.
+struct FlakyStore {
     clock: Clock,
     memory: Mutex<Arc<Memory>>,
-    is_away: AtomicBool,
-    is_silent: AtomicBool,
-    asked: AtomicU64,
+    is_unavailable: AtomicBool,
+    is_hanging: AtomicBool,
+    calls: AtomicU64,
 }
 
-impl Fickle {
+impl FlakyStore {
     fn new(clock: &Clock) -> Arc<Self> {
         let memory = Mutex::new(Arc::new(clock.memory()));
-        let (is_away, is_silent) = (AtomicBool::new(false), AtomicBool::new(false));
-        Arc::new(Self { clock: clock.clone(), memory, is_away, is_silent, asked: AtomicU64::new(0) })
+        let (is_unavailable, is_hanging) = (AtomicBool::new(false), AtomicBool::new(false));
+        Arc::new(Self { clock: clock.clone(), memory, is_unavailable, is_hanging, calls: AtomicU64::new(0) })
     }
-    fn empty(&self) {
+    fn flush(&self) {
         *self.memory.lock() = Arc::new(self.clock.memory());
     }
-    async fn reach(&self) -> Result<Arc<Memory>, Error> {
-        self.asked.fetch_add(1, Ordering::SeqCst);
-        if self.is_silent.load(Ordering::SeqCst) {
+    async fn connect(&self) -> Result<Arc<Memory>, Error> {
+        self.calls.fetch_add(1, Ordering::SeqCst);
+        if self.is_hanging.load(Ordering::SeqCst) {
             std::future::pending::<()>().await;
         }
-        if self.is_away.load(Ordering::SeqCst) { Err(Error::Unknown("away".into())) } else { Ok(self.memory.lock().clone()) }
+        if self.is_unavailable.load(Ordering::SeqCst) { Err(Error::Unknown("away".into())) } else { Ok(self.memory.lock().clone()) }
     }
 }
 
-impl Ephemeral for Fickle {
-    fn leave(&self, key: Digest, value: Bytes, life: Duration) -> Answer<'_, Result<(), Error>> {
-        Box::pin(async move { self.reach().await?.leave(key, value, life).await })
+impl Ephemeral for FlakyStore {
+    fn leave(&self, key: Digest, value: Bytes, ttl: Duration) -> StoreFuture<'_, Result<(), Error>> {
+        Box::pin(async move { self.connect().await?.leave(key, value, ttl).await })
     }
-    fn take(&self, key: Digest) -> Answer<'_, Result<Taken, Error>> {
-        Box::pin(async move { self.reach().await?.take(key).await })
+    fn take(&self, key: Digest) -> StoreFuture<'_, Result<Taken, Error>> {
+        Box::pin(async move { self.connect().await?.take(key).await })
     }
-    fn count(&self, budget: Budget, who: Digest) -> Answer<'_, Result<Result<(), u32>, Error>> {
-        Box::pin(async move { self.reach().await?.count(budget, who).await })
+    fn count(&self, budget: Budget, key: Digest) -> StoreFuture<'_, Result<Result<(), u32>, Error>> {
+        Box::pin(async move { self.connect().await?.count(budget, key).await })
     }
-    fn give_back(&self, budget: Budget, who: Digest) -> Answer<'_, Result<(), Error>> {
-        Box::pin(async move { self.reach().await?.give_back(budget, who).await })
+    fn give_back(&self, budget: Budget, key: Digest) -> StoreFuture<'_, Result<(), Error>> {
+        Box::pin(async move { self.connect().await?.give_back(budget, key).await })
     }
-    fn remember(&self, key: Digest, value: Bytes, life: Duration) -> Answer<'_, Result<(), Error>> {
-        Box::pin(async move { self.reach().await?.remember(key, value, life).await })
+    fn remember(&self, key: Digest, value: Bytes, ttl: Duration) -> StoreFuture<'_, Result<(), Error>> {
+        Box::pin(async move { self.connect().await?.remember(key, value, ttl).await })
     }
-    fn recall(&self, key: Digest) -> Answer<'_, Result<Option<Bytes>, Error>> {
-        Box::pin(async move { self.reach().await?.recall(key).await })
+    fn recall(&self, key: Digest) -> StoreFuture<'_, Result<Option<Bytes>, Error>> {
+        Box::pin(async move { self.connect().await?.recall(key).await })
     }
 }
 
@@ -74,57 +74,57 @@ impl Subject for Timed {
     fn ephemeral(&self) -> Arc<dyn Ephemeral> {
         self.1.clone()
     }
-    fn pass(&self, by: Duration) -> Answer<'_, ()> {
+    fn pass(&self, by: Duration) -> StoreFuture<'_, ()> {
         self.0.0.fetch_add(by.as_millis() as u64 + 1, Ordering::SeqCst);
         Box::pin(std::future::ready(()))
     }
 }
 
-fn alone() -> Timed {
+fn local_only() -> Timed {
     let clock = Clock::default();
     Timed(clock.clone(), Arc::new(clock.memory()))
 }
-fn shared(is_away: bool) -> Timed {
+fn shared(is_unavailable: bool) -> Timed {
     let clock = Clock::default();
-    let fickle = Fickle::new(&clock);
-    fickle.is_away.store(is_away, Ordering::SeqCst);
-    Timed(clock.clone(), Arc::new(Soft::new(fickle, clock.memory())))
+    let flaky = FlakyStore::new(&clock);
+    flaky.is_unavailable.store(is_unavailable, Ordering::SeqCst);
+    Timed(clock.clone(), Arc::new(FallbackEphemeral::new(flaky, clock.memory())))
 }
 
-store::ephemeral_conformance!(memory, alone());
-store::ephemeral_conformance!(soft, shared(false));
-store::ephemeral_conformance!(soft_while_the_shared_one_is_away, shared(true));
+store::ephemeral_conformance!(memory, local_only());
+store::ephemeral_conformance!(fallback, shared(false));
+store::ephemeral_conformance!(fallback_during_an_outage, shared(true));
 
-const LIFE: Duration = Duration::from_secs(30);
+const TTL: Duration = Duration::from_secs(30);
 const BUDGET: Budget = Budget { name: "account", burst: 4, interval_ms: 1000 };
 
 struct Cluster {
-    shared: Arc<Fickle>,
-    nodes: [Soft; 2],
+    shared: Arc<FlakyStore>,
+    nodes: [FallbackEphemeral; 2],
 }
 
 impl Cluster {
     fn new() -> Self {
         let clock = Clock::default();
-        let shared = Fickle::new(&clock);
-        let nodes = [0, 1].map(|_| Soft::new(shared.clone(), clock.memory()));
+        let shared = FlakyStore::new(&clock);
+        let nodes = [0, 1].map(|_| FallbackEphemeral::new(shared.clone(), clock.memory()));
         Self { shared, nodes }
     }
-    /// How many of ten attempts on each node are let through.
-    async fn let_through(&self, who: Digest) -> usize {
+    /// Returns how many of ten attempts on each node are allowed.
+    async fn allowed_attempts(&self, key: Digest) -> usize {
         let mut count = 0;
         for node in self.nodes.iter().cycle().take(20) {
-            count += usize::from(node.count(BUDGET, who).await.unwrap().is_ok());
+            count += usize::from(node.count(BUDGET, key).await.unwrap().is_ok());
         }
         count
     }
 }
 
 #[tokio::test]
-async fn what_one_node_leaves_any_takes_and_only_once() {
+async fn a_ticket_is_consumed_once_on_any_node() {
     let Cluster { nodes: [one, two], .. } = Cluster::new();
     for (taker, other) in [(&one, &two), (&two, &one)] {
-        one.leave([1; 32], Bytes::new(), LIFE).await.unwrap();
+        one.leave([1; 32], Bytes::new(), TTL).await.unwrap();
         assert_eq!(taker.take([1; 32]).await, Ok(Taken::Yours(Bytes::new())));
         assert_eq!(other.take([1; 32]).await, Ok(Taken::Gone));
         assert_eq!(taker.take([1; 32]).await, Ok(Taken::Gone));
@@ -132,13 +132,16 @@ async fn what_one_node_leaves_any_takes_and_only_once() {
 }
 
 #[tokio::test]
-async fn what_was_left_can_be_taken_where_it_was_left_whatever_becomes_of_the_shared_one() {
-    let troubles: [fn(&Fickle); 3] =
-        [Fickle::empty, |shared| shared.is_away.store(true, Ordering::SeqCst), |shared| shared.is_silent.store(true, Ordering::SeqCst)];
-    for trouble in troubles {
+async fn the_issuing_node_accepts_its_ticket_when_the_shared_store_fails() {
+    let faults: [fn(&FlakyStore); 3] = [
+        FlakyStore::flush,
+        |shared| shared.is_unavailable.store(true, Ordering::SeqCst),
+        |shared| shared.is_hanging.store(true, Ordering::SeqCst),
+    ];
+    for fault in faults {
         let Cluster { shared, nodes: [one, two] } = Cluster::new();
-        one.leave([1; 32], Bytes::new(), LIFE).await.unwrap();
-        trouble(&shared);
+        one.leave([1; 32], Bytes::new(), TTL).await.unwrap();
+        fault(&shared);
         assert_eq!(two.take([1; 32]).await, Ok(Taken::Unknown));
         assert_eq!(one.take([1; 32]).await, Ok(Taken::Yours(Bytes::new())));
         assert_eq!(one.take([1; 32]).await, Ok(Taken::Gone));
@@ -146,49 +149,49 @@ async fn what_was_left_can_be_taken_where_it_was_left_whatever_becomes_of_the_sh
 }
 
 #[tokio::test]
-async fn attempts_count_on_all_nodes_together_and_on_each_while_the_shared_one_is_away() {
+async fn attempts_count_globally_and_per_node_during_an_outage() {
     let cluster = Cluster::new();
-    assert_eq!(cluster.let_through([1; 32]).await, 4);
-    cluster.shared.is_away.store(true, Ordering::SeqCst);
-    assert_eq!(cluster.let_through([2; 32]).await, 8);
-    let own_attempts = cluster.let_through([1; 32]).await;
-    assert!(own_attempts <= 4, "what a node has seen itself still counts: {own_attempts}");
+    assert_eq!(cluster.allowed_attempts([1; 32]).await, 4);
+    cluster.shared.is_unavailable.store(true, Ordering::SeqCst);
+    assert_eq!(cluster.allowed_attempts([2; 32]).await, 8);
+    let own_attempts = cluster.allowed_attempts([1; 32]).await;
+    assert!(own_attempts <= 4, "a node's own earlier attempts still count: {own_attempts}");
 }
 
 #[tokio::test]
-async fn one_that_is_silent_is_waited_for_a_few_times_and_asked_again_when_it_is_back() {
+async fn a_hanging_store_opens_the_breaker_until_a_probe_succeeds() {
     let Cluster { shared, nodes: [one, two] } = Cluster::new();
-    shared.is_silent.store(true, Ordering::SeqCst);
+    shared.is_hanging.store(true, Ordering::SeqCst);
     for number in 0..100 {
-        one.leave([number; 32], Bytes::new(), LIFE).await.unwrap();
+        one.leave([number; 32], Bytes::new(), TTL).await.unwrap();
     }
-    assert_eq!(shared.asked.load(Ordering::SeqCst), 3);
-    one.look().await;
+    assert_eq!(shared.calls.load(Ordering::SeqCst), 3);
+    one.probe().await;
     assert!(one.check().unwrap_err().contains("is not responding"));
-    shared.is_silent.store(false, Ordering::SeqCst);
-    one.look().await;
+    shared.is_hanging.store(false, Ordering::SeqCst);
+    one.probe().await;
     assert_eq!(one.check(), Ok(()));
-    one.leave([200; 32], Bytes::new(), LIFE).await.unwrap();
+    one.leave([200; 32], Bytes::new(), TTL).await.unwrap();
     assert_eq!(two.take([200; 32]).await, Ok(Taken::Yours(Bytes::new())));
 }
 
 #[tokio::test]
-async fn a_redis_that_does_not_run_is_never_called_slow() {
+async fn an_unreachable_redis_is_not_reported_as_slow() {
     let config = RedisConfig {
-        // Nobody listens there.
+        // Nothing listens on this port.
         url: "redis://127.0.0.1:1".into(),
         password: String::new(),
         authority: None,
         cluster: false,
         installation: schema::InstallationId::default(),
     };
-    let soft = Soft::new(Arc::new(Redis::new(&config).unwrap()), Memory::new());
+    let ephemeral = FallbackEphemeral::new(Arc::new(Redis::new(&config).unwrap()), Memory::new());
     for _ in 0..5 {
-        soft.look().await;
+        ephemeral.probe().await;
         assert!(
-            soft.check().is_err_and(|why| why.contains("check that it is running and accepts this node's credentials")),
+            ephemeral.check().is_err_and(|why| why.contains("check that it is running and accepts this node's credentials")),
             "{:?}",
-            soft.check()
+            ephemeral.check()
         );
     }
 }

@@ -1,4 +1,4 @@
-//! The numbers that an operator sees are the numbers of what happened.
+//! The store's metrics match the operations that it performed.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -13,11 +13,11 @@ use schema::record::Table;
 use store::{Append, Appended, Embedded, EmbeddedConfig, Fenced, Journal, Records, Write};
 use uuid::Uuid;
 
-/// Counters as they are, gauges as the bits of an `f64`, histograms by how often they were recorded.
+/// Stores counters as they are, gauges as the bits of an `f64`, and histograms as their sample count.
 #[derive(Default)]
-struct Numbers(Mutex<HashMap<String, Arc<AtomicU64>>>);
+struct TestRecorder(Mutex<HashMap<String, Arc<AtomicU64>>>);
 
-impl Numbers {
+impl TestRecorder {
     fn cell(&self, key: &Key) -> Arc<AtomicU64> {
         self.0.lock().entry(key.name().to_owned()).or_default().clone()
     }
@@ -29,15 +29,15 @@ impl Numbers {
     }
 }
 
-struct Times(Arc<AtomicU64>);
+struct SampleCount(Arc<AtomicU64>);
 
-impl HistogramFn for Times {
+impl HistogramFn for SampleCount {
     fn record(&self, _: f64) {
         self.0.fetch_add(1, Ordering::Relaxed);
     }
 }
 
-impl Recorder for Numbers {
+impl Recorder for TestRecorder {
     fn describe_counter(&self, _: KeyName, _: Option<Unit>, _: SharedString) {}
     fn describe_gauge(&self, _: KeyName, _: Option<Unit>, _: SharedString) {}
     fn describe_histogram(&self, _: KeyName, _: Option<Unit>, _: SharedString) {}
@@ -48,25 +48,25 @@ impl Recorder for Numbers {
         Gauge::from_arc(self.cell(key))
     }
     fn register_histogram(&self, key: &Key, _: &Metadata<'_>) -> Histogram {
-        Histogram::from_arc(Arc::new(Times(self.cell(key))))
+        Histogram::from_arc(Arc::new(SampleCount(self.cell(key))))
     }
 }
 
 #[tokio::test]
-async fn the_numbers_are_of_what_happened() {
+async fn metrics_match_the_operations_performed() {
     let folder = tempfile::tempdir().unwrap();
     let free = Arc::new(AtomicU64::new(1 << 40));
-    let told = free.clone();
+    let reported = free.clone();
     let config = EmbeddedConfig {
         cache_bytes: 8 << 20,
         reserve_bytes: 1 << 30,
         ballast_bytes: 0,
         disk_interval: Duration::ZERO,
-        free_bytes: Box::new(move |_| Ok(told.load(Ordering::Relaxed))),
+        free_bytes: Box::new(move |_| Ok(reported.load(Ordering::Relaxed))),
         ..EmbeddedConfig::default()
     };
-    let numbers = Numbers::default();
-    let store = metrics::with_local_recorder(&numbers, || Embedded::open(folder.path(), config)).unwrap();
+    let recorder = TestRecorder::default();
+    let store = metrics::with_local_recorder(&recorder, || Embedded::open(folder.path(), config)).unwrap();
     let slot = SlotId(1);
     let append = |head| Append { slot, epoch: 1, head, batch: Uuid::from_u128(u128::from(head) + 1), block: Bytes::from_static(b"block") };
     assert_eq!(store.fence(slot, 1).await.unwrap(), Fenced::Ok { head: 0 });
@@ -80,13 +80,13 @@ async fn the_numbers_are_of_what_happened() {
     free.store(1 << 29, Ordering::Relaxed);
     store.append(append(2)).await.unwrap_err();
     drop(store);
-    assert_eq!(numbers.count("hubbub_store_appends_total"), 2);
-    assert_eq!(numbers.count("hubbub_store_appends_refused_total"), 1);
-    assert_eq!(numbers.count("hubbub_store_rows_total"), 2);
-    assert_eq!(numbers.count("hubbub_store_fsync_seconds"), 3);
-    assert_eq!(numbers.count("hubbub_store_group_ops"), 4);
-    assert_eq!(numbers.count("hubbub_store_group_bytes"), 4);
-    assert_eq!(numbers.count("hubbub_store_read_seconds"), 1);
-    assert_eq!(numbers.gauge("hubbub_store_disk_free_bytes"), f64::from(1 << 29));
-    assert_eq!(numbers.gauge("hubbub_store_read_only"), 1.0);
+    assert_eq!(recorder.count("hubbub_store_appends_total"), 2);
+    assert_eq!(recorder.count("hubbub_store_appends_refused_total"), 1);
+    assert_eq!(recorder.count("hubbub_store_rows_total"), 2);
+    assert_eq!(recorder.count("hubbub_store_fsync_seconds"), 3);
+    assert_eq!(recorder.count("hubbub_store_group_ops"), 4);
+    assert_eq!(recorder.count("hubbub_store_group_bytes"), 4);
+    assert_eq!(recorder.count("hubbub_store_read_seconds"), 1);
+    assert_eq!(recorder.gauge("hubbub_store_disk_free_bytes"), f64::from(1 << 29));
+    assert_eq!(recorder.gauge("hubbub_store_read_only"), 1.0);
 }

@@ -1,4 +1,4 @@
-//! Properties: whatever is done to a store, it answers like the plainest model of it. The models share no code with it.
+//! Property tests: under any sequence of operations, a store behaves like a simple model. The models share no code with the store.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use store::ledger::Ledger;
 use store::{Append, Appended, Embedded, EmbeddedConfig, Expect, Fenced, Put, Range, Records, Row, SimStore, Write};
 use uuid::Uuid;
 
-/// Small names, so that rows meet each other; some are prefixes of others.
+/// Generates short names, so that rows collide and some names are prefixes of others.
 fn name() -> impl Strategy<Value = Vec<u8>> {
     prop::collection::vec(prop::sample::select(vec![0u8, b'a', 255]), 0..3)
 }
@@ -75,8 +75,9 @@ impl Model {
     }
     fn put(&mut self, key: Key, value: Bytes, expect: Expect) -> Put {
         let version = self.0.get(&key).map_or(0, |(version, _)| *version);
-        let may = expect == Expect::Any || expect == Expect::Absent && version == 0 || version > 0 && expect == Expect::Version(version);
-        if !may {
+        let is_allowed =
+            expect == Expect::Any || expect == Expect::Absent && version == 0 || version > 0 && expect == Expect::Version(version);
+        if !is_allowed {
             return Put::Conflict { version };
         }
         self.0.insert(key, (version + 1, Some(value)));
@@ -99,8 +100,8 @@ impl Model {
     }
 }
 
-/// `reopen`: the same data in a store that was just started.
-async fn agree<S: Records>(mut store: S, steps: Vec<Step>, reopen: impl Fn(S) -> S) {
+/// `reopen` returns a restarted store with the same data.
+async fn check_against_model<S: Records>(mut store: S, steps: Vec<Step>, reopen: impl Fn(S) -> S) {
     let mut model = Model::default();
     for step in steps {
         match step {
@@ -143,13 +144,13 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 32, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn the_embedded_store_answers_like_the_model(steps in prop::collection::vec(step(), 1..80)) {
+    fn the_embedded_store_matches_the_model(steps in prop::collection::vec(step(), 1..80)) {
         let folder = tempfile::tempdir().unwrap();
         let open = || {
             let config = EmbeddedConfig { cache_bytes: 8 << 20, reserve_bytes: 0, ballast_bytes: 0, ..EmbeddedConfig::default() };
             Embedded::open(folder.path(), config).unwrap()
         };
-        block_on(agree(open(), steps, |store| { drop(store); open() }));
+        block_on(check_against_model(open(), steps, |store| { drop(store); open() }));
     }
 }
 
@@ -157,24 +158,24 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 256, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn the_simulated_store_answers_like_the_model(steps in prop::collection::vec(step(), 1..80)) {
-        block_on(agree(SimStore::default(), steps, |store| { store.with(|core| core.crash(|_| false)); store }));
+    fn the_simulated_store_matches_the_model(steps in prop::collection::vec(step(), 1..80)) {
+        block_on(check_against_model(SimStore::default(), steps, |store| { store.with(|core| core.crash(|_| false)); store }));
     }
 
     #[test]
-    fn a_ledger_takes_one_owner_at_a_time_and_leaves_no_gap(turns in prop::collection::vec(turn(), 1..300)) {
-        duel(turns);
+    fn a_ledger_accepts_one_owner_and_leaves_no_gap(actions in prop::collection::vec(action(), 1..300)) {
+        run_actions(actions);
     }
 }
 
-/// What one of three owners, or the clock, or a projection does next.
+/// The next action of one of three owners, the clock or the projector.
 #[derive(Clone, Debug)]
-enum Turn {
+enum Action {
     Fence {
         owner: usize,
         ahead: u64,
     },
-    /// `behind`: how far the owner's idea of the head is off; `repeat`: with the batch of its last try.
+    /// `behind` is how far the owner's expected head lags. `repeat` reuses the last committed batch.
     Append {
         owner: usize,
         behind: u64,
@@ -192,43 +193,43 @@ enum Turn {
     },
 }
 
-fn turn() -> impl Strategy<Value = Turn> {
+fn action() -> impl Strategy<Value = Action> {
     let owner = || 0..3usize;
     prop_oneof![
-        2 => (owner(), 0..3u64).prop_map(|(owner, ahead)| Turn::Fence { owner, ahead }),
-        6 => (owner(), 0..3u64, any::<bool>()).prop_map(|(owner, behind, repeat)| Turn::Append { owner, behind, repeat }),
-        1 => (owner(), 1..SEGMENT_BLOCKS_MAX).prop_map(|(owner, count)| Turn::Many { owner, count }),
-        2 => (0..2000u64).prop_map(|upto| Turn::Trim { upto }),
-        1 => (0..SEGMENT_MS_MAX + 10).prop_map(|ms| Turn::Wait { ms }),
+        2 => (owner(), 0..3u64).prop_map(|(owner, ahead)| Action::Fence { owner, ahead }),
+        6 => (owner(), 0..3u64, any::<bool>()).prop_map(|(owner, behind, repeat)| Action::Append { owner, behind, repeat }),
+        1 => (owner(), 1..SEGMENT_BLOCKS_MAX).prop_map(|(owner, count)| Action::Many { owner, count }),
+        2 => (0..2000u64).prop_map(|upto| Action::Trim { upto }),
+        1 => (0..SEGMENT_MS_MAX + 10).prop_map(|ms| Action::Wait { ms }),
     ]
 }
 
 #[derive(Default)]
-struct Duel {
+struct LedgerModel {
     ledger: Ledger,
     now_ms: u64,
     /// Epoch and batch of every block, from block 1 on.
     log: Vec<(u64, Uuid)>,
-    kept: u64,
+    first_retained: u64,
     fenced: u64,
     epochs: [u64; 3],
     batches: u128,
 }
 
-fn duel(turns: Vec<Turn>) {
-    let mut duel = Duel { kept: 1, ..Duel::default() };
-    for turn in turns {
-        match turn {
-            Turn::Fence { owner, ahead } => duel.fence(owner, ahead),
-            Turn::Append { owner, behind, repeat } => duel.append(owner, behind, repeat),
-            Turn::Many { owner, count } => (0..count).for_each(|_| duel.append(owner, 0, false)),
-            Turn::Trim { upto } => duel.trim(upto),
-            Turn::Wait { ms } => duel.now_ms += ms,
+fn run_actions(actions: Vec<Action>) {
+    let mut model = LedgerModel { first_retained: 1, ..LedgerModel::default() };
+    for action in actions {
+        match action {
+            Action::Fence { owner, ahead } => model.fence(owner, ahead),
+            Action::Append { owner, behind, repeat } => model.append(owner, behind, repeat),
+            Action::Many { owner, count } => (0..count).for_each(|_| model.append(owner, 0, false)),
+            Action::Trim { upto } => model.trim(upto),
+            Action::Wait { ms } => model.now_ms += ms,
         }
     }
 }
 
-impl Duel {
+impl LedgerModel {
     fn head(&self) -> u64 {
         self.log.len() as u64
     }
@@ -247,15 +248,15 @@ impl Duel {
         let batch = if repeat { last } else { None }.unwrap_or(Uuid::from_u128(self.batches));
         let (epoch, head) = (self.epochs[owner], self.head().saturating_sub(behind));
         let append = Append { slot: SlotId(1), epoch, head, batch, block: Bytes::new() };
-        let may = epoch != 0 && epoch == self.fenced && head == self.head() && last != Some(batch);
+        let is_allowed = epoch != 0 && epoch == self.fenced && head == self.head() && last != Some(batch);
         match self.ledger.append(&append, self.now_ms) {
             Ok(entry) => {
-                assert!(may, "{append:?} was taken at epoch {}, head {}", self.fenced, self.head());
+                assert!(is_allowed, "{append:?} was accepted at epoch {}, head {}", self.fenced, self.head());
                 self.log.push((epoch, batch));
                 assert_eq!(entry.number, self.head());
             }
             Err(moved) => {
-                assert!(!may, "{append:?} was refused");
+                assert!(!is_allowed, "{append:?} was refused");
                 assert_eq!(moved, Appended::Moved { epoch: self.fenced, head: self.head(), last_batch: last });
             }
         }
@@ -263,30 +264,34 @@ impl Duel {
 
     fn trim(&mut self, upto: u64) {
         if let Some(trimmed) = self.ledger.trim(upto, self.now_ms) {
-            assert_eq!(*trimmed.blocks.start(), self.kept);
+            assert_eq!(*trimmed.blocks.start(), self.first_retained);
             assert!(*trimmed.blocks.end() <= upto.min(self.head()) && trimmed.blocks.start() <= trimmed.blocks.end());
-            self.kept = trimmed.blocks.end() + 1;
+            self.first_retained = trimmed.blocks.end() + 1;
         } else {
-            // What stays although it may go is less than a segment, or a young one.
-            let may_go = upto.min(self.head()) + 1;
-            assert!(may_go.saturating_sub(self.kept) <= SEGMENT_BLOCKS_MAX, "kept from {} with {may_go} trimmable", self.kept);
+            // Trimmable blocks may remain only in a segment that is incomplete or still open.
+            let trimmable_end = upto.min(self.head()) + 1;
+            assert!(
+                trimmable_end.saturating_sub(self.first_retained) <= SEGMENT_BLOCKS_MAX,
+                "kept from {} with {trimmable_end} trimmable",
+                self.first_retained
+            );
         }
-        assert_eq!(self.ledger.kept(), self.kept);
+        assert_eq!(self.ledger.first_retained(), self.first_retained);
         assert_eq!(self.ledger.head(), self.head());
     }
 }
 
-/// The traits are used as objects; this is what the server holds.
+/// The server holds the stores as trait objects.
 #[test]
-fn both_backends_stand_behind_the_two_traits() {
-    fn hold<S: store::Journal + Records>(store: S) -> (Arc<dyn store::Journal>, Arc<dyn Records>) {
+fn both_backends_work_as_trait_objects() {
+    fn as_trait_objects<S: store::Journal + Records>(store: S) -> (Arc<dyn store::Journal>, Arc<dyn Records>) {
         let store = Arc::new(store);
         (store.clone(), store)
     }
-    let (journal, _records) = hold(SimStore::default());
+    let (journal, _records) = as_trait_objects(SimStore::default());
     assert_eq!(journal.grant(), 1);
     let folder = tempfile::tempdir().unwrap();
     let (journal, _records) =
-        hold(Embedded::open(folder.path(), EmbeddedConfig { ballast_bytes: 0, ..EmbeddedConfig::default() }).unwrap());
+        as_trait_objects(Embedded::open(folder.path(), EmbeddedConfig { ballast_bytes: 0, ..EmbeddedConfig::default() }).unwrap());
     assert_eq!(journal.grant(), 1);
 }

@@ -1,5 +1,5 @@
-//! The suite that every ephemeral passes, on a real Redis. Runs only when it is asked for, with `HUBBUB_REDIS` naming one:
-//! `HUBBUB_REDIS=redis://127.0.0.1:6379 cargo test -p hubbub-store --test services redis::`; with `HUBBUB_REDIS_CLUSTER=true` a cluster.
+//! The ephemeral conformance suite on a real Redis. It runs only on request, with `HUBBUB_REDIS` naming the server:
+//! `HUBBUB_REDIS=redis://127.0.0.1:6379 cargo test -p hubbub-store --test services redis::`. Set `HUBBUB_REDIS_CLUSTER=true` for a cluster.
 
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
@@ -7,14 +7,14 @@ use std::time::Duration;
 use bytes::Bytes;
 use schema::InstallationId;
 use store::conformance::ephemeral::Subject;
-use store::ephemeral::{Budget, Digest, Memory, Redis, RedisConfig, Soft, Taken};
-use store::{Answer, Ephemeral};
+use store::ephemeral::{Budget, Digest, FallbackEphemeral, Memory, Redis, RedisConfig, Taken};
+use store::{Ephemeral, StoreFuture};
 use uuid::Uuid;
 
-/// Made when it is first asked for, which is inside a runtime.
-struct Real(LazyLock<Arc<dyn Ephemeral>>);
+/// Created lazily, because the client needs a runtime.
+struct RealRedis(LazyLock<Arc<dyn Ephemeral>>);
 
-/// With keys of its own. Inside a runtime.
+/// Returns a client with its own key namespace. Must be called inside a runtime.
 fn redis() -> Arc<dyn Ephemeral> {
     let config = RedisConfig {
         url: std::env::var("HUBBUB_REDIS").expect("HUBBUB_REDIS names a Redis, like redis://127.0.0.1:6379"),
@@ -23,31 +23,31 @@ fn redis() -> Arc<dyn Ephemeral> {
         cluster: std::env::var("HUBBUB_REDIS_CLUSTER").is_ok_and(|is| is == "true"),
         installation: InstallationId(Uuid::now_v7()),
     };
-    Arc::new(Redis::new(&config).expect("the address is one"))
+    Arc::new(Redis::new(&config).expect("the URL is valid"))
 }
 
-impl Subject for Real {
+impl Subject for RealRedis {
     fn ephemeral(&self) -> Arc<dyn Ephemeral> {
         self.0.clone()
     }
-    /// By its clock: an attempt now, and the next one that it lets through. In its last millisecond a key is still there.
-    fn pass(&self, by: Duration) -> Answer<'_, ()> {
+    /// Waits by Redis's clock: makes one attempt, then polls until the next is allowed. A key still exists in its last millisecond.
+    fn pass(&self, by: Duration) -> StoreFuture<'_, ()> {
         let budget = Budget { name: "clock", burst: 1, interval_ms: by.as_millis() as u64 + 1 };
-        let mut who = Digest::default();
-        who[..16].copy_from_slice(Uuid::now_v7().as_bytes());
+        let mut key = Digest::default();
+        key[..16].copy_from_slice(Uuid::now_v7().as_bytes());
         Box::pin(async move {
             for _ in 0..2 {
-                while self.0.count(budget, who).await.expect("Redis is there").is_err() {}
+                while self.0.count(budget, key).await.expect("Redis is reachable").is_err() {}
             }
         })
     }
 }
 
-store::ephemeral_conformance!(redis_itself, Real(LazyLock::new(redis)));
-store::ephemeral_conformance!(redis_as_a_node_has_it, Real(LazyLock::new(|| Arc::new(Soft::new(redis(), Memory::new())))));
+store::ephemeral_conformance!(redis_itself, RealRedis(LazyLock::new(redis)));
+store::ephemeral_conformance!(redis_with_fallback, RealRedis(LazyLock::new(|| Arc::new(FallbackEphemeral::new(redis(), Memory::new())))));
 
 #[tokio::test]
-async fn two_installations_see_nothing_of_each_other() {
+async fn installations_do_not_share_keys() {
     let (one, two) = (redis(), redis());
     one.leave([1; 32], Bytes::new(), Duration::from_secs(60)).await.unwrap();
     assert_eq!(two.take([1; 32]).await, Ok(Taken::Unknown));

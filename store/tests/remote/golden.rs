@@ -1,18 +1,18 @@
-//! What earlier releases put on the wire is read for ever: a file a frame, written once and never changed.
+//! The wire format of earlier releases must stay readable. Each frame has one golden file, which is written once and never changed.
 
 use std::path::PathBuf;
 
 use bytes::Bytes;
 use schema::SlotId;
 use store::remote::{
-    Answered, Call, Decoder, Expected, Failure, FoundRow, Frame, NumberedBlock, Refusal, RowKey, RowWrite, Speaks, Welcome, encode,
+    Call, Decoder, Expected, Failure, FoundRow, Frame, NumberedBlock, Refusal, Response, RowKey, RowWrite, VersionRange, Welcome, encode,
 };
 use uuid::Uuid;
 
 fn frames() -> Vec<(String, Frame)> {
     let bytes = |text: &'static str| Bytes::from_static(text.as_bytes());
     let nonce = || Bytes::from_static(&[7; 32]);
-    let speaks = Speaks { oldest: 1, newest: 1 };
+    let speaks = VersionRange { oldest: 1, newest: 1 };
     let mut frames = vec![
         ("hello", Frame::Hello { speaks, nonce: nonce() }),
         ("challenge", Frame::Challenge { version: 1, nonce: nonce(), proof: nonce() }),
@@ -45,20 +45,20 @@ fn frames() -> Vec<(String, Frame)> {
     ];
     frames.extend(calls.map(|(name, call)| (name, Frame::Ask { id: 5, within_ms: 5_000, call })));
     let row = || FoundRow { sort: bytes("ann"), value: bytes("row"), stamp: 5 };
-    let failed = Answered::Failed;
+    let failed = Response::Failed;
     let answers = [
-        ("answer_fenced", Answered::Fenced { head: 41 }),
-        ("answer_stale", Answered::Stale { epoch: 10 << 16 }),
-        ("answer_applied", Answered::Applied {}),
-        ("answer_moved", Answered::Moved { epoch: 10 << 16, head: 42, last_batch: Some(Uuid::from_u128(7)) }),
-        ("answer_moved_virgin", Answered::Moved { epoch: 0, head: 0, last_batch: None }),
-        ("answer_blocks", Answered::Blocks { blocks: vec![NumberedBlock { number: 42, block: bytes("block") }] }),
-        ("answer_row", Answered::Row { row: Some(row()) }),
-        ("answer_no_row", Answered::Row { row: None }),
-        ("answer_rows", Answered::Rows { rows: vec![row()], more: true }),
-        ("answer_put", Answered::Put { version: 4 }),
-        ("answer_conflict", Answered::Conflict { version: 3 }),
-        ("answer_written", Answered::Written {}),
+        ("answer_fenced", Response::Fenced { head: 41 }),
+        ("answer_stale", Response::Stale { epoch: 10 << 16 }),
+        ("answer_applied", Response::Applied {}),
+        ("answer_moved", Response::Moved { epoch: 10 << 16, head: 42, last_batch: Some(Uuid::from_u128(7)) }),
+        ("answer_moved_virgin", Response::Moved { epoch: 0, head: 0, last_batch: None }),
+        ("answer_blocks", Response::Blocks { blocks: vec![NumberedBlock { number: 42, block: bytes("block") }] }),
+        ("answer_row", Response::Row { row: Some(row()) }),
+        ("answer_no_row", Response::Row { row: None }),
+        ("answer_rows", Response::Rows { rows: vec![row()], more: true }),
+        ("answer_put", Response::Put { version: 4 }),
+        ("answer_conflict", Response::Conflict { version: 3 }),
+        ("answer_written", Response::Written {}),
         ("answer_unknown", failed(Failure::Unknown { why: "why".into() })),
         ("answer_read_only", failed(Failure::ReadOnly { why: "why".into() })),
         ("answer_corrupt", failed(Failure::Corrupt { why: "why".into() })),
@@ -69,7 +69,7 @@ fn frames() -> Vec<(String, Frame)> {
 }
 
 #[test]
-fn frames_of_the_first_version_are_read_and_written_as_ever() {
+fn version_1_frames_match_their_golden_files() {
     let folder = PathBuf::from("tests/remote/golden/1");
     for (name, frame) in frames() {
         let (file, mut bytes) = (folder.join(format!("{name}.hex")), Vec::new());
@@ -79,22 +79,22 @@ fn frames_of_the_first_version_are_read_and_written_as_ever() {
             std::fs::create_dir_all(&folder).unwrap();
             std::fs::write(&file, &written).unwrap();
         }
-        let kept =
+        let golden =
             std::fs::read_to_string(&file).unwrap_or_else(|error| panic!("{}: {error}; GOLDEN=1 writes what is missing", file.display()));
-        let digit = |at| u8::from_str_radix(&kept[at..at + 2], 16).unwrap();
+        let digit = |at| u8::from_str_radix(&golden[at..at + 2], 16).unwrap();
         let mut decoder = Decoder::default();
-        decoder.push(&(0..kept.trim().len()).step_by(2).map(digit).collect::<Vec<_>>());
+        decoder.push(&(0..golden.trim().len()).step_by(2).map(digit).collect::<Vec<_>>());
         assert_eq!(decoder.frame().unwrap(), Some(frame), "{name}");
-        assert_eq!(written, kept, "{name} is written in another way");
+        assert_eq!(written, golden, "{name} is encoded differently");
     }
 }
 
 #[test]
-fn a_field_of_a_later_release_is_passed_over() {
+fn unknown_fields_are_ignored() {
     // {"answer": {"id": 7, "answered": {"put": {"version": 1, "later": [1]}}}}
     let payload = b"\x81\xa6answer\x82\xa2id\x07\xa8answered\x81\xa3put\x82\xa7version\x01\xa5later\x91\x01";
     let mut decoder = Decoder::default();
     decoder.push(&(payload.len() as u32).to_be_bytes());
     decoder.push(payload);
-    assert_eq!(decoder.frame(), Ok(Some(Frame::Answer { id: 7, answered: Answered::Put { version: 1 } })));
+    assert_eq!(decoder.frame(), Ok(Some(Frame::Answer { id: 7, answered: Response::Put { version: 1 } })));
 }

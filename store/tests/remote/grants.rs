@@ -1,4 +1,4 @@
-//! No two processes on one store process have the same grant, and so never the same epoch.
+//! No two processes that use one store process share a grant, and therefore never an epoch.
 
 use std::collections::BTreeSet;
 
@@ -8,7 +8,7 @@ use tokio::task::JoinSet;
 use super::{Process, node};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn nodes_that_start_at_once_and_one_after_a_restart_have_grants_of_their_own() {
+async fn grants_are_unique_across_concurrent_starts_and_restarts() {
     let process = Process::start().await;
     let (store, address) = (process.store.clone(), process.server.address());
     let mut nodes = JoinSet::new();
@@ -19,13 +19,13 @@ async fn nodes_that_start_at_once_and_one_after_a_restart_have_grants_of_their_o
     assert_eq!(grants.len(), 8, "{grants:?}");
     process.server.stop().await;
     store.with(|core| core.crash(|_| false));
-    let process = Process::over(store, address).await;
+    let process = Process::serve(store, address).await;
     assert!(grants.insert(process.node().await.grant()));
     assert_eq!(grants.last(), Some(&process.node().await.grant().saturating_sub(1)));
 }
 
 #[tokio::test]
-async fn a_node_that_opens_the_data_itself_later_has_a_grant_above_all_that_were_taken() {
+async fn opening_the_data_directly_yields_a_higher_grant() {
     let folder = tempfile::tempdir().unwrap();
     let open = || {
         let config = EmbeddedConfig { cache_bytes: 8 << 20, reserve_bytes: 0, ballast_bytes: 0, ..EmbeddedConfig::default() };

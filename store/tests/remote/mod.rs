@@ -1,9 +1,9 @@
-//! A store process and nodes over real sockets: what a broken connection means, who is let in, and what is bounded.
+//! A store process and its clients over real sockets: broken connections, authentication and limits.
 
-mod away;
 mod cut;
 mod golden;
 mod grants;
+mod outage;
 mod pages;
 mod proxy;
 mod tls;
@@ -28,7 +28,7 @@ pub fn append(epoch: u64, head: u64, id: u128) -> Append {
     Append { slot: SLOT, epoch, head, batch: Uuid::from_u128(id), block: Bytes::from(format!("batch {id}")) }
 }
 
-/// A store process over a store in memory.
+/// A store process that serves an in-memory store.
 pub struct Process {
     pub store: Arc<SimStore>,
     pub server: Server,
@@ -36,9 +36,9 @@ pub struct Process {
 
 impl Process {
     pub async fn start() -> Self {
-        Self::over(Arc::default(), "127.0.0.1:0".parse().unwrap()).await
+        Self::serve(Arc::default(), "127.0.0.1:0".parse().unwrap()).await
     }
-    pub async fn over(store: Arc<SimStore>, address: SocketAddr) -> Self {
+    pub async fn serve(store: Arc<SimStore>, address: SocketAddr) -> Self {
         let listener = TcpListener::bind(address).await.unwrap();
         let server = Server::start(listener, store.clone(), ServerConfig::new(secret())).unwrap();
         Self { store, server }

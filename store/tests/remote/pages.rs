@@ -1,4 +1,4 @@
-//! What is longer than an answer comes in pages, and whoever asks notices nothing.
+//! Results that exceed one response are paged transparently.
 
 use bytes::Bytes;
 use schema::limits::BLOCK_BYTES_MAX;
@@ -14,7 +14,7 @@ fn row(number: u8, bytes: usize) -> Write {
 }
 
 #[tokio::test]
-async fn a_scan_over_many_pages_finds_what_one_of_the_store_finds() {
+async fn a_paged_scan_matches_a_direct_scan() {
     let process = Process::start().await;
     let node = process.node().await;
     let sizes = [0, 1, 100_000, 200_000, 300_000, 1_000_000, 3];
@@ -32,7 +32,7 @@ async fn a_scan_over_many_pages_finds_what_one_of_the_store_finds() {
 }
 
 #[tokio::test]
-async fn more_small_rows_than_a_page_holds_are_all_found() {
+async fn a_scan_returns_more_small_rows_than_fit_one_page() {
     let process = Process::start().await;
     let node = process.node().await;
     let key = |number: u32| Key::new(Table::Members, &[b"room"], &[&number.to_be_bytes()]);

@@ -14,7 +14,7 @@ use tokio::net::{TcpListener, TcpStream};
 pub enum Cut {
     /// The store process never gets the call.
     BeforeTheCall,
-    /// It carries the call out, and the node never gets the answer.
+    /// The store process executes the call, but the node never gets the response.
     BeforeTheAnswer,
 }
 
@@ -26,66 +26,66 @@ pub struct Proxy {
 }
 
 impl Proxy {
-    pub async fn before(process: SocketAddr) -> Self {
+    pub async fn start(process: SocketAddr) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
         let plan = Plan::default();
         let planned = plan.clone();
         tokio::spawn(async move {
             while let Ok((node, _)) = listener.accept().await {
-                // A connection that ends ends its other half too.
-                tokio::spawn(carry(node, process, planned.clone()));
+                // When either direction ends, the other is closed too.
+                tokio::spawn(relay(node, process, planned.clone()));
             }
         });
         Self { address, plan }
     }
 
-    /// At the next call that is meant.
-    pub fn cut(&self, cut: Cut, is_meant: fn(&Call) -> bool) {
-        *self.plan.lock() = Some((cut, is_meant));
+    /// Cuts the connection at the next call that `is_target` selects.
+    pub fn cut(&self, cut: Cut, is_target: fn(&Call) -> bool) {
+        *self.plan.lock() = Some((cut, is_target));
     }
     pub fn has_cut(&self) -> bool {
         self.plan.lock().is_none()
     }
 }
 
-async fn carry(node: TcpStream, process: SocketAddr, plan: Plan) {
+async fn relay(node: TcpStream, process: SocketAddr, plan: Plan) {
     let Ok(process) = TcpStream::connect(process).await else { return };
     let ((from_node, to_node), (from_process, to_process)) = (node.into_split(), process.into_split());
-    let meant = Mutex::new(None);
-    let calls = pass(from_node, to_process, |frame| {
+    let target_id = Mutex::new(None);
+    let calls = forward(from_node, to_process, |frame| {
         let Frame::Ask { id, call, .. } = frame else { return true };
         let mut plan = plan.lock();
         match *plan {
-            Some((Cut::BeforeTheCall, is_meant)) if is_meant(call) => {
+            Some((Cut::BeforeTheCall, is_target)) if is_target(call) => {
                 *plan = None;
                 false
             }
-            Some((Cut::BeforeTheAnswer, is_meant)) if is_meant(call) => {
-                *meant.lock() = Some(*id);
+            Some((Cut::BeforeTheAnswer, is_target)) if is_target(call) => {
+                *target_id.lock() = Some(*id);
                 true
             }
             _ => true,
         }
     });
-    let answers = pass(from_process, to_node, |frame| {
-        let is_meant = matches!(frame, Frame::Answer { id, .. } if *meant.lock() == Some(*id));
-        if is_meant {
+    let responses = forward(from_process, to_node, |frame| {
+        let is_target = matches!(frame, Frame::Answer { id, .. } if *target_id.lock() == Some(*id));
+        if is_target {
             *plan.lock() = None;
         }
-        !is_meant
+        !is_target
     });
-    tokio::select! { () = calls => {} () = answers => {} }
+    tokio::select! { () = calls => {} () = responses => {} }
 }
 
-/// Frame by frame, until one is not to go on.
-async fn pass(mut from: OwnedReadHalf, mut to: OwnedWriteHalf, goes_on: impl Fn(&Frame) -> bool) {
+/// Forwards frames until `should_forward` rejects one.
+async fn forward(mut from: OwnedReadHalf, mut to: OwnedWriteHalf, should_forward: impl Fn(&Frame) -> bool) {
     let (mut decoder, mut bytes) = (Decoder::default(), vec![0; 1 << 16]);
     decoder.trust();
     while let Ok(count @ 1..) = from.read(&mut bytes).await {
         decoder.push(&bytes[..count]);
         while let Some(frame) = decoder.frame().unwrap() {
-            if !goes_on(&frame) {
+            if !should_forward(&frame) {
                 return;
             }
             let mut encoded = Vec::new();

@@ -1,26 +1,26 @@
-//! Between machines: a certificate that the node's own file vouches for, and no store process in the clear.
+//! TLS between machines: a node trusts only its CA file, and a store process never serves other machines in plaintext.
 
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use store::remote::{Door, Server, ServerConfig};
+use store::remote::{Acceptor, Server, ServerConfig};
 use store::{Error, Journal, Remote, RemoteConfig, SimStore};
 use tempfile::TempDir;
 use tokio::net::TcpListener;
 
 use super::{SLOT, secret};
 
-struct Pair {
+struct KeyPair {
     folder: TempDir,
 }
 
-impl Pair {
-    fn make() -> Self {
+impl KeyPair {
+    fn generate() -> Self {
         let folder = tempfile::tempdir().unwrap();
-        let made = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();
-        std::fs::write(folder.path().join("cert.pem"), made.cert.pem()).unwrap();
-        std::fs::write(folder.path().join("key.pem"), made.signing_key.serialize_pem()).unwrap();
+        let generated = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();
+        std::fs::write(folder.path().join("cert.pem"), generated.cert.pem()).unwrap();
+        std::fs::write(folder.path().join("key.pem"), generated.signing_key.serialize_pem()).unwrap();
         Self { folder }
     }
     fn certificate(&self) -> PathBuf {
@@ -31,32 +31,32 @@ impl Pair {
     }
 }
 
-async fn serve(pair: &Pair) -> Server {
+async fn serve(pair: &KeyPair) -> Server {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let config = ServerConfig { door: Door::new(&pair.certificate(), &pair.key()).unwrap(), ..ServerConfig::new(secret()) };
+    let config = ServerConfig { door: Acceptor::new(&pair.certificate(), &pair.key()).unwrap(), ..ServerConfig::new(secret()) };
     Server::start(listener, Arc::new(SimStore::default()), config).unwrap()
 }
 
-fn config(server: &Server, authority: &Pair) -> RemoteConfig {
+fn config(server: &Server, authority: &KeyPair) -> RemoteConfig {
     let address = server.address().to_string();
     RemoteConfig { authority: Some(authority.certificate()), ..RemoteConfig::new(address, secret()) }
 }
 
 #[tokio::test]
-async fn a_certificate_that_the_node_vouches_for_is_believed_and_no_other() {
-    let (ours, other) = (Pair::make(), Pair::make());
-    let server = serve(&ours).await;
-    let node = Remote::open(config(&server, &ours)).await.unwrap();
+async fn a_node_trusts_only_its_configured_certificate() {
+    let (trusted, other) = (KeyPair::generate(), KeyPair::generate());
+    let server = serve(&trusted).await;
+    let node = Remote::open(config(&server, &trusted)).await.unwrap();
     node.fence(SLOT, 1).await.unwrap();
-    let stranger = RemoteConfig { open_within: Duration::from_secs(2), ..config(&server, &other) };
-    let Err(Error::Unusable(sentence)) = Remote::open(stranger).await else { panic!("it was believed") };
-    assert!(sentence.contains("certificate"), "{sentence}");
+    let untrusted = RemoteConfig { open_within: Duration::from_secs(2), ..config(&server, &other) };
+    let Err(Error::Unusable(message)) = Remote::open(untrusted).await else { panic!("an untrusted certificate was accepted") };
+    assert!(message.contains("certificate"), "{message}");
 }
 
 #[tokio::test]
-async fn nobody_listens_to_other_machines_in_the_clear() {
+async fn a_public_listener_requires_tls() {
     let listener = TcpListener::bind("0.0.0.0:0").await.unwrap();
     let started = Server::start(listener, Arc::new(SimStore::default()), ServerConfig::new(secret()));
-    let Err(Error::Unusable(sentence)) = started else { panic!("it serves") };
-    assert!(sentence.ends_with("is reachable from other machines; provide a TLS certificate or listen on 127.0.0.1"), "{sentence}");
+    let Err(Error::Unusable(message)) = started else { panic!("the server started without TLS") };
+    assert!(message.ends_with("is reachable from other machines; provide a TLS certificate or listen on 127.0.0.1"), "{message}");
 }

@@ -13,7 +13,7 @@ fn last_scrub(folder: &Path, set: Option<u64>) -> Option<u64> {
     let db = fjall::Database::builder(folder.join("db")).open().unwrap();
     let journal = db.keyspace("journal", fjall::KeyspaceCreateOptions::default).unwrap();
     if let Some(ms) = set {
-        journal.insert(KEY, store::embedded::decoders::sealed(KEY, &ms.to_be_bytes())).unwrap();
+        journal.insert(KEY, store::embedded::decoders::with_checksum(KEY, &ms.to_be_bytes())).unwrap();
     }
     journal.get(KEY).unwrap().map(|value| u64::from_be_bytes(value[4..].try_into().unwrap()))
 }

@@ -3,10 +3,11 @@
 use features::assistant::output::append;
 use features::assistant::stream::Decoder;
 
-use super::super::mutate::Form;
+use super::super::mutate::InputFormat;
 use super::Target;
 
-pub const MODEL_STREAM: Target = Target { name: "model_stream", form: Form::Text(&["data: ", "\n\n", "[DONE]", "<", "@"]), seeds, feed };
+pub const MODEL_STREAM: Target =
+    Target { name: "model_stream", format: InputFormat::Text(&["data: ", "\n\n", "[DONE]", "<", "@"]), seeds, feed };
 
 fn seeds() -> Vec<Vec<u8>> {
     let events = [

@@ -3,10 +3,10 @@
 use features::documents::{Replica, TextUpdate, parse_state_vector};
 use schema::UserId;
 
-use super::super::mutate::Form;
+use super::super::mutate::InputFormat;
 use super::Target;
 
-pub const UPDATE: Target = Target { name: "document_update", form: Form::Bytes, seeds, feed };
+pub const UPDATE: Target = Target { name: "document_update", format: InputFormat::Bytes, seeds, feed };
 
 /// Client 1 writes "hello".
 const BASE: &[u8] = b"\x01\x01\x01\x00\x04\x01\x04text\x05hello\x00";

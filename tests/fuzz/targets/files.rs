@@ -1,26 +1,25 @@
-//! What people and programs hand over as files or orders: a conversation to import, a configuration, the command line's
-//! orders, a history to check.
+//! Files and commands from operators and tools: import lines, the configuration, admin commands and load test histories.
 
 use std::iter::empty;
 
-use hubbub::admin::{Answer, Order};
+use hubbub::admin::import::Line;
+use hubbub::admin::{AdminCommand, AdminResponse};
 use hubbub::config;
-use hubbub::import::Line;
-use loadtest::check::{self, Bounds};
-use loadtest::history::{self, Claim, Entry, Run, Seen};
+use loadtest::check::{self, Tolerances};
+use loadtest::history::{self, Entry, ObservedEvent, RequestKey, Run};
 use schema::client::{Post, Resume};
 use schema::event::{Member, Message};
 use schema::limits::TEXT_BYTES_MAX;
 use schema::{ClientEvent, Cmid, DeviceId, Event, EventBody, Role, RoomId, RoomKind, RoomSettings, UserId};
 
-use super::super::mutate::Form;
+use super::super::mutate::InputFormat;
 use super::super::tree::Tree;
-use super::{Target, folder, is_a_sentence};
+use super::{Target, assert_readable, folder};
 
-pub const IMPORT_LINE: Target = Target { name: "import_line", form: Form::Json, seeds: import_seeds, feed: import_line };
-pub const CONFIG: Target = Target { name: "config", form: Form::Text(WORDS), seeds: config_seeds, feed: config };
-pub const ORDER: Target = Target { name: "order", form: Form::Json, seeds: order_seeds, feed: order };
-pub const HISTORY: Target = Target { name: "history", form: Form::Json, seeds: history_seeds, feed: history };
+pub const IMPORT_LINE: Target = Target { name: "import_line", format: InputFormat::Json, seeds: import_seeds, feed: import_line };
+pub const CONFIG: Target = Target { name: "config", format: InputFormat::Text(WORDS), seeds: config_seeds, feed: config };
+pub const ORDER: Target = Target { name: "order", format: InputFormat::Json, seeds: admin_command_seeds, feed: admin_command };
+pub const HISTORY: Target = Target { name: "history", format: InputFormat::Json, seeds: history_seeds, feed: history };
 
 const ID: &str = "01937b2c-4e5f-7a6b-8c7d-9eafb0c1d210";
 
@@ -33,7 +32,7 @@ fn import_seeds() -> Vec<Vec<u8>> {
     lines.iter().map(|line| line.as_bytes().to_vec()).collect()
 }
 
-/// A line within the bounds, or a sentence with its number.
+/// A line is either within the limits, or rejected with a message that names its number.
 fn import_line(input: &[u8]) {
     match Line::read(7, input) {
         Ok(None) => assert!(input.iter().all(u8::is_ascii_whitespace)),
@@ -44,7 +43,7 @@ fn import_line(input: &[u8]) {
             assert_eq!(serde_json::from_slice::<Line>(&text).expect("and read"), line);
         }
         Err(bad) => {
-            is_a_sentence(&bad.to_string());
+            assert_readable(&bad.to_string());
             assert!(bad.to_string().starts_with("line 7: "));
         }
     }
@@ -90,23 +89,23 @@ fn config_seeds() -> Vec<Vec<u8>> {
     vec![whole.into_bytes(), small.as_bytes().to_vec(), b"[auth]\nsignup = \"closed\"\n[log]\nlevel = \"debug\"\n".to_vec()]
 }
 
-/// What is printed of a configuration reads back as the same, but for secrets, which are not shown; a refusal is a sentence.
+/// A printed configuration must load unchanged, apart from redacted secrets. An error must be readable.
 fn config(input: &[u8]) {
     let folder = folder();
     let file = folder.path().join("hubbub.toml");
     std::fs::write(&file, input).expect("the file is written");
     match config::load(Some(&file), empty()) {
-        Err(error) => is_a_sentence(&error.to_string()),
+        Err(error) => assert_readable(&error.to_string()),
         Ok(loaded) => {
             std::fs::write(&file, loaded.print()).expect("the file is written");
-            let again = config::load(Some(&file), empty()).expect("what is printed reads back");
+            let again = config::load(Some(&file), empty()).expect("the printed configuration loads");
             assert_eq!(again.to_json(), loaded.to_json());
         }
     }
 }
 
-fn order_seeds() -> Vec<Vec<u8>> {
-    let orders = [
+fn admin_command_seeds() -> Vec<Vec<u8>> {
+    let commands = [
         r#"{"add_user":{"name":"ann","display":"Ann","password":"secret secret","admin":true}}"#.to_owned(),
         r#"{"list_users":{"after":"","limit":50}}"#.to_owned(),
         r#"{"rotate_keys":{}}"#.to_owned(),
@@ -117,24 +116,24 @@ fn order_seeds() -> Vec<Vec<u8>> {
         r#"{"done":{}}"#.to_owned(),
         format!(r#"{{"room":{{"room":"{ID}"}}}}"#),
     ];
-    orders.map(String::into_bytes).to_vec()
+    commands.map(String::into_bytes).to_vec()
 }
 
-/// Both ends of the socket: what one reads it would write the same.
-fn order(input: &[u8]) {
-    if let Ok(order) = serde_json::from_slice::<Order>(input) {
-        let text = serde_json::to_string(&order).expect("an order can be written");
-        let again: Order = serde_json::from_str(&text).expect("and read");
+/// Admin commands and responses must round-trip.
+fn admin_command(input: &[u8]) {
+    if let Ok(command) = serde_json::from_slice::<AdminCommand>(input) {
+        let text = serde_json::to_string(&command).expect("a command can be written");
+        let again: AdminCommand = serde_json::from_str(&text).expect("and read");
         assert_eq!(serde_json::to_string(&again).expect("and written"), text);
     }
-    if let Ok(answer) = serde_json::from_slice::<Answer>(input) {
-        let text = serde_json::to_string(&answer).expect("an answer can be written");
-        let again: Answer = serde_json::from_str(&text).expect("and read");
+    if let Ok(response) = serde_json::from_slice::<AdminResponse>(input) {
+        let text = serde_json::to_string(&response).expect("a response can be written");
+        let again: AdminResponse = serde_json::from_str(&text).expect("and read");
         assert_eq!(serde_json::to_string(&again).expect("and written"), text);
     }
 }
 
-/// A list of lines: two devices, a room, an ordered talk, a restart and a page.
+/// One history with two devices, a room, ordered messages, a restart and a page.
 fn history_seeds() -> Vec<Vec<u8>> {
     let room = RoomId::default();
     let at = |seq: u64| Resume { room, seq };
@@ -143,9 +142,9 @@ fn history_seeds() -> Vec<Vec<u8>> {
         Event { room, seq, ordinal: seq, at: seq, user, cmid, body }
     };
     let member = Member { user: UserId::from_bytes([1; 16]), role: Role::Owner };
-    let made = EventBody::Created { kind: RoomKind::Group, settings: RoomSettings::default(), members: vec![member] };
-    let said = |text: &str| EventBody::Message(Message { text: text.into(), reply: None, origin: None, ..Default::default() });
-    let events = vec![event(1, made), event(2, said("hi")), event(3, said("there"))];
+    let created = EventBody::Created { kind: RoomKind::Group, settings: RoomSettings::default(), members: vec![member] };
+    let message = |text: &str| EventBody::Message(Message { text: text.into(), reply: None, origin: None, ..Default::default() });
+    let events = vec![event(1, created), event(2, message("hi")), event(3, message("there"))];
     let mut entries = vec![Entry::Client { user: UserId::from_bytes([1; 16]), device: DeviceId::from_bytes([1; 16]) }];
     entries.extend([Entry::Hello { resume: vec![] }, Entry::Ready { heads: vec![at(1)] }]);
     for event in &events[1..] {
@@ -163,20 +162,20 @@ fn history_seeds() -> Vec<Vec<u8>> {
             custom: None,
         });
         entries.push(Entry::Sent { request });
-        entries.push(Entry::Delivered { room, seen: Seen::of(event) });
+        entries.push(Entry::Delivered { room, seen: ObservedEvent::of(event) });
         entries.push(Entry::Acked { room, cmid, seq: Some(event.seq) });
     }
-    let seen = events.iter().map(Seen::of).collect();
+    let seen = events.iter().map(ObservedEvent::of).collect();
     entries.extend([Entry::Lost {}, Entry::Hello { resume: vec![at(3)] }, Entry::Ready { heads: vec![at(3)] }]);
     entries.push(Entry::Page { room, asked: 0, fill: false, from: 1, to: 3, head: 3, seen });
-    entries.push(Entry::End { unknown: vec![Claim { room, cmid: events[2].cmid }], have: vec![at(3)] });
+    entries.push(Entry::End { unknown: vec![RequestKey { room, cmid: events[2].cmid }], have: vec![at(3)] });
     entries.extend([Entry::Plan { fault: "kill -9".into(), times: 1 }, Entry::Fault { fault: "kill -9".into() }]);
     entries.push(Entry::Final { room, base: 0, head: 3, events });
     let lines: Vec<history::Line> = entries.into_iter().enumerate().map(|(at, entry)| history::Line(at as u64, entry)).collect();
     vec![serde_json::to_vec(&lines).expect("lines are written")]
 }
 
-/// A bad file is refused in a sentence, and a strange one gets a verdict: the checker does not break on what it judges.
+/// A malformed file must be rejected with a message, and the checker must reach a verdict on any other without panicking.
 fn history(input: &[u8]) {
     let folder = folder();
     let file = folder.path().join("history.jsonl");
@@ -185,6 +184,6 @@ fn history(input: &[u8]) {
     std::fs::write(&file, if lines.is_empty() { input.to_vec() } else { lines.join("\n").into_bytes() }).expect("the file is written");
     match Run::read(&file) {
         Err(error) => assert!(!error.to_string().is_empty()),
-        Ok(run) => drop(check::check(&run, Bounds::default()).to_string()),
+        Ok(run) => drop(check::check(&run, Tolerances::default()).to_string()),
     }
 }

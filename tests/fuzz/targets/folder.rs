@@ -4,12 +4,12 @@ use std::path::{Component, Path};
 
 use features::files::path::{file_name, normalize, with_suffix};
 
-use super::super::mutate::Form;
+use super::super::mutate::InputFormat;
 use super::Target;
 
 const WORDS: &[&str] = &["/", "..", ".", "\\", " ", "e\u{301}", ".hubbub", "\u{202e}"];
 
-pub const PATH: Target = Target { name: "folder_path", form: Form::Text(WORDS), seeds, feed };
+pub const PATH: Target = Target { name: "folder_path", format: InputFormat::Text(WORDS), seeds, feed };
 
 fn seeds() -> Vec<Vec<u8>> {
     vec![b"plans/2027/budget.ods".to_vec(), format!("{}.md", "語".repeat(84)).into_bytes()]

@@ -1,26 +1,23 @@
-//! Requests as a stranger and as a member send them, through the whole router over a simulated store: paths, queries,
-//! cursors, cookies, keys, bodies. No request may meet a bug, and each refusal has the one form.
+//! Authenticated and unauthenticated requests through the whole router over a simulated store: paths, queries, cursors, cookies, keys and
+//! bodies. No request may cause a 500, and every problem document must be well-formed.
 
 use std::cell::OnceCell;
 use std::net::{IpAddr, Ipv4Addr};
-use std::sync::Arc;
 
-use actors::Node;
 use axum::Router;
 use axum::body::{Body, to_bytes};
 use axum::http::{HeaderName, HeaderValue, Method, Request, header};
-use hubbub::auth::{self, Auth, Origin};
-use hubbub::http::{Config, Http, Peer};
-use schema::DeviceId;
-use schema::rest::{Problem, SignUp};
-use store::{Journal, Records, SimStore};
+use hubbub::http::{Config, Peer};
+use schema::rest::{DirectoryScope, Problem};
 use tokio::runtime::Runtime;
 use tower::ServiceExt;
 
-use super::super::mutate::Form;
-use super::{Target, golden, is_a_sentence};
+use super::super::mutate::InputFormat;
+use super::{Target, assert_readable, golden};
+use crate::support::auth::{origin, sign_up_request};
+use crate::support::router::{TestRouter, http_config};
 
-pub const HTTP_REQUEST: Target = Target { name: "http_request", form: Form::Text(WORDS), seeds, feed };
+pub const HTTP_REQUEST: Target = Target { name: "http_request", format: InputFormat::Text(WORDS), seeds, feed };
 
 const ROOM: &str = "01937b2c-4e5f-7a6b-8c7d-9eafb0c1d210";
 
@@ -132,46 +129,24 @@ fn seeds() -> Vec<Vec<u8>> {
     seeds
 }
 
-struct House {
+struct SignedInApi {
     runtime: Runtime,
     router: Router,
     bearer: HeaderValue,
 }
 
-impl House {
+impl SignedInApi {
     fn build() -> Self {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
         let (router, access) = runtime.block_on(async {
-            let store = SimStore::default();
-            let (journal, records): (Arc<dyn Journal>, Arc<dyn Records>) = (Arc::new(store.clone()), Arc::new(store));
-            let auth = Auth::open(records.clone(), auth::Config::default()).await.expect("a sign-in");
-            let config = actors::Config { slots: 4, ..actors::Config::default() };
-            let node = Node::start(config, journal, records, Vec::new()).await.expect("a node");
-            let somebody = SignUp {
-                name: "somebody".into(),
-                display: String::new(),
-                password: "correct horse battery".into(),
-                device: DeviceId::default(),
-                label: String::new(),
-                invite: None,
-            };
-            let origin = Origin { address: IpAddr::V4(Ipv4Addr::LOCALHOST), device: DeviceId::default(), label: String::new() };
-            let signed_in = auth.sign_up(somebody, origin).await.expect("somebody signs up");
-            let config = Config {
-                origins: vec!["https://pages.example".into()],
-                nodes: Vec::new(),
-                trusted_proxies: vec![IpAddr::V4(Ipv4Addr::LOCALHOST).into()],
-                web_dir: None,
-                refresh_days: 30,
-                requests_max: 10,
-                events_per_minute: 120,
-            };
-            (Http::new(auth, node, Box::new(|_| Ok(())), config).router(), signed_in.access)
+            let config = Config { trusted_proxies: vec![IpAddr::V4(Ipv4Addr::LOCALHOST).into()], requests_max: 10, ..http_config() };
+            let TestRouter { auth, router, .. } = TestRouter::start(Default::default(), config, DirectoryScope::All).await;
+            (router, auth.sign_up(sign_up_request("somebody"), origin()).await.expect("the user signs up").access)
         });
         Self { runtime, router, bearer: HeaderValue::from_str(&format!("Bearer {access}")).expect("a token is a header") }
     }
 
-    fn ask(&self, mut request: Request<Body>) {
+    fn send(&self, mut request: Request<Body>) {
         request.headers_mut().entry(header::AUTHORIZATION).or_insert(self.bearer.clone());
         request.extensions_mut().insert(Peer { address: IpAddr::V4(Ipv4Addr::LOCALHOST), tls: false });
         let is_head = request.method() == Method::HEAD;
@@ -180,20 +155,20 @@ impl House {
             let Ok(response) = self.router.clone().oneshot(request).await;
             let (status, kind) = (response.status(), response.headers().get(header::CONTENT_TYPE).cloned());
             let body = to_bytes(response.into_body(), 4 << 20).await.expect("a body that ends");
-            assert_ne!(status.as_u16(), 500, "{shown} met a bug");
+            assert_ne!(status.as_u16(), 500, "{shown} caused an internal error");
             if !is_head && kind.is_some_and(|kind| kind == "application/problem+json") {
-                let problem: Problem = serde_json::from_slice(&body).expect("a problem in its form");
-                is_a_sentence(&problem.detail);
+                let problem: Problem = serde_json::from_slice(&body).expect("a well-formed problem document");
+                assert_readable(&problem.detail);
             }
         });
     }
 }
 
 thread_local! {
-    static HOUSE: OnceCell<House> = const { OnceCell::new() };
+    static SERVER: OnceCell<SignedInApi> = const { OnceCell::new() };
 }
 
-/// `METHOD path`, lines of headers, an empty line, a body.
+/// The input is `METHOD path`, header lines, an empty line and a body.
 fn feed(input: &[u8]) {
     let end = input.windows(2).position(|two| two == b"\n\n");
     let (head, body) = end.map_or((input, &[][..]), |at| (&input[..at], &input[at + 2..]));
@@ -203,12 +178,12 @@ fn feed(input: &[u8]) {
     let builder = Request::builder().method(first.next().unwrap_or_default()).uri(first.next().unwrap_or_default());
     let Ok(mut request) = builder.body(Body::from(body.to_vec())) else { return };
     if !request.uri().path().starts_with('/') {
-        return; // Nothing that hyper would hand on.
+        return; // hyper would not pass this on.
     }
     for (name, value) in lines.filter_map(|line| line.split_once(": ")).take(60) {
         if let (Ok(name), Ok(value)) = (HeaderName::from_bytes(name.as_bytes()), HeaderValue::from_str(value)) {
             request.headers_mut().append(name, value);
         }
     }
-    HOUSE.with(|house| house.get_or_init(House::build).ask(request));
+    SERVER.with(|server| server.get_or_init(SignedInApi::build).send(request));
 }

@@ -2,10 +2,10 @@
 
 use media::picture::metadata::strip;
 
-use super::super::mutate::Form;
+use super::super::mutate::InputFormat;
 use super::Target;
 
-pub const IMAGE: Target = Target { name: "image", form: Form::Bytes, seeds, feed };
+pub const IMAGE: Target = Target { name: "image", format: InputFormat::Bytes, seeds, feed };
 
 fn seeds() -> Vec<Vec<u8>> {
     let exif: &[u8] = b"MM\0*\0\0\0\x08\0\x01\x01\x12\0\x03\0\0\0\x01\0\x06\0\0\0\0\0\0";

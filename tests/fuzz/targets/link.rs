@@ -1,44 +1,44 @@
-//! What another node puts on the wire: a frame of the link, or the end of that connection; and whatever it says next, the
-//! cores of both sides keep their books.
+//! Peer link frames: input either decodes to a frame or closes the connection, and no frame corrupts the accounting of the inbound or
+//! outbound core.
 
 use cluster::NodeId;
-use cluster::link::{Decoder, Frame, Hello, Inbound, Lane, Limits, Outbound, Speaks, encode};
+use cluster::link::{Decoder, Frame, Hello, Inbound, Lane, Limits, Outbound, VersionRange, encode};
 
-use super::super::mutate::Form;
-use super::{Target, folder_of_golden};
+use super::super::mutate::InputFormat;
+use super::{Target, golden_in};
 
-pub const LINK: Target = Target { name: "link", form: Form::MessagePack, seeds, feed };
+pub const LINK: Target = Target { name: "link", format: InputFormat::MessagePack, seeds, feed };
 
-/// Without their lengths, which the noise would only spoil.
+/// The seeds omit the length prefix, which mutation would only invalidate.
 fn seeds() -> Vec<Vec<u8>> {
-    folder_of_golden("cluster/tests/link/golden/1", ".hex").into_iter().map(|frame| frame[4..].to_vec()).collect()
+    golden_in("cluster/tests/link/golden/1", ".hex").into_iter().map(|frame| frame[4..].to_vec()).collect()
 }
 
 fn feed(bytes: &[u8]) {
     let mut decoder = Decoder::default();
     decoder.push(&(bytes.len() as u32).to_be_bytes());
     decoder.push(bytes);
-    let Ok(Some(frame)) = decoder.frame() else { return };
+    let Ok(Some(frame)) = decoder.next_frame() else { return };
     let (mut again, mut written) = (Decoder::default(), Vec::new());
     encode(&frame, &mut written);
     again.push(&written);
-    assert_eq!(again.frame(), Ok(Some(frame.clone())), "it reads back as something else");
+    assert_eq!(again.next_frame(), Ok(Some(frame.clone())), "the round trip changed the frame");
 
-    let hello = Hello { speaks: Speaks::OURS, node: NodeId(1), lane: Lane::Chat, session: 1 };
-    let mut dialled = Inbound::new(NodeId(2), NodeId(1), 1 << 20, 1 << 20);
-    let _ = dialled.hear(frame.clone());
-    let _ = dialled.hear(Frame::Hello(hello.clone()));
-    let _ = dialled.hear(frame.clone());
-    dialled.take(usize::MAX, &mut Vec::new());
+    let hello = Hello { speaks: VersionRange::SUPPORTED, node: NodeId(1), lane: Lane::Chat, session: 1 };
+    let mut inbound = Inbound::new(NodeId(2), NodeId(1), 1 << 20, 1 << 20);
+    let _ = inbound.handle_frame(frame.clone());
+    let _ = inbound.handle_frame(Frame::Hello(hello.clone()));
+    let _ = inbound.handle_frame(frame.clone());
+    inbound.take_frames(usize::MAX, &mut Vec::new());
 
-    let mut dials = Outbound::<()>::new(Limits::default());
-    dials.connected(hello, 0);
+    let mut outbound = Outbound::<()>::new(Limits::default());
+    outbound.on_connected(hello, 0);
     for now_ms in 0..3 {
-        let _ = dials.hear(frame.clone(), now_ms);
-        let _ = dials.say(bytes.to_vec().into());
-        let _ = dials.ask(bytes.to_vec().into(), 1, (), now_ms);
-        dials.take(usize::MAX, &mut Vec::new());
+        let _ = outbound.handle_frame(frame.clone(), now_ms);
+        let _ = outbound.send(bytes.to_vec().into());
+        let _ = outbound.request(bytes.to_vec().into(), 1, (), now_ms);
+        outbound.take_frames(usize::MAX, &mut Vec::new());
     }
-    dials.lost();
-    assert_eq!((dials.asks(), dials.queue_bytes()), (0, 0));
+    outbound.on_disconnected();
+    assert_eq!((outbound.pending_requests(), outbound.queue_bytes()), (0, 0));
 }

@@ -6,10 +6,10 @@ use features::platform::text::{html, parse, plain};
 use schema::UserId;
 use schema::mention::mentions;
 
-use super::super::mutate::Form;
+use super::super::mutate::InputFormat;
 use super::Target;
 
-pub const MARKDOWN: Target = Target { name: "markdown", form: Form::Text(WORDS), seeds, feed };
+pub const MARKDOWN: Target = Target { name: "markdown", format: InputFormat::Text(WORDS), seeds, feed };
 
 const WORDS: &[&str] =
     &["*", "_", "~~", "||", "|", "`", "```", "[", "](https://", ")", "<", ">", "\"", "&gt;", "\n> ", "\n- ", "\n\t", "\r", "www.", "字"];

@@ -3,10 +3,10 @@
 use schema::UserId;
 use schema::mention::{USERS_MAX, mentions, mentions_all};
 
-use super::super::mutate::Form;
+use super::super::mutate::InputFormat;
 use super::Target;
 
-pub const MENTION: Target = Target { name: "mention", form: Form::Text(&["`", "```", "<@", ">", "<@here>", "\n"]), seeds, feed };
+pub const MENTION: Target = Target { name: "mention", format: InputFormat::Text(&["`", "```", "<@", ">", "<@here>", "\n"]), seeds, feed };
 
 const USER: UserId = UserId::from_bytes([7; 16]);
 

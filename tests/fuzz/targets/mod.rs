@@ -1,4 +1,4 @@
-//! Every decoder as a target: what its input looks like, what to grow noise from, and what has to hold of what it took.
+//! One fuzz target per decoder, each with its input format, seeds and the properties of accepted input.
 
 mod assistant;
 mod auth;
@@ -21,14 +21,14 @@ mod wire;
 
 use std::path::PathBuf;
 
-use super::mutate::Form;
+use super::mutate::InputFormat;
 
 #[derive(Debug)]
 pub struct Target {
     pub name: &'static str,
-    pub form: Form,
+    pub format: InputFormat,
     pub seeds: fn() -> Vec<Vec<u8>>,
-    /// Panics when what it was given is taken for something it is not.
+    /// Decodes one input, and panics if a property is violated.
     pub feed: fn(&[u8]),
 }
 
@@ -69,21 +69,21 @@ pub const ALL: &[Target] = &[
     member::QUESTION,
 ];
 
-/// The golden files of one kind that end so, in the order of their names.
-fn golden(kind: &str, ending: &str) -> Vec<Vec<u8>> {
-    folder_of_golden(&format!("schema/golden/{kind}"), ending)
+/// Returns the golden files of one kind that have this suffix, sorted by name.
+fn golden(kind: &str, suffix: &str) -> Vec<Vec<u8>> {
+    golden_in(&format!("schema/golden/{kind}"), suffix)
 }
 
-fn folder_of_golden(inside: &str, ending: &str) -> Vec<Vec<u8>> {
+fn golden_in(relative_path: &str, suffix: &str) -> Vec<Vec<u8>> {
     let current = std::env::current_dir().expect("a working directory");
-    let folder = current.ancestors().map(|folder| folder.join(inside));
+    let folder = current.ancestors().map(|folder| folder.join(relative_path));
     let folder = folder.into_iter().find(|folder| folder.is_dir()).expect("golden files of that kind");
     let entries = std::fs::read_dir(folder).expect("a folder of golden files");
     let mut files: Vec<PathBuf> = entries.map(|entry| entry.expect("readable").path()).collect();
-    files.retain(|file| file.to_string_lossy().ends_with(ending));
+    files.retain(|file| file.to_string_lossy().ends_with(suffix));
     files.sort();
     let read = |file: PathBuf| std::fs::read(file).expect("a golden file is read");
-    files.into_iter().map(read).map(|bytes| if ending.ends_with("hex") { from_hex(&bytes) } else { bytes }).collect()
+    files.into_iter().map(read).map(|bytes| if suffix.ends_with("hex") { from_hex(&bytes) } else { bytes }).collect()
 }
 
 fn from_hex(text: &[u8]) -> Vec<u8> {
@@ -91,12 +91,12 @@ fn from_hex(text: &[u8]) -> Vec<u8> {
     digits.chunks(2).map(|pair| pair[0] << 4 | pair[1]).collect()
 }
 
-/// A new folder for every input, for decoders that read files; in memory where the system has such a place.
+/// Creates a directory for one input of a decoder that reads files. It is in memory if the system has `/dev/shm`.
 fn folder() -> tempfile::TempDir {
-    tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir()).expect("a folder for a moment")
+    tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir()).expect("a temporary directory")
 }
 
-/// A sentence that a person reads: one line, something in it, not longer than a screen.
-fn is_a_sentence(text: &str) {
-    assert!(!text.trim().is_empty() && text.len() <= 2_000 && !text.contains('\n'), "no sentence: {text:?}");
+/// Asserts that an error message is one non-empty line of at most 2,000 bytes.
+fn assert_readable(text: &str) {
+    assert!(!text.trim().is_empty() && text.len() <= 2_000 && !text.contains('\n'), "unreadable error message: {text:?}");
 }

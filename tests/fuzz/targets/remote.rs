@@ -1,17 +1,17 @@
-//! What a node puts on a store process's wire, and the store process on the node's: a frame and what it asks for, or the end
-//! of that connection. What was let through may be carried out: nothing of it panics in a store.
+//! Frames between a node and a store process: input either decodes to a frame or closes the connection, and no accepted call panics in a
+//! store.
 
 use store::SimStore;
 use store::remote::{Decoder, Frame, check, encode};
 
-use super::super::mutate::Form;
-use super::{Target, folder_of_golden};
+use super::super::mutate::InputFormat;
+use super::{Target, golden_in};
 
-pub const REMOTE: Target = Target { name: "remote", form: Form::MessagePack, seeds, feed };
+pub const REMOTE: Target = Target { name: "remote", format: InputFormat::MessagePack, seeds, feed };
 
-/// Without their lengths, which the noise would only spoil.
+/// The seeds omit the length prefix, which mutation would only invalidate.
 fn seeds() -> Vec<Vec<u8>> {
-    folder_of_golden("store/tests/remote/golden/1", ".hex").into_iter().map(|frame| frame[4..].to_vec()).collect()
+    golden_in("store/tests/remote/golden/1", ".hex").into_iter().map(|frame| frame[4..].to_vec()).collect()
 }
 
 fn feed(bytes: &[u8]) {
@@ -24,7 +24,7 @@ fn feed(bytes: &[u8]) {
     again.trust();
     encode(&frame, &mut written);
     again.push(&written);
-    assert_eq!(again.frame(), Ok(Some(frame.clone())), "it reads back as something else");
+    assert_eq!(again.frame(), Ok(Some(frame.clone())), "the round trip changed the frame");
     if let Frame::Ask { call, .. } = frame {
         check(call, &SimStore::default());
     }

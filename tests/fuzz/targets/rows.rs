@@ -1,4 +1,4 @@
-//! What the embedded store reads from its own disk: rows under their checksums, the log, a backup.
+//! The embedded store's on-disk formats: checksummed rows, the log and backups.
 
 use std::path::Path;
 
@@ -9,14 +9,14 @@ use store::embedded::decoders;
 use store::{Append, Embedded, EmbeddedConfig, Error, Journal, Records, Write};
 use uuid::Uuid;
 
-use super::super::mutate::Form;
-use super::{Target, folder, is_a_sentence};
+use super::super::mutate::InputFormat;
+use super::{Target, assert_readable, folder};
 
-pub const STORE_ROW: Target = Target { name: "store_row", form: Form::Bytes, seeds: row_seeds, feed: row };
-pub const STORE_LOG: Target = Target { name: "store_log", form: Form::Bytes, seeds: log_seeds, feed: log };
-pub const BACKUP: Target = Target { name: "backup", form: Form::Bytes, seeds: backup_seeds, feed: backup };
+pub const STORE_ROW: Target = Target { name: "store_row", format: InputFormat::Bytes, seeds: row_seeds, feed: row };
+pub const STORE_LOG: Target = Target { name: "store_log", format: InputFormat::Bytes, seeds: log_seeds, feed: log };
+pub const BACKUP: Target = Target { name: "backup", format: InputFormat::Bytes, seeds: backup_seeds, feed: backup };
 
-/// A small data set, its log file by file, and its backup.
+/// Builds a small data set, and returns its log files and the parts of its backup.
 fn data() -> (Vec<Vec<u8>>, Vec<Vec<u8>>) {
     let folder = folder();
     let config =
@@ -53,7 +53,7 @@ fn collect(folder: &Path, logs: &mut Vec<Vec<u8>>) {
             collect(&path, logs);
         } else if path.extension().is_some_and(|extension| extension == "jnl") {
             let mut bytes = std::fs::read(path).expect("a log file");
-            // It was made longer ahead of time.
+            // Log files are preallocated, so most of the trailing zeros are dropped.
             let end = bytes.iter().rposition(|byte| *byte != 0).map_or(0, |at| at + 1);
             bytes.truncate(end + 64);
             logs.push(bytes);
@@ -61,7 +61,7 @@ fn collect(folder: &Path, logs: &mut Vec<Vec<u8>>) {
     }
 }
 
-/// The length of the key, the key, the value behind its checksum.
+/// Each seed is the key's length, the key, and the value without its checksum.
 fn row_seeds() -> Vec<Vec<u8>> {
     let mut seeds = Vec::new();
     for part in data().1 {
@@ -77,34 +77,34 @@ fn row_seeds() -> Vec<Vec<u8>> {
     seeds
 }
 
-fn says_what(result: Result<(), Error>) {
+fn assert_readable_error(result: Result<(), Error>) {
     if let Err(error) = result {
-        is_a_sentence(&error.to_string());
+        assert_readable(&error.to_string());
     }
 }
 
-/// As it is: no checksum fits. And sealed, as if the damage had been done before it was written.
+/// Decodes the row as it is, where the checksum fails, and with a valid checksum, as if it was corrupted before being written.
 fn row(input: &[u8]) {
     let Some((length, rest)) = input.split_first() else { return };
     let (key, value) = rest.split_at(usize::from(*length).min(rest.len()));
-    says_what(decoders::row(key, value));
-    says_what(decoders::row(key, &decoders::sealed(key, value)));
+    assert_readable_error(decoders::row(key, value));
+    assert_readable_error(decoders::row(key, &decoders::with_checksum(key, value)));
 }
 
 fn log_seeds() -> Vec<Vec<u8>> {
     data().0
 }
 
-/// First byte: how many groups were acknowledged. It is refused with a sentence, or what is left of it is taken again.
+/// With or without acknowledged commit groups, the log is either rejected with a readable error, or repaired so that it opens again.
 fn log(input: &[u8]) {
     let folder = folder();
     std::fs::write(folder.path().join("0.jnl"), input).expect("the log is written");
-    for marked in [0, 2] {
-        let looked = decoders::log(folder.path(), marked);
-        if looked.is_ok() {
-            assert_eq!(decoders::log(folder.path(), marked), Ok(()), "what was mended is whole");
+    for acknowledged in [0, 2] {
+        let result = decoders::log(folder.path(), acknowledged);
+        if result.is_ok() {
+            assert_eq!(decoders::log(folder.path(), acknowledged), Ok(()), "a repaired log is valid");
         }
-        says_what(looked);
+        assert_readable_error(result);
     }
 }
 
@@ -112,7 +112,7 @@ fn backup_seeds() -> Vec<Vec<u8>> {
     data().1
 }
 
-/// Only what was written whole is read to its end.
+/// Only a completely written backup is read to its end.
 fn backup(input: &[u8]) {
     let folder = folder();
     let file = folder.path().join("records");
@@ -121,7 +121,7 @@ fn backup(input: &[u8]) {
         Ok(rows) => assert!(rows * 8 <= input.len() as u64),
         Err(error) => {
             let text = error.to_string();
-            is_a_sentence(&text);
+            assert_readable(&text);
             assert!(!text.contains("os error"), "{text}");
         }
     }

@@ -2,11 +2,11 @@
 
 use features::search::{Position, Query, normalize};
 
-use super::super::mutate::Form;
+use super::super::mutate::InputFormat;
 use super::Target;
 
 const PIECES: &[&str] = &["\"", "*", "from:", "before:", "on:9999", "<@", "\u{301}", "½", "한", "++"];
-pub const QUERY: Target = Target { name: "search_query", form: Form::Text(PIECES), seeds, feed };
+pub const QUERY: Target = Target { name: "search_query", format: InputFormat::Text(PIECES), seeds, feed };
 
 fn seeds() -> Vec<Vec<u8>> {
     let mention = format!("{} <@{}> c++", "long text ".repeat(45), schema::UserId::SYSTEM);

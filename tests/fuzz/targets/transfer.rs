@@ -3,11 +3,11 @@
 use features::transfer::Options;
 use features::transfer::read::{Export, Source, markup, time};
 
-use super::super::mutate::Form;
+use super::super::mutate::InputFormat;
 use super::{Target, folder};
 
-pub const EXPORT: Target = Target { name: "import_export", form: Form::Json, seeds: export_seeds, feed: export };
-pub const MARKUP: Target = Target { name: "import_markup", form: Form::Text(WORDS), seeds: markup_seeds, feed: convert };
+pub const EXPORT: Target = Target { name: "import_export", format: InputFormat::Json, seeds: export_seeds, feed: export };
+pub const MARKUP: Target = Target { name: "import_markup", format: InputFormat::Text(WORDS), seeds: markup_seeds, feed: convert };
 
 const WORDS: &[&str] = &["*", "~", "`", "```", "<", ">", "|", "<@", "<#", "<!", "<t:", "&amp;", "__", "\n>>> ", "@é", "::skin-tone-"];
 

@@ -2,10 +2,10 @@
 
 use features::bots::slack::message_text;
 
-use super::super::mutate::Form;
-use super::{Target, is_a_sentence};
+use super::super::mutate::InputFormat;
+use super::{Target, assert_readable};
 
-pub const INCOMING: Target = Target { name: "incoming_webhook", form: Form::Json, seeds, feed };
+pub const INCOMING: Target = Target { name: "incoming_webhook", format: InputFormat::Json, seeds, feed };
 
 fn seeds() -> Vec<Vec<u8>> {
     vec![
@@ -17,6 +17,6 @@ fn seeds() -> Vec<Vec<u8>> {
 fn feed(body: &[u8]) {
     match message_text(body) {
         Ok(text) => assert!(text.len() <= body.len() * 4),
-        Err(error) => is_a_sentence(&error.detail),
+        Err(error) => assert_readable(&error.detail),
     }
 }

@@ -1,87 +1,91 @@
-//! What `schema` decodes: the client wire in both formats, blocks, events, records, what nodes say to each other, REST bodies. What was accepted is a
-//! value like any other: both formats write it and read it back.
+//! The decoders in `schema`: the client protocol in both formats, blocks, events, records, peer messages and REST bodies. Every accepted
+//! value must round-trip.
 
 use hubbub::edge::decode;
 use schema::block::Block;
-use schema::peer::{Answer, Question, Word};
+use schema::peer::{PeerMessage, PeerRequest, PeerResponse};
 use schema::record::*;
 use schema::rest::*;
 use schema::wire::{Format, from_json, from_msgpack, to_msgpack};
 use schema::{ErrorCode, Event, ServerEvent};
 use serde::{Serialize, de::DeserializeOwned};
 
-use super::super::mutate::Form;
-use super::{Target, golden, is_a_sentence};
+use super::super::mutate::InputFormat;
+use super::{Target, assert_readable, golden};
 
-pub const CLIENT_JSON: Target =
-    Target { name: "client_json", form: Form::Json, seeds: || golden("client", ".json"), feed: |bytes| client(Format::Json, bytes) };
+pub const CLIENT_JSON: Target = Target {
+    name: "client_json",
+    format: InputFormat::Json,
+    seeds: || golden("client", ".json"),
+    feed: |bytes| client(Format::Json, bytes),
+};
 pub const CLIENT_MSGPACK: Target = Target {
     name: "client_msgpack",
-    form: Form::MessagePack,
+    format: InputFormat::MessagePack,
     seeds: || golden("client", ".hex"),
     feed: |bytes| client(Format::MessagePack, bytes),
 };
 pub const SERVER_JSON: Target = Target {
     name: "server_json",
-    form: Form::Json,
+    format: InputFormat::Json,
     seeds: || golden("server", ".json"),
-    feed: |bytes| sound_if_read::<ServerEvent>(Format::Json, bytes),
+    feed: |bytes| check_if_decoded::<ServerEvent>(Format::Json, bytes),
 };
 pub const SERVER_MSGPACK: Target = Target {
     name: "server_msgpack",
-    form: Form::MessagePack,
+    format: InputFormat::MessagePack,
     seeds: || golden("server", ".hex"),
-    feed: |bytes| sound_if_read::<ServerEvent>(Format::MessagePack, bytes),
+    feed: |bytes| check_if_decoded::<ServerEvent>(Format::MessagePack, bytes),
 };
-pub const BLOCK: Target = Target { name: "block", form: Form::MessagePack, seeds: || golden("block", ".hex"), feed: block };
+pub const BLOCK: Target = Target { name: "block", format: InputFormat::MessagePack, seeds: || golden("block", ".hex"), feed: block };
 pub const EVENT: Target = Target {
     name: "event",
-    form: Form::MessagePack,
+    format: InputFormat::MessagePack,
     seeds: || golden("event", ".hex"),
-    feed: |bytes| sound_if_read::<Event>(Format::MessagePack, bytes),
+    feed: |bytes| check_if_decoded::<Event>(Format::MessagePack, bytes),
 };
-pub const RECORD: Target = Target { name: "record", form: Form::MessagePack, seeds: || golden("record", ".hex"), feed: records };
-pub const PEER: Target = Target { name: "peer", form: Form::MessagePack, seeds: peer_seeds, feed: peer };
-pub const REST: Target = Target { name: "rest", form: Form::Json, seeds: || golden("rest", ".json"), feed: rest };
+pub const RECORD: Target = Target { name: "record", format: InputFormat::MessagePack, seeds: || golden("record", ".hex"), feed: records };
+pub const PEER: Target = Target { name: "peer", format: InputFormat::MessagePack, seeds: peer_seeds, feed: peer };
+pub const REST: Target = Target { name: "rest", format: InputFormat::Json, seeds: || golden("rest", ".json"), feed: rest };
 
-fn is_sound<T: Serialize + DeserializeOwned + PartialEq>(value: &T) {
+fn assert_round_trips<T: Serialize + DeserializeOwned + PartialEq>(value: &T) {
     for format in [Format::Json, Format::MessagePack] {
-        let again: T = format.decode(&format.encode(value)).expect("what was accepted reads back");
-        assert!(again == *value, "it reads back as something else");
+        let again: T = format.decode(&format.encode(value)).expect("an accepted value decodes again");
+        assert!(again == *value, "the round trip changed the value");
     }
 }
 
-fn sound_if_read<T: Serialize + DeserializeOwned + PartialEq>(format: Format, bytes: &[u8]) {
+fn check_if_decoded<T: Serialize + DeserializeOwned + PartialEq>(format: Format, bytes: &[u8]) {
     if let Ok(value) = format.decode::<T>(bytes) {
-        is_sound(&value);
+        assert_round_trips(&value);
     }
 }
 
-/// As a lot reads it: an event within the stated lengths, or a refusal that can be sent.
+/// Decodes as an I/O worker does. The result is an event within the length limits, or a refusal that can be sent.
 fn client(format: Format, bytes: &[u8]) {
     match decode::decode(format, bytes) {
         Ok(event) => {
-            is_sound(&event);
-            decode::manner(&event);
+            assert_round_trips(&event);
+            decode::event_policy(&event);
         }
         Err(refusal) => {
             assert!(matches!(refusal.code, ErrorCode::BadRequest | ErrorCode::UnknownEvent | ErrorCode::TooLong));
-            is_a_sentence(&refusal.message);
-            is_sound(&ServerEvent::Error(refusal));
+            assert_readable(&refusal.message);
+            assert_round_trips(&ServerEvent::Error(refusal));
         }
     }
 }
 
 fn block(bytes: &[u8]) {
     if let Ok(block) = Block::decode(bytes) {
-        assert_eq!(Block::decode(&block.encode()).expect("what was accepted reads back"), block);
+        assert_eq!(Block::decode(&block.encode()).expect("an accepted block decodes again"), block);
     }
 }
 
 fn record<R: Record + PartialEq>(bytes: &[u8]) {
     if let Ok(record) = from_msgpack::<R>(bytes) {
-        assert!(from_msgpack::<R>(&to_msgpack(&record)).expect("what was accepted reads back") == record);
-        // An annotation of an event without a target has no place; the rest have one whatever they hold.
+        assert!(from_msgpack::<R>(&to_msgpack(&record)).expect("an accepted record decodes again") == record);
+        // An annotation whose event has no target has no key. Every other record has one, whatever its content.
         if R::TABLE != Table::Annotations {
             assert_eq!(record.key().table, R::TABLE);
         }
@@ -113,7 +117,7 @@ fn records(bytes: &[u8]) {
     record::<SigningKey>(bytes);
     record::<Revocation>(bytes);
     record::<Invite>(bytes);
-    record::<Disabled>(bytes);
+    record::<DisabledAccount>(bytes);
     record::<Marker>(bytes);
     record::<Receipt>(bytes);
     record::<DraftRow>(bytes);
@@ -124,23 +128,23 @@ fn peer_seeds() -> Vec<Vec<u8>> {
     ["peer_question", "peer_answer", "peer_word"].into_iter().flat_map(|kind| golden(kind, ".hex")).collect()
 }
 
-/// What another node of the group asks, answers and says.
+/// Peer requests, responses and messages.
 fn peer(bytes: &[u8]) {
     fn read<T: Serialize + DeserializeOwned + PartialEq>(bytes: &[u8]) {
-        if let Ok(said) = from_msgpack::<T>(bytes) {
-            assert!(from_msgpack::<T>(&to_msgpack(&said)).expect("what was accepted reads back") == said);
+        if let Ok(message) = from_msgpack::<T>(bytes) {
+            assert!(from_msgpack::<T>(&to_msgpack(&message)).expect("an accepted message decodes again") == message);
         }
     }
-    read::<Question>(bytes);
-    read::<Answer>(bytes);
-    read::<Word>(bytes);
+    read::<PeerRequest>(bytes);
+    read::<PeerResponse>(bytes);
+    read::<PeerMessage>(bytes);
 }
 
 fn rest(bytes: &[u8]) {
     fn body<T: Serialize + DeserializeOwned + PartialEq>(bytes: &[u8]) {
         match from_json::<T>(bytes) {
-            Ok(body) => is_sound(&body),
-            Err(error) => is_a_sentence(&error.0),
+            Ok(body) => assert_round_trips(&body),
+            Err(error) => assert_readable(&error.0),
         }
     }
     body::<SignUp>(bytes);

@@ -1,6 +1,6 @@
-//! The servers that Hubbub is measured against, fetched when they are asked for into the user's cache, each in a pinned
-//! version (Debian's are whatever the machine's Debian has). Nothing is installed into the system and no service starts:
-//! packages are unpacked. What cannot be had is told in one sentence and the others are measured.
+//! Downloads the servers that Hubbub is compared with into the user's cache, on demand. Versions are pinned, except for Debian packages,
+//! which follow the machine's release. Packages are only unpacked, so nothing is installed and no service starts. An unavailable server is
+//! reported, and the others are still measured.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -10,7 +10,7 @@ use anyhow::{Context, Result, ensure};
 
 use crate::{client, doctor, run};
 
-/// One that can be had, and how.
+/// A comparison server and the function that fetches it.
 struct Peer {
     name: &'static str,
     fetch: fn(&Path) -> Result<PathBuf>,
@@ -32,7 +32,7 @@ const NATS_VERSION: &str = "v2.15.2";
 const CENTRIFUGO: &str = "github.com/centrifugal/centrifugo/v6";
 const CENTRIFUGO_VERSION: &str = "v6.9.1";
 
-/// What `hubbub-bench peers` is to be told: the peers with their programs, and those that could not be had.
+/// Returns the arguments for `hubbub-bench peers`: the fetched servers with their paths, and the unavailable ones.
 pub fn arguments(only: &[String]) -> Result<Vec<String>> {
     for name in only {
         let names: Vec<_> = PEERS.iter().map(|peer| peer.name).collect();
@@ -54,9 +54,9 @@ pub fn arguments(only: &[String]) -> Result<Vec<String>> {
     Ok(arguments)
 }
 
-/// The packages of `loadtest/peers/package-lock.json`; their scripts do not run.
+/// Installs the packages of `loadtest/peers/package-lock.json` without running their scripts.
 fn npm(cache: &Path) -> Result<PathBuf> {
-    doctor::require(&doctor::TO_RUN[3..5])?;
+    doctor::require(&doctor::REQUIRED[3..5])?;
     let folder = cache.join("npm");
     fs::create_dir_all(&folder)?;
     for file in ["package.json", "package-lock.json", ".npmrc"] {
@@ -69,7 +69,7 @@ fn npm(cache: &Path) -> Result<PathBuf> {
 fn bun(cache: &Path) -> Result<PathBuf> {
     let builds = npm(cache)?.join("@oven");
     let built = fs::read_dir(&builds).into_iter().flatten().flatten().map(|entry| entry.path().join("bin/bun"));
-    let mut found: Vec<_> = built.filter(|program| run::read(Command::new(program).arg("--version")).is_ok()).collect();
+    let mut found: Vec<_> = built.filter(|program| run::capture(Command::new(program).arg("--version")).is_ok()).collect();
     found.pop().context("the package `bun` has no program for this machine")
 }
 
@@ -87,7 +87,7 @@ fn go_install(folder: &Path, binary: &str, module: &str) -> Result<PathBuf> {
     if !program.exists() {
         let mut go = Command::new("go");
         go.args(["install", module]).env("GOBIN", folder).env("CGO_ENABLED", "0");
-        ensure!(run::through(&mut go).context("this peer is built with Go")?, "go could not build {module}");
+        ensure!(run::inherit(&mut go).context("this peer is built with Go")?, "go could not build {module}");
     }
     Ok(program)
 }
@@ -100,7 +100,7 @@ fn ejabberd(cache: &Path) -> Result<PathBuf> {
     debian(cache, "ejabberd", &["ejabberd", "erlang-p1-sqlite3"])
 }
 
-/// Unpacks these packages of Debian, and what they need and the system does not have, into a folder of their own.
+/// Unpacks Debian packages, and the dependencies that the system lacks, into their own directory.
 fn debian(cache: &Path, name: &str, packages: &[&str]) -> Result<PathBuf> {
     let folder = cache.join(name);
     if folder.join("usr").exists() {
@@ -108,26 +108,26 @@ fn debian(cache: &Path, name: &str, packages: &[&str]) -> Result<PathBuf> {
     }
     let mut plan = Command::new("apt-get");
     plan.args(["-s", "--no-install-recommends", "install"]).args(packages).env("LC_ALL", "C");
-    let mut planned = run::read(&mut plan);
+    let mut planned = run::capture(&mut plan);
     if planned.is_err() && rustix::process::geteuid().is_root() {
-        run::read(Command::new("apt-get").args(["-q", "update"])).context("this peer needs Debian's package tools")?;
-        planned = run::read(&mut plan);
+        run::capture(Command::new("apt-get").args(["-q", "update"])).context("this peer needs Debian's package tools")?;
+        planned = run::capture(&mut plan);
     }
     let planned = planned.context("this peer needs Debian's package tools")?;
     let needed: Vec<_> = planned.lines().filter_map(|line| line.strip_prefix("Inst ")?.split(' ').next()).collect();
-    // Installed already, nothing would be downloaded: take the packages themselves all the same.
+    // If the packages are already installed, apt lists nothing, so download them explicitly.
     let needed = if needed.is_empty() { packages.to_vec() } else { needed };
-    let (parts, whole) = (cache.join(format!("{name}.parts")), cache.join(format!("{name}.new")));
-    for folder in [&parts, &whole] {
+    let (downloads, unpacked) = (cache.join(format!("{name}.parts")), cache.join(format!("{name}.new")));
+    for folder in [&downloads, &unpacked] {
         fs::remove_dir_all(folder).ok();
         fs::create_dir_all(folder)?;
     }
     println!("fetching {}", needed.join(" "));
-    run::read(Command::new("apt-get").arg("download").args(&needed).current_dir(&parts))?;
-    for part in fs::read_dir(&parts)? {
-        run::read(Command::new("dpkg").arg("-x").arg(part?.path()).arg(&whole))?;
+    run::capture(Command::new("apt-get").arg("download").args(&needed).current_dir(&downloads))?;
+    for download in fs::read_dir(&downloads)? {
+        run::capture(Command::new("dpkg").arg("-x").arg(download?.path()).arg(&unpacked))?;
     }
-    fs::rename(&whole, &folder)?;
-    fs::remove_dir_all(&parts)?;
+    fs::rename(&unpacked, &folder)?;
+    fs::remove_dir_all(&downloads)?;
     Ok(folder)
 }

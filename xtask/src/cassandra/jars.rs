@@ -1,4 +1,4 @@
-//! Cassandra's program from Maven into the user's cache, once. Maven knows from where: no host is named here.
+//! Downloads Cassandra's JARs into the user's cache once. Maven's own configuration selects the repository.
 
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
@@ -8,13 +8,13 @@ use anyhow::{Context, Result, ensure};
 use crate::run;
 
 pub const VERSION: &str = "5.0.8";
-/// Of a version that is named, so that it is the same tomorrow.
-const COPY: &str = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies";
-/// A silent package server is given up after so many milliseconds; each file is tried three times. The first is for Maven 3.8 and
-/// older, the second for newer ones.
-const PATIENCE: [&str; 2] = ["-Dmaven.wagon.rto=60000", "-Daether.connector.requestTimeout=60000"];
+/// The plugin's version is pinned for reproducibility.
+const COPY_GOAL: &str = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies";
+/// Timeouts in milliseconds for an unresponsive repository; each file is tried three times. The first option is for Maven 3.8 and older,
+/// the second for newer versions.
+const TIMEOUT_OPTIONS: [&str; 2] = ["-Dmaven.wagon.rto=60000", "-Daether.connector.requestTimeout=60000"];
 
-/// The folder that holds them.
+/// Returns the directory that contains the JARs.
 pub fn fetch() -> Result<PathBuf> {
     let cache = run::cache_folder().context("no cache directory for Cassandra; set HOME")?;
     let folder = cache.join(format!("cassandra-{VERSION}"));
@@ -22,20 +22,20 @@ pub fn fetch() -> Result<PathBuf> {
         return Ok(folder);
     }
     println!("fetching Cassandra {VERSION} with Maven (70 MB, first run only)");
-    // Whole or not at all, also when two fetch at the same time.
+    // Download to a temporary directory and rename it, so that the result is atomic even with concurrent fetches.
     let partial = cache.join(format!("cassandra-{VERSION}.{}", std::process::id()));
     std::fs::create_dir_all(&partial)?;
     let pom = partial.join("pom.xml");
     std::fs::write(&pom, include_str!("pom.xml"))?;
     let mut maven = Command::new("mvn");
-    maven.args(["--batch-mode", "--quiet", "-Dstyle.color=never", "-DincludeScope=runtime"]).args(PATIENCE).arg("--file").arg(&pom);
-    maven.arg(format!("-Dcassandra={VERSION}")).arg(format!("-DoutputDirectory={}", partial.display())).arg(COPY);
+    maven.args(["--batch-mode", "--quiet", "-Dstyle.color=never", "-DincludeScope=runtime"]).args(TIMEOUT_OPTIONS).arg("--file").arg(&pom);
+    maven.arg(format!("-Dcassandra={VERSION}")).arg(format!("-DoutputDirectory={}", partial.display())).arg(COPY_GOAL);
     let maven = maven.stdin(Stdio::null()).output().context("Maven is missing: `cargo xtask doctor` tells how to get it")?;
     if !maven.status.success() || std::fs::rename(&partial, &folder).is_err() {
         std::fs::remove_dir_all(&partial)?;
     }
-    let said = String::from_utf8_lossy(&maven.stdout);
-    let reason = said.lines().find_map(|line| line.split_once("[ERROR] ")).map_or("no reason given", |(_, reason)| reason);
+    let output = String::from_utf8_lossy(&maven.stdout);
+    let reason = output.lines().find_map(|line| line.split_once("[ERROR] ")).map_or("no reason given", |(_, reason)| reason);
     ensure!(folder.exists(), "Maven could not download Cassandra {VERSION}: {reason}");
     Ok(folder)
 }

@@ -1,9 +1,9 @@
-//! `cargo xtask cassandra`: a real Cassandra on the loopback addresses, one node or three, for the tests of the store and for
-//! whoever wants to see a node die. It is no way to run one that holds anything of worth: its settings are for speed on a small machine.
+//! `cargo xtask cassandra`: runs one or three Cassandra nodes on loopback addresses, for the store's tests and for trying failover. The
+//! settings favour speed on a small machine and are not safe for real data.
 
 mod jars;
-mod running;
 mod settings;
+mod supervisor;
 
 use std::path::PathBuf;
 use std::sync::mpsc;
@@ -12,11 +12,11 @@ use std::time::Duration;
 use anyhow::Result;
 
 use crate::{child, doctor};
-use running::forget;
-pub use running::{Cassandra, Plan, ensure_idle, free_port, nodes_in};
+use supervisor::delete_data;
+pub use supervisor::{Cassandra, Plan, ensure_idle, free_port, stored_node_count};
 
-/// How often it is looked whether all nodes still run.
-const WATCH: Duration = Duration::from_millis(100);
+/// How often the nodes are checked for exits.
+const WATCH_INTERVAL: Duration = Duration::from_millis(100);
 
 #[derive(clap::Args)]
 pub struct Options {
@@ -38,10 +38,10 @@ pub struct Options {
 }
 
 pub fn run(options: &Options) -> Result<()> {
-    doctor::require(doctor::TO_RUN_CASSANDRA)?;
-    let stop = child::on_stop()?;
+    doctor::require(doctor::FOR_CASSANDRA)?;
+    let stop = child::stop_signals()?;
     if options.fresh {
-        forget(&options.home)?;
+        delete_data(&options.home)?;
     }
     let Options { nodes, port, quick_tables, .. } = *options;
     let plan = Plan { nodes, home: options.home.clone(), port, quick_tables };
@@ -49,7 +49,7 @@ pub fn run(options: &Options) -> Result<()> {
         print_welcome(&cassandra, options);
         let watched = watch(&mut cassandra, &stop);
         let stopped = cassandra.stop();
-        // Why it ended says more than how.
+        // The reason for the exit takes precedence over an error while stopping.
         watched.and(stopped)?;
     }
     println!("stopped");
@@ -57,8 +57,8 @@ pub fn run(options: &Options) -> Result<()> {
 }
 
 fn watch(cassandra: &mut Cassandra, stop: &mpsc::Receiver<()>) -> Result<()> {
-    while stop.recv_timeout(WATCH).is_err() {
-        cassandra.look_after()?;
+    while stop.recv_timeout(WATCH_INTERVAL).is_err() {
+        cassandra.supervise()?;
     }
     println!("\nstopping …");
     Ok(())

@@ -1,23 +1,23 @@
-//! What a node of Cassandra is told, and what its log tells: text only, nothing is started here. The settings are for tests on a
-//! small machine, and for nothing that anybody would miss.
+//! Builds a Cassandra node's command and configuration, and parses its log. The settings are for tests on a small machine, not for real
+//! data.
 
 use std::net::Ipv4Addr;
 use std::path::Path;
 use std::process::Command;
 
-/// What the nodes of one cluster have in common.
+/// The settings that all nodes of a cluster share.
 #[derive(Clone, Copy, Debug)]
-pub struct Cluster {
+pub struct ClusterSettings {
     pub nodes: u16,
-    /// For clients.
+    /// The CQL port.
     pub port: u16,
-    /// For the other nodes.
+    /// The port for traffic between nodes.
     pub storage_port: u16,
-    /// Tables are made without waiting for the disk. A node that is killed has then lost them, and what was in them.
+    /// Creates tables without syncing to disk. A killed node loses those tables and their data.
     pub quick_tables: bool,
 }
 
-/// Of Cassandra's own `jvm17-server.options`, and two more that it asks for without them.
+/// The exports from Cassandra's `jvm17-server.options`, and two more that it needs.
 const EXPORTS: &[&str] = &[
     "java.base/java.lang.ref",
     "java.base/jdk.internal.misc",
@@ -53,30 +53,30 @@ const OPENS: &[&str] = &[
 ];
 
 const OPTIONS: &[&str] = &[
-    // The quick compiler alone: with the other one, three nodes on two cores compile for minutes.
+    // Use only the C1 compiler. With C2, three nodes on two cores compile for minutes.
     "-XX:TieredStopAtLevel=1",
     "-Xms128m",
     // A table takes about 1 MB of heap, and a test stage creates several keyspaces of 80 tables.
     "-Xmx2g",
     "-XX:+ExitOnOutOfMemoryError",
-    // Java refuses it by itself since 18, and always since 24.
+    // Java disallows the security manager by default since 18, and always since 24.
     "-Djava.security.manager=allow",
     "-Djdk.attach.allowAttachSelf=true",
     "-Dio.netty.tryReflectionSetAccessible=true",
     "-Dcassandra-foreground=yes",
-    // The others are on this very machine: nobody has to be waited for.
+    // All nodes are on this machine, so there is no need to wait for gossip.
     "-Dcassandra.ring_delay_ms=1000",
     "-Dcassandra.skip_wait_for_gossip_to_settle=0",
     "-Dcassandra.shutdown_announce_in_ms=0",
 ];
 
-/// The first is 1.
+/// Nodes are numbered from 1.
 pub fn address(number: u16) -> Ipv4Addr {
     Ipv4Addr::from_bits(Ipv4Addr::LOCALHOST.to_bits() + u32::from(number - 1))
 }
 
-impl Cluster {
-    /// `folder`: the node's own, absolute, with its settings in it, which Cassandra looks for among its classes.
+impl ClusterSettings {
+    /// `folder` is the node's absolute directory. It contains the configuration, which Cassandra loads from the class path.
     pub fn command(&self, jars: &Path, folder: &Path) -> Command {
         let mut command = Command::new("java");
         command.current_dir(folder).arg(format!("-javaagent:{}", jars.join("jamm-0.4.0.jar").display()));
@@ -91,10 +91,10 @@ impl Cluster {
         command
     }
 
-    /// `cassandra.yaml`; Cassandra refuses a key that it does not know.
+    /// Renders `cassandra.yaml`. Cassandra rejects unknown keys.
     pub fn yaml(&self, number: u16) -> String {
         let Self { nodes, port, storage_port, .. } = self;
-        // All of them: one that is none ends where no seed answers it at once, and they start at the same time.
+        // Every node is a seed. They start together, and a non-seed exits if no seed responds at once.
         let seeds: Vec<_> = (1..=*nodes).map(|seed| format!("{}:{storage_port}", self::address(seed))).collect();
         let (address, seeds, token) = (address(number), seeds.join(","), self.token(number));
         // Tests run with a low limit, so that a read over many tombstones fails there first.
@@ -130,24 +130,24 @@ cas_contention_timeout: 10s
         )
     }
 
-    /// Where the node's part of the ring ends: the parts are of one size.
+    /// Returns the end of the node's token range. All ranges have the same size.
     fn token(&self, number: u16) -> i64 {
-        let part = (1_i128 << 64) / i128::from(self.nodes);
-        (i128::from(i64::MIN) + part * i128::from(number)).min(i128::from(i64::MAX)) as i64
+        let range = (1_i128 << 64) / i128::from(self.nodes);
+        (i128::from(i64::MIN) + range * i128::from(number)).min(i128::from(i64::MAX)) as i64
     }
 
-    /// Whether the log of one says that it serves, and that every other one is up and has its part of the ring. (`nodetool` says
-    /// it too, and takes seconds to start.)
-    pub fn is_whole(&self, number: u16, log: &str) -> bool {
+    /// Whether a node's log shows that it serves, and that every other node is up and owns its token range. `nodetool` reports the same but
+    /// takes seconds to start.
+    pub fn is_ready(&self, number: u16, log: &str) -> bool {
         let others = (1..=self.nodes).filter(|other| *other != number);
         log.contains("Starting listening for CQL clients") && others.into_iter().all(|other| self.sees(log, other))
     }
 
     fn sees(&self, log: &str, other: u16) -> bool {
         let other = format!("/{}:{}", address(other), self.storage_port);
-        let is_now = format!("InetAddress {other} is now ");
-        let last = log.rfind(&is_now).map(|at| &log[at + is_now.len()..]);
-        last.is_some_and(|word| word.starts_with("UP")) && log.contains(&format!("Node {other} state NORMAL, token"))
+        let state_prefix = format!("InetAddress {other} is now ");
+        let last = log.rfind(&state_prefix).map(|at| &log[at + state_prefix.len()..]);
+        last.is_some_and(|state| state.starts_with("UP")) && log.contains(&format!("Node {other} state NORMAL, token"))
     }
 }
 
@@ -155,23 +155,23 @@ cas_contention_timeout: 10s
 mod tests {
     use super::*;
 
-    const THREE: Cluster = Cluster { nodes: 3, port: 9042, storage_port: 12_000, quick_tables: false };
+    const THREE: ClusterSettings = ClusterSettings { nodes: 3, port: 9042, storage_port: 12_000, quick_tables: false };
 
     #[test]
-    fn the_parts_of_the_ring_are_of_one_size() {
+    fn token_ranges_have_equal_size() {
         let tokens: Vec<_> = (1..=3).map(|number| i128::from(THREE.token(number))).collect();
         assert_eq!(tokens[1] - tokens[0], tokens[2] - tokens[1]);
         assert_eq!(tokens[2], i128::from(i64::MAX));
-        assert_eq!(Cluster { nodes: 1, ..THREE }.token(1), i64::MAX);
+        assert_eq!(ClusterSettings { nodes: 1, ..THREE }.token(1), i64::MAX);
     }
 
     #[test]
-    fn a_cluster_is_whole_when_each_other_node_is_up_and_has_its_part() {
+    fn node_is_ready_when_all_others_are_up_with_tokens() {
         let sees = |other| format!("InetAddress /127.0.0.{other}:12000 is now UP\nNode /127.0.0.{other}:12000 state NORMAL, token [1]\n");
         let log = format!("{}{}Starting listening for CQL clients on /127.0.0.1:9042", sees(2), sees(3));
-        assert!(THREE.is_whole(1, &log));
-        assert!(!THREE.is_whole(1, &log.replace("state NORMAL", "state BOOT")));
-        assert!(!THREE.is_whole(1, &format!("{log}\nInetAddress /127.0.0.3:12000 is now DOWN")));
-        assert!(!THREE.is_whole(2, &log));
+        assert!(THREE.is_ready(1, &log));
+        assert!(!THREE.is_ready(1, &log.replace("state NORMAL", "state BOOT")));
+        assert!(!THREE.is_ready(1, &format!("{log}\nInetAddress /127.0.0.3:12000 is now DOWN")));
+        assert!(!THREE.is_ready(2, &log));
     }
 }

@@ -1,10 +1,10 @@
-//! What goes over the socket as AsyncAPI 3: one channel, a message per event, an operation per direction.
+//! Describes the WebSocket protocol as AsyncAPI 3: one channel, one message per event and one operation per direction.
 
 use std::collections::BTreeMap;
 
 use serde_json::{Map, Value, json};
 
-use super::types::{Direction, Types, with_parts};
+use super::types::{Direction, Types, with_dependencies};
 
 const ABOUT: &str = "A WebSocket at `/v1/ws` with the subprotocol `hubbub.v1.json` (text messages) or `hubbub.v1.msgpack` (binary messages; \
 field names as in JSON, ids as 16 bytes). Each message is an object with one key, the event's name. The first message is `hello`, \
@@ -15,17 +15,17 @@ pub fn render(types: &Types) -> Value {
     let mut messages = BTreeMap::new();
     let mut operations = Map::new();
     for (direction, union, action, summary) in
-        [(Direction::Up, "ClientEvent", "receive", "Client requests"), (Direction::Down, "ServerEvent", "send", "Server events")]
+        [(Direction::ToServer, "ClientEvent", "receive", "Client requests"), (Direction::ToClient, "ServerEvent", "send", "Server events")]
     {
         let found = events(types, direction, union);
         let references: Vec<Value> = found.keys().map(|name| json!({ "$ref": format!("#/channels/socket/messages/{name}") })).collect();
         let operation = json!({ "action": action, "channel": { "$ref": "#/channels/socket" }, "summary": summary, "messages": references });
-        operations.insert(if direction == Direction::Up { "clientSays".into() } else { "nodeSays".into() }, operation);
+        operations.insert(if direction == Direction::ToServer { "clientSays".into() } else { "nodeSays".into() }, operation);
         messages.extend(found);
     }
     let listed: BTreeMap<&String, Value> =
         messages.keys().map(|name| (name, json!({ "$ref": format!("#/components/messages/{name}") }))).collect();
-    let schemas = with_parts(&types.all, ["ClientEvent".to_owned(), "ServerEvent".to_owned()].into());
+    let schemas = with_dependencies(&types.all, ["ClientEvent".to_owned(), "ServerEvent".to_owned()].into());
     json!({
         "asyncapi": "3.1.0",
         "info": {
@@ -49,15 +49,15 @@ pub fn render(types: &Types) -> Value {
     })
 }
 
-/// The messages of one direction, each the variant of the union that it is on the wire.
+/// Returns the messages of one direction. Each payload is a variant of the union, as on the wire.
 fn events(types: &Types, direction: Direction, union: &str) -> BTreeMap<String, Value> {
-    let side = if direction == Direction::Up { "client" } else { "node" };
+    let side = if direction == Direction::ToServer { "client" } else { "node" };
     let variants = types.all[union]["oneOf"].as_array().expect("an event is a union");
     variants
         .iter()
         .map(|variant| {
             let (tag, body) = variant["properties"].as_object().and_then(|map| map.iter().next()).expect("one field");
-            let described = body["$ref"].as_str().map(|reference| &types.all[super::types::referred(reference)]["description"]);
+            let described = body["$ref"].as_str().map(|reference| &types.all[super::types::ref_name(reference)]["description"]);
             let summary = [Some(&variant["description"]), described].into_iter().flatten().find_map(Value::as_str);
             let mut message = json!({ "name": tag, "title": tag, "payload": variant });
             if let Some(summary) = summary {

@@ -1,4 +1,4 @@
-//! Prometheus's rules once more, for the Helm chart: it packs only what is in its own folder.
+//! Copies the Prometheus rules into the Helm chart, which can package only files in its own directory.
 
 use std::fs;
 use std::path::Path;
@@ -9,12 +9,12 @@ const FROM: &str = "monitoring/prometheus";
 const TO: &str = "deploy/helm/hubbub/rules";
 const FILES: [&str; 2] = ["rules.yml", "alerts.yml"];
 
-/// After those were written; with `check`, writes nothing and fails on the first that differs.
+/// Must run after the rules are written. With `check`, writes nothing and fails on the first file that differs.
 pub fn run(root: &Path, check: bool) -> Result<()> {
     for name in FILES {
         let Ok(rules) = fs::read_to_string(root.join(FROM).join(name)) else { continue };
         let copy = root.join(TO).join(name);
-        if fs::read_to_string(&copy).is_ok_and(|had| had == rules) {
+        if fs::read_to_string(&copy).is_ok_and(|existing| existing == rules) {
             continue;
         }
         if check {
@@ -32,7 +32,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_chart_has_the_rules_that_prometheus_has() {
+    fn chart_rules_match_the_prometheus_rules() {
         let root = tempfile::tempdir().unwrap();
         fs::create_dir_all(root.path().join(FROM)).unwrap();
         for name in FILES {

@@ -1,8 +1,7 @@
-//! What is made out of the schema crate: API documents, TypeScript types, the tables in PROTOCOL; and out of `monitoring/*.toml`
-//! what Grafana and Prometheus read.
+//! `cargo xtask gen`: generates the API documents, TypeScript types and protocol tables from the schema crate, and the Grafana and
+//! Prometheus files from `monitoring/*.toml`.
 //!
-//! The same schema gives the same bytes on every machine. It never touches golden files that exist: those are what
-//! older clients and stored data hold us to.
+//! The output is identical on every machine. Existing golden files are never changed, because older clients and stored data depend on them.
 
 mod asyncapi;
 mod binary;
@@ -11,11 +10,11 @@ mod constraints;
 mod openapi;
 mod parameters;
 mod protocol;
-#[cfg(test)]
-mod shape;
 mod tables;
 mod types;
 mod typescript;
+#[cfg(test)]
+mod validate;
 
 use std::fs;
 use std::path::Path;
@@ -23,14 +22,14 @@ use std::process::Command;
 
 use anyhow::{Context, Result, bail};
 
-use crate::house::root;
 use crate::monitoring::Monitoring;
+use crate::repo::root;
 
 const PROTOCOL: &str = "docs/reference/protocol.md";
 
 #[derive(clap::Args)]
 pub struct Options {
-    /// Write nothing; fail on the first file that is not what it should be
+    /// Write nothing; fail on the first outdated file
     #[arg(long)]
     check: bool,
     /// Write the golden files of new variants, bodies and records; those that exist are never touched
@@ -41,7 +40,7 @@ pub struct Options {
     reference: bool,
 }
 
-pub fn chore(options: &Options) -> Result<()> {
+pub fn run_task(options: &Options) -> Result<()> {
     if options.golden {
         write_golden()?;
     }
@@ -73,7 +72,7 @@ fn write_golden() -> Result<()> {
     if status.success() { Ok(()) } else { bail!("the golden files could not be written: see above") }
 }
 
-/// Writes every generated file; with `check`, writes nothing and fails on the first that is not what it should be.
+/// Writes every generated file. With `check`, writes nothing and fails on the first outdated file.
 pub fn run(check: bool) -> Result<()> {
     let root = root()?;
     for (path, content) in outputs(&root)? {
@@ -96,19 +95,19 @@ pub fn run(check: bool) -> Result<()> {
 
 fn outputs(root: &Path) -> Result<Vec<(String, String)>> {
     let types = types::Types::collect();
-    let words = fs::read_to_string(root.join(PROTOCOL)).with_context(|| format!("could not read {PROTOCOL}"))?;
+    let protocol_page = fs::read_to_string(root.join(PROTOCOL)).with_context(|| format!("could not read {PROTOCOL}"))?;
     let mut outputs = vec![
         ("web/sdk/src/generated/types.ts".to_owned(), typescript::render(&types)),
         ("docs/api/openapi.json".to_owned(), pretty(openapi::render(&types))?),
         ("docs/api/asyncapi.json".to_owned(), pretty(asyncapi::render(&types))?),
-        (PROTOCOL.to_owned(), protocol::fill(&words, &types)?),
+        (PROTOCOL.to_owned(), protocol::fill(&protocol_page, &types)?),
     ];
     outputs.extend(Monitoring::read(root)?.outputs()?);
     Ok(outputs)
 }
 
 fn pretty(mut document: serde_json::Value) -> Result<String> {
-    // The same order however serde_json was built.
+    // Sort the keys, so that the order does not depend on serde_json's features.
     document.sort_all_objects();
     Ok(serde_json::to_string_pretty(&document)? + "\n")
 }
@@ -118,7 +117,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn generated_files_are_in_step_with_their_sources() {
+    fn generated_files_are_up_to_date() {
         run(true).unwrap();
     }
 }

@@ -6,7 +6,7 @@ use schema::ErrorCode;
 use schema::routes::{ROUTES, Route, TAGS};
 use serde_json::{Map, Value, json};
 
-use super::types::{Direction, Types, body_name, reference, with_parts};
+use super::types::{Direction, Types, body_name, reference, with_dependencies};
 use super::{binary, constraints, parameters};
 
 const ABOUT: &str = "The REST API uses the same types as the WebSocket protocol. Live events (new messages, typing, presence) \
@@ -73,20 +73,20 @@ pub fn render(types: &Types) -> Value {
     })
 }
 
-/// The REST bodies, and what they are made of.
+/// Returns the schemas of the REST bodies and of the types that they reference.
 fn schemas(types: &Types) -> BTreeMap<String, Value> {
     let mut all = types.all.clone();
     all.insert("StateHash".into(), state_hash(types));
     let mut wanted: BTreeSet<String> = ["Problem", "ErrorCode"].map(str::to_owned).into();
     wanted.extend(ROUTES.iter().filter_map(|route| response_name(types, route)));
-    let requests = ROUTES.iter().filter_map(|route| route.request).map(|body| types.name(Direction::Up, &body_name(body)));
-    let mut requests = with_parts(&all, requests.collect());
+    let requests = ROUTES.iter().filter_map(|route| route.request).map(|body| types.name(Direction::ToServer, &body_name(body)));
+    let mut requests = with_dependencies(&all, requests.collect());
     constraints::apply(&mut requests);
-    with_parts(&all, wanted).into_iter().chain(requests).collect()
+    with_dependencies(&all, wanted).into_iter().chain(requests).collect()
 }
 
 fn response_name(types: &Types, route: &Route) -> Option<String> {
-    route.response.map(body_name).map(|name| if name == "StateHash" { name } else { types.name(Direction::Down, &name) })
+    route.response.map(body_name).map(|name| if name == "StateHash" { name } else { types.name(Direction::ToClient, &name) })
 }
 
 /// `None` for the document's default, the access token.
@@ -103,7 +103,7 @@ fn security(route: &Route) -> Option<Value> {
     }
 }
 
-/// As on the socket, without the request's number.
+/// The WebSocket schema without the request ID.
 fn state_hash(types: &Types) -> Value {
     let mut schema = types.all["ServerStateHash"].clone();
     if let Some(properties) = schema["properties"].as_object_mut() {
@@ -124,7 +124,7 @@ fn operation(types: &Types, route: &Route) -> Value {
     if let Some(security) = security(route) {
         operation["security"] = security;
     }
-    if let Some(body) = &route.request.map(|body| types.name(Direction::Up, &body_name(body))) {
+    if let Some(body) = &route.request.map(|body| types.name(Direction::ToServer, &body_name(body))) {
         let needed = types.all[body].get("required").is_some();
         operation["requestBody"] = json!({ "required": needed, "content": { "application/json": { "schema": reference(body) } } });
         if route.merge_patch {
@@ -154,7 +154,7 @@ fn responses(types: &Types, route: &Route) -> Value {
             responses.insert("204".into(), json!({ "description": "Success." }));
         }
     }
-    // A path parameter that cannot be parsed names nothing.
+    // A path parameter that cannot be parsed yields `not_found`.
     for code in route.error_codes().into_iter().chain(route.path.contains('{').then_some(ErrorCode::NotFound)) {
         let status = code.http_status().to_string();
         let refusal = json!({ "$ref": format!("#/components/responses/Refused{status}") });

@@ -1,5 +1,5 @@
-//! The parts of PROTOCOL that follow from the schema crate, between markers: tables of events, routes, errors, close codes
-//! and limits, and the worked example of the state hash. The words around them are people's.
+//! Fills the generated sections of the protocol reference: the tables of events, routes, errors, close codes and limits, and the worked
+//! example of the state hash. The text outside the markers is not generated.
 
 use std::collections::BTreeSet;
 use std::fmt::Write;
@@ -13,27 +13,27 @@ use schema::{CloseCode, Cmid, ErrorCode, Event, EventBody, Role, RoomId, RoomKin
 use serde_json::Value;
 
 use super::tables::LIMITS;
-use super::types::{Types, body_name, body_names, fields_in_order, referred};
+use super::types::{Types, body_name, body_names, fields_in_order, ref_name};
 
-/// Puts every generated part in its place. Errors: a marker without an end, or of a part that nobody makes.
+/// Replaces every generated section. Fails on an unterminated marker or an unknown section.
 pub fn fill(document: &str, types: &Types) -> Result<String> {
     let mut filled = String::new();
     let mut rest = document;
     while let Some((before, after)) = rest.split_once("<!-- generated: ") {
         let (name, after) = after.split_once(" -->").context("a marker in PROTOCOL does not end")?;
         let (_, after) = after.split_once("<!-- end -->").with_context(|| format!("the part {name} of PROTOCOL has no end"))?;
-        write!(filled, "{before}<!-- generated: {name} -->\n{}<!-- end -->", part(name, types)?)?;
+        write!(filled, "{before}<!-- generated: {name} -->\n{}<!-- end -->", section(name, types)?)?;
         rest = after;
     }
     Ok(filled + rest)
 }
 
-fn part(name: &str, types: &Types) -> Result<String> {
+fn section(name: &str, types: &Types) -> Result<String> {
     Ok(match name {
         "client" => events(types, "ClientEvent"),
         "server" => events(types, "ServerEvent"),
         "body" => events(types, "EventBody"),
-        "types" => parts(types),
+        "types" => type_table(types),
         "routes" => routes(),
         "errors" => errors(),
         "closes" => closes(),
@@ -43,53 +43,54 @@ fn part(name: &str, types: &Types) -> Result<String> {
     })
 }
 
-/// A row per event: its name, its fields, what it is for.
+/// Renders one row per event, with its name, fields and description.
 fn events(types: &Types, union: &str) -> String {
     let mut out = "| event | fields | |\n|---|---|---|\n".to_owned();
     for variant in types.all[union]["oneOf"].as_array().expect("an event is a union") {
         let Some((tag, body)) = variant["properties"].as_object().and_then(|map| map.iter().next()) else {
-            let word = variant["const"].as_str().unwrap_or_default();
-            row(&mut out, &[&format!("`{word}`"), "none (sent as a plain string)", &described(variant)]);
+            let value = variant["const"].as_str().unwrap_or_default();
+            row(&mut out, &[&format!("`{value}`"), "none (sent as a plain string)", &description(variant)]);
             continue;
         };
         let (fields, about) = match body["$ref"].as_str() {
-            Some(reference) => (fields(&types.all[referred(reference)]), described(&types.all[referred(reference)])),
+            Some(reference) => (fields(&types.all[ref_name(reference)]), description(&types.all[ref_name(reference)])),
             None => (fields(body), String::new()),
         };
-        let about = if described(variant).is_empty() { about } else { described(variant) };
+        let about = if description(variant).is_empty() { about } else { description(variant) };
         row(&mut out, &[&format!("`{tag}`"), &fields, &about]);
     }
     out
 }
 
-/// What events carry, and the bodies of REST.
-fn parts(types: &Types) -> String {
-    let carried = ["Event", "RoomState", "RoomSettings", "Message", "Member", "Origin", "Resume", "ReadMark", "UserStatus", "ClientLimits"];
+/// Renders the types that events contain, and the REST bodies.
+fn type_table(types: &Types) -> String {
+    let in_events =
+        ["Event", "RoomState", "RoomSettings", "Message", "Member", "Origin", "Resume", "ReadMark", "UserStatus", "ClientLimits"];
     let listed = ["Profile", "Device", "MemberEntry", "ChannelEntry", "ReceiptEntry", "Problem"];
     let bodies = body_names();
     let mut out = "| type | fields | |\n|---|---|---|\n".to_owned();
     let mut seen = BTreeSet::new();
-    for name in carried.into_iter().chain(bodies.iter().map(String::as_str)).chain(listed) {
+    for name in in_events.into_iter().chain(bodies.iter().map(String::as_str)).chain(listed) {
         if let Some(schema) = types.all.get(name).filter(|_| seen.insert(name)) {
-            row(&mut out, &[&format!("`{name}`"), &fields(schema), &described(schema)]);
+            row(&mut out, &[&format!("`{name}`"), &fields(schema), &description(schema)]);
         }
     }
     for name in ["Role", "RoomKind", "Status"] {
         let schema = &types.all[name];
-        row(&mut out, &[&format!("`{name}`"), &format!("one of {}", words(schema)), &described(schema)]);
+        row(&mut out, &[&format!("`{name}`"), &format!("one of {}", enum_values(schema)), &description(schema)]);
     }
     out
 }
 
-/// The words of a type that is one of a few.
-fn words(schema: &Value) -> String {
+/// Lists the values of a string enum.
+fn enum_values(schema: &Value) -> String {
     let plain = schema["enum"].as_array().into_iter().flatten();
     let described = schema["oneOf"]
         .as_array()
         .into_iter()
         .flatten()
         .flat_map(|variant| variant["enum"].as_array().into_iter().flatten().chain(variant.get("const")));
-    plain.chain(described).map(|word| format!("`{}`", word.as_str().unwrap_or_default())).collect::<Vec<_>>().join(", ")
+    plain.chain(described).map(|value| format!("`{}`", value.as_str().unwrap_or_default())).collect::<Vec<_>>().join(", ")
 }
 
 fn fields(schema: &Value) -> String {
@@ -103,7 +104,7 @@ fn fields(schema: &Value) -> String {
 
 fn kind(field: &Value) -> String {
     if let Some(reference) = field["$ref"].as_str() {
-        return referred(reference).to_owned();
+        return ref_name(reference).to_owned();
     }
     if let Some(items) = field.get("items") {
         return format!("list of {}", kind(items));
@@ -121,23 +122,24 @@ fn kind(field: &Value) -> String {
     }
 }
 
-fn described(schema: &Value) -> String {
+fn description(schema: &Value) -> String {
     schema["description"].as_str().unwrap_or_default().replace('\n', " ")
 }
 
 fn row(out: &mut String, cells: &[&str]) {
-    writeln!(out, "| {} |", cells.iter().map(|cell| cell.replace('|', "\\|")).collect::<Vec<_>>().join(" | ")).expect("a String takes all");
+    writeln!(out, "| {} |", cells.iter().map(|cell| cell.replace('|', "\\|")).collect::<Vec<_>>().join(" | "))
+        .expect("writing to a String cannot fail");
 }
 
 fn routes() -> String {
     let mut out = "| | path | request | response | |\n|---|---|---|---|---|\n".to_owned();
     for route in ROUTES.iter() {
         let query: String = route.query.iter().map(|query| format!(" `?{}`", query.name)).collect();
-        let mark = if route.ordered { " ¹" } else { "" };
-        let (asks, answers) = (route.request.map_or("–".into(), body_name), route.response.map_or("204".into(), body_name));
+        let footnote = if route.ordered { " ¹" } else { "" };
+        let (request, response) = (route.request.map_or("–".into(), body_name), route.response.map_or("204".into(), body_name));
         row(
             &mut out,
-            &[&route.method.to_uppercase(), &format!("`{}`{query}", route.path), &asks, &format!("{answers}{mark}"), route.summary],
+            &[&route.method.to_uppercase(), &format!("`{}`{query}", route.path), &request, &format!("{response}{footnote}"), route.summary],
         );
     }
     out
@@ -169,22 +171,22 @@ fn limits() -> String {
     out
 }
 
-/// A small room, its canonical bytes and their hash.
+/// Renders an example room, its canonical bytes and their hash.
 fn hash() -> String {
     let events = example();
     let fold = RoomFold::of(events[0].room, &events);
     let mut out = "The events:\n```json\n".to_owned();
     for event in &events {
-        writeln!(out, "{}", String::from_utf8_lossy(&to_json(event))).expect("a String takes all");
+        writeln!(out, "{}", String::from_utf8_lossy(&to_json(event))).expect("writing to a String cannot fail");
     }
     out.push_str("```\nfold to (shown as JSON):\n```json\n");
-    writeln!(out, "{}", String::from_utf8_lossy(&to_json(&fold))).expect("a String takes all");
+    writeln!(out, "{}", String::from_utf8_lossy(&to_json(&fold))).expect("writing to a String cannot fail");
     out.push_str("```\nwhich as canonical MessagePack is, in hex:\n```\n");
     for line in to_msgpack(&fold).chunks(32) {
         let digits: String = line.iter().map(|byte| format!("{byte:02x}")).collect();
-        writeln!(out, "{digits}").expect("a String takes all");
+        writeln!(out, "{digits}").expect("writing to a String cannot fail");
     }
-    writeln!(out, "```\nand its SHA-256, which is the state hash:\n```\n{}\n```", fold.hash()).expect("a String takes all");
+    writeln!(out, "```\nand its SHA-256, which is the state hash:\n```\n{}\n```", fold.hash()).expect("writing to a String cannot fail");
     out
 }
 
@@ -192,7 +194,7 @@ fn example() -> Vec<Event> {
     let (room, ann, bob) = (RoomId::from_bytes([0x10; 16]), UserId::from_bytes([0x0a; 16]), UserId::from_bytes([0x0b; 16]));
     let members = vec![Member { user: ann, role: Role::Owner }, Member { user: bob, role: Role::Member }];
     let settings = RoomSettings { name: "tea".into(), ..RoomSettings::default() };
-    let said = [
+    let bodies = [
         (ann, 0, EventBody::Created { kind: RoomKind::Group, settings, members }),
         (ann, 1, EventBody::Message(Message { text: "hello".into(), reply: None, origin: None, ..Default::default() })),
         (bob, 2, EventBody::Message(Message { text: "oops".into(), reply: None, origin: None, ..Default::default() })),
@@ -204,7 +206,7 @@ fn example() -> Vec<Event> {
         let cmid = Cmid::from_bytes([seq as u8; 16]);
         Event { room, seq, ordinal, at: 1_732_181_400_000 + seq, user, cmid, body }
     };
-    said.into_iter().zip(1..).map(event).collect()
+    bodies.into_iter().zip(1..).map(event).collect()
 }
 
 #[cfg(test)]
@@ -212,7 +214,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_part_is_put_between_its_markers_and_nothing_else_is_touched() {
+    fn only_the_text_between_markers_is_replaced() {
         let types = Types::collect();
         let filled = fill("before\n<!-- generated: closes -->\nstale row\n<!-- end -->\nafter\n", &types).unwrap();
         assert!(filled.starts_with("before\n<!-- generated: closes -->\n| code |"));
@@ -221,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn a_part_that_nobody_makes_is_refused() {
+    fn unknown_or_unterminated_section_is_rejected() {
         let error = fill("<!-- generated: jokes -->\n<!-- end -->", &Types::collect()).unwrap_err();
         assert!(error.to_string().contains("jokes"));
         assert!(fill("<!-- generated: closes -->", &Types::collect()).is_err());

@@ -1,10 +1,10 @@
-//! The tables of limits, errors and close codes, as the documents show them. Their content is the schema crate's.
+//! The tables of limits, errors and close codes for the documents. Their content comes from the schema crate.
 
 use schema::{CloseCode, limits};
 
 macro_rules! limits_table {
     ($($name:ident: $sentence:literal;)*) => {
-        /// The limits that a client meets: name, value, what it bounds.
+        /// The limits that apply to clients, as `(name, value, description)`.
         pub const LIMITS: &[(&str, u64, &str)] = &[$((stringify!($name), limits::$name as u64, $sentence),)*];
     };
 }
@@ -31,7 +31,7 @@ limits_table! {
     CMID_SCAN_MAX: "Events searched for a duplicate cmid before the request fails with `expired_id`.";
 }
 
-/// What a close code is called in generated code: its variant in snake case.
+/// Returns a close code's name in generated code: its variant in snake case.
 pub fn close_name(code: CloseCode) -> String {
     let mut name = String::new();
     for letter in format!("{code:?}").chars() {

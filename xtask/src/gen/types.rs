@@ -1,7 +1,7 @@
-//! The schemas of everything that clients say and are told, by their names, as the API documents and the TypeScript use them.
+//! The JSON schemas of all client and server types by name, for the API documents and the TypeScript types.
 //!
-//! What goes up is described as it is read (defaults may be left out), what comes down as it is written. A name that
-//! means something else in each direction gets the direction before it: `ClientRead`, `ServerRead`.
+//! Client types are described as they are deserialised, so fields with defaults are optional. Server types are described as they are
+//! serialised. A name whose schema differs by direction gets a prefix: `ClientRead`, `ServerRead`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,62 +10,62 @@ use schema::{client::ClientEvent, rest, server::ServerEvent};
 use schemars::generate::{SchemaGenerator, SchemaSettings};
 use serde_json::Value;
 
-/// Where all documents keep them.
-pub const PLACE: &str = "#/components/schemas/";
+/// The location of the schemas in every document.
+pub const REF_PREFIX: &str = "#/components/schemas/";
 
 pub struct Types {
     pub all: BTreeMap<String, Value>,
-    /// Names that were split, with the direction's prefix for each.
+    /// The names that get a direction prefix.
     split: BTreeSet<String>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Direction {
-    Up,
-    Down,
+    ToServer,
+    ToClient,
 }
 
 impl Direction {
     fn prefix(self) -> &'static str {
         match self {
-            Self::Up => "Client",
-            Self::Down => "Server",
+            Self::ToServer => "Client",
+            Self::ToClient => "Server",
         }
     }
 }
 
 impl Types {
     pub fn collect() -> Self {
-        let up = definitions(SchemaSettings::draft2020_12().for_deserialize(), |g| {
+        let client = definitions(SchemaSettings::draft2020_12().for_deserialize(), |g| {
             g.subschema_for::<ClientEvent>();
             for body in ROUTES.iter().filter_map(|route| route.request) {
                 (body.register)(g);
             }
         });
-        let down = definitions(SchemaSettings::draft2020_12().for_serialize(), |g| {
+        let server = definitions(SchemaSettings::draft2020_12().for_serialize(), |g| {
             g.subschema_for::<ServerEvent>();
             for body in ROUTES.iter().filter_map(|route| route.response) {
                 (body.register)(g);
             }
             g.subschema_for::<rest::Problem>();
         });
-        let split = split_names(&up, &down);
+        let split = split_names(&client, &server);
         let mut types = Self { all: BTreeMap::new(), split };
-        for (direction, definitions) in [(Direction::Up, up), (Direction::Down, down)] {
+        for (direction, definitions) in [(Direction::ToServer, client), (Direction::ToClient, server)] {
             for (name, mut schema) in definitions {
                 types.rename_references(direction, &mut schema);
-                leave_out_instead_of_null(&mut schema);
+                remove_optional_nulls(&mut schema);
                 schema.sort_all_objects();
                 types.all.insert(types.name(direction, &name), schema);
             }
         }
-        // A string in the crate, so that it can carry a newer node's code; one of the table all the same.
-        types.all.get_mut("Problem").expect("it was collected")["properties"]["code"] =
-            serde_json::json!({ "$ref": format!("{PLACE}ErrorCode") });
+        // The crate uses a string so that it can hold a newer node's code, but the value is always an `ErrorCode`.
+        types.all.get_mut("Problem").expect("Problem was collected")["properties"]["code"] =
+            serde_json::json!({ "$ref": format!("{REF_PREFIX}ErrorCode") });
         types
     }
 
-    /// What a type of the schema crate is called in the documents.
+    /// Returns the name of a schema crate type in the documents.
     pub fn name(&self, direction: Direction, name: &str) -> String {
         if self.split.contains(name) { format!("{}{name}", direction.prefix()) } else { name.to_owned() }
     }
@@ -76,7 +76,7 @@ impl Types {
                 for (key, value) in map {
                     match value {
                         Value::String(text) if key == "$ref" => {
-                            *text = format!("{PLACE}{}", self.name(direction, referred(text)));
+                            *text = format!("{REF_PREFIX}{}", self.name(direction, ref_name(text)));
                         }
                         other => self.rename_references(direction, other),
                     }
@@ -88,23 +88,23 @@ impl Types {
     }
 }
 
-/// What may be left out is left out, never `null`: that is how it is written, and how clients should write it.
-fn leave_out_instead_of_null(schema: &mut Value) {
+/// Optional fields are omitted and never `null`. The server writes them that way, and clients should too.
+fn remove_optional_nulls(schema: &mut Value) {
     let required: Vec<Value> = schema["required"].as_array().cloned().unwrap_or_default();
     if let Some(properties) = schema.get_mut("properties").and_then(Value::as_object_mut) {
         for (name, property) in properties {
             if !required.contains(&Value::from(name.as_str())) {
-                without_null(property);
+                remove_null(property);
             }
-            leave_out_instead_of_null(property);
+            remove_optional_nulls(property);
         }
     }
     if let Some(variants) = schema.get_mut("oneOf").and_then(Value::as_array_mut) {
-        variants.iter_mut().for_each(leave_out_instead_of_null);
+        variants.iter_mut().for_each(remove_optional_nulls);
     }
 }
 
-fn without_null(property: &mut Value) {
+fn remove_null(property: &mut Value) {
     let Some(property) = property.as_object_mut() else { return };
     if let Some(types) = property.get_mut("type").filter(|types| types.is_array()) {
         *types = types[0].take();
@@ -115,7 +115,7 @@ fn without_null(property: &mut Value) {
     }
 }
 
-/// The fields of an object: those that are always there in the order in which the crate has them, then the others.
+/// Returns an object's fields and whether each is required: the required ones in declaration order, then the others.
 pub fn fields_in_order(schema: &Value) -> Vec<(&str, &Value, bool)> {
     let Some(properties) = schema["properties"].as_object() else { return Vec::new() };
     let required: Vec<&str> = schema["required"].as_array().into_iter().flatten().filter_map(Value::as_str).collect();
@@ -136,15 +136,15 @@ pub fn body_names() -> Vec<String> {
 }
 
 pub fn reference(name: &str) -> Value {
-    serde_json::json!({ "$ref": format!("{PLACE}{name}") })
+    serde_json::json!({ "$ref": format!("{REF_PREFIX}{name}") })
 }
 
-/// The name at the end of a reference.
-pub fn referred(reference: &str) -> &str {
+/// Returns the last segment of a `$ref`.
+pub fn ref_name(reference: &str) -> &str {
     reference.rsplit('/').next().unwrap_or(reference)
 }
 
-/// Panics: when two types of one direction have one name; rename one of them.
+/// Panics if two types of one direction have the same name. Rename one of them.
 fn definitions(settings: SchemaSettings, collect: impl FnOnce(&mut SchemaGenerator)) -> BTreeMap<String, Value> {
     let settings = settings.with(|settings| settings.definitions_path = "/components/schemas".into());
     let mut generator = settings.into_generator();
@@ -156,14 +156,14 @@ fn definitions(settings: SchemaSettings, collect: impl FnOnce(&mut SchemaGenerat
     found
 }
 
-/// Names whose meaning differs by direction, and names that refer to such a one.
-fn split_names(up: &BTreeMap<String, Value>, down: &BTreeMap<String, Value>) -> BTreeSet<String> {
-    let shared: Vec<&String> = up.keys().filter(|name| down.contains_key(*name)).collect();
-    let mut split: BTreeSet<String> = shared.iter().filter(|name| up[**name] != down[**name]).map(|name| (*name).clone()).collect();
+/// Returns the names whose schema differs by direction, and the names that reference those.
+fn split_names(client: &BTreeMap<String, Value>, server: &BTreeMap<String, Value>) -> BTreeSet<String> {
+    let shared: Vec<&String> = client.keys().filter(|name| server.contains_key(*name)).collect();
+    let mut split: BTreeSet<String> = shared.iter().filter(|name| client[**name] != server[**name]).map(|name| (*name).clone()).collect();
     loop {
         let more: Vec<String> = shared
             .iter()
-            .filter(|name| !split.contains(**name) && references(&up[**name]).iter().any(|used| split.contains(used)))
+            .filter(|name| !split.contains(**name) && references(&client[**name]).iter().any(|used| split.contains(used)))
             .map(|name| (*name).clone())
             .collect();
         if more.is_empty() {
@@ -178,7 +178,7 @@ fn references(schema: &Value) -> BTreeSet<String> {
         Value::Object(map) => map
             .iter()
             .flat_map(|(key, value)| match value {
-                Value::String(text) if key == "$ref" => BTreeSet::from([referred(text).to_owned()]),
+                Value::String(text) if key == "$ref" => BTreeSet::from([ref_name(text).to_owned()]),
                 other => references(other),
             })
             .collect(),
@@ -187,16 +187,16 @@ fn references(schema: &Value) -> BTreeSet<String> {
     }
 }
 
-/// Those schemas and every one they refer to.
-pub fn with_parts(all: &BTreeMap<String, Value>, wanted: BTreeSet<String>) -> BTreeMap<String, Value> {
+/// Returns the wanted schemas and all that they reference, transitively.
+pub fn with_dependencies(all: &BTreeMap<String, Value>, wanted: BTreeSet<String>) -> BTreeMap<String, Value> {
     let mut found = BTreeMap::new();
-    let mut open: Vec<String> = wanted.into_iter().collect();
-    while let Some(name) = open.pop() {
+    let mut pending: Vec<String> = wanted.into_iter().collect();
+    while let Some(name) = pending.pop() {
         if found.contains_key(&name) {
             continue;
         }
         let schema = all.get(&name).unwrap_or_else(|| panic!("no type is called {name}"));
-        open.extend(references(schema));
+        pending.extend(references(schema));
         found.insert(name, schema.clone());
     }
     found

@@ -1,23 +1,23 @@
-//! Pure. All dashboards as one page that Prometheus serves, for those who have no Grafana. How it draws is in `console.html`.
+//! Pure. Renders all dashboards as one page that Prometheus serves, for installations without Grafana. `console.html` draws them.
 
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
 
-use super::board::Board;
+use super::dashboard::Dashboard;
 
 const PAGE: &str = include_str!("console.html");
-const PLACE: &str = "/*BOARDS*/[]";
+const PLACEHOLDER: &str = "/*BOARDS*/[]";
 
-pub fn render(boards: &[(String, Board)]) -> Result<String> {
-    let boards: Vec<Value> = boards.iter().map(|(name, board)| with_name(name, board)).collect::<Result<_>>()?;
-    ensure!(PAGE.contains(PLACE), "console.html has no placeholder for the dashboards");
-    // Prometheus takes two braces for a template of its own, and a browser a tag for the script's end.
-    let boards = serde_json::to_string(&boards)?.replace("{{", "\\u007b\\u007b").replace('<', "\\u003c");
-    Ok(PAGE.replace(PLACE, &boards))
+pub fn render(dashboards: &[(String, Dashboard)]) -> Result<String> {
+    let dashboards: Vec<Value> = dashboards.iter().map(|(name, dashboard)| with_name(name, dashboard)).collect::<Result<_>>()?;
+    ensure!(PAGE.contains(PLACEHOLDER), "console.html has no placeholder for the dashboards");
+    // Prometheus would treat `{{` as a template, and a browser would treat a tag as the end of the script.
+    let dashboards = serde_json::to_string(&dashboards)?.replace("{{", "\\u007b\\u007b").replace('<', "\\u003c");
+    Ok(PAGE.replace(PLACEHOLDER, &dashboards))
 }
 
-fn with_name(name: &str, board: &Board) -> Result<Value> {
-    let mut board = serde_json::to_value(board)?;
-    board["name"] = json!(name);
-    Ok(board)
+fn with_name(name: &str, dashboard: &Dashboard) -> Result<Value> {
+    let mut dashboard = serde_json::to_value(dashboard)?;
+    dashboard["name"] = json!(name);
+    Ok(dashboard)
 }

@@ -1,20 +1,20 @@
-//! Pure. A dashboard in Grafana's JSON: the same look for all, laid out row by row, with links to the others.
+//! Pure. Renders a dashboard as Grafana JSON, with a uniform style, a row-by-row layout and links to the other dashboards.
 
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};
 
-use super::board::{Board, Kind, Panel};
+use super::dashboard::{Dashboard, Kind, Panel};
 
-const SCHEMA: u16 = 39;
+const SCHEMA_VERSION: u16 = 39;
 const COLUMNS: u16 = 24;
-/// Every dashboard of ours has it, and links to all that have it.
+/// Every dashboard has this tag and links to all others that have it.
 const TAG: &str = "hubbub";
 
-/// `names`: of all dashboards. Errors: a panel links to one that does not exist.
-pub fn render(name: &str, board: &Board, names: &[&str]) -> Result<Value> {
+/// `names` lists all dashboards. Fails if a panel links to one that does not exist.
+pub fn render(name: &str, dashboard: &Dashboard, names: &[&str]) -> Result<Value> {
     let mut panels = Vec::new();
     let mut top = 0;
-    for row in &board.rows {
+    for row in &dashboard.rows {
         let needs = if row.needs_database { " (CQL backend only)" } else { "" };
         panels.push(json!({
             "id": panels.len() + 1, "type": "row", "title": row.title.clone() + needs, "collapsed": false, "panels": [],
@@ -28,18 +28,18 @@ pub fn render(name: &str, board: &Board, names: &[&str]) -> Result<Value> {
             }
             let see = panel.see.as_deref();
             ensure!(see.is_none_or(|see| names.contains(&see)), "{name}: \"{}\" links to a dashboard that does not exist", panel.title);
-            let place = json!({ "h": panel.height(), "w": panel.width(), "x": left, "y": top });
-            panels.push(render_panel(panel, panels.len() + 1, place));
+            let grid_position = json!({ "h": panel.height(), "w": panel.width(), "x": left, "y": top });
+            panels.push(render_panel(panel, panels.len() + 1, grid_position));
             (left, height) = (left + panel.width(), height.max(panel.height()));
         }
         top += height;
     }
     Ok(json!({
         "uid": uid(name),
-        "title": format!("Hubbub: {}", board.title),
-        "description": board.about,
+        "title": format!("Hubbub: {}", dashboard.title),
+        "description": dashboard.about,
         "tags": [TAG],
-        "schemaVersion": SCHEMA,
+        "schemaVersion": SCHEMA_VERSION,
         "editable": true,
         "graphTooltip": 1,
         "refresh": "30s",
@@ -49,82 +49,82 @@ pub fn render(name: &str, board: &Board, names: &[&str]) -> Result<Value> {
             "type": "dashboards", "title": "Hubbub", "tags": [TAG], "icon": "external link", "tooltip": "",
             "asDropdown": false, "includeVars": true, "keepTime": true, "targetBlank": false,
         }],
-        "templating": { "list": variables(board) },
+        "templating": { "list": variables(dashboard) },
         "annotations": { "list": [annotation("Alerts", ALERTS, "{{alertname}} {{instance}}", "red")] },
         "panels": panels,
     }))
 }
 
-/// When something fired, drawn into every graph.
+/// The query that marks firing alerts in every graph.
 pub const ALERTS: &str = r#"ALERTS{service="hubbub", alertstate="firing"}"#;
 
 fn uid(name: &str) -> String {
     format!("hubbub-{name}")
 }
 
-fn source() -> Value {
+fn datasource() -> Value {
     json!({ "type": "prometheus", "uid": "${datasource}" })
 }
 
 fn annotation(name: &str, expr: &str, text: &str, colour: &str) -> Value {
-    json!({ "name": name, "datasource": source(), "enable": true, "expr": expr, "titleFormat": text, "iconColor": colour, "step": "30s" })
+    json!({ "name": name, "datasource": datasource(), "enable": true, "expr": expr, "titleFormat": text, "iconColor": colour, "step": "30s" })
 }
 
-fn variables(board: &Board) -> Vec<Value> {
+fn variables(dashboard: &Dashboard) -> Vec<Value> {
     let mut variables = vec![json!({ "name": "datasource", "label": "Prometheus", "type": "datasource", "query": "prometheus" })];
-    variables.push(choice("node", "Node", r#"label_values(up{job=~"hubbub.*"}, instance)"#));
-    for (label, series) in &board.variables {
+    variables.push(query_variable("node", "Node", r#"label_values(up{job=~"hubbub.*"}, instance)"#));
+    for (label, series) in &dashboard.variables {
         let mut title = label.clone();
         title[..1].make_ascii_uppercase();
-        variables.push(choice(label, &title, &format!("label_values({series}, {label})")));
+        variables.push(query_variable(label, &title, &format!("label_values({series}, {label})")));
     }
     variables
 }
 
-/// All of them is any value, a missing label too, so that the address stays short and a new node is there at once.
-fn choice(name: &str, label: &str, query: &str) -> Value {
+/// Builds a template variable. "All" matches any value or a missing label, so that URLs stay short and new nodes appear at once.
+fn query_variable(name: &str, label: &str, query: &str) -> Value {
     json!({
-        "name": name, "label": label, "type": "query", "datasource": source(),
+        "name": name, "label": label, "type": "query", "datasource": datasource(),
         "query": { "query": query, "refId": name }, "definition": query,
         "refresh": 2, "sort": 1, "multi": true, "includeAll": true, "allValue": ".*",
         "current": { "text": "All", "value": "$__all" },
     })
 }
 
-fn render_panel(panel: &Panel, id: usize, place: Value) -> Value {
+fn render_panel(panel: &Panel, id: usize, grid_position: Value) -> Value {
     let lines = panel.lines.iter().zip('A'..).map(|((legend, query), letter)| {
-        json!({ "refId": letter.to_string(), "datasource": source(), "expr": query, "legendFormat": legend, "range": true })
+        json!({ "refId": letter.to_string(), "datasource": datasource(), "expr": query, "legendFormat": legend, "range": true })
     });
-    let mut drawn = json!({
+    let mut rendered = json!({
         "id": id,
         "type": if panel.kind == Kind::Stat { "stat" } else { "timeseries" },
         "title": panel.title,
         "description": panel.about,
-        "datasource": source(),
-        "gridPos": place,
+        "datasource": datasource(),
+        "gridPos": grid_position,
         "targets": lines.collect::<Vec<_>>(),
         "fieldConfig": { "defaults": { "unit": panel.unit, "min": 0, "thresholds": thresholds(panel) }, "overrides": [] },
     });
     if panel.kind == Kind::Stat {
-        drawn["options"] = json!({
+        rendered["options"] = json!({
             "reduceOptions": { "calcs": ["lastNotNull"] }, "colorMode": "value", "graphMode": "area", "justifyMode": "auto",
             "textMode": "auto", "wideLayout": true, "showPercentChange": false, "percentChangeColorMode": "standard", "orientation": "auto",
         });
     } else {
-        drawn["options"] = json!({
+        rendered["options"] = json!({
             "legend": { "calcs": [], "displayMode": "list", "placement": "bottom", "showLegend": true },
             "tooltip": { "mode": "multi", "sort": "desc" },
         });
-        drawn["fieldConfig"]["defaults"]["custom"] = json!({ "fillOpacity": 8, "lineWidth": 1, "showPoints": "never" });
+        rendered["fieldConfig"]["defaults"]["custom"] = json!({ "fillOpacity": 8, "lineWidth": 1, "showPoints": "never" });
     }
     if let Some(see) = &panel.see {
         let address = format!("/d/{}?${{__url_time_range}}&${{node:queryparam}}", uid(see));
-        drawn["links"] = json!([{
+        rendered["links"] = json!([{
             "type": "link", "title": "More", "url": address, "icon": "", "tooltip": "", "tags": [],
             "asDropdown": false, "includeVars": false, "keepTime": false, "targetBlank": false,
         }]);
     }
-    drawn
+    rendered
 }
 
 fn thresholds(panel: &Panel) -> Value {
@@ -140,7 +140,7 @@ fn thresholds(panel: &Panel) -> Value {
 mod tests {
     use super::*;
 
-    fn board(see: &str) -> Board {
+    fn dashboard(see: &str) -> Dashboard {
         let panel = |title: &str, more: &str| {
             format!("[[row.panel]]\ntitle = \"{title}\"\nabout = \"x\"\nunit = \"s\"\nlines = [[\"\", \"up\"]]\n{more}\n")
         };
@@ -149,16 +149,16 @@ mod tests {
     }
 
     #[test]
-    fn a_panel_that_does_not_fit_beside_the_others_begins_a_new_line() {
-        let page = render("here", &board("see = \"here\""), &["here"]).unwrap();
-        let places: Vec<_> =
+    fn panel_that_does_not_fit_wraps_to_the_next_line() {
+        let page = render("here", &dashboard("see = \"here\""), &["here"]).unwrap();
+        let positions: Vec<_> =
             page["panels"].as_array().unwrap().iter().map(|panel| (&panel["gridPos"]["x"], &panel["gridPos"]["y"])).collect();
-        assert_eq!(places, [(&json!(0), &json!(0)), (&json!(0), &json!(1)), (&json!(16), &json!(1)), (&json!(0), &json!(8))]);
+        assert_eq!(positions, [(&json!(0), &json!(0)), (&json!(0), &json!(1)), (&json!(16), &json!(1)), (&json!(0), &json!(8))]);
     }
 
     #[test]
-    fn a_link_to_a_dashboard_that_is_not_there_is_refused() {
-        let refused = render("here", &board("see = \"elsewhere\""), &["here"]).unwrap_err().to_string();
-        assert_eq!(refused, "here: \"c\" links to a dashboard that does not exist");
+    fn link_to_an_unknown_dashboard_is_rejected() {
+        let error = render("here", &dashboard("see = \"elsewhere\""), &["here"]).unwrap_err().to_string();
+        assert_eq!(error, "here: \"c\" links to a dashboard that does not exist");
     }
 }

@@ -1,8 +1,8 @@
-//! What operators see and are woken by: `monitoring/*.toml`, written for people, becomes Grafana's dashboards and Prometheus's
-//! rules, with a test of each alert. Asks no Prometheus: that is the proof's.
+//! Generates the Grafana dashboards, the Prometheus rules and a test for each alert from `monitoring/*.toml`. The `observe` test stage
+//! checks them against a running Prometheus.
 
-mod board;
 mod console;
+mod dashboard;
 mod grafana;
 mod rules;
 mod rules_tests;
@@ -13,40 +13,40 @@ use std::path::Path;
 use anyhow::{Context, Result};
 use serde::de::DeserializeOwned;
 
-pub use board::Board;
+pub use dashboard::Dashboard;
 pub use rules::Rules;
 
 const FOLDER: &str = "monitoring";
-/// A chart cannot read what is outside of it.
+/// A Helm chart cannot read files outside its directory.
 const CHART: &str = "deploy/helm/hubbub";
 
 pub struct Monitoring {
-    /// With the names of their files, in their places.
-    pub boards: Vec<(String, Board)>,
+    /// The dashboards with their file names, in display order.
+    pub dashboards: Vec<(String, Dashboard)>,
     pub rules: Rules,
 }
 
 impl Monitoring {
     pub fn read(root: &Path) -> Result<Self> {
         let folder = root.join(FOLDER);
-        let mut boards = Vec::new();
+        let mut dashboards = Vec::new();
         for entry in std::fs::read_dir(folder.join("dashboards"))? {
             let path = entry?.path();
             let name = path.file_stem().and_then(|name| name.to_str()).context("invalid dashboard file name")?.to_owned();
-            boards.push((name, read::<Board>(&path)?));
+            dashboards.push((name, read::<Dashboard>(&path)?));
         }
-        boards.sort_by_key(|(_, board)| board.place);
+        dashboards.sort_by_key(|(_, dashboard)| dashboard.place);
         let mut rules: Rules = read(&folder.join("objectives.toml"))?;
         rules.add(read(&folder.join("alerts.toml"))?);
-        Ok(Self { boards, rules })
+        Ok(Self { dashboards, rules })
     }
 
-    /// Every file that follows from what was read, by its path from the root.
+    /// Returns every generated file with its path from the root.
     pub fn outputs(&self) -> Result<Vec<(String, String)>> {
-        let names: Vec<&str> = self.boards.iter().map(|(name, _)| name.as_str()).collect();
+        let names: Vec<&str> = self.dashboards.iter().map(|(name, _)| name.as_str()).collect();
         let mut outputs = Vec::new();
-        for (name, board) in &self.boards {
-            let mut page = serde_json::to_string_pretty(&grafana::render(name, board, &names)?)?;
+        for (name, dashboard) in &self.dashboards {
+            let mut page = serde_json::to_string_pretty(&grafana::render(name, dashboard, &names)?)?;
             page.push('\n');
             outputs.push((format!("grafana/dashboards/{name}.json"), page));
         }
@@ -58,7 +58,7 @@ impl Monitoring {
             outputs.push(file(name, text));
         }
         outputs.push(file("alerts_test.yml", rules_tests::render(&self.rules)));
-        outputs.push(file("consoles/hubbub.html", console::render(&self.boards)?));
+        outputs.push(file("consoles/hubbub.html", console::render(&self.dashboards)?));
         Ok(outputs)
     }
 }
@@ -72,26 +72,26 @@ fn read<T: DeserializeOwned>(path: &Path) -> Result<T> {
 mod tests {
     use super::*;
 
-    fn ours() -> Monitoring {
-        Monitoring::read(&crate::house::root().unwrap()).unwrap()
+    fn load() -> Monitoring {
+        Monitoring::read(&crate::repo::root().unwrap()).unwrap()
     }
 
     #[test]
-    fn every_alert_has_a_runbook_that_says_what_to_do() {
-        let root = crate::house::root().unwrap();
-        for rule in ours().rules.alerting() {
+    fn every_alert_has_a_complete_runbook() {
+        let root = crate::repo::root().unwrap();
+        for rule in load().rules.alerting() {
             let path = root.join(rules::runbook(&rule.name));
             let text = std::fs::read_to_string(&path).unwrap_or_default();
-            for part in ["## What it means", "## Look here", "## Do this"] {
-                assert!(text.contains(part), "{} has no part \"{part}\"", path.display());
+            for section in ["## What it means", "## Look here", "## Do this"] {
+                assert!(text.contains(section), "{} has no section \"{section}\"", path.display());
             }
         }
     }
 
     #[test]
-    fn every_panel_says_in_words_what_it_shows() {
-        for (name, board) in ours().boards {
-            for panel in board.panels() {
+    fn every_panel_has_a_description_unit_and_query() {
+        for (name, dashboard) in load().dashboards {
+            for panel in dashboard.panels() {
                 assert!(!panel.about.is_empty() && !panel.unit.is_empty() && !panel.lines.is_empty(), "{name}: {}", panel.title);
             }
         }

@@ -1,4 +1,4 @@
-//! Pure. Objectives and alerts as people write them, and the rules that Prometheus gets for them.
+//! Pure. The TOML format of objectives and alerts, and the Prometheus rules derived from them.
 
 use std::collections::BTreeMap;
 
@@ -15,18 +15,19 @@ pub struct Rules {
     pub alerts: Vec<Alert>,
 }
 
-/// A promise, and the part of it that may be broken in 30 days.
+/// A service level objective over 30 days.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Objective {
     pub name: String,
     pub target: f64,
     pub alert: String,
+    /// The alert's summary.
     pub says: String,
-    /// Rates, with `$window` for their range.
+    /// The rate of bad events. Here and in `all`, `$window` stands for the range.
     pub bad: String,
     pub all: String,
-    /// What fires it, quickly and slowly, and what does not.
+    /// Test cases: a fast burn that pages, a slow burn that opens a ticket, and one that does not fire.
     pub page: Case,
     pub ticket: Case,
     pub quiet: Case,
@@ -44,8 +45,9 @@ pub struct Record {
 pub struct Alert {
     pub name: String,
     pub severity: String,
+    /// The alert's summary.
     pub says: String,
-    /// Answers always, so that silence is known from health.
+    /// An expression that always has a value, so that missing data can be told from health.
     pub value: String,
     pub when: String,
     #[serde(rename = "for")]
@@ -54,7 +56,7 @@ pub struct Alert {
     pub quiet: Case,
 }
 
-/// Series as `promtool` has them, a sample a minute, and when it is looked.
+/// A test case: `promtool` series with one sample per minute, and the evaluation time.
 #[derive(Debug, Deserialize)]
 pub struct Case {
     #[serde(default = "ten_minutes")]
@@ -67,28 +69,27 @@ fn ten_minutes() -> String {
     "10m".to_owned()
 }
 
-/// One rule as Prometheus has it.
+/// A Prometheus rule.
 #[derive(Debug, Default)]
 pub struct Rule {
     pub name: String,
     pub expr: String,
-    /// Of an alert: the expressions without their thresholds, which have to answer.
+    /// For an alert, its expressions without thresholds. Each must have a value.
     pub values: Vec<String>,
-    pub lasts: Option<String>,
+    pub duration: Option<String>,
     pub severity: String,
-    pub says: String,
+    pub summary: String,
 }
 
-/// Besides five minutes, from which the others are summed up.
+/// The windows that are summed from the five-minute rates.
 const WINDOWS: [&str; 6] = ["30m", "1h", "2h", "6h", "3d", "30d"];
 
-/// How many times quicker than allowed a budget is used up, over a long window and, so that the alert ends soon, a short one.
-/// Table 5-8 of the SRE workbook.
-type Burn = (f64, &'static str, &'static str);
-const PAGE: &[Burn] = &[(14.4, "1h", "5m"), (6.0, "6h", "30m")];
-const TICKET: &[Burn] = &[(1.0, "3d", "6h")];
+/// A burn rate with its long window and a short one that lets the alert resolve quickly. See table 5-8 of the SRE workbook.
+type BurnRate = (f64, &'static str, &'static str);
+const PAGE: &[BurnRate] = &[(14.4, "1h", "5m"), (6.0, "6h", "30m")];
+const TICKET: &[BurnRate] = &[(1.0, "3d", "6h")];
 
-/// From the root.
+/// Returns the runbook's path from the root.
 pub fn runbook(alert: &str) -> String {
     format!("docs/runbooks/{alert}.md")
 }
@@ -116,7 +117,7 @@ fn recorded(name: String, expr: String) -> Rule {
 
 impl Objective {
     fn budget(&self) -> f64 {
-        // Whole thousandths of a percent: 1 - 0.99 is no round number in binary.
+        // Round to thousandths of a percent, because 1 - 0.99 is not exact in binary.
         ((1.0 - self.target) * 1e5).round() / 1e5
     }
 
@@ -124,7 +125,7 @@ impl Objective {
         format!("hubbub:{}_bad:ratio_rate{window}", self.name)
     }
 
-    /// The raw series are read over five minutes alone: three days of them at every look would be too much.
+    /// Only the five-minute rules read raw series. Reading three days of them at every evaluation would be too expensive.
     fn recording(&self) -> Vec<Rule> {
         let (bad, all) = (format!("hubbub:{}_bad:rate5m", self.name), format!("hubbub:{}_all:rate5m", self.name));
         let mut rules = vec![
@@ -141,23 +142,23 @@ impl Objective {
     }
 
     fn alerting(&self) -> [Rule; 2] {
-        // A ticket waits for an hour, which is little beside three days, so that a start with little traffic opens none.
+        // A ticket waits an hour, which is short compared with three days, so that a start with little traffic opens none.
         [self.alert("page", PAGE, "2m"), self.alert("ticket", TICKET, "1h")]
     }
 
-    fn alert(&self, severity: &str, burns: &[Burn], lasts: &str) -> Rule {
-        let sides = burns.iter().map(|(times, long, short)| {
-            // Written as a product, since that is how people know it.
-            let above = |window| format!("{} > {times} * {}", self.ratio(window), self.budget());
+    fn alert(&self, severity: &str, burns: &[BurnRate], duration: &str) -> Rule {
+        let conditions = burns.iter().map(|(factor, long, short)| {
+            // The threshold is written as a product, which is the conventional form.
+            let above = |window| format!("{} > {factor} * {}", self.ratio(window), self.budget());
             format!("({} and {})", above(long), above(short))
         });
         Rule {
             name: self.alert.clone(),
-            expr: sides.collect::<Vec<_>>().join("\nor "),
+            expr: conditions.collect::<Vec<_>>().join("\nor "),
             values: burns.iter().flat_map(|(_, long, short)| [self.ratio(long), self.ratio(short)]).collect(),
-            lasts: Some(lasts.to_owned()),
+            duration: Some(duration.to_owned()),
             severity: severity.to_owned(),
-            says: self.says.clone(),
+            summary: self.says.clone(),
         }
     }
 }
@@ -168,9 +169,9 @@ impl Alert {
             name: self.name.clone(),
             expr: format!("{} {}", self.value, self.when),
             values: vec![self.value.clone()],
-            lasts: self.lasts.clone(),
+            duration: self.lasts.clone(),
             severity: self.severity.clone(),
-            says: self.says.clone(),
+            summary: self.says.clone(),
         }
     }
 }
@@ -180,15 +181,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_objective_wakes_somebody_when_both_windows_burn() {
+    fn objective_pages_when_both_windows_burn() {
         let empty = || Case { at: String::new(), series: BTreeMap::new() };
         let (bad, all) = ("bad[$window]".to_owned(), "all[$window]".to_owned());
         let (name, alert, says) = ("speed".to_owned(), "TooSlow".to_owned(), String::new());
         let objective = Objective { name, target: 0.99, alert, says, bad, all, page: empty(), ticket: empty(), quiet: empty() };
         assert_eq!(objective.recording()[1].expr, "bad[5m]");
         let [page, ticket] = objective.alerting();
-        let sides = "hubbub:speed_bad:ratio_rate1h > 14.4 * 0.01 and hubbub:speed_bad:ratio_rate5m > 14.4 * 0.01";
-        assert!(page.expr.contains(sides) && page.severity == "page", "{}", page.expr);
+        let conditions = "hubbub:speed_bad:ratio_rate1h > 14.4 * 0.01 and hubbub:speed_bad:ratio_rate5m > 14.4 * 0.01";
+        assert!(page.expr.contains(conditions) && page.severity == "page", "{}", page.expr);
         assert_eq!(ticket.values, ["hubbub:speed_bad:ratio_rate3d", "hubbub:speed_bad:ratio_rate6h"]);
     }
 }

@@ -1,14 +1,14 @@
-//! Pure. The alerts' tests for `promtool test rules`: each fires on one story, alone, and on another nothing does.
+//! Pure. Generates the alert tests for `promtool test rules`: one case in which only that alert fires, and one in which none does.
 
 use std::fmt::Write;
 
 use super::rules::{Case, Rules};
-use super::yaml::{head, quoted};
+use super::yaml::{header, quoted};
 
 const FIRING: &str = r#"count by (alertname, severity) (ALERTS{alertstate="firing"})"#;
 
 pub fn render(rules: &Rules) -> String {
-    let mut out = head("run it: promtool test rules alerts_test.yml");
+    let mut out = header("run it: promtool test rules alerts_test.yml");
     out += "rule_files: [rules.yml, alerts.yml]\nevaluation_interval: 1m\ntests:\n";
     for objective in &rules.objectives {
         write_test(&mut out, &objective.alert, &objective.page, Some("page"));
@@ -23,10 +23,10 @@ pub fn render(rules: &Rules) -> String {
 }
 
 fn write_test(out: &mut String, alert: &str, case: &Case, severity: Option<&str>) {
-    let story = severity.map_or_else(|| format!("{alert} is quiet"), |severity| format!("{alert} fires, a {severity}"));
+    let title = severity.map_or_else(|| format!("{alert} is quiet"), |severity| format!("{alert} fires, a {severity}"));
     // Writing into memory does not fail.
     let mut line = |text: String| writeln!(out, "{text}").unwrap_or_default();
-    line(format!("  - name: {story}"));
+    line(format!("  - name: {title}"));
     line("    interval: 1m".to_owned());
     line("    input_series:".to_owned());
     for (series, values) in &case.series {

@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use super::{Finding, code_lines};
-use crate::house::Source;
+use crate::repo::Source;
 
 const ROOTS: &[&str] = &["actors/src/", "features/src/", "src/"];
 
@@ -110,14 +110,14 @@ fn shortest_path(graph: &Graph<'_>, from: &str, to: &str) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::planted;
+    use super::super::source_file;
     use super::*;
 
     /// `high` imports `middle`, which imports `low`.
     fn layers_with(root: &str, path: &str, text: &str) -> Vec<Finding> {
         let files =
             [("lib.rs", "pub use high::{Top, x as y};"), ("high.rs", "use crate::middle::M;"), ("middle/mod.rs", "use crate::low;")];
-        check(&files.into_iter().chain([(path, text)]).map(|(path, text)| planted(&format!("{root}{path}"), text)).collect::<Vec<_>>())
+        check(&files.into_iter().chain([(path, text)]).map(|(path, text)| source_file(&format!("{root}{path}"), text)).collect::<Vec<_>>())
     }
 
     #[test]
@@ -134,7 +134,7 @@ mod tests {
         for root in ROOTS {
             for import in imports {
                 let findings = layers_with(root, "low/file.rs", import);
-                assert!(findings.iter().any(|finding| finding.says.contains("low -> high -> middle -> low")), "{import}");
+                assert!(findings.iter().any(|finding| finding.message.contains("low -> high -> middle -> low")), "{import}");
             }
         }
     }

@@ -20,7 +20,7 @@ fn tree(selection: &[&str], edges: &str) -> Result<String> {
     let mut tree = run::cargo();
     // A fixed target gives the same result on every machine.
     tree.args(["tree", "--locked", "--target=x86_64-unknown-linux-gnu", "--prefix=none", "--format={p}|{f}", "--edges", edges]);
-    run::read(tree.args(selection))
+    run::capture(tree.args(selection))
 }
 
 fn packages(tree: &str) -> BTreeSet<(&str, &str)> {
@@ -31,8 +31,8 @@ fn differences(path: &str, tree: &str, test_tree: &str) -> Vec<Finding> {
     let (selected, tested) = (packages(tree), packages(test_tree));
     let describe = |(package, features): &(&str, &str)| {
         let wanted: Vec<_> = tested.iter().filter(|(name, _)| name == package).map(|(_, features)| *features).collect();
-        let says = format!("{package} compiles twice: its features here are [{features}]; select [{}]", wanted.join("] or ["));
-        Finding { path: path.to_owned(), line: 1, says }
+        let message = format!("{package} compiles twice: its features here are [{features}]; select [{}]", wanted.join("] or ["));
+        Finding { path: path.to_owned(), line: 1, message }
     };
     selected.difference(&tested).map(describe).collect()
 }
@@ -46,7 +46,7 @@ mod tests {
         let tests = "libc v0.2.0|std\ntokio v1.0.0|rt,test-util\nproptest v1.0.0|std";
         assert_eq!(differences("a", "libc v0.2.0|std (*)\n\ntokio v1.0.0|rt,test-util", tests), []);
         let findings = differences("a", "libc v0.2.0|std\ntokio v1.0.0|rt", tests);
-        let reports: Vec<_> = findings.iter().map(|finding| finding.says.as_str()).collect();
+        let reports: Vec<_> = findings.iter().map(|finding| finding.message.as_str()).collect();
         assert_eq!(reports, ["tokio v1.0.0 compiles twice: its features here are [rt]; select [rt,test-util]"]);
     }
 }

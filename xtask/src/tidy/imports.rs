@@ -1,45 +1,72 @@
-//! The import table: which of our crates a crate may know, and which outside words must not appear in it.
-//! Manifests say what a crate can reach, `use` lines and paths what it names; both are read. Tests may name what they like.
+//! Enforces the import table: which workspace crates a crate may depend on, and which external names it must not use. Both manifests and
+//! source paths are checked. Tests are exempt.
 
 use super::{Finding, code_lines, has_word};
-use crate::house::Source;
+use crate::repo::Source;
 
 struct Row {
     folder: &'static str,
-    /// Our own crates it may depend on.
-    may: &'static [&'static str],
-    /// Crates that must not be named in it.
-    must_not: &'static [&'static str],
-    /// When not empty: the only outside crates it may depend on.
-    only: &'static [&'static str],
+    /// The workspace crates that it may depend on.
+    may_depend_on: &'static [&'static str],
+    /// Names that must not appear in it.
+    forbidden: &'static [&'static str],
+    /// If not empty, the only external crates that it may depend on.
+    external_allowlist: &'static [&'static str],
 }
 
-const OURS: &[&str] = &["schema", "store", "cluster", "actors", "features", "media", "search", "loadtest", "hubbub"];
+const WORKSPACE_CRATES: &[&str] = &["schema", "store", "cluster", "actors", "features", "media", "search", "loadtest", "hubbub"];
 const DRIVERS: &[&str] = &["fjall", "scylla", "redis"];
 
 const TABLE: &[Row] = &[
     Row {
         folder: "schema/",
-        may: &[],
-        must_not: &["tokio", "ractor", "futures_util", "std::fs", "std::net"],
-        only: &["bytes", "memchr", "rmp-serde", "schemars", "serde", "serde_json", "sha2", "thiserror", "utoipa", "uuid"],
+        may_depend_on: &[],
+        forbidden: &["tokio", "ractor", "futures_util", "std::fs", "std::net"],
+        external_allowlist: &["bytes", "memchr", "rmp-serde", "schemars", "serde", "serde_json", "sha2", "thiserror", "utoipa", "uuid"],
     },
-    Row { folder: "store/", may: &["schema"], must_not: &["ractor", "hyper", "axum", "openraft"], only: &[] },
-    Row { folder: "cluster/", may: &["schema"], must_not: &["ractor", "fjall", "scylla", "RoomKind", "EventBody"], only: &[] },
+    Row { folder: "store/", may_depend_on: &["schema"], forbidden: &["ractor", "hyper", "axum", "openraft"], external_allowlist: &[] },
+    Row {
+        folder: "cluster/",
+        may_depend_on: &["schema"],
+        forbidden: &["ractor", "fjall", "scylla", "RoomKind", "EventBody"],
+        external_allowlist: &[],
+    },
     Row {
         folder: "actors/",
-        may: &["schema", "store", "cluster"],
-        must_not: &["hyper", "hyper_util", "axum", "mio", "socket2", "fastwebsockets", "fjall", "scylla", "redis", "openraft", "TcpStream"],
-        only: &[],
+        may_depend_on: &["schema", "store", "cluster"],
+        forbidden: &[
+            "hyper",
+            "hyper_util",
+            "axum",
+            "mio",
+            "socket2",
+            "fastwebsockets",
+            "fjall",
+            "scylla",
+            "redis",
+            "openraft",
+            "TcpStream",
+        ],
+        external_allowlist: &[],
     },
     // The first matching row applies: only `host/` may reach into the core.
-    Row { folder: "features/src/platform/host/", may: &[], must_not: &["ractor"], only: &[] },
-    Row { folder: "features/src/", may: &[], must_not: &["actors", "ractor"], only: &[] },
-    Row { folder: "features/", may: &["schema", "store", "actors", "media", "search"], must_not: DRIVERS, only: &[] },
-    Row { folder: "media/", may: &[], must_not: DRIVERS, only: &[] },
-    Row { folder: "search/", may: &[], must_not: DRIVERS, only: &[] },
-    Row { folder: "loadtest/", may: &["schema"], must_not: &["ractor", "fjall"], only: &[] },
-    Row { folder: "src/", may: &["schema", "store", "cluster", "actors", "features"], must_not: &["scylla", "openraft"], only: &[] },
+    Row { folder: "features/src/platform/host/", may_depend_on: &[], forbidden: &["ractor"], external_allowlist: &[] },
+    Row { folder: "features/src/", may_depend_on: &[], forbidden: &["actors", "ractor"], external_allowlist: &[] },
+    Row {
+        folder: "features/",
+        may_depend_on: &["schema", "store", "actors", "media", "search"],
+        forbidden: DRIVERS,
+        external_allowlist: &[],
+    },
+    Row { folder: "media/", may_depend_on: &[], forbidden: DRIVERS, external_allowlist: &[] },
+    Row { folder: "search/", may_depend_on: &[], forbidden: DRIVERS, external_allowlist: &[] },
+    Row { folder: "loadtest/", may_depend_on: &["schema"], forbidden: &["ractor", "fjall"], external_allowlist: &[] },
+    Row {
+        folder: "src/",
+        may_depend_on: &["schema", "store", "cluster", "actors", "features"],
+        forbidden: &["scylla", "openraft"],
+        external_allowlist: &[],
+    },
 ];
 
 pub fn check(source: &Source) -> Vec<Finding> {
@@ -51,30 +78,30 @@ pub fn check(source: &Source) -> Vec<Finding> {
     }
     let Some(row) = TABLE.iter().find(|row| source.path.starts_with(row.folder)) else { return Vec::new() };
     let mut findings = Vec::new();
-    let tests = super::tests_begin(source);
+    let tests = super::first_test_line(source);
     for (number, line) in code_lines(source).take_while(|(number, _)| *number < tests) {
-        for word in row.must_not {
+        for word in row.forbidden {
             if has_word(line, word) {
                 findings.push(Finding::new(source, number, format!("`{}` must not use `{word}`", row.folder.trim_end_matches('/'))));
             }
         }
-        if row.folder == "store/" && is_shown(source) {
+        if row.folder == "store/" && is_public_api(source) {
             findings.extend(driver_in_signature(source, number, line));
         }
     }
     findings
 }
 
-/// What stands in a backend's own folder is its private matter, but for what its `mod.rs` lets out.
-fn is_shown(source: &Source) -> bool {
+/// A backend's directory is private, except for what its `mod.rs` exports.
+fn is_public_api(source: &Source) -> bool {
     let in_backend = ["embedded/", "cql/", "remote/"].iter().any(|backend| source.path.contains(backend));
     !in_backend || source.name() == "mod.rs"
 }
 
-/// A driver's type in what the store shows would bind its users to that driver.
+/// A driver's type in the store's public API would tie its users to that driver.
 fn driver_in_signature(source: &Source, number: usize, line: &str) -> Option<Finding> {
-    let shown = line.trim_start().strip_prefix("pub ")?;
-    let driver = DRIVERS.iter().find(|driver| has_word(shown, &format!("{driver}::")))?;
+    let declaration = line.trim_start().strip_prefix("pub ")?;
+    let driver = DRIVERS.iter().find(|driver| has_word(declaration, &format!("{driver}::")))?;
     Some(Finding::new(source, number, format!("the store's public API must not expose a `{driver}` type")))
 }
 
@@ -90,11 +117,14 @@ fn manifest(source: &Source) -> Vec<Finding> {
     for name in names.unwrap_or_default() {
         let crate_name = name.trim_start_matches("hubbub-");
         let line = source.text.lines().position(|line| line.contains(name.as_str())).map_or(1, |index| index + 1);
-        if OURS.contains(&crate_name) && !row.may.contains(&crate_name) {
+        if WORKSPACE_CRATES.contains(&crate_name) && !row.may_depend_on.contains(&crate_name) {
             findings.push(Finding::new(source, line, format!("must not depend on the workspace crate `{crate_name}`")));
-        } else if !row.only.is_empty() && !OURS.contains(&crate_name) && !row.only.contains(&name.as_str()) {
-            findings.push(Finding::new(source, line, format!("may depend only on {}, not `{name}`", row.only.join(", "))));
-        } else if row.must_not.contains(&name.replace('-', "_").as_str()) {
+        } else if !row.external_allowlist.is_empty()
+            && !WORKSPACE_CRATES.contains(&crate_name)
+            && !row.external_allowlist.contains(&name.as_str())
+        {
+            findings.push(Finding::new(source, line, format!("may depend only on {}, not `{name}`", row.external_allowlist.join(", "))));
+        } else if row.forbidden.contains(&name.replace('-', "_").as_str()) {
             findings.push(Finding::new(source, line, format!("must not depend on `{name}`")));
         }
     }
@@ -103,35 +133,35 @@ fn manifest(source: &Source) -> Vec<Finding> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::planted;
+    use super::super::source_file;
     use super::*;
 
     #[test]
-    fn a_crate_that_imports_upwards_is_caught() {
-        let findings = check(&planted("store/Cargo.toml", "[dependencies]\nschema = \"1\"\nactors = \"1\"\n"));
+    fn upward_dependency_is_rejected() {
+        let findings = check(&source_file("store/Cargo.toml", "[dependencies]\nschema = \"1\"\nactors = \"1\"\n"));
         assert_eq!(findings.len(), 1);
         assert_eq!(findings[0].line, 3);
-        assert_eq!(check(&planted("loadtest/Cargo.toml", "[dependencies]\nhubbub = \"1\"\n")).len(), 1);
+        assert_eq!(check(&source_file("loadtest/Cargo.toml", "[dependencies]\nhubbub = \"1\"\n")).len(), 1);
     }
 
     #[test]
-    fn the_schema_takes_no_new_dependency_unseen() {
-        assert_eq!(check(&planted("schema/Cargo.toml", "[dependencies]\ntokio = \"1\"\n")).len(), 1);
-        assert_eq!(check(&planted("schema/Cargo.toml", "[dependencies]\nserde = \"1\"\n")), []);
+    fn schema_accepts_only_allowlisted_dependencies() {
+        assert_eq!(check(&source_file("schema/Cargo.toml", "[dependencies]\ntokio = \"1\"\n")).len(), 1);
+        assert_eq!(check(&source_file("schema/Cargo.toml", "[dependencies]\nserde = \"1\"\n")), []);
     }
 
     #[test]
-    fn a_forbidden_word_in_code_is_caught_and_in_a_comment_is_not() {
-        assert_eq!(check(&planted("actors/src/a.rs", "use hyper::Request;\n")).len(), 1);
-        assert_eq!(check(&planted("actors/src/a.rs", "// never hyper\n")), []);
-        assert_eq!(check(&planted("src/a.rs", "use hyper::Request;\n")), []);
-        assert_eq!(check(&planted("actors/tests/a.rs", "use hyper::Request;\n")), []);
+    fn forbidden_name_is_rejected_in_code_but_not_in_comments() {
+        assert_eq!(check(&source_file("actors/src/a.rs", "use hyper::Request;\n")).len(), 1);
+        assert_eq!(check(&source_file("actors/src/a.rs", "// never hyper\n")), []);
+        assert_eq!(check(&source_file("src/a.rs", "use hyper::Request;\n")), []);
+        assert_eq!(check(&source_file("actors/tests/a.rs", "use hyper::Request;\n")), []);
     }
 
     #[test]
-    fn a_driver_type_may_not_leave_the_store() {
-        assert_eq!(check(&planted("store/src/a.rs", "pub fn open() -> fjall::Result<()> {\n")).len(), 1);
-        assert_eq!(check(&planted("store/src/embedded/mod.rs", "pub fn open() -> fjall::Result<()> {\n")).len(), 1);
-        assert_eq!(check(&planted("store/src/a.rs", "fn open() -> fjall::Result<()> {\n")), []);
+    fn driver_type_in_the_public_store_api_is_rejected() {
+        assert_eq!(check(&source_file("store/src/a.rs", "pub fn open() -> fjall::Result<()> {\n")).len(), 1);
+        assert_eq!(check(&source_file("store/src/embedded/mod.rs", "pub fn open() -> fjall::Result<()> {\n")).len(), 1);
+        assert_eq!(check(&source_file("store/src/a.rs", "fn open() -> fjall::Result<()> {\n")), []);
     }
 }

@@ -1,14 +1,14 @@
-//! The rules of the house, and that generated files are in step. Each rule is one small file with a test that plants a
-//! violation. They read text, not syntax: quick, and good enough for rules whose breakers do not hide. What they cannot
-//! see (taste, truth of comments) is a reader's work.
+//! `cargo xtask tidy`: checks the repository's rules and that generated files are up to date. Each rule is one file, with a test that
+//! injects a violation. The rules match text instead of parsing it, which is fast and catches accidental violations. Style and the accuracy
+//! of comments are left to review.
 
 mod cycles;
 mod features;
+mod header;
 mod imports;
 mod length;
 mod names;
-mod opening;
-mod places;
+mod portability;
 mod purity;
 mod shortcuts;
 
@@ -17,36 +17,36 @@ use std::fmt;
 use anyhow::{Result, bail};
 
 use crate::r#gen;
-use crate::house::{self, Source};
+use crate::repo::{self, Source};
 
-/// One place that breaks a rule.
+/// A violation of a rule.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Finding {
     pub path: String,
-    /// From 1.
+    /// Numbered from 1.
     pub line: usize,
-    pub says: String,
+    pub message: String,
 }
 
 impl fmt::Display for Finding {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}:{}: {}", self.path, self.line, self.says)
+        write!(f, "{}:{}: {}", self.path, self.line, self.message)
     }
 }
 
 impl Finding {
-    fn new(source: &Source, line: usize, says: impl Into<String>) -> Self {
-        Self { path: source.path.clone(), line, says: says.into() }
+    fn new(source: &Source, line: usize, message: impl Into<String>) -> Self {
+        Self { path: source.path.clone(), line, message: message.into() }
     }
 }
 
 type Rule = fn(&Source) -> Vec<Finding>;
 
-const RULES: &[Rule] = &[imports::check, length::check, names::check, opening::check, places::check, purity::check, shortcuts::check];
+const RULES: &[Rule] = &[imports::check, length::check, names::check, header::check, portability::check, purity::check, shortcuts::check];
 
-/// Applies every rule to every file of the house, and those about several files to all of them.
+/// Applies the per-file rules to every file, then the rules that span files.
 pub fn run() -> Result<()> {
-    let sources = house::sources()?;
+    let sources = repo::sources()?;
     let mut findings: Vec<Finding> = sources.iter().flat_map(|source| RULES.iter().flat_map(|rule| rule(source))).collect();
     findings.extend(cycles::check(&sources));
     findings.extend(features::check()?);
@@ -62,14 +62,14 @@ pub fn run() -> Result<()> {
     Ok(())
 }
 
-/// The lines of Rust or TypeScript without their `//` comments, numbered from 1. A `//` inside a string cuts the line
-/// short, which can hide a violation behind an address and never invents one.
+/// Returns the lines of Rust or TypeScript without their `//` comments, numbered from 1. A `//` inside a string also cuts the line, which
+/// can hide a violation after a URL but never causes a false one.
 fn code_lines(source: &Source) -> impl Iterator<Item = (usize, &str)> {
     source.text.lines().enumerate().map(|(index, line)| (index + 1, line.split_once("//").map_or(line, |(code, _)| code)))
 }
 
-/// The line from which on a Rust file is tests; a file of tests begins with them.
-fn tests_begin(source: &Source) -> usize {
+/// Returns the line at which a Rust file's tests start, or 0 for a test file.
+fn first_test_line(source: &Source) -> usize {
     let path = &source.path;
     if path.starts_with("tests/") || path.contains("/tests/") || path.ends_with("/tests.rs") {
         return 0;
@@ -77,7 +77,7 @@ fn tests_begin(source: &Source) -> usize {
     source.text.lines().position(|line| line.trim_start().starts_with("#[cfg(test)]")).map_or(usize::MAX, |index| index + 1)
 }
 
-/// Whether `word` stands in `line` as a word of its own.
+/// Whether `line` contains `word` as a whole word.
 fn has_word(line: &str, word: &str) -> bool {
     let part_of_word = |c: char| c.is_alphanumeric() || c == '_';
     line.match_indices(word).any(|(at, _)| {
@@ -90,7 +90,7 @@ fn has_word(line: &str, word: &str) -> bool {
 }
 
 #[cfg(test)]
-fn planted(path: &str, text: &str) -> Source {
+fn source_file(path: &str, text: &str) -> Source {
     Source { path: path.to_owned(), text: text.to_owned() }
 }
 
@@ -99,7 +99,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_word_is_not_found_inside_another() {
+    fn has_word_matches_only_whole_words() {
         assert!(has_word("use tokio::time;", "tokio"));
         assert!(!has_word("use tokio_rustls::x;", "tokio"));
         assert!(has_word("a.sleep(1)", ".sleep("));
@@ -108,7 +108,7 @@ mod tests {
 
     #[test]
     fn comments_are_not_code() {
-        let source = planted("a.rs", "let a = 1; // tokio\n//! tokio\n");
+        let source = source_file("a.rs", "let a = 1; // tokio\n//! tokio\n");
         assert!(code_lines(&source).all(|(_, line)| !has_word(line, "tokio")));
     }
 }

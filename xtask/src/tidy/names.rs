@@ -1,7 +1,7 @@
 //! Rejects catch-all file and directory names such as `utils`.
 
 use super::Finding;
-use crate::house::Source;
+use crate::repo::Source;
 
 const GENERIC: &[&str] = &["utils", "util", "common", "helpers", "helper", "misc"];
 
@@ -16,13 +16,13 @@ pub fn check(source: &Source) -> Vec<Finding> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::planted;
+    use super::super::source_file;
     use super::*;
 
     #[test]
     fn generic_paths_are_rejected() {
-        assert_eq!(check(&planted("web/app/utils/date.ts", "// x\n")).len(), 1);
-        assert_eq!(check(&planted("src/utils.rs", "//! x\n")).len(), 1);
-        assert_eq!(check(&planted("src/presence.rs", "pub struct PresenceManager;\n")), []);
+        assert_eq!(check(&source_file("web/app/utils/date.ts", "// x\n")).len(), 1);
+        assert_eq!(check(&source_file("src/utils.rs", "//! x\n")).len(), 1);
+        assert_eq!(check(&source_file("src/presence.rs", "pub struct PresenceManager;\n")), []);
     }
 }

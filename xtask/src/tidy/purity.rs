@@ -1,10 +1,10 @@
-//! Pure cores decide from what they are handed: no runtime, no clock, no randomness of their own. A file is pure when it
-//! is called `core.rs` or has the word Pure, with a full stop or colon, in its opening comment.
+//! Forbids runtimes, clocks, randomness and I/O in pure files. A file is pure if it is called `core.rs`, or if its opening comment contains
+//! the word Pure followed by a full stop or a colon.
 
-use super::{Finding, code_lines, has_word, tests_begin};
-use crate::house::Source;
+use super::{Finding, code_lines, first_test_line, has_word};
+use crate::repo::Source;
 
-const REFUSED: &[&str] = &[
+const FORBIDDEN: &[&str] = &[
     "tokio",
     "ractor",
     "mio",
@@ -25,10 +25,10 @@ pub fn check(source: &Source) -> Vec<Finding> {
     if !is_pure(source) {
         return Vec::new();
     }
-    let tests = tests_begin(source);
+    let tests = first_test_line(source);
     code_lines(source)
         .take_while(|(number, _)| *number < tests)
-        .flat_map(|(number, line)| REFUSED.iter().filter(move |word| has_word(line, word)).map(move |word| (number, word)))
+        .flat_map(|(number, line)| FORBIDDEN.iter().filter(move |word| has_word(line, word)).map(move |word| (number, word)))
         .map(|(number, word)| Finding::new(source, number, format!("a pure file must not use `{word}`; pass the value in as an argument")))
         .collect()
 }
@@ -37,33 +37,33 @@ fn is_pure(source: &Source) -> bool {
     if source.extension() != "rs" {
         return false;
     }
-    let says_so = source.text.lines().take_while(|line| line.starts_with("//!")).any(|line| {
+    let has_marker = source.text.lines().take_while(|line| line.starts_with("//!")).any(|line| {
         let line = line.trim_start_matches("//!").trim();
         line.starts_with("Pure.") || line.starts_with("Pure:") || line.contains(" Pure.")
     });
-    source.name() == "core.rs" || says_so
+    source.name() == "core.rs" || has_marker
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::planted;
+    use super::super::source_file;
     use super::*;
 
     #[test]
-    fn a_clock_in_a_core_is_caught() {
-        let findings = check(&planted("actors/src/room/core.rs", "//! Decides.\nlet now = std::time::Instant::now();\n"));
+    fn clock_in_a_core_file_is_rejected() {
+        let findings = check(&source_file("actors/src/room/core.rs", "//! Decides.\nlet now = std::time::Instant::now();\n"));
         assert_eq!(findings.len(), 1);
         assert_eq!(findings[0].line, 2);
     }
 
     #[test]
-    fn a_file_that_calls_itself_pure_is_held_to_it() {
-        assert_eq!(check(&planted("a/b.rs", "//! Counts. Pure.\nuse tokio::sync::mpsc;\n")).len(), 1);
-        assert_eq!(check(&planted("a/b.rs", "//! Counts.\nuse tokio::sync::mpsc;\n")), []);
+    fn pure_marker_enables_the_check() {
+        assert_eq!(check(&source_file("a/b.rs", "//! Counts. Pure.\nuse tokio::sync::mpsc;\n")).len(), 1);
+        assert_eq!(check(&source_file("a/b.rs", "//! Counts.\nuse tokio::sync::mpsc;\n")), []);
     }
 
     #[test]
-    fn the_tests_of_a_core_may_use_what_they_like() {
-        assert_eq!(check(&planted("a/core.rs", "//! x\n#[cfg(test)]\nmod tests { use tokio::test; }\n")), []);
+    fn tests_in_a_pure_file_are_exempt() {
+        assert_eq!(check(&source_file("a/core.rs", "//! x\n#[cfg(test)]\nmod tests { use tokio::test; }\n")), []);
     }
 }

@@ -1,5 +1,4 @@
-//! Plays the demo's conversation through the REST API, as its people would: signs them up, makes the rooms, says the
-//! lines. Knows no other way into the node than everybody has.
+//! Seeds the demo through the public REST API: signs up the users, creates the rooms and posts the conversations.
 
 use std::collections::HashMap;
 use std::sync::mpsc;
@@ -14,85 +13,86 @@ use serde::Serialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
 use uuid::Uuid;
 
-use super::rest::{Api, Ask};
+use super::rest::{Api, Request};
 use super::talk::{self, Line, Room};
 
-/// Everybody by name: who they are to the node, and the token to speak with.
-struct People {
+/// The users' IDs and access tokens, by name.
+struct Accounts {
     ids: HashMap<String, UserId>,
     tokens: HashMap<String, String>,
 }
 
-struct Stage<'a> {
+struct Seeder<'a> {
     api: &'a Api,
-    people: People,
+    users: Accounts,
     bar: ProgressBar,
 }
 
-pub fn play(api: &Api, stop: &mpsc::Receiver<()>) -> Result<()> {
-    let cast = talk::cast()?;
+pub fn seed(api: &Api, stop: &mpsc::Receiver<()>) -> Result<()> {
+    let roster = talk::roster()?;
     let rooms = talk::rooms()?;
-    let lines = rooms.iter().map(|room| room.say.len()).sum::<usize>() + cast.people.len();
+    let lines = rooms.iter().map(|room| room.say.len()).sum::<usize>() + roster.people.len();
     let bar = ProgressBar::new(lines as u64);
     bar.set_style(ProgressStyle::with_template("      creating demo users and rooms {bar:32} {pos}/{len}")?);
-    let people = sign_up(api, &cast, &bar)?;
-    let stage = Stage { api, people, bar };
-    let workspace = stage.make_workspace(&cast)?;
+    let users = sign_up(api, &roster, &bar)?;
+    let seeder = Seeder { api, users, bar };
+    let workspace = seeder.create_workspace(&roster)?;
     for room in &rooms {
-        stage.play_room(room, workspace, stop)?;
+        seeder.seed_room(room, workspace, stop)?;
     }
-    stage.bar.finish();
+    seeder.bar.finish();
     Ok(())
 }
 
-fn sign_up(api: &Api, cast: &talk::Cast, bar: &ProgressBar) -> Result<People> {
-    let mut people = People { ids: HashMap::new(), tokens: HashMap::new() };
-    for person in &cast.people {
+fn sign_up(api: &Api, roster: &talk::Roster, bar: &ProgressBar) -> Result<Accounts> {
+    let mut users = Accounts { ids: HashMap::new(), tokens: HashMap::new() };
+    for user in &roster.people {
         let body = rest::SignUp {
-            name: person.name.clone(),
-            display: person.display.clone(),
+            name: user.name.clone(),
+            display: user.display.clone(),
             password: talk::PASSWORD.to_owned(),
             device: DeviceId(Uuid::now_v7()),
             label: "cargo xtask up".to_owned(),
             invite: None,
         };
-        let ask = Ask { method: "POST", path: "/v1/auth/signup".to_owned(), token: "", key: None };
-        let tokens: rest::Tokens = api.ask(&ask, &body)?;
-        people.ids.insert(person.name.clone(), tokens.user);
-        people.tokens.insert(person.name.clone(), tokens.access);
+        let request = Request { method: "POST", path: "/v1/auth/signup".to_owned(), token: "", key: None };
+        let tokens: rest::Tokens = api.call(&request, &body)?;
+        users.ids.insert(user.name.clone(), tokens.user);
+        users.tokens.insert(user.name.clone(), tokens.access);
         bar.inc(1);
     }
-    Ok(people)
+    Ok(users)
 }
 
-impl Stage<'_> {
+impl Seeder<'_> {
     fn id(&self, name: &str) -> Result<UserId> {
-        self.people.ids.get(name).copied().with_context(|| format!("{name} is not in talk/people.toml"))
+        self.users.ids.get(name).copied().with_context(|| format!("{name} is not in talk/people.toml"))
     }
 
     fn ids(&self, names: &[String]) -> Result<Vec<UserId>> {
         names.iter().map(|name| self.id(name)).collect()
     }
 
-    fn ask<T: DeserializeOwned>(&self, by: &str, method: &str, path: String, body: &impl Serialize) -> Result<T> {
-        let token = self.people.tokens.get(by).with_context(|| format!("{by} is not signed in"))?;
-        self.api.ask(&Ask { method, path, token, key: Some(Uuid::now_v7()) }, body)
+    fn call<T: DeserializeOwned>(&self, author: &str, method: &str, path: String, body: &impl Serialize) -> Result<T> {
+        let token = self.users.tokens.get(author).with_context(|| format!("{author} is not signed in"))?;
+        self.api.call(&Request { method, path, token, key: Some(Uuid::now_v7()) }, body)
     }
 
-    fn make_workspace(&self, cast: &talk::Cast) -> Result<RoomId> {
-        let names: Vec<String> = cast.people.iter().map(|person| person.name.clone()).collect();
+    fn create_workspace(&self, roster: &talk::Roster) -> Result<RoomId> {
+        let names: Vec<String> = roster.people.iter().map(|user| user.name.clone()).collect();
         let owner = names.first().context("nobody is in talk/people.toml")?;
-        let settings = RoomSettings { name: cast.workspace.clone(), ..RoomSettings::default() };
-        self.make_room(owner, RoomKind::Workspace, settings, self.ids(&names[1..])?)
+        let settings = RoomSettings { name: roster.workspace.clone(), ..RoomSettings::default() };
+        self.create_room(owner, RoomKind::Workspace, settings, self.ids(&names[1..])?)
     }
 
-    fn make_room(&self, owner: &str, kind: RoomKind, settings: RoomSettings, members: Vec<UserId>) -> Result<RoomId> {
+    fn create_room(&self, owner: &str, kind: RoomKind, settings: RoomSettings, members: Vec<UserId>) -> Result<RoomId> {
         let room = (kind != RoomKind::Direct).then(|| RoomId(Uuid::now_v7()));
-        let landed: rest::Landed = self.ask(owner, "POST", "/v1/rooms".to_owned(), &rest::CreateRoom { room, kind, settings, members })?;
-        Ok(landed.room)
+        let committed: rest::Committed =
+            self.call(owner, "POST", "/v1/rooms".to_owned(), &rest::CreateRoom { room, kind, settings, members })?;
+        Ok(committed.room)
     }
 
-    fn play_room(&self, script: &Room, workspace: RoomId, stop: &mpsc::Receiver<()>) -> Result<()> {
+    fn seed_room(&self, script: &Room, workspace: RoomId, stop: &mpsc::Receiver<()>) -> Result<()> {
         let is_channel = script.kind == RoomKind::Channel;
         let settings = RoomSettings {
             name: script.name.clone(),
@@ -102,66 +102,65 @@ impl Stage<'_> {
             archived: false,
         };
         let owner = script.members.first().context("a room of the demo has no members")?;
-        let room = self.make_room(owner, script.kind, settings, self.ids(&script.members[1..])?)?;
+        let room = self.create_room(owner, script.kind, settings, self.ids(&script.members[1..])?)?;
         let mut labels = HashMap::new();
-        let mut last_words = HashMap::new();
+        let mut last_posts = HashMap::new();
         for line in &script.say {
             if stop.try_recv().is_ok() {
                 bail!("interrupted while creating the demo data; the next start recreates it");
             }
-            let landed = self.say(room, line, &labels)?;
+            let committed = self.post_line(room, line, &labels)?;
             if let Some(label) = &line.label {
-                labels.insert(label.as_str(), landed.seq);
+                labels.insert(label.as_str(), committed.seq);
             }
-            last_words.insert(line.by.as_str(), (landed.seq, landed.ordinal));
+            last_posts.insert(line.by.as_str(), (committed.seq, committed.ordinal));
             self.bar.inc(1);
         }
-        // Who said something had read what came before; the rest is unread.
-        for (name, (seq, ordinal)) in last_words {
-            self.ask::<IgnoredAny>(name, "PUT", format!("/v1/rooms/{room}/read"), &rest::PutRead { seq, ordinal })?;
+        // Each author has read up to their own last post. The rest stays unread.
+        for (name, (seq, ordinal)) in last_posts {
+            self.call::<IgnoredAny>(name, "PUT", format!("/v1/rooms/{room}/read"), &rest::PutRead { seq, ordinal })?;
         }
         Ok(())
     }
 
-    fn upload_poster(&self, by: &str, room: RoomId) -> Result<Attachment> {
-        let token = self.people.tokens.get(by).with_context(|| format!("{by} is not signed in"))?;
-        let ask = Ask { method: "POST", path: format!("/v1/rooms/{room}/files?name=poster.png"), token, key: None };
-        Ok(self.api.send::<rest::FileInfo>(&ask, "image/png", talk::POSTER)?.attachment)
+    fn upload_poster(&self, author: &str, room: RoomId) -> Result<Attachment> {
+        let token = self.users.tokens.get(author).with_context(|| format!("{author} is not signed in"))?;
+        let request = Request { method: "POST", path: format!("/v1/rooms/{room}/files?name=poster.png"), token, key: None };
+        Ok(self.api.send::<rest::FileInfo>(&request, "image/png", talk::POSTER)?.attachment)
     }
 
-    fn say(&self, room: RoomId, line: &Line, labels: &HashMap<&str, u64>) -> Result<rest::Landed> {
+    fn post_line(&self, room: RoomId, line: &Line, labels: &HashMap<&str, u64>) -> Result<rest::Committed> {
         let reply = line.to.as_deref().and_then(|label| labels.get(label).copied());
-        let text = talk::with_mentions(&line.text, &self.people.ids);
+        let text = talk::with_mentions(&line.text, &self.users.ids);
         let attachments = if line.poster { vec![self.upload_poster(&line.by, room)?] } else { Vec::new() };
         let thread = reply.filter(|_| line.thread).map(|root| Thread { root, broadcast: false });
         let post = rest::PostMessage { text, reply, after: None, attachments, thread, custom: None };
-        let landed: rest::Landed = self.ask(&line.by, "POST", format!("/v1/rooms/{room}/messages"), &post)?;
-        let message = format!("/v1/rooms/{room}/messages/{}", landed.seq);
+        let committed: rest::Committed = self.call(&line.by, "POST", format!("/v1/rooms/{room}/messages"), &post)?;
+        let message = format!("/v1/rooms/{room}/messages/{}", committed.seq);
         if let Some(text) = &line.edit {
-            self.ask::<IgnoredAny>(
+            self.call::<IgnoredAny>(
                 &line.by,
                 "PATCH",
                 message.clone(),
-                &rest::EditMessage { text: talk::with_mentions(text, &self.people.ids) },
+                &rest::EditMessage { text: talk::with_mentions(text, &self.users.ids) },
             )?;
         }
         if line.delete {
-            self.ask::<IgnoredAny>(&line.by, "DELETE", message.clone(), &())?;
+            self.call::<IgnoredAny>(&line.by, "DELETE", message.clone(), &())?;
         }
         if line.pin {
-            self.ask::<IgnoredAny>(&line.by, "PUT", format!("{message}/pin"), &())?;
+            self.call::<IgnoredAny>(&line.by, "PUT", format!("{message}/pin"), &())?;
         }
         for reaction in &line.react {
             let (emoji, names) = reaction.split_first().context("a reaction without an emoji")?;
             for name in names {
-                self.ask::<IgnoredAny>(name, "PUT", format!("{message}/reactions/{}", escaped(emoji)), &())?;
+                self.call::<IgnoredAny>(name, "PUT", format!("{message}/reactions/{}", percent_encode(emoji)), &())?;
             }
         }
-        Ok(landed)
+        Ok(committed)
     }
 }
 
-/// Percent-encoded for a path.
-fn escaped(text: &str) -> String {
+fn percent_encode(text: &str) -> String {
     text.bytes().map(|byte| format!("%{byte:02X}")).collect()
 }

@@ -1,15 +1,15 @@
-//! `cargo xtask up`: Hubbub on this machine, for a person who wants to look at it. Builds the client and the node, starts
-//! one node on the loopback address, with its store inside, or several on a store process or a Cassandra, fills it with people
-//! on its first start, and stops it on Ctrl-C. It is no way to run Hubbub for others: that is `hubbub serve` with a configuration.
+//! `cargo xtask up`: a local demo. Builds the client and the server, and starts one node with the embedded store, or several on a store
+//! process or Cassandra. The first start creates demo users, and Ctrl-C stops everything. For real deployments, use `hubbub serve` with a
+//! configuration.
 
 pub mod build;
 mod demo;
 mod home;
 pub mod node;
-mod observed;
+mod observability;
 pub mod rest;
-mod running;
 mod store;
+mod supervisor;
 pub mod talk;
 
 use std::path::PathBuf;
@@ -19,8 +19,8 @@ use anyhow::{Result, ensure};
 
 use crate::{cassandra, child, doctor, ports};
 use home::Home;
-use observed::Observed;
-use running::{Plan, Running};
+use observability::Observability;
+use supervisor::{Plan, Supervisor};
 
 #[derive(clap::Args)]
 pub struct Options {
@@ -38,7 +38,7 @@ pub struct Options {
     release: bool,
     /// Store backend [default: embedded for one node, remote for several]
     #[arg(long, value_enum)]
-    store: Option<StoreIs>,
+    store: Option<StoreKind>,
     /// Also start Redis, which nodes use to share tickets and rate limits
     #[arg(long)]
     redis: bool,
@@ -56,28 +56,28 @@ pub struct Options {
     home: PathBuf,
 }
 
-/// More than this a machine for looking at it has no room for.
+/// More nodes would not fit on a typical development machine.
 const NODES_MAX: i64 = 9;
 
 #[derive(Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
-pub enum StoreIs {
+pub enum StoreKind {
     Embedded,
     Remote,
     Cassandra,
 }
 
 pub fn run(options: &Options) -> Result<()> {
-    doctor::require(doctor::TO_RUN)?;
-    let store = options.store.unwrap_or(if options.nodes > 1 { StoreIs::Remote } else { StoreIs::Embedded });
+    doctor::require(doctor::REQUIRED)?;
+    let store = options.store.unwrap_or(if options.nodes > 1 { StoreKind::Remote } else { StoreKind::Embedded });
     ensure!(
-        store != StoreIs::Embedded || options.nodes == 1,
+        store != StoreKind::Embedded || options.nodes == 1,
         "several nodes need a store process that they share: leave out `--store embedded`"
     );
     if options.redis {
-        doctor::require(doctor::TO_SHARE_REDIS)?;
+        doctor::require(doctor::FOR_REDIS)?;
     }
     if options.observe {
-        doctor::require(doctor::TO_OBSERVE)?;
+        doctor::require(doctor::FOR_OBSERVE)?;
     }
     ensure!(options.port.checked_add(options.nodes - 1).is_some(), "there are no {} ports from {} on", options.nodes, options.port);
     let home = home(options, store)?;
@@ -86,10 +86,10 @@ pub fn run(options: &Options) -> Result<()> {
         (0..options.nodes).try_for_each(|node| ports::ensure_free(options.port + node))
     };
     ensure_free()?;
-    home.ensure_fits(options.nodes, options.fresh)?;
-    let stop = child::on_stop()?;
+    home.ensure_node_count(options.nodes, options.fresh)?;
+    let stop = child::stop_signals()?;
     let program = match build::run(options) {
-        // Ctrl-C reached the builders too: they did not fail, they were stopped.
+        // Ctrl-C reached the build too, so this is an interruption and not a failure.
         Err(_) if stop.try_recv().is_ok() => {
             println!("\nstopped");
             return Ok(());
@@ -97,77 +97,77 @@ pub fn run(options: &Options) -> Result<()> {
         built => built?,
     };
     println!("[2/2] starting");
-    // Once more after minutes of building, and before `--fresh` drops what a node in the way may be using.
+    // Check again after minutes of building, before `--fresh` deletes data that another node may be using.
     ensure_free()?;
-    let first = home.prepare(options.fresh)?;
-    // What it shows of a Redis would be empty without one.
-    let has_redis = options.redis || (options.observe && doctor::require(doctor::TO_SHARE_REDIS).is_ok());
+    let is_first_start = home.prepare(options.fresh)?;
+    // The Redis panels would be empty without a Redis.
+    let has_redis = options.redis || (options.observe && doctor::require(doctor::FOR_REDIS).is_ok());
     let plan = Plan { program, home, port: options.port, nodes: options.nodes, store, has_redis };
-    let mut running = Running::default();
-    let outcome = live(&mut running, &plan, options.observe, first, &stop);
-    let stopped = running.stop();
-    // Why it ended says more than how.
+    let mut supervisor = Supervisor::default();
+    let outcome = serve(&mut supervisor, &plan, options.observe, is_first_start, &stop);
+    let stopped = supervisor.stop();
+    // The reason for the exit takes precedence over an error while stopping.
     outcome.and(stopped)
 }
 
-/// On a Cassandra it is another world, with a folder of its own.
-fn home(options: &Options, store: StoreIs) -> Result<Home> {
-    if store != StoreIs::Cassandra {
+/// The demo on Cassandra has separate data in its own directory.
+fn home(options: &Options, store: StoreKind) -> Result<Home> {
+    if store != StoreKind::Cassandra {
         return Ok(Home::new(&options.home));
     }
-    doctor::require(doctor::TO_RUN_CASSANDRA)?;
+    doctor::require(doctor::FOR_CASSANDRA)?;
     Ok(Home::new(&options.home.join(home::CASSANDRA)))
 }
 
-/// From the first process to Ctrl-C, or to the end of one that ended by itself.
-fn live(running: &mut Running, plan: &Plan, observe: bool, first: bool, stop: &mpsc::Receiver<()>) -> Result<()> {
-    if !running.start(plan, first, stop)? {
+/// Starts everything and runs until Ctrl-C or a fatal exit of a child.
+fn serve(supervisor: &mut Supervisor, plan: &Plan, observe: bool, is_first_start: bool, stop: &mpsc::Receiver<()>) -> Result<()> {
+    if !supervisor.start(plan, is_first_start, stop)? {
         return Ok(());
     }
-    if first {
-        demo::play(&rest::Api::new(running.nodes[0].address()), stop)?;
-        plan.home.keep_people()?;
+    if is_first_start {
+        demo::seed(&rest::Api::new(supervisor.nodes[0].address()), stop)?;
+        plan.home.mark_seeded()?;
     }
-    let mut observed = None;
+    let mut observability = None;
     if observe {
-        observed = Observed::start(plan.home.path(), &plan.program, running, stop)?;
-        let Some(observed) = &observed else { return Ok(()) };
-        observed.print();
+        observability = Observability::start(plan.home.path(), &plan.program, supervisor, stop)?;
+        let Some(observability) = &observability else { return Ok(()) };
+        observability.print();
     }
-    print_welcome(running, plan)?;
-    running.watch(plan, stop)?;
+    print_welcome(supervisor, plan)?;
+    supervisor.watch(plan, stop)?;
     println!("\nstopping …");
-    observed.as_mut().map_or(Ok(()), Observed::stop)
+    observability.as_mut().map_or(Ok(()), Observability::stop)
 }
 
-fn print_welcome(running: &Running, plan: &Plan) -> Result<()> {
+fn print_welcome(supervisor: &Supervisor, plan: &Plan) -> Result<()> {
     let home = &plan.home;
-    let addresses: Vec<_> = running.nodes.iter().map(node::Node::address).collect();
+    let addresses: Vec<_> = supervisor.nodes.iter().map(node::Node::address).collect();
     println!("\nHubbub is up: {}", addresses.join("  "));
-    if running.nodes.len() > 1 {
-        let names: Vec<_> = running.nodes.iter().map(|node| node.child.name()).collect();
+    if supervisor.nodes.len() > 1 {
+        let names: Vec<_> = supervisor.nodes.iter().map(|node| node.child.name()).collect();
         println!("Cluster members: {}, in this order.", names.join(", "));
     }
-    let admin: Vec<_> = running.nodes.iter().map(|node| format!("http://127.0.0.1:{}", node.admin)).collect();
+    let admin: Vec<_> = supervisor.nodes.iter().map(|node| format!("http://127.0.0.1:{}", node.admin)).collect();
     println!("Admin endpoints: {}", admin.join("  "));
-    if home.has_people() {
-        let names: Vec<_> = talk::cast()?.people.into_iter().map(|person| person.name).collect();
+    if home.has_demo_users() {
+        let names: Vec<_> = talk::roster()?.people.into_iter().map(|user| user.name).collect();
         println!("Log in as {}; the password is {}", names.join(", "), talk::PASSWORD);
         println!("To chat between two users, open a second browser or a private window.");
     }
-    // Of two only one votes: when that one dies, nobody may give its rooms to the other.
-    if running.nodes.len() > 2
-        && let Some(last) = running.nodes.last()
+    // In a two-node cluster only one node votes. If it dies, its rooms cannot be reassigned.
+    if supervisor.nodes.len() > 2
+        && let Some(last) = supervisor.nodes.last()
     {
         println!("kill -9 {}   # {}, to see its rooms move", last.child.id(), last.child.name());
     }
-    if running.nodes.len() > 1 {
+    if supervisor.nodes.len() > 1 {
         println!("{}   # show nodes and slots", node::status_command(&plan.program, &home.node(1)));
     }
-    if let Some(store::Store::Cassandra(cassandra)) = &running.store {
+    if let Some(store::Store::Cassandra(cassandra)) = &supervisor.store {
         println!("Cassandra is at {}", cassandra.contact_points().join(", "));
     }
-    if let Some(redis) = &running.redis {
+    if let Some(redis) = &supervisor.redis {
         println!("kill -9 {}   # Redis, to see that chat continues without it", redis.id());
     }
     println!("Ctrl-C stops it. Data and log stay in {}/ for the next start; `--fresh` deletes them.", home.path().display());

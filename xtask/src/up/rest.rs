@@ -1,5 +1,5 @@
-//! The REST API as the demo uses it: JSON over one connection a request, to the loopback address alone. A node that asks
-//! for patience (429, 503) gets it. No TLS, no redirects: it talks to the node that was just started.
+//! A minimal REST client for the demo: JSON over loopback, with one connection per request. It retries on 429 and 503. It needs no TLS or
+//! redirects, because it only calls the node that was just started.
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
@@ -13,24 +13,24 @@ use serde::de::DeserializeOwned;
 
 use super::talk;
 
-const PATIENCE: usize = 100;
-const ANSWER_BYTES_MAX: u64 = 4 * 1024 * 1024;
+const ATTEMPTS_MAX: usize = 100;
+const RESPONSE_BYTES_MAX: u64 = 4 * 1024 * 1024;
 
 pub struct Api {
     host: String,
 }
 
-/// What a request is, besides its body.
-pub struct Ask<'a> {
+/// A request without its body.
+pub struct Request<'a> {
     pub method: &'a str,
     pub path: String,
     /// An access token.
     pub token: &'a str,
-    /// Makes the request exactly-once.
+    /// The idempotency key.
     pub key: Option<uuid::Uuid>,
 }
 
-struct Answer {
+struct Response {
     status: u16,
     retry_after: Option<Duration>,
     body: String,
@@ -41,53 +41,53 @@ impl Api {
         Self { host: address.trim_start_matches("http://").to_owned() }
     }
 
-    /// Asks until the answer is not "later", and reads it; a refusal is an error with the node's own sentence.
-    pub fn ask<T: DeserializeOwned>(&self, ask: &Ask, body: &impl Serialize) -> Result<T> {
+    /// Sends a JSON request, retries temporary failures and decodes the response. A refusal is an error with the node's message.
+    pub fn call<T: DeserializeOwned>(&self, call: &Request, body: &impl Serialize) -> Result<T> {
         let body = Some(serde_json::to_string(body)?).filter(|body| body != "null").unwrap_or_default();
-        self.send(ask, "application/json", body.as_bytes())
+        self.send(call, "application/json", body.as_bytes())
     }
 
-    /// Like `ask`, for a body of any type.
-    pub fn send<T: DeserializeOwned>(&self, ask: &Ask, content_type: &str, body: &[u8]) -> Result<T> {
-        for _ in 0..PATIENCE {
-            let answer = self.once(ask, content_type, body).with_context(|| format!("{} {}", ask.method, ask.path))?;
-            match answer.status {
+    /// Like `call`, for a body of any content type.
+    pub fn send<T: DeserializeOwned>(&self, request: &Request, content_type: &str, body: &[u8]) -> Result<T> {
+        for _ in 0..ATTEMPTS_MAX {
+            let response = self.send_once(request, content_type, body).with_context(|| format!("{} {}", request.method, request.path))?;
+            match response.status {
                 200..=299 => {
-                    let text = if answer.body.is_empty() { "null" } else { &answer.body };
-                    return serde_json::from_str(text).with_context(|| format!("{} {} answered: {text}", ask.method, ask.path));
+                    let text = if response.body.is_empty() { "null" } else { &response.body };
+                    return serde_json::from_str(text).with_context(|| format!("{} {} answered: {text}", request.method, request.path));
                 }
-                429 | 503 => std::thread::sleep(answer.retry_after.unwrap_or(Duration::from_secs(1))),
-                status => bail!("{} {} was refused ({status}): {}", ask.method, ask.path, answer.body),
+                429 | 503 => std::thread::sleep(response.retry_after.unwrap_or(Duration::from_secs(1))),
+                status => bail!("{} {} was refused ({status}): {}", request.method, request.path, response.body),
             }
         }
-        bail!("{} {}: too many retries", ask.method, ask.path)
+        bail!("{} {}: too many retries", request.method, request.path)
     }
 
-    /// As one of the demo's people, on a device that is new each time.
+    /// Signs in as a demo user, on a new device each time.
     pub fn log_in(&self, name: &str) -> Result<Tokens> {
         let (device, label) = (DeviceId(uuid::Uuid::now_v7()), String::new());
-        let ask = Ask { method: "POST", path: "/v1/auth/login".into(), token: "", key: None };
-        self.ask(&ask, &LogIn { name: name.into(), password: talk::PASSWORD.into(), device, label })
+        let request = Request { method: "POST", path: "/v1/auth/login".into(), token: "", key: None };
+        self.call(&request, &LogIn { name: name.into(), password: talk::PASSWORD.into(), device, label })
     }
 
-    fn once(&self, ask: &Ask, content_type: &str, body: &[u8]) -> Result<Answer> {
+    fn send_once(&self, request: &Request, content_type: &str, body: &[u8]) -> Result<Response> {
         let mut stream = TcpStream::connect(&self.host)?;
         stream.set_read_timeout(Some(Duration::from_secs(30)))?;
-        let mut head = format!("{} {} HTTP/1.1\r\nhost: {}\r\nconnection: close\r\n", ask.method, ask.path, self.host);
+        let mut head = format!("{} {} HTTP/1.1\r\nhost: {}\r\nconnection: close\r\n", request.method, request.path, self.host);
         head += &format!("content-type: {content_type}\r\ncontent-length: {}\r\n", body.len());
-        if !ask.token.is_empty() {
-            head += &format!("authorization: Bearer {}\r\n", ask.token);
+        if !request.token.is_empty() {
+            head += &format!("authorization: Bearer {}\r\n", request.token);
         }
-        if let Some(key) = ask.key {
+        if let Some(key) = request.key {
             head += &format!("idempotency-key: {key}\r\n");
         }
         stream.write_all(&[head.as_bytes(), b"\r\n", body].concat())?;
-        read_answer(BufReader::new(stream.take(ANSWER_BYTES_MAX)))
+        read_response(BufReader::new(stream.take(RESPONSE_BYTES_MAX)))
     }
 }
 
-/// The body ends with the connection or its stated length; the node never chunks an answer as small as these.
-fn read_answer(mut stream: impl BufRead) -> Result<Answer> {
+/// Reads the body up to its `Content-Length` or the end of the connection. The node never chunks responses this small.
+fn read_response(mut stream: impl BufRead) -> Result<Response> {
     let mut line = String::new();
     stream.read_line(&mut line)?;
     let status = line.split(' ').nth(1).and_then(|status| status.parse().ok()).context("not an HTTP answer")?;
@@ -105,7 +105,7 @@ fn read_answer(mut stream: impl BufRead) -> Result<Answer> {
     }
     let mut body = String::new();
     stream.take(length.unwrap_or(u64::MAX)).read_to_string(&mut body)?;
-    Ok(Answer { status, retry_after, body })
+    Ok(Response { status, retry_after, body })
 }
 
 #[cfg(test)]
@@ -113,9 +113,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_answer_is_read_to_its_stated_length() {
-        let answer = read_answer(&b"HTTP/1.1 429 Too Many\r\nRetry-After: 2\r\nContent-Length: 2\r\n\r\n{}rest"[..]).unwrap();
-        assert_eq!((answer.status, answer.retry_after, answer.body.as_str()), (429, Some(Duration::from_secs(2)), "{}"));
-        assert!(read_answer(&b"garbage"[..]).is_err());
+    fn response_is_read_up_to_its_content_length() {
+        let response = read_response(&b"HTTP/1.1 429 Too Many\r\nRetry-After: 2\r\nContent-Length: 2\r\n\r\n{}rest"[..]).unwrap();
+        assert_eq!((response.status, response.retry_after, response.body.as_str()), (429, Some(Duration::from_secs(2)), "{}"));
+        assert!(read_response(&b"garbage"[..]).is_err());
     }
 }

@@ -1,5 +1,4 @@
-//! What several nodes have their data in: a store process, or a Cassandra that is made ready for them. Says how a node is told
-//! of it, and knows nothing else of nodes.
+//! The store that the demo's nodes share: a store process, or a Cassandra with the schema applied.
 
 use std::net::{SocketAddr, TcpStream};
 use std::path::{Path, PathBuf};
@@ -10,46 +9,46 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail};
 
 use crate::cassandra::{self, Cassandra};
-use crate::child::{Came, Child};
+use crate::child::{Child, Startup};
 use crate::{ports, run};
 
-const CONNECT_WITHIN: Duration = Duration::from_millis(100);
+const CONNECT_TIMEOUT: Duration = Duration::from_millis(100);
 
 pub enum Store {
     Process(Process),
     Cassandra(Cassandra),
 }
 
-/// Its directory is the one that a node by itself would have: either goes on where the other stopped.
+/// A store process. It uses the same directory as a standalone node, so either can continue with the other's data.
 pub struct Process {
     child: Child,
     address: SocketAddr,
-    /// For its metrics.
+    /// The admin port, which serves the metrics.
     admin: u16,
     data: PathBuf,
 }
 
 impl Store {
-    /// `None`: it was told to stop before it was ready.
+    /// Returns `None` if a stop was requested before the process was ready.
     pub fn process(program: &Path, home: &Path, stop: &mpsc::Receiver<()>) -> Result<Option<Self>> {
         let (address, data) = (SocketAddr::from(([127, 0, 0, 1], ports::free()?)), home.join("data"));
         let admin = ports::free()?;
         let mut command = Command::new(program);
         command.args(["store", "serve", "--listen", &address.to_string(), "--admin", &format!("127.0.0.1:{admin}"), "--data"]).arg(&data);
         let mut process = Process { child: Child::start("the store process", command, &home.join("store.log"))?, address, admin, data };
-        let came = process.wait_ready(stop)?;
+        let startup = process.wait_ready(stop)?;
         let mut store = Self::Process(process);
-        if came == Came::Ready {
+        if startup == Startup::Ready {
             return Ok(Some(store));
         }
         store.stop()?;
         Ok(None)
     }
 
-    /// As many Cassandra nodes as there were before: they cannot become more. At first one, and three for three nodes or more, so
-    /// that either kind can lose one. `None`: as with a process.
+    /// Starts as many Cassandra nodes as earlier starts had, because their number cannot change. A new cluster has one, or three if there
+    /// are at least three Hubbub nodes, so that both tiers can lose a node. Returns `None` if a stop was requested first.
     pub fn cassandra(program: &Path, home: &Path, nodes: u16, stop: &mpsc::Receiver<()>) -> Result<Option<Self>> {
-        let nodes = match cassandra::nodes_in(home) {
+        let nodes = match cassandra::stored_node_count(home) {
             0 if nodes < 3 => 1,
             0 => 3,
             before => before,
@@ -58,13 +57,13 @@ impl Store {
         let Some(cassandra) = Cassandra::start(&plan, stop)? else { return Ok(None) };
         let store = Self::Cassandra(cassandra);
         let mut migrate = Command::new(program);
-        store.tell(&mut migrate);
-        run::read(migrate.args(["schema", "migrate", "--replication", &nodes.to_string()])).context("schema migration failed")?;
+        store.configure(&mut migrate);
+        run::capture(migrate.args(["schema", "migrate", "--replication", &nodes.to_string()])).context("schema migration failed")?;
         Ok(Some(store))
     }
 
-    /// The settings by which one of our programs finds it.
-    pub fn tell(&self, program: &mut Command) {
+    /// Sets the environment variables through which a `hubbub` command finds this store.
+    pub fn configure(&self, program: &mut Command) {
         match self {
             Self::Process(process) => program
                 .env("HUBBUB_STORE_BACKEND", "remote")
@@ -78,7 +77,7 @@ impl Store {
         };
     }
 
-    /// Where the metrics of a store process are.
+    /// Returns the store process's admin port.
     pub fn admin(&self) -> Option<u16> {
         match self {
             Self::Process(process) => Some(process.admin),
@@ -86,20 +85,20 @@ impl Store {
         }
     }
 
-    /// Errors: nothing is left of it that could serve.
-    pub fn look_after(&mut self) -> Result<()> {
+    /// Fails if no process of the store is left.
+    pub fn supervise(&mut self) -> Result<()> {
         match self {
-            Self::Process(Process { child, .. }) => match child.ended()? {
-                Some(status) => bail!("the store process exited unexpectedly ({status}); {}", child.last_words()),
+            Self::Process(Process { child, .. }) => match child.try_wait()? {
+                Some(status) => bail!("the store process exited unexpectedly ({status}); {}", child.describe_log_tail()),
                 None => Ok(()),
             },
-            Self::Cassandra(cassandra) => cassandra.look_after(),
+            Self::Cassandra(cassandra) => cassandra.supervise(),
         }
     }
 
     pub fn stop(&mut self) -> Result<()> {
         match self {
-            Self::Process(process) => process.child.begin_stop().and(process.child.stopped()),
+            Self::Process(process) => process.child.request_stop().and(process.child.wait_stopped()),
             Self::Cassandra(cassandra) => cassandra.stop(),
         }
     }
@@ -110,9 +109,9 @@ impl Process {
         self.data.join("secret")
     }
 
-    /// Waits until it takes connections, which is before it serves: a node waits for that itself.
-    fn wait_ready(&mut self, stop: &mpsc::Receiver<()>) -> Result<Came> {
+    /// Waits until the process accepts connections. It may not serve yet, but nodes wait for that themselves.
+    fn wait_ready(&mut self, stop: &mpsc::Receiver<()>) -> Result<Startup> {
         let (address, secret) = (self.address, self.secret());
-        self.child.wait_ready(stop, || secret.exists() && TcpStream::connect_timeout(&address, CONNECT_WITHIN).is_ok())
+        self.child.wait_ready(stop, || secret.exists() && TcpStream::connect_timeout(&address, CONNECT_TIMEOUT).is_ok())
     }
 }

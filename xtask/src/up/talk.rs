@@ -1,5 +1,4 @@
-//! The conversation of the demo as data: who there is, and what is said in each room. All of it is made up for Hubbub;
-//! the files beside this one hold the words.
+//! The demo's users and conversations, loaded from the TOML files in `talk/`. All of it is fictional and written for Hubbub.
 
 use std::collections::HashMap;
 
@@ -8,19 +7,19 @@ use schema::event::RoomKind;
 use schema::id::UserId;
 use serde::Deserialize;
 
-/// Of everybody in the demo. The node listens on the loopback address alone.
+/// The password of every demo user. The node listens only on loopback.
 pub const PASSWORD: &str = "lighthouse-98.4";
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Cast {
+pub struct Roster {
     pub workspace: String,
-    pub people: Vec<Person>,
+    pub people: Vec<DemoUser>,
 }
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Person {
+pub struct DemoUser {
     pub name: String,
     pub display: String,
 }
@@ -33,21 +32,22 @@ pub struct Room {
     pub name: String,
     #[serde(default)]
     pub topic: String,
-    /// The first one makes the room.
+    /// The first member creates the room.
     pub members: Vec<String>,
+    /// The room's messages, in order.
     pub say: Vec<Line>,
 }
 
-/// Something said, and what came of it.
+/// A message and the actions applied to it.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Line {
     pub by: String,
     pub text: String,
-    /// What later lines of the room call this one.
+    /// The label by which later lines of the room refer to this one.
     #[serde(default, rename = "as")]
     pub label: Option<String>,
-    /// The line that this one answers.
+    /// The label of the line that this one replies to.
     #[serde(default)]
     pub to: Option<String>,
     /// Whether the reply goes into the thread of `to`.
@@ -62,7 +62,7 @@ pub struct Line {
     pub delete: bool,
     #[serde(default)]
     pub pin: bool,
-    /// An emoji, and who chose it.
+    /// Each entry is an emoji followed by the users who reacted with it.
     #[serde(default)]
     pub react: Vec<Vec<String>>,
 }
@@ -80,7 +80,7 @@ const ROOMS: &[&str] = &[
     include_str!("talk/8-mira-aiko.toml"),
 ];
 
-pub fn cast() -> Result<Cast> {
+pub fn roster() -> Result<Roster> {
     toml::from_str(include_str!("talk/people.toml")).context("talk/people.toml")
 }
 
@@ -88,9 +88,9 @@ pub fn rooms() -> Result<Vec<Room>> {
     ROOMS.iter().map(|text| toml::from_str(text).context("a file in talk/")).collect()
 }
 
-/// `@name` of the data as the wire has it, `<@user-id>`.
-pub fn with_mentions(text: &str, people: &HashMap<String, UserId>) -> String {
-    people.iter().fold(text.to_owned(), |text, (name, id)| text.replace(&format!("@{name}"), &format!("<@{id}>")))
+/// Converts each `@name` to the wire form, `<@user-id>`.
+pub fn with_mentions(text: &str, users: &HashMap<String, UserId>) -> String {
+    users.iter().fold(text.to_owned(), |text, (name, id)| text.replace(&format!("@{name}"), &format!("<@{id}>")))
 }
 
 #[cfg(test)]
@@ -98,14 +98,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn everybody_who_speaks_is_a_member_and_every_answer_has_its_question() {
-        let names: Vec<_> = cast().unwrap().people.into_iter().map(|person| person.name).collect();
+    fn authors_are_members_and_replies_refer_to_earlier_lines() {
+        let names: Vec<_> = roster().unwrap().people.into_iter().map(|user| user.name).collect();
         for room in rooms().unwrap() {
             let mut labels = Vec::new();
             assert!(room.members.iter().all(|member| names.contains(member)));
             for line in &room.say {
                 assert!(room.members.contains(&line.by), "{} is not in {}", line.by, room.name);
-                assert!(line.to.iter().all(|label| labels.contains(label)), "nobody said {:?} in {}", line.to, room.name);
+                assert!(line.to.iter().all(|label| labels.contains(label)), "no earlier line is labelled {:?} in {}", line.to, room.name);
                 assert!(line.react.iter().flat_map(|one| &one[1..]).all(|name| room.members.contains(name)));
                 labels.extend(line.label.clone());
             }
@@ -115,7 +115,7 @@ mod tests {
     #[test]
     fn a_name_becomes_a_mention() {
         let ann = UserId::from_bytes([1; 16]);
-        let people = HashMap::from([("ann".to_owned(), ann)]);
-        assert_eq!(with_mentions("@ann, hi", &people), format!("<@{ann}>, hi"));
+        let users = HashMap::from([("ann".to_owned(), ann)]);
+        assert_eq!(with_mentions("@ann, hi", &users), format!("<@{ann}>, hi"));
     }
 }

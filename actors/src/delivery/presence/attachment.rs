@@ -9,6 +9,7 @@ pub struct Attachment {
     pub login: LoginId,
 }
 
-/// Up to when a session heard all that rooms say: before the next time that something may have been missed.
+/// A counter that rises whenever this node may have missed a notification from a room. A cached room list is valid only in the generation
+/// in which it was read.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Heard(pub(crate) u32);
+pub struct CacheGeneration(pub(crate) u32);

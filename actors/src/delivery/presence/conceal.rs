@@ -4,7 +4,7 @@ use schema::server::UserStatus;
 use schema::{ConnectionId, UserId};
 
 use super::{Inner, Presence};
-use crate::delivery::acquaintance::meet;
+use crate::delivery::room_sets::intersects;
 use crate::delivery::subscribers::Subscribers;
 use crate::restrictions::{Concealed, SourceSlot};
 
@@ -14,7 +14,7 @@ impl Presence {
     }
 
     pub(crate) fn refresh(&self, subscribers: &Subscribers, user: UserId) {
-        self.0.lock().look_again(subscribers, user);
+        self.0.lock().recheck_visibility(subscribers, user);
     }
 
     /// Completes a deferred watch, and returns the known statuses of the users whom the connection watches.
@@ -22,13 +22,13 @@ impl Presence {
         let mut inner = self.0.lock();
         let mut statuses = Vec::new();
         for user in &inner.watched.get(&connection).cloned().unwrap_or_default() {
-            let sees = inner.sees(viewer, user, false);
+            let can_see = inner.can_see(viewer, user, false);
             let Some(watcher) = inner.watchers.get_mut(user).into_iter().flatten().find(|each| each.connection == connection) else {
                 continue;
             };
-            watcher.sees = sees;
-            if watcher.told {
-                statuses.push(inner.seen(*user, sees));
+            watcher.can_see = can_see;
+            if watcher.is_notified {
+                statuses.push(inner.visible_status(*user, can_see));
             }
         }
         statuses
@@ -36,10 +36,10 @@ impl Presence {
 }
 
 impl Inner {
-    /// `previous` is the answer while the user's concealment is not in memory.
-    pub(super) fn sees(&self, viewer: UserId, user: &UserId, previous: bool) -> bool {
-        let (own, theirs) = (self.rooms(&viewer), self.rooms(user));
-        if viewer == *user || !meet(own, theirs) {
+    /// Returns `previous` while the user's concealment is not in memory.
+    pub(super) fn can_see(&self, viewer: UserId, user: &UserId, previous: bool) -> bool {
+        let (viewer_rooms, user_rooms) = (self.rooms(&viewer), self.rooms(user));
+        if viewer == *user || !intersects(viewer_rooms, user_rooms) {
             return viewer == *user;
         }
         let Some(source) = self.source.get() else { return true };
@@ -47,8 +47,9 @@ impl Inner {
             None => previous,
             Some(Concealed::Everything) => false,
             Some(Concealed::Rooms(rooms)) => {
-                let hidden = self.numbers.known(rooms);
-                hidden.is_empty() || theirs.iter().any(|room| hidden.binary_search(room).is_err() && own.binary_search(room).is_ok())
+                let hidden = self.interner.lookup(rooms);
+                hidden.is_empty()
+                    || user_rooms.iter().any(|room| hidden.binary_search(room).is_err() && viewer_rooms.binary_search(room).is_ok())
             }
         }
     }

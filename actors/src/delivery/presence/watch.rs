@@ -1,16 +1,16 @@
-//! Who looks at whom: connections here that hear how somebody is, as long as they share a room with them.
+//! Presence watches: local connections that receive a user's status for as long as they share a room with that user.
 
 use std::collections::HashSet;
 
 use schema::client::Status;
-use schema::server::{Presence as Told, UserStatus};
+use schema::server::{Presence as PresenceEvent, UserStatus};
 use schema::{ConnectionId, ServerEvent, UserId};
 
 use super::{Inner, Presence};
 use crate::delivery::subscribers::Subscribers;
 
-/// Whom somebody here watches, and nobody did; and the reverse.
-pub struct Changed {
+/// Users who gained their first local watcher (`begun`) or lost their last one (`ended`).
+pub struct WatchChanges {
     pub begun: Vec<UserId>,
     pub ended: Vec<UserId>,
 }
@@ -18,103 +18,110 @@ pub struct Changed {
 pub(super) struct Watcher {
     pub(super) connection: ConnectionId,
     user: UserId,
-    /// They share a room with whom they watch.
-    pub(super) sees: bool,
-    /// How that one is; who is not to know it has nothing more to hear.
-    pub(super) told: bool,
+    /// Whether the watcher may see the watched user's status.
+    pub(super) can_see: bool,
+    /// Whether the watcher has received a status. A watcher that may not see the user needs no further updates.
+    pub(super) is_notified: bool,
 }
 
 impl Presence {
-    /// From here on the user's connection hears of these, and of no others; the answer is how they are now. Of who `may_come` yet, or has another
-    /// home that was not asked, it hears when that is known. If `is_deferred`, it sees nobody until `reveal` is called.
+    /// Replaces the connection's watches with `users` and returns their current statuses. The status of a user who `may_connect` soon, or
+    /// whose remote session owner has not responded, is sent when it is known. If `is_deferred`, all users appear offline until `reveal` is
+    /// called.
     pub fn watch(
         &self,
         connection: ConnectionId,
         user: UserId,
         users: Vec<UserId>,
         is_deferred: bool,
-        may_come: impl Fn(UserId) -> bool,
-    ) -> (Vec<UserStatus>, Changed) {
+        may_connect: impl Fn(UserId) -> bool,
+    ) -> (Vec<UserStatus>, WatchChanges) {
         let mut inner = self.0.lock();
         let mut ended = inner.unwatch(connection);
         let mut begun = Vec::new();
         let users: Vec<UserId> = users.into_iter().collect::<HashSet<_>>().into_iter().collect();
         for watched in &users {
-            let sees = !is_deferred && inner.sees(user, watched, false);
+            let can_see = !is_deferred && inner.can_see(user, watched, false);
             let watchers = inner.watchers.entry(*watched).or_default();
             let is_first = watchers.is_empty() && !ended.contains(watched);
-            ended.retain(|gone| gone != watched);
-            watchers.push(Watcher { connection, user, sees, told: true });
+            ended.retain(|other| other != watched);
+            watchers.push(Watcher { connection, user, can_see, is_notified: true });
             if is_first {
                 begun.push(*watched);
-                if inner.status(*watched) == Status::Offline && may_come(*watched) {
-                    inner.untold.insert(*watched);
+                if inner.status(*watched) == Status::Offline && may_connect(*watched) {
+                    inner.unreported.insert(*watched);
                 }
             }
         }
-        inner.forget_untold(&ended);
-        let (untold, told): (Vec<UserId>, Vec<UserId>) = users.iter().partition(|watched| inner.untold.contains(*watched));
-        for user in &untold {
-            inner.watchers.get_mut(user).and_then(|watchers| watchers.last_mut()).into_iter().for_each(|watcher| watcher.told = false);
+        inner.clear_unreported(&ended);
+        let (unreported, reported): (Vec<UserId>, Vec<UserId>) = users.iter().partition(|watched| inner.unreported.contains(*watched));
+        for user in &unreported {
+            inner
+                .watchers
+                .get_mut(user)
+                .and_then(|watchers| watchers.last_mut())
+                .into_iter()
+                .for_each(|watcher| watcher.is_notified = false);
         }
-        let now = told.iter().map(|watched| inner.seen(*watched, !is_deferred && inner.sees(user, watched, false))).collect();
+        let statuses =
+            reported.iter().map(|watched| inner.visible_status(*watched, !is_deferred && inner.can_see(user, watched, false))).collect();
         inner.watched.insert(connection, users);
-        (now, Changed { begun, ended })
+        (statuses, WatchChanges { begun, ended })
     }
 }
 
 impl Inner {
-    pub(super) fn tell_watchers(&self, subscribers: &Subscribers, seen: UserStatus) {
-        for watcher in self.watchers.get(&seen.user).into_iter().flatten().filter(|watcher| watcher.sees) {
-            subscribers.send(watcher.connection, ServerEvent::Presence(Told { users: vec![seen.clone()] }));
+    pub(super) fn notify_watchers(&self, subscribers: &Subscribers, status: UserStatus) {
+        for watcher in self.watchers.get(&status.user).into_iter().flatten().filter(|watcher| watcher.can_see) {
+            subscribers.send(watcher.connection, ServerEvent::Presence(PresenceEvent { users: vec![status.clone()] }));
         }
     }
 
-    /// Of somebody who was not known: also to those who may not know, and were told nothing.
-    pub(super) fn tell_all_watchers(&mut self, subscribers: &Subscribers, user: UserId) {
-        for (connection, status) in self.first_word(user) {
-            subscribers.send(connection, ServerEvent::Presence(Told { users: vec![status] }));
+    /// Sends the first known status of a user, including to watchers that may not see it and have received nothing yet.
+    pub(super) fn notify_first_status(&mut self, subscribers: &Subscribers, user: UserId) {
+        for (connection, status) in self.first_status_updates(user) {
+            subscribers.send(connection, ServerEvent::Presence(PresenceEvent { users: vec![status] }));
         }
     }
-    pub(super) fn first_word(&mut self, user: UserId) -> Vec<(ConnectionId, UserStatus)> {
-        let (seen, unseen) = (self.seen(user, true), self.seen(user, false));
-        let mut words = Vec::new();
+    pub(super) fn first_status_updates(&mut self, user: UserId) -> Vec<(ConnectionId, UserStatus)> {
+        let (visible, hidden) = (self.visible_status(user, true), self.visible_status(user, false));
+        let mut updates = Vec::new();
         for watcher in self.watchers.get_mut(&user).into_iter().flatten() {
-            if !std::mem::replace(&mut watcher.told, true) || watcher.sees {
-                words.push((watcher.connection, if watcher.sees { seen.clone() } else { unseen.clone() }));
+            if !std::mem::replace(&mut watcher.is_notified, true) || watcher.can_see {
+                updates.push((watcher.connection, if watcher.can_see { visible.clone() } else { hidden.clone() }));
             }
         }
-        words
+        updates
     }
-    /// Those who may know how somebody is have to be told anew.
-    pub(super) fn forget_told(&mut self, user: UserId) {
+    /// Marks the watchers that may see the user as needing a new status.
+    pub(super) fn reset_notified(&mut self, user: UserId) {
         let watchers = self.watchers.get_mut(&user).into_iter().flatten();
-        watchers.filter(|watcher| watcher.sees).for_each(|watcher| watcher.told = false);
+        watchers.filter(|watcher| watcher.can_see).for_each(|watcher| watcher.is_notified = false);
     }
-    /// Nobody here watches them any more.
-    pub(super) fn forget_untold(&mut self, unwatched: &[UserId]) {
-        unwatched.iter().for_each(|user| _ = self.untold.remove(user));
+    /// Must be called for users who have lost their last local watcher.
+    pub(super) fn clear_unreported(&mut self, unwatched: &[UserId]) {
+        unwatched.iter().for_each(|user| _ = self.unreported.remove(user));
     }
 
-    /// Who watches this user, and whom this user watches: they may share a room now, or none any more.
-    pub(super) fn look_again(&mut self, subscribers: &Subscribers, user: UserId) {
-        let attachments = self.users.get(&user).map(|seen| seen.attachments.clone().take()).unwrap_or_default();
+    /// Rechecks visibility between this user and their watchers, in both directions, after their shared rooms may have changed.
+    pub(super) fn recheck_visibility(&mut self, subscribers: &Subscribers, user: UserId) {
+        let attachments = self.users.get(&user).map(|entry| entry.attachments.clone().take()).unwrap_or_default();
         let watched = attachments.iter().filter_map(|attachment| self.watched.get(&attachment.connection)).flatten();
         let watched: HashSet<UserId> = watched.copied().chain([user]).collect();
         for watched in watched {
             let Some(mut watchers) = self.watchers.remove(&watched) else { continue };
             for watcher in watchers.iter_mut().filter(|watcher| watcher.user == user || watched == user) {
-                let sees = self.sees(watcher.user, &watched, watcher.sees);
-                if std::mem::replace(&mut watcher.sees, sees) != sees && self.status(watched) != Status::Offline {
-                    let users = vec![self.seen(watched, sees)];
-                    subscribers.send(watcher.connection, ServerEvent::Presence(Told { users }));
+                let can_see = self.can_see(watcher.user, &watched, watcher.can_see);
+                if std::mem::replace(&mut watcher.can_see, can_see) != can_see && self.status(watched) != Status::Offline {
+                    let users = vec![self.visible_status(watched, can_see)];
+                    subscribers.send(watcher.connection, ServerEvent::Presence(PresenceEvent { users }));
                 }
             }
             self.watchers.insert(watched, watchers);
         }
     }
 
-    /// The answer are those whom nobody here watches any more.
+    /// Removes the connection's watches. Returns the users who no longer have a local watcher.
     pub(super) fn unwatch(&mut self, connection: ConnectionId) -> Vec<UserId> {
         let mut ended = Vec::new();
         for user in self.watched.remove(&connection).unwrap_or_default() {

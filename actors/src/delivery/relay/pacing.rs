@@ -24,7 +24,7 @@ pub async fn spread<T>(events: Vec<T>, mut send: impl FnMut(T)) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::delivery::relay::TURN;
+    use crate::delivery::relay::TICK;
 
     async fn delays(count: usize) -> Vec<Duration> {
         let (start, mut delays) = (Instant::now(), Vec::new());
@@ -47,7 +47,7 @@ mod tests {
         for (count, largest) in [(9, 8), (320, 8), (321, 9), (100_000, 2_500)] {
             let delays = delays(count).await;
             assert_eq!(delays.chunk_by(PartialEq::eq).map(<[_]>::len).max(), Some(largest));
-            assert!(delays[count - 1] < TURN);
+            assert!(delays[count - 1] < TICK);
         }
     }
 }

@@ -1,43 +1,43 @@
-//! Pure. How far members of each room have read since the others were told.
+//! Pure. Coalesces each room's read receipts between ticks.
 
 use std::collections::HashMap;
 
 use schema::server::{Read, ReadMark};
 use schema::{RoomId, ServerEvent, UserId};
 
-use super::Said;
+use super::TickEvents;
 
-/// Marks of one frame at the most; the others wait for the next turn.
-const MARKS_MAX: usize = 200;
-/// Marks of one frame times those who get it: a room of 10,000 is told of twenty a turn.
-pub const MARKS_TOLD_MAX: usize = 200_000;
-const MARKS_LEAST: usize = 10;
+/// Maximum read markers per frame. The rest wait for the next tick.
+const MARKERS_MAX: usize = 200;
+/// Limit on markers per frame times recipients: a room of 10,000 gets twenty markers per tick.
+pub const MARKER_DELIVERIES_MAX: usize = 200_000;
+const MARKERS_MIN: usize = 10;
 
-/// How long sessions take at most to save what they say here, and as many turns.
-const SAVED_IN: usize = 60;
-/// Readers that are known for so long; of more it is read what is saved.
+/// The longest that a session takes to save a marker, in ticks.
+const SAVE_DELAY_TICKS: usize = 60;
+/// Maximum entries in `recent`. Further markers are visible only once they are saved.
 const RECENT_MAX: usize = 65_536;
 
 /// The newest (seq, delivered) of each reader.
 #[derive(Default)]
 pub struct Receipts {
     due: HashMap<RoomId, HashMap<UserId, (u64, u64)>>,
-    /// For who asks before it is saved, each with the turn in which it was heard.
+    /// Markers that may not be saved yet, each with the tick in which it arrived.
     recent: HashMap<RoomId, HashMap<UserId, ((u64, u64), usize)>>,
     recent_count: usize,
 }
 
 impl Receipts {
-    pub fn hear(&mut self, room: RoomId, user: UserId, mark: (u64, u64), turn: usize) {
-        raise(self.due.entry(room).or_default().entry(user).or_default(), mark);
+    pub fn record(&mut self, room: RoomId, user: UserId, marker: (u64, u64), tick: usize) {
+        raise(self.due.entry(room).or_default().entry(user).or_default(), marker);
         let recent = self.recent.entry(room).or_default();
         match recent.get_mut(&user) {
-            Some((known, heard)) => {
-                raise(known, mark);
-                *heard = turn;
+            Some((current, received_at)) => {
+                raise(current, marker);
+                *received_at = tick;
             }
             None if self.recent_count < RECENT_MAX => {
-                recent.insert(user, (mark, turn));
+                recent.insert(user, (marker, tick));
                 self.recent_count += 1;
             }
             None => {}
@@ -46,31 +46,31 @@ impl Receipts {
     pub fn recent(&self, room: RoomId) -> Vec<(UserId, u64, u64)> {
         self.recent.get(&room).into_iter().flatten().map(|(user, ((seq, delivered), _))| (*user, *seq, *delivered)).collect()
     }
-    pub fn forget(&mut self, turn: usize) {
-        self.recent.retain(|_, marks| {
-            marks.retain(|_, (_, heard)| *heard + SAVED_IN > turn);
-            !marks.is_empty()
+    pub fn prune(&mut self, tick: usize) {
+        self.recent.retain(|_, markers| {
+            markers.retain(|_, (_, received_at)| *received_at + SAVE_DELAY_TICKS > tick);
+            !markers.is_empty()
         });
         self.recent_count = self.recent.values().map(HashMap::len).sum();
     }
 
-    /// `here`: how many members of a room hear it.
-    pub fn say(&mut self, here: impl Fn(&RoomId) -> u32, said: &mut Said) {
-        for (room, marks) in &mut self.due {
-            if marks.is_empty() || said.contains_key(room) {
+    /// `online_count` returns the number of recipients in a room.
+    pub fn collect_due(&mut self, online_count: impl Fn(&RoomId) -> u32, events: &mut TickEvents) {
+        for (room, markers) in &mut self.due {
+            if markers.is_empty() || events.contains_key(room) {
                 continue;
             }
-            let most = (MARKS_TOLD_MAX / here(room).max(1) as usize).clamp(MARKS_LEAST, MARKS_MAX);
-            let users: Vec<UserId> = marks.keys().copied().take(most).collect();
-            let told = users.into_iter().filter_map(|user| marks.remove(&user).map(|mark| read_mark(user, mark))).collect();
-            said.insert(*room, ServerEvent::Read(Read { room: *room, marks: told }));
+            let limit = (MARKER_DELIVERIES_MAX / online_count(room).max(1) as usize).clamp(MARKERS_MIN, MARKERS_MAX);
+            let users: Vec<UserId> = markers.keys().copied().take(limit).collect();
+            let batch = users.into_iter().filter_map(|user| markers.remove(&user).map(|marker| read_mark(user, marker))).collect();
+            events.insert(*room, ServerEvent::Read(Read { room: *room, marks: batch }));
         }
-        self.due.retain(|_, marks| !marks.is_empty());
+        self.due.retain(|_, markers| !markers.is_empty());
     }
 }
 
-fn raise(known: &mut (u64, u64), mark: (u64, u64)) {
-    *known = (known.0.max(mark.0), known.1.max(mark.1));
+fn raise(current: &mut (u64, u64), marker: (u64, u64)) {
+    *current = (current.0.max(marker.0), current.1.max(marker.1));
 }
 
 fn read_mark(user: UserId, (seq, delivered): (u64, u64)) -> ReadMark {

@@ -1,18 +1,18 @@
-//! Pure. Who is typing in each room.
+//! Pure. Tracks the users who are typing in each room.
 
 use std::collections::HashMap;
 
-use schema::server::Typing as Told;
+use schema::server::Typing as TypingEvent;
 use schema::{RoomId, ServerEvent, UserId};
 
-use super::Said;
+use super::TickEvents;
 
-/// Who said nothing more of typing for this long has stopped.
+/// A typing notice expires after this long.
 pub const TYPING_MS: u64 = 5_000;
-/// While somebody types it is said again this often: clients stop to show what is not, since the word that ends it may be lost.
-const AGAIN_MS: u64 = 3_000;
+/// Ongoing typing is rebroadcast at this interval. Clients expire it otherwise, because the stop event may be lost.
+const REPEAT_INTERVAL_MS: u64 = 3_000;
 const NAMES_MAX: usize = 3;
-/// People counted as typing in one room; more change nothing that anybody sees.
+/// Maximum typists counted per room. More would make no visible difference.
 const TYPISTS_MAX: usize = 20_000;
 
 #[derive(Default)]
@@ -20,23 +20,23 @@ pub struct Typing(HashMap<RoomId, Typists>);
 
 #[derive(Default)]
 struct Typists {
-    /// When each began, as a number, and until when they count, in milliseconds since the node began.
+    /// Each typist's start order and expiry time, in milliseconds of node uptime.
     until: HashMap<UserId, (u64, u64)>,
-    began: u64,
+    last_order: u64,
     changed: bool,
-    told_ms: u64,
+    sent_ms: u64,
 }
 
 impl Typists {
-    fn are_due(&self, now_ms: u64) -> bool {
-        self.changed || (!self.until.is_empty() && now_ms.saturating_sub(self.told_ms) >= AGAIN_MS)
+    fn is_due(&self, now_ms: u64) -> bool {
+        self.changed || (!self.until.is_empty() && now_ms.saturating_sub(self.sent_ms) >= REPEAT_INTERVAL_MS)
     }
-    /// The first to have begun, in that order.
+    /// Returns the earliest typists, in start order.
     fn first(&self) -> Vec<UserId> {
         let mut first: Vec<(u64, UserId)> = Vec::with_capacity(NAMES_MAX + 1);
-        for (user, (began, _)) in &self.until {
-            let place = first.partition_point(|(other, _)| other < began);
-            first.insert(place, (*began, *user));
+        for (user, (order, _)) in &self.until {
+            let index = first.partition_point(|(other, _)| other < order);
+            first.insert(index, (*order, *user));
             first.truncate(NAMES_MAX);
         }
         first.into_iter().map(|(_, user)| user).collect()
@@ -44,22 +44,22 @@ impl Typists {
 }
 
 impl Typing {
-    pub fn hear(&mut self, room: RoomId, user: UserId, on: bool, now_ms: u64) {
+    pub fn record(&mut self, room: RoomId, user: UserId, on: bool, now_ms: u64) {
         let typists = self.0.entry(room).or_default();
         if !on {
             typists.changed |= typists.until.remove(&user).is_some();
         } else if let Some((_, until)) = typists.until.get_mut(&user) {
             *until = now_ms + TYPING_MS;
         } else if typists.until.len() < TYPISTS_MAX {
-            typists.began += 1;
-            typists.until.insert(user, (typists.began, now_ms + TYPING_MS));
+            typists.last_order += 1;
+            typists.until.insert(user, (typists.last_order, now_ms + TYPING_MS));
             typists.changed = true;
         }
     }
-    pub fn give_up(&mut self, are_gone: &impl Fn(RoomId) -> bool) {
-        self.0.retain(|room, _| !are_gone(*room));
+    pub fn release_rooms(&mut self, is_released: &impl Fn(RoomId) -> bool) {
+        self.0.retain(|room, _| !is_released(*room));
     }
-    pub fn let_go(&mut self, now_ms: u64) {
+    pub fn expire(&mut self, now_ms: u64) {
         for typists in self.0.values_mut() {
             let before = typists.until.len();
             typists.until.retain(|_, (_, until)| *until > now_ms);
@@ -67,12 +67,12 @@ impl Typing {
         }
     }
 
-    pub fn say(&mut self, now_ms: u64, said: &mut Said) {
+    pub fn collect_due(&mut self, now_ms: u64, events: &mut TickEvents) {
         for (room, typists) in &mut self.0 {
-            if typists.are_due(now_ms) && !said.contains_key(room) {
-                (typists.changed, typists.told_ms) = (false, now_ms);
+            if typists.is_due(now_ms) && !events.contains_key(room) {
+                (typists.changed, typists.sent_ms) = (false, now_ms);
                 let (users, count) = (typists.first(), typists.until.len() as u32);
-                said.insert(*room, ServerEvent::Typing(Told { room: *room, users, count }));
+                events.insert(*room, ServerEvent::Typing(TypingEvent { room: *room, users, count }));
             }
         }
         self.0.retain(|_, typists| typists.changed || !typists.until.is_empty());

@@ -1,31 +1,30 @@
-//! Into a room: from which event on somebody who comes is shown it.
+//! Subscribes a connection to a room and determines the first event that it receives.
 
 use std::time::Duration;
 
-use schema::peer::OwnRoom;
+use schema::peer::SessionRoom;
 use schema::{ConnectionId, RoomId, ServerEvent, UserId};
 use tokio::time::Instant;
 
 use super::{Entry, Subscribers};
-use crate::delivery::outlet::Down;
 use crate::delivery::room_state;
+use crate::delivery::worker_queue::WorkerCommand;
 use crate::history::{Reader, View};
 
-/// For what is not shown here yet to who comes into a room, and between two looks.
-const SHOWN_WITHIN: Duration = Duration::from_secs(3);
-const SHOWN_AGAIN: Duration = Duration::from_millis(10);
+/// How long a join waits for the local broadcast head to catch up.
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3);
+const CATCH_UP_POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 impl Subscribers {
-    /// From the answered view on the connection gets the room's events. `None`: there is no such room, or the user is not
-    /// in it any more.
+    /// Subscribes the connection to the events after the returned view. Returns `None` if the room does not exist or the user is no longer
+    /// a member. Fails with `Unknown` if this node does not catch up in time or the owner is unreachable.
     ///
-    /// Nothing is shown to a connection whose user is not a member: one who is removed while they are looked up is looked
-    /// up again, and a removal that is shown later cuts the connection off where it is shown. Nor does a connection begin behind what
-    /// the room's owner says that it has shown: this node may have been cut off from them. Errors: `Unknown`, it stays behind, or
-    /// the owner cannot be heard.
+    /// A non-member never receives an event: a removal during the membership check repeats the check, and a later removal ends the
+    /// subscription at that event. A subscription never starts before the owner's broadcast head, because this node may have been
+    /// partitioned from the owner.
     ///
-    /// `since`: the event by which they are a member, as their home knows it, 0 if it does not. If nobody was out of the room after it,
-    /// nothing is read to find out.
+    /// `since` is the seq of the user's join event according to the session owner, or 0 if unknown. If no member has been removed since,
+    /// the membership is not read from the store.
     pub async fn join(
         &self,
         reader: &Reader,
@@ -33,132 +32,132 @@ impl Subscribers {
         room: RoomId,
         connection: ConnectionId,
     ) -> Result<Option<View>, store::Error> {
-        let (comer, deadline) = (self.come(room), Instant::now() + SHOWN_WITHIN);
+        let (pending, deadline) = (self.start_join(room), Instant::now() + CATCH_UP_TIMEOUT);
         loop {
-            // Before the role is asked for: what is not in the view yet is shown behind it.
-            let seen = comer.look();
-            if !seen.has_view {
+            // Taken before the role is read, so that any removal that the read misses is detected or broadcast after the join.
+            let state = pending.state();
+            if !state.has_view {
                 if let Some(owner) = reader.owner(room) {
-                    if !comer.follow(reader, owner).await? {
+                    if !pending.subscribe(reader, owner).await? {
                         return Ok(None);
                     }
                 } else if let Some(view) = reader.view(room).await? {
-                    comer.bring(view, seen.shows);
+                    pending.store_view(view, state.broadcasts);
                 } else {
                     return Ok(None);
                 }
                 continue;
             }
-            let Some(standing) = reader.standing(room, user, comer.is_member(since)).await? else { return Ok(None) };
-            // Of whoever had the room then, and not of who has it now.
-            let holds = || standing.is_ours == reader.owner(room).is_none();
-            while holds() && (standing.is_ours && !reader.is_shown(room) || !comer.has_shown(standing.since)) {
-                // On its way, unless nobody is heard who could show it.
+            let Some(join_point) = reader.join_point(room, user, pending.is_member(since)).await? else { return Ok(None) };
+            // The join point is invalid once the room has moved to or from this node.
+            let is_owner_unchanged = || join_point.is_local == reader.owner(room).is_none();
+            while is_owner_unchanged() && (join_point.is_local && !reader.is_room_caught_up(room) || !pending.has_reached(join_point.since))
+            {
+                // The missing events are in flight, unless the owner is unreachable.
                 if Instant::now() >= deadline {
                     return Err(store::Error::Unknown("this node has not caught up with the room yet".into()));
                 }
-                tokio::time::sleep(SHOWN_AGAIN).await;
+                tokio::time::sleep(CATCH_UP_POLL_INTERVAL).await;
             }
-            if holds()
-                && let Some(view) = comer.join(user, connection, seen.removals)
+            if is_owner_unchanged()
+                && let Some(view) = pending.join(user, connection, state.removals)
             {
                 return Ok(Some(view));
             }
         }
     }
 
-    /// Somebody who was in the room when the last removal from it was this one is told how it is, and how it is for them.
-    pub fn tell_state(&self, user: UserId, own: &OwnRoom, connection: ConnectionId, removed: Option<u64>) {
-        let mut shard = self.shard(own.room).lock();
-        let Some(entry) = shard.get_mut(&own.room) else { return };
-        self.release(own.room, entry);
+    /// Sends the room's state to a member's connection, provided that `removed` is still the room's last removal.
+    pub fn send_room_state(&self, user: UserId, session_room: &SessionRoom, connection: ConnectionId, removed: Option<u64>) {
+        let mut shard = self.shard(session_room.room).lock();
+        let Some(entry) = shard.get_mut(&session_room.room) else { return };
+        self.flush_reactions(session_room.room, entry);
         if let Some(view) = entry.view.as_deref().filter(|view| view.removed == removed) {
-            self.send(connection, ServerEvent::Room(room_state(user, own, view)));
+            self.send(connection, ServerEvent::Room(room_state(user, session_room, view)));
         }
     }
 
-    pub(super) fn come(&self, room: RoomId) -> Comer<'_> {
+    pub(super) fn start_join(&self, room: RoomId) -> PendingJoin<'_> {
         let mut shard = self.shard(room).lock();
         let entry = shard.entry(room).or_insert_with(|| Entry {
             view: None,
-            shows: 0,
+            broadcasts: 0,
             removals: 0,
-            lots: Vec::new(),
-            comers: 0,
+            workers: Vec::new(),
+            pending_joins: 0,
             is_typing: false,
-            is_left: false,
-            waiting: None,
-            ends: None,
+            is_retained: false,
+            reactions: None,
+            remote: None,
         });
-        entry.comers += 1;
-        Comer { subscribers: self, room }
+        entry.pending_joins += 1;
+        PendingJoin { subscribers: self, room }
     }
 }
 
-/// Somebody on the way into a room, whose entry lives as long. Whatever ends it, a join that is given up included, it is
-/// counted off once.
-pub(super) struct Comer<'a> {
+/// Keeps a room's entry alive during a join. Dropping it releases the entry, even if the join is cancelled.
+pub(super) struct PendingJoin<'a> {
     pub(super) subscribers: &'a Subscribers,
     pub(super) room: RoomId,
 }
 
-pub(super) struct Look {
+pub(super) struct EntryState {
     pub(super) has_view: bool,
-    pub(super) shows: u64,
+    pub(super) broadcasts: u64,
     removals: u64,
 }
 
-impl Comer<'_> {
-    pub(super) fn with<T>(&self, act: impl FnOnce(&mut Entry) -> T) -> T {
-        act(self.subscribers.shard(self.room).lock().get_mut(&self.room).expect("a room that somebody comes to has an entry"))
+impl PendingJoin<'_> {
+    pub(super) fn with<T>(&self, update: impl FnOnce(&mut Entry) -> T) -> T {
+        update(self.subscribers.shard(self.room).lock().get_mut(&self.room).expect("a pending join keeps its room's entry alive"))
     }
 
-    pub(super) fn look(&self) -> Look {
-        self.with(|entry| Look { has_view: entry.view.is_some(), shows: entry.shows, removals: entry.removals })
+    pub(super) fn state(&self) -> EntryState {
+        self.with(|entry| EntryState { has_view: entry.view.is_some(), broadcasts: entry.broadcasts, removals: entry.removals })
     }
 
-    /// Whether whoever was a member by the event `since` still is; false says nothing. To be asked behind a look: who is removed after
-    /// that is looked up again.
+    /// Returns true if a user who joined at seq `since` is certainly still a member; false is inconclusive. Call it after `state`, so that
+    /// a later removal repeats the check.
     fn is_member(&self, since: u64) -> bool {
-        self.with(|entry| entry.view.as_deref().is_some_and(|view| view.still_has(since)))
+        self.with(|entry| entry.view.as_deref().is_some_and(|view| view.is_still_member(since)))
     }
 
-    /// Whether the view is so far.
-    fn has_shown(&self, head: u64) -> bool {
+    /// Returns whether the view, if any, has reached `head`.
+    fn has_reached(&self, head: u64) -> bool {
         self.with(|entry| entry.view.as_deref().is_none_or(|view| view.head >= head))
     }
 
-    /// The room as it was read since it had been shown so often.
-    pub(super) fn bring(&self, view: View, shows: u64) {
+    /// Stores a loaded view, unless the room has one or has been broadcast to since `broadcasts` was read.
+    pub(super) fn store_view(&self, view: View, broadcasts: u64) {
         self.with(|entry| {
-            if entry.view.is_none() && entry.shows == shows {
+            if entry.view.is_none() && entry.broadcasts == broadcasts {
                 entry.view = Some(Box::new(view));
             }
         });
     }
 
-    /// `None`: there is no view that holds, or somebody was removed since the room had seen so many removals.
+    /// Returns `None` if the room has no view or a member has been removed since `removals` was read.
     fn join(&self, user: UserId, connection: ConnectionId, removals: u64) -> Option<View> {
         let room = self.room;
         self.with(|entry| {
             let view = entry.view.as_deref().filter(|_| entry.removals == removals)?.clone();
-            self.subscribers.release(room, entry);
-            match entry.lots.iter_mut().find(|(lot, _)| *lot == connection.lot) {
+            self.subscribers.flush_reactions(room, entry);
+            match entry.workers.iter_mut().find(|(worker, _)| *worker == connection.lot) {
                 Some((_, count)) => *count += 1,
-                None => entry.lots.push((connection.lot, 1)),
+                None => entry.workers.push((connection.lot, 1)),
             }
-            // Under the lock: what is in the view comes before it, and whatever is shown next behind it.
-            self.subscribers.outlet(connection).push(Down::Join { connection, user, room });
+            // Pushed under the lock, so that it follows the events in the view and precedes the next broadcast.
+            self.subscribers.worker_queue(connection).push(WorkerCommand::Join { connection, user, room });
             Some(view)
         })
     }
 }
 
-impl Drop for Comer<'_> {
+impl Drop for PendingJoin<'_> {
     fn drop(&mut self) {
         let mut shard = self.subscribers.shard(self.room).lock();
         let Some(entry) = shard.get_mut(&self.room) else { return };
-        entry.comers -= 1;
-        self.subscribers.leave_idle(&mut shard, self.room);
+        entry.pending_joins -= 1;
+        self.subscribers.release_if_idle(&mut shard, self.room);
     }
 }

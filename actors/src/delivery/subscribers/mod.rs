@@ -1,17 +1,17 @@
-//! Which lots of this node hold members of which room, and how far each such room is.
+//! Tracks which I/O workers and remote nodes subscribe to each room, and the head up to which the room has been broadcast.
 //!
-//! A room's entry and the lots' inboxes move together under one lock: who joins at head h gets exactly what comes after h.
-//! The room may be another node's: then it is followed (`follow.rs`), and shown here as it is shown there.
+//! A room's entry and the worker queues are updated under one lock, so a connection that joins at head h receives exactly the events after
+//! h. For a remote room, this node subscribes at the owner (`remote.rs`) and rebroadcasts what it receives.
 //!
-//! An entry lives while a connection has the room, or another node follows it, and a while longer (`left.rs`); it costs the node once,
-//! however many people are in it.
+//! There is one entry per room, whatever its size. It lives while the room has a local connection or a remote subscriber, and for a while
+//! afterwards (`idle.rs`).
 
-pub mod far;
-mod follow;
-mod held;
+pub mod idle;
 mod join;
-pub mod left;
-mod turn;
+mod reaction_buffer;
+mod reactions;
+mod remote;
+pub mod remote_state;
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -20,110 +20,120 @@ use std::sync::atomic::AtomicU64;
 use cluster::NodeId;
 use parking_lot::Mutex;
 use schema::peer::trace::Step;
-use schema::peer::{Outcome, Word};
+use schema::peer::{Outcome, PeerMessage};
 use schema::{CloseCode, ConnectionId, Event, RoomId, ServerEvent};
 
-use crate::delivery::outlet::{Down, Encoded, Outlet};
+use crate::delivery::worker_queue::{EncodedEvent, WorkerCommand, WorkerQueue};
 use crate::history::View;
 use crate::routing::Peers;
 use crate::telemetry::metrics::metrics;
 use crate::telemetry::trace::Tracer;
-use follow::Ends;
-pub use follow::Follower;
-use left::Left;
-use turn::{Totals, Waiting};
+use idle::IdleRooms;
+use reactions::{BufferTotals, TrackedBuffer};
+use remote::RemoteEntry;
+pub use remote::SubscribeRequest;
 
 const SHARDS: usize = 64;
 
 pub struct Subscribers {
-    outlets: Vec<Outlet>,
+    worker_queues: Vec<WorkerQueue>,
     peers: Arc<Peers>,
-    /// How often rooms' owners were asked to show them.
-    asks: AtomicU64,
+    /// Numbers the subscription requests to room owners.
+    last_request_id: AtomicU64,
     pub tracer: Arc<Tracer>,
     shards: Vec<Mutex<HashMap<RoomId, Entry>>>,
-    held: Arc<Totals>,
-    left: Left,
+    buffered: Arc<BufferTotals>,
+    idle_rooms: IdleRooms,
 }
 
-/// The answer to one who asked: a connection here, or the node that passes it on.
+/// A response, addressed to a local connection or to the node that forwarded the request.
 #[derive(Debug)]
-pub enum Answered {
+pub enum AddressedResponse {
     Connection(ConnectionId, ServerEvent),
     Node(NodeId, u64, Outcome),
 }
 
-/// What several lots are told, each at once, and nodes before them.
+/// Output grouped by destination, so that each I/O worker and node gets one batch. Nodes are sent theirs first.
 #[derive(Default)]
-struct Downs {
-    lots: Vec<(u16, Vec<Down>)>,
+struct Outgoing {
+    workers: Vec<(u16, Vec<WorkerCommand>)>,
     nodes: Vec<(NodeId, Vec<(u64, Outcome)>)>,
 }
 
-impl Downs {
-    fn answering(answers: Vec<Answered>) -> Self {
-        let mut downs = Self::default();
-        for answered in answers {
-            match answered {
-                Answered::Connection(connection, event) => downs.add(connection.lot, Down::Send { connection, event: Encoded::new(event) }),
-                Answered::Node(node, token, outcome) => match downs.nodes.iter_mut().find(|(of, _)| *of == node) {
+impl Outgoing {
+    fn from_responses(responses: Vec<AddressedResponse>) -> Self {
+        let mut outgoing = Self::default();
+        for response in responses {
+            match response {
+                AddressedResponse::Connection(connection, event) => {
+                    outgoing.add(connection.lot, WorkerCommand::Send { connection, event: EncodedEvent::new(event) })
+                }
+                AddressedResponse::Node(node, token, outcome) => match outgoing.nodes.iter_mut().find(|(other, _)| *other == node) {
                     Some((_, outcomes)) => outcomes.push((token, outcome)),
-                    None => downs.nodes.push((node, vec![(token, outcome)])),
+                    None => outgoing.nodes.push((node, vec![(token, outcome)])),
                 },
             }
         }
-        downs
+        outgoing
     }
-    fn add(&mut self, lot: u16, down: Down) {
-        match self.lots.iter_mut().find(|(of, _)| *of == lot) {
-            Some((_, downs)) => downs.push(down),
-            None => self.lots.push((lot, vec![down])),
+    fn add(&mut self, worker: u16, command: WorkerCommand) {
+        match self.workers.iter_mut().find(|(other, _)| *other == worker) {
+            Some((_, commands)) => commands.push(command),
+            None => self.workers.push((worker, vec![command])),
         }
     }
 }
 
 struct Entry {
     view: Option<Box<View>>,
-    /// How often something was shown: a view that was loaded meanwhile has to be loaded again.
-    shows: u64,
-    /// How often somebody was removed: who was found to be a member before that has to be looked up again.
+    /// Counts broadcasts. A view that was loaded while this changed must be reloaded.
+    broadcasts: u64,
+    /// Counts member removals. A membership check that was made while this changed must be repeated.
     removals: u64,
-    /// Connections in the room, by lot; `Join`s that were pushed less those that the lot reported gone.
-    lots: Vec<(u16, u32)>,
-    comers: u32,
-    /// Who has it here was told that somebody types.
+    /// Connections per I/O worker: the `Join`s pushed, minus those that the worker has reported as closed.
+    workers: Vec<(u16, u32)>,
+    pending_joins: u32,
+    /// Whether the last typing event sent to local connections listed any typists.
     is_typing: bool,
-    /// Everybody left it, and its time has not come yet.
-    is_left: bool,
-    /// Reactions that are in the view and that nobody here was sent yet.
-    waiting: Option<Box<Waiting>>,
-    /// What other nodes have to do with it.
-    ends: Option<Box<Ends>>,
+    /// Whether the entry is queued in `idle_rooms`.
+    is_retained: bool,
+    /// Reactions that are applied to the view but not sent to local connections yet.
+    reactions: Option<Box<TrackedBuffer>>,
+    remote: Option<Box<RemoteEntry>>,
 }
 
 impl Entry {
-    /// What lies between what was shown here and what is to be shown next is not known, or too much: whoever has the room comes
-    /// again, and catches up by themselves.
-    fn lose(&mut self, room: RoomId, downs: &mut Downs) {
-        metrics().follows_lost.increment(1);
-        self.release(room, downs);
-        for (lot, _) in &self.lots {
-            downs.add(*lot, Down::Lose { room, code: CloseCode::Drain });
+    /// Closes the room's connections so that they reconnect and resume. Used when the missed events are unknown or too many.
+    fn disconnect_all(&mut self, room: RoomId, outgoing: &mut Outgoing) {
+        metrics().subscriptions_lost.increment(1);
+        self.flush_reactions(room, outgoing);
+        for (worker, _) in &self.workers {
+            outgoing.add(*worker, WorkerCommand::Lose { room, code: CloseCode::Drain });
         }
         self.removals += 1;
         self.view = None;
     }
     fn is_idle(&self) -> bool {
-        self.lots.is_empty() && self.comers == 0 && self.ends.as_ref().is_none_or(|ends| ends.far.followers.is_empty())
+        self.workers.is_empty()
+            && self.pending_joins == 0
+            && self.remote.as_ref().is_none_or(|remote| remote.subscriptions.followers.is_empty())
     }
 }
 
 impl Subscribers {
-    pub fn new(outlets: Vec<Outlet>, peers: Arc<Peers>) -> Self {
+    pub fn new(worker_queues: Vec<WorkerQueue>, peers: Arc<Peers>) -> Self {
         let (tracer, shards) = (Arc::default(), (0..SHARDS).map(|_| Mutex::default()).collect());
-        Self { outlets, peers, asks: AtomicU64::new(0), tracer, shards, held: Arc::default(), left: Left::default() }
+        Self {
+            worker_queues,
+            peers,
+            last_request_id: AtomicU64::new(0),
+            tracer,
+            shards,
+            buffered: Arc::default(),
+            idle_rooms: IdleRooms::default(),
+        }
     }
-    pub fn traced(self, tracer: Tracer) -> Self {
+    pub fn with_tracer(self, tracer: Tracer) -> Self {
         Self { tracer: Arc::new(tracer), ..self }
     }
 
@@ -132,156 +142,155 @@ impl Subscribers {
         &self.shards[(usize::from(id[15]) ^ usize::from(id[7])) % SHARDS]
     }
 
-    pub fn outlet(&self, connection: ConnectionId) -> &Outlet {
-        &self.outlets[usize::from(connection.lot)]
+    pub fn worker_queue(&self, connection: ConnectionId) -> &WorkerQueue {
+        &self.worker_queues[usize::from(connection.lot)]
     }
-    /// To a connection here or on another node.
+    /// Sends an event to a local or remote connection.
     pub fn send(&self, connection: ConnectionId, event: ServerEvent) {
-        match self.peers.abroad(connection) {
-            None => self.outlet(connection).push(Down::Send { connection, event: Encoded::new(event) }),
-            Some((node, connection)) => _ = self.peers.say(node, &Word::Send { connection, event }),
+        match self.peers.remote_connection(connection) {
+            None => self.worker_queue(connection).push(WorkerCommand::Send { connection, event: EncodedEvent::new(event) }),
+            Some((node, connection)) => _ = self.peers.send(node, &PeerMessage::Send { connection, event }),
         }
     }
     pub fn close(&self, connection: ConnectionId, code: CloseCode) {
-        self.outlet(connection).push(Down::Close { connection, code });
+        self.worker_queue(connection).push(WorkerCommand::Close { connection, code });
     }
-    pub fn say(&self, node: NodeId, word: &Word) -> bool {
-        self.peers.say(node, word)
+    pub fn send_to_node(&self, node: NodeId, message: &PeerMessage) -> bool {
+        self.peers.send(node, message)
     }
-    pub fn outlets(&self) -> &[Outlet] {
-        &self.outlets
+    pub fn worker_queues(&self) -> &[WorkerQueue] {
+        &self.worker_queues
     }
 
-    /// The room as it was shown here; `None`: nobody here watches it. Of a room elsewhere it may be a moment old.
+    /// Returns the room as of its broadcast head, or `None` if it is not cached. A remote room's view may lag slightly.
     pub fn view(&self, room: RoomId) -> Option<View> {
         self.shard(room).lock().get(&room).and_then(|entry| entry.view.as_deref().cloned())
     }
 
-    /// Connections here that have the room.
+    /// Returns the number of local connections that subscribe to the room.
     pub fn audience(&self, room: RoomId) -> u32 {
-        self.shard(room).lock().get(&room).map_or(0, |entry| entry.lots.iter().map(|(_, n)| n).sum())
+        self.shard(room).lock().get(&room).map_or(0, |entry| entry.workers.iter().map(|(_, n)| n).sum())
     }
 
-    /// A connection leaves the room before it closes.
+    /// Unsubscribes a connection that stays open.
     pub fn part(&self, room: RoomId, connection: ConnectionId) {
         let mut shard = self.shard(room).lock();
-        shard.get_mut(&room).into_iter().for_each(|entry| self.release(room, entry));
-        self.outlet(connection).push(Down::Part { connection, room });
+        shard.get_mut(&room).into_iter().for_each(|entry| self.flush_reactions(room, entry));
+        self.worker_queue(connection).push(WorkerCommand::Part { connection, room });
     }
 
-    /// A lot has `count` connections fewer in the room than it was sent joins for.
-    pub fn left(&self, room: RoomId, lot: u16, count: u32) {
+    /// Records that `count` of an I/O worker's connections have left the room.
+    pub fn unsubscribe(&self, room: RoomId, worker: u16, count: u32) {
         let mut shard = self.shard(room).lock();
         let Some(entry) = shard.get_mut(&room) else { return };
-        if let Some((_, joined)) = entry.lots.iter_mut().find(|(l, _)| *l == lot) {
+        if let Some((_, joined)) = entry.workers.iter_mut().find(|(other, _)| *other == worker) {
             *joined = joined.saturating_sub(count);
         }
-        entry.lots.retain(|(_, joined)| *joined > 0);
-        self.leave_idle(&mut shard, room);
+        entry.workers.retain(|(_, joined)| *joined > 0);
+        self.release_if_idle(&mut shard, room);
     }
 
-    /// Shows applied events of a room, in order, to every lot that has members of it.
-    pub fn show(&self, room: RoomId, events: &[Arc<Event>]) {
-        self.show_answered(room, events, Vec::new());
+    /// Broadcasts a room's applied events, in order, to every subscribed I/O worker and node.
+    pub fn broadcast(&self, room: RoomId, events: &[Arc<Event>]) {
+        self.broadcast_with_responses(room, events, Vec::new());
     }
 
-    /// The same behind the answers to those who asked for these events: a lot has all of it before it is woken, so that who
-    /// asked gets both in one write.
-    pub fn show_answered(&self, room: RoomId, events: &[Arc<Event>], answers: Vec<Answered>) {
-        let mut downs = Downs::answering(answers);
-        self.answer_nodes(&mut downs);
+    /// Like `broadcast`, with the responses queued before the events. A worker is woken only after it has both, so the requester gets them
+    /// in one write.
+    pub fn broadcast_with_responses(&self, room: RoomId, events: &[Arc<Event>], responses: Vec<AddressedResponse>) {
+        let mut outgoing = Outgoing::from_responses(responses);
+        self.respond_to_nodes(&mut outgoing);
         let mut shard = self.shard(room).lock();
         if let Some(entry) = shard.get_mut(&room) {
-            entry.shows += 1;
+            entry.broadcasts += 1;
             entry.removals += events.iter().filter(|event| event.body.removed().is_some()).count() as u64;
-            let shown = entry.view.as_deref().map_or(0, |view| view.head);
-            let fresh: Vec<&Arc<Event>> = events.iter().filter(|event| event.seq > shown).collect();
-            if let Some(ends) = &entry.ends {
-                // Those who have a hole by it ask for it themselves.
-                follow::show((&self.peers, &self.tracer), room, &ends.far.followers, &fresh);
+            let head = entry.view.as_deref().map_or(0, |view| view.head);
+            let fresh: Vec<&Arc<Event>> = events.iter().filter(|event| event.seq > head).collect();
+            if let Some(remote) = &entry.remote {
+                // A remote subscriber that detects a gap requests the missing events itself.
+                remote::send_events((&self.peers, &self.tracer), room, &remote.subscriptions.followers, &fresh);
             }
             if let Some(view) = entry.view.as_deref_mut() {
-                let is_whole = fresh.first().is_none_or(|event| event.seq == shown + 1);
+                let is_contiguous = fresh.first().is_none_or(|event| event.seq == head + 1);
                 fresh.iter().for_each(|event| view.apply(event));
-                if is_whole {
-                    entry.show(room, &fresh, &self.held, &mut downs);
-                    self.trace(room, entry, &fresh, &mut downs);
+                if is_contiguous {
+                    entry.broadcast(room, &fresh, &self.buffered, &mut outgoing);
+                    self.trace(room, entry, &fresh, &mut outgoing);
                 } else {
-                    entry.lose(room, &mut downs);
+                    entry.disconnect_all(room, &mut outgoing);
                 }
             }
         }
-        // Still under the lock: whoever joins now, joins behind these.
-        self.push(downs);
+        // Pushed under the lock, so that a concurrent join is queued after these events.
+        self.push(outgoing);
     }
 
-    /// Whoever writes what is followed says when it was written.
-    fn trace(&self, room: RoomId, entry: &Entry, fresh: &[&Arc<Event>], downs: &mut Downs) {
-        let Some(writing) = self.tracer.writing(fresh.iter().copied()) else { return };
-        let nodes: Vec<u64> = entry.ends.iter().flat_map(|ends| &ends.far.followers).map(|node| node.0).collect();
-        fresh.iter().for_each(|event| self.tracer.event(event, || Step::Shown { nodes: nodes.clone() }));
-        for (lot, _) in &entry.lots {
-            downs.add(*lot, Down::Traced { room, writing: writing.clone() });
+    /// Records the broadcast of traced events, and asks the I/O workers to record their writes.
+    fn trace(&self, room: RoomId, entry: &Entry, fresh: &[&Arc<Event>], outgoing: &mut Outgoing) {
+        let Some(write_trace) = self.tracer.write_trace(fresh.iter().copied()) else { return };
+        let nodes: Vec<u64> = entry.remote.iter().flat_map(|remote| &remote.subscriptions.followers).map(|node| node.0).collect();
+        fresh.iter().for_each(|event| self.tracer.record_event(event, || Step::Shown { nodes: nodes.clone() }));
+        for (worker, _) in &entry.workers {
+            outgoing.add(*worker, WorkerCommand::Traced { room, writing: write_trace.clone() });
         }
     }
 
-    pub fn answer(&self, answers: Vec<Answered>) {
-        let mut downs = Downs::answering(answers);
-        self.answer_nodes(&mut downs);
-        self.push(downs);
+    pub fn respond(&self, responses: Vec<AddressedResponse>) {
+        let mut outgoing = Outgoing::from_responses(responses);
+        self.respond_to_nodes(&mut outgoing);
+        self.push(outgoing);
     }
-    fn answer_nodes(&self, downs: &mut Downs) {
-        for (node, outcomes) in std::mem::take(&mut downs.nodes) {
-            self.peers.say(node, &Word::Answered { outcomes });
+    fn respond_to_nodes(&self, outgoing: &mut Outgoing) {
+        for (node, outcomes) in std::mem::take(&mut outgoing.nodes) {
+            self.peers.send(node, &PeerMessage::Answered { outcomes });
         }
     }
-    fn push(&self, downs: Downs) {
-        downs.lots.into_iter().for_each(|(lot, downs)| self.outlets[usize::from(lot)].push_all(downs));
+    fn push(&self, outgoing: Outgoing) {
+        outgoing.workers.into_iter().for_each(|(worker, commands)| self.worker_queues[usize::from(worker)].push_all(commands));
     }
 
-    /// Something that is not kept, for all who have the room, on whatever node.
-    pub fn tell(&self, room: RoomId, event: ServerEvent, except: Option<ConnectionId>) {
+    /// Sends an ephemeral event to the room's local and remote subscribers.
+    pub fn broadcast_ephemeral(&self, room: RoomId, event: ServerEvent, except: Option<ConnectionId>) {
         let mut shard = self.shard(room).lock();
         let Some(entry) = shard.get_mut(&room) else { return };
-        if let Some(ends) = &entry.ends {
-            follow::tell(&self.peers, room, &ends.far.followers, &event, except);
+        if let Some(remote) = &entry.remote {
+            remote::send_ephemeral(&self.peers, room, &remote.subscriptions.followers, &event, except);
         }
-        self.tell_lots(entry, room, event, except);
+        self.push_ephemeral(entry, room, event, except);
     }
-    /// The same for those who have it here.
-    pub fn tell_here(&self, room: RoomId, event: ServerEvent, except: Option<ConnectionId>) {
+    pub fn broadcast_ephemeral_locally(&self, room: RoomId, event: ServerEvent, except: Option<ConnectionId>) {
         let mut shard = self.shard(room).lock();
         if let Some(entry) = shard.get_mut(&room) {
-            self.tell_lots(entry, room, event, except);
+            self.push_ephemeral(entry, room, event, except);
         }
     }
-    fn tell_lots(&self, entry: &mut Entry, room: RoomId, event: ServerEvent, except: Option<ConnectionId>) {
-        entry.told();
+    fn push_ephemeral(&self, entry: &mut Entry, room: RoomId, event: ServerEvent, except: Option<ConnectionId>) {
+        entry.on_ephemeral();
         match (&event, &mut entry.view) {
-            // For who comes next.
+            // Stored for later subscribers.
             (ServerEvent::Online(online), Some(view)) => view.online = online.count,
             (ServerEvent::Typing(typing), _) => entry.is_typing = typing.count > 0,
             _ => {}
         }
-        let event = Encoded::new(event);
-        for (lot, _) in &entry.lots {
-            self.outlets[usize::from(*lot)].push(Down::Ephemeral { room, event: event.clone(), except });
+        let event = EncodedEvent::new(event);
+        for (worker, _) in &entry.workers {
+            self.worker_queues[usize::from(*worker)].push(WorkerCommand::Ephemeral { room, event: event.clone(), except });
         }
     }
 }
 
-fn show_lots(room: RoomId, lots: &[(u16, u32)], fresh: &[&Arc<Event>], downs: &mut Downs) {
+fn add_batches(room: RoomId, workers: &[(u16, u32)], fresh: &[&Arc<Event>], outgoing: &mut Outgoing) {
     for batch in cut_at_removals(fresh) {
-        let encoded: Vec<Encoded> = held::frames(room, batch).into_iter().map(Encoded::new).collect();
+        let encoded: Vec<EncodedEvent> = reaction_buffer::frames(room, batch).into_iter().map(EncodedEvent::new).collect();
         let removed = batch.last().and_then(|event| event.body.removed());
-        metrics().shown.increment(batch.len() as u64);
-        for (lot, _) in lots {
-            downs.add(*lot, Down::Batch { room, events: encoded.clone(), removed });
+        metrics().broadcast.increment(batch.len() as u64);
+        for (worker, _) in workers {
+            outgoing.add(*worker, WorkerCommand::Batch { room, events: encoded.clone(), removed });
         }
     }
 }
 
-/// A person who is removed at seq k must not get k + 1: batches end at every removal.
+/// Splits after each removal, because a user who is removed at seq k must not receive k + 1.
 fn cut_at_removals<'a, 'b>(events: &'b [&'a Arc<Event>]) -> impl Iterator<Item = &'b [&'a Arc<Event>]> {
     events.split_inclusive(|event: &&Arc<Event>| event.body.removed().is_some())
 }

@@ -18,7 +18,7 @@ pub fn rows(event: &Event, writes: &mut Vec<Write>) {
         }
         EventBody::Edit { target, .. } | EventBody::EncryptedEdit { target, .. } => {
             let last = Write::put(&Annotation(event.clone()), event.seq);
-            // Each edit once more by its own seq: what a deletion has to erase besides the message.
+            // Each edit is also stored under its own seq, so that a deletion can find and erase it.
             let key = Annotation::key_of(event.room, *target, &edit_sort(event.seq));
             writes.push(Write { key, ..last.clone() });
             writes.push(last);

@@ -1,4 +1,4 @@
-//! Pure. Who is where: members of a room, rooms of a user, channels of a workspace, a room's settings and size.
+//! Pure. Membership rows: a room's members, settings and size, a user's rooms, and a workspace's channels.
 
 use schema::record::{Channel, LastRemoval, MemberRow, RoomEncryption, RoomListEntry, RoomRow, RoomSize, RoomTombstone, SettingsRow};
 use schema::{Event, EventBody, Role, RoomKind, RoomSettings, UserId};
@@ -8,7 +8,8 @@ pub fn rows(event: &Event, writes: &mut Vec<Write>) {
     let (room, seq) = (event.room, event.seq);
     match &event.body {
         EventBody::Created { kind, settings: first, members } => {
-            let pair = (*kind == RoomKind::Direct).then(|| (members[0].user, members.last().expect("one at least").user));
+            let pair =
+                (*kind == RoomKind::Direct).then(|| (members[0].user, members.last().expect("a direct room has at least one member").user));
             writes.push(Write::put(&RoomRow { room, kind: *kind, pair }, seq));
             settings(event, first, writes);
             size(event, members.len() as u32, writes);

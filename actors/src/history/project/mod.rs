@@ -1,5 +1,5 @@
-//! From a slot's events to the rows of its projections. No row depends on what was there before, and every row's
-//! stamp comes from its event, so writing a row again, late or twice changes nothing.
+//! Projects a slot's events into rows. No row depends on earlier state and each row's stamp comes from its event, so late or repeated
+//! writes are harmless.
 
 mod erasure;
 mod history;
@@ -15,7 +15,7 @@ use schema::record::{Key, RequestKey, RoomHead};
 use schema::{Event, SlotId};
 use store::Write;
 
-/// The rows of these events, which lie in one slot and in journal order.
+/// Returns the rows for `events`, which must belong to one slot and be in journal order.
 pub fn project<'a>(slot: SlotId, events: impl IntoIterator<Item = &'a Event>) -> Vec<Write> {
     let mut writes = Vec::new();
     for event in events {
@@ -31,18 +31,18 @@ pub fn project<'a>(slot: SlotId, events: impl IntoIterator<Item = &'a Event>) ->
     newest_only(writes)
 }
 
-/// Of several writes of one row only the one that would win.
+/// Keeps only the winning write for each key.
 fn newest_only(writes: Vec<Write>) -> Vec<Write> {
     let mut newest: HashMap<&Key, usize> = HashMap::with_capacity(writes.len());
-    for (place, write) in writes.iter().enumerate() {
-        let kept = newest.entry(&write.key).or_insert(place);
-        let (old, new) = (&writes[*kept], write);
+    for (index, write) in writes.iter().enumerate() {
+        let winner = newest.entry(&write.key).or_insert(index);
+        let (old, new) = (&writes[*winner], write);
         if (new.stamp, new.value.is_none()) >= (old.stamp, old.value.is_none()) {
-            *kept = place;
+            *winner = index;
         }
     }
-    let mut places: Vec<usize> = newest.into_values().collect();
-    places.sort_unstable();
+    let mut indexes: Vec<usize> = newest.into_values().collect();
+    indexes.sort_unstable();
     let mut writes: Vec<Option<Write>> = writes.into_iter().map(Some).collect();
-    places.into_iter().filter_map(|place| writes[place].take()).collect()
+    indexes.into_iter().filter_map(|index| writes[index].take()).collect()
 }

@@ -1,6 +1,7 @@
-//! Carries what slots journaled into the projections, for all slots of the node at once, and raises their watermarks.
+//! Projects the journalled events of all the node's slots in shared rounds, and raises their watermarks.
 //!
-//! Order is everything: rows, then a sync, then the watermark. A crash in between repeats rows that change nothing.
+//! Invariant: rows are written, then synced, and only then is the watermark raised. After a crash in between, the rows are written again,
+//! which is harmless.
 
 use std::cmp::Reverse;
 use std::collections::HashMap;
@@ -17,29 +18,29 @@ use super::round::Batch;
 use crate::config::Config;
 use crate::history::Reader;
 
-/// Events of one round, over all slots: so few that a slot whose appends wait gets its turn again at once.
+/// Events per round, over all slots. Rounds are short, so a slot with blocked appends does not wait long.
 const ROUND_EVENTS: usize = 4_096;
-/// Of those, for slots that have waited since before the round, whatever came to fuller ones meanwhile.
+/// The part of a round that is reserved for events from before the run started, so that full slots cannot starve quiet ones.
 const ROUND_DUE_EVENTS: usize = ROUND_EVENTS / 4;
-/// After a failure.
-const AGAIN: Duration = Duration::from_secs(1);
-/// Of what may be above a slot's watermark, and half as much of what may be above all: as much is carried without a pause, or appends would come to wait.
-const PRESSED_PART: usize = 8;
+const RETRY_DELAY: Duration = Duration::from_secs(1);
+/// The projector runs without pausing once a slot's tail reaches this fraction of its limit, or all tails together reach half this fraction
+/// of the node's limit. Appends would otherwise start to wait.
+const BACKLOG_DIVISOR: usize = 8;
 const CONCURRENT_RETRIES: usize = 16;
 
 pub struct Projector {
     pub reader: Reader,
     pub journal: Arc<dyn Journal>,
-    /// Rung by a slot that has much to carry.
+    /// Wakes the projector. A slot notifies it when its tail grows long.
     pub bell: Arc<Notify>,
     pub config: Config,
-    /// Told when a slot's watermark rose.
+    /// Called after a slot's watermark has risen.
     pub projected: Box<dyn Fn(SlotId, u64) + Send + Sync>,
 }
 
-/// Until when a round need not hurry; `None`: somebody waits for it.
+/// The time until which a round may pace its writes. `None` disables pacing, because something waits for the round.
 #[derive(Clone, Copy, Default)]
-pub(super) struct Calm(Option<Instant>);
+pub(super) struct Pacing(Option<Instant>);
 
 impl Projector {
     pub async fn run(self: Arc<Self>) {
@@ -48,7 +49,7 @@ impl Projector {
 
     async fn run_retries(&self) {
         loop {
-            tokio::time::sleep(AGAIN).await;
+            tokio::time::sleep(RETRY_DELAY).await;
             if let Err(error) = self.retry_failed().await {
                 tracing::debug!(%error, "projection retry failed");
             }
@@ -57,59 +58,59 @@ impl Projector {
 
     async fn run_rounds(&self) {
         loop {
-            let mut calm = Calm::default();
-            if !self.is_pressed() {
-                let (busy, quiet) = self.config.project_every;
-                tokio::time::sleep(busy).await;
-                let _ = tokio::time::timeout(quiet, self.bell.notified()).await;
-                calm = Calm(Some(Instant::now() + self.config.project_calmly));
+            let mut pacing = Pacing::default();
+            if !self.has_backlog() {
+                let (delay_min, wait_max) = self.config.project_every;
+                tokio::time::sleep(delay_min).await;
+                let _ = tokio::time::timeout(wait_max, self.bell.notified()).await;
+                pacing = Pacing(Some(Instant::now() + self.config.project_calmly));
             }
-            let ends = self.ends(self.healthy_slots());
+            let ends = self.last_blocks(self.healthy_slots());
             // A failure is recorded on the slots of its round.
-            if self.carry_up_to(ends, calm).await.is_err() {
-                tokio::time::sleep(AGAIN).await;
+            if self.project_up_to(ends, pacing).await.is_err() {
+                tokio::time::sleep(RETRY_DELAY).await;
             }
         }
     }
 
-    fn is_pressed(&self) -> bool {
+    fn has_backlog(&self) -> bool {
         let Config { tail_events_max, tail_bytes_max, node_tail_bytes_max, .. } = self.config;
         let is_full = |slot| {
             let tail = self.reader.slot_tail(slot);
-            tail.events() >= tail_events_max / PRESSED_PART || tail.bytes() >= tail_bytes_max / PRESSED_PART
+            tail.events() >= tail_events_max / BACKLOG_DIVISOR || tail.bytes() >= tail_bytes_max / BACKLOG_DIVISOR
         };
-        // Not what appends have reserved: of that there is nothing to carry yet.
+        // Excludes bytes reserved by appends in flight, which cannot be projected yet.
         let bytes: usize = self.healthy_slots().map(|slot| self.reader.slot_tail(slot).bytes()).sum();
-        bytes >= node_tail_bytes_max / PRESSED_PART / 2 || self.healthy_slots().any(is_full)
+        bytes >= node_tail_bytes_max / BACKLOG_DIVISOR / 2 || self.healthy_slots().any(is_full)
     }
 
-    pub(super) fn is_calm(&self, calm: Calm) -> bool {
-        calm.0.is_some_and(|until| Instant::now() < until) && !self.is_pressed()
+    pub(super) fn should_pace(&self, pacing: Pacing) -> bool {
+        pacing.0.is_some_and(|until| Instant::now() < until) && !self.has_backlog()
     }
 
     pub(super) fn slots(&self) -> impl Iterator<Item = SlotId> {
         (0..self.config.slots).map(SlotId)
     }
 
-    /// Everything that was in the tails before the call is carried when it returns; it does, however much comes meanwhile.
-    /// On a store with a write barrier this writes the rows without waiting for it, and leaves the watermarks.
-    pub async fn carry(&self) -> Result<(), Error> {
-        let ends = self.ends(self.slots());
+    /// Projects everything that was in the tails before the call. Events that arrive meanwhile cannot keep it from returning. On a store
+    /// with a write barrier, it writes the rows without waiting for the barrier and leaves the watermarks unchanged.
+    pub async fn flush(&self) -> Result<(), Error> {
+        let ends = self.last_blocks(self.slots());
         if !ends.is_empty() && self.has_barrier().await? {
-            let batches = self.oldest(&self.due(&ends), usize::MAX);
-            return self.write_rows(&batches, Calm::default()).await;
+            let batches = self.oldest_batches(&self.due_slots(&ends), usize::MAX);
+            return self.write_rows(&batches, Pacing::default()).await;
         }
-        self.carry_up_to(ends, Calm::default()).await
+        self.project_up_to(ends, Pacing::default()).await
     }
 
-    /// The same of this slot: whoever takes it over has little to read. A hand-over cannot wait for a write barrier, so on such a
-    /// store the next owner replays the journal instead.
-    pub async fn carry_slot(&self, slot: SlotId) -> Result<(), Error> {
-        let ends = self.ends([slot]);
+    /// Flushes one slot, so that its next owner has little to replay. A handover cannot wait for a write barrier, so on such a store the
+    /// next owner replays the journal instead.
+    pub async fn flush_slot(&self, slot: SlotId) -> Result<(), Error> {
+        let ends = self.last_blocks([slot]);
         if ends.is_empty() || self.has_barrier().await? {
             return Ok(());
         }
-        self.carry_up_to(ends, Calm::default()).await
+        self.project_up_to(ends, Pacing::default()).await
     }
 
     async fn has_barrier(&self) -> Result<bool, Error> {
@@ -117,29 +118,29 @@ impl Projector {
     }
 
     /// The newest block of each slot that has a tail.
-    fn ends(&self, slots: impl IntoIterator<Item = SlotId>) -> Vec<(SlotId, u64)> {
+    fn last_blocks(&self, slots: impl IntoIterator<Item = SlotId>) -> Vec<(SlotId, u64)> {
         slots.into_iter().filter_map(|slot| Some((slot, self.reader.slot_tail(slot).span()?.1))).collect()
     }
 
-    fn due(&self, ends: &[(SlotId, u64)]) -> Vec<SlotId> {
+    fn due_slots(&self, ends: &[(SlotId, u64)]) -> Vec<SlotId> {
         let is_due = |slot, end| self.reader.slot_tail(slot).span().is_some_and(|(first, _)| first <= end);
         ends.iter().filter(|(slot, end)| is_due(*slot, *end)).map(|(slot, _)| *slot).collect()
     }
 
-    fn oldest(&self, slots: &[SlotId], events: usize) -> Vec<Batch> {
+    fn oldest_batches(&self, slots: &[SlotId], events: usize) -> Vec<Batch> {
         slots.iter().filter_map(|slot| self.reader.slot_tail(*slot).oldest(events).map(|(block, events)| (*slot, block, events))).collect()
     }
 
-    async fn carry_up_to(&self, ends: Vec<(SlotId, u64)>, calm: Calm) -> Result<(), Error> {
+    async fn project_up_to(&self, ends: Vec<(SlotId, u64)>, pacing: Pacing) -> Result<(), Error> {
         loop {
-            let due = self.due(&ends);
+            let due = self.due_slots(&ends);
             if due.is_empty() {
                 return Ok(());
             }
-            let barrier = self.reader.records.write_barrier().await.inspect_err(|error| self.fail(&self.oldest(&due, 1), error))?;
+            let barrier = self.reader.records.write_barrier().await.inspect_err(|error| self.fail(&self.oldest_batches(&due, 1), error))?;
             // A barrier takes seconds, so one has to cover everything.
-            let batches = if barrier.is_some() { self.oldest(&due, usize::MAX) } else { self.chosen(&due) };
-            self.round(&batches, barrier, calm).await?;
+            let batches = if barrier.is_some() { self.oldest_batches(&due, usize::MAX) } else { self.plan_round(&due) };
+            self.run_round(&batches, barrier, pacing).await?;
         }
     }
 
@@ -152,9 +153,9 @@ impl Projector {
             return Ok(());
         }
         let barrier = self.reader.records.write_barrier().await?;
-        let (batches, mut written) = (self.oldest(&due, ROUND_EVENTS), Vec::new());
+        let (batches, mut written) = (self.oldest_batches(&due, ROUND_EVENTS), Vec::new());
         for part in batches.chunks(CONCURRENT_RETRIES) {
-            let writes: Vec<_> = part.chunks(1).map(|batch| self.write_rows(batch, Calm::default())).collect();
+            let writes: Vec<_> = part.chunks(1).map(|batch| self.write_rows(batch, Pacing::default())).collect();
             for (result, batch) in join_all(writes).await.into_iter().zip(part) {
                 match result {
                     Ok(()) => written.push(batch.clone()),
@@ -173,10 +174,10 @@ impl Projector {
         self.slots().filter(move |slot| !self.has_failed(*slot))
     }
 
-    /// A part for those that are due, the quietest first: with little they are done. The rest for the fullest, whose appends
-    /// would be the first to wait.
-    fn chosen(&self, due: &[SlotId]) -> Vec<Batch> {
-        // Whatever stands in a tail counts, or it would never have a turn.
+    /// Selects a round's events. The reserved part goes to the `due` slots, smallest first, because they finish soonest. The rest goes to
+    /// the fullest slots, whose appends would block first.
+    fn plan_round(&self, due: &[SlotId]) -> Vec<Batch> {
+        // A tail with only empty blocks counts as one event, or it would never be selected.
         let sized = |slot| (self.reader.slot_tail(slot).events().max(1), slot);
         let mut quietest: Vec<(usize, SlotId)> = due.iter().copied().map(sized).collect();
         quietest.sort_unstable();
@@ -184,8 +185,8 @@ impl Projector {
             self.slots().filter(|slot| !self.has_failed(*slot) || due.contains(slot)).map(sized).collect();
         fullest.sort_unstable_by_key(|(events, _)| Reverse(*events));
         let mut shares: HashMap<SlotId, usize> = HashMap::new();
-        let kept = share_out(ROUND_DUE_EVENTS, &quietest, &mut shares);
-        share_out(ROUND_EVENTS - ROUND_DUE_EVENTS + kept, &fullest, &mut shares);
+        let unused = allocate(ROUND_DUE_EVENTS, &quietest, &mut shares);
+        allocate(ROUND_EVENTS - ROUND_DUE_EVENTS + unused, &fullest, &mut shares);
         let batch = |(_, slot): (usize, SlotId)| {
             let share = shares.get(&slot).filter(|share| **share > 0)?;
             let (block, events) = self.reader.slot_tail(slot).oldest(*share)?;
@@ -195,12 +196,12 @@ impl Projector {
     }
 }
 
-/// Adds to each slot's share what it has beyond it, in this order, until so many events are given. What is left of them.
-fn share_out(mut left: usize, slots: &[(usize, SlotId)], shares: &mut HashMap<SlotId, usize>) -> usize {
+/// Raises each slot's share towards its event count, in order, until `remaining` events are allocated. Returns the unused number.
+fn allocate(mut remaining: usize, slots: &[(usize, SlotId)], shares: &mut HashMap<SlotId, usize>) -> usize {
     for (events, slot) in slots {
         let share = shares.entry(*slot).or_default();
-        let more = left.min(events.saturating_sub(*share));
-        (*share, left) = (*share + more, left - more);
+        let more = remaining.min(events.saturating_sub(*share));
+        (*share, remaining) = (*share + more, remaining - more);
     }
-    left
+    remaining
 }

@@ -10,18 +10,18 @@ use schema::record::{MentionRow, Table, Watermark};
 use schema::{Event, EventBody, SlotId};
 use store::{Barrier, Error, RecordsExt, Write};
 
-use super::projector::Calm;
+use super::projector::Pacing;
 use super::{Projector, erasure, project};
 use crate::telemetry::metrics::metrics;
 
-/// Events that are made into rows without a pause: a message on its way may wait for this thread.
+/// Events converted to rows between yields, because a message in flight may be waiting for this thread.
 const PART_EVENTS: usize = 32;
-/// Rows that are written at once; and while nobody waits for them, so that no message waits for a burst.
+/// Rows written at once, normally and while pacing. Pacing keeps appends from queueing behind a burst.
 const WRITES_MAX: usize = 2_048;
-const CALM_WRITES_MAX: usize = 64;
-/// After each of those.
-const CALM_REST: Duration = Duration::from_millis(5);
-/// Rows of one store call: what the store lets in between people's messages.
+const PACED_WRITES_MAX: usize = 64;
+/// Pause after each paced write.
+const PACED_WRITE_DELAY: Duration = Duration::from_millis(5);
+/// Rows per store call. The store interleaves calls of this size with appends.
 const ROWS_MAX: usize = 128;
 const CONCURRENT_ERASURES: usize = 16;
 
@@ -30,15 +30,15 @@ pub(super) type Batch = (SlotId, u64, Vec<Arc<Event>>);
 
 impl Projector {
     /// `barrier` must have been taken just before the call.
-    pub(super) async fn round(&self, batches: &[Batch], barrier: Option<Barrier<'_>>, calm: Calm) -> Result<(), Error> {
-        let began = std::time::Instant::now();
-        self.write_rows(batches, calm).await.inspect_err(|error| self.fail(batches, error))?;
+    pub(super) async fn run_round(&self, batches: &[Batch], barrier: Option<Barrier<'_>>, pacing: Pacing) -> Result<(), Error> {
+        let started = std::time::Instant::now();
+        self.write_rows(batches, pacing).await.inspect_err(|error| self.fail(batches, error))?;
         self.commit(batches, barrier).await?;
-        metrics().project_seconds.record(began.elapsed().as_secs_f64());
+        metrics().project_seconds.record(started.elapsed().as_secs_f64());
         Ok(())
     }
 
-    pub(super) async fn write_rows(&self, batches: &[Batch], calm: Calm) -> Result<(), Error> {
+    pub(super) async fn write_rows(&self, batches: &[Batch], pacing: Pacing) -> Result<(), Error> {
         let (mut writes, mut heads, mut since_yield) = (Vec::new(), Vec::new(), 0);
         for (slot, _, events) in batches {
             for part in events.chunks(PART_EVENTS) {
@@ -46,13 +46,13 @@ impl Projector {
                 if self.reader.is_upgraded() {
                     rows.retain(|write| !MentionRow::is_legacy_key(&write.key));
                 }
-                let (of_heads, others): (Vec<Write>, Vec<Write>) = rows.into_iter().partition(|write| write.key.table == Table::RoomHeads);
-                heads.extend(of_heads);
+                let (head_rows, others): (Vec<Write>, Vec<Write>) = rows.into_iter().partition(|write| write.key.table == Table::RoomHeads);
+                heads.extend(head_rows);
                 writes.extend(others);
                 since_yield += part.len();
-                // `is_calm` visits every slot, and a yield polls the I/O driver: neither is done for each small batch.
-                if writes.len() >= WRITES_MAX || writes.len() >= CALM_WRITES_MAX && self.is_calm(calm) {
-                    self.write(std::mem::take(&mut writes), calm).await?;
+                // `should_pace` visits every slot, and a yield polls the I/O driver: neither is done for each small batch.
+                if writes.len() >= WRITES_MAX || writes.len() >= PACED_WRITES_MAX && self.should_pace(pacing) {
+                    self.write(std::mem::take(&mut writes), pacing).await?;
                 } else if since_yield >= PART_EVENTS {
                     tokio::task::yield_now().await;
                 } else {
@@ -61,15 +61,15 @@ impl Projector {
                 since_yield = 0;
             }
         }
-        self.write(writes, calm).await?;
-        // Who finds a room's head finds all other rows of what happened up to it.
-        self.write(heads, calm).await?;
+        self.write(writes, pacing).await?;
+        // Heads are written last, so a reader that finds a head also finds all other rows up to it.
+        self.write(heads, pacing).await?;
         let events = batches.iter().flat_map(|(_, _, events)| events);
         let deletions: Vec<Arc<Event>> = events.filter(|event| matches!(event.body, EventBody::Delete { .. })).cloned().collect();
         for part in deletions.chunks(CONCURRENT_ERASURES) {
             let reads: Vec<_> = part.iter().map(|delete| erasure::rows(&*self.reader.records, delete)).collect();
             let writes = try_join_all(reads).await?.concat();
-            self.write(writes, calm).await?;
+            self.write(writes, pacing).await?;
         }
         Ok(())
     }
@@ -80,7 +80,7 @@ impl Projector {
         let may_trim = barrier.is_none();
         let synced = barrier.unwrap_or_else(|| self.reader.records.sync());
         synced.await.inspect_err(|error| self.fail(batches, error))?;
-        // Side by side: the store makes one group of what the slots ask for.
+        // Concurrent, so that the store can commit the watermarks as one group.
         let raises: Vec<_> = batches.iter().map(|(slot, block, _)| self.raise(*slot, *block, may_trim)).collect();
         join_all(raises).await.into_iter().collect()
     }
@@ -107,15 +107,16 @@ impl Projector {
         batches.iter().for_each(|(slot, ..)| self.record(*slot, &Err(error.clone())));
     }
 
-    /// In many small calls at once: the store takes as many of them in one group as messages leave room for. Calmly one after the other.
-    async fn write(&self, writes: Vec<Write>, calm: Calm) -> Result<(), Error> {
+    /// Writes in many small calls, so that the store can add as many to each group commit as appends leave room for. The calls are
+    /// concurrent, or sequential while pacing.
+    async fn write(&self, writes: Vec<Write>, pacing: Pacing) -> Result<(), Error> {
         let mut writes = writes.into_iter().peekable();
         let mut calls = Vec::new();
         while writes.peek().is_some() {
             let call = self.reader.records.put_many(writes.by_ref().take(ROWS_MAX).collect());
-            if self.is_calm(calm) {
+            if self.should_pace(pacing) {
                 call.await?;
-                tokio::time::sleep(CALM_REST).await;
+                tokio::time::sleep(PACED_WRITE_DELAY).await;
             } else {
                 calls.push(call);
             }

@@ -24,9 +24,9 @@ impl Projector {
             let ready = self.secure_watermarks(served, &mut durable).await;
             let gap = interval / STAGGER_PART / ready.len().max(1) as u32;
             let mut trims = Vec::new();
-            for (turn, Watermark { slot, block }) in (0_u32..).zip(ready) {
+            for (index, Watermark { slot, block }) in (0_u32..).zip(ready) {
                 trims.push(async move {
-                    tokio::time::sleep(gap * turn).await;
+                    tokio::time::sleep(gap * index).await;
                     self.trim(slot, block).await;
                 });
             }
@@ -38,26 +38,26 @@ impl Projector {
     async fn secure_watermarks(&self, slots: Vec<SlotId>, durable: &mut HashMap<SlotId, u64>) -> Vec<Watermark> {
         let current = slots.into_iter().map(|slot| Watermark { slot, block: self.reader.slot_tail(slot).watermark() });
         let (mut ready, risen): (Vec<Watermark>, Vec<Watermark>) =
-            current.filter(|mark| mark.block > 0).partition(|mark| durable.get(&mark.slot) == Some(&mark.block));
+            current.filter(|watermark| watermark.block > 0).partition(|watermark| durable.get(&watermark.slot) == Some(&watermark.block));
         if risen.is_empty() {
             return ready;
         }
         let results = self.rewrite(&risen).await.unwrap_or_else(|error| vec![Err(error); risen.len()]);
-        for (mark, result) in risen.into_iter().zip(results) {
+        for (watermark, result) in risen.into_iter().zip(results) {
             if result.is_ok() {
-                durable.insert(mark.slot, mark.block);
-                ready.push(mark);
+                durable.insert(watermark.slot, watermark.block);
+                ready.push(watermark);
             } else {
-                self.record_trim(mark.slot, &result);
+                self.record_trim(watermark.slot, &result);
             }
         }
         ready
     }
 
     /// A watermark is a plain write too. If a power cut took it after a trim, the next owner would look for dropped blocks.
-    async fn rewrite(&self, marks: &[Watermark]) -> Result<Vec<Result<(), Error>>, Error> {
-        let Some(barrier) = self.reader.records.write_barrier().await? else { return Ok(vec![Ok(()); marks.len()]) };
-        let writes: Vec<_> = marks.iter().map(|mark| self.reader.records.raise(mark, mark.block)).collect();
+    async fn rewrite(&self, watermarks: &[Watermark]) -> Result<Vec<Result<(), Error>>, Error> {
+        let Some(barrier) = self.reader.records.write_barrier().await? else { return Ok(vec![Ok(()); watermarks.len()]) };
+        let writes: Vec<_> = watermarks.iter().map(|watermark| self.reader.records.raise(watermark, watermark.block)).collect();
         let results = join_all(writes).await;
         barrier.await?;
         Ok(results)

@@ -1,5 +1,4 @@
-//! Pure. One append at a time: what goes into it, and what its outcome means; and how much of what was appended is above
-//! the watermark.
+//! Pure. Builds one append at a time, interprets its outcome, and tracks the size of the tail.
 
 use schema::block::Block;
 use schema::limits;
@@ -10,7 +9,7 @@ use super::{Core, Effect, InFlight, Mode, Stop};
 
 impl Core {
     pub(super) fn append_next(&mut self, effects: &mut Vec<Effect>) {
-        let full = self.tail_events >= self.bounds.tail_events_max || self.tail_bytes >= self.bounds.tail_bytes_max;
+        let full = self.tail_events >= self.limits.tail_events_max || self.tail_bytes >= self.limits.tail_bytes_max;
         if self.mode != Mode::Serving || self.in_flight.is_some() || self.open.is_empty() || full {
             return;
         }
@@ -22,16 +21,16 @@ impl Core {
         self.in_flight = Some(InFlight { append, events, bytes });
     }
 
-    pub(super) fn appended(&mut self, answer: Result<Appended, Error>, effects: &mut Vec<Effect>) {
-        let InFlight { append, events, bytes } = self.in_flight.take().expect("an answer belongs to the one append in flight");
-        let mine = Some(append.batch);
-        match answer {
-            // An earlier try of ours landed: look at the batch before the epoch, both may have changed.
-            Ok(Appended::Applied) | Ok(Appended::Moved { .. }) if landed(&answer, mine) => {
+    pub(super) fn on_appended(&mut self, result: Result<Appended, Error>, effects: &mut Vec<Effect>) {
+        let InFlight { append, events, bytes } = self.in_flight.take().expect("a result belongs to the append in flight");
+        let batch = Some(append.batch);
+        match result {
+            // An earlier attempt may have committed before the epoch rose, so the batch ID is checked first.
+            Ok(Appended::Applied) | Ok(Appended::Moved { .. }) if is_committed(&result, batch) => {
                 self.head += 1;
                 self.grow_tail(self.head, events.len(), bytes);
                 effects.push(Effect::Applied { block: self.head, events });
-                if let Ok(Appended::Moved { epoch, .. }) = answer
+                if let Ok(Appended::Moved { epoch, .. }) = result
                     && epoch > self.epoch
                 {
                     return self.stop(Stop::Superseded { epoch }, effects);
@@ -55,7 +54,7 @@ impl Core {
         self.tail_bytes += bytes;
     }
 
-    pub(super) fn projected(&mut self, upto: u64) {
+    pub(super) fn on_projected(&mut self, upto: u64) {
         while let Some((block, events, bytes)) = self.tail.front().copied()
             && block <= upto
         {
@@ -67,15 +66,15 @@ impl Core {
     }
 }
 
-fn landed(answer: &Result<Appended, Error>, mine: Option<Uuid>) -> bool {
-    match answer {
+fn is_committed(result: &Result<Appended, Error>, batch: Option<Uuid>) -> bool {
+    match result {
         Ok(Appended::Applied) => true,
-        Ok(Appended::Moved { last_batch, .. }) => *last_batch == mine,
+        Ok(Appended::Moved { last_batch, .. }) => *last_batch == batch,
         Err(_) => false,
     }
 }
 
-/// An epoch is never used twice and a head is filled once in it, so the pair names the batch.
+/// An epoch is never reused and appends once at each head, so the pair identifies a batch.
 fn batch_id(epoch: u64, head: u64) -> Uuid {
     Uuid::new_v8((u128::from(epoch) << 64 | u128::from(head)).to_be_bytes())
 }

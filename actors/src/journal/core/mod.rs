@@ -1,11 +1,11 @@
-//! Pure. A slot's owner: takes the slot over, joins what its rooms want journaled into blocks, one append in flight, and
-//! says what became of it. It does not know what an event means.
+//! Pure. The state machine of a slot's owner. It takes the slot over, batches the rooms' events into blocks with one append in flight, and
+//! reports the outcomes. It does not interpret events.
 //!
-//! The steps are those of `fence_model.py`'s protocol: fence, read the tail, only then serve; an unknown outcome is
-//! repeated identically; a refusal by another's batch ends this activation and everything unapplied with it.
+//! The owner fences, replays the tail, and only then serves. It repeats an append with an unknown outcome unchanged. A conflict with
+//! another batch ends the activation and discards all unapplied events.
 
 mod append;
-mod take_over;
+mod takeover;
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -16,19 +16,19 @@ use store::{Append, Appended, Error, Fenced};
 
 use super::block::OpenBlock;
 
-/// Blocks read at once in a take-over.
+/// Blocks per read during a takeover.
 pub const READ_BLOCKS: usize = 64;
 
 #[derive(Clone, Copy, Debug)]
-pub struct Bounds {
-    /// Above the watermark: more and appends wait.
+pub struct TailLimits {
+    /// Appends wait while the tail is at either limit.
     pub tail_events_max: usize,
     pub tail_bytes_max: usize,
 }
 
 #[derive(Debug)]
 pub enum Input {
-    /// Take the slot over with this epoch, never used before.
+    /// Takes the slot over with this epoch, which must never have been used before.
     Start {
         epoch: u64,
     },
@@ -38,11 +38,11 @@ pub enum Input {
     /// A room's next events, in their order.
     Submit(Vec<Arc<Event>>),
     Appended(Result<Appended, Error>),
-    /// Everything up to this block is in the projections, durably.
+    /// All blocks up to this one are durably projected.
     Projected {
         block: u64,
     },
-    /// The room's actor is gone: what it has in the open block was never shown and must not be journaled.
+    /// The room's actor has stopped. Its events in the open block were never visible and must not be journalled.
     RoomLost(RoomId),
 }
 
@@ -55,30 +55,30 @@ pub enum Effect {
     ReadTail {
         from: u64,
     },
-    /// `again`: an identical repeat, to be sent after a pause.
+    /// `again` marks an identical retry, which must be sent after a backoff.
     Append {
         append: Append,
         again: bool,
     },
-    /// Repeat the step of the take-over that failed, after a pause.
+    /// Retry this takeover step after a backoff.
     Again(Box<Effect>),
-    /// The slot serves: this is what lies above the watermark.
+    /// The takeover is complete. `tail` holds the blocks above the watermark.
     Serving {
         watermark: u64,
         tail: Vec<(u64, Vec<Arc<Event>>)>,
     },
-    /// Durable: to be shown.
+    /// The events are durable and may be broadcast.
     Applied {
         block: u64,
         events: Vec<Arc<Event>>,
     },
-    /// This activation is over; rooms are dropped with it. Start again with a fresh activation, or not at all.
+    /// The activation has ended, and its rooms must be dropped. Serving again needs a new activation.
     Stopped(Stop),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Stop {
-    /// Somebody appended in our epoch, or we lost count: a fresh activation finds out.
+    /// The journal's head is not the expected one, although no higher epoch exists. A new activation reads it again.
     Moved,
     /// A higher epoch owns the slot.
     Superseded {
@@ -91,7 +91,7 @@ pub enum Stop {
 #[derive(Debug, PartialEq, Eq)]
 enum Mode {
     Idle,
-    /// What is carried, and how far the journal goes: asked for at once.
+    /// The watermark and the journal's head are requested concurrently.
     Fencing {
         watermark: Option<u64>,
         head: Option<u64>,
@@ -103,7 +103,6 @@ enum Mode {
     Stopped,
 }
 
-/// Append under way, with what it holds.
 #[derive(Debug)]
 struct InFlight {
     append: Append,
@@ -114,17 +113,17 @@ struct InFlight {
 #[derive(Debug)]
 pub struct Core {
     slot: SlotId,
-    bounds: Bounds,
+    limits: TailLimits,
     mode: Mode,
     epoch: u64,
-    /// Invariant: blocks that are known to be in the journal; the next is `head + 1`.
+    /// Invariant: blocks up to `head` are known to be in the journal.
     head: u64,
     watermark: u64,
     open: OpenBlock,
     in_flight: Option<InFlight>,
     replayed: Vec<(u64, Vec<Arc<Event>>)>,
-    /// A block was missing once, and the watermark was read again for it.
-    looked_again: bool,
+    /// Whether a missing block has already restarted this takeover once.
+    has_refenced: bool,
     /// (block, events, bytes) above the watermark.
     tail: VecDeque<(u64, usize, usize)>,
     tail_events: usize,
@@ -132,10 +131,10 @@ pub struct Core {
 }
 
 impl Core {
-    pub fn new(slot: SlotId, bounds: Bounds) -> Self {
+    pub fn new(slot: SlotId, limits: TailLimits) -> Self {
         Self {
             slot,
-            bounds,
+            limits,
             mode: Mode::Idle,
             epoch: 0,
             head: 0,
@@ -143,7 +142,7 @@ impl Core {
             open: OpenBlock::default(),
             in_flight: None,
             replayed: Vec::new(),
-            looked_again: false,
+            has_refenced: false,
             tail: VecDeque::new(),
             tail_events: 0,
             tail_bytes: 0,
@@ -159,15 +158,14 @@ impl Core {
     pub fn tail_events(&self) -> usize {
         self.tail_events
     }
-    /// Bytes that the append under way adds to what is above the watermark.
+    /// Returns the bytes that the append in flight will add to the tail.
     pub fn in_flight_bytes(&self) -> usize {
         self.in_flight.as_ref().map_or(0, |f| f.bytes)
     }
-    /// The events of the append under way.
     pub fn in_flight(&self) -> &[Arc<Event>] {
         self.in_flight.as_ref().map_or(&[], |f| &f.events)
     }
-    /// Whether this room has events in the append under way: it may not wake before their outcome is known.
+    /// Returns whether the room has events in flight. It must not be activated until their outcome is known.
     pub fn is_in_flight(&self, room: RoomId) -> bool {
         self.in_flight.as_ref().is_some_and(|f| f.events.iter().any(|e| e.room == room))
     }
@@ -182,21 +180,21 @@ impl Core {
                 self.epoch = epoch;
                 self.fence(effects);
             }
-            Input::WatermarkRead(answer) => self.watermark_read(answer, effects),
-            Input::Fenced(answer) => self.fenced(answer, effects),
-            Input::TailRead(answer) => self.tail_read(answer, effects),
+            Input::WatermarkRead(result) => self.on_watermark_read(result, effects),
+            Input::Fenced(result) => self.on_fenced(result, effects),
+            Input::TailRead(result) => self.on_tail_read(result, effects),
             Input::Submit(events) => {
                 for event in events {
                     self.open.push(event);
                 }
                 self.append_next(effects);
             }
-            Input::Appended(answer) => self.appended(answer, effects),
+            Input::Appended(result) => self.on_appended(result, effects),
             Input::Projected { block } => {
-                self.projected(block);
+                self.on_projected(block);
                 self.append_next(effects);
             }
-            Input::RoomLost(room) => self.open.forget(room),
+            Input::RoomLost(room) => self.open.remove_room(room),
         }
     }
 

@@ -1,4 +1,4 @@
-//! The root of a node's actors: spawns the slots and puts a fresh one in the place of a broken one. Decides nothing else.
+//! The root supervisor of a node's actors: spawns the slot actors and replaces any that fail.
 
 #[cfg(test)]
 mod tests;
@@ -53,14 +53,15 @@ impl Actor for Supervisor {
 }
 
 impl State {
-    /// Its rooms and sessions went with it; what waits for them is answered by being dropped, and they wake with the new one.
+    /// The slot's rooms and sessions stopped with it. Dropping their queued requests responds to them, and the new slot activates them on
+    /// demand.
     async fn replace(&mut self, myself: &ActorRef<()>, cell: &ActorCell) -> Result<(), ActorProcessingErr> {
         let Some(slot) = self.slots.remove(&cell.get_id()) else { return Ok(()) };
         let actor = Actor::spawn_linked(None, SlotActor, (self.services.slot_context.clone(), slot), myself.get_cell()).await?.0;
         self.slots.insert(actor.get_id(), slot);
         self.services.router.slots.write()[usize::from(slot.0)] = actor;
-        self.services.rooms.directory.forget(|room| self.services.reader.slot(*room) == slot);
-        self.services.sessions.directory.forget(|user| self.services.router.session_slot(*user) == slot);
+        self.services.rooms.directory.remove_where(|room| self.services.reader.slot(*room) == slot);
+        self.services.sessions.directory.remove_where(|user| self.services.router.session_slot(*user) == slot);
         Ok(())
     }
 }

@@ -1,10 +1,10 @@
-//! What happens when an actor breaks: tests alone, since they have to break one from inside.
+//! Recovery from actor failures. These are unit tests because they make actors fail from the inside.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use cluster::NodeId;
-use schema::client::{Act, Order};
+use schema::client::{RequestHeader, RoomCommand};
 use schema::server::Refusal;
 use schema::{Cmid, ConnectionId, ErrorCode, RoomId, RoomKind, RoomSettings, ServerEvent, SlotId, UserId, rest};
 use store::Appended;
@@ -13,7 +13,7 @@ use store::sim::{Fault, SimStore};
 use tokio::sync::oneshot;
 use uuid::Uuid;
 
-use crate::delivery::outlet::{Down, Outlet};
+use crate::delivery::worker_queue::{WorkerCommand, WorkerQueue};
 use crate::journal::SlotMessage;
 use crate::journal::core::Input;
 use crate::room::RoomMessage;
@@ -23,139 +23,139 @@ async fn node(store: &SimStore) -> Node {
     node_with(store, Vec::new()).await
 }
 
-async fn node_with(store: &SimStore, outlets: Vec<Outlet>) -> Node {
+async fn node_with(store: &SimStore, worker_queues: Vec<WorkerQueue>) -> Node {
     let config = Config { slots: 2, ..Config::default() };
-    Node::start(config, Arc::new(store.clone()), Arc::new(store.clone()), outlets).await.unwrap()
+    Node::start(config, Arc::new(store.clone()), Arc::new(store.clone()), worker_queues).await.unwrap()
 }
 
-fn ask(node: &Node, order: Order, act: Act) -> oneshot::Receiver<Result<rest::Landed, Refusal>> {
-    let (answer, answered) = oneshot::channel();
-    node.command(Command { user: UserId::default(), order, act, reply: Reply::Once(answer) });
-    answered
+fn submit(node: &Node, order: RequestHeader, act: RoomCommand) -> oneshot::Receiver<Result<rest::Committed, Refusal>> {
+    let (sender, receiver) = oneshot::channel();
+    node.command(Command { user: UserId::default(), order, act, reply: Reply::Once(sender) });
+    receiver
 }
 
-/// An event that is there already is applied once more: the room's own assertion fails.
+/// Returns a closure that fails an assertion in the room by applying an event twice.
 async fn break_room(node: &Node, room: RoomId) -> impl Fn() {
     let first = Arc::new(node.export(room, 0, 1).await.unwrap().events.remove(0));
     let services = node.services.clone();
-    move || services.rooms.tell_room(room, RoomMessage::Applied(vec![first.clone()]))
+    move || services.rooms.send_to_room(room, RoomMessage::Applied(vec![first.clone()]))
 }
 
-async fn act(node: &Node, order: Order, act: Act) -> Result<rest::Landed, ErrorCode> {
+async fn execute(node: &Node, order: RequestHeader, execute: RoomCommand) -> Result<rest::Committed, ErrorCode> {
     loop {
-        match ask(node, order, act.clone()).await.unwrap() {
-            Ok(landed) => return Ok(landed),
+        match submit(node, order, execute.clone()).await.unwrap() {
+            Ok(committed) => return Ok(committed),
             Err(refusal) if refusal.code.is_temporary() => tokio::task::yield_now().await,
             Err(refusal) => return Err(refusal.code),
         }
     }
 }
 
-fn order(room: RoomId, after: u64) -> Order {
-    Order { id: 0, room, cmid: Cmid(Uuid::now_v7()), after, prev: None }
+fn header(room: RoomId, after: u64) -> RequestHeader {
+    RequestHeader { id: 0, room, cmid: Cmid(Uuid::now_v7()), after, prev: None }
 }
 
-fn post(text: &str) -> Act {
-    Act::Post { text: text.into(), reply: None, origin: None }
+fn post(text: &str) -> RoomCommand {
+    RoomCommand::Post { text: text.into(), reply: None, origin: None }
 }
 
-async fn group(node: &Node) -> RoomId {
+async fn create_group(node: &Node) -> RoomId {
     let room = RoomId(Uuid::now_v7());
-    let create = Act::Create { kind: RoomKind::Group, settings: RoomSettings::default(), members: Vec::new() };
-    act(node, order(room, 0), create).await.unwrap();
+    let create = RoomCommand::Create { kind: RoomKind::Group, settings: RoomSettings::default(), members: Vec::new() };
+    execute(node, header(room, 0), create).await.unwrap();
     room
 }
 
 #[tokio::test]
-async fn a_room_that_breaks_is_made_anew_and_asks_for_patience_only() {
+async fn failed_room_restarts_and_returns_only_temporary_errors() {
     let node = node(&SimStore::default()).await;
-    let room = group(&node).await;
+    let room = create_group(&node).await;
     let break_room = break_room(&node, room).await;
     for n in 1..=10 {
         break_room();
-        assert_eq!(act(&node, order(room, n), post(&n.to_string())).await.unwrap().seq, n + 1);
+        assert_eq!(execute(&node, header(room, n), post(&n.to_string())).await.unwrap().seq, n + 1);
     }
     assert_eq!(node.head(room).await.unwrap(), 11);
 }
 
 #[tokio::test]
-async fn a_session_that_breaks_is_made_anew() {
+async fn failed_session_restarts_on_the_next_request() {
     let node = node(&SimStore::default()).await;
-    let room = group(&node).await;
+    let room = create_group(&node).await;
     node.rooms(UserId::default()).await.unwrap();
-    node.services.sessions.directory.for_each_awake(|_, session| session.kill());
-    // Whoever asked the broken one is told to ask again.
+    node.services.sessions.directory.for_each_active(|_, session| session.kill());
+    // Requests to the failed session get a temporary error.
     while node.rooms(UserId::default()).await.is_err() {}
     assert_eq!(node.rooms(UserId::default()).await.unwrap()[0].room, room);
 }
 
 #[tokio::test]
-async fn a_slot_that_breaks_is_made_anew_with_its_rooms() {
+async fn failed_slot_restarts_with_its_rooms() {
     let node = node(&SimStore::default()).await;
-    let room = group(&node).await;
+    let room = create_group(&node).await;
     let slot = node.services.reader.slot(room);
-    // An answer that nobody waits for: the slot's own assertion fails.
+    // An unexpected append result fails an assertion in the slot.
     let input = Box::new(Input::Appended(Ok(Appended::Applied)));
     node.services.router.slot(slot).cast(SlotMessage::Step { activation: 1, input }).unwrap();
-    assert_eq!(act(&node, order(room, 1), post("still here")).await.unwrap().seq, 2);
+    assert_eq!(execute(&node, header(room, 1), post("still here")).await.unwrap().seq, 2);
 }
 
 #[tokio::test]
-async fn a_slot_that_began_anew_meanwhile_keeps_its_rooms_when_the_pause_after_its_last_stop_is_over() {
+async fn stale_restart_timer_does_not_drop_a_restarted_slots_rooms() {
     let node = node(&SimStore::default()).await;
-    let room = group(&node).await;
+    let room = create_group(&node).await;
     node.services.router.slot(node.services.reader.slot(room)).cast(SlotMessage::Restart { activation: 0 }).unwrap();
-    assert_eq!(act(&node, order(room, 1), post("answered")).await.unwrap().seq, 2);
+    assert_eq!(execute(&node, header(room, 1), post("answered")).await.unwrap().seq, 2);
 }
 
 #[tokio::test]
-async fn a_slot_that_went_elsewhere_while_it_was_taken_over_is_waited_for_by_nobody() {
+async fn waiters_are_released_when_a_slot_moves_during_takeover() {
     let store = SimStore::default();
     let node = node(&store).await;
-    let (slot, waits) = (SlotId(0), || {
-        let (answer, answered) = oneshot::channel();
-        node.services.router.slot(SlotId(0)).cast(SlotMessage::WhenServing(answer)).unwrap();
-        answered
+    let (slot, wait_until_serving) = (SlotId(0), || {
+        let (sender, receiver) = oneshot::channel();
+        node.services.router.slot(SlotId(0)).cast(SlotMessage::WhenServing(sender)).unwrap();
+        receiver
     });
     store.stall_reads(true);
     node.services.router.slot(slot).cast(SlotMessage::Restart { activation: 1 }).unwrap();
     while node.services.slot_context.activations[0].load(Ordering::Relaxed) < 2 {
         tokio::task::yield_now().await;
     }
-    let mut waited = waits();
+    let mut first_wait = wait_until_serving();
     let mut table = (*node.services.ring.table()).clone();
     (table.version, table.slots[0].owner) = (table.version + 1, NodeId(2));
     assert!(node.services.ring.update(table));
-    // The slot hears of the table by its own next step, before anybody tells it.
+    // The slot notices the new table in its next step, before it is notified.
     node.services.router.slot(slot).cast(SlotMessage::Restart { activation: 2 }).unwrap();
-    assert_eq!(waits().await, Ok(Ok(())));
-    assert_eq!(waited.try_recv(), Err(oneshot::error::TryRecvError::Closed));
+    assert_eq!(wait_until_serving().await, Ok(Ok(())));
+    assert_eq!(first_wait.try_recv(), Err(oneshot::error::TryRecvError::Closed));
 }
 
 #[tokio::test]
-async fn what_a_room_had_sent_before_its_failure_was_heard_is_not_journaled() {
+async fn events_submitted_by_a_failed_room_are_not_journaled() {
     let node = node(&SimStore::default()).await;
-    let room = group(&node).await;
+    let room = create_group(&node).await;
     let break_room = break_room(&node, room).await;
-    // Both are in its mailbox before it runs: the slot hears of the failure before it reads what the room had sent.
-    let lost = ask(&node, order(room, 1), post("of a room that is gone"));
+    // Both messages are queued before the room runs, so the slot handles the failure before the room's submission.
+    let lost = submit(&node, header(room, 1), post("of a room that is gone"));
     break_room();
     assert!(lost.await.unwrap().unwrap_err().code.is_temporary());
-    assert_eq!(act(&node, order(room, 1), post("next")).await.unwrap().seq, 2);
+    assert_eq!(execute(&node, header(room, 1), post("next")).await.unwrap().seq, 2);
     assert_eq!(node.head(room).await.unwrap(), 2);
 }
 
 #[tokio::test]
-async fn what_landed_of_a_room_that_failed_before_it_showed_it_is_shown() {
-    let (store, outlet) = (SimStore::default(), Outlet::new(0, 1 << 20, || {}));
-    let node = node_with(&store, vec![outlet.clone()]).await;
-    let room = group(&node).await;
+async fn committed_event_is_broadcast_although_its_room_failed() {
+    let (store, worker_queue) = (SimStore::default(), WorkerQueue::new(0, 1 << 20, || {}));
+    let node = node_with(&store, vec![worker_queue.clone()]).await;
+    let room = create_group(&node).await;
     let break_room = break_room(&node, room).await;
     let connection = ConnectionId { lot: 0, generation: 0, index: 1 };
     let joined = node.services.subscribers.join(&node.services.reader, (UserId::default(), 0), room, connection);
     assert!(joined.await.unwrap().is_some());
     store.set_faults(|op| if matches!(op, Op::Append(_)) { Fault::Slow } else { Fault::None });
-    let unanswered = ask(&node, order(room, 1), post("landed"));
+    let unanswered = submit(&node, header(room, 1), post("landed"));
     let ticket = loop {
         let append = store.held().into_iter().find(|(_, op)| matches!(op, Op::Append(_)));
         match append {
@@ -164,22 +164,22 @@ async fn what_landed_of_a_room_that_failed_before_it_showed_it_is_shown() {
         }
     };
     store.set_faults(|_| Fault::None);
-    // It lands, and the slot says so to the room, whose mailbox holds its end already.
+    // The append commits, but the slot's notification is queued behind the message that fails the room.
     store.with(|core| core.release(ticket));
     let input = Box::new(Input::Appended(Ok(Appended::Applied)));
     node.services.router.slot(node.services.reader.slot(room)).cast(SlotMessage::Step { activation: 1, input }).unwrap();
     break_room();
     assert!(unanswered.await.unwrap().unwrap_err().code.is_temporary());
-    assert_eq!(act(&node, order(room, 2), post("next")).await.unwrap().seq, 3);
-    assert_eq!(shown(&outlet), [2, 3]);
+    assert_eq!(execute(&node, header(room, 2), post("next")).await.unwrap().seq, 3);
+    assert_eq!(broadcast_seqs(&worker_queue), [2, 3]);
 }
 
-/// The seqs that the lot was shown, in order.
-fn shown(outlet: &Outlet) -> Vec<u64> {
-    let mut told = Vec::new();
-    outlet.take(&mut told);
-    let events = told.into_iter().filter_map(|down| match down {
-        Down::Batch { events, .. } => Some(events),
+/// The seqs that were broadcast to the I/O worker, in order.
+fn broadcast_seqs(worker_queue: &WorkerQueue) -> Vec<u64> {
+    let mut commands = Vec::new();
+    worker_queue.take(&mut commands);
+    let events = commands.into_iter().filter_map(|command| match command {
+        WorkerCommand::Batch { events, .. } => Some(events),
         _ => None,
     });
     let seq = |event: &ServerEvent| if let ServerEvent::Event(event) = event { Some(event.seq) } else { None };

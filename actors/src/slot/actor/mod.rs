@@ -1,9 +1,9 @@
-//! The shell of a slot: carries the core's effects to the journal and the rooms, and brings the outcomes back.
-//! It supervises the rooms and sessions of its slot.
+//! The slot actor. It executes the core's effects against the journal and the rooms, and feeds the results back. It also supervises the
+//! slot's rooms and sessions.
 
 mod append;
 mod rooms;
-mod take_over;
+mod takeover;
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -15,12 +15,12 @@ use schema::{ErrorCode, RoomId, SlotId, UserId};
 use tokio::sync::{oneshot, watch};
 
 pub use crate::journal::SlotMessage;
-use crate::journal::above::Reserved;
-use crate::journal::core::{Bounds, Core, Effect, Input};
+use crate::journal::budget::Reservation;
+use crate::journal::core::{Core, Effect, Input, TailLimits};
 use crate::slot::SlotContext;
 
-/// Wait before an identical repeat; grows with each to the last.
-const PAUSES_MS: [u64; 5] = [20, 50, 100, 250, 1_000];
+/// Delays before successive retries. The last one repeats.
+const BACKOFF_MS: [u64; 5] = [20, 50, 100, 250, 1_000];
 
 pub struct SlotActor;
 
@@ -29,24 +29,24 @@ pub struct State {
     slot: SlotId,
     core: Core,
     activation: u16,
-    /// By which this activation has it; `None`: it is somebody else's.
+    /// The grant of this activation. `None` if another node owns the slot.
     grant: Option<u64>,
-    /// Whoever had it before this node, until they were asked what they know of it.
-    before: Option<NodeId>,
-    repeats: usize,
-    /// Of the append whose outcome is being worked off.
-    reserved: Option<Reserved>,
+    /// Set until the handover state has been requested from that node.
+    previous_owner: Option<NodeId>,
+    retries: usize,
+    /// Held while the result of an append is processed.
+    reservation: Option<Reservation>,
     rooms: HashMap<RoomId, ActorCell>,
     rooms_by_actor: HashMap<ActorId, RoomId>,
     sessions_by_actor: HashMap<ActorId, UserId>,
-    /// Ends with the last session that is sent away.
-    leaving: Arc<watch::Sender<()>>,
-    /// The same of those who were sent away last.
-    left: watch::Receiver<()>,
-    /// Rooms to wake as soon as the slot serves and none of their events is in flight.
-    wanted: HashSet<RoomId>,
-    serving_waits: Vec<oneshot::Sender<Result<(), String>>>,
-    /// Why the last activation ended, while the next one does not serve.
+    /// Cloned into each session that is told to stop. The channel closes when the last of them has stopped.
+    sessions_stopping: Arc<watch::Sender<()>>,
+    /// The receiver for the sessions that were last told to stop.
+    sessions_stopped: watch::Receiver<()>,
+    /// Rooms to activate once the slot is served and none of their events is in flight.
+    pending_rooms: HashSet<RoomId>,
+    serving_waiters: Vec<oneshot::Sender<Result<(), String>>>,
+    /// The error for requests between the end of an activation and the next one serving.
     refusal: ErrorCode,
 }
 
@@ -56,24 +56,24 @@ impl Actor for SlotActor {
     type Arguments = (Arc<SlotContext>, SlotId);
 
     async fn pre_start(&self, myself: ActorRef<SlotMessage>, (ctx, slot): Self::Arguments) -> Result<State, ActorProcessingErr> {
-        let bounds = Bounds { tail_events_max: ctx.config.tail_events_max, tail_bytes_max: ctx.config.tail_bytes_max };
+        let limits = TailLimits { tail_events_max: ctx.config.tail_events_max, tail_bytes_max: ctx.config.tail_bytes_max };
         let _ = myself.cast(SlotMessage::Restart { activation: 0 });
         Ok(State {
-            core: Core::new(slot, bounds),
+            core: Core::new(slot, limits),
             ctx,
             slot,
             activation: 0,
             grant: None,
-            before: None,
-            repeats: 0,
-            reserved: None,
+            previous_owner: None,
+            retries: 0,
+            reservation: None,
             rooms: HashMap::new(),
             rooms_by_actor: HashMap::new(),
             sessions_by_actor: HashMap::new(),
-            leaving: Arc::default(),
-            left: watch::channel(()).1,
-            wanted: HashSet::new(),
-            serving_waits: Vec::new(),
+            sessions_stopping: Arc::default(),
+            sessions_stopped: watch::channel(()).1,
+            pending_rooms: HashSet::new(),
+            serving_waiters: Vec::new(),
             refusal: ErrorCode::Unavailable,
         })
     }
@@ -82,38 +82,38 @@ impl Actor for SlotActor {
     async fn handle(&self, myself: ActorRef<SlotMessage>, message: SlotMessage, state: &mut State) -> Result<(), ActorProcessingErr> {
         match message {
             SlotMessage::Step { activation, input } if activation == state.activation => state.step(&myself, *input).await,
-            SlotMessage::Submit { activation, from, room, events } if activation == state.activation && state.is_awake(room, from) => {
+            SlotMessage::Submit { activation, from, room, events } if activation == state.activation && state.is_active(room, from) => {
                 state.step(&myself, Input::Submit(events)).await;
             }
             SlotMessage::Appended { activation, answer, reserved } if activation == state.activation => {
-                state.reserved = Some(reserved);
+                state.reservation = Some(reserved);
                 state.step(&myself, Input::Appended(answer)).await;
-                // Repeated, it has it again; landed, the tail counts it.
-                state.reserved = None;
+                // A retry has taken the reservation over. After a commit, the tail counts the bytes instead.
+                state.reservation = None;
             }
-            // From before the last restart, or of an actor that failed: nobody waits for it.
+            // Stale: from an earlier activation or a failed room actor.
             SlotMessage::Step { .. } | SlotMessage::Appended { .. } | SlotMessage::Submit { .. } => {}
-            // No telling when it can be written again: better said at once than kept waiting.
+            // The store may stay read-only for long, so requests are rejected instead of queued.
             SlotMessage::WakeRoom(room) if !state.core.is_serving() && state.refusal == ErrorCode::ReadOnly => state.refuse(room),
-            // Told before it was known that somebody else has the slot.
-            SlotMessage::WakeRoom(room) if state.grant.is_none() => state.ctx.rooms.give_back(room),
+            // The request was routed here before the slot moved.
+            SlotMessage::WakeRoom(room) if state.grant.is_none() => state.ctx.rooms.reroute_queued(room),
             SlotMessage::WakeRoom(room) => {
-                state.wanted.insert(room);
-                state.wake_wanted(&myself).await;
+                state.pending_rooms.insert(room);
+                state.activate_pending_rooms(&myself).await;
             }
-            SlotMessage::WakeSession(user) if state.grant.is_none() => drop(state.ctx.sessions.directory.lost(user)),
-            SlotMessage::WakeSession(user) => Box::pin(state.wake_session(&myself, user)).await,
+            SlotMessage::WakeSession(user) if state.grant.is_none() => drop(state.ctx.sessions.directory.remove(user)),
+            SlotMessage::WakeSession(user) => Box::pin(state.activate_session(&myself, user)).await,
             SlotMessage::Projected(block) => state.step(&myself, Input::Projected { block }).await,
             SlotMessage::Restart { activation } if activation == state.activation => Box::pin(state.restart(&myself)).await,
             SlotMessage::Restart { .. } => {}
-            SlotMessage::Placed { before } => Box::pin(state.placed(&myself, before)).await,
-            // Somebody else serves it by now.
+            SlotMessage::Placed { before } => Box::pin(state.on_table_change(&myself, before)).await,
+            // Another node owns the slot now.
             SlotMessage::WhenServing(answer) if state.grant.is_none() => drop(answer.send(Ok(()))),
             SlotMessage::WhenServing(answer) if state.core.is_serving() => drop(answer.send(Ok(()))),
-            SlotMessage::WhenServing(answer) => state.serving_waits.push(answer),
-            // Whoever asks knows the newer table, and this node will before long.
-            SlotMessage::WhenLeft { grant, answer } if state.grant == Some(grant) => drop(answer.send(state.leaving.subscribe())),
-            SlotMessage::WhenLeft { answer, .. } => drop(answer.send(state.left.clone())),
+            SlotMessage::WhenServing(answer) => state.serving_waiters.push(answer),
+            // The caller has a newer table, which this node will receive soon.
+            SlotMessage::WhenLeft { grant, answer } if state.grant == Some(grant) => drop(answer.send(state.sessions_stopping.subscribe())),
+            SlotMessage::WhenLeft { answer, .. } => drop(answer.send(state.sessions_stopped.clone())),
         }
         Ok(())
     }
@@ -127,10 +127,10 @@ impl Actor for SlotActor {
         match event {
             SupervisionEvent::ActorFailed(cell, why) => {
                 tracing::error!(slot = state.slot.0, %why, "room or session actor failed; it restarts on the next request");
-                state.show_missed(cell.get_id()).await;
-                state.gone(&myself, &cell).await;
+                state.catch_up_after_failure(cell.get_id()).await;
+                state.on_child_stopped(&myself, &cell).await;
             }
-            SupervisionEvent::ActorTerminated(cell, _, _) => state.gone(&myself, &cell).await,
+            SupervisionEvent::ActorTerminated(cell, _, _) => state.on_child_stopped(&myself, &cell).await,
             _ => {}
         }
         Ok(())
@@ -142,43 +142,43 @@ impl State {
         let mut effects = Vec::new();
         self.core.handle(input, &mut effects);
         for effect in effects {
-            self.carry_out(myself, effect).await;
+            self.execute(myself, effect).await;
         }
     }
 
-    async fn carry_out(&mut self, myself: &ActorRef<SlotMessage>, effect: Effect) {
+    async fn execute(&mut self, myself: &ActorRef<SlotMessage>, effect: Effect) {
         match effect {
-            Effect::ReadWatermark | Effect::Fence { .. } | Effect::ReadTail { .. } => self.take_over_step(myself, effect, 0),
+            Effect::ReadWatermark | Effect::Fence { .. } | Effect::ReadTail { .. } => self.run_takeover_step(myself, effect, 0),
             Effect::Again(step) => {
-                let pause = self.pause_ms();
-                self.take_over_step(myself, *step, pause);
+                let delay_ms = self.next_backoff_ms();
+                self.run_takeover_step(myself, *step, delay_ms);
             }
             Effect::Append { append, again } => {
-                let pause = if again { self.pause_ms() } else { 0 };
-                let reserved = self.reserved.take_if(|_| again);
-                self.append(myself, append, reserved, pause);
+                let delay_ms = if again { self.next_backoff_ms() } else { 0 };
+                let reservation = self.reservation.take_if(|_| again);
+                self.append(myself, append, reservation, delay_ms);
             }
             Effect::Serving { watermark, tail } => {
-                Box::pin(self.serving(watermark, tail)).await;
-                self.wake_wanted(myself).await;
+                Box::pin(self.on_serving(watermark, tail)).await;
+                self.activate_pending_rooms(myself).await;
             }
             Effect::Applied { block, events } => {
-                self.repeats = 0;
-                self.applied(block, events);
-                self.wake_wanted(myself).await;
+                self.retries = 0;
+                self.on_applied(block, events);
+                self.activate_pending_rooms(myself).await;
             }
-            Effect::Stopped(stop) => self.stopped(myself, stop),
+            Effect::Stopped(stop) => self.on_stopped(myself, stop),
         }
     }
 
-    fn pause_ms(&mut self) -> u64 {
-        let pause = PAUSES_MS[self.repeats.min(PAUSES_MS.len() - 1)];
-        self.repeats += 1;
-        pause
+    fn next_backoff_ms(&mut self) -> u64 {
+        let delay_ms = BACKOFF_MS[self.retries.min(BACKOFF_MS.len() - 1)];
+        self.retries += 1;
+        delay_ms
     }
 }
 
-async fn pause(ms: u64) {
+async fn sleep_ms(ms: u64) {
     if ms > 0 {
         tokio::time::sleep(Duration::from_millis(ms)).await;
     }

@@ -1,9 +1,11 @@
-//! Where a message was, and when. A share of all messages is followed, by a number that their ids carry, so that every node picks the
-//! same ones and nothing about it has to be said; and all of a room or a person that an operator names, which goes along with them.
+//! Message tracing: records when a message reaches each step.
 //!
-//! What is not followed costs a comparison where it passes. `joined.rs` puts together what several nodes noted.
+//! Sampling is derived from the message's ID, so all nodes select the same messages without coordination. An operator can also force
+//! tracing for a room or user; that flag travels with each message.
+//!
+//! An untraced message costs one comparison per step. `merge.rs` combines the traces of several nodes.
 
-mod joined;
+mod merge;
 mod traces;
 
 use std::sync::Arc;
@@ -11,20 +13,20 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use parking_lot::Mutex;
-use schema::client::Order;
-use schema::peer::trace::{Followed, Noted, Parent, Step, Trace, Which, Whose};
+use schema::client::RequestHeader;
+use schema::peer::trace::{Parent, Step, Trace, TraceQuery, TraceStep, TraceTarget, TracedMessage};
 use schema::{Cmid, Event, RoomId, UserId};
 
-pub use joined::{Journey, Leg, join};
+pub use merge::{MergedStep, MergedTrace, merge};
 pub use traces::{Subject, Traces};
 
 use crate::telemetry::metrics::metrics;
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Config {
-    /// The share of messages that is followed, 0 to 1.
+    /// The fraction of messages that is sampled, from 0 to 1.
     pub ratio: f64,
-    /// So many are remembered; over it the oldest go.
+    /// Maximum stored traces. The oldest are evicted first.
     pub messages_max: usize,
 }
 
@@ -36,28 +38,28 @@ impl Default for Config {
 
 #[derive(Debug)]
 pub struct Tracer {
-    /// Ids whose number is below are followed.
-    below: u64,
-    /// Whether some are followed besides.
-    chooses: AtomicBool,
+    /// A message is sampled if the hash of its ID is below this.
+    threshold: u64,
+    /// Whether any tracing is forced in addition to the sample.
+    has_forced: AtomicBool,
     traces: Mutex<Traces>,
 }
 
-/// Behind a batch for a lot: it says when those were written, to whom.
+/// Accompanies a batch to an I/O worker, which uses it to record when the batch was written and to whom.
 #[derive(Clone, Debug)]
-pub struct Writing {
+pub struct WriteTrace {
     tracer: Arc<Tracer>,
     cmids: Arc<[Cmid]>,
 }
 
-/// So many of those who got it are named.
-pub const USERS_NAMED: usize = 32;
+/// Maximum recipients listed in one write step.
+pub const TRACED_USERS_MAX: usize = 32;
 
-impl Writing {
-    /// `users`: of the first connections.
-    pub fn written(&self, lot: u16, connections: u32, waiting: u32, users: Vec<UserId>) {
+impl WriteTrace {
+    /// `users` are the users of the first connections.
+    pub fn record_write(&self, worker: u16, connections: u32, waiting: u32, users: Vec<UserId>) {
         for cmid in &*self.cmids {
-            self.tracer.note(*cmid, Step::Written { lot, connections, waiting, users: users.clone() });
+            self.tracer.record_step(*cmid, Step::Written { lot: worker, connections, waiting, users: users.clone() });
         }
     }
 }
@@ -70,111 +72,112 @@ impl Default for Tracer {
 
 impl Tracer {
     pub fn new(config: Config) -> Self {
-        let below = (config.ratio.clamp(0.0, 1.0) * u64::MAX as f64) as u64;
-        Self { below, chooses: AtomicBool::new(false), traces: Mutex::new(Traces::new(config.messages_max)) }
+        let threshold = (config.ratio.clamp(0.0, 1.0) * u64::MAX as f64) as u64;
+        Self { threshold, has_forced: AtomicBool::new(false), traces: Mutex::new(Traces::new(config.messages_max)) }
     }
 
-    /// By a hash, since clients may count where a UUID has chance (multiplicative hashing: Knuth, The Art of Computer Programming 3, 6.4).
+    /// Hashes the ID, because clients may use a counter in a UUID's random bits (multiplicative hashing: Knuth, The Art of Computer
+    /// Programming 3, 6.4).
     fn is_in_sample(&self, cmid: Cmid) -> bool {
         const GOLDEN: u64 = 0x9e37_79b9_7f4a_7c15;
         let (high, low) = cmid.0.as_u64_pair();
-        (high ^ low).wrapping_mul(GOLDEN) < self.below
+        (high ^ low).wrapping_mul(GOLDEN) < self.threshold
     }
-    fn is_followed(&self, cmid: Cmid) -> bool {
-        self.is_in_sample(cmid) || (self.chooses.load(Ordering::Relaxed) && self.traces.lock().is_chosen(cmid))
+    fn is_traced(&self, cmid: Cmid) -> bool {
+        self.is_in_sample(cmid) || (self.has_forced.load(Ordering::Relaxed) && self.traces.lock().is_forced(cmid))
     }
-    fn act<T>(&self, act: impl FnOnce(&mut Traces) -> T) -> T {
+    fn update<T>(&self, update: impl FnOnce(&mut Traces) -> T) -> T {
         let mut traces = self.traces.lock();
-        let done = act(&mut traces);
-        self.chooses.store(traces.has_chosen(), Ordering::Relaxed);
-        metrics().traces_kept.set(traces.kept() as f64);
+        let result = update(&mut traces);
+        self.has_forced.store(traces.has_forced(), Ordering::Relaxed);
+        metrics().traces_stored.set(traces.count() as f64);
         metrics().trace_steps_dropped.increment(std::mem::take(&mut traces.steps_dropped));
-        done
+        result
     }
 
-    /// A request that is about to come is followed, as a part of its caller's span.
-    pub fn belongs(&self, user: UserId, order: &Order, parent: Parent) {
-        self.act(|traces| traces.choose(Subject { cmid: order.cmid, room: order.room, user }, Some(parent)));
+    /// Forces tracing of an upcoming request, as a child of the caller's span.
+    pub fn set_parent(&self, user: UserId, header: &RequestHeader, parent: Parent) {
+        self.update(|traces| traces.force(Subject { cmid: header.cmid, room: header.room, user }, Some(parent)));
     }
-    /// A client's request came here.
-    pub fn received(&self, user: UserId, order: &Order) {
-        let is_in_sample = self.is_in_sample(order.cmid);
-        if !is_in_sample && !self.chooses.load(Ordering::Relaxed) {
+    /// Records the arrival of a client's request.
+    pub fn record_received(&self, user: UserId, header: &RequestHeader) {
+        let is_in_sample = self.is_in_sample(header.cmid);
+        if !is_in_sample && !self.has_forced.load(Ordering::Relaxed) {
             return;
         }
-        let subject = Subject { cmid: order.cmid, room: order.room, user };
-        self.act(|traces| {
+        let subject = Subject { cmid: header.cmid, room: header.room, user };
+        self.update(|traces| {
             let now_us = now_us();
-            if traces.is_wanted(&subject, now_us) {
-                traces.choose(subject, None);
+            if traces.is_targeted(&subject, now_us) {
+                traces.force(subject, None);
             }
-            if is_in_sample || traces.is_chosen(subject.cmid) {
-                traces.note(subject, None, Noted { at_us: now_us, step: Step::Received {} });
+            if is_in_sample || traces.is_forced(subject.cmid) {
+                traces.record(subject, None, TraceStep { at_us: now_us, step: Step::Received {} });
             }
         });
     }
-    /// Another node's request, of which it says whether it is followed.
-    pub fn taken(&self, from: u64, user: UserId, order: &Order, followed: &[Followed]) {
-        let subject = Subject { cmid: order.cmid, room: order.room, user };
-        self.heard(subject, followed);
-        if self.is_followed(order.cmid) {
-            self.act(|traces| traces.note(subject, None, Noted { at_us: now_us(), step: Step::Taken { from } }));
+    /// Records the arrival of a request that node `from` forwarded. `traced` lists the messages for which that node forces tracing.
+    pub fn record_forwarded(&self, from: u64, user: UserId, header: &RequestHeader, traced: &[TracedMessage]) {
+        let subject = Subject { cmid: header.cmid, room: header.room, user };
+        self.force_if_flagged(subject, traced);
+        if self.is_traced(header.cmid) {
+            self.update(|traces| traces.record(subject, None, TraceStep { at_us: now_us(), step: Step::Taken { from } }));
         }
     }
-    /// Events that another node shows.
-    pub fn shown(&self, events: &[Event], followed: &[Followed]) {
-        if !followed.is_empty() {
-            events.iter().for_each(|event| self.heard(subject(event), followed));
+    /// Forces tracing of the remote events that are listed in `traced`.
+    pub fn on_remote_events(&self, events: &[Event], traced: &[TracedMessage]) {
+        if !traced.is_empty() {
+            events.iter().for_each(|event| self.force_if_flagged(subject(event), traced));
         }
     }
-    fn heard(&self, subject: Subject, followed: &[Followed]) {
-        if let Some(followed) = followed.iter().find(|followed| followed.cmid == subject.cmid) {
-            self.act(|traces| traces.choose(subject, followed.parent));
+    fn force_if_flagged(&self, subject: Subject, traced: &[TracedMessage]) {
+        if let Some(traced) = traced.iter().find(|traced| traced.cmid == subject.cmid) {
+            self.update(|traces| traces.force(subject, traced.parent));
         }
     }
 
-    pub fn event(&self, event: &Event, step: impl FnOnce() -> Step) {
-        if self.is_followed(event.cmid) {
-            self.act(|traces| traces.note(subject(event), Some(event.seq), Noted { at_us: now_us(), step: step() }));
+    pub fn record_event(&self, record_event: &Event, step: impl FnOnce() -> Step) {
+        if self.is_traced(record_event.cmid) {
+            self.update(|traces| traces.record(subject(record_event), Some(record_event.seq), TraceStep { at_us: now_us(), step: step() }));
         }
     }
-    /// Of a message that was met here before.
-    pub fn note(&self, cmid: Cmid, step: Step) {
-        if self.is_followed(cmid) {
-            self.act(|traces| traces.note_known(cmid, Noted { at_us: now_us(), step }));
+    /// Adds a step to a message that already has a trace on this node.
+    pub fn record_step(&self, cmid: Cmid, step: Step) {
+        if self.is_traced(cmid) {
+            self.update(|traces| traces.record_if_present(cmid, TraceStep { at_us: now_us(), step }));
         }
     }
-    pub fn read(&self, room: RoomId, user: UserId, upto: u64) {
-        self.traces.lock().read(room, user, upto, now_us());
+    pub fn record_read(&self, room: RoomId, user: UserId, upto: u64) {
+        self.traces.lock().record_read(room, user, upto, now_us());
     }
 
-    /// What the next node has to be told of these.
-    pub fn tell(&self, cmids: impl Iterator<Item = Cmid>) -> Vec<Followed> {
-        if !self.chooses.load(Ordering::Relaxed) {
+    /// Returns the forced-tracing flags to send to the next node with these messages.
+    pub fn flags_for(&self, cmids: impl Iterator<Item = Cmid>) -> Vec<TracedMessage> {
+        if !self.has_forced.load(Ordering::Relaxed) {
             return Vec::new();
         }
         let traces = self.traces.lock();
-        cmids.filter_map(|cmid| traces.followed(cmid)).collect()
+        cmids.filter_map(|cmid| traces.flag(cmid)).collect()
     }
-    /// For a lot that is shown these. `None`: nobody follows any of them.
-    pub fn writing<'a>(self: &Arc<Self>, events: impl Iterator<Item = &'a Arc<Event>>) -> Option<Writing> {
-        let cmids: Vec<Cmid> = events.map(|event| event.cmid).filter(|cmid| self.is_followed(*cmid)).collect();
-        (!cmids.is_empty()).then(|| Writing { tracer: self.clone(), cmids: cmids.into() })
+    /// Returns the handle for an I/O worker that receives these events, or `None` if none of them is traced.
+    pub fn write_trace<'a>(self: &Arc<Self>, events: impl Iterator<Item = &'a Arc<Event>>) -> Option<WriteTrace> {
+        let cmids: Vec<Cmid> = events.map(|event| event.cmid).filter(|cmid| self.is_traced(*cmid)).collect();
+        (!cmids.is_empty()).then(|| WriteTrace { tracer: self.clone(), cmids: cmids.into() })
     }
 
-    pub fn follow(&self, whose: Whose, for_s: u32) {
-        self.act(|traces| traces.want(whose, now_us() + u64::from(for_s) * 1_000_000));
+    pub fn start_tracing(&self, target: TraceTarget, duration_s: u32) {
+        self.update(|traces| traces.add_target(target, now_us() + u64::from(duration_s) * 1_000_000));
     }
-    pub fn find(&self, message: Which) -> Option<Trace> {
-        self.traces.lock().find(message).cloned()
+    pub fn find(&self, query: TraceQuery) -> Option<Trace> {
+        self.traces.lock().find(query).cloned()
     }
-    /// The newest first.
+    /// Returns up to `max` traces, newest first.
     pub fn newest(&self, max: usize) -> Vec<Trace> {
         self.traces.lock().newest().take(max).cloned().collect()
     }
-    /// Those that began before, each once, to be passed on.
-    pub fn take(&self, before_us: u64, max: usize) -> Vec<Trace> {
-        self.traces.lock().take(before_us, max)
+    /// Returns up to `max` traces that started before `before_us`. Each trace is returned only once.
+    pub fn take_for_export(&self, before_us: u64, max: usize) -> Vec<Trace> {
+        self.traces.lock().take_for_export(before_us, max)
     }
 }
 
@@ -182,7 +185,7 @@ fn subject(event: &Event) -> Subject {
     Subject { cmid: event.cmid, room: event.room, user: event.user }
 }
 
-/// Microseconds since 1970.
+/// Returns the microseconds since the Unix epoch.
 pub fn now_us() -> u64 {
     SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |elapsed| elapsed.as_micros() as u64)
 }
@@ -194,7 +197,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_in_a_hundred_is_followed_whether_ids_are_chance_or_count() {
+    fn one_percent_is_sampled_for_both_counter_and_time_based_ids() {
         let tracer = Tracer::default();
         let share = |id: &dyn Fn(u128) -> Uuid| (0..100_000).filter(|n| tracer.is_in_sample(Cmid(id(*n)))).count();
         let counted = share(&|n| Uuid::from_u128(0x0194_0000_0000_7000_8000_0000_0000_3704 + (n << 16)));

@@ -1,4 +1,4 @@
-//! What clients do by themselves: they say again what was not taken, and come to know what they missed.
+//! Automatic client behaviour: retrying unacknowledged updates and catching up after a reconnect.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -8,116 +8,117 @@ use schema::client::{Presence, Read, Watch};
 use schema::{ClientEvent, RoomId};
 use tokio::time::Instant;
 
-use super::edge::Heard;
-use super::run::{Run, Said};
-use super::screen::Screen;
-use crate::cluster::world::at;
+use super::client_state::ClientState;
+use super::edge::ClientSignal;
+use super::run::{Run, Update};
+use crate::support::connection_id;
 
 impl Run {
-    pub fn listen(&mut self) -> Result<(), String> {
-        let (over, greetings) = std::mem::take(&mut self.greetings).into_iter().partition(|(.., greeting)| greeting.is_finished());
-        self.greetings = greetings;
-        for (node, index, greeting) in over {
-            if let Some(Err(_)) = futures_util::FutureExt::now_or_never(greeting).and_then(Result::ok) {
+    pub fn poll_clients(&mut self) -> Result<(), String> {
+        let (finished, connects) = std::mem::take(&mut self.connects).into_iter().partition(|(.., connect)| connect.is_finished());
+        self.connects = connects;
+        for (node, index, connect) in finished {
+            if let Some(Err(_)) = futures_util::FutureExt::now_or_never(connect).and_then(Result::ok) {
                 self.close(node, index);
             }
         }
-        let mut heard = Vec::new();
+        let mut events = Vec::new();
         for (node, edge) in &mut self.edges {
-            heard.extend(edge.look(self.world.node(node.0))?.into_iter().map(|it| (*node, it)));
+            events.extend(edge.poll(self.cluster.node(node.0))?.into_iter().map(|event| (*node, event)));
         }
-        for (node, it) in heard {
-            match it {
-                Heard::Greeted(index) => self.greeted(node, index),
-                Heard::Answered { id, refused } => {
-                    if let (Some((who, _, said)), Some(refusal)) = (self.asked.remove(&id), refused) {
+        for (node, event) in events {
+            match event {
+                ClientSignal::Synced(index) => self.on_synced(node, index),
+                ClientSignal::Response { id, refused } => {
+                    if let (Some((user_index, _, update)), Some(refusal)) = (self.pending.remove(&id), refused) {
                         let Some(after_ms) = refusal.retry_after_ms.filter(|_| refusal.code.is_temporary()) else {
-                            return Err(format!("{who} is refused {said:?} for good: {refusal:?}"));
+                            return Err(format!("{user_index} got a permanent error for {update:?}: {refusal:?}"));
                         };
-                        self.note(format!("{who} is refused {said:?}"));
-                        self.people[who].unsaid.push((Instant::now() + Duration::from_millis(after_ms.into()), said));
+                        self.record(format!("{user_index} got a temporary error for {update:?}"));
+                        self.users[user_index].unsent.push((Instant::now() + Duration::from_millis(after_ms.into()), update));
                     }
                 }
-                Heard::Closed(index) => {
-                    self.note(format!("{index} is closed"));
+                ClientSignal::Closed(index) => {
+                    self.record(format!("{index} is closed"));
                     self.close(node, index);
                 }
             }
         }
-        for who in 0..self.people.len() {
-            if let Some((node, index, screen)) = self.screen(who) {
-                // A device that has not seen something does not say that it was read.
-                let shown: BTreeMap<RoomId, u64> = screen.rooms.iter().map(|(room, seen)| (*room, seen.upto)).collect();
-                let has_seen = |said: &Said| !matches!(said, Said::Read(room, seq) if shown.get(room).is_none_or(|upto| upto < seq));
-                let is_due = |(due, said): &mut (Instant, Said)| *due <= Instant::now() && has_seen(said);
-                let due: Vec<_> = self.people[who].unsaid.extract_if(.., is_due).collect();
-                due.into_iter().for_each(|(_, said)| self.assert(who, (node, index), said));
+        for user_index in 0..self.users.len() {
+            if let Some((node, index, client)) = self.synced_client(user_index) {
+                // A device does not mark as read an event that it has not received.
+                let heads: BTreeMap<RoomId, u64> = client.rooms.iter().map(|(room, room_state)| (*room, room_state.head)).collect();
+                let has_seen =
+                    |update: &Update| !matches!(update, Update::Read(room, seq) if heads.get(room).is_none_or(|upto| upto < seq));
+                let is_due = |(due, update): &mut (Instant, Update)| *due <= Instant::now() && has_seen(update);
+                let due: Vec<_> = self.users[user_index].unsent.extract_if(.., is_due).collect();
+                due.into_iter().for_each(|(_, update)| self.send_update(user_index, (node, index), update));
             }
         }
         Ok(())
     }
 
-    /// What a client says after `ready`.
-    pub fn greeted(&mut self, node: NodeId, index: u32) {
-        let Some(who) = self.people.iter().position(|person| person.devices.contains(&(node, index))) else { return };
-        let users = self.people.iter().map(|person| person.user).collect();
-        self.tell(who, (node, index), |id| ClientEvent::Watch(Watch { id, users }));
-        let rooms = self.edges[&node].connections[&index].screen.rooms.clone();
-        for (room, upto) in self.people[who].read.clone() {
-            if rooms.get(&room).is_some_and(|seen| seen.read < upto && seen.upto >= upto) {
-                self.note(format!("{who} says again that they have read {room} up to {upto}"));
-                self.assert(who, (node, index), Said::Read(room, upto));
+    /// Sends what a client sends after `ready`.
+    pub fn on_synced(&mut self, node: NodeId, index: u32) {
+        let Some(user_index) = self.users.iter().position(|sim_user| sim_user.devices.contains(&(node, index))) else { return };
+        let users = self.users.iter().map(|sim_user| sim_user.user).collect();
+        self.send_event(user_index, (node, index), |id| ClientEvent::Watch(Watch { id, users }));
+        let rooms = self.edges[&node].connections[&index].client.rooms.clone();
+        for (room, upto) in self.users[user_index].read.clone() {
+            if rooms.get(&room).is_some_and(|room_state| room_state.read < upto && room_state.head >= upto) {
+                self.record(format!("{user_index} resends the marker of {room} up to {upto}"));
+                self.send_update(user_index, (node, index), Update::Read(room, upto));
             }
         }
     }
 
-    /// Again and again, until it is taken or no longer so.
-    pub fn assert(&mut self, who: usize, to: (NodeId, u32), said: Said) {
-        let is_so = match said {
-            Said::Read(room, seq) => self.people[who].read.get(&room) == Some(&seq),
-            Said::Chosen(status) => self.people[who].chosen == status,
+    /// Sends the update unless it is superseded. It is retried until it is acknowledged.
+    pub fn send_update(&mut self, user_index: usize, to: (NodeId, u32), update: Update) {
+        let is_current = match update {
+            Update::Read(room, seq) => self.users[user_index].read.get(&room) == Some(&seq),
+            Update::Status(status) => self.users[user_index].chosen == status,
         };
-        if is_so {
-            if let Said::Read(room, seq) = said {
-                // Where it is said it is shown at once; the person's other devices are told.
+        if is_current {
+            if let Update::Read(room, seq) = update {
+                // The sending device shows the marker at once, and the server notifies the user's other devices.
                 let (node, index) = to;
                 let connection = self.edges.get_mut(&node).and_then(|edge| edge.connections.get_mut(&index));
-                connection.and_then(|connection| connection.screen.rooms.get_mut(&room)).expect("a room that is shown").read = seq;
+                connection.and_then(|connection| connection.client.rooms.get_mut(&room)).expect("the client has the room").read = seq;
             }
             // All but the first event are messages.
-            self.tell(who, to, |id| match said {
-                Said::Read(room, seq) => ClientEvent::Read(Read { id, room, seq, ordinal: seq - 1 }),
-                Said::Chosen(status) => ClientEvent::Presence(Presence { id, status }),
+            self.send_event(user_index, to, |id| match update {
+                Update::Read(room, seq) => ClientEvent::Read(Read { id, room, seq, ordinal: seq - 1 }),
+                Update::Status(status) => ClientEvent::Presence(Presence { id, status }),
             });
-            self.asked.insert(self.last, (who, to, said));
+            self.pending.insert(self.last_id, (user_index, to, update));
         }
     }
 
-    pub fn tell(&mut self, who: usize, (node, index): (NodeId, u32), event: impl FnOnce(u32) -> ClientEvent) {
-        self.last += 1;
-        self.world.node(node.0).node.say(self.people[who].user, at(index), event(self.last));
+    pub fn send_event(&mut self, user_index: usize, (node, index): (NodeId, u32), event: impl FnOnce(u32) -> ClientEvent) {
+        self.last_id += 1;
+        self.cluster.node(node.0).node.handle_client_event(self.users[user_index].user, connection_id(index), event(self.last_id));
     }
 
-    pub fn screen(&self, who: usize) -> Option<(NodeId, u32, &Screen)> {
-        let (node, index) = *self.people[who].devices.last()?;
-        let connection = self.edges[&node].connections.get(&index).filter(|connection| connection.is_greeted)?;
-        Some((node, index, &connection.screen))
+    pub fn synced_client(&self, user_index: usize) -> Option<(NodeId, u32, &ClientState)> {
+        let (node, index) = *self.users[user_index].devices.last()?;
+        let connection = self.edges[&node].connections.get(&index).filter(|connection| connection.is_synced)?;
+        Some((node, index, &connection.client))
     }
 
     pub fn close(&mut self, node: NodeId, index: u32) {
-        let screen = self.edges.get_mut(&node).and_then(|edge| edge.close(self.world.node(node.0), index));
-        self.unanswered(|at| at == (node, index));
-        for person in &mut self.people {
-            person.devices.retain(|device| *device != (node, index));
-            if let Some(screen) = screen.as_ref().filter(|screen| screen.user == person.user) {
-                person.known = screen.rooms.iter().map(|(room, seen)| (*room, seen.upto)).collect();
+        let client = self.edges.get_mut(&node).and_then(|edge| edge.close(self.cluster.node(node.0), index));
+        self.requeue_pending(|device| device == (node, index));
+        for sim_user in &mut self.users {
+            sim_user.devices.retain(|device| *device != (node, index));
+            if let Some(client) = client.as_ref().filter(|client| client.user == sim_user.user) {
+                sim_user.resume_heads = client.rooms.iter().map(|(room, room_state)| (*room, room_state.head)).collect();
             }
         }
     }
 
-    pub fn unanswered(&mut self, which: impl Fn((NodeId, u32)) -> bool) {
-        for (_, (who, _, said)) in self.asked.extract_if(.., |_, (_, at, _)| which(*at)) {
-            self.people[who].unsaid.push((Instant::now(), said));
+    pub fn requeue_pending(&mut self, filter: impl Fn((NodeId, u32)) -> bool) {
+        for (_, (user_index, _, update)) in self.pending.extract_if(.., |_, (_, device, _)| filter(*device)) {
+            self.users[user_index].unsent.push((Instant::now(), update));
         }
     }
 }

@@ -1,51 +1,51 @@
-//! The connections of one node: what comes down is taken as a lot takes it, and shown to who is in the room.
+//! A model of one node's I/O worker: applies worker commands and delivers events to the connections in each room.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use actors::outlet::{Down, Encoded};
+use actors::worker_queue::{EncodedEvent, WorkerCommand};
 use schema::server::Refusal;
 use schema::{ConnectionId, Event, RoomId, ServerEvent, UserId};
 
-use super::screen::Screen;
-use crate::cluster::member::Member;
-use crate::cluster::world::at;
+use super::client_state::ClientState;
+use crate::support::ClusterNode;
+use crate::support::connection_id;
 
 #[derive(Default)]
 pub struct Edge {
-    /// Of what the lot was told, how much was taken.
-    taken: usize,
+    /// The number of worker commands handled so far.
+    handled: usize,
     pub connections: BTreeMap<u32, Connection>,
 }
 
 pub struct Connection {
-    pub screen: Screen,
+    pub client: ClientState,
     rooms: BTreeSet<RoomId>,
-    pub is_greeted: bool,
-    /// What came since the first join, until the greeting does.
+    pub is_synced: bool,
+    /// The events held back between the first join and the initial sync.
     held: Vec<Vec<ServerEvent>>,
 }
 
 impl Connection {
-    pub fn new(screen: Screen) -> Self {
-        Self { screen, rooms: BTreeSet::new(), is_greeted: false, held: Vec::new() }
+    pub fn new(client: ClientState) -> Self {
+        Self { client, rooms: BTreeSet::new(), is_synced: false, held: Vec::new() }
     }
-    /// What goes out as one.
-    fn show<'a>(&mut self, events: impl Iterator<Item = &'a ServerEvent>) -> Result<(), String> {
-        if self.is_greeted {
-            return self.screen.take_all(events);
+    /// Delivers one batch.
+    fn deliver<'a>(&mut self, events: impl Iterator<Item = &'a ServerEvent>) -> Result<(), String> {
+        if self.is_synced {
+            return self.client.apply_all(events);
         }
         self.held.push(events.cloned().collect());
         Ok(())
     }
 
-    /// The greeting, and then what was held and is not in it.
-    fn greet<'a>(&mut self, greeting: impl Iterator<Item = &'a ServerEvent>) -> Result<(), String> {
-        self.screen.take_all(greeting)?;
-        self.is_greeted = true;
+    /// Delivers the initial sync, then the held events that it does not include.
+    fn sync<'a>(&mut self, initial_sync: impl Iterator<Item = &'a ServerEvent>) -> Result<(), String> {
+        self.client.apply_all(initial_sync)?;
+        self.is_synced = true;
         for events in std::mem::take(&mut self.held) {
             let last = events.iter().flat_map(durable).last();
-            if last.is_none_or(|last| self.screen.rooms.get(&last.room).is_none_or(|room| last.seq > room.upto)) {
-                self.screen.take_all(events.iter()).map_err(|what| format!("of what was held: {what}"))?;
+            if last.is_none_or(|last| self.client.rooms.get(&last.room).is_none_or(|room| last.seq > room.head)) {
+                self.client.apply_all(events.iter()).map_err(|error| format!("in the held events: {error}"))?;
             }
         }
         Ok(())
@@ -60,90 +60,92 @@ fn durable(event: &ServerEvent) -> &[Event] {
     }
 }
 
-/// What a client hears that the test has to act on.
-pub enum Heard {
-    Greeted(u32),
-    Answered { id: u32, refused: Option<Refusal> },
+/// Something that a client receives and the test must react to.
+pub enum ClientSignal {
+    Synced(u32),
+    Response { id: u32, refused: Option<Refusal> },
     Closed(u32),
 }
 
 impl Edge {
-    pub fn look(&mut self, member: &Member) -> Result<Vec<Heard>, String> {
-        let downs = member.told_since(self.taken);
-        self.taken += downs.len();
-        let mut heard = Vec::new();
-        for down in downs {
-            self.take(member, down, &mut heard).map_err(|what| format!("at node {}: {what}", member.id.0))?;
+    pub fn poll(&mut self, node: &ClusterNode) -> Result<Vec<ClientSignal>, String> {
+        let commands = node.commands_since(self.handled);
+        self.handled += commands.len();
+        let mut signals = Vec::new();
+        for command in commands {
+            self.handle_command(node, command, &mut signals).map_err(|error| format!("at node {}: {error}", node.id.0))?;
         }
-        Ok(heard)
+        Ok(signals)
     }
 
-    fn take(&mut self, member: &Member, down: Down, heard: &mut Vec<Heard>) -> Result<(), String> {
-        match down {
-            Down::Join { connection, user, room } => {
-                let known = self.connections.get_mut(&connection.index).filter(|known| known.screen.user == user);
-                if !known.is_some_and(|known| known.rooms.insert(room)) {
-                    member.node.left(room, 0, 1);
+    fn handle_command(&mut self, node: &ClusterNode, command: WorkerCommand, signals: &mut Vec<ClientSignal>) -> Result<(), String> {
+        match command {
+            WorkerCommand::Join { connection, user, room } => {
+                let client = self.connections.get_mut(&connection.index).filter(|client| client.client.user == user);
+                if !client.is_some_and(|client| client.rooms.insert(room)) {
+                    node.node.unsubscribe(room, 0, 1);
                 }
             }
-            Down::Part { connection, room } => {
-                if self.connections.get_mut(&connection.index).is_some_and(|known| known.rooms.remove(&room)) {
-                    member.node.left(room, 0, 1);
+            WorkerCommand::Part { connection, room } => {
+                if self.connections.get_mut(&connection.index).is_some_and(|client| client.rooms.remove(&room)) {
+                    node.node.unsubscribe(room, 0, 1);
                 }
             }
-            Down::Greet { connection, user, events } => return self.greet(member, (connection, user), &events, heard),
-            Down::Send { connection, event } => {
-                if let Some(known) = self.connections.get_mut(&connection.index) {
+            WorkerCommand::Greet { connection, user, events } => return self.handle_sync(node, (connection, user), &events, signals),
+            WorkerCommand::Send { connection, event } => {
+                if let Some(client) = self.connections.get_mut(&connection.index) {
                     match event.event() {
-                        ServerEvent::Ok(done) => heard.push(Heard::Answered { id: done.id, refused: None }),
-                        ServerEvent::Error(refusal) => heard.push(Heard::Answered { id: refusal.id, refused: Some(refusal.clone()) }),
-                        event => known.show([event].into_iter())?,
+                        ServerEvent::Ok(done) => signals.push(ClientSignal::Response { id: done.id, refused: None }),
+                        ServerEvent::Error(refusal) => {
+                            signals.push(ClientSignal::Response { id: refusal.id, refused: Some(refusal.clone()) })
+                        }
+                        event => client.deliver([event].into_iter())?,
                     }
                 }
             }
-            Down::Batch { room, events, removed: _ } => {
-                for (index, known) in self.connections.iter_mut().filter(|(_, known)| known.rooms.contains(&room)) {
-                    known.show(events.iter().map(Encoded::event)).map_err(|what| format!("connection {index}: {what}"))?;
+            WorkerCommand::Batch { room, events, removed: _ } => {
+                for (index, client) in self.connections.iter_mut().filter(|(_, client)| client.rooms.contains(&room)) {
+                    client.deliver(events.iter().map(EncodedEvent::event)).map_err(|error| format!("connection {index}: {error}"))?;
                 }
             }
-            Down::Ephemeral { room, event, except } => {
-                let is_told = |index: u32, known: &Connection| known.rooms.contains(&room) && except != Some(at(index));
-                for (_, known) in self.connections.iter_mut().filter(|(index, known)| is_told(**index, known)) {
-                    known.show([event.event()].into_iter())?;
+            WorkerCommand::Ephemeral { room, event, except } => {
+                let is_recipient = |index: u32, client: &Connection| client.rooms.contains(&room) && except != Some(connection_id(index));
+                for (_, client) in self.connections.iter_mut().filter(|(index, client)| is_recipient(**index, client)) {
+                    client.deliver([event.event()].into_iter())?;
                 }
             }
-            Down::Close { connection, .. } => heard.push(Heard::Closed(connection.index)),
-            Down::Lose { room, .. } => {
-                let lost = self.connections.iter().filter(|(_, known)| known.rooms.contains(&room));
-                heard.extend(lost.map(|(index, _)| Heard::Closed(*index)));
+            WorkerCommand::Close { connection, .. } => signals.push(ClientSignal::Closed(connection.index)),
+            WorkerCommand::Lose { room, .. } => {
+                let lost = self.connections.iter().filter(|(_, client)| client.rooms.contains(&room));
+                signals.extend(lost.map(|(index, _)| ClientSignal::Closed(*index)));
             }
-            Down::Page { .. } | Down::Traced { .. } | Down::Slowest { .. } | Down::Drain(_) => {}
+            WorkerCommand::Page { .. } | WorkerCommand::Traced { .. } | WorkerCommand::Slowest { .. } | WorkerCommand::Drain(_) => {}
         }
         Ok(())
     }
 
-    fn greet(
+    fn handle_sync(
         &mut self,
-        member: &Member,
+        node: &ClusterNode,
         (connection, user): (ConnectionId, UserId),
-        events: &[Encoded],
-        heard: &mut Vec<Heard>,
+        events: &[EncodedEvent],
+        signals: &mut Vec<ClientSignal>,
     ) -> Result<(), String> {
-        let Some(known) = self.connections.get_mut(&connection.index) else {
-            member.node.detach(user, connection);
+        let Some(client) = self.connections.get_mut(&connection.index) else {
+            node.node.detach(user, connection);
             return Ok(());
         };
-        heard.push(Heard::Greeted(connection.index));
-        known.greet(events.iter().map(Encoded::event)).map_err(|what| format!("connection {}: {what}", connection.index))
+        signals.push(ClientSignal::Synced(connection.index));
+        client.sync(events.iter().map(EncodedEvent::event)).map_err(|error| format!("connection {}: {error}", connection.index))
     }
 
-    /// The client hangs up, or is made to.
-    pub fn close(&mut self, member: &Member, index: u32) -> Option<Screen> {
-        let gone = self.connections.remove(&index)?;
-        gone.rooms.iter().for_each(|room| member.node.left(*room, 0, 1));
-        if gone.is_greeted {
-            member.node.detach(gone.screen.user, at(index));
+    /// Closes a connection, from either side.
+    pub fn close(&mut self, node: &ClusterNode, index: u32) -> Option<ClientState> {
+        let closed = self.connections.remove(&index)?;
+        closed.rooms.iter().for_each(|room| node.node.unsubscribe(*room, 0, 1));
+        if closed.is_synced {
+            node.node.detach(closed.client.user, connection_id(index));
         }
-        Some(gone.screen)
+        Some(closed.client)
     }
 }

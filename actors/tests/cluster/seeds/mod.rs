@@ -1,14 +1,16 @@
-//! People come, go, read and write at nodes that lose each other, their slots and themselves; then all of that stops, and everybody must see
-//! what is so. What happens is the seed's; in which order the tasks of one instant run is the runtime's, so that a seed that fails may
-//! pass when it is run again. `SIM_SEED=n` runs one, `SIM_SEEDS=n` so many.
+//! Users connect, disconnect, read and post while links break, slots move and nodes crash. Then the faults stop and every client must
+//! converge on the true state.
+//!
+//! The seed fixes the actions but not the order of simultaneous tasks, so a failing seed may pass when repeated. `SIM_SEED=n` runs one
+//! seed, and `SIM_SEEDS=n` runs `n` seeds.
 
+mod client_state;
 mod clients;
+mod convergence;
 mod edge;
 mod faults;
-mod people;
 mod run;
-mod screen;
-mod truth;
+mod users;
 
 use run::Run;
 
@@ -16,19 +18,19 @@ const SEEDS: u64 = 20;
 const STEPS: usize = 120;
 
 #[tokio::test(start_paused = true)]
-async fn whatever_happens_everybody_sees_the_same_in_the_end() {
+async fn all_clients_converge_after_random_faults() {
     let number = |name: &str| std::env::var(name).ok().map(|text| text.parse::<u64>().expect("a number"));
     let seeds = number("SIM_SEED").map_or(0..number("SIM_SEEDS").unwrap_or(SEEDS), |seed| seed..seed + 1);
     for seed in seeds {
         let mut run = Run::new(seed).await;
-        let ended = match run.steps(STEPS).await {
-            Ok(()) => run.is_true().await,
-            Err(what) => Err(what),
+        let result = match run.run_steps(STEPS).await {
+            Ok(()) => run.check_convergence().await,
+            Err(error) => Err(error),
         };
-        if let Err(what) = ended {
+        if let Err(error) = result {
             panic!(
-                "seed {seed}: {what}\n{}\nagain: SIM_SEED={seed} cargo test --workspace --test actors cluster::seeds",
-                run.steps.join("\n")
+                "seed {seed}: {error}\n{}\nagain: SIM_SEED={seed} cargo test --workspace --test actors cluster::seeds",
+                run.log.join("\n")
             );
         }
     }

@@ -1,58 +1,58 @@
-//! The links between nodes, as the product's are: each node has one to each other, says and asks on it in order, and both ends are told
-//! when it is over. The world decides what arrives when, and what breaks; between two links nothing has an order.
+//! Simulated peer links. As in production, each node has one ordered link to each other node, and both ends learn when it ends. The
+//! simulation decides what arrives when and what breaks. There is no order between links.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use actors::peer::Reach;
+use actors::peer::PeerTransport;
 use bytes::Bytes;
 use cluster::{NodeId, Ring};
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
-/// Frames that wait; over it the link ends.
+/// A link with more queued frames ends.
 const FRAMES_MAX: usize = 256;
 
 #[derive(Clone, Debug)]
 pub struct Frame {
-    /// The newest that whoever sent it knew.
+    /// The sender's table version.
     pub table: u64,
     pub body: Bytes,
-    /// Names a question; a word has none.
-    pub asks: Option<u64>,
+    /// `None` for a one-way message.
+    pub rpc_id: Option<u64>,
 }
 
-/// From one node to another. Each end knows for itself whether it is there.
+/// The link from one node to another. Each end has its own view of whether it is up.
 #[derive(Default)]
 pub struct Lane {
     pub session: u64,
-    /// Who says takes it for up.
-    pub up: bool,
-    /// Who hears has it.
-    pub heard: bool,
-    /// It ended; what was on the way may still arrive, and nothing comes after it.
-    pub over: bool,
+    /// The sender considers the link up.
+    pub is_sending: bool,
+    /// The receiver considers the link up.
+    pub is_receiving: bool,
+    /// Frames already in transit may still arrive, but no later ones.
+    pub has_ended: bool,
     pub frames: VecDeque<Frame>,
-    /// The way back.
-    pub answers: VecDeque<(u64, Bytes)>,
+    /// RPC responses in transit to the sender.
+    pub responses: VecDeque<(u64, Bytes)>,
 }
 
 #[derive(Default)]
 pub struct Links {
     pub lanes: BTreeMap<(NodeId, NodeId), Lane>,
-    /// Nothing goes this way.
+    /// The directions in which nothing gets through.
     pub cut: BTreeSet<(NodeId, NodeId)>,
-    last: u64,
-    waits: BTreeMap<(NodeId, NodeId, u64), oneshot::Sender<Bytes>>,
+    last_id: u64,
+    pending_calls: BTreeMap<(NodeId, NodeId, u64), oneshot::Sender<Bytes>>,
 }
 
-pub type Shared = Arc<Mutex<Links>>;
+pub type SharedLinks = Arc<Mutex<Links>>;
 
-/// The links as one process has them.
-pub struct Reached {
-    pub links: Shared,
+/// One process's handle to the links.
+pub struct SimTransport {
+    pub links: SharedLinks,
     pub ring: Arc<Ring>,
 }
 
@@ -64,80 +64,80 @@ impl Links {
         self.lanes.entry((from, to)).or_default()
     }
 
-    fn say(&mut self, from: NodeId, to: NodeId, frame: Frame) -> bool {
+    fn send(&mut self, from: NodeId, to: NodeId, frame: Frame) -> bool {
         let lane = self.lane(from, to);
-        if !lane.up || (!lane.over && lane.frames.len() >= FRAMES_MAX) {
-            lane.over |= lane.up;
+        if !lane.is_sending || (!lane.has_ended && lane.frames.len() >= FRAMES_MAX) {
+            lane.has_ended |= lane.is_sending;
             return false;
         }
-        if !lane.over {
+        if !lane.has_ended {
             lane.frames.push_back(frame);
         }
         true
     }
 
-    /// A new session. Whoever heard the one before has been told that it is over.
+    /// Starts a new link session. The receiver must already know that the previous one ended.
     pub fn connect(&mut self, from: NodeId, to: NodeId) {
-        self.last += 1;
-        let session = self.last;
-        *self.lane(from, to) = Lane { session, up: true, heard: true, ..Lane::default() };
+        self.last_id += 1;
+        let session = self.last_id;
+        *self.lane(from, to) = Lane { session, is_sending: true, is_receiving: true, ..Lane::default() };
     }
-    /// The first so many frames on the way still arrive.
+    /// Ends the link session. The first `arrive` frames in transit still arrive.
     pub fn end(&mut self, from: NodeId, to: NodeId, arrive: usize) {
         let lane = self.lane(from, to);
-        lane.over = true;
+        lane.has_ended = true;
         lane.frames.truncate(arrive);
-        lane.answers.clear();
+        lane.responses.clear();
     }
-    /// Who says is told. Their questions have no answer.
-    pub fn away(&mut self, from: NodeId, to: NodeId) -> Vec<oneshot::Sender<Bytes>> {
-        self.lane(from, to).up = false;
-        let lost = self.waits.extract_if(.., |(by, of, _), _| (*by, *of) == (from, to));
-        lost.map(|(_, wait)| wait).collect()
+    /// Tells the sender that the link is down, and returns its RPCs that will get no response.
+    pub fn disconnect_sender(&mut self, from: NodeId, to: NodeId) -> Vec<oneshot::Sender<Bytes>> {
+        self.lane(from, to).is_sending = false;
+        let lost = self.pending_calls.extract_if(.., |(caller, callee, _), _| (*caller, *callee) == (from, to));
+        lost.map(|(_, responder)| responder).collect()
     }
-    /// Of a process that is gone nothing is left but what is on its way to others.
+    /// Ends all links of a crashed process. Some of its outgoing frames still arrive.
     pub fn crash(&mut self, node: NodeId, mut arrive: impl FnMut(usize) -> usize) {
         let lanes: Vec<(NodeId, NodeId)> = self.lanes.keys().copied().filter(|(a, b)| *a == node || *b == node).collect();
         for (from, to) in lanes {
             let frames = self.lane(from, to).frames.len();
             self.end(from, to, if from == node { arrive(frames) } else { 0 });
             if from == node {
-                drop(self.away(from, to));
+                drop(self.disconnect_sender(from, to));
             } else {
-                self.lane(from, to).heard = false;
+                self.lane(from, to).is_receiving = false;
             }
         }
     }
 
-    /// On its way to who asked, if the session is still the one it was asked in.
-    pub fn answer(&mut self, from: NodeId, to: NodeId, session: u64, id: u64, body: Bytes) {
+    /// Queues an RPC response, unless the request's link session has ended.
+    pub fn respond(&mut self, from: NodeId, to: NodeId, session: u64, id: u64, body: Bytes) {
         let lane = self.lane(to, from);
-        if lane.session == session && !lane.over {
-            lane.answers.push_back((id, body));
+        if lane.session == session && !lane.has_ended {
+            lane.responses.push_back((id, body));
         }
     }
-    pub fn take_wait(&mut self, from: NodeId, to: NodeId, id: u64) -> Option<oneshot::Sender<Bytes>> {
-        self.waits.remove(&(from, to, id))
+    pub fn take_pending_call(&mut self, from: NodeId, to: NodeId, id: u64) -> Option<oneshot::Sender<Bytes>> {
+        self.pending_calls.remove(&(from, to, id))
     }
 }
 
-impl Reach for Reached {
-    fn say(&self, to: NodeId, word: Bytes) -> bool {
-        self.links.lock().say(self.ring.node(), to, Frame { table: self.ring.version(), body: word, asks: None })
+impl PeerTransport for SimTransport {
+    fn say(&self, to: NodeId, message: Bytes) -> bool {
+        self.links.lock().send(self.ring.node(), to, Frame { table: self.ring.version(), body: message, rpc_id: None })
     }
-    fn ask(&self, to: NodeId, body: Bytes, within: Duration) -> Pin<Box<dyn Future<Output = Option<Bytes>> + Send>> {
-        let (wait, answered) = oneshot::channel();
+    fn ask(&self, to: NodeId, body: Bytes, timeout: Duration) -> Pin<Box<dyn Future<Output = Option<Bytes>> + Send>> {
+        let (responder, response) = oneshot::channel();
         let mut links = self.links.lock();
-        links.last += 1;
-        let id = links.last;
-        if links.say(self.ring.node(), to, Frame { table: self.ring.version(), body, asks: Some(id) }) {
-            links.waits.insert((self.ring.node(), to, id), wait);
+        links.last_id += 1;
+        let id = links.last_id;
+        if links.send(self.ring.node(), to, Frame { table: self.ring.version(), body, rpc_id: Some(id) }) {
+            links.pending_calls.insert((self.ring.node(), to, id), responder);
         }
-        Box::pin(async move { tokio::time::timeout(within, answered).await.ok()?.ok() })
+        Box::pin(async move { tokio::time::timeout(timeout, response).await.ok()?.ok() })
     }
     fn up(&self) -> Vec<NodeId> {
         let links = self.links.lock();
-        links.lanes.iter().filter(|((from, _), lane)| *from == self.ring.node() && lane.up).map(|((_, to), _)| *to).collect()
+        links.lanes.iter().filter(|((from, _), lane)| *from == self.ring.node() && lane.is_sending).map(|((_, to), _)| *to).collect()
     }
     fn knows_table(&self, _: u64) {}
 }

@@ -1,22 +1,22 @@
-//! The simulation of a whole cluster: several nodes with the product's own decisions, links that break, a group that may be cut off
-//! from itself. `docs/internals/testing.md` says how it is run.
+//! The cluster simulation: several nodes run the production decision logic over breaking links and a control plane that can be partitioned.
+//! `docs/internals/testing.md` explains how to run it.
 
-mod agree;
-mod fate;
-mod group;
+mod bug_detection;
+mod clients;
+mod control_plane;
+mod faults;
 mod link;
 mod node;
-mod people;
-mod planted;
-mod world;
+mod simulation;
+mod steps;
 
-use crate::sim::invariants::Broken;
-use crate::sim::plant::Plant;
+use crate::sim::bugs::Bug;
+use crate::sim::invariants::Violation;
 
 const SEEDS: u64 = 50;
-const AGAIN: &str = "cargo test --workspace --test actors every_cluster_keeps_every_promise";
+const REPLAY_COMMAND: &str = "cargo test --workspace --test actors cluster_invariants_hold_for_every_seed";
 
-/// What a run did: that it was not empty, and that another run of the seed did the same.
+/// A run's statistics, which show that it was not trivial and is repeatable.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Summary {
     pub trace: u64,
@@ -28,7 +28,7 @@ pub struct Summary {
     pub broken_links: u64,
     pub downs: u64,
     pub moves: u64,
-    pub take_overs: u64,
+    pub takeovers: u64,
     pub joins: u64,
     pub leaves: u64,
     pub unknown: u64,
@@ -44,36 +44,39 @@ impl Summary {
         self.broken_links += other.broken_links;
         self.downs += other.downs;
         self.moves += other.moves;
-        self.take_overs += other.take_overs;
+        self.takeovers += other.takeovers;
         self.joins += other.joins;
         self.leaves += other.leaves;
         self.unknown += other.unknown;
     }
     fn rarest(&self) -> u64 {
-        let faults = [self.crashes, self.pauses, self.partitions, self.broken_links, self.downs, self.moves, self.take_overs, self.unknown];
+        let faults = [self.crashes, self.pauses, self.partitions, self.broken_links, self.downs, self.moves, self.takeovers, self.unknown];
         faults.into_iter().chain([self.joins, self.leaves]).min().unwrap_or(0)
     }
 }
 
-pub fn run(seed: u64, plant: Option<Plant>) -> Result<Summary, Broken> {
-    crate::sim::guarded(|| world::run(seed, plant))
+pub fn run(seed: u64, bug: Option<Bug>) -> Result<Summary, Violation> {
+    crate::sim::catch_panics(|| simulation::run(seed, bug))
 }
 
 #[test]
-fn every_cluster_keeps_every_promise() {
+fn cluster_invariants_hold_for_every_seed() {
     let seeds = crate::sim::seeds(SEEDS);
-    let (mut all, runs) = (Summary::default(), seeds.end - seeds.start);
+    let (mut total, runs) = (Summary::default(), seeds.end - seeds.start);
     for seed in seeds {
         match run(seed, None) {
-            Ok(summary) => all.add(&summary),
-            Err(broken) => panic!("seed {seed}: {broken}\nagain: SIM_SEED={seed} {AGAIN}"),
+            Ok(summary) => total.add(&summary),
+            Err(violation) => panic!("seed {seed}: {violation}\nagain: SIM_SEED={seed} {REPLAY_COMMAND}"),
         }
     }
-    println!("{runs} seeds: {all:?}");
-    assert!(runs < SEEDS || (all.acks > 50 * runs && all.rarest() > runs / 10), "a world in which little happens proves little: {all:?}");
+    println!("{runs} seeds: {total:?}");
+    assert!(
+        runs < SEEDS || (total.acks > 50 * runs && total.rarest() > runs / 10),
+        "too few events or faults for a meaningful run: {total:?}"
+    );
 }
 
 #[test]
-fn a_seed_gives_the_same_cluster_every_time() {
-    crate::sim::is_repeatable(run);
+fn same_seed_gives_the_same_cluster_run() {
+    crate::sim::assert_repeatable(run);
 }

@@ -1,65 +1,65 @@
-//! One process among several: the product's ring, readers, subscribers, pending requests and slots, and between them what the shells
-//! do (`peer/hear.rs`, `peer/resume.rs`, `peer/forward.rs`, `shared.rs`), in the same order.
+//! One process of the simulated cluster: the production ring, reader, subscribers, pending requests and slots. It stands in for the I/O
+//! code in `remote/` and `room/forward.rs`, and must act in the same order.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use actors::outlet::{Down, Outlet};
-use actors::peer::{Due, GIVE_UP_MS, Peers, Pending, Reach, Turns, hand_over, tail};
-use actors::read::{Reader, Sure};
+use actors::history::{Confirmation, Reader};
+use actors::peer::{Due, FORWARD_TIMEOUT_MS, PeerTransport, Peers, Pending, TableDiff, serve_handover, serve_tail};
 use actors::room::Outcome;
-use actors::subscribers::{Follower, Subscribers};
+use actors::subscribers::{SubscribeRequest, Subscribers};
+use actors::worker_queue::{WorkerCommand, WorkerQueue};
 use cluster::{NodeId, Ring, Table};
-use schema::peer::{self, Forwarded, Question, Word};
+use schema::peer::{self, Forwarded, PeerMessage, PeerRequest};
 use schema::wire::{from_msgpack, to_msgpack};
 use schema::{Cmid, ErrorCode, RoomId, SlotId, rest};
 
-use super::link::{self, Frame, Reached};
-use crate::sim::carrier::Carrier;
+use super::link::{self, Frame, SimTransport};
+use crate::sim::bugs::Bug;
 use crate::sim::client::rooms;
-use crate::sim::mail::{Answer, Asker, Mail, Out, Request};
-use crate::sim::net::{Shared, Wire};
-use crate::sim::plant::Plant;
+use crate::sim::messages::{Request, Requester, Response, SlotMail, StepOutput};
+use crate::sim::projector::ProjectorDriver;
 use crate::sim::slot::{Env, Slot};
-use crate::sim::tasks::{Finished, Work};
+use crate::sim::store_net::{SharedNet, StoreClient};
+use crate::sim::tasks::{Task, TaskResult};
 
-/// As the shells have them.
-const OURS_WITHIN: Duration = Duration::from_secs(2);
-const SETTLE_WITHIN: Duration = Duration::from_secs(2);
+/// The same as in production.
+const SERVING_TIMEOUT: Duration = Duration::from_secs(2);
+const HANDOVER_FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
 
 pub struct Node {
     pub id: NodeId,
     pub ring: Arc<Ring>,
     pub reader: Reader,
     pub subscribers: Arc<Subscribers>,
-    outlet: Outlet,
-    links: Reached,
+    worker_queue: WorkerQueue,
+    links: SimTransport,
     pub pending: Pending<Request>,
     pub slots: Vec<Slot>,
-    carrier: Carrier,
-    /// Slots that are about to be handed over.
+    projector: ProjectorDriver,
+    /// Slots that are being prepared for a handover.
     pub moving: BTreeSet<SlotId>,
-    /// Slots that turned, and whose rooms are not followed anew yet.
-    late: BTreeSet<SlotId>,
+    /// Slots that changed owner and whose rooms are not resubscribed yet.
+    to_resubscribe: BTreeSet<SlotId>,
     env: Env,
 }
 
 impl Node {
-    /// A process that knows this table; it has what it owns by it.
-    pub fn start(net: &Shared, links: &link::Shared, id: NodeId, table: Table, plant: Option<Plant>, out: &mut Out) -> Self {
-        let wire = Wire(net.clone());
+    /// Starts a process that takes over its slots in `table`.
+    pub fn start(net: &SharedNet, links: &link::SharedLinks, id: NodeId, table: Table, bug: Option<Bug>, out: &mut StepOutput) -> Self {
+        let store = StoreClient(net.clone());
         let slots = table.slots.len() as u16;
         let (ring, peers) = (Arc::new(Ring::new(id, table)), Arc::<Peers>::default());
-        peers.reach_by(Arc::new(Reached { links: links.clone(), ring: ring.clone() }));
-        let reader = Reader::new(Arc::new(wire.clone()), ring.clone()).among(peers.clone());
-        let outlet = Outlet::new(0, 64 << 20, || {});
-        let subscribers = Arc::new(Subscribers::new(vec![outlet.clone()], peers));
-        let env = Env { plant, wire: wire.clone(), reader: reader.clone(), ring: Some(ring.clone()) };
-        let carrier = Carrier::new(reader.clone(), Arc::new(wire), slots);
-        // Of no process of this node before.
-        let after = ring.version() << 32;
-        let make = |slot| Slot::showing(SlotId(slot), env.clone(), outlet.clone(), subscribers.clone());
+        peers.set_transport(Arc::new(SimTransport { links: links.clone(), ring: ring.clone() }));
+        let reader = Reader::new(Arc::new(store.clone()), ring.clone()).with_peers(peers.clone());
+        let worker_queue = WorkerQueue::new(0, 64 << 20, || {});
+        let subscribers = Arc::new(Subscribers::new(vec![worker_queue.clone()], peers));
+        let env = Env { bug, store: store.clone(), reader: reader.clone(), ring: Some(ring.clone()) };
+        let projector = ProjectorDriver::new(reader.clone(), Arc::new(store), slots);
+        // Above the tokens of this node's earlier processes.
+        let last_token = ring.version() << 32;
+        let make = |slot| Slot::with_subscribers(SlotId(slot), env.clone(), worker_queue.clone(), subscribers.clone());
         let mut slots: Vec<Slot> = (0..slots).map(make).collect();
         slots.iter_mut().for_each(|slot| slot.restart(out));
         Self {
@@ -67,13 +67,13 @@ impl Node {
             ring: ring.clone(),
             reader,
             subscribers,
-            outlet,
-            links: Reached { links: links.clone(), ring },
-            pending: Pending::new(after),
+            worker_queue,
+            links: SimTransport { links: links.clone(), ring },
+            pending: Pending::new(last_token),
             slots,
-            carrier,
+            projector,
             moving: BTreeSet::new(),
-            late: BTreeSet::new(),
+            to_resubscribe: BTreeSet::new(),
             env,
         }
     }
@@ -81,52 +81,52 @@ impl Node {
     pub fn slot(&mut self, slot: SlotId) -> &mut Slot {
         &mut self.slots[usize::from(slot.0)]
     }
-    pub fn shown(&self) -> Vec<Down> {
-        let mut down = Vec::new();
-        self.outlet.take(&mut down);
-        down
+    pub fn take_worker_commands(&self) -> Vec<WorkerCommand> {
+        let mut commands = Vec::new();
+        self.worker_queue.take(&mut commands);
+        commands
     }
-    pub fn say(&self, to: NodeId, word: &Word) -> bool {
-        self.links.say(to, to_msgpack(word))
+    pub fn send(&self, to: NodeId, message: &PeerMessage) -> bool {
+        self.links.say(to, to_msgpack(message))
     }
 
-    /// What people here want of a room, wherever it is.
-    pub fn request(&mut self, request: Request, now_ms: u64, out: &mut Out) {
-        let room = request.order.room;
+    /// Sends a local client's request to the room, wherever it is owned.
+    pub fn route_request(&mut self, route_request: Request, now_ms: u64, out: &mut StepOutput) {
+        let room = route_request.order.room;
         match self.reader.owner(room) {
-            None => self.slot(self.reader.slot(room)).ask(request, out),
+            None => self.slot(self.reader.slot(room)).handle_request(route_request, out),
             Some(_) => {
-                let (slot, asked) = (self.reader.slot(room), (request.user, request.order, request.act.clone()));
-                self.pending.take(slot, asked, request, now_ms + GIVE_UP_MS);
-                self.say_due(now_ms, out);
+                let (slot, fields) = (self.reader.slot(room), (route_request.user, route_request.order, route_request.act.clone()));
+                self.pending.add(slot, fields, route_request, now_ms + FORWARD_TIMEOUT_MS);
+                self.send_due(now_ms, out);
             }
         }
     }
 
-    /// What was not said, or not to whoever has the room now.
-    pub fn say_due(&mut self, now_ms: u64, out: &mut Out) {
+    /// Sends the requests that have not reached their room's current owner.
+    pub fn send_due(&mut self, now_ms: u64, out: &mut StepOutput) {
         let table = self.ring.table();
         for due in self.pending.due(self.id, |slot| table.slots[usize::from(slot.0)].owner) {
             match due {
-                Due::Take { requests, .. } => requests.into_iter().for_each(|(_, request)| self.request(request, now_ms, out)),
+                Due::Take { requests, .. } => requests.into_iter().for_each(|(_, request)| self.route_request(request, now_ms, out)),
                 Due::Say { to, room, frames } => {
                     let mut frames = frames.into_iter();
                     for requests in frames.by_ref() {
-                        let said = requests.iter().cloned().map(|request| self.distorted(request)).collect();
-                        if !self.say(to, &Word::Requests { room, requests: said, followed: Vec::new() }) {
-                            self.pending.unheard(&requests);
+                        let sent = requests.iter().cloned().map(|request| self.inject_cmid_bug(request)).collect();
+                        if !self.send(to, &PeerMessage::Requests { room, requests: sent, followed: Vec::new() }) {
+                            self.pending.mark_unsent(&requests);
                             break;
                         }
                     }
-                    frames.for_each(|requests| self.pending.unheard(&requests));
+                    frames.for_each(|requests| self.pending.mark_unsent(&requests));
                 }
             }
         }
     }
 
-    /// Of `Plant::NewCmid`: what is forwarded goes by another name each time.
-    fn distorted(&self, mut request: Forwarded) -> Forwarded {
-        if self.env.has(Plant::NewCmid) {
+    /// For `Bug::NewCmid`: changes the cmid with each link session.
+    fn inject_cmid_bug(&self, mut request: Forwarded) -> Forwarded {
+        if self.env.has(Bug::NewCmid) {
             let mut bytes = *request.order.cmid.as_bytes();
             bytes[1] = self.links.links.lock().lanes.values().map(|lane| lane.session).max().unwrap_or(0) as u8;
             request.order.cmid = Cmid::from_bytes(bytes);
@@ -134,209 +134,213 @@ impl Node {
         request
     }
 
-    pub fn give_up(&mut self, now_ms: u64, out: &mut Out) {
-        let late = self.pending.expired(now_ms);
-        out.answers.extend(late.iter().map(|request| Answer::refusal(request, ErrorCode::Unavailable)));
+    pub fn expire_forwards(&mut self, now_ms: u64, out: &mut StepOutput) {
+        let expired = self.pending.expired(now_ms);
+        out.responses.extend(expired.iter().map(|request| Response::refusal(request, ErrorCode::Unavailable)));
     }
 
-    /// An answer of a room of ours: to a person here, or to the node that passes it on.
-    pub fn answer(&self, node: NodeId, token: u64, answer: Answer) {
-        let Answer { room, cmid, outcome, .. } = answer;
+    /// Sends a local room's response to the entry node.
+    pub fn respond_to_peer(&self, node: NodeId, token: u64, respond_to_peer: Response) {
+        let Response { room, cmid, outcome, .. } = respond_to_peer;
         let outcome = match outcome {
-            Outcome::Landed { seq, ordinal, at } => peer::Outcome::Landed(rest::Landed { room, cmid, seq, ordinal, at }),
-            // Its node keeps it, and says it again.
+            Outcome::Landed { seq, ordinal, at } => peer::Outcome::Landed(rest::Committed { room, cmid, seq, ordinal, at }),
+            // The entry node still holds the request and resends it.
             Outcome::Refused(refused) if refused.code == ErrorCode::Unavailable => peer::Outcome::Moved,
             Outcome::Refused(refused) => peer::Outcome::Refused(refused.refusal(0)),
         };
-        self.say(node, &Word::Answered { outcomes: vec![(token, outcome)] });
+        self.send(node, &PeerMessage::Answered { outcomes: vec![(token, outcome)] });
     }
 
-    pub fn hear(&mut self, from: NodeId, session: u64, frame: Frame, now_ms: u64, out: &mut Out) {
-        let Frame { table, body, asks } = frame;
-        let Some(id) = asks else {
-            return self.hear_word((from, table), from_msgpack(&body).expect("a word"), now_ms, out);
+    pub fn handle_frame(&mut self, from: NodeId, session: u64, frame: Frame, now_ms: u64, out: &mut StepOutput) {
+        let Frame { table, body, rpc_id } = frame;
+        let Some(id) = rpc_id else {
+            return self.handle_message((from, table), from_msgpack(&body).expect("a valid peer message"), now_ms, out);
         };
-        let (reader, says_too_much) = (self.reader.clone(), self.env.has(Plant::HandedTooMuch));
-        out.works.push(Box::pin(async move {
-            let answer = match from_msgpack(&body) {
-                Ok(Question::Tail { room, after, .. }) => tail(&reader, (room, after), table, Sure::Lately).await,
-                Ok(Question::HandOver { slot }) => match hand_over(&reader, slot) {
-                    peer::Answer::HandOver { block, heads, .. } if says_too_much => {
-                        peer::Answer::HandOver { block, heads, watermark: Some(block) }
+        let (reader, overstates_watermark) = (self.reader.clone(), self.env.has(Bug::HandoverWatermarkTooHigh));
+        out.tasks.push(Box::pin(async move {
+            let response = match from_msgpack(&body) {
+                Ok(PeerRequest::Tail { room, after, .. }) => serve_tail(&reader, (room, after), table, Confirmation::Lately).await,
+                Ok(PeerRequest::HandOver { slot }) => match serve_handover(&reader, slot) {
+                    peer::PeerResponse::HandOver { block, heads, .. } if overstates_watermark => {
+                        peer::PeerResponse::HandOver { block, heads, watermark: Some(block) }
                     }
-                    answer => answer,
+                    response => response,
                 },
-                other => unreachable!("nobody here asks {other:?}"),
+                other => unreachable!("the simulation never requests {other:?}"),
             };
-            Finished::Answered { to: from, session, id, answer }
+            TaskResult::RpcHandled { to: from, session, id, response }
         }));
     }
 
-    fn hear_word(&mut self, (from, table): (NodeId, u64), word: Word, now_ms: u64, out: &mut Out) {
+    fn handle_message(&mut self, (from, table): (NodeId, u64), message: PeerMessage, now_ms: u64, out: &mut StepOutput) {
         let subscribers = &self.subscribers;
-        match word {
-            Word::Begin { .. } if self.env.has(Plant::BeginForgotten) => {}
-            Word::Begin { .. } => self.begin_with(from),
-            Word::Requests { room, requests, .. } => self.requested(from, room, requests, out),
-            Word::Answered { outcomes } => outcomes.into_iter().for_each(|(token, outcome)| self.answered(from, token, outcome, out)),
-            Word::Follow { room, known, ask, view } => {
-                out.works.push(self.follow((from, table), room, Follower { known, ask, view: view.map(Into::into) }));
+        match message {
+            PeerMessage::Begin { .. } if self.env.has(Bug::BeginIgnored) => {}
+            PeerMessage::Begin { .. } => self.resync_peer(from),
+            PeerMessage::Requests { room, requests, .. } => self.handle_requests(from, room, requests, out),
+            PeerMessage::Answered { outcomes } => {
+                outcomes.into_iter().for_each(|(token, outcome)| self.handle_outcome(from, token, outcome, out))
             }
-            Word::Unfollow { room } => subscribers.unfollowed(room, from),
-            Word::Following { room, view, ask } if self.env.has(Plant::NoGapFill) => {
+            PeerMessage::Follow { room, known, ask, view } => {
+                out.tasks.push(self.handle_subscribe((from, table), room, SubscribeRequest { known, ask, view: view.map(Into::into) }));
+            }
+            PeerMessage::Unfollow { room } => subscribers.remove_remote_subscriber(room, from),
+            PeerMessage::Following { room, view, ask } if self.env.has(Bug::NoGapFill) => {
                 let head = subscribers.view(room).map_or(view.head, |view| view.head);
-                subscribers.following(&self.reader, room, from, peer::RoomView { head, ..view }.into(), ask);
+                subscribers.handle_subscribed(&self.reader, room, from, peer::RoomView { head, ..view }.into(), ask);
             }
-            Word::Following { room, view, ask } => subscribers.following(&self.reader, room, from, view.into(), ask),
-            Word::NoRoom { room } => subscribers.no_room(room, from),
-            Word::Shown { room, events, .. } if self.env.has(Plant::NoGapFill) || self.env.has(Plant::HoleShown) => {
-                subscribers.show(room, &events.into_iter().map(Arc::new).collect::<Vec<_>>());
+            PeerMessage::Following { room, view, ask } => subscribers.handle_subscribed(&self.reader, room, from, view.into(), ask),
+            PeerMessage::NoRoom { room } => subscribers.handle_no_room(room, from),
+            PeerMessage::Shown { room, events, .. } if self.env.has(Bug::NoGapFill) || self.env.has(Bug::GapBroadcast) => {
+                subscribers.broadcast(room, &events.into_iter().map(Arc::new).collect::<Vec<_>>());
             }
-            Word::Shown { room, events, .. } => subscribers.shown(room, from, events.into_iter().map(Arc::new).collect()),
-            Word::Awake { room, state } => self.reader.take_awake(room, state),
-            other => unreachable!("nobody here says {other:?}"),
+            PeerMessage::Shown { room, events, .. } => {
+                subscribers.handle_remote_events(room, from, events.into_iter().map(Arc::new).collect())
+            }
+            PeerMessage::Awake { room, state } => self.reader.store_handover(room, state),
+            other => unreachable!("the simulation never sends {other:?}"),
         }
-        self.say_due(now_ms, out);
+        self.send_due(now_ms, out);
     }
 
-    fn requested(&mut self, from: NodeId, room: RoomId, requests: Vec<Forwarded>, out: &mut Out) {
+    fn handle_requests(&mut self, from: NodeId, room: RoomId, requests: Vec<Forwarded>, out: &mut StepOutput) {
         let slot = self.reader.slot(room);
-        if !self.ring.is_ours(slot) {
+        if !self.ring.is_local(slot) {
             let outcomes = requests.into_iter().map(|request| (request.token, peer::Outcome::Moved)).collect();
-            self.say(from, &Word::Answered { outcomes });
+            self.send(from, &PeerMessage::Answered { outcomes });
             return;
         }
         for Forwarded { token, user, order, act } in requests {
-            self.slot(slot).ask(Request { asker: Asker::Node(from, token), user, order, act }, out);
+            self.slot(slot).handle_request(Request { requester: Requester::Node(from, token), user, order, act }, out);
         }
     }
 
-    fn answered(&mut self, from: NodeId, token: u64, outcome: peer::Outcome, out: &mut Out) {
+    fn handle_outcome(&mut self, from: NodeId, token: u64, outcome: peer::Outcome, out: &mut StepOutput) {
         if outcome == peer::Outcome::Moved {
-            return self.pending.moved(token, from);
+            return self.pending.handle_moved(token, from);
         }
-        let Some(request) = self.pending.answered(token) else { return };
+        let Some(request) = self.pending.complete(token) else { return };
         let outcome = match outcome {
-            peer::Outcome::Landed(rest::Landed { seq, ordinal, at, .. }) => Outcome::Landed { seq, ordinal, at },
+            peer::Outcome::Landed(rest::Committed { seq, ordinal, at, .. }) => Outcome::Landed { seq, ordinal, at },
             peer::Outcome::Refused(refusal) => Outcome::Refused(refusal.code.into()),
-            peer::Outcome::Moved => unreachable!("looked at"),
+            peer::Outcome::Moved => unreachable!("handled above"),
         };
-        out.answers.push(Answer { outcome, ..Answer::refusal(&request, ErrorCode::Unavailable) });
+        out.responses.push(Response { outcome, ..Response::refusal(&request, ErrorCode::Unavailable) });
     }
 
-    fn follow(&self, (by, table): (NodeId, u64), room: RoomId, follower: Follower) -> Work {
+    fn handle_subscribe(&self, (from, table): (NodeId, u64), room: RoomId, subscriber: SubscribeRequest) -> Task {
         let (reader, subscribers) = (self.reader.clone(), self.subscribers.clone());
-        let known = follower.known.filter(|_| !self.env.has(Plant::NoGapFill));
-        let follower = Follower { known, ..follower };
+        let known = subscriber.known.filter(|_| !self.env.has(Bug::NoGapFill));
+        let subscriber = SubscribeRequest { known, ..subscriber };
         Box::pin(async move {
-            if reader.serves(reader.slot(room), table, OURS_WITHIN).await {
-                let _ = subscribers.followed(&reader, room, by, follower).await;
+            if reader.wait_until_served(reader.slot(room), table, SERVING_TIMEOUT).await {
+                let _ = subscribers.add_remote_subscriber(&reader, room, from, subscriber).await;
             }
-            Finished::Nothing
+            TaskResult::Nothing
         })
     }
 
-    /// That node can be spoken to, and may not have heard what was said before.
-    pub fn up(&mut self, node: NodeId, now_ms: u64, out: &mut Out) {
-        self.say(node, &Word::Begin { missed: true });
-        self.begin_with(node);
-        self.say_due(now_ms, out);
+    /// The outbound link to `node` is up. The node may have missed earlier messages.
+    pub fn on_link_up(&mut self, node: NodeId, now_ms: u64, out: &mut StepOutput) {
+        self.send(node, &PeerMessage::Begin { missed: true });
+        self.resync_peer(node);
+        self.send_due(now_ms, out);
     }
-    pub fn away(&mut self, node: NodeId) {
-        self.pending.again(|to, _| to == node);
+    pub fn on_link_down(&mut self, node: NodeId) {
+        self.pending.mark_for_resend(|to, _| to == node);
     }
-    pub fn gone(&mut self, node: NodeId) {
-        self.subscribers.forget_follower(node);
+    pub fn on_link_session_ended(&mut self, node: NodeId) {
+        self.subscribers.remove_node(node);
     }
-    fn begin_with(&mut self, node: NodeId) {
-        self.pending.again(|to, _| to == node);
+    fn resync_peer(&mut self, node: NodeId) {
+        self.pending.mark_for_resend(|to, _| to == node);
         let (ring, reader) = (&self.ring, &self.reader);
-        self.subscribers.follow_again(reader, &|room| ring.placement(reader.slot(room)).owner == node);
+        self.subscribers.resubscribe(reader, &|room| ring.placement(reader.slot(room)).owner == node);
     }
 
-    /// The table is another one. What it means, in the order in which the product does it.
-    pub fn placed(&mut self, table: Table, now_ms: u64, out: &mut Out) {
-        let before = self.ring.table();
+    /// Applies a new table, in the same order as production.
+    pub fn apply_table(&mut self, table: Table, now_ms: u64, out: &mut StepOutput) {
+        let previous = self.ring.table();
         if !self.ring.update(table) {
             return;
         }
         let table = self.ring.table();
-        let Turns { changed, placed, lost, .. } = Turns::between(&before, &table, self.id);
-        self.pending.again(|_, slot| changed.contains(&slot));
-        let forgets = self.env.has(Plant::SubscriberLost);
-        let changed: BTreeSet<SlotId> = changed.into_iter().filter(|slot| !(forgets && lost.contains(slot))).collect();
-        // Its slots may have done what the table says before this is.
-        self.late.extend(changed);
+        let TableDiff { changed, placed, lost, .. } = TableDiff::between(&previous, &table, self.id);
+        self.pending.mark_for_resend(|_, slot| changed.contains(&slot));
+        let skips_lost_slots = self.env.has(Bug::SubscriberLost);
+        let changed: BTreeSet<SlotId> = changed.into_iter().filter(|slot| !(skips_lost_slots && lost.contains(slot))).collect();
+        // Deferred, so that the slots may act on the table first.
+        self.to_resubscribe.extend(changed);
         for slot in placed {
-            self.slot(slot).inbox.push_back(Mail::Placed { before: before.slots[usize::from(slot.0)].owner });
+            self.slot(slot).inbox.push_back(SlotMail::TableChanged { previous_owner: previous.slots[usize::from(slot.0)].owner });
         }
-        self.say_due(now_ms, out);
-        self.hand_over(out);
+        self.send_due(now_ms, out);
+        self.start_handovers(out);
     }
 
-    /// Rooms that others have by now.
-    pub fn follow_late(&mut self) {
-        let late = std::mem::take(&mut self.late);
-        self.subscribers.follow_again(&self.reader, &|room| late.contains(&self.reader.slot(room)));
+    pub fn resubscribe(&mut self) {
+        let slots = std::mem::take(&mut self.to_resubscribe);
+        self.subscribers.resubscribe(&self.reader, &|room| slots.contains(&self.reader.slot(room)));
     }
 
-    /// What the table wants to have moved, as `place.rs` of the server does it.
-    pub fn hand_over(&mut self, out: &mut Out) {
+    /// Starts the moves that the table requests, as the server does.
+    pub fn start_handovers(&mut self, out: &mut StepOutput) {
         let table = self.ring.table();
         for (slot, placement) in (0..).map(SlotId).zip(&table.slots).filter(|(_, placement)| placement.owner == self.id) {
             if let Some(to) = placement.moving
                 && self.moving.insert(slot)
             {
-                let projector = self.carrier.projector.clone();
-                out.works.push(Box::pin(async move {
-                    let _ = tokio::time::timeout(SETTLE_WITHIN, projector.carry_slot(slot)).await;
-                    Finished::Settled { slot, to }
+                let projector = self.projector.projector.clone();
+                out.tasks.push(Box::pin(async move {
+                    let _ = tokio::time::timeout(HANDOVER_FLUSH_TIMEOUT, projector.flush_slot(slot)).await;
+                    TaskResult::HandoverReady { slot, to }
                 }));
             }
         }
     }
-    /// The group took it, or refused it: then the plan has changed, and is looked at again.
-    pub fn handed_over(&mut self, slot: SlotId, out: &mut Out) {
+    /// The control plane accepted or rejected the move. A rejection means that the plan changed, so it is checked again.
+    pub fn on_handover_ended(&mut self, slot: SlotId, out: &mut StepOutput) {
         self.moving.remove(&slot);
-        self.hand_over(out);
+        self.start_handovers(out);
     }
 
-    pub fn ask_again(&self) {
-        if !self.env.has(Plant::NotAskedAgain) {
-            self.subscribers.ask_again();
+    pub fn retry_subscribes(&self) {
+        if !self.env.has(Bug::NoSubscribeRetry) {
+            self.subscribers.retry_subscriptions();
         }
     }
 
-    /// Carries everything that is in the tails; one such round at a time.
-    pub fn carry(&mut self) -> Option<Work> {
-        self.carrier.carry()
+    pub fn start_projection(&mut self) -> Option<Task> {
+        self.projector.start_round()
     }
-    pub fn hear_projector(&mut self) {
-        for (slot, block) in self.carrier.told() {
-            self.slot(slot).inbox.push_back(Mail::Projected(block));
+    pub fn deliver_projector_progress(&mut self) {
+        for (slot, block) in self.projector.take_progress() {
+            self.slot(slot).inbox.push_back(SlotMail::Projected(block));
         }
     }
 
-    pub fn finished(&mut self, finished: Finished, out: &mut Out) {
-        match finished {
-            Finished::Slot { slot, activation, input } => self.slot(slot).inbox.push_back(Mail::Step { activation, input }),
-            Finished::Woken { slot, room, incarnation, state } => self.slot(slot).woken(room, incarnation, *state, out),
-            Finished::Learned { slot, room, incarnation, token, fact } => {
+    pub fn on_task_finished(&mut self, on_task_finished: TaskResult, out: &mut StepOutput) {
+        match on_task_finished {
+            TaskResult::Slot { slot, activation, input } => self.slot(slot).inbox.push_back(SlotMail::Step { activation, input }),
+            TaskResult::Loaded { slot, room, incarnation, state } => self.slot(slot).on_room_loaded(room, incarnation, *state, out),
+            TaskResult::FactFetched { slot, room, incarnation, token, fact } => {
                 if let Some(room) = self.slot(slot).rooms.get_mut(&room).filter(|room| room.incarnation == incarnation) {
-                    room.learned(token, fact);
+                    room.enqueue_fact(token, fact);
                 }
             }
-            Finished::CaughtUp { slot, lost } => self.slot(slot).caught_up(lost, out),
-            Finished::Answered { to, session, id, answer } => self.links.links.lock().answer(self.id, to, session, id, to_msgpack(&answer)),
-            Finished::Carried => self.carrier.carried(),
-            Finished::Settled { .. } | Finished::Page(_) | Finished::Joined { .. } | Finished::Nothing => {}
+            TaskResult::CaughtUp { slot, lost } => self.slot(slot).on_caught_up(lost, out),
+            TaskResult::RpcHandled { to, session, id, response } => {
+                self.links.links.lock().respond(self.id, to, session, id, to_msgpack(&response))
+            }
+            TaskResult::Projected => self.projector.finish_round(),
+            TaskResult::HandoverReady { .. } | TaskResult::Page(_) | TaskResult::Joined { .. } | TaskResult::Nothing => {}
         }
     }
 
-    /// What it has not settled.
-    pub fn left(&self) -> Option<String> {
-        if !self.late.is_empty() {
-            return Some(format!("{:?} are not followed yet", self.late));
+    /// Describes the first thing that has not converged.
+    pub fn unconverged(&self) -> Option<String> {
+        if !self.to_resubscribe.is_empty() {
+            return Some(format!("{:?} are not resubscribed yet", self.to_resubscribe));
         }
         if !self.moving.is_empty() {
             return Some(format!("{:?} are being handed over", self.moving));
@@ -346,8 +350,8 @@ impl Node {
         }
         (!self.pending.is_empty()).then(|| format!("{:?}", self.pending))
     }
-    /// It has the room, and takes what it shows of it for old.
+    /// Whether the node owns the room but still considers its broadcast view stale.
     fn is_behind(&self, room: RoomId) -> bool {
-        self.reader.owner(room).is_none() && self.subscribers.view(room).is_some() && !self.reader.is_shown(room)
+        self.reader.owner(room).is_none() && self.subscribers.view(room).is_some() && !self.reader.is_room_caught_up(room)
     }
 }

@@ -1,19 +1,19 @@
-//! An ack names what the journal holds, from the moment it is given, for ever: this cmid, at this seq.
+//! From the moment of an acknowledgement, the journal always holds that cmid at that seq.
 
 use schema::{Cmid, RoomId};
 
-use super::{Check, broken};
-use crate::sim::witness::Witness;
+use super::{Check, violation};
+use crate::sim::oracle::Oracle;
 
 pub const NAME: &str = "acked";
 
-pub fn check(witness: &Witness, room: RoomId, cmid: Cmid, seq: u64) -> Check {
-    if let Some(before) = witness.acks.get(&(room, cmid)).filter(|before| **before != seq) {
-        return broken(NAME, format!("{cmid:?} was acknowledged at {before} and at {seq}"));
+pub fn check(oracle: &Oracle, room: RoomId, cmid: Cmid, seq: u64) -> Check {
+    if let Some(before) = oracle.acks.get(&(room, cmid)).filter(|before| **before != seq) {
+        return violation(NAME, format!("{cmid:?} was acknowledged at {before} and at {seq}"));
     }
-    match witness.event(room, seq) {
+    match oracle.event(room, seq) {
         Some(event) if event.cmid == cmid => Ok(()),
-        Some(other) => broken(NAME, format!("{cmid:?} was acknowledged at {seq} of {room}, where {:?} is", other.cmid)),
-        None => broken(NAME, format!("{cmid:?} was acknowledged at {seq} of {room}, where the journal has nothing")),
+        Some(other) => violation(NAME, format!("{cmid:?} was acknowledged at {seq} of {room}, where {:?} is", other.cmid)),
+        None => violation(NAME, format!("{cmid:?} was acknowledged at {seq} of {room}, where the journal has nothing")),
     }
 }

@@ -2,15 +2,15 @@
 
 use schema::Event;
 
-use super::{Check, broken};
-use crate::sim::witness::Witness;
+use super::{Check, violation};
+use crate::sim::oracle::Oracle;
 
 pub const NAME: &str = "cmid_once";
 
-/// Before the event is taken.
-pub fn check(witness: &Witness, event: &Event) -> Check {
-    match witness.cmids.get(&(event.room, event.cmid)) {
-        Some(seq) => broken(NAME, format!("{:?} is in {} at {seq} and at {}", event.cmid, event.room, event.seq)),
+/// Must be called before the oracle adds the event.
+pub fn check(oracle: &Oracle, event: &Event) -> Check {
+    match oracle.cmids.get(&(event.room, event.cmid)) {
+        Some(seq) => violation(NAME, format!("{:?} is in {} at {seq} and at {}", event.cmid, event.room, event.seq)),
         None => Ok(()),
     }
 }

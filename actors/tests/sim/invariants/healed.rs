@@ -1,10 +1,9 @@
-//! Once faults stop, everything heals: every request is answered for good, every listener has everything, every event is
-//! in the projections. What is left is said by name.
+//! Once the faults stop, every request gets a final response, every subscriber gets every event, and every event is projected.
 
-use super::{Check, broken};
+use super::{Check, violation};
 
 pub const NAME: &str = "healed";
 
-pub fn check(left: &[String]) -> Check {
-    if left.is_empty() { Ok(()) } else { broken(NAME, left.join("; ")) }
+pub fn check(problems: &[String]) -> Check {
+    if problems.is_empty() { Ok(()) } else { violation(NAME, problems.join("; ")) }
 }

@@ -1,20 +1,20 @@
-//! Whoever listens gets a room's events without a gap, and the same ones as everybody: those of the journal.
+//! Every subscriber receives exactly the journal's events for its room, without gaps.
 
 use schema::{Event, EventBody};
 
-use super::{Check, broken};
-use crate::sim::witness::Witness;
+use super::{Check, violation};
+use crate::sim::oracle::Oracle;
 
 pub const NAME: &str = "listeners";
 
-/// `last`: what the listener has. Events it has already are no news.
-pub fn check(witness: &Witness, last: u64, event: &Event) -> Check {
+/// `last` is the subscriber's highest seq. The caller skips events that the subscriber already has.
+pub fn check(oracle: &Oracle, last: u64, event: &Event) -> Check {
     if event.seq != last + 1 {
-        return broken(NAME, format!("a listener of {} has {last} and is shown {}", event.room, event.seq));
+        return violation(NAME, format!("a subscriber of {} has {last} and received {}", event.room, event.seq));
     }
-    match witness.event(event.room, event.seq) {
+    match oracle.event(event.room, event.seq) {
         Some(journaled) if **journaled == *event => Ok(()),
         Some(journaled) if event.body == EventBody::Erased && journaled.cmid == event.cmid => Ok(()),
-        other => broken(NAME, format!("a listener is shown {event:?} where the journal has {other:?}")),
+        other => violation(NAME, format!("a subscriber received {event:?} where the journal has {other:?}")),
     }
 }

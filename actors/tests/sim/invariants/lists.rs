@@ -1,19 +1,19 @@
-//! Once everything is carried, the members, the room lists, the sizes and the heads are those that the journal folds to.
+//! Once everything is projected, the stored members, room lists, sizes and heads match the journal.
 
 use std::collections::BTreeMap;
 
-use actors::read::Reader;
+use actors::history::Reader;
 use schema::fold::RoomFold;
 use schema::record::{MemberRow, RoomHead, RoomListEntry, RoomSize, SettingsRow};
 use schema::{Role, RoomId, UserId};
 use store::{Range, RecordsExt};
 
-use super::{Broken, Check, broken};
-use crate::sim::witness::Witness;
+use super::{Check, Violation, violation};
+use crate::sim::oracle::Oracle;
 
 pub const NAME: &str = "lists";
 
-/// What the store says of a room.
+/// A room's projected rows.
 #[derive(Debug)]
 pub struct Stored {
     members: BTreeMap<UserId, Role>,
@@ -23,11 +23,11 @@ pub struct Stored {
     settings: Option<schema::RoomSettings>,
 }
 
-pub async fn read(reader: Reader, room: RoomId, people: Vec<UserId>) -> Result<Stored, Broken> {
-    let failed = |error: store::Error| Broken { invariant: NAME, what: error.to_string() };
+pub async fn read(reader: Reader, room: RoomId, users: Vec<UserId>) -> Result<Stored, Violation> {
+    let failed = |error: store::Error| Violation { invariant: NAME, details: error.to_string() };
     let rows = reader.records.list::<MemberRow>(Range::all(MemberRow::key_of(room, UserId::default()), 100)).await.map_err(failed)?;
     let mut listed = BTreeMap::new();
-    for user in people {
+    for user in users {
         if let Some((row, _)) = reader.records.fetch::<RoomListEntry>(RoomListEntry::key_of(user, room)).await.map_err(failed)? {
             listed.insert(user, row.role);
         }
@@ -44,13 +44,13 @@ pub async fn read(reader: Reader, room: RoomId, people: Vec<UserId>) -> Result<S
     })
 }
 
-pub fn check(witness: &Witness, room: RoomId, stored: &Stored) -> Check {
-    let fold = RoomFold::of(room, witness.rooms[&room].iter().map(|event| &**event));
+pub fn check(oracle: &Oracle, room: RoomId, stored: &Stored) -> Check {
+    let fold = RoomFold::of(room, oracle.rooms[&room].iter().map(|event| &**event));
     let members: BTreeMap<UserId, Role> = fold.members.iter().filter_map(|(user, role)| role.map(|role| (*user, role))).collect();
     let same = stored.members == members
         && stored.listed == members
         && stored.size as usize == members.len()
         && stored.head == (fold.head, fold.ordinal)
         && stored.settings == fold.settings;
-    if same { Ok(()) } else { broken(NAME, format!("{room} folds to {members:?}, head {}, and the store has {stored:?}", fold.head)) }
+    if same { Ok(()) } else { violation(NAME, format!("{room} folds to {members:?}, head {}, and the store has {stored:?}", fold.head)) }
 }

@@ -1,4 +1,4 @@
-//! What must hold, one file each. A check answers with the name of what was broken and the place.
+//! The invariants, one per file. A failed check returns the invariant's name and a description.
 
 use std::fmt;
 
@@ -24,29 +24,28 @@ pub mod trimmed;
 pub mod watermark;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Broken {
+pub struct Violation {
     pub invariant: &'static str,
-    pub what: String,
+    pub details: String,
 }
 
-pub type Check = Result<(), Broken>;
+pub type Check = Result<(), Violation>;
 
-pub fn broken(invariant: &'static str, what: impl Into<String>) -> Check {
-    Err(Broken { invariant, what: what.into() })
+pub fn violation(invariant: &'static str, details: impl Into<String>) -> Check {
+    Err(Violation { invariant, details: details.into() })
 }
 
-impl fmt::Display for Broken {
+impl fmt::Display for Violation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "invariant `{}` is broken: {}", self.invariant, self.what)
+        write!(f, "invariant `{}` is violated: {}", self.invariant, self.details)
     }
 }
 
-/// What history holds in this event's place.
-fn row_of(core: &SimCore, event: &Event) -> Option<Event> {
+fn history_row(core: &SimCore, event: &Event) -> Option<Event> {
     core.get(&HistoryRow::key_of(event.room, event.seq)).map(|row| decode::<HistoryRow>(&row).expect("a history row").0)
 }
 
-/// As itself, or erased.
+/// Whether history holds the event, intact or erased.
 fn in_history(core: &SimCore, event: &Event) -> bool {
-    row_of(core, event).is_some_and(|row| row.cmid == event.cmid || row.body == EventBody::Erased)
+    history_row(core, event).is_some_and(|row| row.cmid == event.cmid || row.body == EventBody::Erased)
 }

@@ -1,17 +1,19 @@
-//! What one person asked of a room, one behind the other, is in it in that order, however often it was said again.
+//! A client's pipelined requests enter the room in order, however often they are resent.
 
-use schema::client::Order;
+use schema::client::RequestHeader;
 
-use super::{Check, broken};
-use crate::sim::witness::Witness;
+use super::{Check, violation};
+use crate::sim::oracle::Oracle;
 
 pub const NAME: &str = "order";
 
-/// Of one that is answered.
-pub fn check(witness: &Witness, order: &Order) -> Check {
-    let seq = |cmid| witness.cmids.get(&(order.room, cmid));
+/// Checks a request that has a response.
+pub fn check(oracle: &Oracle, order: &RequestHeader) -> Check {
+    let seq = |cmid| oracle.cmids.get(&(order.room, cmid));
     match (order.prev.and_then(seq), seq(order.cmid)) {
-        (Some(before), Some(seq)) if before >= seq => broken(NAME, format!("{:?} is at {seq} and what it follows at {before}", order.cmid)),
+        (Some(before), Some(seq)) if before >= seq => {
+            violation(NAME, format!("{:?} is at {seq} and what it follows at {before}", order.cmid))
+        }
         _ => Ok(()),
     }
 }

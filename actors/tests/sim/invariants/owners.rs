@@ -1,20 +1,20 @@
-//! Nobody appends to a slot but whom the log gave it, by the grant by which it did.
+//! Only the node that the control plane granted a slot appends to it, and only under that grant.
 
 use cluster::NodeId;
 use schema::SlotId;
 
-use super::{Check, broken};
-use crate::sim::witness::Witness;
+use super::{Check, violation};
+use crate::sim::oracle::Oracle;
 
 pub const NAME: &str = "owners";
 
-/// `node` 0: it is not known whose append it was, since it came late. Where nobody gives anything, nothing is checked.
-pub fn check(witness: &Witness, slot: SlotId, epoch: u64, node: usize) -> Check {
-    if witness.given.is_empty() {
+/// `node` is 0 for a late append, whose sender is unknown. Nothing is checked without a control plane.
+pub fn check(oracle: &Oracle, slot: SlotId, epoch: u64, node: usize) -> Check {
+    if oracle.grants.is_empty() {
         return Ok(());
     }
-    match witness.given.get(&(slot, epoch >> 16)) {
-        Some(NodeId(given)) if node == 0 || *given == node as u64 => Ok(()),
-        given => broken(NAME, format!("node {node} appends to slot {} by {epoch:x}, which was given to {given:?}", slot.0)),
+    match oracle.grants.get(&(slot, epoch >> 16)) {
+        Some(NodeId(owner)) if node == 0 || *owner == node as u64 => Ok(()),
+        owner => violation(NAME, format!("node {node} appends to slot {} by {epoch:x}, which was given to {owner:?}", slot.0)),
     }
 }

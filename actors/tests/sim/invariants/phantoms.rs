@@ -1,16 +1,16 @@
-//! Nothing is journaled that nobody asked for.
+//! Every journaled event comes from a client's request.
 
 use schema::Event;
 
-use super::{Check, broken};
-use crate::sim::witness::Witness;
+use super::{Check, violation};
+use crate::sim::oracle::Oracle;
 
 pub const NAME: &str = "phantoms";
 
-/// Where nobody's requests are known, nothing is checked.
-pub fn check(witness: &Witness, event: &Event) -> Check {
-    if witness.asked.is_empty() || witness.asked.contains(&event.cmid) {
+/// Nothing is checked if the oracle does not record requests.
+pub fn check(oracle: &Oracle, event: &Event) -> Check {
+    if oracle.requested.is_empty() || oracle.requested.contains(&event.cmid) {
         return Ok(());
     }
-    broken(NAME, format!("{} of {} is {:?}, which nobody asked for", event.seq, event.room, event.cmid))
+    violation(NAME, format!("{} of {} is {:?}, which no client requested", event.seq, event.room, event.cmid))
 }

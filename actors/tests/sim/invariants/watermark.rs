@@ -1,22 +1,22 @@
-//! Everything at or below a slot's watermark is in history; after a power cut too.
+//! Every event at or below a slot's watermark is in history, even after a power cut.
 
 use schema::SlotId;
 use store::sim::SimCore;
 
-use super::{Check, broken, in_history};
-use crate::sim::witness::Witness;
+use super::{Check, in_history, violation};
+use crate::sim::oracle::Oracle;
 
 pub const NAME: &str = "watermark";
 
-/// Looks at the blocks after `known`.
-pub fn check(witness: &Witness, core: &SimCore, slot: SlotId, known: u64) -> Check {
-    let journaled = &witness.slots[&slot];
+/// Checks the blocks after `checked`.
+pub fn check(oracle: &Oracle, core: &SimCore, slot: SlotId, checked: u64) -> Check {
+    let journaled = &oracle.slots[&slot];
     if journaled.watermark > journaled.blocks.len() as u64 {
-        return broken(NAME, format!("slot {} has its watermark at {} of {}", slot.0, journaled.watermark, journaled.blocks.len()));
+        return violation(NAME, format!("slot {} has its watermark at {} of {}", slot.0, journaled.watermark, journaled.blocks.len()));
     }
-    let below = &journaled.blocks[known as usize..journaled.watermark as usize];
+    let below = &journaled.blocks[checked as usize..journaled.watermark as usize];
     match below.iter().flat_map(|(_, events)| events).find(|event| !in_history(core, event)) {
-        Some(event) => broken(NAME, format!("{} of {} is below watermark {}", event.seq, event.room, journaled.watermark)),
+        Some(event) => violation(NAME, format!("{} of {} is below watermark {}", event.seq, event.room, journaled.watermark)),
         None => Ok(()),
     }
 }

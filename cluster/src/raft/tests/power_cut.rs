@@ -1,5 +1,4 @@
-//! The power goes after any write to the disk. What was said to be durable is there afterwards; what was not may be there or not, but
-//! never in part.
+//! Cuts the power after each disk write in turn. Data reported as durable must survive. Other data may be lost, but never in part.
 
 use std::io;
 use std::sync::Arc;
@@ -16,86 +15,91 @@ use super::storage;
 use crate::ring::NodeId;
 use crate::state::Command;
 
-/// A disk with a cache that forgets. After `writes_left` writes it fails, as one does that has no power.
+/// A disk with a volatile write cache. It fails after `writes_left` writes, as if it had lost power.
 #[derive(Clone, Debug)]
-struct Plate(Arc<Mutex<Bytes>>);
+struct SimDisk(Arc<Mutex<DiskContents>>);
 
 #[derive(Debug, Default)]
-struct Bytes {
+struct DiskContents {
     synced: Vec<u8>,
     cached: Vec<u8>,
-    /// Since the last sync.
+    /// The writes since the last sync.
     unsynced: Vec<(usize, Vec<u8>)>,
     writes_left: usize,
 }
 
-impl Plate {
-    /// With a file that is whole; the power goes `writes` writes later.
+impl SimDisk {
+    /// Creates a disk with a valid file. The power fails after `writes` more writes.
     fn new(writes: usize) -> Self {
-        let plate = Self(Arc::new(Mutex::new(Bytes { writes_left: usize::MAX, ..Bytes::default() })));
-        drop(Disk::open_on(plate.clone()).expect("there is power"));
-        plate.0.lock().writes_left = writes;
-        plate
+        let disk = Self(Arc::new(Mutex::new(DiskContents { writes_left: usize::MAX, ..DiskContents::default() })));
+        drop(Disk::open_on(disk.clone()).expect("the disk still has power"));
+        disk.0.lock().writes_left = writes;
+        disk
     }
-    /// What the plate holds when power is back: of what was not synced every second write, in any order.
-    fn after_the_cut(&self) -> Self {
-        let bytes = self.0.lock();
-        let mut left = bytes.synced.clone();
-        for (at, data) in bytes.unsynced.iter().skip(1).step_by(2) {
-            if at + data.len() <= left.len() {
-                left[*at..at + data.len()].copy_from_slice(data);
+    /// Returns the disk's contents once power is restored. Every second unsynced write survives.
+    fn after_power_cut(&self) -> Self {
+        let contents = self.0.lock();
+        let mut surviving = contents.synced.clone();
+        for (at, data) in contents.unsynced.iter().skip(1).step_by(2) {
+            if at + data.len() <= surviving.len() {
+                surviving[*at..at + data.len()].copy_from_slice(data);
             }
         }
-        Self(Arc::new(Mutex::new(Bytes { synced: left.clone(), cached: left, unsynced: Vec::new(), writes_left: usize::MAX })))
+        Self(Arc::new(Mutex::new(DiskContents {
+            synced: surviving.clone(),
+            cached: surviving,
+            unsynced: Vec::new(),
+            writes_left: usize::MAX,
+        })))
     }
     fn has_power(&self) -> bool {
         self.0.lock().writes_left > 0
     }
 }
 
-impl Bytes {
-    fn use_power(&mut self) -> io::Result<()> {
+impl DiskContents {
+    fn count_write(&mut self) -> io::Result<()> {
         self.writes_left = self.writes_left.saturating_sub(1);
         if self.writes_left == 0 { Err(io::Error::other("no power")) } else { Ok(()) }
     }
 }
 
-impl StorageBackend for Plate {
+impl StorageBackend for SimDisk {
     fn len(&self) -> io::Result<u64> {
         Ok(self.0.lock().cached.len() as u64)
     }
     fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
-        let bytes = self.0.lock();
-        let found = bytes.cached.get(offset as usize..offset as usize + out.len());
-        out.copy_from_slice(found.ok_or_else(|| io::Error::other("behind the end"))?);
+        let contents = self.0.lock();
+        let found = contents.cached.get(offset as usize..offset as usize + out.len());
+        out.copy_from_slice(found.ok_or_else(|| io::Error::other("read past the end"))?);
         Ok(())
     }
     fn set_len(&self, len: u64) -> io::Result<()> {
-        let mut bytes = self.0.lock();
-        bytes.use_power()?;
-        bytes.cached.resize(len as usize, 0);
-        bytes.synced.resize(len as usize, 0);
+        let mut contents = self.0.lock();
+        contents.count_write()?;
+        contents.cached.resize(len as usize, 0);
+        contents.synced.resize(len as usize, 0);
         Ok(())
     }
     fn sync_data(&self) -> io::Result<()> {
-        let mut bytes = self.0.lock();
-        bytes.use_power()?;
-        bytes.synced = bytes.cached.clone();
-        bytes.unsynced.clear();
+        let mut contents = self.0.lock();
+        contents.count_write()?;
+        contents.synced = contents.cached.clone();
+        contents.unsynced.clear();
         Ok(())
     }
     fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
-        let mut bytes = self.0.lock();
-        bytes.use_power()?;
-        bytes.cached[offset as usize..offset as usize + data.len()].copy_from_slice(data);
-        bytes.unsynced.push((offset as usize, data.to_vec()));
+        let mut contents = self.0.lock();
+        contents.count_write()?;
+        contents.cached[offset as usize..offset as usize + data.len()].copy_from_slice(data);
+        contents.unsynced.push((offset as usize, data.to_vec()));
         Ok(())
     }
 }
 
-/// What was said to be durable before the power went.
+/// What the storage reported as durable before the power cut.
 #[derive(Debug, Default)]
-struct Promised {
+struct Durable {
     vote: Option<Vote>,
     last: u64,
     purged: u64,
@@ -108,76 +112,76 @@ fn entry(index: u64) -> Entry {
     entry
 }
 
-/// Votes, appends, truncates, compacts, until the power goes or all is done.
-async fn work(plate: &Plate) -> Promised {
-    let mut promised = Promised::default();
-    let Ok(opened) = Disk::open_on(plate.clone()) else { return promised };
+/// Votes, appends, truncates and compacts until the power fails or the workload ends.
+async fn run_workload(disk: &SimDisk) -> Durable {
+    let mut durable = Durable::default();
+    let Ok(opened) = Disk::open_on(disk.clone()) else { return durable };
     let (mut log, mut machine) = storage(opened);
     for round in 1..=6 {
         let vote = Vote::new(round, 1);
         if log.save_vote(&vote).await.is_err() {
-            return promised;
+            return durable;
         }
-        promised.vote = Some(vote);
-        let first = promised.last + 1;
+        durable.vote = Some(vote);
+        let first = durable.last + 1;
         let entries: Vec<_> = (first..first + 5).map(entry).collect();
         if log.blocking_append(entries.clone()).await.is_err() {
-            return promised;
+            return durable;
         }
-        promised.last = first + 4;
+        durable.last = first + 4;
         if round == 3 {
-            // What a new leader overwrites; may be gone from here on.
-            promised.last -= 2;
-            let cut = log.truncate(log_id(1, 1, promised.last + 1)).await;
-            let again = log.blocking_append([entry(promised.last + 1)]).await;
-            if cut.is_err() || again.is_err() {
-                return promised;
+            // Simulates a new leader overwriting entries, which may be lost from here on.
+            durable.last -= 2;
+            let truncated = log.truncate(log_id(1, 1, durable.last + 1)).await;
+            let appended = log.blocking_append([entry(durable.last + 1)]).await;
+            if truncated.is_err() || appended.is_err() {
+                return durable;
             }
-            promised.last += 1;
+            durable.last += 1;
         }
         if round % 2 == 0 {
             let upto = first + 1;
-            let known = machine.applied_state().await.expect("in memory").0.map_or(0, |last| last.index);
-            machine.apply((known + 1..=upto).map(entry)).await.expect("in memory");
+            let applied = machine.applied_state().await.expect("in memory").0.map_or(0, |last| last.index);
+            machine.apply((applied + 1..=upto).map(entry)).await.expect("in memory");
             if machine.get_snapshot_builder().await.build_snapshot().await.is_err() {
-                return promised;
+                return durable;
             }
-            promised.snapshot = upto;
+            durable.snapshot = upto;
             if log.purge(log_id(1, 1, upto)).await.is_err() {
-                return promised;
+                return durable;
             }
-            promised.purged = upto;
+            durable.purged = upto;
         }
     }
-    promised
+    durable
 }
 
 #[tokio::test]
-async fn what_was_durable_is_there_after_a_power_cut_at_any_write() {
+async fn durable_data_survives_a_power_cut_at_any_write() {
     let mut cuts = 0;
     for writes in 1.. {
-        let plate = Plate::new(writes);
-        let promised = work(&plate).await;
-        let finished = plate.has_power();
-        let (mut log, mut machine) = storage(Disk::open_on(plate.after_the_cut()).expect("the file opens after a cut"));
+        let disk = SimDisk::new(writes);
+        let durable = run_workload(&disk).await;
+        let finished = disk.has_power();
+        let (mut log, mut machine) = storage(Disk::open_on(disk.after_power_cut()).expect("the file opens after a cut"));
         let vote = log.read_vote().await.expect("in memory");
-        assert!(vote >= promised.vote, "cut {writes}: the vote {:?} was forgotten: {vote:?}", promised.vote);
+        assert!(vote >= durable.vote, "cut {writes}: the vote {:?} was lost: {vote:?}", durable.vote);
         let state = log.get_log_state().await.expect("in memory");
         let (last, purged) = (state.last_log_id.map_or(0, |id| id.index), state.last_purged_log_id.map_or(0, |id| id.index));
-        assert!(last >= promised.last, "cut {writes}: entry {} was forgotten, the last is {last}", promised.last);
+        assert!(last >= durable.last, "cut {writes}: entry {} was lost, the last is {last}", durable.last);
         let snapshot = machine.applied_state().await.expect("in memory").0.map_or(0, |id| id.index);
         assert!(
-            snapshot >= promised.snapshot && snapshot >= purged,
-            "cut {writes}: the log is gone up to {purged}, the state is of {snapshot}"
+            snapshot >= durable.snapshot && snapshot >= purged,
+            "cut {writes}: the log is purged up to {purged}, but the snapshot is at {snapshot}"
         );
         let entries = log.try_get_log_entries(..).await.expect("in memory");
         let indexes: Vec<_> = entries.iter().map(|entry| entry.log_id.index).collect();
-        assert_eq!(indexes, (purged + 1..=last).collect::<Vec<_>>(), "cut {writes}: the log has a hole");
+        assert_eq!(indexes, (purged + 1..=last).collect::<Vec<_>>(), "cut {writes}: the log has a gap");
         assert!(entries.iter().all(|found| *found == entry(found.log_id.index)), "cut {writes}: an entry changed");
         if finished {
             break;
         }
         cuts += 1;
     }
-    assert!(cuts > 30, "the power was cut {cuts} times only");
+    assert!(cuts > 30, "the power was cut only {cuts} times");
 }

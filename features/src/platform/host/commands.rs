@@ -2,8 +2,8 @@
 
 use actors::{Command, Reply};
 use anyhow::{Context, ensure};
-use schema::client::{Act, Order};
-use schema::rest::Landed;
+use schema::client::{RequestHeader, RoomCommand};
+use schema::rest::Committed;
 use schema::server::Refusal;
 use schema::{Cmid, ErrorCode, RoomId, UserId};
 use tokio::sync::oneshot;
@@ -16,15 +16,15 @@ const BATCH: usize = 32;
 
 impl Host {
     /// Submits a command as `user`. `cmid` must be a UUIDv8; commands with the same one take effect once.
-    pub async fn submit(&self, user: UserId, room: RoomId, cmid: Cmid, act: Act) -> Result<Landed, Rejected> {
+    pub async fn submit(&self, user: UserId, room: RoomId, cmid: Cmid, act: RoomCommand) -> Result<Committed, Rejected> {
         let (reply, response) = oneshot::channel();
-        let order = Order { id: 0, room, cmid, after: 0, prev: None };
+        let order = RequestHeader { id: 0, room, cmid, after: 0, prev: None };
         self.node.command(Command { user, order, act, reply: Reply::Once(reply) });
         response.await.unwrap_or_else(|_| Err(Refusal::new(0, ErrorCode::Unavailable))).map_err(Rejected)
     }
 
     /// The commands reach their room in order and share journal writes. Returns one result for each.
-    pub(crate) async fn submit_ordered(&self, commands: Vec<(UserId, Order, Act)>) -> Vec<Result<Landed, Refusal>> {
+    pub(crate) async fn submit_ordered(&self, commands: Vec<(UserId, RequestHeader, RoomCommand)>) -> Vec<Result<Committed, Refusal>> {
         let mut responses = Vec::with_capacity(commands.len());
         self.node.commands(commands.into_iter().map(|(user, order, act)| {
             let (reply, response) = oneshot::channel();
@@ -50,8 +50,8 @@ impl Host {
             let (mut commands, mut responses) = (Vec::new(), Vec::new());
             for &target in batch {
                 let (reply, response) = oneshot::channel();
-                let order = Order { id: 0, room, cmid: Cmid(Uuid::now_v7()), after, prev: None };
-                let act = Act::Delete { target, reason: reason.map(str::to_owned) };
+                let order = RequestHeader { id: 0, room, cmid: Cmid(Uuid::now_v7()), after, prev: None };
+                let act = RoomCommand::Delete { target, reason: reason.map(str::to_owned) };
                 commands.push(Command { user: UserId::SYSTEM, order, act, reply: Reply::Once(reply) });
                 responses.push((target, response));
             }
@@ -72,7 +72,7 @@ impl Host {
     }
 
     /// Submits a command under a new id. Use it where repeating the command is harmless.
-    pub(crate) async fn submit_new(&self, user: UserId, room: RoomId, act: Act) -> Result<Landed, Rejected> {
+    pub(crate) async fn submit_new(&self, user: UserId, room: RoomId, act: RoomCommand) -> Result<Committed, Rejected> {
         self.submit(user, room, Cmid(Uuid::new_v8(Uuid::new_v4().into_bytes())), act).await
     }
 }

@@ -1,7 +1,7 @@
 //! Reads users' accounts, rooms, presence and read markers.
 
 use schema::client::Status;
-use schema::record::{BotRecord, Disabled, DraftRow, ErasureRow, RoomListEntry};
+use schema::record::{BotRecord, DisabledAccount, DraftRow, ErasureRow, RoomListEntry};
 use schema::{RoomId, UserId};
 use store::{Error, Range, Write};
 
@@ -46,7 +46,7 @@ impl Host {
     }
 
     pub(crate) async fn is_disabled(&self, user: UserId) -> Result<bool, Error> {
-        Ok(self.records().get(Disabled::key_of(user)).await?.is_some())
+        Ok(self.records().get(DisabledAccount::key_of(user)).await?.is_some())
     }
 
     pub(crate) async fn is_bot(&self, user: UserId) -> Result<bool, Error> {

@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use schema::client::Act;
+use schema::client::RoomCommand;
 use schema::{RoomId, RoomKind, RoomSettings, UserId};
 
 use super::ids;
@@ -39,7 +39,7 @@ impl BatchWriter {
         ];
         for (room, kind, settings) in rooms {
             if host.roles(room.id, &[owner]).await? == [None] {
-                room.change(owner, Act::Create { kind, settings, members: Vec::new() }).await?;
+                room.change(owner, RoomCommand::Create { kind, settings, members: Vec::new() }).await?;
             }
         }
         Ok(Self { host, owner, workspace, channel, members: HashSet::from([owner]) })
@@ -50,7 +50,7 @@ impl BatchWriter {
         if self.members.insert(user) {
             for room in [&mut self.workspace, &mut self.channel] {
                 if self.host.roles(room.id, &[user]).await? == [None] {
-                    room.change(self.owner, Act::Invite { user }).await?;
+                    room.change(self.owner, RoomCommand::Invite { user }).await?;
                 }
             }
         }
@@ -58,7 +58,7 @@ impl BatchWriter {
     }
 
     /// Posts numbered lines in order. Returns the seq of the last one, or the first line that the channel refused.
-    pub async fn post(&mut self, import: &str, lines: Vec<(u64, UserId, Act)>) -> anyhow::Result<Result<u64, (u64, Rejected)>> {
+    pub async fn post(&mut self, import: &str, lines: Vec<(u64, UserId, RoomCommand)>) -> anyhow::Result<Result<u64, (u64, Rejected)>> {
         let numbers: Vec<u64> = lines.iter().map(|(number, ..)| *number).collect();
         let commands = lines.into_iter().map(|(number, user, act)| (user, ids::released_line(import, number), act)).collect();
         let mut seq = 0;

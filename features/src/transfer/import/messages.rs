@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use anyhow::Context as _;
-use schema::client::Act;
+use schema::client::RoomCommand;
 use schema::content::Thread;
 use schema::event::{self, Origin};
 use schema::limits::{ATTACHMENTS_MAX, TEXT_BYTES_MAX};
@@ -123,7 +123,7 @@ impl Writer {
                 ..Default::default()
             };
             let is_last = text.is_empty() && attachments.is_empty();
-            self.posts.push((author, if is_last { id } else { ids::related(id, &format!("part {part}")) }, Act::post(post)));
+            self.posts.push((author, if is_last { id } else { ids::related(id, &format!("part {part}")) }, RoomCommand::post(post)));
             if is_last {
                 break;
             }
@@ -161,7 +161,11 @@ impl Writer {
         for (message, user, id, emoji) in self.annotations.drain(..) {
             let target = self.target.known(message).seq.into();
             are_pins.push(emoji.is_none());
-            commands.push((user, id, emoji.map_or(Act::Pin { target, on: true }, |emoji| Act::React { target, emoji, on: true })));
+            commands.push((
+                user,
+                id,
+                emoji.map_or(RoomCommand::Pin { target, on: true }, |emoji| RoomCommand::React { target, emoji, on: true }),
+            ));
         }
         for (result, is_pin) in self.target.submit(commands).await?.into_iter().zip(are_pins) {
             match result {
@@ -181,7 +185,9 @@ impl Writer {
         let Some(view) = host.room(id).await?.filter(|_| self.is_new && self.room.members.is_some()) else { return Ok(()) };
         if self.room.archived && self.room.kind != RoomKind::Direct {
             let owner = self.target.members.iter().max_by_key(|(_, role)| **role).map_or(UserId::SYSTEM, |(user, _)| *user);
-            self.target.change(owner, Act::Settings { settings: RoomSettings { archived: true, ..(*view.settings).clone() } }).await?;
+            self.target
+                .change(owner, RoomCommand::Settings { settings: RoomSettings { archived: true, ..(*view.settings).clone() } })
+                .await?;
         }
         for user in self.target.members.into_keys() {
             host.mark_read(user, id, view.head, view.ordinal).await;

@@ -1,7 +1,7 @@
 //! Creates workspaces and rooms and adds their members. What already exists keeps its settings.
 
 use anyhow::Context as _;
-use schema::client::Act;
+use schema::client::RoomCommand;
 use schema::limits::{NAME_BYTES_MAX, TOPIC_BYTES_MAX};
 use schema::{Role, RoomId, RoomKind, RoomSettings, UserId};
 
@@ -29,7 +29,7 @@ impl Run<'_> {
             };
             self.create(&mut workspace, owner, &room, Vec::new()).await?;
         } else if let Some(user) = self.owner.filter(|owner| workspace.role(*owner) != Some(Role::Owner)) {
-            workspace.change(UserId::SYSTEM, Act::Role { user, role: Role::Owner }).await?;
+            workspace.change(UserId::SYSTEM, RoomCommand::Role { user, role: Role::Owner }).await?;
         }
         workspace.add_members(&members).await?;
         self.workspace = Some(workspace);
@@ -101,7 +101,7 @@ impl Run<'_> {
         for user in members.iter().filter(|_| !self.options.dry_run) {
             crate::moderation::waive_request(&self.cx.host, *user, target.id).await?;
         }
-        let created = target.change(creator, Act::Create { kind: room.kind, settings, members }).await;
+        let created = target.change(creator, RoomCommand::Create { kind: room.kind, settings, members }).await;
         // A concurrent import may have created it first.
         if target.head == 0 {
             created.with_context(|| format!("cannot create {:?}", room.name))?;

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
 
-use schema::client::{Act, Order};
+use schema::client::{RequestHeader, RoomCommand};
 use schema::{Cmid, ErrorCode, Event, EventBody, Role, RoomId, UserId};
 use uuid::Uuid;
 
@@ -19,7 +19,7 @@ const PAGE_EVENTS: u64 = 1_000;
 const RETRY_DELAY: Duration = Duration::from_millis(200);
 const RETRIES_MAX: u32 = 300;
 
-pub type Command = (UserId, Cmid, Act);
+pub type Command = (UserId, Cmid, RoomCommand);
 
 pub struct Target {
     pub id: RoomId,
@@ -72,7 +72,7 @@ impl Target {
     }
 
     /// Runs a command that changes the room itself.
-    pub async fn change(&mut self, user: UserId, act: Act) -> anyhow::Result<()> {
+    pub async fn change(&mut self, user: UserId, act: RoomCommand) -> anyhow::Result<()> {
         self.submit(vec![(user, Cmid(Uuid::now_v7()), act)]).await?.into_iter().try_for_each(|result| Ok(result?))
     }
 
@@ -82,7 +82,7 @@ impl Target {
         for &(user, role) in members {
             self.members.entry(user).or_insert_with(|| {
                 added.push(user);
-                commands.push((UserId::SYSTEM, Cmid(Uuid::now_v7()), Act::Role { user, role }));
+                commands.push((UserId::SYSTEM, Cmid(Uuid::now_v7()), RoomCommand::Role { user, role }));
                 Some(role)
             });
         }
@@ -128,13 +128,13 @@ impl Target {
         Ok(results)
     }
 
-    fn next_batch(&mut self, commands: &[Command]) -> Vec<(UserId, Order, Act)> {
+    fn next_batch(&mut self, commands: &[Command]) -> Vec<(UserId, RequestHeader, RoomCommand)> {
         let (mut batch, mut prev) = (Vec::new(), None);
         for (user, cmid, act) in commands.iter().take(BATCH) {
             if self.known(*cmid).seq > 0 {
                 break;
             }
-            batch.push((*user, Order { id: 0, room: self.id, cmid: *cmid, after: self.head, prev }, act.clone()));
+            batch.push((*user, RequestHeader { id: 0, room: self.id, cmid: *cmid, after: self.head, prev }, act.clone()));
             prev = act.text().map(|_| *cmid);
         }
         batch
@@ -142,11 +142,11 @@ impl Target {
 
     pub async fn catch_up(&mut self) -> anyhow::Result<()> {
         let (host, id) = (self.host.clone(), self.id);
-        store::insist(|| host.read_barrier(id)).await?;
-        let head = store::insist(|| host.room(id)).await?.map_or(0, |view| view.head);
+        store::retry_unknown(|| host.read_barrier(id)).await?;
+        let head = store::retry_unknown(|| host.room(id)).await?.map_or(0, |view| view.head);
         while self.head < head {
             let (from, to) = (self.head + 1, head.min(self.head + PAGE_EVENTS));
-            for event in store::insist(|| host.events(id, from, to)).await? {
+            for event in store::retry_unknown(|| host.events(id, from, to)).await? {
                 self.observe(&event)?;
             }
             self.head = to;

@@ -1,4 +1,4 @@
-//! The driver alone: the least that a fenced log on this database needs, without a chat around it.
+//! The baseline of the bare driver: the minimum that a fenced log needs on this database, without any chat logic.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
@@ -14,28 +14,28 @@ use scylla::statement::{Consistency, SerialConsistency};
 
 use crate::load::Error;
 
-/// As many as a journal block has at most, and about as large.
+/// The maximum number of events in a journal block. The blocks here are about as large.
 pub const BLOCK_EVENTS: u64 = 128;
 const EVENT_BYTES: usize = 220;
-/// Statements under way at once, where partitions are many.
-const PARALLEL: u64 = 64;
+/// Concurrent statements when there are many partitions.
+const CONCURRENCY: u64 = 64;
 const BULK_COLUMNS: &str = "room bigint, number bigint, event blob, PRIMARY KEY (room, number)";
-/// Rows of one partition that go together: about as large as a database takes without a warning or two.
+/// Rows per single-partition batch, which is about the size at which the database starts to warn.
 const BULK_ROWS: i64 = 64;
 
 pub struct Bare {
     session: Session,
     append: PreparedStatement,
     insert: PreparedStatement,
-    /// The next partition that nobody has used.
+    /// The next unused partition.
     partition: AtomicU64,
 }
 
 impl Bare {
     pub async fn open(contact_points: &[String]) -> Result<Self, Error> {
         let session = SessionBuilder::new().known_nodes(contact_points).build().await?;
-        let (keyspace, copies) = (format!("bare_{:08x}", rand::random::<u32>()), contact_points.len().clamp(1, 3));
-        let replication = format!("{{'class': 'NetworkTopologyStrategy', 'replication_factor': {copies}}}");
+        let (keyspace, replicas) = (format!("bare_{:08x}", rand::random::<u32>()), contact_points.len().clamp(1, 3));
+        let replication = format!("{{'class': 'NetworkTopologyStrategy', 'replication_factor': {replicas}}}");
         session.query_unpaged(format!("CREATE KEYSPACE {keyspace} WITH replication = {replication}"), ()).await?;
         let columns = "slot bigint, number bigint, block blob, head bigint STATIC, PRIMARY KEY (slot, number)";
         session.query_unpaged(format!("CREATE TABLE {keyspace}.log ({columns})"), ()).await?;
@@ -54,7 +54,7 @@ impl Bare {
         self.partition.fetch_add(1, Ordering::Relaxed).cast_signed()
     }
 
-    /// Number `number` after the one before, from 1.
+    /// Appends block `number` (from 1), on the condition that the previous block is the head.
     async fn append(&self, partition: i64, number: i64, block: &[u8]) -> Result<(), Error> {
         let before = (number > 1).then_some(number - 1);
         let result = self.session.execute_unpaged(&self.append, (number, block, partition, number, before)).await?;
@@ -64,59 +64,59 @@ impl Bare {
         Ok(())
     }
 
-    /// Events a second in one partition: full blocks, one after the other.
+    /// Returns events per second for sequential full blocks in one partition.
     pub async fn blocks(&self, seconds: u64) -> Result<f64, Error> {
-        let (partition, block, begun) = (self.new_partition(), vec![7; BLOCK_EVENTS as usize * EVENT_BYTES], Instant::now());
+        let (partition, block, started) = (self.new_partition(), vec![7; BLOCK_EVENTS as usize * EVENT_BYTES], Instant::now());
         let mut number = 0;
-        while begun.elapsed() < Duration::from_secs(seconds) {
+        while started.elapsed() < Duration::from_secs(seconds) {
             number += 1;
             self.append(partition, number, &block).await?;
         }
-        Ok((number as u64 * BLOCK_EVENTS) as f64 / begun.elapsed().as_secs_f64())
+        Ok((number as u64 * BLOCK_EVENTS) as f64 / started.elapsed().as_secs_f64())
     }
 
-    /// Events a second where each is a statement of its own, in a partition of its own.
+    /// Returns events per second with one statement and one partition per event.
     pub async fn singles(&self, seconds: u64) -> Result<f64, Error> {
-        let (begun, done) = (Instant::now(), AtomicU64::new(0));
-        let one = async || {
-            while begun.elapsed() < Duration::from_secs(seconds) {
+        let (started, done) = (Instant::now(), AtomicU64::new(0));
+        let worker = async || {
+            while started.elapsed() < Duration::from_secs(seconds) {
                 self.append(self.new_partition(), 1, &[7; EVENT_BYTES]).await?;
                 done.fetch_add(1, Ordering::Relaxed);
             }
             Ok::<_, Error>(())
         };
-        try_join_all((0..PARALLEL).map(|_| one())).await?;
-        Ok(done.load(Ordering::Relaxed) as f64 / begun.elapsed().as_secs_f64())
+        try_join_all((0..CONCURRENCY).map(|_| worker())).await?;
+        Ok(done.load(Ordering::Relaxed) as f64 / started.elapsed().as_secs_f64())
     }
 
-    /// Rows a second that are only there to be there: plain inserts, many of a partition in one batch.
+    /// Returns rows per second for plain inserts in single-partition batches.
     pub async fn bulk(&self, rows: u64) -> Result<f64, Error> {
-        let (begun, left) = (Instant::now(), AtomicU64::new(rows.div_ceil(BULK_ROWS as u64)));
+        let (started, remaining) = (Instant::now(), AtomicU64::new(rows.div_ceil(BULK_ROWS as u64)));
         let mut batch = Batch::new(BatchType::Unlogged);
         batch.set_consistency(Consistency::LocalQuorum);
         (0..BULK_ROWS).for_each(|_| batch.append_statement(self.insert.clone()));
         let batch = self.session.prepare_batch(&batch).await?;
-        let one = async || {
-            while left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |left| left.checked_sub(1)).is_ok() {
+        let worker = async || {
+            while remaining.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |remaining| remaining.checked_sub(1)).is_ok() {
                 let (room, event) = (self.new_partition(), &[7u8; EVENT_BYTES][..]);
                 let values: Vec<_> = (0..BULK_ROWS).map(|number| (room, number, event)).collect();
                 self.session.batch(&batch, values).await?;
             }
             Ok::<_, Error>(())
         };
-        try_join_all((0..PARALLEL).map(|_| one())).await?;
-        Ok(rows as f64 / begun.elapsed().as_secs_f64())
+        try_join_all((0..CONCURRENCY).map(|_| worker())).await?;
+        Ok(rows as f64 / started.elapsed().as_secs_f64())
     }
 
-    /// The median of single statements, so many a second, in one partition.
+    /// Returns the median latency of single statements in one partition at the given rate.
     pub async fn latency_ms(&self, seconds: u64, per_second: u64) -> Result<f64, Error> {
         let (partition, mut took_us) = (self.new_partition(), Histogram::<u64>::new(3)?);
-        let mut turns = tokio::time::interval(Duration::from_secs(1).div_f64(per_second as f64));
+        let mut ticks = tokio::time::interval(Duration::from_secs(1).div_f64(per_second as f64));
         for number in 1..=(seconds * per_second).cast_signed() {
-            turns.tick().await;
-            let begun = Instant::now();
+            ticks.tick().await;
+            let started = Instant::now();
             self.append(partition, number, &[7; EVENT_BYTES]).await?;
-            took_us.record(begun.elapsed().as_micros() as u64)?;
+            took_us.record(started.elapsed().as_micros() as u64)?;
         }
         Ok(took_us.value_at_quantile(0.5) as f64 / 1000.0)
     }

@@ -1,5 +1,4 @@
-//! Pure. Two sides of runs: what changed, and whether that is more than chance. It says nothing about two machines that were
-//! not alike.
+//! Pure. Compares two sets of runs and tests the differences for significance. The result is meaningful only if the machines were alike.
 
 mod bootstrap;
 mod sample;
@@ -8,7 +7,7 @@ mod table;
 pub use table::interval;
 
 use bootstrap::Interval;
-use sample::{Cost, Counted};
+use sample::{ActionSamples, CpuSamples};
 
 use super::{Action, RunReport, Verdict};
 
@@ -20,9 +19,9 @@ pub const METHOD: &str = "Method: the measured part of each run is split into up
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct Comparison {
-    /// What keeps the two from being compared fairly.
+    /// Reasons why the comparison may be unfair.
     pub caveats: Vec<String>,
-    /// Runs of each side.
+    /// The number of runs on each side.
     pub runs: (usize, usize),
     pub rows: Vec<Row>,
 }
@@ -33,7 +32,7 @@ pub struct Row {
     pub unit: &'static str,
     pub first: f64,
     pub second: f64,
-    /// The second against the first, in per cent: the least and the most that it may be.
+    /// The 95 % confidence interval of the change from the first side to the second.
     pub interval: Option<Interval>,
     pub less_is_better: bool,
     pub change: Change,
@@ -41,11 +40,11 @@ pub struct Row {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Change {
-    /// None that would be more than chance.
+    /// No significant difference.
     None,
     Better,
     Worse,
-    /// Too little is known.
+    /// Too little data for a conclusion.
     Unknown,
 }
 
@@ -69,30 +68,30 @@ impl Change {
 }
 
 impl Row {
-    /// Of the second against the first.
+    /// The change from the first side to the second.
     pub fn change_percent(&self) -> f64 {
         if self.first == 0.0 { 0.0 } else { (self.second / self.first - 1.0) * 100.0 }
     }
 }
 
 const QUANTILES: &[(&str, f64)] = &[("p50", 0.5), ("p90", 0.9), ("p99", 0.99), ("p99.9", 0.999)];
-/// A quantile of which fewer lie beyond is a matter of single values.
-const BEYOND_MIN: f64 = 10.0;
-/// A side of runs that were each measured once.
+/// A quantile with fewer samples above it is dominated by single values and is omitted.
+const TAIL_SAMPLES_MIN: f64 = 10.0;
+/// The minimum runs per side for results that have one value per run.
 const RUNS_MIN: usize = 4;
 
-/// Errors: a side without a run cannot be compared, so that there is no such side.
+/// Each side must contain at least one run.
 pub fn compare(first: &[RunReport], second: &[RunReport]) -> Comparison {
     let mut rows = Vec::new();
     let names = first.iter().flat_map(|run| &run.actions).map(|action| action.name.as_str());
     for name in distinct(names) {
         if second.iter().any(|run| run.action(name).is_some()) {
-            rows.extend(action(name, first, second));
+            rows.extend(action_rows(name, first, second));
         }
     }
-    rows.extend(cost(first, second));
+    rows.extend(cpu_row(first, second));
     for name in distinct(first.iter().flat_map(|run| &run.figures).map(|figure| figure.name.as_str())) {
-        rows.extend(figure(name, first, second));
+        rows.extend(headline_row(name, first, second));
     }
     Comparison { caveats: caveats(first, second), runs: (first.len(), second.len()), rows }
 }
@@ -117,8 +116,8 @@ fn caveats(first: &[RunReport], second: &[RunReport]) -> Vec<String> {
         caveats.push("the machines differ".to_owned());
     }
     for (side, runs) in [("first", first), ("second", second)] {
-        for (place, run) in runs.iter().enumerate() {
-            let name = if runs.len() == 1 { format!("the {side} run") } else { format!("run {} of the {side} side", place + 1) };
+        for (index, run) in runs.iter().enumerate() {
+            let name = if runs.len() == 1 { format!("the {side} run") } else { format!("run {} of the {side} side", index + 1) };
             if !run.generator.certified {
                 caveats.push(format!("{name} is not certified: {}", run.generator.reasons.join("; ")));
             }
@@ -133,46 +132,46 @@ fn caveats(first: &[RunReport], second: &[RunReport]) -> Vec<String> {
     caveats
 }
 
-/// Rate and times of one kind of action.
-fn action(name: &str, first: &[RunReport], second: &[RunReport]) -> Vec<Row> {
-    let (a, b) = (Counted::of(name, first), Counted::of(name, second));
+/// Compares the rate and latency quantiles of one action.
+fn action_rows(name: &str, first: &[RunReport], second: &[RunReport]) -> Vec<Row> {
+    let (a, b) = (ActionSamples::of(name, first), ActionSamples::of(name, second));
     let rate = |runs: &[RunReport]| mean(runs.iter().filter_map(|run| run.action(name)).map(|action| action.per_second));
-    let told = (rate(first), rate(second));
-    // With other scenarios it is the load that differs; and slices that leave out most of it, as of connecting, say nothing.
-    let change = (told.1 / told.0 - 1.0) * 100.0;
-    let is_same = first.iter().chain(second).all(|run| run.scenario.toml == first[0].scenario.toml);
-    let interval = bootstrap::change(&a, &b, Counted::rate).filter(|it| is_same && (it.low..=it.high).contains(&change));
-    let mut rows = vec![row(name.to_owned(), "per second", told, false, interval)];
-    let enough = |quantile: f64| {
+    let rates = (rate(first), rate(second));
+    // The rate gets no interval if the scenarios differ, or if the slices omit most occurrences, as they do for `connect`.
+    let change = (rates.1 / rates.0 - 1.0) * 100.0;
+    let is_same_scenario = first.iter().chain(second).all(|run| run.scenario.toml == first[0].scenario.toml);
+    let interval = bootstrap::change(&a, &b, ActionSamples::rate).filter(|it| is_same_scenario && (it.low..=it.high).contains(&change));
+    let mut rows = vec![row(name.to_owned(), "per second", rates, false, interval)];
+    let has_enough_samples = |quantile: f64| {
         let count = |runs: &[RunReport]| runs.iter().filter_map(|run| run.action(name)).map(|action| action.done).sum::<u64>();
-        count(first).min(count(second)) as f64 * (1.0 - quantile) >= BEYOND_MIN
+        count(first).min(count(second)) as f64 * (1.0 - quantile) >= TAIL_SAMPLES_MIN
     };
-    for (text, quantile) in QUANTILES.iter().filter(|(_, quantile)| enough(*quantile)) {
+    for (text, quantile) in QUANTILES.iter().filter(|(_, quantile)| has_enough_samples(*quantile)) {
         let at = |runs: &[RunReport]| sample::quantile_of(runs.iter().filter_map(|run| run.action(name)), *quantile);
         let (Some(from), Some(to)) = (at(first), at(second)) else { continue };
-        let interval = bootstrap::change(&a, &b, |counted, drawn| counted.quantile(drawn, *quantile));
+        let interval = bootstrap::change(&a, &b, |samples, drawn| samples.quantile(drawn, *quantile));
         rows.push(row(format!("{name} {text}"), "ms", (from, to), true, interval));
     }
     rows
 }
 
-/// The nodes' processor time for a delivery.
-fn cost(first: &[RunReport], second: &[RunReport]) -> Option<Row> {
-    let each = |run: &RunReport| {
+/// Compares the nodes' CPU time per delivery.
+fn cpu_row(first: &[RunReport], second: &[RunReport]) -> Option<Row> {
+    let cpu_per_delivery = |run: &RunReport| {
         let nodes = run.server.nodes.iter().filter_map(|node| node.cpu_us_per_delivery);
         (!run.server.nodes.is_empty()).then(|| nodes.sum::<f64>())
     };
-    let of = |runs: &[RunReport]| Some(mean(runs.iter().map(each).collect::<Option<Vec<_>>>()?.into_iter()));
-    let interval = bootstrap::change(&Cost::of(first), &Cost::of(second), Cost::each);
-    Some(row("node CPU per delivery".to_owned(), "CPU µs", (of(first)?, of(second)?), true, interval))
+    let side_mean = |runs: &[RunReport]| Some(mean(runs.iter().map(cpu_per_delivery).collect::<Option<Vec<_>>>()?.into_iter()));
+    let interval = bootstrap::change(&CpuSamples::of(first), &CpuSamples::of(second), CpuSamples::cpu_per_delivery);
+    Some(row("node CPU per delivery".to_owned(), "CPU µs", (side_mean(first)?, side_mean(second)?), true, interval))
 }
 
-/// A number that each run has once: told apart by rank alone.
-fn figure(name: &str, first: &[RunReport], second: &[RunReport]) -> Option<Row> {
-    let of = |runs: &[RunReport]| -> Vec<f64> {
+/// Compares a result that has one value per run, by rank only.
+fn headline_row(name: &str, first: &[RunReport], second: &[RunReport]) -> Option<Row> {
+    let values = |runs: &[RunReport]| -> Vec<f64> {
         runs.iter().filter_map(|run| run.figures.iter().find(|figure| figure.name == name)).map(|figure| figure.value).collect()
     };
-    let (a, b) = (of(first), of(second));
+    let (a, b) = (values(first), values(second));
     let less_is_better = first.iter().flat_map(|run| &run.figures).find(|figure| figure.name == name)?.less_is_better;
     if b.is_empty() {
         return None;

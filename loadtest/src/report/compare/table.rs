@@ -1,4 +1,4 @@
-//! Pure. A comparison as lines for a terminal.
+//! Pure. Renders a comparison as a text table.
 
 use std::fmt;
 

@@ -1,16 +1,16 @@
-//! Which differences are told as such, and which are not.
+//! Tests of which differences count as significant.
 
 use super::*;
-use crate::measure::{Deed, Latencies, Tally};
+use crate::measure::{ActionKind, Latencies, Tally};
 use crate::report::{Figure, Slice, Sliced};
 
-/// A run of so many slices, each with these times of posts.
+/// Builds a run of `slices` slices; `times_us` returns each slice's post latencies.
 fn run(slices: usize, times_us: impl Fn(usize) -> Vec<u64>) -> RunReport {
     let mut tally = Tally::default();
     let slices = (0..slices).map(|n| {
         let mut latencies = Latencies::default();
         for us in times_us(n) {
-            tally.done(Deed::Post, us, us);
+            tally.record_done(ActionKind::Post, us, us);
             latencies.record(us);
         }
         let sliced = Sliced { count: latencies.count(), hdr: latencies.hdr() };
@@ -20,8 +20,8 @@ fn run(slices: usize, times_us: impl Fn(usize) -> Vec<u64>) -> RunReport {
     RunReport { verdict: Verdict::Green, actions: tally.actions(slices.len() as f64), slices, ..RunReport::default() }
 }
 
-/// Each slice has a level of its own, as a machine has good and bad seconds.
-fn wavering(slices: usize, base_us: u64) -> RunReport {
+/// Each slice has its own latency level, as on a machine with varying load.
+fn noisy_run(slices: usize, base_us: u64) -> RunReport {
     run(slices, |n| (0..200).map(|k| base_us + (n as u64 * 7919 % 13) * base_us / 10 + k).collect())
 }
 
@@ -31,43 +31,43 @@ fn change(first: &[RunReport], second: &[RunReport], name: &str) -> Change {
 }
 
 #[test]
-fn a_run_does_not_differ_from_itself() {
-    let run = [wavering(40, 1_000)];
+fn run_does_not_differ_from_itself() {
+    let run = [noisy_run(40, 1_000)];
     assert!(compare(&run, &run).rows.iter().all(|row| row.change == Change::None));
 }
 
 #[test]
-fn what_takes_twice_as_long_is_worse_and_the_other_way_better() {
-    let (quick, slow) = ([wavering(40, 1_000)], [wavering(40, 2_000)]);
-    assert_eq!(change(&quick, &slow, "post p50"), Change::Worse);
-    assert_eq!(change(&slow, &quick, "post p50"), Change::Better);
-    assert_eq!(change(&quick, &slow, "post"), Change::None);
+fn doubled_latency_is_worse_and_halved_latency_is_better() {
+    let (fast, slow) = ([noisy_run(40, 1_000)], [noisy_run(40, 2_000)]);
+    assert_eq!(change(&fast, &slow, "post p50"), Change::Worse);
+    assert_eq!(change(&slow, &fast, "post p50"), Change::Better);
+    assert_eq!(change(&fast, &slow, "post"), Change::None);
 }
 
 #[test]
-fn a_difference_that_is_less_than_a_run_differs_from_itself_is_none() {
-    // Of 8,000 independent values a shift of 2 % would be far beyond chance; of 40 seconds it is not.
-    let (one, other) = ([wavering(40, 1_000)], [wavering(40, 1_020)]);
+fn difference_within_the_noise_is_not_significant() {
+    // A shift of 2 % would be significant for 8,000 independent values, but is not for 40 slices.
+    let (one, other) = ([noisy_run(40, 1_000)], [noisy_run(40, 1_020)]);
     assert_eq!(change(&one, &other, "post p50"), Change::None);
 }
 
 #[test]
-fn more_a_second_is_better() {
-    let posts = |each: u64| [run(30, move |n| vec![500; (each + n as u64 % 3) as usize])];
+fn higher_rate_is_better() {
+    let posts = |per_slice: u64| [run(30, move |n| vec![500; (per_slice + n as u64 % 3) as usize])];
     assert_eq!(change(&posts(100), &posts(150), "post"), Change::Better);
     assert_eq!(change(&posts(150), &posts(100), "post"), Change::Worse);
 }
 
 #[test]
-fn a_short_run_and_a_thin_tail_tell_nothing() {
-    assert_eq!(change(&[wavering(4, 1_000)], &[wavering(4, 2_000)], "post p50"), Change::Unknown);
+fn short_runs_and_sparse_tails_are_inconclusive() {
+    assert_eq!(change(&[noisy_run(4, 1_000)], &[noisy_run(4, 2_000)], "post p50"), Change::Unknown);
     let few = [run(10, |_| vec![1_000; 20])];
     let rows = compare(&few, &few).rows;
     assert!(rows.iter().any(|row| row.name == "post p90") && rows.iter().all(|row| row.name != "post p99.9"));
 }
 
 #[test]
-fn runs_that_differ_among_themselves_widen_the_interval() {
+fn variation_between_runs_widens_the_interval() {
     let side = |levels: [u64; 3]| levels.map(|us| run(20, move |n| vec![us + n as u64; 50]));
     let (narrow, wide) = (side([1_000, 1_010, 1_020]), side([900, 1_200, 1_500]));
     assert_eq!(change(&narrow, &side([1_100, 1_110, 1_120]), "post p50"), Change::Worse);
@@ -75,7 +75,7 @@ fn runs_that_differ_among_themselves_widen_the_interval() {
 }
 
 #[test]
-fn a_figure_that_each_run_has_once_needs_four_runs_a_side() {
+fn per_run_results_need_four_runs_on_each_side() {
     let side = |values: &[f64]| -> Vec<RunReport> {
         let with = |value: &f64| {
             let mut run = run(6, |_| vec![1]);
@@ -92,8 +92,8 @@ fn a_figure_that_each_run_has_once_needs_four_runs_a_side() {
 }
 
 #[test]
-fn what_makes_two_sides_unlike_is_said() {
-    let (fair, mut other) = (wavering(10, 1_000), wavering(10, 1_000));
+fn caveats_list_what_makes_a_comparison_unfair() {
+    let (fair, mut other) = (noisy_run(10, 1_000), noisy_run(10, 1_000));
     (other.machine.processors, other.verdict, other.stopped_s) = (99, Verdict::Red, Some(3.0));
     let caveats = compare(&[fair], &[other]).caveats.join("; ");
     assert!(

@@ -1,13 +1,13 @@
-//! Pure. One axis of a chart: where a value is, and which values are worth a label.
+//! Pure. A chart axis: maps values to positions and chooses the labels.
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Scale {
-    Even,
-    /// Each step is ten times the last; values are above 0.
-    Tenfold,
+    Linear,
+    /// Base 10. Values must be positive.
+    Logarithmic,
 }
 
-/// From `low` to `high`, as a part from 0 to 1.
+/// Maps the range from `low` to `high` onto 0 to 1.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Axis {
     scale: Scale,
@@ -16,42 +16,42 @@ pub struct Axis {
 }
 
 impl Axis {
-    pub fn even(low: f64, high: f64) -> Self {
-        Self { scale: Scale::Even, low, high: if high > low { high } else { low + 1.0 } }
+    pub fn linear(low: f64, high: f64) -> Self {
+        Self { scale: Scale::Linear, low, high: if high > low { high } else { low + 1.0 } }
     }
 
-    /// From 0 up to a round number that no value is above.
+    /// Returns a linear axis from 0 to a round number that covers all values.
     pub fn from_zero(values: impl Iterator<Item = f64>) -> Self {
-        let most = values.fold(0.0, f64::max);
-        let step = step_of(most);
-        Self::even(0.0, (most / step).ceil() * step)
+        let max = values.fold(0.0, f64::max);
+        let step = tick_step(max);
+        Self::linear(0.0, (max / step).ceil() * step)
     }
 
-    /// Whole powers of ten around all values above 0.
-    pub fn tenfold(values: impl Iterator<Item = f64>) -> Self {
-        let (least, most) = values.filter(|value| *value > 0.0).fold((f64::MAX, f64::MIN_POSITIVE), |(a, b), it| (a.min(it), b.max(it)));
-        let (least, most) = if least > most { (1.0, 10.0) } else { (least, most) };
-        let (low, high) = (least.log10().floor(), most.log10().ceil());
-        Self { scale: Scale::Tenfold, low: 10f64.powf(low), high: 10f64.powf(if high > low { high } else { low + 1.0 }) }
+    /// Returns an axis between the powers of ten that enclose all positive values.
+    pub fn logarithmic(values: impl Iterator<Item = f64>) -> Self {
+        let (min, max) = values.filter(|value| *value > 0.0).fold((f64::MAX, f64::MIN_POSITIVE), |(a, b), it| (a.min(it), b.max(it)));
+        let (min, max) = if min > max { (1.0, 10.0) } else { (min, max) };
+        let (low, high) = (min.log10().floor(), max.log10().ceil());
+        Self { scale: Scale::Logarithmic, low: 10f64.powf(low), high: 10f64.powf(if high > low { high } else { low + 1.0 }) }
     }
 
-    /// From 0 at `low` to 1 at `high`; what is beyond stays at the edge.
-    pub fn part(&self, value: f64) -> f64 {
-        let part = match self.scale {
-            Scale::Even => (value - self.low) / (self.high - self.low),
-            Scale::Tenfold => (value.max(self.low).log10() - self.low.log10()) / (self.high.log10() - self.low.log10()),
+    /// Returns 0 at `low` and 1 at `high`. Values outside the range are clamped.
+    pub fn fraction(&self, value: f64) -> f64 {
+        let fraction = match self.scale {
+            Scale::Linear => (value - self.low) / (self.high - self.low),
+            Scale::Logarithmic => (value.max(self.low).log10() - self.low.log10()) / (self.high.log10() - self.low.log10()),
         };
-        part.clamp(0.0, 1.0)
+        fraction.clamp(0.0, 1.0)
     }
 
     pub fn labels(&self) -> Vec<f64> {
         match self.scale {
-            Scale::Even => {
-                let step = step_of(self.high - self.low);
+            Scale::Linear => {
+                let step = tick_step(self.high - self.low);
                 let first = (self.low / step).ceil() as i64;
                 (first..).map(|n| n as f64 * step).take_while(|value| *value <= self.high + step * 1e-9).collect()
             }
-            Scale::Tenfold => {
+            Scale::Logarithmic => {
                 let (low, high) = (self.low.log10().round() as i32, self.high.log10().round() as i32);
                 (low..=high).map(|power| 10f64.powi(power)).collect()
             }
@@ -59,16 +59,16 @@ impl Axis {
     }
 }
 
-/// A round step that divides so much into three to seven.
-fn step_of(much: f64) -> f64 {
-    let rough = much.max(1e-9) / 5.0;
-    let ten = 10f64.powf(rough.log10().floor());
-    let round = [1.0, 2.0, 5.0, 10.0].into_iter().find(|step| rough <= step * ten * 1.000_001);
-    round.unwrap_or(10.0) * ten
+/// Returns a round step that divides `range` into three to seven intervals.
+fn tick_step(range: f64) -> f64 {
+    let rough = range.max(1e-9) / 5.0;
+    let magnitude = 10f64.powf(rough.log10().floor());
+    let round = [1.0, 2.0, 5.0, 10.0].into_iter().find(|step| rough <= step * magnitude * 1.000_001);
+    round.unwrap_or(10.0) * magnitude
 }
 
-/// As short as it can be told.
-pub fn short(value: f64) -> String {
+/// Formats a number without trailing zeros, and with a k, M or G suffix if it is large.
+pub fn format_compact(value: f64) -> String {
     let (value, unit) = match value.abs() {
         v if v >= 1e9 => (value / 1e9, "G"),
         v if v >= 1e6 => (value / 1e6, "M"),
@@ -88,22 +88,22 @@ mod tests {
     fn labels_are_round_and_cover_the_values() {
         let axis = Axis::from_zero([3.0, 47.0].into_iter());
         assert_eq!(axis.labels(), [0.0, 10.0, 20.0, 30.0, 40.0, 50.0]);
-        assert_eq!(Axis::tenfold([0.3, 250.0].into_iter()).labels(), [0.1, 1.0, 10.0, 100.0, 1000.0]);
-        assert_eq!(Axis::even(0.0, 60.0).labels(), [0.0, 20.0, 40.0, 60.0]);
+        assert_eq!(Axis::logarithmic([0.3, 250.0].into_iter()).labels(), [0.1, 1.0, 10.0, 100.0, 1000.0]);
+        assert_eq!(Axis::linear(0.0, 60.0).labels(), [0.0, 20.0, 40.0, 60.0]);
     }
 
     #[test]
-    fn a_run_without_values_has_an_axis_all_the_same() {
-        for axis in [Axis::from_zero(std::iter::empty()), Axis::tenfold(std::iter::empty()), Axis::even(3.0, 3.0)] {
+    fn axis_without_values_is_still_valid() {
+        for axis in [Axis::from_zero(std::iter::empty()), Axis::logarithmic(std::iter::empty()), Axis::linear(3.0, 3.0)] {
             let labels = axis.labels();
             assert!(labels.len() > 1 && labels.iter().all(|label| label.is_finite()), "{axis:?}: {labels:?}");
-            assert!((0.0..=1.0).contains(&axis.part(0.0)));
+            assert!((0.0..=1.0).contains(&axis.fraction(0.0)));
         }
     }
 
     #[test]
-    fn numbers_are_short() {
-        let told: Vec<_> = [0.1, 1000.0, 12_500.0, 2_000_000.0, 0.0].into_iter().map(short).collect();
-        assert_eq!(told, ["0.1", "1000", "12.5k", "2M", "0"]);
+    fn numbers_are_formatted_compactly() {
+        let formatted: Vec<_> = [0.1, 1000.0, 12_500.0, 2_000_000.0, 0.0].into_iter().map(format_compact).collect();
+        assert_eq!(formatted, ["0.1", "1000", "12.5k", "2M", "0"]);
     }
 }

@@ -1,23 +1,23 @@
-//! Pure. HTML put together piece by piece: whatever comes from a run is text, and is escaped here and nowhere else.
+//! Pure. An HTML builder. All data from a run is treated as text and is escaped here and nowhere else.
 
 use std::fmt::{Display, Write};
 
 #[derive(Debug, Default)]
 pub struct Markup(String);
 
-/// A cell that is a number is set to the right.
+/// A table cell. Numbers are right-aligned.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Cell<'a> {
     Text(&'a str),
     Number(&'a str),
-    /// A word that is good or bad.
-    Mark(&'a str, &'static str),
+    /// A status word and its CSS class.
+    Status(&'a str, &'static str),
 }
 
 impl Markup {
-    /// Markup of this program's own; never of a run.
-    pub fn raw(&mut self, own: &str) -> &mut Self {
-        self.0.push_str(own);
+    /// Appends unescaped HTML. It must never contain data from a run.
+    pub fn raw(&mut self, html: &str) -> &mut Self {
+        self.0.push_str(html);
         self
     }
 
@@ -29,7 +29,7 @@ impl Markup {
                 '&' => self.0.push_str("&amp;"),
                 '"' => self.0.push_str("&quot;"),
                 '\'' => self.0.push_str("&#39;"),
-                // Control characters have no place in a document.
+                // Control characters are invalid in HTML.
                 char if char.is_control() && char != '\n' && char != '\t' => self.0.push('\u{fffd}'),
                 char => self.0.push(char),
             }
@@ -43,7 +43,7 @@ impl Markup {
     }
 
     pub fn open(&mut self, name: &'static str, class: &'static str) -> &mut Self {
-        // Writing into memory does not fail.
+        // Writing to a `String` cannot fail.
         match class {
             "" => write!(self.0, "<{name}>").ok(),
             class => write!(self.0, "<{name} class=\"{class}\">").ok(),
@@ -59,12 +59,12 @@ impl Markup {
         self
     }
 
-    /// Scrolls by itself where it is too wide.
-    pub fn table<'a>(&mut self, heads: &[&str], rows: impl IntoIterator<Item = Vec<Cell<'a>>>) -> &mut Self {
-        // What scrolls must be reachable without a mouse.
+    /// Appends a table that scrolls horizontally if it is too wide.
+    pub fn table<'a>(&mut self, headers: &[&str], rows: impl IntoIterator<Item = Vec<Cell<'a>>>) -> &mut Self {
+        // A scrollable region must be reachable by keyboard.
         self.raw("<div class=\"wide\" tabindex=\"0\" role=\"group\">").open("table", "").raw("<thead><tr>");
-        for (place, head) in heads.iter().enumerate() {
-            self.element("th", if place == 0 { "" } else { "number" }, head);
+        for (index, header) in headers.iter().enumerate() {
+            self.element("th", if index == 0 { "" } else { "number" }, header);
         }
         self.raw("</tr></thead><tbody>");
         for row in rows {
@@ -73,7 +73,7 @@ impl Markup {
                 match cell {
                     Cell::Text(text) => self.element("td", "", text),
                     Cell::Number(text) => self.element("td", "number", text),
-                    Cell::Mark(text, class) => self.element("td", class, text),
+                    Cell::Status(text, class) => self.element("td", class, text),
                 };
             }
             self.close("tr");
@@ -91,7 +91,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn whatever_a_run_says_is_text() {
+    fn text_is_escaped() {
         let mut markup = Markup::default();
         markup.element("p", "", "<script>alert('1')</script> & \"\u{7}");
         assert_eq!(markup.into_string(), "<p>&lt;script&gt;alert(&#39;1&#39;)&lt;/script&gt; &amp; &quot;\u{fffd}</p>\n");

@@ -1,10 +1,9 @@
-//! Pure. A report as one page that needs nothing else: no script, no font, no picture from anywhere. What it says is the
-//! report's; nothing is decided here.
+//! Pure. Renders a report as a self-contained HTML page, without scripts, fonts or external images.
 
 mod axis;
 mod chart;
 mod charts;
-mod compared;
+mod comparison;
 mod markup;
 mod sections;
 
@@ -13,71 +12,70 @@ use markup::Markup;
 use super::screen::grouped;
 use super::{RunReport, Verdict, judge, summary};
 
-pub use compared::page as comparison;
+pub use comparison::page as comparison;
 
-/// The whole document.
 pub fn page(report: &RunReport) -> String {
     let mut out = Markup::default();
     let colour = if report.verdict == Verdict::Green { "GREEN" } else { "RED" };
-    begin(&mut out, &format!("{colour}: {} · Hubbub load run", report.scenario.name));
+    write_head(&mut out, &format!("{colour}: {} · Hubbub load run", report.scenario.name));
     banner(report, &mut out);
     out.raw("<main>");
-    sections::offences(report, &mut out);
+    sections::violations(report, &mut out);
     sections::notes(report, &mut out);
     sections::tiles(report, &mut out);
     sections::thresholds(report, &mut out);
     sections::latencies(report, &mut out);
     charts::latencies(report, &mut out);
-    charts::loads(report, &mut out);
+    charts::throughput(report, &mut out);
     sections::nodes(report, &mut out);
     charts::nodes(report, &mut out);
     sections::generator(report, &mut out);
     charts::generator(report, &mut out);
     sections::integrity(report, &mut out);
-    sections::circumstances(report, &mut out);
+    sections::environment(report, &mut out);
     out.raw("</main></body></html>\n");
     out.into_string()
 }
 
-fn begin(out: &mut Markup, title: &str) {
+fn write_head(out: &mut Markup, title: &str) {
     out.raw("<!doctype html>\n<html lang=\"en\"><head><meta charset=\"utf-8\">\n");
-    // Not even by mistake: nothing is loaded, nothing is run.
+    // The policy blocks all scripts and external resources, even if escaping has a bug.
     out.raw("<meta http-equiv=\"Content-Security-Policy\" content=\"default-src 'none'; style-src 'unsafe-inline'\">\n");
     out.raw("<meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n");
     out.element("title", "", title).raw("\n<style>").raw(include_str!("style.css")).raw("</style></head><body>\n");
 }
 
 fn banner(report: &RunReport, out: &mut Markup) {
-    let it = &report.integrity;
+    let integrity = &report.integrity;
     let missed = report.thresholds.iter().filter(|threshold| threshold.met == Some(false)).count();
     out.raw(if report.verdict == Verdict::Red { "<header class=\"red\"><div>" } else { "<header><div>" });
     match report.verdict {
-        Verdict::Red if it.unfinished.is_some() => out.element("h1", "", "RED: verification did not finish"),
+        Verdict::Red if integrity.unfinished.is_some() => out.element("h1", "", "RED: verification did not finish"),
         Verdict::Red => out.element("h1", "", "RED: integrity check failed"),
         Verdict::Green if missed > 0 => out.element("h1", "", "GREEN, but a threshold was missed"),
         Verdict::Green => out.element("h1", "", "GREEN: nothing was lost"),
     };
-    let said = match report.verdict {
-        Verdict::Red if it.unfinished.is_some() => it.unfinished.clone().unwrap_or_default(),
+    let message = match report.verdict {
+        Verdict::Red if integrity.unfinished.is_some() => integrity.unfinished.clone().unwrap_or_default(),
         Verdict::Green => format!(
             "All {} expected deliveries arrived once and in order. {} requests were acknowledged.",
-            grouped(it.due),
-            grouped(it.acked)
+            grouped(integrity.due),
+            grouped(integrity.acked)
         ),
         Verdict::Red => format!(
             "Lost {}, duplicated {}, reordered {}, unauthorised {}, other errors {}. Of {} expected deliveries, {} arrived.",
-            it.lost,
-            it.doubled,
-            it.reordered,
-            it.unauthorised,
-            it.wrong,
-            grouped(it.due),
-            grouped(it.delivered)
+            integrity.lost,
+            integrity.doubled,
+            integrity.reordered,
+            integrity.unauthorised,
+            integrity.wrong,
+            grouped(integrity.due),
+            grouped(integrity.delivered)
         ),
     };
-    out.element("p", "", said);
-    if let (Verdict::Green, Some(took)) = (report.verdict, summary::took(report)) {
-        out.element("p", "", format!("The node handled {took}."));
+    out.element("p", "", message);
+    if let (Verdict::Green, Some(throughput)) = (report.verdict, summary::throughput_summary(report)) {
+        out.element("p", "", format!("The node handled {throughput}."));
     }
     let version = report.server.version.as_deref().unwrap_or("version unknown");
     let meta = format!(
@@ -85,9 +83,9 @@ fn banner(report: &RunReport, out: &mut Markup) {
         report.scenario.name,
         report.mode,
         version,
-        it.receivers,
-        it.rooms,
-        moment(report.started_ms),
+        integrity.receivers,
+        integrity.rooms,
+        format_utc(report.started_ms),
         report.elapsed_s,
         report.exit_code
     );
@@ -98,9 +96,9 @@ fn banner(report: &RunReport, out: &mut Markup) {
     out.raw("</div></header>\n");
 }
 
-/// Day and time of the world's clock, by the civil-from-days algorithm (H. Hinnant, "chrono-Compatible Low-Level Date
+/// Formats Unix milliseconds as a UTC date and time, using the civil-from-days algorithm (H. Hinnant, "chrono-Compatible Low-Level Date
 /// Algorithms").
-fn moment(ms: u64) -> String {
+fn format_utc(ms: u64) -> String {
     let (days, seconds) = ((ms / 86_400_000) as i64, ms / 1000 % 86_400);
     let shifted = days + 719_468;
     let era = shifted.div_euclid(146_097);

@@ -1,52 +1,60 @@
-//! Pure. The words and tables of a report's page.
+//! Pure. The text and tables of the HTML report.
 
 use super::markup::{Cell, Markup};
 use crate::report::screen::{grouped, ms};
 use crate::report::{Figure, Latency, Offending, RunReport, Threshold, Verdict};
 
-/// What was broken comes before all else, with its messages.
-pub fn offences(report: &RunReport, out: &mut Markup) {
-    let it = &report.integrity;
+/// Lists the violations of a failed run, with the affected messages.
+pub fn violations(report: &RunReport, out: &mut Markup) {
+    let integrity = &report.integrity;
     if report.verdict == Verdict::Green {
         return;
     }
     out.open("section", "offences").element("h3", "", "Violations").raw("<ul>");
-    for offence in &it.offences {
-        let seq = offence.seq.map_or_else(String::new, |seq| format!(", seq {seq}"));
+    for violation in &integrity.offences {
+        let seq = violation.seq.map_or_else(String::new, |seq| format!(", seq {seq}"));
         out.open("li", "")
-            .element("b", "", word(offence.kind))
-            .text(format!(" in room {}{seq}: {}", offence.room, offence.what))
+            .element("b", "", violation_label(violation.kind))
+            .text(format!(" in room {}{seq}: {}", violation.room, violation.what))
             .close("li");
     }
-    if let Some(why) = &it.unfinished {
-        out.element("li", "", format!("Verification did not finish: {why}"));
+    if let Some(reason) = &integrity.unfinished {
+        out.element("li", "", format!("Verification did not finish: {reason}"));
     }
-    let counted = it.lost + it.doubled + it.reordered + it.unauthorised + it.wrong;
-    let more = counted.saturating_sub(it.offences.len() as u64);
-    if more > 0 {
-        out.element("li", "", format!("{more} more violations are not listed"));
+    let counted = integrity.lost + integrity.doubled + integrity.reordered + integrity.unauthorised + integrity.wrong;
+    let unlisted = counted.saturating_sub(integrity.offences.len() as u64);
+    if unlisted > 0 {
+        out.element("li", "", format!("{unlisted} more violations are not listed"));
     }
-    if it.delivered != it.due {
+    if integrity.delivered != integrity.due {
         out.element(
             "li",
             "",
-            format!("{} of {} expected deliveries did not arrive", grouped(it.due.saturating_sub(it.delivered)), grouped(it.due)),
+            format!(
+                "{} of {} expected deliveries did not arrive",
+                grouped(integrity.due.saturating_sub(integrity.delivered)),
+                grouped(integrity.due)
+            ),
         );
     }
-    if it.unknown > 0 {
-        out.element("li", "", format!("{} requests received no response", it.unknown));
+    if integrity.unknown > 0 {
+        out.element("li", "", format!("{} requests received no response", integrity.unknown));
     }
-    if it.rooms_audited != it.rooms {
-        out.element("li", "", format!("{} of {} rooms could not be audited", it.rooms - it.rooms_audited.min(it.rooms), it.rooms));
+    if integrity.rooms_audited != integrity.rooms {
+        out.element(
+            "li",
+            "",
+            format!("{} of {} rooms could not be audited", integrity.rooms - integrity.rooms_audited.min(integrity.rooms), integrity.rooms),
+        );
     }
     out.raw("</ul>");
-    if let Some(said) = &it.checker {
-        out.element("h3", "", "History checker output").element("pre", "", said.trim_end());
+    if let Some(output) = &integrity.checker {
+        out.element("h3", "", "History checker output").element("pre", "", output.trim_end());
     }
     out.close("section");
 }
 
-fn word(kind: Offending) -> &'static str {
+fn violation_label(kind: Offending) -> &'static str {
     match kind {
         Offending::Lost => "Lost",
         Offending::Doubled => "Doubled",
@@ -70,7 +78,7 @@ pub fn notes(report: &RunReport, out: &mut Markup) {
     }
 }
 
-/// What the mode is about, and the numbers everybody asks for.
+/// Shows the subcommand's headline results and the main latencies and rates.
 pub fn tiles(report: &RunReport, out: &mut Markup) {
     out.open("div", "tiles");
     for Figure { name, value, unit, detail, .. } in &report.figures {
@@ -82,27 +90,27 @@ pub fn tiles(report: &RunReport, out: &mut Markup) {
         tile(out, "tile", &format!("{name}, p99"), &ms(latency.p99_us), "ms", &detail);
     }
     for (action, name) in [("deliver", "Deliveries"), ("post", "Posts")] {
-        let Some(it) = report.action(action) else { continue };
-        let refused = match (it.refused, it.put_off) {
+        let Some(stats) = report.action(action) else { continue };
+        let refused = match (stats.refused, stats.put_off) {
             (0, 0) => String::new(),
-            (refused, put_off) => format!(", {refused} refused, {put_off} retried"),
+            (refused, deferred) => format!(", {refused} refused, {deferred} retried"),
         };
-        let detail = format!("{} in the measured {:.0} s{refused}", grouped(it.done), report.measured_s());
-        tile(out, "tile", name, &grouped(it.per_second.round() as u64), "per second", &detail);
+        let detail = format!("{} in the measured {:.0} s{refused}", grouped(stats.done), report.measured_s());
+        tile(out, "tile", name, &grouped(stats.per_second.round() as u64), "per second", &detail);
     }
-    let it = &report.integrity;
-    let lost = it.due.saturating_sub(it.delivered);
+    let integrity = &report.integrity;
+    let lost = integrity.due.saturating_sub(integrity.delivered);
     tile(
         out,
         if lost > 0 { "tile missed" } else { "tile" },
         "Missing deliveries",
         &grouped(lost),
         "",
-        &format!("of {} in the whole run", grouped(it.due)),
+        &format!("of {} in the whole run", grouped(integrity.due)),
     );
-    if let Some((node, each)) = report.server.nodes.iter().find_map(|node| Some((node, node.cpu_us_per_delivery?))) {
+    if let Some((node, per_delivery)) = report.server.nodes.iter().find_map(|node| Some((node, node.cpu_us_per_delivery?))) {
         let detail = format!("peak memory {} MiB", node.memory_bytes_max >> 20);
-        tile(out, "tile", "Node CPU per delivery", &number(each), "µs", &detail);
+        tile(out, "tile", "Node CPU per delivery", &number(per_delivery), "µs", &detail);
     }
     out.close("div");
 }
@@ -135,9 +143,9 @@ pub fn thresholds(report: &RunReport, out: &mut Markup) {
         &["metric", "threshold", "measured", ""],
         rows.iter().map(|(Threshold { name, met, .. }, bound, found)| {
             let met = match met {
-                Some(true) => Cell::Mark("met", "word kept"),
-                Some(false) => Cell::Mark("missed", "word missed"),
-                None => Cell::Mark("not evaluated", "word open"),
+                Some(true) => Cell::Status("met", "word kept"),
+                Some(false) => Cell::Status("missed", "word missed"),
+                None => Cell::Status("not evaluated", "word open"),
             };
             vec![Cell::Text(name), Cell::Number(bound), Cell::Number(found), met]
         }),
@@ -153,7 +161,7 @@ pub fn latencies(report: &RunReport, out: &mut Markup) {
             "Milliseconds from the intended send time; `sent p99` is from the actual send time. Covers the measured {:.0} s of \
              {:.0} s; connect and resume cover the whole run.",
             report.measured_s(),
-            report.lasts_s()
+            report.duration_s()
         ),
     );
     let rows: Vec<_> = report
@@ -168,12 +176,12 @@ pub fn latencies(report: &RunReport, out: &mut Markup) {
             cells
         })
         .collect();
-    let heads = ["", "done", "per second", "p50", "p90", "p99", "p99.9", "max", "sent p99", "refused", "retried"];
-    out.table(&heads, rows.iter().map(|row| cells(row)));
+    let headers = ["", "done", "per second", "p50", "p90", "p99", "p99.9", "max", "sent p99", "refused", "retried"];
+    out.table(&headers, rows.iter().map(|row| cells(row)));
 }
 
 fn cells(row: &[String]) -> Vec<Cell<'_>> {
-    row.iter().enumerate().map(|(place, text)| if place == 0 { Cell::Text(text) } else { Cell::Number(text) }).collect()
+    row.iter().enumerate().map(|(index, text)| if index == 0 { Cell::Text(text) } else { Cell::Number(text) }).collect()
 }
 
 pub fn nodes(report: &RunReport, out: &mut Markup) {
@@ -187,8 +195,8 @@ pub fn nodes(report: &RunReport, out: &mut Markup) {
         .nodes
         .iter()
         .map(|node| {
-            let each = node.cpu_us_per_delivery.map_or_else(|| "–".to_owned(), number);
-            vec![node.name.clone(), format!("{:.1}", node.cpu_us as f64 / 1e6), each, format!("{}", node.memory_bytes_max >> 20)]
+            let per_delivery = node.cpu_us_per_delivery.map_or_else(|| "–".to_owned(), number);
+            vec![node.name.clone(), format!("{:.1}", node.cpu_us as f64 / 1e6), per_delivery, format!("{}", node.memory_bytes_max >> 20)]
         })
         .collect();
     out.table(&["", "CPU seconds", "µs per delivery", "peak MiB"], rows.iter().map(|row| cells(row)));
@@ -210,52 +218,58 @@ pub fn nodes(report: &RunReport, out: &mut Markup) {
 }
 
 pub fn generator(report: &RunReport, out: &mut Markup) {
-    let it = &report.generator;
+    let generator = &report.generator;
     out.element("h2", "", "Load generator");
-    let (p99, most) = it.lag.as_ref().map_or((0, 0), |lag| (lag.p99_us, lag.max_us));
+    let (p99, max) = generator.lag.as_ref().map_or((0, 0), |lag| (lag.p99_us, lag.max_us));
     out.open("p", "");
-    match it.certified {
+    match generator.certified {
         true => out.element("span", "word kept", "Certified"),
         false => out.element("span", "word open", "Not certified"),
     };
     out.text(format!(
         ": {} with {} connections, the busiest at {:.0} % of a core, lag p99 {} ms, max {} ms.",
-        if it.workers == 1 { "one worker".to_owned() } else { format!("{} workers", it.workers) },
-        it.connections,
-        it.cpu_percent,
+        if generator.workers == 1 { "one worker".to_owned() } else { format!("{} workers", generator.workers) },
+        generator.connections,
+        generator.cpu_percent,
         ms(p99),
-        ms(most)
+        ms(max)
     ));
-    out.close("p").element("p", "soft", format!("Criterion: {}.", it.rule));
+    out.close("p").element("p", "soft", format!("Criterion: {}.", generator.rule));
 }
 
 pub fn integrity(report: &RunReport, out: &mut Markup) {
-    let it = &report.integrity;
+    let integrity = &report.integrity;
     out.element("h2", "", "Message integrity");
     out.element("p", "soft", "Covers the whole run, including warm-up and drain.");
     let rows = [
-        ("requests sent · acknowledged · refused · unanswered", [it.asked, it.acked, it.refused, it.unknown].map(grouped).join(" · ")),
-        ("deliveries expected · received · received from history", [it.due, it.delivered, it.paged].map(grouped).join(" · ")),
+        (
+            "requests sent · acknowledged · refused · unanswered",
+            [integrity.asked, integrity.acked, integrity.refused, integrity.unknown].map(grouped).join(" · "),
+        ),
+        (
+            "deliveries expected · received · received from history",
+            [integrity.due, integrity.delivered, integrity.paged].map(grouped).join(" · "),
+        ),
         (
             "lost · duplicated · reordered · unauthorised · wrong",
-            [it.lost, it.doubled, it.reordered, it.unauthorised, it.wrong].map(grouped).join(" · "),
+            [integrity.lost, integrity.doubled, integrity.reordered, integrity.unauthorised, integrity.wrong].map(grouped).join(" · "),
         ),
-        ("rooms audited through the history API · total", [it.rooms_audited, it.rooms].map(grouped).join(" · ")),
+        ("rooms audited through the history API · total", [integrity.rooms_audited, integrity.rooms].map(grouped).join(" · ")),
     ];
     out.raw("<dl>");
     for (name, value) in &rows {
         out.element("dt", "", name).element("dd", "", value);
     }
-    if let Some(history) = &it.history {
+    if let Some(history) = &integrity.history {
         out.element("dt", "", "history").element("dd", "", history);
     }
     out.raw("</dl>");
-    if let (Some(said), Verdict::Green) = (&it.checker, report.verdict) {
-        out.element("h3", "", "History checker output").element("pre", "", said.trim_end());
+    if let (Some(output), Verdict::Green) = (&integrity.checker, report.verdict) {
+        out.element("h3", "", "History checker output").element("pre", "", output.trim_end());
     }
 }
 
-pub fn circumstances(report: &RunReport, out: &mut Markup) {
+pub fn environment(report: &RunReport, out: &mut Markup) {
     let RunReport { machine, server, scenario, .. } = report;
     out.element("h2", "", "Environment").raw("<dl>");
     let config = if server.config.is_empty() { "not set by this run".to_owned() } else { server.config.join("\n") };

@@ -1,15 +1,15 @@
-//! What a reader of the page must see, and what the page must not do.
+//! Tests of the HTML report's content and safety.
 
 use super::*;
-use crate::measure::{Deed, Tally};
+use crate::measure::{ActionKind, Tally};
 use crate::report::{Beat, Fault, Moment, Node, NodeMoment, Offence, Offending, Phase, ScenarioEcho, Threshold};
 
 fn report() -> RunReport {
     let mut tally = Tally::default();
-    (1..2_000).for_each(|n| tally.done(Deed::Deliver, n * 7, n * 7));
+    (1..2_000).for_each(|n| tally.record_done(ActionKind::Deliver, n * 7, n * 7));
     let moment = |n: u32| Moment {
         at_s: f64::from(n) + 1.0,
-        actions: tally.beats().collect(),
+        actions: tally.samples().collect(),
         nodes: vec![NodeMoment { cpu_percent: 50.0, memory_bytes: 1 << 24 }],
         ..Moment::default()
     };
@@ -29,19 +29,22 @@ fn report() -> RunReport {
     }
 }
 
-fn red() -> RunReport {
+fn failed_report() -> RunReport {
     let mut report = report();
     report.verdict = Verdict::Red;
     report.integrity.lost = 3;
-    let what = "user 7 never got seq 41: \"<img>\"".to_owned();
-    report.integrity.offences = vec![Offence { kind: Offending::Lost, room: "r-1".into(), seq: Some(41), what }];
+    let description = "user 7 never got seq 41: \"<img>\"".to_owned();
+    report.integrity.offences = vec![Offence { kind: Offending::Lost, room: "r-1".into(), seq: Some(41), what: description }];
     report
 }
 
 #[test]
-fn nothing_is_loaded_or_run_and_nothing_of_a_run_is_markup() {
-    for page in [page(&report()), page(&red()), comparison(&crate::report::compare::compare(&[report()], &[red()]), &[report()], &[red()])]
-    {
+fn page_loads_nothing_and_escapes_run_data() {
+    for page in [
+        page(&report()),
+        page(&failed_report()),
+        comparison(&crate::report::compare::compare(&[report()], &[failed_report()]), &[report()], &[failed_report()]),
+    ] {
         for bad in ["<script", "<img", "<b>town", "<link", "http:", "https:", "url(", "@import", "src=", "href=", "onload"] {
             assert!(!page.contains(bad), "the page has {bad}");
         }
@@ -50,8 +53,8 @@ fn nothing_is_loaded_or_run_and_nothing_of_a_run_is_markup() {
 }
 
 #[test]
-fn a_red_run_says_so_first_and_names_the_message() {
-    let page = page(&red());
+fn failed_run_shows_the_verdict_and_message_first() {
+    let page = page(&failed_report());
     let at = |text: &str| page.find(text).unwrap_or_else(|| panic!("the page has no {text}"));
     assert!(page.contains("<title>RED: ") && at("<header class=\"red\">") < at("RED: integrity check failed"));
     assert!(
@@ -61,7 +64,7 @@ fn a_red_run_says_so_first_and_names_the_message() {
 }
 
 #[test]
-fn a_green_run_shows_its_charts_faults_thresholds_and_whether_it_is_certified() {
+fn passing_run_shows_charts_faults_thresholds_and_certification() {
     let page = page(&report());
     for text in [
         "GREEN, but a threshold was missed",
@@ -79,9 +82,9 @@ fn a_green_run_shows_its_charts_faults_thresholds_and_whether_it_is_certified() 
 }
 
 #[test]
-fn when_the_phases_are_over_the_lines_end_and_do_not_fall() {
+fn chart_lines_end_with_the_last_phase() {
     let mut audited = report();
-    // Late reactions are counted and have no times.
+    // Late reactions are counted but have no latency.
     let late = || [("deliver".to_owned(), Beat { count: 9, ..Beat::default() })].into();
     audited.timeline.extend((10..14).map(|n| Moment { at_s: f64::from(n) + 1.0, actions: late(), ..Moment::default() }));
     let charts = |report: &RunReport| {
@@ -92,14 +95,14 @@ fn when_the_phases_are_over_the_lines_end_and_do_not_fall() {
 }
 
 #[test]
-fn a_report_in_which_nothing_happened_is_a_page_all_the_same() {
+fn empty_report_renders_a_valid_page() {
     let page = page(&RunReport::default());
     assert!(page.ends_with("</html>\n") && !page.contains("NaN"));
 }
 
 #[test]
-fn a_moment_is_told_by_the_world_s_clock() {
-    assert_eq!(moment(0), "1970-01-01 00:00 UTC");
-    assert_eq!(moment(951_827_696_000), "2000-02-29 12:34 UTC");
-    assert_eq!(moment(1_798_761_599_000), "2026-12-31 23:59 UTC");
+fn timestamps_are_formatted_as_utc() {
+    assert_eq!(format_utc(0), "1970-01-01 00:00 UTC");
+    assert_eq!(format_utc(951_827_696_000), "2000-02-29 12:34 UTC");
+    assert_eq!(format_utc(1_798_761_599_000), "2026-12-31 23:59 UTC");
 }

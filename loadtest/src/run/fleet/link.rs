@@ -1,5 +1,4 @@
-//! What goes between a coordinator and a worker: a greeting, then messages of the run, each its length and MessagePack, over
-//! TCP. It does not know what the messages mean.
+//! The TCP transport between a coordinator and a worker: a handshake, then length-prefixed MessagePack messages.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -15,30 +14,30 @@ use tokio::time::timeout;
 
 use crate::run::clock::unix_us;
 
-/// A job has the tokens of a worker's accounts; a stranger may not even greet with more than this.
+/// A job is large because it holds the tokens of a worker's accounts. Unauthenticated peers get the smaller handshake limit.
 const MESSAGE_BYTES_MAX: u32 = 256 << 20;
-const GREETING_BYTES_MAX: u32 = 4096;
-const GREETING_MAX: Duration = Duration::from_secs(5);
-/// A machine that is gone says nothing: its line is tried after so long, and so often.
-const SILENCE: Duration = Duration::from_secs(10);
+const HANDSHAKE_BYTES_MAX: u32 = 4096;
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
+/// The TCP keepalive idle time and probe interval, which detect a machine that has disappeared.
+const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(10);
 
-/// What a worker says first. `program`: both have to be the same program, or they would misread each other.
+/// A worker's first message. `program` must match the coordinator's, because the protocol may differ between versions.
 #[derive(Debug, Serialize, Deserialize)]
-struct Greeting {
+struct HandshakeRequest {
     program: String,
     key: String,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
-enum Welcome {
-    /// The coordinator's clock: microseconds since 1970.
+enum HandshakeResponse {
+    /// The worker is accepted. `unix_us` is the coordinator's clock, as Unix time in microseconds.
     Welcome {
         unix_us: u64,
     },
     Unwelcome(String),
 }
 
-/// One end's way to the other.
+/// A connection between a coordinator and a worker.
 pub struct Link {
     pub reader: OwnedReadHalf,
     pub writer: OwnedWriteHalf,
@@ -49,47 +48,47 @@ fn program() -> String {
 }
 
 impl Link {
-    fn over(stream: TcpStream) -> Result<Self> {
+    fn new(stream: TcpStream) -> Result<Self> {
         stream.set_nodelay(true)?;
-        let keepalive = socket2::TcpKeepalive::new().with_time(SILENCE).with_interval(SILENCE).with_retries(3);
+        let keepalive = socket2::TcpKeepalive::new().with_time(KEEPALIVE_INTERVAL).with_interval(KEEPALIVE_INTERVAL).with_retries(3);
         socket2::SockRef::from(&stream).set_tcp_keepalive(&keepalive)?;
         let (reader, writer) = stream.into_split();
         Ok(Self { reader, writer })
     }
 
-    /// The worker's side. Returns how much the coordinator's clock is ahead of this machine's, in microseconds.
+    /// Connects as a worker. Also returns how far the coordinator's clock is ahead of the local one, in microseconds.
     pub async fn join(coordinator: SocketAddr, key: &str) -> Result<(Self, i64)> {
         let stream =
             TcpStream::connect(coordinator).await.with_context(|| format!("cannot connect to the coordinator at {coordinator}"))?;
-        let mut link = Self::over(stream)?;
-        let asked_us = unix_us();
-        let greeting = Greeting { program: program(), key: key.to_owned() };
-        link.send(&greeting).await?;
-        let answer = timeout(GREETING_MAX, receive::<Welcome>(&mut link.reader, GREETING_BYTES_MAX)).await;
-        let answer = answer.ok().transpose()?.flatten();
-        match answer.with_context(|| format!("{coordinator} is not a hubbub-bench coordinator"))? {
-            Welcome::Welcome { unix_us: theirs_us } => Ok((link, ahead_us(asked_us, theirs_us, unix_us()))),
-            Welcome::Unwelcome(why) => bail!("the coordinator at {coordinator} rejected this worker: {why}"),
+        let mut link = Self::new(stream)?;
+        let sent_us = unix_us();
+        let request = HandshakeRequest { program: program(), key: key.to_owned() };
+        link.send(&request).await?;
+        let response = timeout(HANDSHAKE_TIMEOUT, receive::<HandshakeResponse>(&mut link.reader, HANDSHAKE_BYTES_MAX)).await;
+        let response = response.ok().transpose()?.flatten();
+        match response.with_context(|| format!("{coordinator} is not a hubbub-bench coordinator"))? {
+            HandshakeResponse::Welcome { unix_us: remote_us } => Ok((link, clock_offset_us(sent_us, remote_us, unix_us()))),
+            HandshakeResponse::Unwelcome(reason) => bail!("the coordinator at {coordinator} rejected this worker: {reason}"),
         }
     }
 
-    /// The coordinator's side. Errors: who came is no worker of this run.
+    /// Performs the coordinator's side of the handshake. Fails if the peer is not a worker of this run.
     pub async fn accept(stream: TcpStream, key: &str) -> Result<Self> {
-        let mut link = Self::over(stream)?;
-        let greeting = timeout(GREETING_MAX, receive::<Greeting>(&mut link.reader, GREETING_BYTES_MAX)).await??;
-        let greeting = greeting.context("the connection closed")?;
-        let refused = if greeting.program != program() {
-            Some(format!("the worker runs {}, the coordinator {}", greeting.program, program()))
-        } else if greeting.key != key {
+        let mut link = Self::new(stream)?;
+        let request = timeout(HANDSHAKE_TIMEOUT, receive::<HandshakeRequest>(&mut link.reader, HANDSHAKE_BYTES_MAX)).await??;
+        let request = request.context("the connection closed")?;
+        let rejection = if request.program != program() {
+            Some(format!("the worker runs {}, the coordinator {}", request.program, program()))
+        } else if request.key != key {
             Some("--key does not match the coordinator's key".to_owned())
         } else {
             None
         };
-        if let Some(why) = refused {
-            link.send(&Welcome::Unwelcome(why.clone())).await?;
-            bail!(why);
+        if let Some(reason) = rejection {
+            link.send(&HandshakeResponse::Unwelcome(reason.clone())).await?;
+            bail!(reason);
         }
-        link.send(&Welcome::Welcome { unix_us: unix_us() }).await?;
+        link.send(&HandshakeResponse::Welcome { unix_us: unix_us() }).await?;
         Ok(link)
     }
 
@@ -98,11 +97,12 @@ impl Link {
     }
 }
 
-/// By one question and its answer. What cannot be told from the way's own time is none: one machine has one clock.
-fn ahead_us(asked_us: u64, theirs_us: u64, answered_us: u64) -> i64 {
-    let (way_us, middle_us) = (answered_us.saturating_sub(asked_us), asked_us.midpoint(answered_us));
-    let ahead_us = theirs_us.cast_signed() - middle_us.cast_signed();
-    if ahead_us.unsigned_abs() <= way_us { 0 } else { ahead_us }
+/// Estimates the offset from one round trip. An offset within the round-trip time counts as zero, so workers on the coordinator's machine
+/// share its clock.
+fn clock_offset_us(sent_us: u64, remote_us: u64, received_us: u64) -> i64 {
+    let (round_trip_us, midpoint_us) = (received_us.saturating_sub(sent_us), sent_us.midpoint(received_us));
+    let offset_us = remote_us.cast_signed() - midpoint_us.cast_signed();
+    if offset_us.unsigned_abs() <= round_trip_us { 0 } else { offset_us }
 }
 
 pub async fn send<T: Serialize>(writer: &mut OwnedWriteHalf, message: &T) -> Result<()> {
@@ -111,7 +111,7 @@ pub async fn send<T: Serialize>(writer: &mut OwnedWriteHalf, message: &T) -> Res
     Ok(writer.write_all(&body).await?)
 }
 
-/// `None`: the other end is gone.
+/// Returns `None` if the connection has closed.
 pub async fn receive_message<T: DeserializeOwned>(reader: &mut OwnedReadHalf) -> Result<Option<T>> {
     receive(reader, MESSAGE_BYTES_MAX).await
 }
@@ -130,7 +130,7 @@ async fn receive<T: DeserializeOwned>(reader: &mut OwnedReadHalf, bytes_max: u32
 mod tests {
     use super::*;
 
-    async fn greeted(key: &str) -> (Result<(Link, i64)>, Result<Link>) {
+    async fn handshake(key: &str) -> (Result<(Link, i64)>, Result<Link>) {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
         let accept = async { Link::accept(listener.accept().await.unwrap().0, "the key").await };
@@ -138,19 +138,19 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn only_a_worker_with_the_run_s_key_is_taken_and_one_without_is_told_why() {
-        let (joined, accepted) = greeted("the key").await;
+    async fn worker_with_the_wrong_key_is_rejected_with_a_reason() {
+        let (joined, accepted) = handshake("the key").await;
         assert!(accepted.is_ok() && joined.unwrap().1 == 0);
-        let (joined, accepted) = greeted("another").await;
-        let why = joined.err().unwrap().to_string();
-        assert!(why.ends_with("rejected this worker: --key does not match the coordinator's key"), "{why}");
+        let (joined, accepted) = handshake("another").await;
+        let reason = joined.err().unwrap().to_string();
+        assert!(reason.ends_with("rejected this worker: --key does not match the coordinator's key"), "{reason}");
         assert!(accepted.is_err());
     }
 
     #[test]
-    fn a_clock_that_differs_by_less_than_the_way_takes_is_the_same() {
-        assert_eq!(ahead_us(1_000, 1_900, 2_000), 0);
-        assert_eq!(ahead_us(1_000, 501_500, 2_000), 500_000);
-        assert_eq!(ahead_us(900_000, 100_100, 900_200), -800_000);
+    fn clock_offset_within_the_round_trip_time_is_zero() {
+        assert_eq!(clock_offset_us(1_000, 1_900, 2_000), 0);
+        assert_eq!(clock_offset_us(1_000, 501_500, 2_000), 500_000);
+        assert_eq!(clock_offset_us(900_000, 100_100, 900_200), -800_000);
     }
 }

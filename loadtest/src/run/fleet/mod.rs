@@ -1,5 +1,5 @@
-//! The workers of a run and the ways to them. One worker is a thread of this process; several are processes, each with its
-//! own bound on open files, which this program starts here, or somebody elsewhere. A worker that is gone ends the run.
+//! The workers of a run and the coordinator's connections to them. A single worker is a thread of this process. Several workers are local
+//! or remote processes, each with its own open-file limit. Losing a worker fails the run.
 
 mod link;
 mod worker;
@@ -15,152 +15,153 @@ use tokio::process::{Child, Command};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, timeout, timeout_at};
 
-use super::job::{Job, Order, Said};
-use super::worker::work;
+use super::job::{CoordinatorMessage, Job, WorkerMessage};
+use super::worker::run_job;
 use link::{Link, receive_message, send};
 pub use worker::join;
 
-/// Messages that wait between a worker and its coordinator: one a second and worker, and a few more.
-const WAITING_MAX: usize = 64;
-/// A worker that says nothing for so long is lost: while it audits it may say nothing for a while.
-const SILENCE_MAX: Duration = Duration::from_secs(600);
-/// Processes that this program started, and those that somebody has to start by hand.
-const START_MAX: Duration = Duration::from_secs(30);
-const JOIN_MAX: Duration = Duration::from_secs(600);
+/// The capacity of each channel. A worker sends about one message per second.
+const QUEUE_MAX: usize = 64;
+/// The run fails if no worker reports for this long. A worker may be silent for a while during its audit.
+const SILENCE_TIMEOUT: Duration = Duration::from_secs(600);
+const LOCAL_START_TIMEOUT: Duration = Duration::from_secs(30);
+const REMOTE_JOIN_TIMEOUT: Duration = Duration::from_secs(600);
 
-/// The key in the environment of a worker that its coordinator started: on a command line everybody could read it.
-pub const KEY: &str = "HUBBUB_BENCH_KEY";
+/// The environment variable that passes the key to a local worker. On the command line, other users could read it.
+pub const KEY_ENV: &str = "HUBBUB_BENCH_KEY";
 
-/// Where several workers are.
+/// How local workers run when there are several.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum WorkerKind {
-    /// A process each: this program, called again.
+    /// Each worker is a child process that runs this executable.
     Process,
-    /// A thread each, for programs that are not `hubbub-bench`.
+    /// Each worker is a thread, for programs other than `hubbub-bench`.
     Thread,
 }
 
-/// Workers that come from elsewhere.
+/// Workers that are started manually, usually on other machines.
 #[derive(Clone, Copy, Debug)]
-pub struct Guests {
-    /// Where the coordinator waits for them.
+pub struct RemoteWorkers {
+    /// The address on which the coordinator accepts them.
     pub listen: SocketAddr,
     pub count: u32,
 }
 
 pub struct Fleet {
-    orders: Vec<mpsc::Sender<Order>>,
-    /// `None`: this worker's line has ended.
-    said: mpsc::Receiver<(u32, Option<Said>)>,
-    /// By worker; none of a guest. Killed when the fleet is dropped.
+    commands: Vec<mpsc::Sender<CoordinatorMessage>>,
+    /// `None` means that the worker's connection has closed.
+    messages: mpsc::Receiver<(u32, Option<WorkerMessage>)>,
+    /// Indexed by worker; `None` for threads and remote workers. The processes are killed when the fleet is dropped.
     children: Vec<Option<Child>>,
 }
 
-/// How workers are come by.
+/// The number and kind of a run's workers.
 #[derive(Clone, Copy, Debug)]
-pub struct Hiring {
+pub struct WorkerOptions {
     pub workers: u32,
     pub kind: WorkerKind,
-    pub guests: Option<Guests>,
+    pub guests: Option<RemoteWorkers>,
 }
 
-impl Hiring {
-    /// Guests included.
-    pub fn all(&self) -> u32 {
-        self.workers + self.guests.map_or(0, |guests| guests.count)
+impl WorkerOptions {
+    /// The number of local and remote workers.
+    pub fn total(&self) -> u32 {
+        self.workers + self.guests.map_or(0, |remote| remote.count)
     }
 }
 
 impl Fleet {
-    /// `job`: what the worker of this number is to do. `tell`: the sentence for who has to start workers by hand.
-    pub async fn start(hiring: Hiring, job: impl Fn(u32) -> Job, tell: impl FnOnce(String)) -> Result<Self> {
-        if hiring.all() == 1 && hiring.guests.is_none() {
-            return Ok(Self::in_a_thread(job(0)));
+    /// `job` builds the job for a worker number. `on_instruction` receives the instruction for starting remote workers.
+    pub async fn start(worker_options: WorkerOptions, job: impl Fn(u32) -> Job, on_instruction: impl FnOnce(String)) -> Result<Self> {
+        if worker_options.total() == 1 && worker_options.guests.is_none() {
+            return Ok(Self::in_thread(job(0)));
         }
-        let mut door = Door::open(hiring.guests.map(|guests| guests.listen)).await?;
-        let (sender, said) = mpsc::channel(WAITING_MAX);
-        let mut fleet = Self { orders: Vec::new(), said, children: Vec::new() };
-        for worker in 0..hiring.workers {
-            fleet.children.push(match hiring.kind {
-                WorkerKind::Process => Some(door.start_process()?),
-                WorkerKind::Thread => door.start_thread(),
+        let mut listener = WorkerListener::open(worker_options.guests.map(|remote| remote.listen)).await?;
+        let (sender, messages) = mpsc::channel(QUEUE_MAX);
+        let mut fleet = Self { commands: Vec::new(), messages, children: Vec::new() };
+        for worker in 0..worker_options.workers {
+            fleet.children.push(match worker_options.kind {
+                WorkerKind::Process => Some(listener.start_process()?),
+                WorkerKind::Thread => listener.start_thread(),
             });
-            let link = door.enter(START_MAX).await.context("a worker did not connect within 30 s")?;
-            fleet.hire(worker, link, &job, &sender).await?;
+            let link = listener.accept(LOCAL_START_TIMEOUT).await.context("a worker did not connect within 30 s")?;
+            fleet.add_worker(worker, link, &job, &sender).await?;
         }
-        if let Some(Guests { count, .. }) = hiring.guests {
-            let Door { address, key, .. } = &door;
-            tell(format!("waiting for {count} workers: start each with `hubbub-bench worker --coordinator {address} --key {key}`"));
-            for guest in 0..count {
-                let late = || format!("only {guest} of {count} remote workers connected within {} s", JOIN_MAX.as_secs());
-                let link = door.enter(JOIN_MAX).await.with_context(late)?;
+        if let Some(RemoteWorkers { count, .. }) = worker_options.guests {
+            let WorkerListener { address, key, .. } = &listener;
+            on_instruction(format!(
+                "waiting for {count} workers: start each with `hubbub-bench worker --coordinator {address} --key {key}`"
+            ));
+            for joined in 0..count {
+                let timeout_message =
+                    || format!("only {joined} of {count} remote workers connected within {} s", REMOTE_JOIN_TIMEOUT.as_secs());
+                let link = listener.accept(REMOTE_JOIN_TIMEOUT).await.with_context(timeout_message)?;
                 fleet.children.push(None);
-                fleet.hire(hiring.workers + guest, link, &job, &sender).await?;
+                fleet.add_worker(worker_options.workers + joined, link, &job, &sender).await?;
             }
         }
         Ok(fleet)
     }
 
-    fn in_a_thread(job: Job) -> Self {
-        let (sender, said) = mpsc::channel(WAITING_MAX);
-        let (orders, receiver) = mpsc::channel(WAITING_MAX);
+    fn in_thread(job: Job) -> Self {
+        let (sender, messages) = mpsc::channel(QUEUE_MAX);
+        let (commands, receiver) = mpsc::channel(QUEUE_MAX);
         std::thread::spawn(move || {
-            let (own, mut hear) = mpsc::channel(WAITING_MAX);
+            let (worker_sender, mut worker_messages) = mpsc::channel(QUEUE_MAX);
             let runtime = match tokio::runtime::Builder::new_current_thread().enable_all().build() {
                 Ok(runtime) => runtime,
-                Err(error) => return drop(sender.blocking_send((0, Some(Said::Failed(error.to_string()))))),
+                Err(error) => return drop(sender.blocking_send((0, Some(WorkerMessage::Failed(error.to_string()))))),
             };
             tokio::task::LocalSet::new().block_on(&runtime, async {
                 let forward = tokio::task::spawn_local(async move {
-                    while let Some(said) = hear.recv().await {
-                        if sender.send((0, Some(said))).await.is_err() {
+                    while let Some(message) = worker_messages.recv().await {
+                        if sender.send((0, Some(message))).await.is_err() {
                             return;
                         }
                     }
                 });
-                work(job, receiver, own).await;
+                run_job(job, receiver, worker_sender).await;
                 forward.await.ok();
             });
         });
-        Self { orders: vec![orders], said, children: vec![None] }
+        Self { commands: vec![commands], messages, children: vec![None] }
     }
 
-    async fn hire(&mut self, worker: u32, link: Link, job: impl Fn(u32) -> Job, sender: &Sender) -> Result<()> {
+    async fn add_worker(&mut self, worker: u32, link: Link, job: impl Fn(u32) -> Job, sender: &Sender) -> Result<()> {
         let Link { reader, mut writer } = link;
         send(&mut writer, &job(worker)).await.context("a worker disconnected before receiving its job")?;
-        let (order, receiver) = mpsc::channel(WAITING_MAX);
-        tokio::spawn(pass_on(receiver, writer));
-        tokio::spawn(listen(worker, reader, sender.clone()));
-        self.orders.push(order);
+        let (command_sender, receiver) = mpsc::channel(QUEUE_MAX);
+        tokio::spawn(forward_commands(receiver, writer));
+        tokio::spawn(forward_messages(worker, reader, sender.clone()));
+        self.commands.push(command_sender);
         Ok(())
     }
 
     pub fn workers(&self) -> u32 {
-        self.orders.len() as u32
+        self.commands.len() as u32
     }
 
-    pub async fn order(&mut self, order: &Order) -> Result<()> {
-        for worker in &self.orders {
-            // Why it is gone, `hear` says.
-            worker.send(order.clone()).await.ok();
+    pub async fn broadcast(&mut self, command: &CoordinatorMessage) -> Result<()> {
+        for worker in &self.commands {
+            // `receive` reports a disconnected worker.
+            worker.send(command.clone()).await.ok();
         }
         Ok(())
     }
 
-    /// What a worker says next. May be dropped without loss.
-    pub async fn hear(&mut self) -> Result<(u32, Said)> {
-        let said = timeout(SILENCE_MAX, self.said.recv()).await.context("no worker has reported for ten minutes")?;
-        match said.context("all workers have disconnected")? {
-            (worker, Some(Said::Failed(why))) => Err(anyhow!("worker {worker}: {why}")),
-            (worker, Some(said)) => Ok((worker, said)),
-            (worker, None) => Err(self.gone(worker).await),
+    /// Waits for the next message from any worker. Cancel-safe.
+    pub async fn receive(&mut self) -> Result<(u32, WorkerMessage)> {
+        let message = timeout(SILENCE_TIMEOUT, self.messages.recv()).await.context("no worker has reported for ten minutes")?;
+        match message.context("all workers have disconnected")? {
+            (worker, Some(WorkerMessage::Failed(reason))) => Err(anyhow!("worker {worker}: {reason}")),
+            (worker, Some(message)) => Ok((worker, message)),
+            (worker, None) => Err(self.disconnect_error(worker).await),
         }
     }
 
-    /// One sentence about a worker whose line has ended.
-    async fn gone(&mut self, worker: u32) -> anyhow::Error {
+    async fn disconnect_error(&mut self, worker: u32) -> anyhow::Error {
         let child = self.children.get_mut(worker as usize).and_then(Option::as_mut);
-        let how = match child {
+        let cause = match child {
             Some(child) => {
                 let number = child.id().map_or_else(String::new, |id| format!(" (process {id})"));
                 let status = timeout(Duration::from_secs(1), child.wait()).await.ok().and_then(Result::ok);
@@ -168,20 +169,20 @@ impl Fleet {
             }
             None => " lost its connection to the coordinator".to_owned(),
         };
-        anyhow!("worker {worker}{how} during the run; its results are missing, so repeat the run")
+        anyhow!("worker {worker}{cause} during the run; its results are missing, so repeat the run")
     }
 }
 
-type Sender = mpsc::Sender<(u32, Option<Said>)>;
+type Sender = mpsc::Sender<(u32, Option<WorkerMessage>)>;
 
-/// Where workers come in.
-struct Door {
+/// Accepts worker connections.
+struct WorkerListener {
     listener: TcpListener,
     address: SocketAddr,
     key: String,
 }
 
-impl Door {
+impl WorkerListener {
     async fn open(listen: Option<SocketAddr>) -> Result<Self> {
         let listen = listen.unwrap_or_else(|| ([127, 0, 0, 1], 0).into());
         let listener = TcpListener::bind(listen).await.with_context(|| format!("cannot listen for workers on {listen}"))?;
@@ -192,8 +193,8 @@ impl Door {
     fn start_process(&self) -> Result<Child> {
         let program = std::env::current_exe().context("cannot locate the hubbub-bench executable")?;
         let mut command = Command::new(program);
-        command.args(["worker", "--coordinator", &self.address.to_string()]).env(KEY, &self.key);
-        // In a group of its own: Ctrl-C at a terminal is for the coordinator alone.
+        command.args(["worker", "--coordinator", &self.address.to_string()]).env(KEY_ENV, &self.key);
+        // A separate process group ensures that Ctrl-C reaches only the coordinator.
         command.stdin(Stdio::null()).kill_on_drop(true).process_group(0);
         command.spawn().context("cannot start a worker")
     }
@@ -207,35 +208,35 @@ impl Door {
         None
     }
 
-    /// The next one that is a worker of this run; who is not is turned away.
-    async fn enter(&mut self, within: Duration) -> Result<Link> {
-        let until = Instant::now() + within;
+    /// Accepts the next worker of this run, rejecting other connections.
+    async fn accept(&mut self, limit: Duration) -> Result<Link> {
+        let deadline = Instant::now() + limit;
         loop {
-            let (stream, _): (TcpStream, SocketAddr) = timeout_at(until, self.listener.accept()).await??;
-            if let Ok(entered) = Link::accept(stream, &self.key).await {
-                return Ok(entered);
+            let (stream, _): (TcpStream, SocketAddr) = timeout_at(deadline, self.listener.accept()).await??;
+            if let Ok(link) = Link::accept(stream, &self.key).await {
+                return Ok(link);
             }
         }
     }
 }
 
-async fn pass_on(mut orders: mpsc::Receiver<Order>, mut writer: OwnedWriteHalf) {
-    while let Some(order) = orders.recv().await {
-        if send(&mut writer, &order).await.is_err() {
+async fn forward_commands(mut commands: mpsc::Receiver<CoordinatorMessage>, mut writer: OwnedWriteHalf) {
+    while let Some(command) = commands.recv().await {
+        if send(&mut writer, &command).await.is_err() {
             return;
         }
     }
 }
 
-/// Until the last word, or the end of the line.
-async fn listen(worker: u32, mut reader: OwnedReadHalf, sender: Sender) {
+/// Forwards a worker's messages until its final message or until the connection closes.
+async fn forward_messages(worker: u32, mut reader: OwnedReadHalf, sender: Sender) {
     loop {
-        let said = match receive_message::<Said>(&mut reader).await {
-            Ok(said) => said,
-            Err(error) => Some(Said::Failed(format!("cannot decode the worker's message: {error:#}"))),
+        let message = match receive_message::<WorkerMessage>(&mut reader).await {
+            Ok(message) => message,
+            Err(error) => Some(WorkerMessage::Failed(format!("cannot decode the worker's message: {error:#}"))),
         };
-        let is_last = matches!(said, None | Some(Said::Done(_) | Said::Failed(_)));
-        if sender.send((worker, said)).await.is_err() || is_last {
+        let is_last = matches!(message, None | Some(WorkerMessage::Done(_) | WorkerMessage::Failed(_)));
+        if sender.send((worker, message)).await.is_err() || is_last {
             return;
         }
     }

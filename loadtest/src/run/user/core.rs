@@ -1,25 +1,24 @@
-//! Pure. One virtual user's device: what it sends for everything that is intended, put off or lost. What it makes of what
-//! it hears is in `hear`.
+//! Pure. The sending side of a virtual user: scheduled actions, retries and resends after a disconnect. `receive` handles incoming events.
 //!
-//! Invariant: a request is unanswered until an `ok`, a lasting `error`, or its own event came by.
+//! Invariant: a request is in flight until an `ok`, a permanent `error` or its own event arrives.
 
 use std::collections::HashMap;
 use std::time::Duration;
 
-use schema::client::{self, Act, Resume};
+use schema::client::{self, Resume, RoomCommand};
 use schema::wire::Format;
 use schema::{ClientEvent, Cmid, DeviceId, RoomId, UserId};
 
-use super::way::Way;
+use super::cursor::RoomCursor;
 use crate::client::outbox::Outbox;
-use crate::history::{Claim, Entry};
-use crate::measure::Deed;
+use crate::history::{Entry, RequestKey};
+use crate::measure::ActionKind;
 use crate::report::Offending;
-use crate::run::books::Books;
-use crate::run::text::Mark;
+use crate::run::accounting::Accounting;
+use crate::run::text::Marker;
 
-/// Requests of a kind that wait for an answer or a connection; more means that the node has long lost this run.
-pub const UNANSWERED_MAX: usize = 10_000;
+/// The limit for each kind of request that awaits a response or a connection. Reaching it means that the node is far behind.
+pub const IN_FLIGHT_MAX: usize = 10_000;
 
 #[derive(Debug)]
 pub struct Core {
@@ -27,64 +26,65 @@ pub struct Core {
     pub user: UserId,
     pub device: DeviceId,
     pub format: Format,
-    /// Whether what happens is written down for the checker.
+    /// Whether history is recorded for the checker.
     pub(super) recording: bool,
     pub(super) rooms: Vec<Room>,
     pub(super) outbox: Outbox,
-    pub(super) asked: HashMap<Cmid, Asked>,
-    /// Requests outside of any order: pages, reads, pings.
-    pub(super) questions: HashMap<u32, Question>,
+    pub(super) pending: HashMap<Cmid, PendingRequest>,
+    /// Unordered requests in flight: pages, reads and pings.
+    pub(super) queries: HashMap<u32, Query>,
     pub(super) ready: bool,
-    /// The node goes away, and says when to come back: nothing new is asked of it.
-    pub(super) leaving: Option<Duration>,
+    /// Set when a draining node asks the device to reconnect after this delay. No new requests are sent to that node.
+    pub(super) requested_delay: Option<Duration>,
     pub(super) page_max: u16,
     pub heartbeat_ms: u32,
-    /// The connection is new, and not everything that was missed is there yet.
-    pub(super) arriving: Option<Arriving>,
+    /// Set while a new connection has not yet received everything that it missed.
+    pub(super) catch_up: Option<CatchUp>,
 }
 
-/// When something was to happen, and when it did.
+/// When an action was scheduled and when it was performed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Moments {
+pub struct Timing {
     pub intended_us: u64,
     pub actual_us: u64,
 }
 
-/// A connection that was begun: for the first time, or again.
+/// A connect or resume that is being timed.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Arriving {
-    pub moments: Moments,
-    pub deed: Deed,
+pub(super) struct CatchUp {
+    pub timing: Timing,
+    pub kind: ActionKind,
 }
 
 #[derive(Debug)]
 pub(super) struct Room {
-    /// In the plan.
+    /// The room's number in the plan.
     pub number: u32,
     pub id: RoomId,
-    pub way: Way,
-    pub begun: bool,
-    /// Marked messages that this user has given to the outbox.
-    said: u32,
-    /// Where their last message landed, and the ordinal that the room had at the beginning.
-    pub mine: Option<u64>,
+    pub cursor: RoomCursor,
+    pub is_started: bool,
+    /// The number of the last marked message that this user queued in the outbox.
+    last_number: u32,
+    /// The seq of this user's last committed message.
+    pub last_own_seq: Option<u64>,
+    /// The room's ordinal when this device first saw it.
     pub ordinal: u64,
 }
 
 #[derive(Debug)]
-pub(super) struct Asked {
-    pub deed: Deed,
+pub(super) struct PendingRequest {
+    pub kind: ActionKind,
     pub room: usize,
-    /// Of its mark.
-    pub number: Option<u32>,
-    pub moments: Moments,
+    /// The number in the request's marker, if it has one.
+    pub message_number: Option<u32>,
+    pub timing: Timing,
 }
 
 #[derive(Debug)]
-pub(super) enum Question {
-    Deed(Deed, Moments),
-    Fill { room: usize, asked_us: u64 },
-    Page { room: usize, asked_us: u64, moments: Moments },
+pub(super) enum Query {
+    Action(ActionKind, Timing),
+    Fill { room: usize, sent_us: u64 },
+    Page { room: usize, sent_us: u64, timing: Timing },
 }
 
 #[derive(Debug, Default)]
@@ -95,15 +95,15 @@ pub struct Effects {
 }
 
 impl Core {
-    /// `rooms`: number in the plan and id, rising by number.
+    /// `rooms` holds each room's number and ID, sorted by number.
     pub fn new(number: u32, user: UserId, device: DeviceId, format: Format, rooms: &[(u32, RoomId)], recording: bool) -> Self {
         let rooms = rooms.iter().map(|(number, id)| Room {
             number: *number,
             id: *id,
-            way: Way::default(),
-            begun: false,
-            said: 0,
-            mine: None,
+            cursor: RoomCursor::default(),
+            is_started: false,
+            last_number: 0,
+            last_own_seq: None,
             ordinal: 0,
         });
         Self {
@@ -114,69 +114,69 @@ impl Core {
             recording,
             rooms: rooms.collect(),
             outbox: Outbox::default(),
-            asked: HashMap::new(),
-            questions: HashMap::new(),
+            pending: HashMap::new(),
+            queries: HashMap::new(),
             ready: false,
-            leaving: None,
+            requested_delay: None,
             page_max: 200,
             heartbeat_ms: 30_000,
-            arriving: None,
+            catch_up: None,
         }
     }
 
     pub fn is_ready(&self) -> bool {
         self.ready
     }
-    pub fn unanswered(&self) -> usize {
-        self.asked.len()
+    pub fn in_flight(&self) -> usize {
+        self.pending.len()
     }
-    /// The node asked for a new connection: after so long, and at once from who has something to say.
-    pub fn leaves(&self) -> Option<Duration> {
-        self.leaving.map(|delay| if self.asked.is_empty() { delay } else { Duration::ZERO })
+    /// Returns the reconnect delay if the node requested one. It is zero while the user has pending requests.
+    pub fn reconnect_delay(&self) -> Option<Duration> {
+        self.requested_delay.map(|delay| if self.pending.is_empty() { delay } else { Duration::ZERO })
     }
-    /// Something may still be answered on this connection.
-    pub fn is_under_way(&self) -> bool {
-        self.outbox.is_under_way() || !self.questions.is_empty()
+    /// Whether a response may still arrive on this connection.
+    pub fn awaits_response(&self) -> bool {
+        self.outbox.has_in_flight() || !self.queries.is_empty()
     }
-    /// Everything was answered, and every room is as far as the head of its number.
+    /// Whether all requests were answered and every room has reached its entry in `heads`.
     pub fn is_settled(&self, heads: &[u64]) -> bool {
-        self.ready && self.asked.is_empty() && self.rooms.iter().all(|room| room.way.have() >= heads[room.number as usize])
+        self.ready && self.pending.is_empty() && self.rooms.iter().all(|room| room.cursor.received() >= heads[room.number as usize])
     }
-    /// Of its rooms: number, where it began, what it has.
-    pub fn ways(&self) -> impl Iterator<Item = (u32, u64, u64)> {
-        self.rooms.iter().map(|room| (room.number, room.way.base(), room.way.have()))
+    /// Yields each room's number, starting seq and last contiguous seq received.
+    pub fn room_progress(&self) -> impl Iterator<Item = (u32, u64, u64)> {
+        self.rooms.iter().map(|room| (room.number, room.cursor.base(), room.cursor.received()))
     }
     pub fn due_us(&self) -> Option<u64> {
-        let fills = self.rooms.iter().filter_map(|room| room.way.fill_at_us);
-        if self.is_asking() { self.outbox.due_us().into_iter().chain(fills).min() } else { None }
+        let fills = self.rooms.iter().filter_map(|room| room.cursor.fill_at_us);
+        if self.can_send() { self.outbox.due_us().into_iter().chain(fills).min() } else { None }
     }
 
-    /// The first frame of a connection; `moments` of beginning to connect again.
-    pub fn hello(&mut self, token: String, moments: Moments, fx: &mut Effects) {
-        let begun = self.rooms.iter().filter(|room| room.begun);
-        let resume: Vec<_> = begun.map(|room| Resume { room: room.id, seq: room.way.have() }).collect();
-        let deed = if self.rooms.iter().any(|room| room.begun) { Deed::Resume } else { Deed::Connect };
-        self.arriving = Some(Arriving { moments, deed });
+    /// Sends the first frame of a connection. `timing` is that of the connection attempt.
+    pub fn hello(&mut self, token: String, timing: Timing, fx: &mut Effects) {
+        let started_rooms = self.rooms.iter().filter(|room| room.is_started);
+        let resume: Vec<_> = started_rooms.map(|room| Resume { room: room.id, seq: room.cursor.received() }).collect();
+        let kind = if self.rooms.iter().any(|room| room.is_started) { ActionKind::Resume } else { ActionKind::Connect };
+        self.catch_up = Some(CatchUp { timing, kind });
         self.record(fx, || Entry::Hello { resume: resume.clone() });
         fx.send.push(ClientEvent::Hello(client::Hello { token: Some(token), ticket: None, device: self.device, resume }));
     }
 
-    /// What the plan says is to happen now.
-    pub fn act(&mut self, deed: Deed, room: u32, bytes: u32, moments: Moments, books: &mut Books, fx: &mut Effects) {
-        let Ok(place) = self.rooms.binary_search_by_key(&room, |room| room.number) else { return };
-        books.tally.begun(deed);
-        match deed {
-            Deed::Post | Deed::Edit | Deed::React => self.ask(deed, place, bytes, moments, books, fx),
-            // Without a line nobody reads, types or pages.
-            _ if !self.is_asking() || self.questions.len() >= UNANSWERED_MAX => books.tally.of_mut(deed).put_off += 1,
-            Deed::Typing => {
-                fx.send.push(ClientEvent::Typing(client::Typing { room: self.rooms[place].id, on: true }));
-                books.tally.done(deed, moments.actual_us - moments.intended_us, 0);
+    /// Performs a scheduled action.
+    pub fn act(&mut self, kind: ActionKind, room: u32, bytes: u32, timing: Timing, accounting: &mut Accounting, fx: &mut Effects) {
+        let Ok(room_index) = self.rooms.binary_search_by_key(&room, |room| room.number) else { return };
+        accounting.tally.record_start(kind);
+        match kind {
+            ActionKind::Post | ActionKind::Edit | ActionKind::React => self.submit(kind, room_index, bytes, timing, accounting, fx),
+            // Reads, typing and pages are not sent without a usable connection.
+            _ if !self.can_send() || self.queries.len() >= IN_FLIGHT_MAX => accounting.tally.of_mut(kind).put_off += 1,
+            ActionKind::Typing => {
+                fx.send.push(ClientEvent::Typing(client::Typing { room: self.rooms[room_index].id, on: true }));
+                accounting.tally.record_done(kind, timing.actual_us - timing.intended_us, 0);
             }
-            Deed::Page => self.page(place, None, moments.actual_us, Some(moments), fx),
-            Deed::Read => self.read(place, moments, books, fx),
+            ActionKind::Page => self.page(room_index, None, timing.actual_us, Some(timing), fx),
+            ActionKind::Read => self.read(room_index, timing, accounting, fx),
             _ => {
-                let id = self.question(Question::Deed(Deed::Ping, moments));
+                let id = self.register_query(Query::Action(ActionKind::Ping, timing));
                 fx.send.push(ClientEvent::Ping(client::Ping { id }));
             }
         }
@@ -187,40 +187,41 @@ impl Core {
         fx.send.push(ClientEvent::Ping(client::Ping { id }));
     }
 
-    /// Ordered requests. Without a message to change or react to, they are posts.
-    fn ask(&mut self, deed: Deed, place: usize, bytes: u32, moments: Moments, books: &mut Books, fx: &mut Effects) {
-        let room = &mut self.rooms[place];
-        if self.asked.len() >= UNANSWERED_MAX {
-            let what = format!("user {} has {UNANSWERED_MAX} requests in flight, so this one was not sent", self.number);
-            return books.ledger.offences.add(Offending::Wrong, room.id, None, what);
+    /// Submits an ordered request. An edit or reaction without a target message becomes a post.
+    fn submit(&mut self, kind: ActionKind, room_index: usize, bytes: u32, timing: Timing, accounting: &mut Accounting, fx: &mut Effects) {
+        let room = &mut self.rooms[room_index];
+        if self.pending.len() >= IN_FLIGHT_MAX {
+            let description = format!("user {} has {IN_FLIGHT_MAX} requests in flight, so this one was not sent", self.number);
+            return accounting.ledger.violations.add(Offending::Wrong, room.id, None, description);
         }
-        let target = match deed {
-            Deed::Edit => room.mine,
-            // What this device has not seen yet, nobody can react to with it.
-            Deed::React => books.ledger.last_message(room.number).filter(|seq| *seq <= room.way.have()),
+        let target = match kind {
+            ActionKind::Edit => room.last_own_seq,
+            // A device can only react to a message that it has received.
+            ActionKind::React => accounting.ledger.last_message(room.number).filter(|seq| *seq <= room.cursor.received()),
             _ => None,
         };
         let mut number = None;
         let mut text = || {
-            room.said += 1;
-            number = Some(room.said);
-            let lag_us = moments.actual_us.saturating_sub(moments.intended_us);
-            let mark = Mark { room: room.number, sender: self.number, number: room.said, intended_us: moments.intended_us, lag_us };
-            if books.prose { mark.prose(bytes as usize) } else { mark.text(bytes as usize) }
+            room.last_number += 1;
+            number = Some(room.last_number);
+            let lag_us = timing.actual_us.saturating_sub(timing.intended_us);
+            let marker =
+                Marker { room: room.number, sender: self.number, number: room.last_number, intended_us: timing.intended_us, lag_us };
+            if accounting.prose { marker.prose(bytes as usize) } else { marker.text(bytes as usize) }
         };
-        let act = match (deed, target) {
-            (Deed::Edit, Some(target)) => Act::Edit { target, text: text() },
-            (Deed::React, Some(target)) => Act::React { target, emoji: "👍".to_owned(), on: true },
-            _ => Act::Post { text: text(), reply: None, origin: None },
+        let act = match (kind, target) {
+            (ActionKind::Edit, Some(target)) => RoomCommand::Edit { target, text: text() },
+            (ActionKind::React, Some(target)) => RoomCommand::React { target, emoji: "👍".to_owned(), on: true },
+            _ => RoomCommand::Post { text: text(), reply: None, origin: None },
         };
-        let cmid = self.cmid(moments.actual_us);
-        self.outbox.push(self.rooms[place].id, cmid, act);
-        self.asked.insert(cmid, Asked { deed, room: place, number, moments });
-        books.counts.asked += 1;
-        self.pump(moments.actual_us, fx);
+        let cmid = self.cmid(timing.actual_us);
+        self.outbox.push(self.rooms[room_index].id, cmid, act);
+        self.pending.insert(cmid, PendingRequest { kind, room: room_index, message_number: number, timing });
+        accounting.counts.asked += 1;
+        self.pump(timing.actual_us, fx);
     }
 
-    /// A UUIDv7 of the run's own clock: user and count make it unique.
+    /// Builds a UUIDv7 from the run clock. The user number and a counter make it unique.
     fn cmid(&mut self, now_us: u64) -> Cmid {
         let id = self.outbox.next_id();
         let mut random = [0; 10];
@@ -230,106 +231,106 @@ impl Core {
         Cmid(uuid::Builder::from_unix_timestamp_millis(now_us / 1000, &random).into_uuid())
     }
 
-    fn read(&mut self, place: usize, moments: Moments, books: &mut Books, fx: &mut Effects) {
-        let room = &self.rooms[place];
-        let (room, seq) = (room.id, room.way.have());
-        let ordinal = books.ledger.ordinal(self.rooms[place].number, seq).unwrap_or(self.rooms[place].ordinal);
-        let id = self.question(Question::Deed(Deed::Read, moments));
+    fn read(&mut self, room_index: usize, timing: Timing, accounting: &mut Accounting, fx: &mut Effects) {
+        let room = &self.rooms[room_index];
+        let (room, seq) = (room.id, room.cursor.received());
+        let ordinal = accounting.ledger.ordinal(self.rooms[room_index].number, seq).unwrap_or(self.rooms[room_index].ordinal);
+        let id = self.register_query(Query::Action(ActionKind::Read, timing));
         fx.send.push(ClientEvent::Read(client::Read { id, room, seq, ordinal }));
     }
 
-    fn page(&mut self, place: usize, after: Option<u64>, now_us: u64, moments: Option<Moments>, fx: &mut Effects) {
-        let room = self.rooms[place].id;
-        let question = match moments {
-            Some(moments) => Question::Page { room: place, asked_us: now_us, moments },
-            None => Question::Fill { room: place, asked_us: now_us },
+    fn page(&mut self, room_index: usize, after: Option<u64>, now_us: u64, timing: Option<Timing>, fx: &mut Effects) {
+        let room = self.rooms[room_index].id;
+        let query = match timing {
+            Some(timing) => Query::Page { room: room_index, sent_us: now_us, timing },
+            None => Query::Fill { room: room_index, sent_us: now_us },
         };
-        let limit = if moments.is_some() { Some(50) } else { Some(self.page_max) };
-        let id = self.question(question);
+        let limit = if timing.is_some() { Some(50) } else { Some(self.page_max) };
+        let id = self.register_query(query);
         fx.send.push(ClientEvent::History(client::History { id, room, before: None, after, around: None, at: None, limit }));
     }
 
-    fn question(&mut self, question: Question) -> u32 {
+    fn register_query(&mut self, query: Query) -> u32 {
         let id = self.outbox.next_id();
-        self.questions.insert(id, question);
+        self.queries.insert(id, query);
         id
     }
 
-    fn is_asking(&self) -> bool {
-        self.ready && self.leaving.is_none()
+    fn can_send(&self) -> bool {
+        self.ready && self.requested_delay.is_none()
     }
 
-    /// Time has passed: what was put off is sent again.
+    /// Sends the requests and page fetches that are due, including retries.
     pub fn pump(&mut self, now_us: u64, fx: &mut Effects) {
-        if !self.is_asking() {
+        if !self.can_send() {
             return;
         }
-        for place in 0..self.rooms.len() {
-            if self.rooms[place].way.fill_at_us.is_some_and(|at| at <= now_us) {
-                self.fill(place, now_us, fx);
+        for room_index in 0..self.rooms.len() {
+            if self.rooms[room_index].cursor.fill_at_us.is_some_and(|at| at <= now_us) {
+                self.fill(room_index, now_us, fx);
             }
         }
         let rooms = &self.rooms;
-        let have = |id: RoomId| rooms.iter().find(|room| room.id == id).map_or(0, |room| room.way.have());
+        let received = |id: RoomId| rooms.iter().find(|room| room.id == id).map_or(0, |room| room.cursor.received());
         let mut frames = Vec::new();
-        self.outbox.pump(now_us, have, &mut frames);
+        self.outbox.send_due(now_us, received, &mut frames);
         for request in frames {
             self.record(fx, || Entry::Sent { request: request.clone() });
             fx.send.push(request);
         }
     }
 
-    pub fn lost(&mut self, now_us: u64, books: &mut Books, fx: &mut Effects) {
-        (self.ready, self.leaving) = (false, None);
-        for (_, cmid, seq) in self.outbox.lost() {
-            self.landed(cmid, Some(seq), now_us, books, fx);
+    pub fn on_disconnect(&mut self, now_us: u64, accounting: &mut Accounting, fx: &mut Effects) {
+        (self.ready, self.requested_delay) = (false, None);
+        for (_, cmid, seq) in self.outbox.on_disconnect() {
+            self.on_committed(cmid, Some(seq), now_us, accounting, fx);
         }
-        for place in 0..self.rooms.len() {
-            self.unsent(place, books);
+        for room_index in 0..self.rooms.len() {
+            self.report_skipped(room_index, accounting);
         }
-        // A question is a person's: who lost the line asks again when they look again.
-        for (_, question) in self.questions.drain() {
-            match question {
-                Question::Deed(deed, _) => books.tally.of_mut(deed).put_off += 1,
-                Question::Page { .. } => books.tally.of_mut(Deed::Page).put_off += 1,
-                Question::Fill { .. } => {}
+        // Queries are not resent after a disconnect; they count as deferred.
+        for (_, query) in self.queries.drain() {
+            match query {
+                Query::Action(kind, _) => accounting.tally.of_mut(kind).put_off += 1,
+                Query::Page { .. } => accounting.tally.of_mut(ActionKind::Page).put_off += 1,
+                Query::Fill { .. } => {}
             }
         }
         self.record(fx, || Entry::Lost {});
     }
 
-    /// What was skipped on this connection and did not come late either.
-    fn unsent(&mut self, place: usize, books: &mut Books) {
-        let room = &mut self.rooms[place];
-        for (from, to) in room.way.lost() {
+    /// Reports the seqs that were skipped on this connection and never arrived late.
+    fn report_skipped(&mut self, room_index: usize, accounting: &mut Accounting) {
+        let room = &mut self.rooms[room_index];
+        for (from, to) in room.cursor.on_disconnect() {
             for seq in from..=to.min(from + 100) {
-                let what = format!("seq {seq} was not sent to user {}, while the one after {to} was", self.number);
-                books.ledger.offences.add(Offending::Lost, room.id, Some(seq), what);
+                let description = format!("seq {seq} was not sent to user {}, while the one after {to} was", self.number);
+                accounting.ledger.violations.add(Offending::Lost, room.id, Some(seq), description);
             }
         }
     }
 
-    /// The run is over. Returns how many requests have no answer.
-    pub fn end(&mut self, books: &mut Books, fx: &mut Effects) -> u64 {
-        for place in 0..self.rooms.len() {
-            self.unsent(place, books);
+    /// Ends the run for this user and returns the number of unanswered requests.
+    pub fn end(&mut self, accounting: &mut Accounting, fx: &mut Effects) -> u64 {
+        for room_index in 0..self.rooms.len() {
+            self.report_skipped(room_index, accounting);
         }
-        let mut unknown: Vec<_> = self.outbox.unanswered().map(|(room, cmid)| Claim { room, cmid }).collect();
+        let mut unknown: Vec<_> = self.outbox.unanswered().map(|(room, cmid)| RequestKey { room, cmid }).collect();
         unknown.sort();
         let count = unknown.len() as u64;
-        let mut have: Vec<_> = self.rooms.iter().map(|room| Resume { room: room.id, seq: room.way.have() }).collect();
-        have.sort_by_key(|it| it.room);
-        self.record(fx, || Entry::End { unknown, have });
+        let mut received: Vec<_> = self.rooms.iter().map(|room| Resume { room: room.id, seq: room.cursor.received() }).collect();
+        received.sort_by_key(|it| it.room);
+        self.record(fx, || Entry::End { unknown, have: received });
         count
     }
 
-    /// Asks for what is missing next, one page at a time.
-    pub(super) fn fill(&mut self, place: usize, now_us: u64, fx: &mut Effects) {
-        let way = &mut self.rooms[place].way;
-        if way.is_to_fill(now_us) {
-            (way.filling, way.fill_at_us) = (true, None);
-            let after = way.have();
-            self.page(place, Some(after), now_us, None, fx);
+    /// Requests the next page of missing events, if one is due.
+    pub(super) fn fill(&mut self, room_index: usize, now_us: u64, fx: &mut Effects) {
+        let cursor = &mut self.rooms[room_index].cursor;
+        if cursor.needs_page(now_us) {
+            (cursor.filling, cursor.fill_at_us) = (true, None);
+            let after = cursor.received();
+            self.page(room_index, Some(after), now_us, None, fx);
         }
     }
 

@@ -1,6 +1,6 @@
-//! Scripts of a virtual user: frames in, frames, counts and offences out.
+//! Tests of a virtual user's core: the frames, counts and violations that result from incoming frames.
 
-use schema::client::{Act, Order};
+use schema::client::{RequestHeader, RoomCommand};
 use schema::event::{Event, EventBody, Member, Message, RoomSettings};
 use schema::server::{ClientLimits, Done, Gap, History, Ready, Reconnect, RoomState};
 use schema::{ErrorCode, Role, RoomKind, ServerEvent};
@@ -9,12 +9,12 @@ use super::*;
 use crate::client::request;
 use crate::report::Offending;
 
-/// User 3 in room number 0, and what they share with others.
-struct Script {
+/// User 3 in room 0, with the worker's shared accounting.
+struct Fixture {
     core: Core,
-    books: Books,
+    accounting: Accounting,
     now_us: u64,
-    /// The room as the node has it: seq 1 was there before the run.
+    /// The room's events on the node. Seq 1 existed before the run.
     log: Vec<Event>,
 }
 
@@ -22,77 +22,77 @@ fn room() -> RoomId {
     RoomId::from_bytes([7; 16])
 }
 
-impl Script {
+impl Fixture {
     fn new() -> Self {
         let core = Core::new(3, UserId::from_bytes([3; 16]), DeviceId::from_bytes([4; 16]), Format::Json, &[(0, room())], false);
         let members = vec![Member { user: UserId::from_bytes([3; 16]), role: Role::Owner }];
         let body = EventBody::Created { kind: RoomKind::Group, settings: RoomSettings::default(), members };
         let created = Event { room: room(), seq: 1, ordinal: 0, at: 1, user: UserId::default(), cmid: Cmid::default(), body };
-        let mut script = Self { core, books: Books::of(&[(room(), 1)], 10_000), now_us: 1_000_000, log: vec![created] };
-        script.connect();
-        script
+        let mut fixture = Self { core, accounting: Accounting::new(&[(room(), 1)], 10_000), now_us: 1_000_000, log: vec![created] };
+        fixture.connect();
+        fixture
     }
 
-    fn hear(&mut self, event: ServerEvent) -> Vec<ClientEvent> {
+    fn receive(&mut self, event: ServerEvent) -> Vec<ClientEvent> {
         let mut fx = Effects::default();
-        self.core.heard(self.now_us, &Format::Json.encode(&event), &mut self.books, &mut fx);
+        self.core.on_frame(self.now_us, &Format::Json.encode(&event), &mut self.accounting, &mut fx);
         fx.send
     }
 
-    /// Says hello and hears `ready`; gives what it resumed and what it sent then.
+    /// Sends `hello` and receives `ready`. Returns the resume positions and the requests sent afterwards.
     fn connect(&mut self) -> (Vec<Resume>, Vec<ClientEvent>) {
         let (mut fx, now_us) = (Effects::default(), self.now_us);
-        self.core.hello("token".into(), Moments { intended_us: now_us, actual_us: now_us }, &mut fx);
+        self.core.hello("token".into(), Timing { intended_us: now_us, actual_us: now_us }, &mut fx);
         let ClientEvent::Hello(hello) = &fx.send[0] else { panic!("no hello") };
         let resume = hello.resume.clone();
-        let sent = self.hear(ServerEvent::Ready(ready(self.log.len() as u64)));
+        let sent = self.receive(ServerEvent::Ready(ready(self.log.len() as u64)));
         (resume, sent)
     }
 
-    fn lose(&mut self) {
-        self.core.lost(self.now_us, &mut self.books, &mut Effects::default());
+    fn disconnect(&mut self) {
+        self.core.on_disconnect(self.now_us, &mut self.accounting, &mut Effects::default());
     }
 
-    /// Intended now, sent 500 µs late.
-    fn act(&mut self, deed: Deed) -> Vec<ClientEvent> {
+    /// Performs an action that is scheduled now and sent 500 µs late.
+    fn act(&mut self, kind: ActionKind) -> Vec<ClientEvent> {
         let mut fx = Effects::default();
-        let moments = Moments { intended_us: self.now_us, actual_us: self.now_us + 500 };
-        self.core.act(deed, 0, 80, moments, &mut self.books, &mut fx);
+        let timing = Timing { intended_us: self.now_us, actual_us: self.now_us + 500 };
+        self.core.act(kind, 0, 80, timing, &mut self.accounting, &mut fx);
         fx.send
     }
 
-    /// The node takes it: the event that it becomes.
-    fn takes(&mut self, request: &ClientEvent) -> Event {
-        let (order, act) = request::parts(request).expect("an ordered request");
-        let text = match act {
-            Act::Post { text, .. } => EventBody::Message(Message { text, reply: None, origin: None, ..Default::default() }),
-            Act::Edit { target, text } => EventBody::Edit { target, text },
-            Act::React { target, emoji, on } => EventBody::React { target, emoji, on },
-            _ => panic!("nobody does that"),
+    /// Commits a request as the node would, and returns its event.
+    fn commit(&mut self, request: &ClientEvent) -> Event {
+        let (header, act) = request::parts(request).expect("an ordered request");
+        let body = match act {
+            RoomCommand::Post { text, .. } => EventBody::Message(Message { text, reply: None, origin: None, ..Default::default() }),
+            RoomCommand::Edit { target, text } => EventBody::Edit { target, text },
+            RoomCommand::React { target, emoji, on } => EventBody::React { target, emoji, on },
+            _ => panic!("unexpected room command"),
         };
-        self.logs(UserId::from_bytes([3; 16]), order.cmid, text)
+        self.append(UserId::from_bytes([3; 16]), header.cmid, body)
     }
-    fn logs(&mut self, user: UserId, cmid: Cmid, body: EventBody) -> Event {
+    fn append(&mut self, user: UserId, cmid: Cmid, body: EventBody) -> Event {
         let seq = self.log.len() as u64 + 1;
         let event = Event { room: room(), seq, ordinal: seq - 1, at: seq, user, cmid, body };
         self.log.push(event.clone());
         event
     }
-    fn others_message(&mut self, number: u32) -> Event {
-        let mark = Mark { room: 0, sender: 9, number, intended_us: self.now_us - 1_000, lag_us: 200 };
+    fn message_from_other_user(&mut self, number: u32) -> Event {
+        let marker = Marker { room: 0, sender: 9, number, intended_us: self.now_us - 1_000, lag_us: 200 };
         let cmid = Cmid::from_bytes([number as u8; 16]);
-        self.logs(
+        self.append(
             UserId::from_bytes([9; 16]),
             cmid,
-            EventBody::Message(Message { text: mark.text(64), reply: None, origin: None, ..Default::default() }),
+            EventBody::Message(Message { text: marker.text(64), reply: None, origin: None, ..Default::default() }),
         )
     }
 
-    fn offences(&self) -> Vec<(Offending, &str)> {
-        self.books.ledger.offences.kept.iter().map(|it| (it.kind, it.what.as_str())).collect()
+    fn violations(&self) -> Vec<(Offending, &str)> {
+        self.accounting.ledger.violations.kept.iter().map(|it| (it.kind, it.what.as_str())).collect()
     }
-    fn done(&self, deed: Deed) -> u64 {
-        self.books.tally.of(deed).done
+    fn done(&self, kind: ActionKind) -> u64 {
+        self.accounting.tally.of(kind).done
     }
 }
 
@@ -127,94 +127,94 @@ fn ready(head: u64) -> Ready {
     Ready { level: 1, user, login, device, installation, now: 1, heartbeat_ms: 30_000, limits, rooms: vec![state], nodes: Vec::new() }
 }
 
-fn order(request: &ClientEvent) -> Order {
+fn header(request: &ClientEvent) -> RequestHeader {
     request::parts(request).expect("an ordered request").0
 }
 fn ok(request: &ClientEvent, seq: u64) -> ServerEvent {
-    ServerEvent::Ok(Done { id: order(request).id, room: Some(room()), seq: Some(seq), ordinal: Some(seq), at: Some(1) })
+    ServerEvent::Ok(Done { id: header(request).id, room: Some(room()), seq: Some(seq), ordinal: Some(seq), at: Some(1) })
 }
 
 #[test]
-fn a_node_that_goes_away_is_asked_nothing_more_and_left_when_it_has_answered_by_who_has_something_to_say_at_once() {
-    let mut script = Script::new();
-    let sent = script.act(Deed::Post);
-    script.hear(ServerEvent::Reconnect(Reconnect { delay_ms: 7_000 }));
-    assert!(script.act(Deed::Post).is_empty());
-    assert_eq!((script.core.is_under_way(), script.core.leaves()), (true, Some(Duration::ZERO)));
-    script.takes(&sent[0]);
-    script.hear(ok(&sent[0], 2));
-    assert_eq!((script.core.is_under_way(), script.core.leaves()), (false, Some(Duration::ZERO)));
-    script.lose();
-    let (_, sent) = script.connect();
+fn draining_node_gets_no_new_requests_and_pending_ones_skip_the_delay() {
+    let mut fixture = Fixture::new();
+    let sent = fixture.act(ActionKind::Post);
+    fixture.receive(ServerEvent::Reconnect(Reconnect { delay_ms: 7_000 }));
+    assert!(fixture.act(ActionKind::Post).is_empty());
+    assert_eq!((fixture.core.awaits_response(), fixture.core.reconnect_delay()), (true, Some(Duration::ZERO)));
+    fixture.commit(&sent[0]);
+    fixture.receive(ok(&sent[0], 2));
+    assert_eq!((fixture.core.awaits_response(), fixture.core.reconnect_delay()), (false, Some(Duration::ZERO)));
+    fixture.disconnect();
+    let (_, sent) = fixture.connect();
     assert_eq!(sent.len(), 1);
-    script.hear(ok(&sent[0], 3));
-    script.hear(ServerEvent::Reconnect(Reconnect { delay_ms: 7_000 }));
-    assert_eq!((script.core.is_under_way(), script.core.leaves()), (false, Some(Duration::from_secs(7))));
+    fixture.receive(ok(&sent[0], 3));
+    fixture.receive(ServerEvent::Reconnect(Reconnect { delay_ms: 7_000 }));
+    assert_eq!((fixture.core.awaits_response(), fixture.core.reconnect_delay()), (false, Some(Duration::from_secs(7))));
 }
 
 #[test]
-fn a_post_is_timed_from_when_it_was_intended_and_from_when_it_was_sent() {
-    let mut script = Script::new();
-    let sent = script.act(Deed::Post);
-    let event = script.takes(&sent[0]);
-    script.now_us += 10_000;
-    script.hear(ServerEvent::Event(event));
-    script.hear(ok(&sent[0], 2));
-    for deed in [Deed::Post, Deed::Deliver] {
-        let timed = script.books.tally.of(deed);
-        assert_eq!((timed.done, timed.from_intended.max() / 100, timed.from_actual.max() / 100), (1, 100, 95), "{deed:?}");
+fn post_is_timed_from_its_scheduled_and_actual_send_time() {
+    let mut fixture = Fixture::new();
+    let sent = fixture.act(ActionKind::Post);
+    let event = fixture.commit(&sent[0]);
+    fixture.now_us += 10_000;
+    fixture.receive(ServerEvent::Event(event));
+    fixture.receive(ok(&sent[0], 2));
+    for kind in [ActionKind::Post, ActionKind::Deliver] {
+        let stats = fixture.accounting.tally.of(kind);
+        assert_eq!((stats.done, stats.from_intended.max() / 100, stats.from_actual.max() / 100), (1, 100, 95), "{kind:?}");
     }
-    assert_eq!(script.core.unanswered(), 0);
-    assert!(script.offences().is_empty());
+    assert_eq!(fixture.core.in_flight(), 0);
+    assert!(fixture.violations().is_empty());
 }
 
 #[test]
-fn a_request_without_an_answer_is_sent_again_verbatim_and_only_once_it_counts() {
-    let mut script = Script::new();
-    let first = script.act(Deed::Post);
-    script.lose();
-    let (resume, again) = script.connect();
+fn unanswered_request_is_resent_verbatim_and_counted_once() {
+    let mut fixture = Fixture::new();
+    let first = fixture.act(ActionKind::Post);
+    fixture.disconnect();
+    let (resume, resent) = fixture.connect();
     assert_eq!(resume, [Resume { room: room(), seq: 1 }]);
     assert_eq!(
-        (order(&again[0]).cmid, request::parts(&again[0]).unwrap().1),
-        (order(&first[0]).cmid, request::parts(&first[0]).unwrap().1)
+        (header(&resent[0]).cmid, request::parts(&resent[0]).unwrap().1),
+        (header(&first[0]).cmid, request::parts(&first[0]).unwrap().1)
     );
-    let event = script.takes(&again[0]);
-    script.hear(ok(&again[0], 2));
-    script.hear(ServerEvent::Event(event));
-    assert_eq!((script.done(Deed::Post), script.books.counts.acked, script.offences().len()), (1, 1, 0));
+    let event = fixture.commit(&resent[0]);
+    fixture.receive(ok(&resent[0], 2));
+    fixture.receive(ServerEvent::Event(event));
+    assert_eq!((fixture.done(ActionKind::Post), fixture.accounting.counts.acked, fixture.violations().len()), (1, 1, 0));
 }
 
 #[test]
-fn an_own_event_that_comes_by_after_a_loss_is_the_answer() {
-    let mut script = Script::new();
-    let sent = script.act(Deed::Post);
-    let event = script.takes(&sent[0]);
-    script.lose();
-    script.connect();
-    // It was resent; the node sends what was missed first.
-    script.lose();
-    let (_, again) = script.connect();
-    assert_eq!(again.len(), 1);
-    script.lose();
+fn own_event_after_a_disconnect_acknowledges_the_request() {
+    let mut fixture = Fixture::new();
+    let sent = fixture.act(ActionKind::Post);
+    let event = fixture.commit(&sent[0]);
+    fixture.disconnect();
+    fixture.connect();
+    // The request was resent; the node sends missed events first.
+    fixture.disconnect();
+    let (_, resent) = fixture.connect();
+    assert_eq!(resent.len(), 1);
+    fixture.disconnect();
     let mut fx = Effects::default();
-    script.core.hello(String::new(), Moments { intended_us: 0, actual_us: 0 }, &mut fx);
-    script.hear(ServerEvent::Ready(ready(2)));
-    script.hear(ServerEvent::Event(event));
-    script.lose();
-    assert_eq!((script.core.unanswered(), script.books.counts.acked), (0, 1));
+    fixture.core.hello(String::new(), Timing { intended_us: 0, actual_us: 0 }, &mut fx);
+    fixture.receive(ServerEvent::Ready(ready(2)));
+    fixture.receive(ServerEvent::Event(event));
+    fixture.disconnect();
+    assert_eq!((fixture.core.in_flight(), fixture.accounting.counts.acked), (0, 1));
 }
 
 #[test]
-fn an_event_twice_out_of_place_or_for_somebody_else_is_an_offence_with_the_message_s_name() {
-    let mut script = Script::new();
-    let messages: Vec<_> = (1..=4).map(|number| script.others_message(number)).collect();
-    for place in [0, 0, 2, 1, 3] {
-        script.hear(ServerEvent::Event(messages[place].clone()));
+fn duplicated_reordered_and_unauthorised_events_are_named_violations() {
+    let mut fixture = Fixture::new();
+    let messages: Vec<_> = (1..=4).map(|number| fixture.message_from_other_user(number)).collect();
+    for index in [0, 0, 2, 1, 3] {
+        fixture.receive(ServerEvent::Event(messages[index].clone()));
     }
-    script.hear(ServerEvent::Event(Event { room: RoomId::from_bytes([8; 16]), ..messages[3].clone() }));
+    fixture.receive(ServerEvent::Event(Event { room: RoomId::from_bytes([8; 16]), ..messages[3].clone() }));
     assert_eq!(
-        script.offences(),
+        fixture.violations(),
         [
             (Offending::Doubled, "message 1 of user 9 at seq 2 was sent to user 3 a second time on one connection"),
             (Offending::Reordered, "message 2 of user 9 at seq 3 was sent to user 3 after events that follow it"),
@@ -224,83 +224,84 @@ fn an_event_twice_out_of_place_or_for_somebody_else_is_an_offence_with_the_messa
 }
 
 #[test]
-fn events_that_come_in_one_frame_are_so_many_deliveries_each_in_its_place() {
-    let mut script = Script::new();
-    let messages: Vec<_> = (1..=4).map(|number| script.others_message(number)).collect();
-    let frame = |places: &[usize]| {
-        let events = places.iter().map(|place| messages[*place].clone()).collect();
+fn batched_events_are_checked_as_separate_deliveries() {
+    let mut fixture = Fixture::new();
+    let messages: Vec<_> = (1..=4).map(|number| fixture.message_from_other_user(number)).collect();
+    let frame = |indexes: &[usize]| {
+        let events = indexes.iter().map(|index| messages[*index].clone()).collect();
         ServerEvent::Events(schema::server::Events { room: room(), events })
     };
-    script.hear(frame(&[0, 1, 2]));
-    assert_eq!((script.done(Deed::Deliver), script.offences().len()), (3, 0));
-    script.hear(frame(&[2, 3]));
+    fixture.receive(frame(&[0, 1, 2]));
+    assert_eq!((fixture.done(ActionKind::Deliver), fixture.violations().len()), (3, 0));
+    fixture.receive(frame(&[2, 3]));
     assert_eq!(
-        script.offences(),
+        fixture.violations(),
         [(Offending::Doubled, "message 3 of user 9 at seq 4 was sent to user 3 a second time on one connection")]
     );
-    assert_eq!(script.done(Deed::Deliver), 4);
+    assert_eq!(fixture.done(ActionKind::Deliver), 4);
 }
 
 #[test]
-fn an_event_that_was_never_sent_is_lost_although_its_page_has_it() {
-    let mut script = Script::new();
-    let messages: Vec<_> = (1..=3).map(|number| script.others_message(number)).collect();
-    script.hear(ServerEvent::Event(messages[0].clone()));
-    let asked = script.hear(ServerEvent::Event(messages[2].clone()));
-    let ClientEvent::History(ask) = &asked[0] else { panic!("{asked:?}") };
-    assert_eq!(ask.after, Some(2));
-    let page = History { id: ask.id, room: room(), from: 3, to: 4, head: 4, ordinal: 3, events: messages[1..].to_vec(), marks: Vec::new() };
-    script.hear(ServerEvent::History(page));
-    assert!(script.core.is_settled(&[4]));
-    script.core.end(&mut script.books, &mut Effects::default());
-    assert_eq!(script.offences(), [(Offending::Lost, "seq 3 was not sent to user 3, while the one after 3 was")]);
+fn skipped_event_is_lost_even_if_a_page_contains_it() {
+    let mut fixture = Fixture::new();
+    let messages: Vec<_> = (1..=3).map(|number| fixture.message_from_other_user(number)).collect();
+    fixture.receive(ServerEvent::Event(messages[0].clone()));
+    let sent = fixture.receive(ServerEvent::Event(messages[2].clone()));
+    let ClientEvent::History(request) = &sent[0] else { panic!("{sent:?}") };
+    assert_eq!(request.after, Some(2));
+    let page =
+        History { id: request.id, room: room(), from: 3, to: 4, head: 4, ordinal: 3, events: messages[1..].to_vec(), marks: Vec::new() };
+    fixture.receive(ServerEvent::History(page));
+    assert!(fixture.core.is_settled(&[4]));
+    fixture.core.end(&mut fixture.accounting, &mut Effects::default());
+    assert_eq!(fixture.violations(), [(Offending::Lost, "seq 3 was not sent to user 3, while the one after 3 was")]);
 }
 
 #[test]
-fn a_stated_gap_is_filled_by_pages_and_the_resume_is_over_with_the_last() {
-    let mut script = Script::new();
-    let messages: Vec<_> = (1..=3).map(|number| script.others_message(number)).collect();
-    script.lose();
-    script.now_us += 5_000;
-    script.connect();
-    let asked = script.hear(ServerEvent::Gap(Gap { room: room(), from: 2, to: 4 }));
-    let ClientEvent::History(ask) = &asked[0] else { panic!("{asked:?}") };
-    assert_eq!((ask.after, script.done(Deed::Resume)), (Some(1), 0));
+fn gap_is_filled_by_pages_and_the_last_completes_the_resume() {
+    let mut fixture = Fixture::new();
+    let messages: Vec<_> = (1..=3).map(|number| fixture.message_from_other_user(number)).collect();
+    fixture.disconnect();
+    fixture.now_us += 5_000;
+    fixture.connect();
+    let sent = fixture.receive(ServerEvent::Gap(Gap { room: room(), from: 2, to: 4 }));
+    let ClientEvent::History(request) = &sent[0] else { panic!("{sent:?}") };
+    assert_eq!((request.after, fixture.done(ActionKind::Resume)), (Some(1), 0));
     let page = |id, events: &[Event]| {
         let (from, to) = (events[0].seq, events[events.len() - 1].seq);
         ServerEvent::History(History { id, room: room(), from, to, head: 4, ordinal: 3, events: events.to_vec(), marks: Vec::new() })
     };
-    let more = script.hear(page(ask.id, &messages[..2]));
-    let ClientEvent::History(ask) = &more[0] else { panic!("{more:?}") };
-    assert_eq!((ask.after, script.done(Deed::Resume)), (Some(3), 0));
-    script.hear(page(ask.id, &messages[2..]));
-    assert_eq!((script.done(Deed::Resume), script.done(Deed::Replay), script.books.counts.paged), (1, 3, 3));
-    assert!(script.offences().is_empty());
+    let more = fixture.receive(page(request.id, &messages[..2]));
+    let ClientEvent::History(request) = &more[0] else { panic!("{more:?}") };
+    assert_eq!((request.after, fixture.done(ActionKind::Resume)), (Some(3), 0));
+    fixture.receive(page(request.id, &messages[2..]));
+    assert_eq!((fixture.done(ActionKind::Resume), fixture.done(ActionKind::Replay), fixture.accounting.counts.paged), (1, 3, 3));
+    assert!(fixture.violations().is_empty());
 }
 
 #[test]
-fn a_temporary_refusal_is_sent_again_and_a_lasting_one_is_counted() {
-    let mut script = Script::new();
-    let sent = script.act(Deed::Post);
+fn temporary_rejection_is_retried_and_a_permanent_one_is_counted() {
+    let mut fixture = Fixture::new();
+    let sent = fixture.act(ActionKind::Post);
     let refusal = |code, request: &ClientEvent| {
-        let mut refusal = schema::server::Refusal::new(order(request).id, code);
+        let mut refusal = schema::server::Refusal::new(header(request).id, code);
         refusal.retry_after_ms = Some(20);
         ServerEvent::Error(refusal)
     };
-    assert_eq!(script.hear(refusal(ErrorCode::Busy, &sent[0])), []);
-    assert_eq!(script.core.due_us(), Some(script.now_us + 20_000));
+    assert_eq!(fixture.receive(refusal(ErrorCode::Busy, &sent[0])), []);
+    assert_eq!(fixture.core.due_us(), Some(fixture.now_us + 20_000));
     let mut fx = Effects::default();
-    script.core.pump(script.now_us + 20_000, &mut fx);
-    script.hear(refusal(ErrorCode::Forbidden, &fx.send[0]));
-    let timed = script.books.tally.of(Deed::Post);
-    assert_eq!((timed.put_off, timed.refused, timed.done, script.core.unanswered()), (1, 1, 0, 0));
+    fixture.core.pump(fixture.now_us + 20_000, &mut fx);
+    fixture.receive(refusal(ErrorCode::Forbidden, &fx.send[0]));
+    let stats = fixture.accounting.tally.of(ActionKind::Post);
+    assert_eq!((stats.put_off, stats.refused, stats.done, fixture.core.in_flight()), (1, 1, 0, 0));
 }
 
 #[test]
-fn a_room_that_ready_leaves_out_is_lost() {
-    let mut script = Script::new();
-    script.lose();
-    script.core.hello(String::new(), Moments { intended_us: 0, actual_us: 0 }, &mut Effects::default());
-    script.hear(ServerEvent::Ready(Ready { rooms: Vec::new(), ..ready(1) }));
-    assert_eq!(script.offences(), [(Offending::Lost, "user 3 is a member, but `ready` did not list the room")]);
+fn room_missing_from_ready_is_lost() {
+    let mut fixture = Fixture::new();
+    fixture.disconnect();
+    fixture.core.hello(String::new(), Timing { intended_us: 0, actual_us: 0 }, &mut Effects::default());
+    fixture.receive(ServerEvent::Ready(Ready { rooms: Vec::new(), ..ready(1) }));
+    assert_eq!(fixture.violations(), [(Offending::Lost, "user 3 is a member, but `ready` did not list the room")]);
 }

@@ -1,11 +1,11 @@
-//! One virtual user: a device that does what the plan says, and watches everything that it is sent.
+//! A virtual user: a device that performs the plan's actions and checks everything that it receives.
 
-mod again;
+mod connection;
 mod core;
-mod hear;
-mod life;
-mod shell;
-mod way;
+mod cursor;
+mod lifecycle;
+mod receive;
+mod reconnect;
 
-pub use self::core::{Core, Moments};
-pub use shell::{Shared, User};
+pub use self::core::{Core, Timing};
+pub use connection::{Shared, User};

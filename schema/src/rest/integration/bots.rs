@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use crate::content::Thread;
 use crate::{IntegrationId, RoomId, UserId};
 
-asked! {
+request_bodies! {
     /// `POST /v1/bots`
     CreateBot {
         /// The bot's username.
@@ -43,7 +43,7 @@ asked! {
     }
 }
 
-told! {
+response_bodies! {
     /// Bot accounts. Fetch their profiles like those of other users.
     Bots { bots: Vec<UserId> }
     Bot { id: UserId, name: String, display: String }

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::content::{Custom, Thread};
-use crate::event::AskedSettings;
+use crate::event::RequestedSettings;
 use crate::{DeviceId, ErrorCode, IntegrationId, Role, RoomId, RoomKind, RoomSettings, UserId};
 
 /// A group of routes that an API key may call.
@@ -39,7 +39,7 @@ impl ApiScope {
     }
 }
 
-asked! {
+request_bodies! {
     /// `POST /v1/admin/api-keys`
     CreateApiKey {
         #[cfg_attr(feature = "generate", schemars(length(min = 1, max = 80)))]
@@ -85,7 +85,7 @@ asked! {
         /// `group` (the default), `channel` or `workspace`.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         kind: Option<RoomKind>,
-        #[serde(default, deserialize_with = "AskedSettings::deserialize")]
+        #[serde(default, deserialize_with = "RequestedSettings::deserialize")]
         settings: RoomSettings,
         /// Without it, the room has no owner.
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -134,7 +134,7 @@ asked! {
     CustomData { custom: Custom }
 }
 
-told! {
+response_bodies! {
     /// An API key, without its secret.
     ApiKey {
         id: IntegrationId,

@@ -58,7 +58,7 @@ pub enum HookFailurePolicy {
     Block,
 }
 
-asked! {
+request_bodies! {
     /// `POST /v1/webhooks`
     CreateWebhook {
         #[cfg_attr(feature = "generate", schemars(length(min = 1, max = 2048)))]
@@ -109,7 +109,7 @@ asked! {
     }
 }
 
-told! {
+response_bodies! {
     /// An endpoint that receives room events.
     Webhook { id: IntegrationId, url: String, events: Vec<WebhookEventType>, rooms: Vec<RoomId>, paused: bool, created_at: u64 }
     BeforeSendHook { url: String, timeout_ms: u32, on_failure: HookFailurePolicy }

@@ -1,4 +1,4 @@
-//! An error as Sentry knows it: by its sentence, what went wrong in it, and the way there.
+//! Converts an error report to a Sentry event, with its message, cause and stack trace.
 
 use std::path::Path;
 
@@ -7,23 +7,23 @@ use sentry_types::protocol::v7::{Event, Exception, Frame, Level, Mechanism, Stac
 
 use super::{MESSAGE, Report};
 
-/// Sentry's form: what it is of, and which of these.
+/// Sentry's release format, `package@version`.
 const RELEASE: &str = concat!("hubbub@", env!("CARGO_PKG_VERSION"));
-/// What stands between an error and its being noted down, and between a panic and its place.
-const OWN: [&str; 5] = ["backtrace", "tracing", "hubbub::telemetry::logs", "panic", "rust_begin_unwind"];
+/// Frames of the logging and panic machinery, which lie between an error's origin and the captured stack.
+const INTERNAL_FRAMES: [&str; 5] = ["backtrace", "tracing", "hubbub::telemetry::logs", "panic", "rust_begin_unwind"];
 
-pub fn of(mut report: Report, node: Option<u64>) -> Event<'static> {
+pub fn from_report(mut report: Report, node: Option<u64>) -> Event<'static> {
     report.stack.resolve();
     let is_panic = report.is_panic();
-    let Report { at, metadata, fields, served, stack } = report;
+    let Report { at, metadata, fields, context, stack } = report;
     let field = |name: &str| fields.iter().find(|(known, _)| *known == name).map(|(_, text)| text.clone());
-    let sentence = field(MESSAGE).unwrap_or_else(|| metadata.name().to_owned());
-    let place = if is_panic { field("place") } else { metadata.file().map(ToOwned::to_owned) };
+    let message = field(MESSAGE).unwrap_or_else(|| metadata.name().to_owned());
+    let location = if is_panic { field("place") } else { metadata.file().map(ToOwned::to_owned) };
     let exception = Exception {
-        ty: if is_panic { "panic".to_owned() } else { sentence },
+        ty: if is_panic { "panic".to_owned() } else { message },
         value: ["what", "error", "fatal", "why"].into_iter().find_map(field),
         module: Some(metadata.target().to_owned()),
-        stacktrace: stacktrace(&stack, place.as_deref()),
+        stacktrace: stacktrace(&stack, location.as_deref()),
         mechanism: Some(Mechanism {
             ty: if is_panic { "panic" } else { "log" }.to_owned(),
             handled: Some(!is_panic),
@@ -31,9 +31,9 @@ pub fn of(mut report: Report, node: Option<u64>) -> Event<'static> {
         }),
         ..Exception::default()
     };
-    let route = served.iter().find(|(name, _)| *name == "route").map(|(_, route)| route.clone());
+    let route = context.iter().find(|(name, _)| *name == "route").map(|(_, route)| route.clone());
     let tags =
-        served.into_iter().map(|(name, value)| (name.to_owned(), value)).chain(node.map(|node| ("node".to_owned(), node.to_string())));
+        context.into_iter().map(|(name, value)| (name.to_owned(), value)).chain(node.map(|node| ("node".to_owned(), node.to_string())));
     Event {
         timestamp: at,
         level: if is_panic { Level::Fatal } else { Level::Error },
@@ -48,37 +48,38 @@ pub fn of(mut report: Report, node: Option<u64>) -> Event<'static> {
     }
 }
 
-/// From where it was met, outwards. `place`: the file of that, as the compiler names it; a program may be without names of files.
-fn stacktrace(stack: &Backtrace, place: Option<&str>) -> Option<Stacktrace> {
-    let file = place.map(|place| Path::new(place.split(':').next().unwrap_or_default()));
+/// Returns the stack from the error's origin outwards. `location` is the origin as the compiler names it; a binary may lack file names.
+fn stacktrace(stack: &Backtrace, location: Option<&str>) -> Option<Stacktrace> {
+    let file = location.map(|location| Path::new(location.split(':').next().unwrap_or_default()));
     let symbols: Vec<_> = stack.frames().iter().flat_map(|frame| frame.symbols()).collect();
-    if !symbols.iter().any(|symbol| is_ours(symbol)) {
-        return Stacktrace::from_frames_reversed(Vec::from_iter(place.map(frame_at)));
+    if !symbols.iter().any(|symbol| is_in_app(symbol)) {
+        return Stacktrace::from_frames_reversed(Vec::from_iter(location.map(frame_at)));
     }
-    let is_there = |symbol: &&BacktraceSymbol| symbol.filename().zip(file).is_some_and(|(of, file)| of.ends_with(file));
-    let is_own = |symbol: &&BacktraceSymbol| symbol.name().is_none_or(|name| OWN.iter().any(|own| name.to_string().contains(own)));
-    let first = symbols.iter().position(is_there).or(symbols.iter().position(|symbol| !is_own(symbol))).unwrap_or_default();
+    let is_origin = |symbol: &&BacktraceSymbol| symbol.filename().zip(file).is_some_and(|(path, file)| path.ends_with(file));
+    let is_internal =
+        |symbol: &&BacktraceSymbol| symbol.name().is_none_or(|name| INTERNAL_FRAMES.iter().any(|own| name.to_string().contains(own)));
+    let first = symbols.iter().position(is_origin).or(symbols.iter().position(|symbol| !is_internal(symbol))).unwrap_or_default();
     Stacktrace::from_frames_reversed(symbols[first..].iter().map(|symbol| frame(symbol)).collect())
 }
 
 fn frame(symbol: &BacktraceSymbol) -> Frame {
     let file = symbol.filename().and_then(|file| file.file_name()).map(|file| file.to_string_lossy().into_owned());
     let line = symbol.lineno().map(u64::from);
-    Frame { function: function(symbol), filename: file, lineno: line, in_app: Some(is_ours(symbol)), ..Frame::default() }
+    Frame { function: function(symbol), filename: file, lineno: line, in_app: Some(is_in_app(symbol)), ..Frame::default() }
 }
 
-/// Without the hash that a compiler adds.
+/// Returns the function's name without the compiler's hash.
 fn function(symbol: &BacktraceSymbol) -> Option<String> {
     symbol.name().map(|name| format!("{name:#}"))
 }
 
-fn is_ours(symbol: &BacktraceSymbol) -> bool {
+fn is_in_app(symbol: &BacktraceSymbol) -> bool {
     function(symbol).is_some_and(|name| name.trim_start_matches('<').starts_with("hubbub"))
 }
 
-/// The only frame that a stripped binary knows. `place` is `file` or `file:line:column`.
-fn frame_at(place: &str) -> Frame {
-    let mut parts = place.split(':');
+/// Returns the only frame that a stripped binary knows. `location` is `file` or `file:line:column`.
+fn frame_at(location: &str) -> Frame {
+    let mut parts = location.split(':');
     let file = parts.next().and_then(|file| Path::new(file).file_name()).map(|file| file.to_string_lossy().into_owned());
     Frame { filename: file, lineno: parts.next().and_then(|line| line.parse().ok()), in_app: Some(true), ..Frame::default() }
 }

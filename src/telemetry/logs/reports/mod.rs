@@ -1,8 +1,8 @@
-//! Errors and panics, told to a Sentry or whatever speaks its protocol: each as an event with release, node, stack and, if it was met in
-//! a request, that one's id. Who logs an error notes it down and goes on; a thread of its own works out the stack and sends it. It is
-//! waited for by nobody: a service that is away or slow costs reports, which are counted, and nothing else.
+//! Reports errors and panics to a Sentry-compatible service, with the release, node, stack and any request ID. The logging thread only
+//! queues a report; a dedicated thread resolves the stack and sends it. Callers never wait, so a slow or unavailable service costs only
+//! reports, which are counted.
 //!
-//! Of a line's fields only those go out that say something of the machine (`FIELDS`): no person, address, room or text.
+//! Only the fields in `FIELDS`, which describe the machine, are sent: no user, address, room or message text.
 
 mod event;
 mod sentry;
@@ -20,32 +20,32 @@ use tracing_subscriber::layer::Context;
 
 use self::sentry::{Error, Sentry};
 use super::fields::{MESSAGE, fields};
-use super::{PANIC, repeats, served};
+use super::{PANIC, context, repeats};
 
 pub use self::sentry::check;
 
-/// Not sent yet; over it: dropped.
-const WAITING_MAX: usize = 64;
-/// How long a process that ends waits for what is not sent yet.
-const LAST_WORDS: Duration = Duration::from_secs(2);
-const LOOK: Duration = Duration::from_millis(10);
+/// Maximum unsent reports. Further ones are dropped.
+const QUEUED_MAX: usize = 64;
+/// How long an exiting process waits for unsent reports.
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
+const FLUSH_POLL_INTERVAL: Duration = Duration::from_millis(10);
 const FIELD_BYTES_MAX: usize = 4_096;
 const FIELDS: [&str; 12] = [MESSAGE, "error", "fatal", "why", "what", "place", "lot", "slot", "epoch", "node", "status", "file"];
 
-/// As the group knows this node; nobody's before it is in one.
+/// This node's ID in the cluster. Unset until the node has joined.
 static NODE: OnceLock<u64> = OnceLock::new();
 
-pub fn of_node(number: u64) {
+pub fn set_node_id(number: u64) {
     let _ = NODE.set(number);
 }
 
-/// What is noted down of an error where it is met; all of it is cheap.
+/// The data captured where an error is logged, all of which is cheap to collect.
 struct Report {
     at: SystemTime,
     metadata: &'static Metadata<'static>,
     fields: Vec<(&'static str, String)>,
-    served: Vec<(&'static str, String)>,
-    /// Addresses alone: their names take a while.
+    context: Vec<(&'static str, String)>,
+    /// Unresolved addresses, because looking up symbols is slow.
     stack: Backtrace,
 }
 
@@ -55,31 +55,31 @@ impl Report {
     }
 }
 
-/// A clone is the same.
+/// Clones share their state.
 #[derive(Clone)]
 pub struct Reports {
     queue: SyncSender<Report>,
-    /// Noted down, and neither sent nor given up.
-    waiting: Arc<AtomicUsize>,
+    /// The number of queued reports that are neither sent nor abandoned.
+    pending: Arc<AtomicUsize>,
 }
 
 impl Reports {
-    /// Errors: the address is none, or there is no thread to be had.
+    /// Fails if the DSN is invalid or the thread cannot be started.
     pub fn start(dsn: &str) -> Result<Self, super::Error> {
         let sentry = Sentry::new(dsn).map_err(super::Error::Dsn)?;
-        let (queue, reports) = sync_channel(WAITING_MAX);
-        let waiting = Arc::<AtomicUsize>::default();
-        let left = waiting.clone();
+        let (queue, reports) = sync_channel(QUEUED_MAX);
+        let pending = Arc::<AtomicUsize>::default();
+        let thread_pending = pending.clone();
         let thread = std::thread::Builder::new().name("reports".into());
-        thread.spawn(move || send(&sentry, &reports, &left)).map_err(|error| super::Error::Thread(error.to_string()))?;
-        Ok(Self { queue, waiting })
+        thread.spawn(move || run_sender(&sentry, &reports, &thread_pending)).map_err(|error| super::Error::Thread(error.to_string()))?;
+        Ok(Self { queue, pending })
     }
 
-    /// Waits for the last ones, but not for long.
-    pub async fn end(&self) {
-        let begun = Instant::now();
-        while self.waiting.load(Ordering::Acquire) > 0 && begun.elapsed() < LAST_WORDS {
-            tokio::time::sleep(LOOK).await;
+    /// Waits up to `FLUSH_TIMEOUT` for queued reports.
+    pub async fn flush(&self) {
+        let started = Instant::now();
+        while self.pending.load(Ordering::Acquire) > 0 && started.elapsed() < FLUSH_TIMEOUT {
+            tokio::time::sleep(FLUSH_POLL_INTERVAL).await;
         }
     }
 }
@@ -90,11 +90,11 @@ impl<S: Subscriber> Layer<S> for Reports {
         if *metadata.level() != Level::ERROR || metadata.target() == repeats::TARGET {
             return;
         }
-        let (fields, served) = (fields(event, &FIELDS, FIELD_BYTES_MAX), served::fields());
-        let report = Report { at: SystemTime::now(), metadata, fields, served, stack: Backtrace::new_unresolved() };
-        self.waiting.fetch_add(1, Ordering::AcqRel);
+        let (fields, context) = (fields(event, &FIELDS, FIELD_BYTES_MAX), context::fields());
+        let report = Report { at: SystemTime::now(), metadata, fields, context, stack: Backtrace::new_unresolved() };
+        self.pending.fetch_add(1, Ordering::AcqRel);
         if self.queue.try_send(report).is_err() {
-            self.waiting.fetch_sub(1, Ordering::AcqRel);
+            self.pending.fetch_sub(1, Ordering::AcqRel);
             count("dropped", 1);
         }
     }
@@ -108,28 +108,28 @@ fn count(outcome: &'static str, reports: u64) {
     .increment(reports);
 }
 
-/// So that a graph of them begins at 0.
-pub fn count_none() {
+/// Registers the counters, so that their series start at 0.
+pub fn register_counters() {
     ["sent", "failed", "dropped"].into_iter().for_each(|outcome| count(outcome, 0));
 }
 
-/// Until the process ends. Asked to wait it does, and drops what comes meanwhile.
-fn send(sentry: &Sentry, reports: &Receiver<Report>, waiting: &AtomicUsize) {
+/// Runs until the process exits. While the service is rate limiting, new reports are dropped.
+fn run_sender(sentry: &Sentry, reports: &Receiver<Report>, pending: &AtomicUsize) {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime = match runtime {
         Ok(runtime) => runtime,
         Err(error) => return tracing::warn!(%error, "error reporting is disabled"),
     };
-    let mut closed_until = Instant::now();
+    let mut throttled_until = Instant::now();
     for report in reports {
-        let outcome = if Instant::now() < closed_until {
+        let outcome = if Instant::now() < throttled_until {
             "dropped"
         } else {
-            match runtime.block_on(sentry.send(event::of(report, NODE.get().copied()))) {
+            match runtime.block_on(sentry.send(event::from_report(report, NODE.get().copied()))) {
                 Ok(()) => "sent",
                 Err(error) => {
-                    if let Error::TooMany(after) = error {
-                        closed_until = Instant::now() + after;
+                    if let Error::RateLimited(after) = error {
+                        throttled_until = Instant::now() + after;
                     }
                     tracing::warn!(%error, "failed to send an error report");
                     "failed"
@@ -137,6 +137,6 @@ fn send(sentry: &Sentry, reports: &Receiver<Report>, waiting: &AtomicUsize) {
             }
         };
         count(outcome, 1);
-        waiting.fetch_sub(1, Ordering::AcqRel);
+        pending.fetch_sub(1, Ordering::AcqRel);
     }
 }

@@ -1,8 +1,8 @@
-//! One block, by one conditional statement. Only the first append of a process or of a segment also reads.
+//! Appends a block with one conditional statement. Only the first append of a process or of a segment also reads.
 
 use schema::SlotId;
 
-use super::{Place, TRIES, column, restless, signed};
+use super::{ATTEMPTS_MAX, Position, column, signed, too_many_changes};
 use crate::clock::now_ms;
 use crate::cql::Cql;
 use crate::cql::reply::Refusal;
@@ -13,45 +13,45 @@ impl Cql {
         let bytes = append.block.len();
         assert!(bytes <= schema::limits::BLOCK_BYTES_MAX, "a block of {bytes} bytes");
         let (slot, number) = (append.slot, append.head + 1);
-        for _ in 0..TRIES {
-            let Some(place) = self.place(slot).await? else {
+        for _ in 0..ATTEMPTS_MAX {
+            let Some(position) = self.position(slot).await? else {
                 return Ok(Appended::Moved { epoch: 0, head: 0, last_batch: None });
             };
-            if place.is_sealed {
-                let next = self.next_segment(slot, place.segment.first, append.epoch).await?;
-                self.know(slot, next.map(Place::new));
+            if position.is_sealed {
+                let next = self.next_segment(slot, position.segment.first, append.epoch).await?;
+                self.cache_position(slot, next.map(Position::new));
                 continue;
             }
-            let seals = place.segment.ends_with(number, now_ms());
-            let sealed = Some(Place { is_sealed: true, ..place });
-            let refusal = self.append_to(&append, place.segment.first, seals).await?;
-            let has_landed = refusal.as_ref().is_none_or(|refusal| refusal.uuid("last_batch") == Some(append.batch));
-            if has_landed && number == place.segment.first && !self.is_last(slot, number).await? {
+            let seals = position.segment.ends_with(number, now_ms());
+            let sealed = Some(Position { is_sealed: true, ..position });
+            let refusal = self.append_to(&append, position.segment.first, seals).await?;
+            let is_committed = refusal.as_ref().is_none_or(|refusal| refusal.uuid("last_batch") == Some(append.batch));
+            if is_committed && number == position.segment.first && !self.is_last(slot, number).await? {
                 // The caller's retry goes to the real last segment, which knows the outcome.
-                self.know(slot, None);
-                return Err(restless(slot));
+                self.cache_position(slot, None);
+                return Err(too_many_changes(slot));
             }
             let Some(refusal) = refusal else {
                 if seals {
-                    self.know(slot, sealed);
+                    self.cache_position(slot, sealed);
                 }
                 return Ok(Appended::Applied);
             };
             let Some(epoch) = refusal.number("epoch") else {
-                self.know(slot, None);
+                self.cache_position(slot, None);
                 continue;
             };
             let (head, last_batch) = (refusal.number("head").unwrap_or_default(), refusal.uuid("last_batch"));
             if refusal.is_set("sealed") {
-                self.know(slot, sealed);
-                // Nothing but the seal was in the way.
+                self.cache_position(slot, sealed);
+                // Only the seal prevented the append.
                 if epoch == append.epoch && head == append.head && last_batch != Some(append.batch) {
                     continue;
                 }
             }
             return Ok(Appended::Moved { epoch, head, last_batch });
         }
-        Err(restless(slot))
+        Err(too_many_changes(slot))
     }
 
     async fn append_to(&self, append: &Append, segment: u64, seals: bool) -> Result<Option<Refusal>, Error> {
@@ -61,22 +61,22 @@ impl Cql {
         self.conditional(&self.statements.journal.append, values).await
     }
 
-    /// Known since the slot was fenced from here, as a rule. `None`: nobody has fenced it yet.
-    pub(super) async fn place(&self, slot: SlotId) -> Result<Option<Place>, Error> {
-        let known = self.places.lock().get(&slot).copied();
-        if known.is_some() {
-            return Ok(known);
+    /// Returns the slot's append position, which is usually cached from the fence. `None` means that the slot was never fenced.
+    pub(super) async fn position(&self, slot: SlotId) -> Result<Option<Position>, Error> {
+        let cached = self.positions.lock().get(&slot).copied();
+        if cached.is_some() {
+            return Ok(cached);
         }
-        let place = self.segments(slot).await?.last().map(Place::new);
-        self.know(slot, place);
-        Ok(place)
+        let position = self.segments(slot).await?.last().map(Position::new);
+        self.cache_position(slot, position);
+        Ok(position)
     }
 
-    pub(super) fn know(&self, slot: SlotId, place: Option<Place>) {
-        let mut places = self.places.lock();
-        match place {
-            Some(place) => places.insert(slot, place),
-            None => places.remove(&slot),
+    pub(super) fn cache_position(&self, slot: SlotId, position: Option<Position>) {
+        let mut positions = self.positions.lock();
+        match position {
+            Some(position) => positions.insert(slot, position),
+            None => positions.remove(&slot),
         };
     }
 }

@@ -1,8 +1,8 @@
-//! Taking a slot over: its last segment is fenced, and while that is sealed, the next.
+//! Takes over a slot: fences its last segment and, while the fenced segment is sealed, its successor.
 
 use schema::SlotId;
 
-use super::{Place, TRIES, column, restless, signed};
+use super::{ATTEMPTS_MAX, Position, column, signed, too_many_changes};
 use crate::cql::Cql;
 use crate::{Error, Fenced};
 
@@ -10,8 +10,7 @@ enum Step {
     Done(Fenced),
     /// The segment is sealed: the next one has to be fenced too.
     Sealed,
-    /// There is no such segment.
-    Gone,
+    Missing,
 }
 
 impl Cql {
@@ -20,11 +19,11 @@ impl Cql {
         if let Some(epoch) = self.higher_epoch(slot, epoch).await? {
             return Ok(Fenced::Stale { epoch });
         }
-        let mut gone = None;
-        'anew: for _ in 0..TRIES {
+        let mut missing = None;
+        'anew: for _ in 0..ATTEMPTS_MAX {
             let segment = match self.segments(slot).await?.last() {
-                // The last one is never dropped.
-                Some(last) if gone == Some(last.first) => return Err(Error::MissingBlock { slot: slot.0, block: last.first }),
+                // The last segment is never dropped.
+                Some(last) if missing == Some(last.first) => return Err(Error::MissingBlock { slot: slot.0, block: last.first }),
                 Some(last) => Some(last),
                 None => self.first_segment(slot, epoch).await?,
             };
@@ -36,7 +35,7 @@ impl Cql {
                             if !self.is_last(slot, segment.first).await? {
                                 continue 'anew;
                             }
-                            self.know(slot, Some(Place::new(segment)));
+                            self.cache_position(slot, Some(Position::new(segment)));
                         }
                         return Ok(fenced);
                     }
@@ -44,45 +43,46 @@ impl Cql {
                         Some(next) => segment = next,
                         None => continue 'anew,
                     },
-                    Step::Gone => {
-                        gone = Some(segment.first);
+                    Step::Missing => {
+                        missing = Some(segment.first);
                         continue 'anew;
                     }
                 }
             }
         }
-        Err(restless(slot))
+        Err(too_many_changes(slot))
     }
 
-    /// Who asks whose a slot is asks with an epoch that is nobody's, often, and gets the answer from here: a fence that was
-    /// acknowledged is on a quorum. An open segment that is known will do, since whoever took the slot fenced it; after a sealed one
-    /// they may have fenced the next alone.
-    /// A slot that was not known here is to be taken over, as a rule: nothing is asked before that.
+    /// A fast path for ownership probes, which fence often and with an epoch that no owner has. A quorum read is enough, because an
+    /// acknowledged fence is on a quorum. A cached open segment suffices, since any new owner fenced it; after a sealed one, the new owner
+    /// may have fenced only the successor.
+    ///
+    /// A slot without a cached position is usually about to be taken over, so the read is skipped.
     async fn higher_epoch(&self, slot: SlotId, epoch: u64) -> Result<Option<u64>, Error> {
-        let known = self.places.lock().get(&slot).copied();
-        let Some(place) = known else { return Ok(None) };
-        let segment = if place.is_sealed { self.segments(slot).await?.last() } else { Some(place.segment) };
+        let cached = self.positions.lock().get(&slot).copied();
+        let Some(position) = cached else { return Ok(None) };
+        let segment = if position.is_sealed { self.segments(slot).await?.last() } else { Some(position.segment) };
         let Some(segment) = segment else { return Ok(None) };
-        let end = self.settled_end(slot, segment.first).await?;
+        let state = self.settled_segment_state(slot, segment.first).await?;
         // Another process sealed or dropped it, so a newer owner may have fenced only a later segment.
-        if end.is_none_or(|end| end.is_sealed && !place.is_sealed) {
-            self.know(slot, None);
+        if state.is_none_or(|state| state.is_sealed && !position.is_sealed) {
+            self.cache_position(slot, None);
             return Ok(None);
         }
-        Ok(end.map(|end| end.epoch).filter(|now| *now > epoch))
+        Ok(state.map(|state| state.epoch).filter(|current| *current > epoch))
     }
 
     async fn fence_segment(&self, slot: SlotId, segment: u64, epoch: u64) -> Result<Step, Error> {
         let values = (signed(epoch), column(slot), signed(segment), signed(epoch));
         if let Some(refusal) = self.conditional(&self.statements.journal.fence, values).await? {
-            return Ok(refusal.number("epoch").map_or(Step::Gone, |epoch| Step::Done(Fenced::Stale { epoch })));
+            return Ok(refusal.number("epoch").map_or(Step::Missing, |epoch| Step::Done(Fenced::Stale { epoch })));
         }
-        // The statement above has settled whatever was under way, and is itself on a quorum: that may answer without another round.
-        Ok(match self.settled_end(slot, segment).await? {
-            None => Step::Gone,
-            Some(end) if end.epoch > epoch => Step::Done(Fenced::Stale { epoch: end.epoch }),
-            Some(end) if end.is_sealed => Step::Sealed,
-            Some(end) => Step::Done(Fenced::Ok { head: end.head }),
+        // The statement above settled all writes in flight and is itself on a quorum, so a quorum read needs no further Paxos round.
+        Ok(match self.settled_segment_state(slot, segment).await? {
+            None => Step::Missing,
+            Some(state) if state.epoch > epoch => Step::Done(Fenced::Stale { epoch: state.epoch }),
+            Some(state) if state.is_sealed => Step::Sealed,
+            Some(state) => Step::Done(Fenced::Ok { head: state.head }),
         })
     }
 }

@@ -1,13 +1,13 @@
-//! Blocks in their order, as of now: serial reads, so that one whose append was never answered is there or never will be.
+//! Reads blocks in order. The reads are serial, so an append with an unknown outcome is either visible or will never commit.
 
 use bytes::Bytes;
 use schema::SlotId;
 
-use super::{TRIES, column, restless, signed, unsigned};
+use super::{ATTEMPTS_MAX, column, signed, too_many_changes, unsigned};
 use crate::cql::Cql;
 use crate::{Error, StoredBlock};
 
-/// Of at most 64 KiB each.
+/// Each block has at most 64 KiB.
 const PAGE_BLOCKS: usize = 64;
 
 impl Cql {
@@ -16,21 +16,21 @@ impl Cql {
             return Ok(Vec::new());
         }
         let mut missed = None;
-        for _ in 0..TRIES {
+        for _ in 0..ATTEMPTS_MAX {
             let segments = self.segments(slot).await?;
-            let [segment, later @ ..] = segments.from(from) else { return Ok(Vec::new()) };
+            let [segment, later @ ..] = segments.starting_at(from) else { return Ok(Vec::new()) };
             let expected = from.max(segment.first);
             let blocks = self.blocks(slot, segment.first, expected, limit.min(PAGE_BLOCKS)).await?;
-            let is_whole = (expected..).zip(&blocks).all(|(number, block)| block.number == number);
-            if is_whole && (later.is_empty() || !blocks.is_empty()) {
+            let is_contiguous = (expected..).zip(&blocks).all(|(number, block)| block.number == number);
+            if is_contiguous && (later.is_empty() || !blocks.is_empty()) {
                 return Ok(blocks);
             }
-            // It may have been dropped since the list was read; then the next list is without it.
+            // The segment may have been dropped since the list was read. In that case the next list omits it.
             if missed.replace(segment.first) == Some(segment.first) {
                 return Err(Error::MissingBlock { slot: slot.0, block: expected });
             }
         }
-        Err(restless(slot))
+        Err(too_many_changes(slot))
     }
 
     async fn blocks(&self, slot: SlotId, segment: u64, from: u64, limit: usize) -> Result<Vec<StoredBlock>, Error> {

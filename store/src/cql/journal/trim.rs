@@ -1,9 +1,10 @@
-//! Old segments go whole: first the row says so, then the partition goes, then the row. What a crash leaves half done, the next trim ends.
+//! Drops old segments in three steps: mark the list row, delete the partition, delete the list row. The next trim completes a removal that
+//! a crash interrupted.
 
 use schema::SlotId;
 use schema::record::BackupHold;
 
-use super::{Place, Segment, column, signed};
+use super::{Position, Segment, column, signed};
 use crate::clock::now_ms;
 use crate::cql::Cql;
 use crate::{Error, Records, RecordsExt};
@@ -17,7 +18,7 @@ fn deletion_timestamp() -> i64 {
 
 impl Cql {
     pub(super) async fn trim_segments(&self, slot: SlotId, upto: u64) -> Result<(), Error> {
-        // Asked after every few messages, and nearly always there is nothing to drop yet.
+        // Trims are frequent and almost never have anything to drop, so the cached oldest segment is checked first.
         let oldest = self.oldest.lock().get(&slot).copied();
         if oldest.is_some_and(|oldest| oldest.first > upto || !oldest.ends_with(upto, now_ms())) {
             return Ok(());
@@ -25,14 +26,14 @@ impl Cql {
         let mut segments = self.segments(slot).await?;
         let Some(last) = segments.last() else { return Ok(()) };
         if last.first <= upto && last.ends_with(upto, now_ms()) {
-            segments.kept.extend(self.roll_over(slot, last, upto).await?);
+            segments.live.extend(self.roll_over(slot, last, upto).await?);
         }
         let mut obsolete = segments.up_to(upto);
-        // Looked at after the watermark rose: a backup that begins later reads from there.
-        if !obsolete.is_empty() && self.is_held().await? {
+        // The hold is checked after the watermark rose, so a backup that starts later reads from the new watermark.
+        if !obsolete.is_empty() && self.is_held_by_backup().await? {
             return Ok(());
         }
-        let oldest = segments.kept[obsolete.len()];
+        let oldest = segments.live[obsolete.len()];
         obsolete.extend(segments.dropped.iter().filter(|first| **first < oldest.first));
         obsolete.sort_unstable();
         self.drop_segments(slot, &obsolete).await?;
@@ -42,21 +43,23 @@ impl Cql {
 
     /// The last segment holds the slot's head, so it needs a successor before it can be dropped. `None`: it has blocks above `upto`.
     async fn roll_over(&self, slot: SlotId, last: Segment, upto: u64) -> Result<Option<Segment>, Error> {
-        let Some(end) = self.end(slot, last.first).await?.filter(|end| (last.first..=upto).contains(&end.head)) else { return Ok(None) };
-        if !end.is_sealed {
-            let values = (column(slot), signed(last.first), signed(end.epoch), signed(end.head));
-            if !last.ends_with(end.head, now_ms()) || self.conditional(&self.statements.journal.seal, values).await?.is_some() {
+        let Some(state) = self.segment_state(slot, last.first).await?.filter(|state| (last.first..=upto).contains(&state.head)) else {
+            return Ok(None);
+        };
+        if !state.is_sealed {
+            let values = (column(slot), signed(last.first), signed(state.epoch), signed(state.head));
+            if !last.ends_with(state.head, now_ms()) || self.conditional(&self.statements.journal.seal, values).await?.is_some() {
                 return Ok(None);
             }
         }
-        // Before the next one can be anybody's.
-        self.know(slot, Some(Place { segment: last, is_sealed: true }));
-        let next = self.next_segment(slot, last.first, end.epoch).await?;
-        self.know(slot, next.map(Place::new));
+        // Cached as sealed before any node can own the successor.
+        self.cache_position(slot, Some(Position { segment: last, is_sealed: true }));
+        let next = self.next_segment(slot, last.first, state.epoch).await?;
+        self.cache_position(slot, next.map(Position::new));
         Ok(next)
     }
 
-    async fn is_held(&self) -> Result<bool, Error> {
+    async fn is_held_by_backup(&self) -> Result<bool, Error> {
         Ok(self.fetch::<BackupHold>(BackupHold::key_of()).await?.is_some_and(|(hold, _)| hold.until > now_ms()))
     }
 
@@ -77,6 +80,6 @@ impl Cql {
 
     /// Each range tombstone covers all earlier ones, so a read of the list crosses only the newest.
     pub(super) async fn unlist_up_to(&self, slot: SlotId, segment: u64) -> Result<(), Error> {
-        self.write(&self.statements.journal.forget_segments, (deletion_timestamp(), column(slot), signed(segment))).await
+        self.write(&self.statements.journal.unlist_segments, (deletion_timestamp(), column(slot), signed(segment))).await
     }
 }

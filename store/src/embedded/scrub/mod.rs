@@ -74,7 +74,7 @@ impl Scrubber {
     /// A compaction frees its input only after all of its output is written.
     fn check_space(&self, table_bytes: u64) -> Result<(), Error> {
         let folder = self.folder.display();
-        let free = (self.space.free_of)(&self.folder);
+        let free = (self.space.probe_free)(&self.folder);
         let free = free.map_err(|error| unusable(format!("cannot determine free space for {folder}: {error}")))?;
         let needed = self.space.reserve_bytes.saturating_add(table_bytes + HEADROOM_BYTES);
         if free >= needed {

@@ -8,7 +8,7 @@ use super::Scrubber;
 use crate::Error;
 use crate::clock::now_ms;
 use crate::embedded::layout;
-use crate::embedded::open::storage;
+use crate::embedded::open::storage_error;
 
 /// Milliseconds since 1970.
 const LAST_SCRUB: &str = "scrubbed";
@@ -55,6 +55,6 @@ impl Scrubber {
         let key = layout::counter_key(LAST_SCRUB);
         let mut batch = self.tables.db.batch().durability(Some(PersistMode::SyncData));
         batch.insert(&self.tables.journal, &key[..], layout::encode_number(&key, started_ms));
-        batch.commit().map_err(|error| storage("recording the time of the scrub", error))
+        batch.commit().map_err(|error| storage_error("recording the time of the scrub", error))
     }
 }

@@ -12,7 +12,7 @@ use schema::record::{Key, Table};
 use super::{Scrubber, cancel};
 use crate::Error;
 use crate::embedded::backup::cannot_write;
-use crate::embedded::open::{database_folder, storage};
+use crate::embedded::open::{database_folder, storage_error};
 use crate::embedded::{layout, wal};
 
 /// fjall starts a new log only when a flush finds the current one longer than this, and has no call to force it.
@@ -24,7 +24,7 @@ const POLL: Duration = Duration::from_millis(10);
 const SNAPSHOT_POLL_MAX: Duration = Duration::from_secs(30);
 
 fn failed(error: fjall::Error) -> Error {
-    storage("scrubbing", error)
+    storage_error("scrubbing", error)
 }
 
 impl Scrubber {

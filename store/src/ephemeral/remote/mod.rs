@@ -1,10 +1,10 @@
-//! The ephemeral of all nodes, in a Redis (or Valkey) of 6.2 or later, alone or as a cluster. Says what went wrong and decides
-//! nothing about it: deadlines and what a node does meanwhile are in `Soft`.
+//! The shared ephemeral store, in Redis or Valkey 6.2 or later, standalone or as a cluster. It only reports errors; timeouts and the
+//! fallback are in `FallbackEphemeral`.
 //!
-//! Every key begins with a version and the installation's id, and ends by itself. Each call is one script on one key, so it is
-//! whole or not at all, and a cluster's node can do it alone.
+//! Every key starts with a version and the installation ID, and expires. Each call is one script on one key, so it is atomic and runs on a
+//! single cluster node.
 
-mod line;
+mod client;
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -13,29 +13,29 @@ use bytes::Bytes;
 use redis::{Script, ToRedisArgs, Value};
 use schema::InstallationId;
 
-use self::line::Line;
+use self::client::RedisClient;
 use super::memory::too_large;
-use super::{Budget, Digest, Ephemeral, REMEMBERED_BYTES_MAX, Taken, VALUE_BYTES_MAX};
-use crate::{Answer, Error};
+use super::{Budget, CACHED_BYTES_MAX, Digest, Ephemeral, Taken, VALUE_BYTES_MAX};
+use crate::{Error, StoreFuture};
 
-/// Changes whenever a key comes to hold something else: nodes of two versions then see none of each other's.
+/// Must change whenever the contents of a key change format. Nodes of different versions then use disjoint keys.
 const VERSION: u32 = 1;
 
-/// What was taken leaves a field behind: that tells it from what Redis has forgotten. To take needs no memory, so a Redis that
-/// is full can still do it.
-const LEAVE: &str = "
+/// A consumed value leaves one field behind, which distinguishes it from a value that Redis lost. Consuming allocates no memory, so it
+/// works on a full Redis.
+const STORE_TICKET: &str = "
 redis.call('HSET', KEYS[1], 'left', 1, 'value', ARGV[1])
 redis.call('PEXPIRE', KEYS[1], ARGV[2])";
-const TAKE: &str = "
+const TAKE_TICKET: &str = "
 local value = redis.call('HGET', KEYS[1], 'value')
 if value then redis.call('HDEL', KEYS[1], 'value') return value end
 return redis.call('EXISTS', KEYS[1])";
-const REMEMBER: &str = "redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[2])";
+const CACHE_PUT: &str = "redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[2])";
 
-const RECALL: &str = "return redis.call('GET', KEYS[1])";
+const CACHE_GET: &str = "return redis.call('GET', KEYS[1])";
 
-/// `Throttle` in Lua, with one point in time per key. By Redis's clock: those of the nodes differ, and a budget has one.
-const COUNT: &str = "
+/// `Throttle` in Lua, with one timestamp per key. It uses Redis's clock, because a budget needs one clock and the nodes' clocks differ.
+const COUNT_ATTEMPTS: &str = "
 local time = redis.call('TIME')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
 local interval, most, attempts = tonumber(ARGV[1]), tonumber(ARGV[2]), tonumber(ARGV[3])
@@ -47,38 +47,38 @@ return 0";
 
 #[derive(Clone)]
 pub struct RedisConfig {
-    /// "redis://host:port", or "rediss://…" for TLS; of a cluster some of its nodes, with commas between them.
+    /// "redis://host:port", or "rediss://…" for TLS. For a cluster, a comma-separated list of some of its nodes.
     pub url: String,
-    /// Over one in the address. Empty: nobody has to sign in.
+    /// Overrides a password in the URL. Leave it empty if none is needed.
     pub password: String,
-    /// A PEM file: whose certificates are believed. `None`: those the machine trusts.
+    /// A PEM file of trusted CA certificates. `None` uses the system's trust store.
     pub authority: Option<PathBuf>,
     pub cluster: bool,
-    /// Whose keys these are: several installations may share a Redis.
+    /// Namespaces the keys, so that several installations can share one Redis.
     pub installation: InstallationId,
 }
 
 pub struct Redis {
-    line: Line,
+    client: RedisClient,
     prefix: String,
-    leave: Script,
-    take: Script,
-    count: Script,
-    remember: Script,
-    recall: Script,
+    store_ticket: Script,
+    take_ticket: Script,
+    count_attempts: Script,
+    cache_put: Script,
+    cache_get: Script,
 }
 
 impl Redis {
-    /// Connects when it is first asked. Errors: the address or the certificate file cannot be used. Inside a runtime.
+    /// Must be called inside a runtime. Connects on first use. Errors: the URL or the certificate file is unusable.
     pub fn new(config: &RedisConfig) -> Result<Self, Error> {
         Ok(Self {
-            line: Line::new(config)?,
+            client: RedisClient::new(config)?,
             prefix: format!("hubbub:{VERSION}:{}", config.installation.0),
-            leave: Script::new(LEAVE),
-            take: Script::new(TAKE),
-            count: Script::new(COUNT),
-            remember: Script::new(REMEMBER),
-            recall: Script::new(RECALL),
+            store_ticket: Script::new(STORE_TICKET),
+            take_ticket: Script::new(TAKE_TICKET),
+            count_attempts: Script::new(COUNT_ATTEMPTS),
+            cache_put: Script::new(CACHE_PUT),
+            cache_get: Script::new(CACHE_GET),
         })
     }
 
@@ -88,13 +88,13 @@ impl Redis {
     }
 
     async fn run(&self, script: &Script, key: String, values: impl ToRedisArgs) -> Result<Value, Error> {
-        self.line.run(script.key(key).arg(values)).await
+        self.client.run(script.key(key).arg(values)).await
     }
 
-    async fn attempts(&self, budget: Budget, who: Digest, attempts: i64) -> Result<Result<(), u32>, Error> {
+    async fn add_attempts(&self, budget: Budget, key: Digest, add_attempts: i64) -> Result<Result<(), u32>, Error> {
         let (interval, burst) = (budget.interval_ms, u64::from(budget.burst.max(1)));
-        let values = [interval.to_string(), (interval * burst).to_string(), attempts.to_string()];
-        match self.run(&self.count, self.key(budget.name, who), &values).await? {
+        let values = [interval.to_string(), (interval * burst).to_string(), add_attempts.to_string()];
+        match self.run(&self.count_attempts, self.key(budget.name, key), &values).await? {
             Value::Int(0) => Ok(Ok(())),
             Value::Int(wait_ms) => Ok(Err(u32::try_from(wait_ms).unwrap_or(u32::MAX))),
             other => Err(unexpected(&other)),
@@ -102,24 +102,24 @@ impl Redis {
     }
 }
 
-fn unexpected(answer: &Value) -> Error {
-    Error::Unknown(format!("unexpected response from Redis: {answer:?}"))
+fn unexpected(response: &Value) -> Error {
+    Error::Unknown(format!("unexpected response from Redis: {response:?}"))
 }
 
 impl Ephemeral for Redis {
-    fn leave(&self, key: Digest, value: Bytes, life: Duration) -> Answer<'_, Result<(), Error>> {
+    fn leave(&self, key: Digest, value: Bytes, ttl: Duration) -> StoreFuture<'_, Result<(), Error>> {
         Box::pin(async move {
             if value.len() > VALUE_BYTES_MAX {
                 return Err(too_large(VALUE_BYTES_MAX));
             }
-            let life_ms = life.as_millis().to_string();
-            self.run(&self.leave, self.key("left", key), &[&value[..], life_ms.as_bytes()]).await.map(drop)
+            let life_ms = ttl.as_millis().to_string();
+            self.run(&self.store_ticket, self.key("left", key), &[&value[..], life_ms.as_bytes()]).await.map(drop)
         })
     }
 
-    fn take(&self, key: Digest) -> Answer<'_, Result<Taken, Error>> {
+    fn take(&self, key: Digest) -> StoreFuture<'_, Result<Taken, Error>> {
         Box::pin(async move {
-            match self.run(&self.take, self.key("left", key), &[""; 0]).await? {
+            match self.run(&self.take_ticket, self.key("left", key), &[""; 0]).await? {
                 Value::BulkString(value) => Ok(Taken::Yours(value.into())),
                 Value::Int(1) => Ok(Taken::Gone),
                 Value::Int(0) => Ok(Taken::Unknown),
@@ -128,27 +128,27 @@ impl Ephemeral for Redis {
         })
     }
 
-    fn count(&self, budget: Budget, who: Digest) -> Answer<'_, Result<Result<(), u32>, Error>> {
-        Box::pin(self.attempts(budget, who, 1))
+    fn count(&self, budget: Budget, key: Digest) -> StoreFuture<'_, Result<Result<(), u32>, Error>> {
+        Box::pin(self.add_attempts(budget, key, 1))
     }
 
-    fn give_back(&self, budget: Budget, who: Digest) -> Answer<'_, Result<(), Error>> {
-        Box::pin(async move { self.attempts(budget, who, -1).await.map(drop) })
+    fn give_back(&self, budget: Budget, key: Digest) -> StoreFuture<'_, Result<(), Error>> {
+        Box::pin(async move { self.add_attempts(budget, key, -1).await.map(drop) })
     }
 
-    fn remember(&self, key: Digest, value: Bytes, life: Duration) -> Answer<'_, Result<(), Error>> {
+    fn remember(&self, key: Digest, value: Bytes, ttl: Duration) -> StoreFuture<'_, Result<(), Error>> {
         Box::pin(async move {
-            if value.len() > REMEMBERED_BYTES_MAX {
-                return Err(too_large(REMEMBERED_BYTES_MAX));
+            if value.len() > CACHED_BYTES_MAX {
+                return Err(too_large(CACHED_BYTES_MAX));
             }
-            let life_ms = life.as_millis().to_string();
-            self.run(&self.remember, self.key("kept", key), &[&value[..], life_ms.as_bytes()]).await.map(drop)
+            let life_ms = ttl.as_millis().to_string();
+            self.run(&self.cache_put, self.key("kept", key), &[&value[..], life_ms.as_bytes()]).await.map(drop)
         })
     }
 
-    fn recall(&self, key: Digest) -> Answer<'_, Result<Option<Bytes>, Error>> {
+    fn recall(&self, key: Digest) -> StoreFuture<'_, Result<Option<Bytes>, Error>> {
         Box::pin(async move {
-            match self.run(&self.recall, self.key("kept", key), &[""; 0]).await? {
+            match self.run(&self.cache_get, self.key("kept", key), &[""; 0]).await? {
                 Value::BulkString(value) => Ok(Some(value.into())),
                 Value::Nil => Ok(None),
                 other => Err(unexpected(&other)),

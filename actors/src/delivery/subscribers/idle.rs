@@ -1,0 +1,93 @@
+//! Retains the entries of rooms that have lost their last subscriber. Users often return after a dropped connection, a node restart or a
+//! timed-out initial sync, and the room then needs no store read or new subscription.
+
+use std::collections::{HashMap, VecDeque};
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use schema::RoomId;
+use schema::peer::PeerMessage;
+use tokio::time::Instant;
+
+use super::{Entry, Subscribers};
+use crate::telemetry::metrics::metrics;
+
+/// Counted from when the room first became idle, even if subscribers come and go meanwhile.
+pub const IDLE_RETENTION: Duration = Duration::from_secs(30);
+/// Beyond this many retained rooms, an idle room is evicted at once.
+const ROOMS_MAX: usize = 65_536;
+
+/// Idle rooms in order of expiry.
+#[derive(Default)]
+pub(super) struct IdleRooms(Mutex<VecDeque<(Instant, RoomId)>>);
+
+impl IdleRooms {
+    /// Returns false if the queue is full.
+    fn push(&self, room: RoomId) -> bool {
+        let mut rooms = self.0.lock();
+        let has_capacity = rooms.len() < ROOMS_MAX;
+        if has_capacity {
+            rooms.push_back((Instant::now() + IDLE_RETENTION, room));
+        }
+        has_capacity
+    }
+    fn pop_expired(&self, now: Instant) -> Option<RoomId> {
+        let mut rooms = self.0.lock();
+        metrics().idle_rooms.set(rooms.len() as f64);
+        rooms.pop_front_if(|(expires_at, _)| *expires_at <= now).map(|(_, room)| room)
+    }
+}
+
+impl Entry {
+    /// Returns whether the entry has a view or is waiting for one.
+    fn is_worth_retaining(&self) -> bool {
+        self.view.is_some() || self.remote.as_ref().is_some_and(|remote| remote.subscriptions.pending_subscription().is_some())
+    }
+}
+
+impl Subscribers {
+    /// Evicts the entry if it has no subscribers, now or after `IDLE_RETENTION`.
+    pub(super) fn release_if_idle(&self, shard: &mut HashMap<RoomId, Entry>, room: RoomId) {
+        let Some(entry) = shard.get_mut(&room).filter(|entry| entry.is_idle()) else { return };
+        let is_retained = entry.is_worth_retaining() && (entry.is_retained || self.idle_rooms.push(room));
+        entry.is_retained = is_retained;
+        if !is_retained {
+            self.evict(shard, room);
+        }
+    }
+
+    /// Evicts the rooms whose retention has expired and that are still idle.
+    pub fn evict_idle(&self, now: Instant) {
+        while let Some(room) = self.idle_rooms.pop_expired(now) {
+            let mut shard = self.shard(room).lock();
+            let Some(entry) = shard.get_mut(&room) else { continue };
+            entry.is_retained = false;
+            if entry.is_idle() {
+                self.evict(&mut shard, room);
+            }
+        }
+    }
+
+    fn evict(&self, shard: &mut HashMap<RoomId, Entry>, room: RoomId) {
+        let owner = shard.remove(&room).and_then(|entry| entry.remote).and_then(|remote| remote.subscriptions.owner());
+        if let Some(owner) = owner {
+            self.peers.send(owner, &PeerMessage::Unfollow { room });
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn idle_rooms_expire_in_order_and_their_number_is_limited() {
+        let (idle, room) = (IdleRooms::default(), |n: usize| RoomId::from_bytes((n as u128).to_be_bytes()));
+        assert!((0..ROOMS_MAX).all(|n| idle.push(room(n))));
+        assert!(!idle.push(room(ROOMS_MAX)));
+        assert_eq!(idle.pop_expired(Instant::now()), None);
+        let later = Instant::now() + IDLE_RETENTION;
+        assert_eq!([idle.pop_expired(later), idle.pop_expired(later)], [Some(room(0)), Some(room(1))]);
+        assert!(idle.push(room(ROOMS_MAX)));
+    }
+}

@@ -1,0 +1,124 @@
+//! Applies the decisions of `reaction_buffer.rs`: holds the reactions of large rooms until the relay's next tick. Buffered reactions are
+//! already in the view, so they are flushed before any subscription changes.
+
+use std::collections::HashSet;
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+use schema::{Event, RoomId};
+
+use super::reaction_buffer::{BufferSize, CONNECTIONS_MIN, ReactionBuffer, is_reaction};
+use super::{Entry, Outgoing, Subscribers, add_batches};
+use crate::telemetry::metrics::metrics;
+
+/// Limits for all rooms of the node together. Beyond them, reactions are not buffered.
+const EVENTS_MAX: usize = 16_384;
+const BYTES_MAX: usize = 4 * 1024 * 1024;
+
+/// The total size of the node's reaction buffers, and the rooms that have one.
+#[derive(Default)]
+pub(super) struct BufferTotals {
+    rooms: Mutex<HashSet<RoomId>>,
+    size: Mutex<BufferSize>,
+}
+
+impl BufferTotals {
+    fn has_capacity(&self) -> bool {
+        let size = self.size.lock();
+        size.events < EVENTS_MAX && size.bytes < BYTES_MAX
+    }
+    fn change(&self, before: BufferSize, after: BufferSize) {
+        let mut size = self.size.lock();
+        size.events = size.events + after.events - before.events;
+        size.bytes = size.bytes + after.bytes - before.bytes;
+        metrics().buffered_reactions.set(size.events as f64);
+        metrics().buffered_reaction_bytes.set(size.bytes as f64);
+    }
+}
+
+/// One room's reaction buffer. Dropping it subtracts its size from the totals.
+pub(super) struct TrackedBuffer {
+    buffer: ReactionBuffer,
+    totals: Arc<BufferTotals>,
+}
+
+impl TrackedBuffer {
+    fn update<T>(&mut self, update: impl FnOnce(&mut ReactionBuffer) -> T) -> T {
+        let before = self.buffer.size();
+        let result = update(&mut self.buffer);
+        self.totals.change(before, self.buffer.size());
+        result
+    }
+}
+
+impl Drop for TrackedBuffer {
+    fn drop(&mut self) {
+        self.totals.change(self.buffer.size(), BufferSize::default());
+    }
+}
+
+impl Entry {
+    /// Queues the room's next events for every subscribed I/O worker. Reactions may be buffered instead.
+    pub(super) fn broadcast(&mut self, room: RoomId, fresh: &[&Arc<Event>], totals: &Arc<BufferTotals>, outgoing: &mut Outgoing) {
+        let connections = || self.workers.iter().map(|(_, count)| count).sum::<u32>();
+        let should_buffer = fresh.last().is_some_and(|last| is_reaction(last)) && connections() >= CONNECTIONS_MIN;
+        if self.reactions.is_none() && !should_buffer {
+            return add_batches(room, &self.workers, fresh, outgoing);
+        }
+        let has_capacity = totals.has_capacity();
+        let reactions = self.reactions.get_or_insert_with(|| {
+            totals.rooms.lock().insert(room);
+            Box::new(TrackedBuffer { buffer: ReactionBuffer::default(), totals: totals.clone() })
+        });
+        let ready = reactions.update(|buffer| buffer.push(fresh, should_buffer && has_capacity));
+        let is_empty = reactions.buffer.size() == BufferSize::default();
+        if should_buffer && is_empty {
+            metrics().reaction_buffer_overflows.increment(1);
+        }
+        if is_empty {
+            self.reactions = None;
+        }
+        add_batches(room, &self.workers, &ready.iter().collect::<Vec<_>>(), outgoing);
+    }
+
+    /// Records that the room was sent an ephemeral event.
+    pub(super) fn on_ephemeral(&mut self) {
+        if let Some(reactions) = &mut self.reactions {
+            reactions.buffer.on_ephemeral();
+        }
+    }
+
+    pub(super) fn flush_reactions(&mut self, room: RoomId, outgoing: &mut Outgoing) {
+        if let Some(mut reactions) = self.reactions.take() {
+            let events = reactions.update(ReactionBuffer::flush);
+            add_batches(room, &self.workers, &events.iter().collect::<Vec<_>>(), outgoing);
+        }
+    }
+}
+
+impl Subscribers {
+    /// Sends the room's buffered reactions. Must be called before a subscription changes.
+    pub(super) fn flush_reactions(&self, room: RoomId, entry: &mut Entry) {
+        let mut outgoing = Outgoing::default();
+        entry.flush_reactions(room, &mut outgoing);
+        self.push(outgoing);
+    }
+
+    /// Sends the buffered reactions that are due.
+    pub fn tick(&self) {
+        let rooms = std::mem::take(&mut *self.buffered.rooms.lock());
+        for room in rooms {
+            let (mut shard, mut outgoing) = (self.shard(room).lock(), Outgoing::default());
+            let Some(entry) = shard.get_mut(&room) else { continue };
+            let Some(reactions) = &mut entry.reactions else { continue };
+            let events = reactions.update(ReactionBuffer::tick);
+            if events.is_empty() {
+                self.buffered.rooms.lock().insert(room);
+                continue;
+            }
+            entry.reactions = None;
+            add_batches(room, &entry.workers, &events.iter().collect::<Vec<_>>(), &mut outgoing);
+            self.push(outgoing);
+        }
+    }
+}

@@ -1,0 +1,356 @@
+//! Room subscriptions between nodes. The owner sends a room's events to the subscribed nodes, which broadcast them to their connections.
+//! `remote_state.rs` decides how each peer message is handled.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use cluster::NodeId;
+use schema::peer::PeerMessage;
+use schema::server::{Online, Typing};
+use schema::{ConnectionId, Event, RoomId, ServerEvent, limits};
+use tokio::sync::Notify;
+
+use super::join::PendingJoin;
+use super::remote_state::{EventsAction, RemoteSubscriptions, ViewAction};
+use super::{Entry, Outgoing, Subscribers};
+use crate::history::{Confirmation, Reader, View};
+use crate::routing::{FRAME_BYTES, Peers};
+use crate::telemetry::metrics::metrics;
+use crate::telemetry::trace::Tracer;
+
+/// How long a join waits for the owner. The request is resent meanwhile, because a link reset may have dropped it.
+const SUBSCRIBE_TIMEOUT: Duration = Duration::from_secs(3);
+const SUBSCRIBE_RETRY_DELAY: Duration = Duration::from_millis(250);
+/// Attempts to read a room's undelivered events, and the delay between them.
+const CATCH_UP_ATTEMPTS: usize = 10;
+const CATCH_UP_RETRY_DELAY: Duration = Duration::from_millis(100);
+
+/// A node's request to subscribe to a room: its head (`known`), the request ID (`ask`) and its cached view.
+#[derive(Debug, Default)]
+pub struct SubscribeRequest {
+    pub known: Option<u64>,
+    pub ask: u64,
+    pub view: Option<View>,
+}
+
+/// A room's subscription state between nodes, and the joins that wait on it.
+#[derive(Default)]
+pub(super) struct RemoteEntry {
+    pub subscriptions: RemoteSubscriptions,
+    /// Notified when the owner responds or the room becomes local.
+    responded: Arc<Notify>,
+}
+
+/// Sends applied events to remote subscribers, in frames of bounded size that are encoded once.
+pub(super) fn send_events((peers, tracer): (&Peers, &Tracer), room: RoomId, subscribers: &[NodeId], events: &[&Arc<Event>]) {
+    if subscribers.is_empty() || events.is_empty() {
+        return;
+    }
+    let mut bytes = 0;
+    let frames = events.chunk_by(|_, next| {
+        bytes += crate::journal::weight(next);
+        let fits = bytes <= FRAME_BYTES;
+        bytes = if fits { bytes } else { 0 };
+        fits
+    });
+    for frame in frames {
+        let followed = tracer.flags_for(frame.iter().map(|event| event.cmid));
+        let message = PeerMessage::Shown { room, events: frame.iter().map(|event| (***event).clone()).collect(), followed };
+        let message = schema::wire::to_msgpack(&message);
+        for node in subscribers {
+            // If the send fails, the link is down, and the node subscribes again on the next one.
+            peers.send_bytes(*node, message.clone());
+        }
+    }
+    metrics().remote_frames.increment(subscribers.len() as u64);
+}
+
+pub(super) fn send_ephemeral(peers: &Peers, room: RoomId, subscribers: &[NodeId], event: &ServerEvent, except: Option<ConnectionId>) {
+    let except = except.and_then(|connection| peers.remote_connection(connection));
+    for node in subscribers {
+        let except = except.filter(|(connection_node, _)| connection_node == node).map(|(_, connection)| connection);
+        peers.send(*node, &PeerMessage::Told { room, event: event.clone(), except });
+    }
+}
+
+/// The room owner's side.
+impl Subscribers {
+    /// Subscribes a node to the room from its current head. Events that the node missed are sent first, unless there are too many.
+    pub async fn add_remote_subscriber(
+        &self,
+        reader: &Reader,
+        room: RoomId,
+        subscriber: NodeId,
+        request: SubscribeRequest,
+    ) -> Result<(), store::Error> {
+        let (pending, SubscribeRequest { known, ask: request_id, view: remote_view }) = (self.start_join(room), request);
+        loop {
+            let state = pending.state();
+            if !state.has_view {
+                let view = match &remote_view {
+                    // A room's content at a given head never changes, so the subscriber's view saves a read. Only its online count may be
+                    // stale.
+                    Some(view) if reader.head(room, Confirmation::Lately).await? == view.head => Some(View { online: 0, ..view.clone() }),
+                    _ => reader.view(room).await?,
+                };
+                let Some(view) = view else {
+                    self.peers.send(subscriber, &PeerMessage::NoRoom { room });
+                    return Ok(());
+                };
+                pending.store_view(view, state.broadcasts);
+            }
+            let Some(head) = self.view(room).map(|view| view.head) else { continue };
+            let missed = match known {
+                Some(known) if known < head && head - known <= limits::RESUME_ROOM_EVENTS_MAX => {
+                    reader.events(room, known + 1, head).await?
+                }
+                _ => Vec::new(),
+            };
+            if pending.confirm_subscription(reader, (subscriber, request_id), head, missed) {
+                return Ok(());
+            }
+        }
+    }
+
+    pub fn remove_remote_subscriber(&self, room: RoomId, subscriber: NodeId) {
+        let mut shard = self.shard(room).lock();
+        if let Some(remote) = shard.get_mut(&room).and_then(|entry| entry.remote.as_mut()) {
+            remote.subscriptions.followers.retain(|node| *node != subscriber);
+            self.release_if_idle(&mut shard, room);
+        }
+    }
+
+    /// Removes all subscriptions of a node that has become unreachable.
+    pub fn remove_node(&self, node: NodeId) {
+        for shard in &self.shards {
+            let mut shard = shard.lock();
+            let mut rooms: Vec<RoomId> = Vec::new();
+            for (room, entry) in shard.iter_mut() {
+                if let Some(remote) = entry.remote.as_mut().filter(|remote| remote.subscriptions.followers.contains(&node)) {
+                    remote.subscriptions.followers.retain(|other| *other != node);
+                    rooms.push(*room);
+                }
+            }
+            rooms.into_iter().for_each(|room| self.release_if_idle(&mut shard, room));
+        }
+    }
+}
+
+impl PendingJoin<'_> {
+    /// `missed` ends at `head`. Returns false if the events since `head` have left the tail; the caller must then start over.
+    fn confirm_subscription(&self, reader: &Reader, (subscriber, request_id): (NodeId, u64), head: u64, missed: Vec<Arc<Event>>) -> bool {
+        let (peers, room) = (&self.subscribers.peers, self.room);
+        self.with(|entry| {
+            let Some(view) = entry.view.as_deref() else { return false };
+            let since: Vec<Arc<Event>> = reader
+                .local_tail(room)
+                .unwrap_or_default()
+                .into_iter()
+                .filter(|event| event.seq > head && event.seq <= view.head)
+                .collect();
+            if since.len() as u64 != view.head - head {
+                return false;
+            }
+            let events: Vec<&Arc<Event>> = missed.iter().chain(&since).collect();
+            send_events((peers, &self.subscribers.tracer), room, &[subscriber], &events);
+            peers.send(subscriber, &PeerMessage::Following { room, view: view.clone().into(), ask: request_id });
+            let subscribers = &mut entry.remote.get_or_insert_default().subscriptions.followers;
+            if !subscribers.contains(&subscriber) {
+                subscribers.push(subscriber);
+            }
+            true
+        })
+    }
+
+    /// Subscribes at `owner` and waits until it confirms or the room moves. Returns false if the room does not exist. Fails with `Unknown`
+    /// if the owner is unreachable.
+    pub(super) async fn subscribe(&self, reader: &Reader, owner: NodeId) -> Result<bool, store::Error> {
+        let (peers, room) = (&self.subscribers.peers, self.room);
+        let request = || async {
+            loop {
+                let wait = self.with(|entry| {
+                    // Checked under the lock, so that this node never subscribes to a former owner.
+                    if entry.view.is_some() || reader.owner(room) != Some(owner) {
+                        return Err(true);
+                    }
+                    let remote = entry.remote.get_or_insert_default();
+                    let Some(request_id) = remote.subscriptions.subscribe(owner, self.subscribers.next_request_id()) else {
+                        return Err(false);
+                    };
+                    let mut responded = Box::pin(remote.responded.clone().notified_owned());
+                    responded.as_mut().enable();
+                    peers.send(owner, &PeerMessage::Follow { room, known: None, ask: request_id, view: None });
+                    Ok(responded)
+                });
+                match wait {
+                    Err(exists) => return exists,
+                    Ok(responded) => _ = tokio::time::timeout(SUBSCRIBE_RETRY_DELAY, responded).await,
+                }
+            }
+        };
+        let unreachable_error = || store::Error::Unknown("the node that owns the room is unreachable".into());
+        tokio::time::timeout(SUBSCRIBE_TIMEOUT, request()).await.map_err(|_| unreachable_error())
+    }
+}
+
+/// The subscriber's side.
+impl Subscribers {
+    fn next_request_id(&self) -> u64 {
+        self.last_request_id.fetch_add(1, Ordering::Relaxed) + 1
+    }
+
+    /// Handles the owner's confirmation of `request_id`. A former owner's confirmation is ignored, because its successor may have broadcast
+    /// more.
+    pub fn handle_subscribed(&self, reader: &Reader, room: RoomId, owner: NodeId, view: View, request_id: u64) {
+        let mut shard = self.shard(room).lock();
+        // Checked under the lock: when the room becomes local, the catch-up covers only views that are already stored.
+        let is_current_owner = reader.owner(room) == Some(owner);
+        let action = shard
+            .get_mut(&room)
+            .filter(|_| is_current_owner)
+            .and_then(|entry| Some((entry.on_subscribed(owner, view.head, request_id)?, entry)));
+        let Some((action, entry)) = action.filter(|(action, _)| *action != ViewAction::Unwanted) else {
+            self.peers.send(owner, &PeerMessage::Unfollow { room });
+            return;
+        };
+        if action == ViewAction::Lose {
+            let mut outgoing = Outgoing::default();
+            entry.disconnect_all(room, &mut outgoing);
+            self.push(outgoing);
+        }
+        // The count may have changed while the owner was unreachable or being replaced.
+        let (last_online, online) = (entry.view.as_ref().map_or(0, |view| view.online), view.online);
+        if action != ViewAction::Keep {
+            entry.view = Some(Box::new(view));
+        }
+        if online > 0 && online != last_online {
+            self.push_ephemeral(entry, room, ServerEvent::Online(Online { room, count: online }), None);
+        }
+        entry.wake_joins();
+    }
+
+    pub fn handle_no_room(&self, room: RoomId, owner: NodeId) {
+        let mut shard = self.shard(room).lock();
+        let Some(entry) = shard.get_mut(&room) else { return };
+        if entry.remote.as_mut().is_some_and(|remote| remote.subscriptions.on_no_room(owner)) {
+            entry.wake_joins();
+            self.release_if_idle(&mut shard, room);
+        }
+    }
+
+    /// Broadcasts events from the room's owner, or subscribes again if they do not continue the local head.
+    pub fn handle_remote_events(&self, room: RoomId, owner: NodeId, events: Vec<Arc<Event>>) {
+        let mut shard = self.shard(room).lock();
+        let (first, request_id) = (events.first().map(|event| event.seq), self.next_request_id());
+        let action = shard.get_mut(&room).and_then(|entry| entry.on_events(owner, first, request_id)).unwrap_or(EventsAction::Unwanted);
+        drop(shard);
+        match action {
+            EventsAction::Unwanted => _ = self.peers.send(owner, &PeerMessage::Unfollow { room }),
+            EventsAction::Ask(known) => {
+                _ = self.peers.send(owner, &PeerMessage::Follow { room, known: Some(known), ask: request_id, view: None })
+            }
+            // One task receives an owner's messages, so no other broadcast of this room can intervene.
+            EventsAction::Show => self.broadcast(room, &events),
+        }
+    }
+
+    /// Subscribes the matching rooms at their current owners, from the local heads. Rooms without subscribers are dropped.
+    pub fn resubscribe(&self, reader: &Reader, has_moved: &impl Fn(RoomId) -> bool) {
+        for shard in &self.shards {
+            shard.lock().retain(|room, entry| !has_moved(*room) || self.resubscribe_room(reader, *room, entry));
+        }
+    }
+    fn resubscribe_room(&self, reader: &Reader, room: RoomId, entry: &mut Entry) -> bool {
+        if entry.is_typing {
+            // The previous owner may never send the stop event. Users who are still typing send a new notice.
+            let ended = Typing { room, users: Vec::new(), count: 0 };
+            self.push_ephemeral(entry, room, ServerEvent::Typing(ended), None);
+        }
+        let request_id = self.next_request_id();
+        let subscriptions = &mut entry.remote.get_or_insert_default().subscriptions;
+        let before = subscriptions.owner();
+        let owner = subscriptions.reset(reader.owner(room), request_id);
+        // An entry that served only remote subscribers is not needed, because they move to the new owner.
+        let is_needed = !entry.is_idle();
+        match owner {
+            Some(owner) if is_needed => _ = self.peers.send(owner, &entry.subscribe_message(room, request_id)),
+            Some(owner) if before == Some(owner) => _ = self.peers.send(owner, &PeerMessage::Unfollow { room }),
+            Some(_) => {}
+            None => entry.wake_joins(),
+        }
+        is_needed
+    }
+
+    /// Resends unconfirmed subscription requests. The owner may have been releasing the room, or may have failed to read it.
+    pub fn retry_subscriptions(&self) {
+        for shard in &self.shards {
+            for (room, entry) in shard.lock().iter() {
+                if let Some((owner, request_id)) = entry.remote.as_ref().and_then(|remote| remote.subscriptions.pending_subscription()) {
+                    self.peers.send(owner, &entry.subscribe_message(*room, request_id));
+                }
+            }
+        }
+    }
+
+    /// Returns a local room's events after its broadcast head. If they stay unreadable, disconnects the room's clients and returns nothing.
+    pub async fn missed_events(&self, reader: &Reader, room: RoomId) -> Vec<Arc<Event>> {
+        for _ in 0..CATCH_UP_ATTEMPTS {
+            match self.read_missed(reader, room).await {
+                Ok(events) => return events,
+                // The room has moved, and its new owner sends the events after the local head.
+                Err(_) if reader.owner(room).is_some() => return Vec::new(),
+                Err(error) => tracing::warn!(%room, %error, "failed to read a room's undelivered events"),
+            }
+            tokio::time::sleep(CATCH_UP_RETRY_DELAY).await;
+        }
+        let (mut shard, mut outgoing) = (self.shard(room).lock(), Outgoing::default());
+        if let Some(entry) = shard.get_mut(&room) {
+            entry.disconnect_all(room, &mut outgoing);
+        }
+        self.push(outgoing);
+        Vec::new()
+    }
+    async fn read_missed(&self, reader: &Reader, room: RoomId) -> Result<Vec<Arc<Event>>, store::Error> {
+        let Some(broadcast_head) = self.view(room).map(|view| view.head) else { return Ok(Vec::new()) };
+        let head = reader.head(room, Confirmation::Lately).await?;
+        if head > broadcast_head { reader.events(room, broadcast_head + 1, head).await } else { Ok(Vec::new()) }
+    }
+
+    /// Returns the matching rooms that have a view and subscribers. Drops idle entries, and invalidates views that are being loaded.
+    pub fn subscribed_rooms(&self, filter: impl Fn(RoomId) -> bool) -> Vec<RoomId> {
+        let mut rooms = Vec::new();
+        for shard in &self.shards {
+            let mut shard = shard.lock();
+            shard.retain(|room, entry| !filter(*room) || !entry.is_idle());
+            for (room, entry) in shard.iter_mut().filter(|(room, _)| filter(**room)) {
+                match entry.view {
+                    Some(_) => rooms.push(*room),
+                    None => entry.broadcasts += 1,
+                }
+            }
+        }
+        rooms
+    }
+}
+
+impl Entry {
+    /// Builds a subscription request from the local head.
+    fn subscribe_message(&self, room: RoomId, request_id: u64) -> PeerMessage {
+        PeerMessage::Follow { room, known: self.head(), ask: request_id, view: self.view.as_deref().cloned().map(Into::into) }
+    }
+    fn head(&self) -> Option<u64> {
+        self.view.as_deref().map(|view| view.head)
+    }
+    fn on_subscribed(&mut self, subscriber: NodeId, owner_head: u64, request_id: u64) -> Option<ViewAction> {
+        let local_head = self.head();
+        Some(self.remote.as_mut()?.subscriptions.on_subscribed(subscriber, local_head, owner_head, request_id))
+    }
+    fn on_events(&mut self, subscriber: NodeId, first: Option<u64>, request_id: u64) -> Option<EventsAction> {
+        let local_head = self.head();
+        Some(self.remote.as_mut()?.subscriptions.on_events(subscriber, local_head, first, request_id))
+    }
+    fn wake_joins(&self) {
+        self.remote.as_ref().inspect(|remote| remote.responded.notify_waiters());
+    }
+}

@@ -1,0 +1,236 @@
+//! The commands that actors send to an I/O worker, and the bounded queue that holds them.
+//!
+//! A worker is woken once, however many commands are queued. Every connection sees commands in queue order. A `Join` is pushed under the
+//! same lock that reads the room's head, so a new subscriber misses no event.
+
+use std::borrow::Cow;
+use std::fmt;
+use std::sync::{Arc, OnceLock};
+
+use bytes::Bytes;
+use parking_lot::Mutex;
+use schema::wire::Format;
+use schema::{CloseCode, ConnectionId, Event, RoomId, ServerEvent, UserId};
+
+pub use crate::history::EncodedPage;
+use crate::telemetry::trace::WriteTrace;
+
+/// A server event shared by many connections and encoded at most once per wire format.
+#[derive(Clone, Debug)]
+pub struct EncodedEvent(Arc<Encodings>);
+
+#[derive(Debug)]
+struct Encodings {
+    event: ServerEvent,
+    json: OnceLock<Bytes>,
+    msgpack: OnceLock<Bytes>,
+    split: OnceLock<Box<[EncodedEvent]>>,
+}
+
+impl EncodedEvent {
+    pub fn new(event: ServerEvent) -> Self {
+        Self(Arc::new(Encodings { event, json: OnceLock::new(), msgpack: OnceLock::new(), split: OnceLock::new() }))
+    }
+    pub fn event(&self) -> &ServerEvent {
+        &self.0.event
+    }
+    pub fn is_encoded(&self, format: Format) -> bool {
+        match format {
+            Format::Json => self.0.json.get().is_some(),
+            Format::MessagePack => self.0.msgpack.get().is_some(),
+        }
+    }
+    /// Returns the events as single frames, for clients that do not support `events`.
+    pub fn split(&self) -> &[EncodedEvent] {
+        let ServerEvent::Events(many) = &self.0.event else { return std::slice::from_ref(self) };
+        self.0.split.get_or_init(|| many.events.iter().map(|event| EncodedEvent::new(ServerEvent::Event(event.clone()))).collect())
+    }
+    /// Returns the durable events in this frame.
+    pub fn events(&self) -> &[Event] {
+        match &self.0.event {
+            ServerEvent::Event(event) => std::slice::from_ref(event),
+            ServerEvent::Events(many) => &many.events,
+            _ => &[],
+        }
+    }
+    /// The lowest protocol level that can decode this as it is.
+    pub fn level(&self) -> u16 {
+        let frame_level = if matches!(self.0.event, ServerEvent::Events(_)) { schema::limits::EVENTS_LEVEL } else { 1 };
+        self.events().iter().map(|event| event.body.protocol_level()).fold(frame_level, u16::max)
+    }
+    /// The payload for a client of this protocol level, with placeholders for newer event kinds.
+    pub fn bytes_for(&self, format: Format, level: u16) -> Cow<'_, Bytes> {
+        if level >= self.level() {
+            return Cow::Borrowed(self.bytes(format));
+        }
+        Cow::Owned(format.encode(&schema::placeholder::frame_for_level(self.0.event.clone(), level)))
+    }
+    /// Returns the WebSocket payload. The I/O worker adds the frame header.
+    pub fn bytes(&self, format: Format) -> &Bytes {
+        match format {
+            Format::Json => self.0.json.get_or_init(|| Format::Json.encode(&self.0.event)),
+            Format::MessagePack => self.0.msgpack.get_or_init(|| Format::MessagePack.encode(&self.0.event)),
+        }
+    }
+}
+
+/// A command for an I/O worker.
+#[derive(Clone, Debug)]
+pub enum WorkerCommand {
+    /// Subscribes the connection to the room's batches, until a batch removes its user.
+    Join {
+        connection: ConnectionId,
+        user: UserId,
+        room: RoomId,
+    },
+    /// Unsubscribes the connection from the room.
+    Part {
+        connection: ConnectionId,
+        room: RoomId,
+    },
+    /// The initial sync: `ready` and the missed events. Whatever the worker has buffered since the connection's first `Join` follows it.
+    Greet {
+        connection: ConnectionId,
+        user: UserId,
+        events: Vec<EncodedEvent>,
+    },
+    /// Sends an event to one connection. A response (`ok`, `error` with an id, `state_hash`, `pong`) releases the request's permit.
+    Send {
+        connection: ConnectionId,
+        event: EncodedEvent,
+    },
+    /// The response to the connection's `history` request `id`, in its wire format. Releases the request's permit.
+    Page {
+        connection: ConnectionId,
+        id: u32,
+        page: EncodedPage,
+    },
+    /// Durable events of a room, in order, for all its local connections. `removed` must not receive anything after this batch.
+    Batch {
+        room: RoomId,
+        events: Vec<EncodedEvent>,
+        removed: Option<UserId>,
+    },
+    /// Follows a batch that contains traced messages. The worker reports when it has written the batch.
+    Traced {
+        room: RoomId,
+        writing: WriteTrace,
+    },
+    /// An ephemeral event for all the room's local connections but `except`. It is dropped first when a client is slow.
+    Ephemeral {
+        room: RoomId,
+        event: EncodedEvent,
+        except: Option<ConnectionId>,
+    },
+    Close {
+        connection: ConnectionId,
+        code: CloseCode,
+    },
+    /// Events of the room were missed and cannot be replayed. Its connections are closed, so that they reconnect and resume.
+    Lose {
+        room: RoomId,
+        code: CloseCode,
+    },
+    /// Closes the connections with the largest outboxes until `bytes` are freed. Sent under memory pressure.
+    Slowest {
+        bytes: u64,
+    },
+    Drain(Drain),
+}
+
+/// The node is shutting down. Each connection is notified, asked to `reconnect`, and closed once its requests have responses.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Drain {
+    /// Time until the last connection is closed, even if it has requests in flight.
+    pub within_ms: u32,
+    pub spread_ms: u32,
+    /// If true, other nodes own the rooms: each connection stays until its turn within `spread_ms` and then reconnects at once. If false,
+    /// service has stopped: all connections close now, and each reconnects after its own delay within `spread_ms`.
+    pub in_turn: bool,
+}
+
+impl WorkerCommand {
+    /// Returns the bytes that the command counts towards the queue's limit.
+    fn weight(&self) -> usize {
+        const ENTRY: usize = 64;
+        match self {
+            Self::Greet { events, .. } | Self::Batch { events, .. } => {
+                ENTRY + events.iter().map(|event| event.events().len().max(1) * 256).sum::<usize>()
+            }
+            Self::Send { .. } | Self::Page { .. } | Self::Ephemeral { .. } => ENTRY + 256,
+            _ => ENTRY,
+        }
+    }
+}
+
+/// A shared handle to an I/O worker's command queue.
+#[derive(Clone)]
+pub struct WorkerQueue {
+    /// The index of the I/O worker.
+    pub lot: u16,
+    inbox: Arc<Inbox>,
+    wake: Arc<dyn Fn() + Send + Sync>,
+}
+
+struct Inbox {
+    queue: Mutex<Queue>,
+    bytes_max: usize,
+}
+
+#[derive(Default)]
+struct Queue {
+    items: Vec<WorkerCommand>,
+    bytes: usize,
+    overflowed: bool,
+}
+
+impl WorkerQueue {
+    /// `wake` is called when the queue becomes non-empty, so at most once per iteration of the worker's event loop.
+    pub fn new(worker: u16, bytes_max: usize, wake: impl Fn() + Send + Sync + 'static) -> Self {
+        let inbox = Inbox { queue: Mutex::default(), bytes_max };
+        Self { lot: worker, inbox: Arc::new(inbox), wake: Arc::new(wake) }
+    }
+
+    /// Queues a command. Over the limit, ephemeral events and durable batches are dropped. After a dropped batch `take` returns true, and
+    /// the worker sends `behind` to the members of all its rooms. Other commands are always queued, because their senders are bounded.
+    pub fn push(&self, command: WorkerCommand) {
+        self.push_all([command]);
+    }
+
+    /// Queues the commands atomically, so that the worker takes them together.
+    pub fn push_all(&self, commands: impl IntoIterator<Item = WorkerCommand>) {
+        let mut queue = self.inbox.queue.lock();
+        let was_empty = queue.items.is_empty();
+        for command in commands {
+            let weight = command.weight();
+            let droppable = matches!(command, WorkerCommand::Batch { .. } | WorkerCommand::Ephemeral { .. });
+            if droppable && queue.bytes + weight > self.inbox.bytes_max {
+                queue.overflowed |= matches!(command, WorkerCommand::Batch { .. });
+                continue;
+            }
+            queue.bytes += weight;
+            queue.items.push(command);
+        }
+        let is_empty = queue.items.is_empty();
+        drop(queue);
+        if was_empty && !is_empty {
+            (self.wake)();
+        }
+    }
+
+    /// Takes all commands and returns whether a batch was dropped since the last call. `into` is swapped with the queue's buffer, so
+    /// neither side allocates.
+    pub fn take(&self, into: &mut Vec<WorkerCommand>) -> bool {
+        into.clear();
+        let mut queue = self.inbox.queue.lock();
+        std::mem::swap(&mut queue.items, into);
+        queue.bytes = 0;
+        std::mem::take(&mut queue.overflowed)
+    }
+}
+
+impl fmt::Debug for WorkerQueue {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "Outlet({})", self.lot)
+    }
+}

@@ -1,0 +1,158 @@
+//! Caches history pages, their encodings, views and read permissions.
+//!
+//! Entries are keyed by room and head. A room's content at a given head never changes, so no entry needs invalidation: the next event
+//! changes the key, and old entries are evicted. Only membership stays valid longer, until a member is removed. Concurrent requests for an
+//! entry share one read.
+//!
+//! With a shared cache, only one node reads a page from the store.
+
+use std::sync::Arc;
+
+use quick_cache::Weighter;
+use quick_cache::sync::Cache;
+use schema::wire::{Format, to_msgpack};
+use schema::{Role, RoomId, UserId, rest};
+use store::ephemeral::Cache as Shared;
+
+use super::View;
+use super::page::Span;
+use crate::history::EncodedPage;
+use crate::telemetry::metrics::metrics;
+
+/// Room, head and span.
+type PageKey = (RoomId, u64, Span);
+/// Room, seq and user. The seq is the head or, for a member, the room's last removal.
+type RoleKey = (RoomId, u64, UserId);
+
+/// Each entry takes 48 bytes plus the cache's overhead.
+const ROLES_MAX: usize = 50_000;
+/// Views of rooms that have no local subscriber. Each takes less than 1 KiB.
+const VIEWS_MAX: usize = 4_096;
+/// Low enough that each shard of the cache can hold several pages of the maximum size.
+const PAGES_EXPECTED: usize = 1_024;
+
+pub struct PageCache {
+    pages: Cache<PageKey, Arc<rest::Page>, PageBytes>,
+    encoded: Cache<(PageKey, Format), EncodedPage, PageBytes>,
+    roles: Cache<RoleKey, Option<Role>>,
+    views: Cache<(RoomId, u64), Option<View>>,
+    shared: Option<Arc<Shared>>,
+}
+
+impl PageCache {
+    /// Splits the bytes equally between decoded and encoded pages.
+    pub fn new(pages_bytes_max: usize, shared: Option<Arc<Shared>>) -> Self {
+        let half = pages_bytes_max as u64 / 2;
+        Self {
+            pages: Cache::with_weighter(PAGES_EXPECTED, half, PageBytes),
+            encoded: Cache::with_weighter(PAGES_EXPECTED, half, PageBytes),
+            roles: Cache::new(ROLES_MAX),
+            views: Cache::new(VIEWS_MAX),
+            shared,
+        }
+    }
+
+    /// Returns the page as of `view`. Runs `read` only if the page is not cached, being read, or in the shared cache.
+    pub async fn page<E>(
+        &self,
+        room: RoomId,
+        view: &View,
+        span: Span,
+        read: impl Future<Output = Result<rest::Page, E>>,
+    ) -> Result<Arc<rest::Page>, E> {
+        let key = (room, view.head, span);
+        let load = async {
+            if let Some(page) = self.shared_page(&key).await {
+                metrics().shared_page_hits.increment(1);
+                return Ok(Arc::new(page));
+            }
+            metrics().pages_read.increment(1);
+            let page = read.await?;
+            if let Some(shared) = &self.shared {
+                shared.put(&shared_key(&key), &to_msgpack(&page)).await;
+            }
+            Ok(Arc::new(page))
+        };
+        self.pages.get_or_insert_async(&key, load).await
+    }
+
+    async fn shared_page(&self, key: &PageKey) -> Option<rest::Page> {
+        rest::Page::from_msgpack(&self.shared.as_ref()?.get(&shared_key(key)).await?).ok()
+    }
+
+    /// Like `page`, but returns the bytes, which are encoded once per format.
+    pub async fn encoded<E>(
+        &self,
+        room: RoomId,
+        view: &View,
+        span: Span,
+        format: Format,
+        read: impl Future<Output = Result<rest::Page, E>>,
+    ) -> Result<EncodedPage, E> {
+        let encode = async {
+            let page = self.page(room, view, span, read).await?;
+            Ok(EncodedPage { room, to: page.to, head: page.head, format, bytes: format.encode(&*page) })
+        };
+        self.encoded.get_or_insert_async(&((room, view.head, span), format), encode).await
+    }
+
+    /// Returns the encoded page if both it and the user's membership are cached. `None` does not imply a denial.
+    pub fn cached_page(&self, room: RoomId, view: &View, user: UserId, span: Span, format: Format) -> Option<EncodedPage> {
+        self.cached_role(room, view, user)??;
+        self.encoded.get(&((room, view.head, span), format))
+    }
+
+    /// Returns the user's role, or `None` for a non-member. The membership is current, but the role may be out of date.
+    pub async fn role<E>(
+        &self,
+        room: RoomId,
+        view: &View,
+        user: UserId,
+        read: impl Future<Output = Result<Option<Role>, E>>,
+    ) -> Result<Option<Role>, E> {
+        if let Some(cached) = self.cached_role(room, view, user) {
+            return Ok(cached);
+        }
+        let role = self.roles.get_or_insert_async(&(room, view.head, user), read).await?;
+        // The head was read first, so this lookup says nothing about a removal above it.
+        if let Some(removed) = view.removed.filter(|removed| role.is_some() && *removed <= view.head) {
+            self.roles.insert((room, removed, user), role);
+        }
+        Ok(role)
+    }
+    fn cached_role(&self, room: RoomId, view: &View, user: UserId) -> Option<Option<Role>> {
+        let as_member = view.removed.and_then(|removed| self.roles.get(&(room, removed, user))).filter(Option::is_some);
+        as_member.or_else(|| self.roles.get(&(room, view.head, user)))
+    }
+
+    /// Returns the room's view at `head`.
+    pub async fn view<E>(&self, room: RoomId, head: u64, read: impl Future<Output = Result<Option<View>, E>>) -> Result<Option<View>, E> {
+        self.views.get_or_insert_async(&(room, head), read).await
+    }
+
+    pub fn page_bytes(&self) -> u64 {
+        self.pages.weight() + self.encoded.weight()
+    }
+}
+
+/// Builds a page's key in the shared cache. Increment the version in the prefix when the page format changes.
+fn shared_key((room, head, span): &PageKey) -> Vec<u8> {
+    let numbers = [*head, span.from, span.to, span.focus].map(u64::to_be_bytes);
+    [b"page 1", &room.as_bytes()[..], numbers.as_flattened()].concat()
+}
+
+#[derive(Clone)]
+struct PageBytes;
+
+impl Weighter<PageKey, Arc<rest::Page>> for PageBytes {
+    fn weight(&self, _: &PageKey, page: &Arc<rest::Page>) -> u64 {
+        let events = page.events.iter().chain(&page.marks);
+        events.map(|event| crate::journal::weight(event) as u64).sum::<u64>() + size_of::<rest::Page>() as u64
+    }
+}
+
+impl Weighter<(PageKey, Format), EncodedPage> for PageBytes {
+    fn weight(&self, _: &(PageKey, Format), page: &EncodedPage) -> u64 {
+        (page.bytes.len() + size_of::<(PageKey, EncodedPage)>()) as u64
+    }
+}

@@ -1,0 +1,166 @@
+//! Client events that are not room requests: read markers, drafts, presence, typing and signals.
+
+use schema::client::{self, Signal};
+use schema::peer::{PeerMessage, ReadMarker};
+use schema::server::{Done, Refusal};
+use schema::{ClientEvent, ConnectionId, ErrorCode, RoomId, ServerEvent, UserId, limits};
+
+use super::Node;
+use crate::delivery::subscribers::Subscribers;
+use crate::error::{Refused, code_of};
+use crate::history::View;
+use crate::limits::RETRY_NODE_MS;
+use crate::limits::shed::Class;
+use crate::session::core::BEYOND_HEAD;
+use crate::session::unsaved::Unsaved;
+use crate::telemetry::metrics::metrics;
+
+impl Node {
+    /// Handles a client event other than a room request or a page request. An event with an ID gets its response through its I/O worker.
+    pub fn handle_client_event(&self, user: UserId, connection: ConnectionId, event: ClientEvent) {
+        let shed = &self.services.shed;
+        let mut is_beyond_head = false;
+        let event = match event {
+            ClientEvent::Read(e) => match self.check_marker(e.room, e.seq, e.ordinal) {
+                Some((seq, ordinal)) => ClientEvent::Read(client::Read { seq, ordinal, ..e }),
+                None => {
+                    is_beyond_head = true;
+                    ClientEvent::Read(e)
+                }
+            },
+            ClientEvent::Unread(e) => {
+                is_beyond_head =
+                    e.from.is_some_and(|from| self.services.subscribers.view(e.room).is_some_and(|view| from == 0 || from > view.head));
+                ClientEvent::Unread(e)
+            }
+            ClientEvent::Delivered(e) if self.services.subscribers.view(e.room).is_some_and(|view| e.seq > view.head) => return,
+            // A client that does not know of encryption sends its drafts. An error would make it send them again.
+            ClientEvent::Draft(e) if self.services.subscribers.view(e.room).is_some_and(|view| view.encrypted_since.is_some()) => {
+                ClientEvent::Draft(client::Draft { text: String::new(), ..e })
+            }
+            ClientEvent::Presence(e) => match shed.check(Class::Presence) {
+                Ok(()) => ClientEvent::Presence(e),
+                Err(code) => return self.refuse(connection, e.id, code),
+            },
+            ClientEvent::Watch(e) => match shed.check(Class::Presence) {
+                Ok(()) => return self.watch(user, connection, e.id, e.users),
+                Err(code) => return self.refuse(connection, e.id, code),
+            },
+            ClientEvent::Typing(_) | ClientEvent::Signal(_) if shed.check(Class::Presence).is_err() => return,
+            ClientEvent::Typing(e) => return self.typing(user, e.room, e.on),
+            ClientEvent::Signal(e) => return self.signal(user, connection, e),
+            event => event,
+        };
+        match self.services.router.session_owner(user) {
+            None => self.services.sessions.handle_client_event(user, connection, event, is_beyond_head),
+            Some(session_owner) => {
+                let marker = match &event {
+                    ClientEvent::Read(e) if !is_beyond_head => {
+                        Some((e.room, ReadMarker { seq: e.seq, ordinal: e.ordinal, delivered: e.seq }))
+                    }
+                    ClientEvent::Delivered(e) => Some((e.room, ReadMarker { delivered: e.seq, ..ReadMarker::default() })),
+                    _ => None,
+                };
+                // Without local subscribers the marker could not be validated, so it is not retained for resending.
+                if let Some((room, marker)) = marker.filter(|(room, _)| self.services.subscribers.audience(*room) > 0) {
+                    self.services.peers.record_marker(user, room, marker);
+                }
+                let (request_id, message) =
+                    (session_request_id(&event), PeerMessage::Said { user, connection, event, beyond: is_beyond_head });
+                self.services.delivery.forward_to_session_owner(session_owner, request_id.map(|id| (connection, id)), &message);
+            }
+        }
+    }
+
+    fn check_marker(&self, room: RoomId, seq: u64, ordinal: u64) -> Option<(u64, u64)> {
+        // Only a room with subscribers has a view. The session checks membership.
+        self.services.subscribers.view(room).map_or(Some((seq, ordinal)), |view| validate_marker(&view, seq, ordinal))
+    }
+
+    fn refuse(&self, connection: ConnectionId, id: u32, why: impl Into<Refused>) {
+        let refused = why.into();
+        let retry_after_ms = refused.code.is_temporary().then_some(RETRY_NODE_MS);
+        self.services.subscribers.send(connection, ServerEvent::Error(Refusal { retry_after_ms, ..refused.refusal(id) }));
+    }
+
+    fn watch(&self, user: UserId, connection: ConnectionId, id: u32, users: Vec<UserId>) {
+        let subscribers = &self.services.subscribers;
+        if users.len() > limits::WATCH_MAX {
+            return self.refuse(connection, id, ErrorCode::TooLong);
+        }
+        self.services.sessions.init_ownership();
+        // The watch is registered at once, so that a later one replaces it. Only its answer waits for the load.
+        let load = self.reader().restrictions.get().and_then(|source| source.load_concealed(&users));
+        let may_reconnect = |user| self.services.sessions.may_reconnect(user);
+        let (users, changed) = self.services.presence.watch(connection, user, users, load.is_some(), may_reconnect);
+        let respond = move |subscribers: &Subscribers, users| {
+            subscribers.send(connection, ServerEvent::Ok(Done { id, room: None, seq: None, ordinal: None, at: None }));
+            subscribers.send(connection, ServerEvent::Presence(schema::server::Presence { users }));
+        };
+        match load {
+            None => respond(subscribers, users),
+            Some(load) => {
+                let services = self.services.clone();
+                tokio::spawn(async move {
+                    // After a failure the users stay concealed until a later load succeeds.
+                    let _ = load.await;
+                    respond(&services.subscribers, services.presence.reveal(connection, user));
+                });
+            }
+        }
+        self.services.delivery.watch(changed.begun);
+        self.services.delivery.unwatch(changed.ended);
+    }
+
+    fn typing(&self, user: UserId, room: RoomId, on: bool) {
+        match self.services.reader.owner(room) {
+            None => self.services.delivery.typing(room, user, on),
+            Some(owner) => _ = self.services.peers.send(owner, &PeerMessage::Typing { room, user, on }),
+        }
+    }
+
+    fn signal(&self, user: UserId, connection: ConnectionId, signal: Signal) {
+        let Signal { room, kind, data } = signal;
+        if kind.len() + data.len() > limits::SIGNAL_BYTES_MAX {
+            return;
+        }
+        match self.services.reader.owner(room) {
+            None => self.services.delivery.signal(schema::server::Signal { room, user, kind, data }, connection),
+            Some(owner) => _ = self.services.peers.send(owner, &PeerMessage::Signal { room, user, kind, data, connection }),
+        }
+    }
+
+    /// Sets a read marker without a connection, for REST. The marker is stored before this returns, because no client would resend it.
+    /// Errors: `not_found`, `bad_request` beyond the head, `unavailable`.
+    pub async fn read(&self, user: UserId, room: RoomId, seq: u64, ordinal: u64) -> Result<(), Refused> {
+        self.check_member(room, user).await?;
+        let view = self.services.reader.view(room).await.map_err(code_of)?.ok_or(ErrorCode::NotFound)?;
+        let (seq, ordinal) = validate_marker(&view, seq, ordinal).ok_or(BEYOND_HEAD)?;
+        let mut unsaved = Unsaved::default();
+        let marker = ReadMarker { seq, ordinal, delivered: seq };
+        unsaved.add_markers(vec![(room, marker)]);
+        unsaved.write(&*self.services.reader.records, user).await.map_err(code_of)?;
+        if self.services.sessions.send_marker(user, room, marker, false) { Ok(()) } else { Err(ErrorCode::Unavailable.into()) }
+    }
+}
+
+/// The request ID of an event that the session responds to.
+fn session_request_id(event: &ClientEvent) -> Option<u32> {
+    match event {
+        ClientEvent::Read(e) => Some(e.id),
+        ClientEvent::Unread(e) => Some(e.id),
+        ClientEvent::Draft(e) => Some(e.id),
+        ClientEvent::Presence(e) => Some(e.id),
+        _ => None,
+    }
+}
+
+/// Returns the marker to store, or `None` if it lies beyond the head. At the head the room's ordinal replaces the client's, because a wrong
+/// ordinal would give the user a wrong unread count.
+fn validate_marker(view: &View, seq: u64, ordinal: u64) -> Option<(u64, u64)> {
+    if seq == view.head {
+        metrics().unread_mismatches.increment(u64::from(ordinal != view.ordinal));
+        return Some((seq, view.ordinal));
+    }
+    (seq < view.head && ordinal <= view.ordinal).then_some((seq, ordinal))
+}

@@ -1,0 +1,165 @@
+//! Handles one-way peer messages in arrival order. Slow work runs in spawned tasks.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use cluster::NodeId;
+use schema::peer::{Forwarded, Outcome, PeerMessage, ReadMarker, UserChange};
+use schema::server::UserStatus;
+use schema::{ConnectionId, RoomId, ServerEvent, UserId};
+
+use super::resync;
+use crate::delivery::subscribers::SubscribeRequest;
+use crate::limits::admission::QueueFull;
+use crate::limits::{RETRY_MS, RETRY_NODE_MS, weight};
+use crate::remote::Inbound;
+use crate::room::Request;
+use crate::room::reply::{Reply, Responder};
+use crate::telemetry::metrics::metrics;
+
+/// How long a subscribe request waits for this node to start serving the room's slot.
+const SERVING_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// `table` is the sender's table version.
+pub fn handle_message(ctx: &Arc<Inbound>, from: NodeId, table: u64, message: PeerMessage) {
+    let subscribers = &ctx.subscribers;
+    match message {
+        PeerMessage::Begin { missed } => resync::on_link_session_started(ctx, from, missed),
+        PeerMessage::End {} => ctx.peers.notifications.lock().on_shutdown(from),
+        PeerMessage::Requests { room, requests, followed } => {
+            requests.iter().for_each(|request| subscribers.tracer.record_forwarded(from.0, request.user, &request.order, &followed));
+            handle_requests(ctx, from, room, requests);
+        }
+        PeerMessage::Answered { outcomes } => handle_outcomes(ctx, from, outcomes),
+        PeerMessage::Follow { room, known, ask, view } => {
+            handle_subscribe(ctx.clone(), (from, table), room, SubscribeRequest { known, ask, view: view.map(Into::into) })
+        }
+        PeerMessage::Unfollow { room } => subscribers.remove_remote_subscriber(room, from),
+        PeerMessage::Following { room, view, ask } => subscribers.handle_subscribed(&ctx.reader, room, from, view.into(), ask),
+        PeerMessage::NoRoom { room } => subscribers.handle_no_room(room, from),
+        PeerMessage::Shown { room, events, followed } => {
+            subscribers.tracer.on_remote_events(&events, &followed);
+            subscribers.handle_remote_events(room, from, events.into_iter().map(Arc::new).collect());
+        }
+        // Typing notices from a former owner are dropped, because no stop notice would follow.
+        PeerMessage::Told { room, event: ServerEvent::Typing(_), .. } if ctx.reader.owner(room) != Some(from) => {}
+        PeerMessage::Told { room, event, except } => subscribers.broadcast_ephemeral_locally(room, event, except),
+        PeerMessage::Awake { room, state } => ctx.reader.store_handover(room, state),
+        PeerMessage::Typing { room, user, on } => ctx.delivery.typing(room, user, on),
+        PeerMessage::Signal { room, user, kind, data, connection } => {
+            let connection = ctx.peers.local_connection_id(from, connection);
+            ctx.delivery.signal(schema::server::Signal { room, user, kind, data }, connection);
+        }
+        PeerMessage::Receipt { room, user, seq, delivered } if ctx.reader.owner(room).is_none() => {
+            ctx.delivery.send_receipt(room, user, seq, delivered)
+        }
+        // Forwarded on the relay's next tick. Nodes with different tables would otherwise bounce it in a tight loop.
+        PeerMessage::Receipt { room, user, seq, delivered } => ctx.relay.receipt(room, user, seq, delivered),
+        PeerMessage::Online { room, count } => ctx.relay.set_remote_count(room, (from, table), count),
+        PeerMessage::Changed { user, room, seq, change } => {
+            ctx.peers.notifications.lock().on_notification(from);
+            if ctx.router.session_owner(user).is_some() && table <= ctx.ring.version() {
+                // The new session owner may have fetched the cached session already, or be about to.
+                ctx.sessions.invalidate_cached_updates(user, matches!(change, UserChange::Mentioned { .. }));
+                return ctx.sessions.notify(user, room, seq, change);
+            }
+            ctx.sessions.handle_notification(user, room, seq, change);
+        }
+        PeerMessage::Said { user, connection, event, beyond } => {
+            ctx.sessions.handle_client_event(user, ctx.peers.local_connection_id(from, connection), event, beyond);
+        }
+        // Dropped, because nodes with different tables would bounce it between them.
+        PeerMessage::Marked { user, .. } if ctx.router.session_owner(user).is_some() && table > ctx.ring.version() => {}
+        PeerMessage::Marked { user, room, seq, ordinal, again, delivered } => {
+            ctx.sessions.send_marker(user, room, ReadMarker { seq, ordinal, delivered: delivered.max(seq) }, again);
+        }
+        PeerMessage::Detached { user, connection } => {
+            crate::connect::disconnect::detach_at_session_owner(&ctx.connector, user, ctx.peers.local_connection_id(from, connection))
+        }
+        PeerMessage::Watch { users } => {
+            ctx.sessions.init_ownership();
+            ctx.presence.add_watching_node(subscribers, from, users, |user| ctx.sessions.may_reconnect(user));
+        }
+        PeerMessage::Unwatch { users } => ctx.presence.remove_watching_node(from, &users),
+        PeerMessage::Seen { user, status, last_seen, rooms } => {
+            let presence = UserStatus { user, status, last_seen };
+            ctx.delivery.update_online_counts(
+                ctx.presence.apply_remote_status(subscribers, presence, rooms, || ctx.router.session_owner(user) == Some(from)),
+            );
+        }
+        PeerMessage::Send { connection, event } if ctx.peers.should_deliver(connection, &event) => subscribers.send(connection, event),
+        PeerMessage::Send { .. } => {}
+        PeerMessage::Enter { user, room, connections } => handle_enter(ctx.clone(), user, room, connections),
+        PeerMessage::Exit { user, room, connections } => handle_exit(ctx, user, room, connections),
+        PeerMessage::Notice { to, kind, data } => ctx.delivery.receive_notice(to, kind, data),
+        PeerMessage::Revoked { user, login } => ctx.handle_revoked(user, login),
+    }
+}
+
+fn handle_requests(ctx: &Arc<Inbound>, from: NodeId, room: RoomId, requests: Vec<Forwarded>) {
+    let slot = ctx.reader.slot(room);
+    if !ctx.ring.is_local(slot) {
+        let outcomes = requests.into_iter().map(|request| (request.token, Outcome::Moved)).collect();
+        ctx.peers.send(from, &PeerMessage::Answered { outcomes });
+        return;
+    }
+    let mut admitted = Vec::with_capacity(requests.len());
+    for Forwarded { token, user, order, act } in requests {
+        let mut responder = Responder::new(Reply::Node { node: from, token }, room, order.cmid, ctx.subscribers.clone());
+        match ctx.rooms.admission.try_acquire(room, slot, weight(&act)) {
+            Ok(permit) => {
+                responder.hold(permit);
+                admitted.push(Request { user, order, act, answering: responder });
+            }
+            Err(full) => {
+                metrics().busy(full as usize).increment(1);
+                responder.refuse(full, Some(if full == QueueFull::Node { RETRY_NODE_MS } else { RETRY_MS }));
+            }
+        }
+    }
+    ctx.rooms.submit_local(room, admitted);
+}
+
+/// Responses to connections are sent as one batch.
+fn handle_outcomes(ctx: &Arc<Inbound>, from: NodeId, outcomes: Vec<(u64, Outcome)>) {
+    let mut responses = Vec::new();
+    for (token, outcome) in outcomes {
+        if outcome == Outcome::Moved {
+            ctx.rooms.forwards.handle_moved(token, from);
+        } else if let Some(responder) = ctx.rooms.forwards.complete(token) {
+            responses.extend(responder.relay(outcome));
+        }
+    }
+    ctx.subscribers.respond(responses);
+}
+
+fn handle_subscribe(ctx: Arc<Inbound>, (from, table): (NodeId, u64), room: RoomId, subscriber: SubscribeRequest) {
+    // While the store is slow the subscriber retries. Starting a read for each retry would keep all of them from finishing.
+    let Some(in_flight) = ctx.subscribes.try_start((room, from, subscriber.ask)) else { return };
+    tokio::spawn(async move {
+        let _in_flight = in_flight;
+        // A subscriber that asked the wrong node asks again when it gets the new table.
+        if !ctx.reader.wait_until_served(ctx.reader.slot(room), table, SERVING_TIMEOUT).await {
+            return;
+        }
+        if let Err(error) = ctx.subscribers.add_remote_subscriber(&ctx.reader, room, from, subscriber).await {
+            return tracing::warn!(%room, node = from.0, %error, "failed to subscribe a peer to a room; the peer will retry");
+        }
+        if ctx.subscribers.view(room).is_some_and(|view| view.online == 0) {
+            ctx.delivery.schedule_online_count(room);
+        }
+    });
+}
+
+/// Subscribes the user's local connections to a room that the user joined.
+fn handle_enter(ctx: Arc<Inbound>, user: UserId, session_room: schema::peer::SessionRoom, connections: Vec<ConnectionId>) {
+    tokio::spawn(async move {
+        ctx.delivery.update_online_counts(ctx.presence.add_room(&ctx.subscribers, user, session_room.room));
+        ctx.delivery.add_room_to_connections(user, &session_room, connections).await;
+    });
+}
+
+fn handle_exit(ctx: &Arc<Inbound>, user: UserId, room: RoomId, connections: Vec<ConnectionId>) {
+    ctx.delivery.update_online_counts(ctx.presence.remove_room(&ctx.subscribers, user, room));
+    connections.into_iter().for_each(|connection| ctx.subscribers.part(room, connection));
+}

@@ -1,0 +1,152 @@
+//! Handles RPC requests from other nodes.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use cluster::NodeId;
+use schema::peer::{PeerRequest, PeerResponse};
+use schema::{Event, RoomId, SlotId, UserId};
+
+use crate::history::{Confirmation, Reader};
+use crate::remote::Inbound;
+use crate::routing::FRAME_BYTES;
+use crate::session::Attachment;
+
+/// How long a request waits for this node to start serving its slot. Shorter than the caller's timeout.
+const SERVING_TIMEOUT: Duration = Duration::from_millis(1_500);
+/// How long an `Attach` request waits for the caller's newer table.
+const TABLE_TIMEOUT: Duration = Duration::from_millis(250);
+const TABLE_POLL_INTERVAL: Duration = Duration::from_millis(5);
+/// Maximum membership changes of batched users in one response.
+const CHANGES_MAX: usize = 4_096;
+
+/// `table` is the caller's table version.
+pub async fn handle_request(ctx: &Arc<Inbound>, from: NodeId, table: u64, peer_request: PeerRequest) -> PeerResponse {
+    if let PeerRequest::Attach { user, .. } = peer_request {
+        // An attachment made under an older grant would be discarded with the new table, and the caller would not retry.
+        let table_arrived = async {
+            while ctx.router.session_owner(user).is_none() && ctx.ring.version() < table {
+                tokio::time::sleep(TABLE_POLL_INTERVAL).await;
+            }
+        };
+        if tokio::time::timeout(TABLE_TIMEOUT, table_arrived).await.is_err() {
+            return PeerResponse::Elsewhere;
+        }
+    }
+    match peer_request {
+        PeerRequest::Tail { room, after, sure } => {
+            let mut response =
+                serve_tail(&ctx.reader, (room, after), table, if sure { Confirmation::Now } else { Confirmation::Lately }).await;
+            if let PeerResponse::Tail { head, .. } = &mut response {
+                *head = Some(room)
+                    .filter(|room| ctx.reader.is_room_caught_up(*room))
+                    .and_then(|room| ctx.subscribers.view(room))
+                    .map(|view| view.head);
+            }
+            response
+        }
+        PeerRequest::View { room } => serve_view(ctx, room, table).await,
+        PeerRequest::Receipts { room } => {
+            let mut receipts = ctx.relay.recent_receipts(room);
+            receipts.truncate(RECEIPTS_MAX);
+            PeerResponse::Receipts { receipts }
+        }
+        PeerRequest::HandOver { slot } => serve_handover(&ctx.reader, slot),
+        PeerRequest::Sessions { slot, grant } => crate::session::ownership::serve_handover(&ctx.sessions, slot, grant).await,
+        PeerRequest::Memberships { user, others } => serve_memberships(ctx, from, user, others),
+        // With an older table, this node would not know where the caller's slots have moved.
+        PeerRequest::RecentMemberships { .. } if ctx.ring.version() < table => PeerResponse::Elsewhere,
+        PeerRequest::RecentMemberships { user } => match ctx.reader.memberships_as_session_owner(user).await {
+            Some(changes) => PeerResponse::Memberships { changes, served: None, others: Vec::new(), named: None },
+            None => PeerResponse::Unavailable,
+        },
+        PeerRequest::Attach { user, .. } | PeerRequest::Rooms { user } if ctx.router.session_owner(user).is_some() => {
+            PeerResponse::Elsewhere
+        }
+        PeerRequest::Attach { user, connection, login, again } => {
+            let attachment = Attachment { connection: ctx.peers.local_connection_id(from, connection), login };
+            match crate::connect::initial_sync::attach_at_session_owner(&ctx.connector, user, attachment, again).await {
+                Ok(rooms) => PeerResponse::Rooms { rooms },
+                Err(_) => PeerResponse::Unavailable,
+            }
+        }
+        PeerRequest::Rooms { user } => {
+            ctx.sessions.session_rooms(user).await.map_or(PeerResponse::Unavailable, |rooms| PeerResponse::Rooms { rooms })
+        }
+        PeerRequest::Trace { message } => PeerResponse::Trace { trace: ctx.subscribers.tracer.find(message) },
+        PeerRequest::Traces { max } => PeerResponse::Traces { traces: ctx.subscribers.tracer.newest(max.into()) },
+        PeerRequest::Follow { whose: target, for_s } => {
+            ctx.subscribers.tracer.start_tracing(target, for_s);
+            PeerResponse::Follows
+        }
+        PeerRequest::Rpc { request } => ctx.delivery.serve_rpc(request, table).await,
+        PeerRequest::Figures { names } => ctx.metrics_response(&names),
+        PeerRequest::Presence { user, rooms, users } => PeerResponse::Presence { users: ctx.presence.statuses_for(user, rooms, &users) },
+    }
+}
+
+/// Returns a page of the room's tail after seq `after`. `table` is the caller's table version.
+pub async fn serve_tail(reader: &Reader, (room, after): (RoomId, u64), table: u64, confirmation: Confirmation) -> PeerResponse {
+    let slot = reader.slot(room);
+    if !reader.wait_until_served(slot, table, SERVING_TIMEOUT).await
+        || !matches!(reader.confirm_ownership(slot, confirmation).await, Ok(true))
+    {
+        return PeerResponse::Elsewhere;
+    }
+    reader.local_tail(room).map_or(PeerResponse::Elsewhere, |tail| tail_page(&tail, after))
+}
+
+fn serve_memberships(ctx: &Inbound, from: NodeId, user: UserId, others: Vec<UserId>) -> PeerResponse {
+    // The table is read first, so that the served slots and the user list are at least as new as it is.
+    let (table, local_node) = (ctx.ring.table(), ctx.ring.node());
+    let (mut others, served, named) = ctx.reader.memberships().for_users_with_listing(others.into_iter().chain([user]));
+    let changes = others.pop().unwrap_or_default();
+    let mut total = 0;
+    let fitting = others.iter().take_while(|changes| {
+        total += changes.len();
+        total <= CHANGES_MAX
+    });
+    let fitting = fitting.count();
+    others.truncate(fitting);
+    let serves_all = (0..).map(SlotId).zip(&table.slots).all(|(slot, placement)| placement.owner != local_node || served.contains(slot));
+    let is_owned_by_caller = |user: &UserId| table.slots[usize::from(ctx.router.session_slot(*user).0)].owner == from;
+    let named = named.filter(|_| serves_all).map(|named| (table.version, named.into_iter().filter(is_owned_by_caller).collect()));
+    PeerResponse::Memberships { changes, others, served: Some(served.0), named }
+}
+
+/// Maximum receipts in one response. The rest become readable when they are saved, seconds later.
+const RECEIPTS_MAX: usize = 4_096;
+
+/// Serves a node that reads a room without subscribing to it. If the room has no subscribers at all, the caller reads the store.
+async fn serve_view(ctx: &Inbound, room: RoomId, table: u64) -> PeerResponse {
+    let slot = ctx.reader.slot(room);
+    if ctx.reader.wait_until_served(slot, table, SERVING_TIMEOUT).await
+        && matches!(ctx.reader.ensure_ownership_confirmed(slot).await, Ok(true))
+        && let Some(view) = ctx.subscribers.view(room)
+    {
+        return PeerResponse::View { view: view.into() };
+    }
+    PeerResponse::Elsewhere
+}
+
+/// Returns what a slot's previous owner reports to the new one.
+pub fn serve_handover(reader: &Reader, slot: SlotId) -> PeerResponse {
+    if slot.0 >= reader.slots() {
+        return PeerResponse::Elsewhere;
+    }
+    reader.slot_tail(slot).handover_state()
+}
+
+fn tail_page(tail: &[Arc<Event>], after: u64) -> PeerResponse {
+    let (mut bytes, mut more) = (0, false);
+    let mut events: Vec<Event> = Vec::new();
+    for event in tail.iter().filter(|event| event.seq > after) {
+        bytes += crate::journal::weight(event);
+        if bytes > FRAME_BYTES && !events.is_empty() {
+            more = true;
+            break;
+        }
+        events.push((**event).clone());
+    }
+    PeerResponse::Tail { events, more, head: None }
+}

@@ -1,0 +1,68 @@
+//! Loads a room on activation: from the previous owner's snapshot if there is one, otherwise from the tail and then from history. A gap
+//! fails the load so that it is retried; a room with a gap is never served.
+
+use schema::record::{MemberRow, RoomEncryption, RoomHead, RoomRow, RoomTombstone, SettingsRow};
+use schema::{RoomId, UserId};
+use store::records::decode;
+use store::{Range, RecordsExt, Row};
+
+use super::state::State;
+use crate::history::Reader;
+use crate::telemetry::metrics::metrics;
+
+/// The number of newest events that an activated room holds in memory, in addition to its whole tail.
+const RECENT_EVENTS: u64 = 64;
+const MEMBERS_PAGE: usize = 1_000;
+
+/// The room's state up to its applied head. A room that does not exist yet has head 0. `None`: this node does not serve it.
+pub async fn load_room(reader: &Reader, room: RoomId) -> Result<Option<State>, store::Error> {
+    let mut state = State::default();
+    let Some(tail) = reader.local_tail(room) else { return Ok(None) };
+    if let Some(state) = reader.take_handover(room).and_then(|(snapshot, head)| State::from_snapshot(snapshot, &tail, head)) {
+        metrics().rooms_handed_over.increment(1);
+        return Ok(Some(state));
+    }
+    metrics().rooms_activated.increment(1);
+    // These rows can be read in any order, because the events replayed below repeat every change since the tail was read.
+    let rows = [SettingsRow::key_of(room), RoomHead::key_of(reader.slot(room), room)].map(Range::one);
+    // The room's row is followed by a channel's tombstone or a private room's encryption marker.
+    let rows = [Range::all(RoomRow::key_of(room), 2)].into_iter().chain(rows).chain([members_range(room)]).collect();
+    let found = reader.records.scan_all(rows).await?;
+    let [row, settings, head, page] = &found[..] else {
+        return Err(store::Error::Unknown("store returned an unexpected number of results".into()));
+    };
+    state.room_deleted = row.iter().any(|row| row.key == RoomTombstone::key_of(room));
+    let marker = row.iter().find(|row| row.key == RoomEncryption::key_of(room));
+    state.encrypted_since = marker.map(decode::<RoomEncryption>).transpose()?.map(|marker| marker.since);
+    state.kind = row.iter().find(|row| row.key.sort.is_empty()).map(decode::<RoomRow>).transpose()?.map(|row| row.kind);
+    state.settings = settings.first().map(decode::<SettingsRow>).transpose()?.map(|row| row.settings).unwrap_or_default();
+    load_members(reader, room, page, &mut state).await?;
+    let stored = head.first().map(decode::<RoomHead>).transpose()?.map_or(0, |row| row.head);
+    let head = tail.last().map_or(stored, |event| event.seq.max(stored));
+    if head == 0 {
+        return Ok(Some(state));
+    }
+    let from = tail.first().map_or(head, |event| event.seq).min(head.saturating_sub(RECENT_EVENTS - 1)).max(1);
+    state.recipients_changed = from - 1;
+    for event in reader.events(room, from, head).await? {
+        state.push_event(event, head);
+    }
+    Ok(Some(state))
+}
+
+fn members_range(room: RoomId) -> Range {
+    Range::all(MemberRow::key_of(room, UserId::default()), MEMBERS_PAGE)
+}
+
+/// `page` is the first page of member rows.
+async fn load_members(reader: &Reader, room: RoomId, page: &[Row], state: &mut State) -> Result<(), store::Error> {
+    let mut page = page.iter().map(decode).collect::<Result<Vec<MemberRow>, _>>()?;
+    loop {
+        for row in &page {
+            state.members.set(row.user, Some(row.role), row.seq);
+        }
+        let Some(last) = page.last().filter(|_| page.len() == MEMBERS_PAGE) else { return Ok(()) };
+        let from = [last.user.as_bytes().as_slice(), &[0]].concat();
+        page = reader.records.list::<MemberRow>(members_range(room).from(from)).await?.into_iter().map(|(row, _)| row).collect();
+    }
+}

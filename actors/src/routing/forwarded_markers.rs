@@ -1,0 +1,97 @@
+//! Pure. The read markers and delivery receipts that this node recently forwarded to remote session owners. An owner saves them a few
+//! seconds later, so they are resent to its successor in case it fails first.
+
+use std::collections::HashMap;
+use std::time::{Duration, Instant};
+
+use schema::peer::ReadMarker;
+use schema::{RoomId, UserId};
+
+use crate::routing::directory::shrink_if_sparse;
+
+/// Longer than a session owner takes to save a marker.
+const TTL: Duration = Duration::from_secs(15);
+/// Markers beyond these limits are lost if their session owner crashes. The per-user limit stops one user from taking all the space.
+const MARKERS_MAX: usize = 65_536;
+const MARKERS_PER_USER_MAX: usize = 1_000;
+
+#[derive(Debug, Default)]
+pub struct ForwardedMarkers {
+    users: HashMap<UserId, Vec<ForwardedMarker>>,
+    count: usize,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ForwardedMarker {
+    pub room: RoomId,
+    pub marker: ReadMarker,
+    at: Instant,
+}
+
+impl ForwardedMarkers {
+    /// Returns false if a limit is reached.
+    pub fn record(&mut self, user: UserId, room: RoomId, marker: ReadMarker, at: Instant) -> bool {
+        let markers = self.users.entry(user).or_default();
+        if let Some(entry) = markers.iter_mut().find(|entry| entry.room == room) {
+            let read = if entry.marker.seq > marker.seq { entry.marker } else { marker };
+            *entry = ForwardedMarker { room, marker: ReadMarker { delivered: entry.marker.delivered.max(marker.delivered), ..read }, at };
+            return true;
+        }
+        // Delivery receipts may use only half of the space, leaving the rest for read markers.
+        let divisor = if marker.seq == 0 { 2 } else { 1 };
+        let fits = self.count < MARKERS_MAX / divisor && markers.len() < MARKERS_PER_USER_MAX / divisor;
+        if fits {
+            markers.push(ForwardedMarker { room, marker, at });
+            self.count += 1;
+        }
+        fits
+    }
+    pub fn matching(&self, filter: impl Fn(UserId) -> bool) -> HashMap<UserId, Vec<ForwardedMarker>> {
+        self.users.iter().filter(|(user, _)| filter(**user)).map(|(user, markers)| (*user, markers.clone())).collect()
+    }
+    pub fn expire(&mut self, now: Instant) {
+        self.users.retain(|_, markers| {
+            markers.retain(|entry| now.duration_since(entry.at) < TTL);
+            !markers.is_empty()
+        });
+        self.count = self.users.values().map(Vec::len).sum();
+        shrink_if_sparse(&mut self.users);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const USER: UserId = UserId::from_bytes([1; 16]);
+
+    fn room(n: u16) -> RoomId {
+        let [high, low] = n.to_be_bytes();
+        RoomId::from_bytes([high, low, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2, 2])
+    }
+    fn read(seq: u64) -> ReadMarker {
+        ReadMarker { seq, ordinal: seq, delivered: seq }
+    }
+
+    #[test]
+    fn marker_never_falls_and_is_retained_until_it_expires() {
+        let (mut markers, now) = (ForwardedMarkers::default(), Instant::now());
+        let later = now + Duration::from_secs(9);
+        assert!(markers.record(USER, room(2), read(7), now) && markers.record(USER, room(2), read(6), later));
+        assert!(markers.record(USER, room(2), ReadMarker { seq: 0, ordinal: 0, delivered: 8 }, later));
+        markers.expire(now + Duration::from_secs(23));
+        let entry = ForwardedMarker { room: room(2), marker: ReadMarker { delivered: 8, ..read(7) }, at: later };
+        assert_eq!(markers.matching(|user| user == USER), HashMap::from([(USER, vec![entry])]));
+        assert!(markers.matching(|user| user != USER).is_empty());
+        markers.expire(later + TTL);
+        assert_eq!((markers.matching(|_| true).len(), markers.count), (0, 0));
+    }
+
+    #[test]
+    fn one_user_cannot_take_all_the_space() {
+        let (mut markers, now) = (ForwardedMarkers::default(), Instant::now());
+        let accepted = (0..2_000).filter(|n| markers.record(USER, room(*n), read(1), now)).count();
+        assert_eq!((accepted, markers.count), (MARKERS_PER_USER_MAX, MARKERS_PER_USER_MAX));
+        assert!(markers.record(UserId::from_bytes([3; 16]), room(1), read(1), now));
+    }
+}

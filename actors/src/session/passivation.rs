@@ -1,0 +1,79 @@
+//! Stores and retrieves the snapshots of passive sessions. Every snapshot goes to the session cache for a while. The presence registry also
+//! holds that of a connected user without drafts or unread flags, for as long as the user is connected.
+
+use std::collections::HashSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use schema::peer::SessionSnapshot;
+use schema::{SlotId, UserId};
+use tokio::time::Instant;
+
+use super::{CacheGeneration, SessionMessage};
+use crate::session::Sessions;
+
+/// The delay after a failed activation. Retries are spread out because the store has only just recovered.
+const ACTIVATION_RETRY_DELAY: Duration = Duration::from_secs(5);
+const ACTIVATION_RETRY_JITTER_STEP: Duration = Duration::from_millis(20);
+
+impl Sessions {
+    /// Must be called before the session passivates, so that any later message activates it from this snapshot.
+    pub(crate) fn cache_snapshot(&self, user: UserId, grant: u64, generation: Option<CacheGeneration>, snapshot: &SessionSnapshot) {
+        self.asleep.put(user, grant, generation, snapshot, Instant::now());
+        self.cache_while_connected(user, grant, generation, snapshot);
+    }
+    /// Caches a passive session's snapshot in the presence registry. A `generation` of `None` means that the snapshot lacks a notification.
+    pub(crate) fn cache_while_connected(&self, user: UserId, grant: u64, generation: Option<CacheGeneration>, snapshot: &SessionSnapshot) {
+        let is_cached = generation.is_some_and(|generation| self.presence.cache_snapshot(user, generation, snapshot));
+        // Checked after caching, because a concurrent move or notification either is seen here or sees the cached snapshot.
+        if !is_cached || self.router.session_grant(user) != grant || self.asleep.generation_for(user).is_none() {
+            self.presence.take_snapshot(user);
+        }
+    }
+    /// Restores the snapshot of a session that failed to load. With `should_retry`, a connected user's session is reloaded later to recover
+    /// the notifications that it dropped.
+    pub(crate) fn handle_load_failure(self: &Arc<Self>, user: UserId, grant: u64, snapshot: Option<SessionSnapshot>, should_retry: bool) {
+        if let Some(snapshot) = snapshot {
+            self.asleep.put(user, grant, None, &snapshot, Instant::now());
+        }
+        self.invalidate_cached_updates(user, true);
+        if !should_retry || !self.presence.is_attached(user) || !self.asleep.start_retry(user) {
+            return;
+        }
+        let ctx = Arc::downgrade(self);
+        tokio::spawn(async move {
+            tokio::time::sleep(ACTIVATION_RETRY_DELAY + ACTIVATION_RETRY_JITTER_STEP * u32::from(user.as_bytes()[15])).await;
+            let Some(ctx) = ctx.upgrade() else { return };
+            ctx.asleep.finish_retry(user);
+            if ctx.presence.is_attached(user) {
+                ctx.send_to_session(user, SessionMessage::Reload);
+            }
+        });
+    }
+
+    /// Records a notification that the user's session may not handle.
+    pub(crate) fn invalidate_cached_updates(&self, user: UserId, is_mention: bool) {
+        self.asleep.record_notification(user, is_mention, Instant::now());
+        self.presence.take_snapshot(user);
+    }
+
+    /// Removes and returns the snapshot, for an activating session.
+    pub(crate) fn take_snapshot(&self, user: UserId, grant: u64) -> Option<SessionSnapshot> {
+        let recent = self.asleep.take(user, grant);
+        let connected =
+            self.presence.take_snapshot(user).map(|(generation, snapshot)| self.asleep.drop_stale_updates(snapshot, generation));
+        connected.or(recent)
+    }
+    /// Returns the snapshot, for a connect that leaves the session passive.
+    pub(crate) fn cached_snapshot(&self, user: UserId) -> Option<SessionSnapshot> {
+        let connected = self.presence.snapshot(user).map(|(generation, snapshot)| self.asleep.drop_stale_updates(snapshot, generation));
+        connected.or_else(|| self.asleep.get(user, self.router.session_grant(user)))
+    }
+
+    /// Moves the snapshots of these slots' connected users into the session cache, where the new owner requests them by grant.
+    pub(crate) fn stage_for_handover(&self, slots: &HashSet<SlotId>, grant: impl Fn(SlotId) -> u64) {
+        for (user, generation, snapshot) in self.presence.take_snapshots(|user| slots.contains(&self.router.session_slot(user))) {
+            self.asleep.put(user, grant(self.router.session_slot(user)), Some(generation), &snapshot, Instant::now());
+        }
+    }
+}

@@ -1,0 +1,177 @@
+//! Starts and ends a slot's activations: runs the takeover steps, and cleans up after a stop.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use cluster::NodeId;
+use ractor::ActorRef;
+use schema::block::Block;
+use schema::{ErrorCode, Event};
+use store::{Error, StoredBlock};
+use tokio::time::Instant;
+
+use super::append::group_by_room;
+use super::{BACKOFF_MS, SlotMessage, State, sleep_ms};
+use crate::journal::core::{Core, Effect, Input, READ_BLOCKS, Stop, TailLimits};
+use crate::room::RoomMessage;
+use crate::session::SessionMessage;
+use crate::telemetry::metrics::metrics;
+
+impl State {
+    pub(super) async fn restart(&mut self, myself: &ActorRef<SlotMessage>) {
+        let limits = TailLimits { tail_events_max: self.ctx.config.tail_events_max, tail_bytes_max: self.ctx.config.tail_bytes_max };
+        // A new activation number makes the previous activation's pending results stale.
+        self.activation = self.ctx.activate(self.slot);
+        self.core = Core::new(self.slot, limits);
+        let placement = self.ctx.ring.placement(self.slot);
+        let previous_grant = std::mem::replace(&mut self.grant, (placement.owner == self.ctx.ring.node()).then_some(placement.grant));
+        let Some(grant) = self.grant else { return self.release() };
+        if previous_grant.is_some_and(|previous| previous != grant) {
+            // Another node may have owned the sessions in between.
+            self.stop_sessions();
+        }
+        self.step(myself, Input::Start { epoch: grant << 16 | u64::from(self.activation) }).await;
+    }
+
+    /// Also called when the slot's placement is unchanged.
+    pub(super) async fn on_table_change(&mut self, myself: &ActorRef<SlotMessage>, previous_owner: NodeId) {
+        let placement = self.ctx.ring.placement(self.slot);
+        let grant = (placement.owner == self.ctx.ring.node()).then_some(placement.grant);
+        if grant == self.grant {
+            return;
+        }
+        self.ctx.reader.slot_tail(self.slot).close();
+        if grant.is_some() {
+            self.drop_rooms();
+        }
+        self.previous_owner = Some(previous_owner).filter(|previous| grant.is_some() && *previous != self.ctx.ring.node());
+        self.restart(myself).await;
+    }
+
+    /// Gives the slot up. Unapplied requests go to its new owner.
+    fn release(&mut self) {
+        self.reroute_rooms();
+        self.stop_sessions();
+        self.serving_waiters.clear();
+    }
+
+    /// Tells the sessions to save their state and stop. Their next activation loads that state.
+    fn stop_sessions(&mut self) {
+        let (ctx, stopping) = (self.ctx.clone(), std::mem::take(&mut self.sessions_stopping));
+        self.sessions_stopped = stopping.subscribe();
+        for (_, user) in std::mem::take(&mut self.sessions_by_actor) {
+            ctx.sessions.directory.send_if_active(user, SessionMessage::Leave(stopping.clone()));
+        }
+        let dropped = ctx.sessions.directory.remove_where(|user| ctx.router.session_slot(*user) == self.slot);
+        dropped.into_iter().for_each(|user| ctx.sessions.invalidate_cached_updates(user, true));
+    }
+
+    /// Stops the rooms, and routes their queued and unapplied requests to the next owner.
+    fn reroute_rooms(&mut self) {
+        let ctx = self.ctx.clone();
+        for (room, cell) in std::mem::take(&mut self.rooms) {
+            let _ = cell.send_message(RoomMessage::Moved);
+            ctx.rooms.reroute_queued(room);
+            // Queued after all earlier messages.
+            let _ = cell.send_message(RoomMessage::End);
+        }
+        self.rooms_by_actor.clear();
+        std::mem::take(&mut self.pending_rooms).into_iter().for_each(|room| ctx.rooms.reroute_queued(room));
+    }
+
+    fn drop_rooms(&mut self) {
+        if self.ctx.peers.is_clustered() && self.refusal == ErrorCode::Unavailable {
+            return self.reroute_rooms();
+        }
+        for (room, cell) in std::mem::take(&mut self.rooms) {
+            let _ = cell.send_message(RoomMessage::Dropped(self.refusal));
+            self.refuse(room);
+        }
+        self.rooms_by_actor.clear();
+        std::mem::take(&mut self.pending_rooms).into_iter().for_each(|room| self.refuse(room));
+    }
+
+    pub(super) fn run_takeover_step(&mut self, myself: &ActorRef<SlotMessage>, step: Effect, delay_ms: u64) {
+        let (ctx, slot, activation, myself) = (self.ctx.clone(), self.slot, self.activation, myself.clone());
+        // The previous owner is asked only once, because a retry means that its state was not sufficient.
+        let previous_owner = if step == Effect::ReadWatermark { self.previous_owner.take() } else { None };
+        tokio::spawn(async move {
+            sleep_ms(delay_ms).await;
+            let input = match step {
+                Effect::ReadWatermark => Input::WatermarkRead(ctx.reader.watermark(slot, previous_owner).await),
+                Effect::Fence { epoch } => {
+                    ctx.reader.slot_tail(slot).record_fence(epoch >> 16, Instant::now());
+                    Input::Fenced(ctx.journal.fence(slot, epoch).await)
+                }
+                Effect::ReadTail { from } => Input::TailRead(ctx.journal.read(slot, from, READ_BLOCKS).await.and_then(decode)),
+                _ => return,
+            };
+            if let Some(error) = step_error(&input) {
+                tracing::warn!(slot = slot.0, %error, "slot takeover failed; retrying");
+            }
+            let _ = myself.cast(SlotMessage::Step { activation, input: Box::new(input) });
+        });
+    }
+
+    pub(super) async fn on_serving(&mut self, watermark: u64, tail: Vec<(u64, Vec<Arc<Event>>)>) {
+        self.retries = 0;
+        self.refusal = ErrorCode::Unavailable;
+        // If the slot had been released, this activation's results would have been ignored.
+        let grant = self.grant.expect("a served slot has a grant");
+        self.ctx.reader.slot_tail(self.slot).open(grant, watermark, tail.clone());
+        self.ctx.reader.commits().notify(|listener| listener.opened(self.slot));
+        if !self.catch_up_subscribers(grant).await {
+            return;
+        }
+        for (_, events) in tail {
+            // Events that committed after the previous activation stopped were never broadcast.
+            group_by_room(events).into_iter().for_each(|(room, events)| self.ctx.rooms.publish(room, &events));
+        }
+        self.serving_waiters.drain(..).for_each(|waiter| drop(waiter.send(Ok(()))));
+    }
+
+    pub(super) fn on_stopped(&mut self, myself: &ActorRef<SlotMessage>, stop: Stop) {
+        metrics().slot_stops.increment(1);
+        self.refusal = if stop == Stop::ReadOnly { ErrorCode::ReadOnly } else { ErrorCode::Unavailable };
+        self.drop_rooms();
+        let delay_ms = match stop {
+            Stop::Moved => 0,
+            Stop::ReadOnly => BACKOFF_MS[BACKOFF_MS.len() - 1],
+            Stop::Superseded { epoch } => {
+                // The new owner has events that this tail lacks.
+                self.ctx.reader.slot_tail(self.slot).close();
+                tracing::warn!(slot = self.slot.0, epoch, "slot was fenced by a higher epoch");
+                // Either a newer table is about to arrive, or the cluster must be asked for a grant above this epoch.
+                self.ctx.ring.outgrown.report(self.slot, epoch);
+                BACKOFF_MS[BACKOFF_MS.len() - 1]
+            }
+            Stop::Broken(error) => {
+                tracing::error!(slot = self.slot.0, %error, "slot stopped with an error; restarting in 1 s");
+                self.serving_waiters.drain(..).for_each(|waiter| drop(waiter.send(Err(error.to_string()))));
+                BACKOFF_MS[BACKOFF_MS.len() - 1]
+            }
+        };
+        // The timer is detached, and ends with the actor.
+        let activation = self.activation;
+        drop(myself.send_after(Duration::from_millis(delay_ms), move || SlotMessage::Restart { activation }));
+    }
+}
+
+fn decode(blocks: Vec<StoredBlock>) -> Result<Vec<(u64, Block)>, Error> {
+    blocks
+        .into_iter()
+        .map(|stored| match Block::decode(&stored.block) {
+            Ok(block) => Ok((stored.number, block)),
+            Err(error) => Err(Error::Corrupt(format!("failed to decode journal block {}: {error}", stored.number))),
+        })
+        .collect()
+}
+
+fn step_error(input: &Input) -> Option<&Error> {
+    match input {
+        Input::WatermarkRead(result) => result.as_ref().err(),
+        Input::Fenced(result) => result.as_ref().err(),
+        Input::TailRead(result) => result.as_ref().err(),
+        _ => None,
+    }
+}

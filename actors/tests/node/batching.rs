@@ -1,0 +1,71 @@
+//! Requests that arrive together stay batched, both to the journal and back to the I/O worker.
+
+use std::sync::Arc;
+
+use actors::worker_queue::WorkerCommand;
+use actors::{Command, Reply};
+use parking_lot::Mutex;
+use schema::{RoomId, ServerEvent, SlotId};
+use store::Journal;
+use store::op::Op;
+use store::sim::Fault;
+
+use crate::support::{TestNode, connection_id, header, post, user};
+
+/// Counts the blocks of all slots.
+async fn blocks(fixture: &TestNode) -> usize {
+    let mut count = 0;
+    for slot in (0..4).map(SlotId) {
+        count += fixture.store.read(slot, 1, 1_000).await.unwrap().len();
+    }
+    count
+}
+
+fn command(room: RoomId, id: u32) -> Command {
+    Command { user: user(1), order: header(room, 1), act: post("hi"), reply: Reply::Connection { connection: connection_id(0), id } }
+}
+
+#[tokio::test]
+async fn batched_requests_become_one_block_and_one_batch_after_their_responses() {
+    let fixture = TestNode::new().await;
+    let room = fixture.create_group(user(1), &[user(2)]).await;
+    fixture.connect(user(1), 0, Vec::new()).await.unwrap();
+    fixture.wait_for_initial_sync(0).await;
+    let before = blocks(&fixture).await;
+    fixture.node.commands((1..=4).map(|id| command(room, id)));
+    let commands = fixture.next_batch(|queued| matches!(queued, WorkerCommand::Send { .. } | WorkerCommand::Batch { .. })).await;
+    let kinds: Vec<String> = commands.iter().map(kind).collect();
+    assert_eq!(kinds, ["ok", "ok", "ok", "ok", "batch of 4"]);
+    assert_eq!(blocks(&fixture).await, before + 1);
+}
+
+fn kind(queued: &WorkerCommand) -> String {
+    match queued {
+        WorkerCommand::Send { event, .. } if matches!(event.event(), ServerEvent::Ok(_)) => "ok".to_owned(),
+        WorkerCommand::Batch { events, .. } => format!("batch of {}", events.len()),
+        other => format!("{other:?}"),
+    }
+}
+
+#[tokio::test]
+async fn rows_of_all_slots_are_projected_in_one_call() {
+    let fixture = TestNode::new().await;
+    let mut rooms = Vec::new();
+    for _ in 0..16 {
+        rooms.push(fixture.create_group(user(1), &[user(2)]).await);
+    }
+    fixture.node.flush().await.unwrap();
+    let calls = Arc::new(Mutex::new(Vec::new()));
+    let (recorded, before) = (calls.clone(), blocks(&fixture).await);
+    fixture.store.set_faults(move |op| {
+        recorded.lock().push(matches!(op, Op::PutMany(_)));
+        Fault::None
+    });
+    for room in rooms {
+        fixture.post(user(1), room, 1, "hi").await.unwrap();
+    }
+    fixture.node.flush().await.unwrap();
+    assert_eq!(blocks(&fixture).await, before + 16);
+    let many = calls.lock().iter().filter(|is_many| **is_many).count();
+    assert!(many <= 2, "{many} calls for the rows of 16 rooms in 4 slots");
+}

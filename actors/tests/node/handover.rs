@@ -1,0 +1,82 @@
+//! The state that a slot's previous owner hands over to the next one.
+
+use std::pin::Pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use actors::history::Reader;
+use actors::peer::{PeerTransport, Peers, serve_handover};
+use bytes::Bytes;
+use cluster::{NodeId, Ring, Table};
+use schema::peer::PeerResponse;
+use schema::record::Watermark;
+use schema::wire::to_msgpack;
+use schema::{RoomId, SlotId};
+use store::{RecordsExt, SimStore};
+
+const LOCAL: NodeId = NodeId(1);
+const PREVIOUS: NodeId = NodeId(2);
+const SLOT: SlotId = SlotId(0);
+const ROOM: RoomId = RoomId::from_bytes([1; 16]);
+
+/// Reports one room's head as of block 7, and optionally a watermark.
+struct PreviousOwner {
+    watermark: Option<u64>,
+}
+
+impl PeerTransport for PreviousOwner {
+    fn say(&self, _: NodeId, _: Bytes) -> bool {
+        true
+    }
+    fn ask(&self, _: NodeId, _: Bytes, _: Duration) -> Pin<Box<dyn Future<Output = Option<Bytes>> + Send>> {
+        let response = PeerResponse::HandOver { block: 7, heads: vec![(ROOM, 42)], watermark: self.watermark };
+        Box::pin(std::future::ready(Some(to_msgpack(&response))))
+    }
+    fn up(&self) -> Vec<NodeId> {
+        vec![PREVIOUS]
+    }
+    fn knows_table(&self, _: u64) {}
+}
+
+fn reader(store: SimStore) -> Reader {
+    Reader::new(Arc::new(store), Arc::new(Ring::new(LOCAL, Table::single_node(LOCAL, 1, 1))))
+}
+
+/// Takes the slot over with `stored` as the store's watermark. Returns the watermark used and the room's cached head.
+async fn take_over(watermark: Option<u64>, stored: u64) -> (u64, Option<u64>) {
+    let (store, peers) = (SimStore::default(), Arc::<Peers>::default());
+    store.raise(&Watermark { slot: SLOT, block: stored }, stored).await.unwrap();
+    peers.set_transport(Arc::new(PreviousOwner { watermark }));
+    let reader = reader(store).with_peers(peers);
+    let watermark = reader.watermark(SLOT, Some(PREVIOUS)).await.unwrap();
+    reader.slot_tail(SLOT).open(1, watermark, Vec::new());
+    (watermark, reader.slot_tail(SLOT).head(ROOM, 1).0)
+}
+
+#[tokio::test]
+async fn handed_over_heads_are_used_unless_the_watermark_is_newer() {
+    assert_eq!(take_over(None, 7).await, (7, Some(42)));
+    assert_eq!(take_over(None, 8).await, (8, None), "block 8 may have had an event of the room");
+}
+
+#[tokio::test]
+async fn handed_over_watermark_is_used_instead_of_the_stored_one() {
+    assert_eq!(take_over(Some(5), 6).await, (5, Some(42)));
+}
+
+#[tokio::test(start_paused = true)]
+async fn former_owner_stops_reporting_its_watermark_after_ten_seconds() {
+    let reader = reader(SimStore::default());
+    let reported_watermark = || match serve_handover(&reader, SLOT) {
+        PeerResponse::HandOver { watermark, .. } => watermark,
+        other => panic!("{other:?}"),
+    };
+    assert_eq!(reported_watermark(), None, "it was never served here");
+    reader.slot_tail(SLOT).open(1, 3, Vec::new());
+    reader.slot_tail(SLOT).drop_upto(4);
+    assert_eq!(reported_watermark(), Some(4));
+    reader.slot_tail(SLOT).close();
+    assert_eq!(reported_watermark(), Some(4));
+    tokio::time::advance(Duration::from_secs(10)).await;
+    assert_eq!(reported_watermark(), None);
+}

@@ -1,0 +1,71 @@
+//! Sessions passivate early and reactivate often, without reading their state again.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use actors::{Command, Config, Node, Reply};
+use schema::client::RoomCommand;
+use schema::record::Table;
+use schema::{RoomId, RoomKind, RoomSettings};
+use store::SimStore;
+
+use crate::node::counting_store::CountingStore;
+use crate::support::{TestNode, connection_id, header, user};
+
+/// Creates a room of two users and restarts the node with sessions that passivate at once. User 2 then reads the room.
+async fn restarted() -> (Node, Arc<CountingStore>, u64) {
+    let fixture = TestNode::new().await;
+    let room = fixture.create_group(user(1), &[user(2)]).await;
+    let head = fixture.post(user(1), room, 1, "read").await.unwrap().seq;
+    fixture.node.flush().await.unwrap();
+    fixture.store.with(|core| core.restart());
+    let store = CountingStore::new(&fixture.store);
+    let config = Config { slots: 4, session_idle: Duration::ZERO, offline_after: Duration::ZERO, ..Config::default() };
+    let node = Node::start(config, Arc::new(fixture.store.clone()), store.clone(), Vec::new()).await.unwrap();
+    node.read(user(2), room, head, 1).await.unwrap();
+    (node, store, head)
+}
+
+#[tokio::test(start_paused = true)]
+async fn reactivated_session_is_read_from_the_store_once() {
+    let (node, store, head) = restarted().await;
+    for _ in 0..5 {
+        tokio::time::sleep(Duration::from_secs(1)).await; // poll: paused time; passivation cannot be observed
+        assert_eq!(node.rooms(user(2)).await.unwrap()[0].read_seq, head);
+    }
+    let tables = [Table::RoomList, Table::Mentions, Table::Markers, Table::Drafts, Table::Statuses];
+    assert_eq!(tables.map(|table| store.reads(table)), [1; 5]);
+}
+
+#[tokio::test]
+async fn markers_and_drafts_are_read_once_despite_membership_changes() {
+    let (node, store, _) = restarted().await;
+    for n in 1.. {
+        // A passive session that missed a notification reloads only its room list.
+        if store.reads(Table::RoomList) >= 5 {
+            break;
+        }
+        let (reply, response) = tokio::sync::oneshot::channel();
+        let act = RoomCommand::Create { kind: RoomKind::Group, settings: RoomSettings::default(), members: vec![user(2)] };
+        let room = RoomId(uuid::Uuid::now_v7());
+        node.command(Command { user: user(1), order: header(room, 0), act, reply: Reply::Once(reply) });
+        response.await.unwrap().unwrap();
+        assert_eq!(node.rooms(user(2)).await.unwrap().len(), 1 + n);
+    }
+    assert_eq!([Table::Markers, Table::Drafts, Table::Statuses].map(|table| store.reads(table)), [1, 1, 1]);
+}
+
+#[tokio::test]
+async fn mention_while_offline_survives_a_reconnect_before_it_is_projected() {
+    const NEVER: Duration = Duration::from_secs(3_600);
+    let fixture = TestNode::with_config(Config { slots: 4, project_every: (NEVER, NEVER), ..Config::default() }, SimStore::default()).await;
+    let room = fixture.create_group(user(1), &[user(2)]).await;
+    fixture.node.flush().await.unwrap();
+    fixture.connect(user(2), 1, Vec::new()).await.unwrap();
+    fixture.node.detach(user(2), connection_id(1));
+    let mention_seq = fixture.post(user(1), room, 1, &format!("<@{}> here", user(2))).await.unwrap().seq;
+    fixture.connect(user(2), 2, Vec::new()).await.unwrap();
+    fixture.node.flush().await.unwrap();
+    fixture.connect(user(2), 3, Vec::new()).await.unwrap();
+    assert_eq!(fixture.wait_for_initial_sync(3).await.0.rooms[0].mentions, [mention_seq]);
+}

@@ -1,0 +1,55 @@
+//! Drives a node's projector one round at a time, and collects its progress reports.
+
+use std::sync::Arc;
+
+use actors::history::Reader;
+use actors::project::Projector;
+use parking_lot::Mutex;
+use schema::SlotId;
+use store::Journal;
+use tokio::sync::Notify;
+
+use crate::sim::tasks::{Task, TaskResult};
+
+pub struct ProjectorDriver {
+    pub projector: Arc<Projector>,
+    progress: Arc<Mutex<Vec<(SlotId, u64)>>>,
+    is_running: bool,
+}
+
+impl ProjectorDriver {
+    pub fn new(reader: Reader, journal: Arc<dyn Journal>, slots: u16) -> Self {
+        let progress = Arc::<Mutex<Vec<(SlotId, u64)>>>::default();
+        let sink = progress.clone();
+        let projected = Box::new(move |slot, block| sink.lock().push((slot, block)));
+        let projector = Arc::new(Projector {
+            reader,
+            journal,
+            bell: Arc::new(Notify::new()),
+            config: actors::Config { slots, ..actors::Config::default() },
+            projected,
+        });
+        Self { projector, progress, is_running: false }
+    }
+
+    /// Projects all tails. `None`: a round is already in flight.
+    pub fn start_round(&mut self) -> Option<Task> {
+        let is_idle = !std::mem::replace(&mut self.is_running, true);
+        let projector = self.projector.clone();
+        is_idle.then(|| -> Task {
+            Box::pin(async move {
+                // The next round retries after a failure.
+                let _ = projector.flush().await;
+                TaskResult::Projected
+            })
+        })
+    }
+    pub fn finish_round(&mut self) {
+        self.is_running = false;
+    }
+
+    /// The (slot, block) pairs that were projected since the last call.
+    pub fn take_progress(&self) -> Vec<(SlotId, u64)> {
+        std::mem::take(&mut *self.progress.lock())
+    }
+}

@@ -1,0 +1,132 @@
+//! A cluster of nodes on an in-memory network and one store. Each node has one fake I/O worker that tests inspect.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use actors::Config;
+use cluster::link::{SimNet, Status};
+use cluster::{Kind, NodeId, Placement, Table, slot_of};
+use parking_lot::Mutex;
+use schema::client::RoomCommand;
+use schema::{RoomId, RoomKind, RoomSettings, SlotId, UserId};
+use store::sim::SimStore;
+use uuid::Uuid;
+
+use super::{ClusterNode, header, user};
+
+pub const SLOTS: u16 = 8;
+const NEVER: Duration = Duration::from_secs(3_600);
+
+pub struct TestCluster {
+    pub net: SimNet,
+    pub store: SimStore,
+    pub nodes: Vec<ClusterNode>,
+    pub table: Mutex<Table>,
+}
+
+impl TestCluster {
+    /// Assigns the slots round-robin.
+    pub async fn new(count: u64) -> Self {
+        Self::with_config(count, Config::default()).await
+    }
+    /// Like `new`, but events stay in the tails until they are flushed.
+    pub async fn without_projection(count: u64) -> Self {
+        Self::with_config(count, Config { project_every: (NEVER, NEVER), ..Config::default() }).await
+    }
+    /// Like `new`, but a user goes offline as soon as the last connection closes.
+    pub async fn without_offline_delay(count: u64) -> Self {
+        Self::with_config(count, Config { offline_after: Duration::ZERO, ..Config::default() }).await
+    }
+    async fn with_config(count: u64, config: Config) -> Self {
+        let config = Config { slots: SLOTS, ..config };
+        let (net, store) = (SimNet::default(), SimStore::default());
+        let slots = (0..SLOTS).map(|slot| Placement::new(NodeId(u64::from(slot) % count + 1), 1)).collect();
+        let table = Table { version: 1, slots };
+        let addresses: BTreeMap<NodeId, String> = (1..=count).map(|n| (NodeId(n), n.to_string())).collect();
+        let mut nodes = Vec::new();
+        for id in addresses.keys() {
+            nodes.push(ClusterNode::start((&net, &store), *id, &table, &addresses, config.clone()).await);
+        }
+        for (node, other) in nodes.iter().flat_map(|node| nodes.iter().map(move |other| (node, other.id))) {
+            if let Some(mut status) = node.mesh.status(other) {
+                status.wait_for(|status| *status != Status::Away).await.unwrap();
+            }
+        }
+        Self { net, store, nodes, table: Mutex::new(table) }
+    }
+
+    pub fn node(&self, n: u64) -> &ClusterNode {
+        self.nodes.iter().find(|node| node.id == NodeId(n)).expect("a node of this number")
+    }
+
+    /// A new room ID in a slot that node `n` owns.
+    pub fn room_owned_by(&self, n: u64) -> RoomId {
+        self.id_owned_by(n, Kind::Room, RoomId, |id| *id.as_bytes())
+    }
+    pub fn user_owned_by(&self, n: u64) -> UserId {
+        let owned = |id: &UserId| self.owner(slot_of(Kind::User, id.as_bytes(), SLOTS)) == NodeId(n);
+        (1..=u8::MAX).map(user).find(owned).expect("enough test users")
+    }
+    fn id_owned_by<T>(&self, n: u64, kind: Kind, make: impl Fn(Uuid) -> T, bytes: impl Fn(&T) -> [u8; 16]) -> T {
+        loop {
+            let id = make(Uuid::now_v7());
+            if self.owner(slot_of(kind, &bytes(&id), SLOTS)) == NodeId(n) {
+                return id;
+            }
+        }
+    }
+    pub fn session_slot(&self, user: UserId) -> SlotId {
+        slot_of(Kind::User, user.as_bytes(), SLOTS)
+    }
+    pub fn owner(&self, slot: SlotId) -> NodeId {
+        self.table.lock().slots[usize::from(slot.0)].owner
+    }
+
+    /// Hands the matching slots over to node `to`, and applies the new table on all nodes.
+    pub fn move_slots(&self, to: u64, filter: impl Fn(SlotId, NodeId) -> bool) {
+        self.move_slots_without_telling(to, filter, 0);
+    }
+    /// Like `move_slots`, but node `uninformed` keeps its old table.
+    pub fn move_slots_without_telling(&self, to: u64, filter: impl Fn(SlotId, NodeId) -> bool, uninformed: u64) {
+        let mut table = self.table.lock();
+        table.version += 1;
+        let grant = table.version;
+        for (slot, placement) in (0..).map(SlotId).zip(&mut table.slots) {
+            if filter(slot, placement.owner) {
+                *placement = Placement { from: Some((placement.owner, placement.grant)), ..Placement::new(NodeId(to), grant) };
+            }
+        }
+        self.nodes.iter().filter(|node| node.id != NodeId(uninformed)).for_each(|node| node.apply_table(&table));
+    }
+
+    /// Crashes node `n` and gives its slots to `successor`.
+    pub fn fail_over(&mut self, n: u64, successor: u64) {
+        self.crash(n);
+        self.reassign_slots(successor, n);
+    }
+    /// Removes node `n` without reassigning its slots.
+    pub fn crash(&mut self, n: u64) {
+        self.nodes.retain(|node| node.id != NodeId(n));
+        for node in &self.nodes {
+            // Isolates the node's remaining tasks.
+            [(node.id, NodeId(n)), (NodeId(n), node.id)].into_iter().for_each(|(from, to)| self.net.cut(from, to));
+            self.net.break_between(node.id, NodeId(n));
+        }
+    }
+    pub fn reassign_slots(&self, successor: u64, n: u64) {
+        let mut table = self.table.lock();
+        table.version += 1;
+        let grant = table.version;
+        // A failover has no handover, so `from` stays unset.
+        table.slots.iter_mut().filter(|slot| slot.owner == NodeId(n)).for_each(|slot| *slot = Placement::new(NodeId(successor), grant));
+        self.nodes.iter().for_each(|node| node.apply_table(&table));
+    }
+
+    /// Creates a group room on node `owned_by` through `entry_node`.
+    pub async fn create_group(&self, entry_node: u64, owned_by: u64, owner: UserId, members: &[UserId]) -> RoomId {
+        let room = self.room_owned_by(owned_by);
+        let act = RoomCommand::Create { kind: RoomKind::Group, settings: RoomSettings::default(), members: members.to_vec() };
+        assert_eq!(self.node(entry_node).execute(owner, header(room, 0), act).await.unwrap().seq, 1);
+        room
+    }
+}

@@ -1,0 +1,160 @@
+//! One node of a test cluster, which also records its outgoing peer traffic.
+
+use std::collections::BTreeMap;
+use std::ops::Deref;
+use std::pin::Pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use actors::peer::{PeerTransport, Peers};
+use actors::{ClusterContext, Config};
+use bytes::Bytes;
+use cluster::link::{Lane, Limits, Listener, Mesh, SimNet};
+use cluster::{NodeId, Ring, Table};
+use parking_lot::Mutex;
+use schema::peer::{PeerMessage, PeerRequest};
+use schema::wire::{from_msgpack, to_msgpack};
+use schema::{RoomId, UserId};
+use store::sim::SimStore;
+use tokio::sync::watch;
+
+use super::TestNode;
+
+pub struct ClusterNode {
+    pub id: NodeId,
+    pub ring: Arc<Ring>,
+    pub mesh: Arc<Mesh>,
+    inner: TestNode,
+    traffic: Arc<Traffic>,
+    _listener: Listener,
+}
+
+impl Deref for ClusterNode {
+    type Target = TestNode;
+
+    fn deref(&self) -> &TestNode {
+        &self.inner
+    }
+}
+
+/// Wraps the mesh and records all outgoing messages and RPCs.
+struct RecordingTransport {
+    mesh: Arc<Mesh>,
+    traffic: Arc<Traffic>,
+}
+
+#[derive(Default)]
+struct Traffic {
+    messages: Mutex<Vec<(NodeId, PeerMessage)>>,
+    requests: watch::Sender<Vec<(NodeId, PeerRequest)>>,
+}
+
+impl PeerTransport for RecordingTransport {
+    fn say(&self, to: NodeId, message: Bytes) -> bool {
+        self.traffic.messages.lock().push((to, from_msgpack(&message).expect("a valid peer message")));
+        self.mesh.send(to, message).is_ok()
+    }
+    fn ask(&self, to: NodeId, request: Bytes, timeout: Duration) -> Pin<Box<dyn Future<Output = Option<Bytes>> + Send>> {
+        self.traffic.requests.send_modify(|requests| requests.push((to, from_msgpack(&request).expect("a valid peer request"))));
+        PeerTransport::ask(&*self.mesh, to, request, timeout)
+    }
+    fn up(&self) -> Vec<NodeId> {
+        self.mesh.connected_nodes()
+    }
+    fn knows_table(&self, version: u64) {
+        self.mesh.set_table_version(version);
+    }
+}
+
+fn is_membership_lookup_for(user: UserId, request: &PeerRequest) -> bool {
+    matches!(request, PeerRequest::Memberships { user: id, others } if *id == user || others.contains(&user))
+}
+
+impl ClusterNode {
+    pub async fn start(
+        (net, store): (&SimNet, &SimStore),
+        id: NodeId,
+        table: &Table,
+        addresses: &BTreeMap<NodeId, String>,
+        config: Config,
+    ) -> Self {
+        let transport = Arc::new(net.join(id, &addresses[&id]));
+        let peers = Arc::<Peers>::default();
+        let mesh = Arc::new(Mesh::new(transport.clone(), id, Lane::Chat, Limits::default(), peers.clone()));
+        let listener = Listener::listen(transport, id, Limits::default(), peers.clone());
+        let traffic = Arc::<Traffic>::default();
+        peers.set_transport(Arc::new(RecordingTransport { mesh: mesh.clone(), traffic: traffic.clone() }));
+        mesh.set_peers(addresses);
+        let ring = Arc::new(Ring::new(id, table.clone()));
+        let inner = TestNode::start(ClusterContext { ring: ring.clone(), peers }, config, store.clone()).await;
+        Self { id, ring, mesh, inner, traffic, _listener: listener }
+    }
+
+    pub fn apply_table(&self, table: &Table) {
+        if let Some(previous) = self.update_ring(table) {
+            self.node.apply_table(&previous);
+        }
+    }
+    /// Updates the ring without applying the table. Returns the previous table if it changed.
+    pub fn update_ring(&self, table: &Table) -> Option<Arc<Table>> {
+        let previous = self.ring.table();
+        self.ring.update(table.clone()).then_some(previous)
+    }
+
+    /// Makes all outgoing frames claim this table version.
+    pub fn fake_table_version(&self, version: u64) {
+        self.mesh.set_table_version(version);
+    }
+
+    /// Sends a message as this node.
+    pub fn send(&self, to: u64, message: &PeerMessage) {
+        self.mesh.send(NodeId(to), to_msgpack(message)).unwrap();
+    }
+
+    /// Sends raw bytes, such as a message that this release does not know.
+    pub fn send_bytes(&self, to: u64, message: Vec<u8>) {
+        self.mesh.send(NodeId(to), message.into()).unwrap();
+    }
+
+    /// Takes the messages sent since the last call, with their destinations.
+    pub fn take_sent(&self) -> Vec<(NodeId, PeerMessage)> {
+        std::mem::take(&mut *self.traffic.messages.lock())
+    }
+
+    /// The number of RPCs that this node has sent.
+    pub fn rpc_count(&self) -> usize {
+        self.traffic.requests.borrow().len()
+    }
+
+    /// Waits for a matching message among those that `take_sent` has not taken.
+    pub async fn wait_for_sent(&self, filter: impl Fn(NodeId, &PeerMessage) -> bool) {
+        while !self.traffic.messages.lock().iter().any(|(to, message)| filter(*to, message)) {
+            tokio::task::yield_now().await;
+        }
+    }
+
+    /// Waits until this node has requested the room's tail from a peer.
+    pub async fn wait_for_tail_request(&self, room: RoomId) {
+        let is_match = |(_, request): &(NodeId, PeerRequest)| matches!(request, PeerRequest::Tail { room: id, .. } if *id == room);
+        self.traffic.requests.subscribe().wait_for(|requests| requests.iter().any(is_match)).await.expect("the recorder is alive");
+    }
+
+    /// Waits until this node has asked `session_owner` to attach one of the user's connections.
+    pub async fn wait_for_attach_request(&self, user: UserId, session_owner: u64) {
+        let is_match = |(to, request): &(NodeId, PeerRequest)| {
+            to.0 == session_owner && matches!(request, PeerRequest::Attach { user: id, .. } if *id == user)
+        };
+        self.traffic.requests.subscribe().wait_for(|requests| requests.iter().any(is_match)).await.expect("the recorder is alive");
+    }
+
+    /// Whether this node has asked any peer for the user's membership changes.
+    pub fn has_looked_up_memberships(&self, user: UserId) -> bool {
+        self.traffic.requests.borrow().iter().any(|(_, request)| is_membership_lookup_for(user, request))
+    }
+    /// Waits until this node has asked node 1 for the user's membership changes `times` times.
+    pub async fn wait_for_membership_lookups(&self, user: UserId, times: usize) {
+        let is_match = |(to, request): &(NodeId, PeerRequest)| to.0 == 1 && is_membership_lookup_for(user, request);
+        let is_enough = |requests: &Vec<_>| requests.iter().filter(|sent| is_match(sent)).count() >= times;
+        self.traffic.requests.subscribe().wait_for(is_enough).await.expect("the recorder is alive");
+    }
+}

@@ -1,0 +1,211 @@
+//! The node under test, with a fake I/O worker and helpers that send requests.
+
+use std::collections::VecDeque;
+use std::sync::{Arc, OnceLock};
+
+use actors::peer::Peers;
+use actors::worker_queue::{WorkerCommand, WorkerQueue};
+use actors::{ClusterContext, Command, Config, ConnectRequest, Node, Reply};
+use cluster::{NodeId, Ring, Table};
+use parking_lot::Mutex;
+use schema::client::{RequestHeader, Resume, RoomCommand};
+use schema::record::User;
+use schema::server::{Ready, Refusal};
+use schema::{DeviceId, ErrorCode, Event, LoginId, RoomId, RoomKind, RoomSettings, ServerEvent, UserId, rest};
+use store::sim::SimStore;
+use store::{Expect, Journal, RecordsExt};
+use tokio::sync::{Notify, oneshot};
+use uuid::Uuid;
+
+use super::{connection_id, header, post, user};
+
+pub struct TestNode {
+    pub node: Node,
+    pub store: SimStore,
+    worker: Arc<FakeWorker>,
+    received: Mutex<Vec<WorkerCommand>>,
+}
+
+/// The fastest possible I/O worker: it drains its queue inside the wake-up call, before more commands can arrive.
+#[derive(Default)]
+struct FakeWorker {
+    queue: OnceLock<WorkerQueue>,
+    /// The commands taken at each wake-up.
+    batches: Mutex<VecDeque<Vec<WorkerCommand>>>,
+    arrived: Notify,
+}
+
+impl FakeWorker {
+    fn drain(&self) {
+        let mut found = Vec::new();
+        self.queue.get().expect("the queue is set before the first command").take(&mut found);
+        self.batches.lock().push_back(found);
+        self.arrived.notify_waiters();
+    }
+}
+
+impl TestNode {
+    pub async fn new() -> Self {
+        Self::on_store(SimStore::default()).await
+    }
+
+    /// Starts a node on a store that an earlier node may have used.
+    pub async fn on_store(store: SimStore) -> Self {
+        Self::with_config(Config { slots: 4, ..Config::default() }, store).await
+    }
+
+    pub async fn with_config(config: Config, store: SimStore) -> Self {
+        Self::with_peers(Arc::default(), config, store).await
+    }
+
+    pub async fn with_peers(peers: Arc<Peers>, config: Config, store: SimStore) -> Self {
+        let ring = Arc::new(Ring::new(NodeId(1), Table::single_node(NodeId(1), store.grant(), config.slots)));
+        Self::start(ClusterContext { ring, peers }, config, store).await
+    }
+
+    pub(super) async fn start(cluster: ClusterContext, config: Config, store: SimStore) -> Self {
+        let worker = Arc::new(FakeWorker::default());
+        let woken = worker.clone();
+        let queue = WorkerQueue::new(0, 64 << 20, move || woken.drain());
+        worker.queue.get_or_init(|| queue.clone());
+        for n in 0..=u8::MAX {
+            let name = n.to_string();
+            let account = User { id: user(n), display: name.clone(), name, admin: false, created_at: 0, last_seen: None };
+            store.store(&account, Expect::Any).await.unwrap();
+        }
+        let (journal, records) = (Arc::new(store.clone()), Arc::new(store.clone()));
+        let node = Node::start_in_cluster(cluster, config, journal, records, vec![queue]).await.unwrap();
+        Self { node, store, worker, received: Mutex::default() }
+    }
+
+    pub fn submit(&self, user: UserId, order: RequestHeader, act: RoomCommand) -> oneshot::Receiver<Result<rest::Committed, Refusal>> {
+        let (reply, response) = oneshot::channel();
+        self.node.command(Command { user, order, act, reply: Reply::Once(reply) });
+        response
+    }
+    pub async fn execute(&self, user: UserId, order: RequestHeader, act: RoomCommand) -> Result<rest::Committed, ErrorCode> {
+        self.submit(user, order, act).await.expect("every request is answered").map_err(|refusal| refusal.code)
+    }
+    pub async fn post(&self, user: UserId, room: RoomId, after: u64, text: &str) -> Result<rest::Committed, ErrorCode> {
+        self.execute(user, header(room, after), post(text)).await
+    }
+    pub async fn create_group(&self, owner: UserId, members: &[UserId]) -> RoomId {
+        let room = RoomId(Uuid::now_v7());
+        let act = RoomCommand::Create { kind: RoomKind::Group, settings: RoomSettings::default(), members: members.to_vec() };
+        assert_eq!(self.execute(owner, header(room, 0), act).await.unwrap().seq, 1);
+        room
+    }
+
+    pub async fn connect(&self, user: UserId, connection: u32, resume: Vec<Resume>) -> Result<(), Refusal> {
+        let request =
+            ConnectRequest { user, device: DeviceId::default(), login: LoginId::default(), connection: connection_id(connection), resume };
+        self.node.attach(request).await
+    }
+
+    /// Connects and waits for the initial sync.
+    pub async fn attach(&self, user: UserId, connection: u32, resume: Vec<Resume>) -> Ready {
+        self.connect(user, connection, resume).await.unwrap();
+        self.wait_for_initial_sync(connection).await.0
+    }
+
+    /// Waits until the worker has received a command that `select` accepts.
+    pub async fn wait_for<T>(&self, mut select: impl FnMut(&WorkerCommand) -> Option<T>) -> T {
+        self.wait_until(|| self.find(&mut select)).await
+    }
+    async fn wait_until<T>(&self, mut result: impl FnMut() -> Option<T>) -> T {
+        loop {
+            // Created before the check, so that no wake-up is missed.
+            let arrived = self.worker.arrived.notified();
+            match result() {
+                Some(found) => return found,
+                None => arrived.await,
+            }
+        }
+    }
+    /// Like `wait_for`, but does not wait.
+    pub fn find<T>(&self, mut select: impl FnMut(&WorkerCommand) -> Option<T>) -> Option<T> {
+        let mut received = self.received.lock();
+        received.extend(self.worker.batches.lock().drain(..).flatten());
+        received.iter().find_map(&mut select)
+    }
+    /// Returns all received commands that `select` accepts.
+    pub fn find_all<T>(&self, select: impl FnMut(&WorkerCommand) -> Option<T>) -> Vec<T> {
+        self.find(|_| None::<()>);
+        self.received.lock().iter().filter_map(select).collect()
+    }
+    /// Waits for the next accepted command after the first `skip`.
+    pub async fn wait_for_nth<T>(&self, skip: usize, select: impl Fn(&WorkerCommand) -> Option<T>) -> T {
+        self.wait_until(|| self.find_all(&select).into_iter().nth(skip)).await
+    }
+    /// Returns the matching commands of the first wake-up that has any. Earlier wake-ups are discarded.
+    pub async fn next_batch(&self, filter: impl Fn(&WorkerCommand) -> bool) -> Vec<WorkerCommand> {
+        let matching = |batch: Vec<_>| Some(batch.into_iter().filter(&filter).collect::<Vec<_>>()).filter(|found| !found.is_empty());
+        self.wait_until(|| std::iter::from_fn(|| self.worker.batches.lock().pop_front()).find_map(matching)).await
+    }
+    pub async fn wait_for_initial_sync(&self, connection: u32) -> (Ready, Vec<ServerEvent>) {
+        self.wait_for(|command| match command {
+            WorkerCommand::Greet { connection: c, events, .. } if *c == connection_id(connection) => {
+                let ServerEvent::Ready(ready) = events[0].event() else { panic!("an initial sync starts with `ready`") };
+                Some((ready.clone(), events[1..].iter().map(|e| e.event().clone()).collect()))
+            }
+            _ => None,
+        })
+        .await
+    }
+    /// Returns the room's broadcast events in the order in which the worker received them.
+    pub fn broadcast_events(&self, room: RoomId) -> Vec<Event> {
+        self.find(|_| None::<()>);
+        let received = self.received.lock();
+        let batches = received.iter().filter_map(|command| match command {
+            WorkerCommand::Batch { room: r, events, .. } if *r == room => Some(events),
+            _ => None,
+        });
+        batches.flatten().flat_map(|frame| frame.events().to_vec()).collect()
+    }
+    /// The worker's commands after the first `count`.
+    pub fn commands_since(&self, count: usize) -> Vec<WorkerCommand> {
+        self.find_all(|command| Some(command.clone())).split_off(count)
+    }
+    pub fn count_commands(&self, filter: impl Fn(&WorkerCommand) -> bool) -> usize {
+        self.find_all(|command| filter(command).then_some(())).len()
+    }
+    /// Waits for a matching event to one connection.
+    pub async fn wait_for_event<T>(&self, index: u32, find: impl Fn(&ServerEvent) -> Option<T>) -> T {
+        self.wait_for(|command| match command {
+            WorkerCommand::Send { connection, event } if *connection == connection_id(index) => find(event.event()),
+            _ => None,
+        })
+        .await
+    }
+    /// Waits for a matching ephemeral event in the room.
+    pub async fn wait_for_ephemeral<T>(&self, room: RoomId, find: impl Fn(&ServerEvent) -> Option<T>) -> T {
+        self.wait_for(|command| match command {
+            WorkerCommand::Ephemeral { room: id, event, .. } if *id == room => find(event.event()),
+            _ => None,
+        })
+        .await
+    }
+    /// Waits until the room's events up to `seq` are broadcast, and asserts that they are contiguous.
+    pub async fn wait_for_broadcast(&self, room: RoomId, seq: u64) -> Vec<Event> {
+        self.wait_for(|command| match command {
+            WorkerCommand::Batch { room: id, events, .. } if *id == room => {
+                events.iter().flat_map(|encoded| encoded.events()).any(|event| event.seq >= seq).then_some(())
+            }
+            _ => None,
+        })
+        .await;
+        let received = self.broadcast_events(room);
+        let seqs: Vec<u64> = received.iter().map(|event| event.seq).collect();
+        let first = seqs[0];
+        assert!(seqs.iter().copied().eq(first..first + seqs.len() as u64), "broadcast seqs must be contiguous: {seqs:?}");
+        received
+    }
+
+    pub async fn events(&self, user: UserId, room: RoomId) -> Vec<Event> {
+        self.try_events(user, room).await.unwrap()
+    }
+    pub async fn try_events(&self, user: UserId, room: RoomId) -> Result<Vec<Event>, ErrorCode> {
+        let query = actors::PageQuery { room, after: Some(0), limit: Some(200), ..actors::PageQuery::default() };
+        self.node.history(user, query).await.map(|page| page.events.clone()).map_err(|refused| refused.code)
+    }
+}

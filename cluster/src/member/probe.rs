@@ -1,0 +1,121 @@
+//! Detects removal and changed addresses after a node has lost its quorum.
+//!
+//! The node queries every known address for its membership status. It uses bootstrap requests, because a removed node's normal connections
+//! are rejected and it would wait for ever. Each response carries the responder's ID, so nodes whose addresses changed find each other
+//! again.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+use tokio::sync::watch;
+use tokio::task::JoinSet;
+use tokio::time::sleep;
+
+use super::files::KeyFiles;
+use super::join::{BootstrapResponse, SEEDS_MAX, resolve};
+use crate::link::{Transport, send_bootstrap_request};
+use crate::membership::Membership;
+use crate::raft::{decode, encode};
+use crate::ring::NodeId;
+use crate::state::MembershipStatus;
+
+/// The delay between rounds. Each round queries every address once.
+const PROBE_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Asks whether `node` is still a member. The cluster ID, which only members know, authorises the query.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MembershipQuery {
+    pub cluster: u128,
+    pub node: NodeId,
+}
+
+#[derive(Serialize, Deserialize)]
+pub struct MembershipResponse {
+    /// The responding node.
+    us: NodeId,
+    /// The status of the querying node.
+    standing: MembershipStatus,
+}
+
+impl MembershipQuery {
+    pub fn to_bytes(&self) -> Vec<u8> {
+        encode(self)
+    }
+    /// Decodes untrusted input. Trailing bytes are an error.
+    pub fn from_bytes(bytes: &[u8]) -> Result<Self, crate::raft::Error> {
+        decode(bytes)
+    }
+
+    /// Returns `None` if the query is for another cluster, which must learn nothing about this one.
+    pub fn respond(&self, membership: &Membership) -> Option<MembershipResponse> {
+        let identity = membership.identity();
+        let status = || membership.membership_status(self.node);
+        (self.cluster == identity.cluster).then(|| MembershipResponse { us: identity.node, standing: status() })
+    }
+}
+
+pub struct MembershipProber<T> {
+    pub transport: Arc<T>,
+    pub membership: Membership,
+    pub files: KeyFiles,
+    /// The SHA-256 of the CA certificate. Only nodes that it certifies are queried.
+    pub authority: [u8; 32],
+    /// Addresses to query in addition to those in the cluster state.
+    pub seeds: Vec<String>,
+    pub address: String,
+}
+
+impl<T: Transport> MembershipProber<T> {
+    /// Runs until this node is found to be removed, then persists that and sets `removed`.
+    pub async fn run(self, removed: watch::Sender<bool>) {
+        let local_node = self.membership.node();
+        let (mut state, mut quorum) = (self.membership.watch(), self.membership.watch_quorum());
+        loop {
+            let mut is_removed = state.borrow_and_update().membership_status(local_node) == MembershipStatus::Removed;
+            let is_lost = quorum.borrow_and_update().is_some();
+            if !is_removed && is_lost {
+                is_removed = self.probe().await;
+            }
+            if is_removed {
+                if let Err(error) = self.files.mark_removed() {
+                    tracing::warn!(%error, "failed to persist this node's removal; it will be checked again");
+                }
+                removed.send_replace(true);
+                return;
+            }
+            tokio::select! {
+                changed = state.changed() => if changed.is_err() { return },
+                changed = quorum.changed() => if changed.is_err() { return },
+                () = sleep(PROBE_INTERVAL), if is_lost => {}
+            }
+        }
+    }
+
+    /// Runs one round. Returns whether any node reports that this one was removed.
+    async fn probe(&self) -> bool {
+        let identity = self.membership.identity();
+        let mut addresses: Vec<_> =
+            self.membership.addresses().into_iter().filter(|(id, _)| *id != identity.node).map(|(_, address)| address).collect();
+        addresses.extend(resolve(&*self.transport, &self.seeds, &self.address, &mut Vec::new()).await);
+        addresses.sort();
+        addresses.dedup();
+        let query = MembershipQuery { cluster: identity.cluster, node: identity.node }.to_bytes();
+        let mut responses = JoinSet::new();
+        for address in addresses.into_iter().take(SEEDS_MAX) {
+            let (transport, query, authority) = (self.transport.clone(), query.clone(), self.authority);
+            responses.spawn(async move { (send_bootstrap_request(&*transport, &address, authority, query.into()).await, address) });
+        }
+        while let Some(result) = responses.join_next().await {
+            let Ok((Ok(response), address)) = result else { continue };
+            let Ok(BootstrapResponse::Stands(MembershipResponse { us: responder, standing: status })) = decode(&response) else { continue };
+            if responder != identity.node {
+                self.membership.on_node_discovered(responder, address);
+            }
+            if status == MembershipStatus::Removed {
+                return true;
+            }
+        }
+        false
+    }
+}

@@ -1,0 +1,123 @@
+//! Handles heartbeats and requests on the cluster lane. The link has already authenticated their senders.
+
+use openraft::error::{ClientWriteError, RaftError};
+use openraft::raft::AppendEntriesResponse;
+use tokio::runtime::Handle;
+
+use super::Membership;
+use super::frame::{Heartbeat, Request, RequestBody, Response};
+use crate::link::{Lane, LinkHandler, ReceivedMessage, ReceivedRequest, SenderInfo};
+use crate::raft::{decode, encode};
+use crate::ring::NodeId;
+use crate::state::{Command, Outcome, Refusal};
+
+impl LinkHandler for Membership {
+    /// Dials back at once, so that a starting node hears its leader before it stands for election.
+    fn arrived(&self, from: SenderInfo) {
+        self.inner.mesh.redial_now(from.node);
+    }
+    fn gone(&self, _from: SenderInfo) {}
+    /// The membership runtime, which chat load does not affect.
+    fn runtime(&self, _lane: Lane) -> Option<Handle> {
+        Some(self.inner.runtime.clone())
+    }
+
+    /// Every message on this lane is a heartbeat.
+    fn said(&self, message: ReceivedMessage) {
+        if let Ok(heartbeat) = decode::<Heartbeat>(&message.body)
+            && heartbeat.cluster == self.inner.identity.cluster
+            && heartbeat.node == message.from.node
+        {
+            self.inner.detector.lock().on_heartbeat(heartbeat.node, heartbeat.incarnation, self.now_ms());
+            self.inner.election_backoff.lock().on_heartbeat((heartbeat.node, heartbeat.incarnation), self.now_ms());
+        }
+    }
+
+    /// Runs on the membership thread. Requests may be reordered there, which Raft tolerates.
+    fn asked(&self, received: ReceivedRequest) {
+        let membership = self.clone();
+        self.inner.runtime.spawn(async move {
+            let response = match decode::<Request>(&received.body) {
+                Ok(request) if membership.is_for_this_node(&request) => membership.handle_request(request).await,
+                _ => Response::Stranger,
+            };
+            received.respond(Ok(encode(&response).into()), membership.state().version);
+        });
+    }
+}
+
+impl Membership {
+    fn is_for_this_node(&self, request: &Request) -> bool {
+        request.cluster == self.inner.identity.cluster && request.to == self.node()
+    }
+
+    async fn handle_request(&self, Request { ask: body, quorum_ago_ms, silence_ms, .. }: Request) -> Response {
+        let raft = &self.inner.raft;
+        match body {
+            RequestBody::Append(request) => {
+                let now_ms = self.now_ms();
+                self.inner.election_backoff.lock().on_leader_contact(now_ms);
+                self.inner.heartbeat_target.lock().on_leader_contact(NodeId(request.vote.leader_id.node_id), now_ms);
+                if let Some(silence_ms) = silence_ms {
+                    self.inner.detector.lock().adopt_timeout(silence_ms, now_ms);
+                }
+                let response = raft.append_entries(request).await;
+                // Ignore the quorum age from a deposed leader, whose append is rejected.
+                if let (Ok(AppendEntriesResponse::Success | AppendEntriesResponse::PartialSuccess(_)), Some(ago_ms)) =
+                    (&response, quorum_ago_ms)
+                {
+                    self.inner.quorum.record(ago_ms);
+                }
+                Response::Append(response)
+            }
+            RequestBody::Vote(request) => {
+                let candidate_last_log_id = request.last_log_id;
+                let response = raft.vote(request).await;
+                if response.as_ref().is_ok_and(|response| !response.vote_granted && response.last_log_id > candidate_last_log_id) {
+                    self.inner.election_backoff.lock().on_stale_candidate(self.now_ms());
+                }
+                Response::Vote(response)
+            }
+            RequestBody::Snapshot(request) => Response::Snapshot(raft.install_snapshot(request).await),
+            RequestBody::Propose(command) => self.write_local(command).await,
+        }
+    }
+
+    /// Appends the command to the Raft log if this node is the leader.
+    pub(super) async fn write_local(&self, command: Command) -> Response {
+        // Without a quorum, retried proposals would pile up in the log and never complete.
+        if self.is_leader() && self.no_quorum_since().is_some() {
+            return Response::Elsewhere(None);
+        }
+        // The store refuses an outdated node with a clear error. This catches one that opened the store just before the level rose.
+        // It is no rule of the state machine, which older nodes must compute identically, and they can decode no new refusal.
+        if let Command::Join { spec } | Command::Admit { spec, .. } | Command::Activate { spec, .. } = &command
+            && self.is_leader()
+            && spec.feature_level() < self.state().feature_level()
+        {
+            tracing::warn!(address = spec.address, "refused a node whose release is below the cluster's feature level; upgrade it");
+            return Response::Proposed(Outcome::Refused(Refusal::Stale));
+        }
+        match self.inner.raft.client_write(command).await {
+            Ok(response) => Response::Proposed(response.data),
+            Err(RaftError::APIError(ClientWriteError::ForwardToLeader(forward))) => Response::Elsewhere(forward.leader_id.map(NodeId)),
+            Err(error) => {
+                tracing::warn!(%error, "failed to write a Raft entry");
+                Response::Elsewhere(None)
+            }
+        }
+    }
+
+    /// Commits `Activate` for this process and records the resulting incarnation.
+    pub(super) async fn announce(&self) -> Result<(), super::Error> {
+        let (node, spec, above) = (self.node(), self.inner.spec.lock().clone(), self.inner.grant_floor);
+        match self.propose(Command::Activate { node, spec, above }).await? {
+            Outcome::Active { incarnation } => {
+                self.inner.incarnation.fetch_max(incarnation, std::sync::atomic::Ordering::AcqRel);
+                Ok(())
+            }
+            Outcome::Refused(refusal) => Err(refusal.into()),
+            other => Err(super::Error::Stopped(format!("unexpected response: {other:?}"))),
+        }
+    }
+}

@@ -1,0 +1,123 @@
+//! The leader's tasks: marking suspects down, committing the slot plan and maintaining the voter set. `detector` and `plan` make the
+//! decisions, and the state machine rejects entries that have become stale.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use openraft::{BasicNode, ChangeMembers, RaftMetrics, ServerState};
+use tokio::time::{Instant, timeout};
+
+use super::Membership;
+use super::pacer::MovePacer;
+use crate::detector::CHECK_INTERVAL_MS;
+use crate::plan::{Plan, in_flight, moves_in_flight_max, plan, voters};
+use crate::ring::NodeId;
+use crate::state::{Command, Outcome, State};
+
+/// A voter change that takes longer is recomputed from the current state and retried.
+const VOTER_CHANGE_TIMEOUT: Duration = Duration::from_secs(3);
+const PROPOSAL_TIMEOUT: Duration = Duration::from_millis(500);
+/// A learner may become a voter if it lags by at most this many entries.
+const LEARNER_LAG_MAX: u64 = 100;
+
+impl Membership {
+    pub(super) async fn run_leader_loop(self) {
+        let mut ticks = self.aligned_interval(Duration::from_millis(CHECK_INTERVAL_MS));
+        // `balanced_version` is the state version whose plan was empty. A plan depends only on the state, so it need not be recomputed.
+        let (mut pacer, mut balanced_version) = (MovePacer::default(), None);
+        loop {
+            ticks.tick().await;
+            let state = self.state();
+            let suspects = self.inner.detector.lock().check(&state, self.leader(), self.now_ms());
+            if !self.is_leader() {
+                continue;
+            }
+            let downs = suspects.iter().map(|suspect| Command::Down { node: suspect.node, incarnation: suspect.incarnation });
+            let mut entries: Vec<_> = downs.collect();
+            if entries.is_empty() && balanced_version != Some(state.version) {
+                let (plan, in_flight) = (plan(&state, moves_in_flight_max(&state)), in_flight(&state).count());
+                balanced_version = (in_flight == 0 && plan == Plan::default()).then_some(state.version);
+                let may_start_moves = pacer.may_start(in_flight, self.now_ms()) && !plan.begin.is_empty();
+                if may_start_moves {
+                    pacer.on_batch_started(self.now_ms());
+                }
+                entries = plan_to_commands(&plan, may_start_moves);
+            }
+            for entry in entries {
+                let Some(outcome) = self.propose_once(&entry, Instant::now() + PROPOSAL_TIMEOUT).await else { break };
+                match (&entry, outcome) {
+                    (Command::Down { node, .. }, Outcome::Done) => tracing::info!(node = node.0, "node missed its heartbeats"),
+                    (_, outcome) => tracing::debug!(?entry, ?outcome, "applying the cluster plan"),
+                }
+            }
+        }
+    }
+
+    /// The leader, as far as this node knows.
+    pub(super) fn leader(&self) -> Option<NodeId> {
+        self.inner.raft.metrics().borrow().current_leader.map(NodeId)
+    }
+
+    pub(super) fn is_leader(&self) -> bool {
+        self.inner.raft.metrics().borrow().state == ServerState::Leader
+    }
+
+    pub(super) async fn maintain_voters(self) {
+        let mut ticks = self.aligned_interval(Duration::from_millis(CHECK_INTERVAL_MS));
+        loop {
+            ticks.tick().await;
+            if !self.is_leader() {
+                continue;
+            }
+            let metrics = self.inner.raft.metrics().borrow().clone();
+            if let Some(change) = next_change(&self.state(), &metrics) {
+                tracing::info!(?change, "changing cluster membership");
+                match timeout(VOTER_CHANGE_TIMEOUT, self.inner.raft.change_membership(change, true)).await {
+                    Ok(Ok(_)) => {}
+                    Ok(Err(error)) => tracing::debug!(%error, "cluster membership change failed"),
+                    Err(_) => tracing::warn!("cluster membership change is slow"),
+                }
+            }
+        }
+    }
+}
+
+/// Moves away from live nodes are included only if `may_start_moves` is set.
+fn plan_to_commands(plan: &Plan, may_start_moves: bool) -> Vec<Command> {
+    let mut by_owner: BTreeMap<NodeId, Vec<_>> = BTreeMap::new();
+    plan.assign.iter().for_each(|step| by_owner.entry(step.from).or_default().push((step.slot, step.to)));
+    let assigned = by_owner.into_iter().map(|(from, slots)| Command::Assign { from, slots });
+    let started = may_start_moves.then(|| Command::BeginMoves { moves: plan.begin.iter().map(|step| (step.slot, step.to)).collect() });
+    assigned.chain(started).collect()
+}
+
+type Change = ChangeMembers<u64, BasicNode>;
+
+/// Returns the next single change: first add missing members as learners, then correct the voters, then drop removed nodes.
+fn next_change(state: &State, metrics: &RaftMetrics<u64, BasicNode>) -> Option<Change> {
+    if !state.is_founded() {
+        return None;
+    }
+    let membership = metrics.membership_config.membership();
+    let is_joint = membership.get_joint_config().len() > 1;
+    let members: BTreeSet<NodeId> = membership.nodes().map(|(id, _)| NodeId(*id)).collect();
+    let missing = state.nodes.iter().filter(|(id, _)| !members.contains(*id));
+    let missing: BTreeMap<u64, BasicNode> = missing.map(|(id, node)| (id.0, BasicNode::new(&node.spec.address))).collect();
+    if !missing.is_empty() && !is_joint {
+        return Some(ChangeMembers::AddNodes(missing));
+    }
+    let current: BTreeSet<NodeId> = membership.voter_ids().map(NodeId).collect();
+    let wanted = voters(state, &current, &caught_up_nodes(metrics));
+    // A joint configuration left by a failed leader is completed by the next leader.
+    if is_joint || wanted != current {
+        return Some(ChangeMembers::ReplaceAllVoters(wanted.iter().map(|id| id.0).collect()));
+    }
+    let removed: BTreeSet<u64> = members.difference(&current).filter(|id| !state.nodes.contains_key(*id)).map(|id| id.0).collect();
+    (!removed.is_empty()).then_some(ChangeMembers::RemoveNodes(removed))
+}
+
+fn caught_up_nodes(metrics: &RaftMetrics<u64, BasicNode>) -> BTreeSet<NodeId> {
+    let last = metrics.last_log_index.unwrap_or(0);
+    let replication = metrics.replication.iter().flatten();
+    replication.filter(|(_, matched)| matched.is_some_and(|id| id.index + LEARNER_LAG_MAX >= last)).map(|(id, _)| NodeId(*id)).collect()
+}

@@ -1,0 +1,78 @@
+//! Keeps the cluster lane connected to every member at its current address, and publishes the leader and the membership metrics.
+
+use std::collections::BTreeMap;
+
+use super::Membership;
+use crate::ring::NodeId;
+
+/// The address at which a node was found, and the one that the state had for it at that time.
+pub(super) struct DiscoveredAddress {
+    address: String,
+    replaces: String,
+}
+
+impl Membership {
+    pub(super) async fn track_cluster(self) {
+        let (mut metrics, mut state, mut quorum) = (self.inner.raft.metrics(), self.watch(), self.watch_quorum());
+        let (mut seen, mut had_leader) = (None, None);
+        loop {
+            let (configured, has_leader) = {
+                let (raft, no_quorum) = (metrics.borrow_and_update(), quorum.borrow_and_update());
+                if let Err(fatal) = &raft.running_state {
+                    tracing::error!(%fatal, "cluster membership stopped; this node keeps serving its current slots but must be restarted");
+                    return;
+                }
+                let (leader, applied) = (raft.current_leader.map(NodeId), raft.last_applied.map_or(0, |entry| entry.index));
+                self.inner.leader.send_if_modified(|current| std::mem::replace(current, leader) != leader);
+                super::metrics::metrics().record_raft(leader == Some(self.node()), raft.current_term, applied);
+                (*raft.membership_config.log_id(), leader.is_some() && no_quorum.is_none())
+            };
+            let version = state.borrow_and_update().version;
+            if had_leader != Some(has_leader) || seen != Some((version, configured)) {
+                had_leader = Some(has_leader);
+                super::metrics::metrics().record_state(self.node(), &self.state(), has_leader);
+            }
+            if seen != Some((version, configured)) {
+                seen = Some((version, configured));
+                self.inner.mesh.set_peers(&self.addresses());
+                self.inner.mesh.set_table_version(version);
+            }
+            tokio::select! {
+                changed = metrics.changed() => if changed.is_err() { return },
+                changed = state.changed() => if changed.is_err() { return },
+                changed = quorum.changed() => if changed.is_err() { return },
+            }
+        }
+    }
+
+    /// The addresses of all members, including those that are down, since they may return.
+    pub fn addresses(&self) -> BTreeMap<NodeId, String> {
+        let mut addresses = self.recorded_addresses();
+        for (id, discovered) in self.inner.discovered_addresses.lock().iter() {
+            // If the recorded address has changed since the discovery, it is the newer one.
+            if let Some(address) = addresses.get_mut(id).filter(|recorded| **recorded == discovered.replaces) {
+                address.clone_from(&discovered.address);
+            }
+        }
+        addresses
+    }
+
+    /// Addresses from the state take precedence. Raft's own member list fills in until the state is rebuilt after a start.
+    fn recorded_addresses(&self) -> BTreeMap<NodeId, String> {
+        let metrics = self.inner.raft.metrics();
+        let configured = metrics.borrow().membership_config.clone();
+        let mut addresses: BTreeMap<_, _> = configured.nodes().map(|(id, node)| (NodeId(*id), node.addr.clone())).collect();
+        addresses.extend(self.state().nodes.iter().map(|(id, node)| (*id, node.spec.address.clone())));
+        addresses
+    }
+
+    /// Records that a member was found at an address other than its recorded one. It is dialled there until it records a new address.
+    pub fn on_node_discovered(&self, node: NodeId, address: String) {
+        let Some(replaces) = self.recorded_addresses().remove(&node) else { return };
+        if self.addresses().get(&node) != Some(&address) {
+            tracing::info!(node = node.0, address = address, "node found at a new address");
+            self.inner.discovered_addresses.lock().insert(node, DiscoveredAddress { address, replaces });
+            self.inner.mesh.set_peers(&self.addresses());
+        }
+    }
+}

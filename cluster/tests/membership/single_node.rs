@@ -1,0 +1,78 @@
+//! Tests of a one-node cluster.
+
+use cluster::link::SimNet;
+use cluster::membership::Error;
+use cluster::{Membership, NodeId, Status};
+
+use crate::membership::fixture::{self, FOUNDER, TestCluster};
+
+/// Starts a node on its own thread, as the server does.
+async fn start(dir: &tempfile::TempDir, above: u64) -> Membership {
+    let path = dir.path().join("cluster");
+    let start_node = move || async move { fixture::start(&SimNet::default(), &path, "n1", FOUNDER, above).await };
+    let (node, _listener) = Membership::start_on_thread::<_, _, Error>(start_node).await.expect("the node should found a cluster");
+    node.wait_until_active().await.expect("the node should activate");
+    node
+}
+
+#[tokio::test]
+async fn single_node_owns_all_slots_above_the_stored_grant() {
+    let dir = fixture::temp_dir();
+    let node = start(&dir, 4_711).await;
+    let state = node.state();
+    assert!(state.has_status(NodeId(1), Status::Active) && state.slots.len() == 64);
+    assert!(state.slots.iter().all(|slot| slot.owner == NodeId(1) && slot.grant > 4_711));
+    node.stop().await;
+}
+
+#[tokio::test]
+async fn each_restart_gets_higher_grants() {
+    let dir = fixture::temp_dir();
+    let mut granted = 0;
+    for start_number in 1..=4 {
+        let node = start(&dir, 0).await;
+        let grant = node.state().slots[0].grant;
+        assert!(grant > granted, "start {start_number} has {grant}, the one before had {granted}");
+        granted = grant;
+        node.stop().await;
+    }
+}
+
+#[tokio::test]
+async fn restoring_a_newer_store_raises_the_grants() {
+    let dir = fixture::temp_dir();
+    start(&dir, 10).await.stop().await;
+    let node = start(&dir, 9_000).await;
+    assert!(node.state().slots.iter().all(|slot| slot.grant > 9_000));
+    node.stop().await;
+}
+
+#[tokio::test]
+async fn the_ring_follows_the_state() {
+    let dir = fixture::temp_dir();
+    let node = start(&dir, 0).await;
+    let ring = node.ring();
+    assert!(ring.is_local(schema::SlotId(3)));
+    let mut watch = node.watch();
+    node.propose(cluster::Command::Raise { slot: schema::SlotId(3), owner: NodeId(1), above: 500 }).await.unwrap();
+    watch.wait_for(|state| state.slots[3].grant > 500).await.unwrap();
+    while ring.placement(schema::SlotId(3)).grant <= 500 {
+        tokio::task::yield_now().await;
+    }
+    node.stop().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn restart_resumes_from_the_snapshot_after_compaction() {
+    let mut test_cluster = TestCluster::with_nodes(1).await;
+    let node = test_cluster.nodes["n1"].clone();
+    for above in 0..1_300 {
+        node.propose(cluster::Command::Raise { slot: schema::SlotId(0), owner: NodeId(1), above }).await.unwrap();
+    }
+    let (before, log) = (node.state().slots[0].grant, node.status().log);
+    drop(node);
+    test_cluster.kill("n1").await;
+    test_cluster.restart("n1").await.wait_until_active().await.unwrap();
+    let status = test_cluster.status("n1");
+    assert!(status.log > log && status.state.slots[0].grant > before);
+}

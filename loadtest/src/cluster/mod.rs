@@ -1,0 +1,249 @@
+//! Runs a cluster as local processes on a store process or a database, monitors it and injects faults. The nodes use loopback, or one
+//! network namespace each so that packets between them can be dropped.
+
+mod database;
+mod fault;
+pub mod net;
+mod status;
+mod store;
+mod store_process;
+
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result, ensure};
+
+pub use database::Database;
+pub use net::Net;
+pub use status::Status;
+
+use crate::process::{self, Key, LaunchOptions, Process};
+use crate::run::MonitoredNode;
+use store::Store;
+
+/// How long a cluster may take to become healthy.
+const SETTLE_TIMEOUT: Duration = Duration::from_secs(90);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// The configuration of a local cluster.
+#[derive(Clone, Debug, Default)]
+pub struct ClusterSpec {
+    pub nodes: usize,
+    /// The number of nodes that may join later.
+    pub spare: usize,
+    /// Whether each process runs in its own network namespace.
+    pub net: bool,
+    /// Whether the nodes' clocks can be shifted with libfaketime.
+    pub clocks: bool,
+    /// Configuration for every node, as `(section, key, value)`.
+    pub keys: Vec<(String, String, String)>,
+    /// Each node's relative share of the slots, in start order. The default is 100, and a node with 0 gets no slots.
+    pub weights: Vec<u16>,
+    /// The CPUs that the nodes and the store process are pinned to. With `None` they inherit the caller's affinity.
+    pub cpus: Option<Vec<usize>>,
+    /// The database to use instead of a store process, if one is configured.
+    pub database: Database,
+}
+
+/// A node of the cluster.
+#[derive(Clone)]
+struct Member {
+    handle: MonitoredNode,
+    /// The node's host number in the network, which follows the start order.
+    host: usize,
+    /// The `host:port` on which other nodes reach it.
+    address: String,
+}
+
+pub struct LocalCluster {
+    binary: PathBuf,
+    folder: PathBuf,
+    spec: ClusterSpec,
+    members: Mutex<Vec<Member>>,
+    store: tokio::sync::Mutex<Store>,
+    // Declared last, so that it is dropped after the processes that run in it.
+    net: Option<Net>,
+}
+
+impl LocalCluster {
+    /// Starts the cluster and waits until every node serves. The first node founds it, and the others join. With `spec.net`, the calling
+    /// thread and the threads that it spawns afterwards move into the cluster's network.
+    pub async fn start(binary: &Path, folder: &Path, spec: ClusterSpec) -> Result<Self> {
+        let net = if spec.net { Some(Net::create(1 + spec.nodes + spec.spare)?) } else { None };
+        if let Some(net) = &net {
+            net.enter()?;
+        }
+        let at = |port| SocketAddr::from((Net::address(STORE_HOST), port));
+        let (address, admin, prefix) = match &net {
+            Some(net) => (at(7700), at(9190), net.exec_prefix(STORE_HOST)),
+            None => (process::free_address()?, process::free_address()?, Vec::new()),
+        };
+        let launch = LaunchOptions { http: address, admin, cpus: spec.cpus.clone(), within: prefix, environment: Vec::new() };
+        let store = Store::start(binary, &folder.join("store"), launch, &spec.database).await?;
+        let (binary, folder, store) = (binary.to_owned(), folder.to_owned(), tokio::sync::Mutex::new(store));
+        let cluster = Self { binary, folder, spec, members: Mutex::default(), store, net };
+        for _ in 0..cluster.spec.nodes {
+            cluster.add_node().await?;
+        }
+        cluster.wait_until_settled().await?;
+        Ok(cluster)
+    }
+
+    pub fn has_net(&self) -> bool {
+        self.net.is_some()
+    }
+
+    fn members(&self) -> Vec<Member> {
+        self.members.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    pub fn nodes(&self) -> Vec<MonitoredNode> {
+        self.members().into_iter().map(|member| member.handle).collect()
+    }
+
+    /// Returns the addresses that clients connect to.
+    pub async fn addresses(&self) -> Result<Vec<SocketAddr>> {
+        let mut addresses = Vec::new();
+        for node in self.nodes() {
+            addresses.push(node.process().await?.target().node);
+        }
+        Ok(addresses)
+    }
+
+    /// Starts another node and waits until it serves.
+    pub async fn add_node(&self) -> Result<()> {
+        let members = self.members();
+        let host = members.iter().map(|member| member.host).max().unwrap_or(STORE_HOST) + 1;
+        let (launch, address) = self.launch_options(host)?;
+        let mut keys: Vec<Key<'_>> = self.spec.keys.iter().map(|(section, key, value)| (&**section, &**key, value.clone())).collect();
+        keys.extend(self.store.lock().await.keys());
+        keys.push(("cluster", "listen", format!("\"{address}\"")));
+        if let Some(weight) = self.spec.weights.get(host - 1) {
+            keys.push(("cluster", "weight", weight.to_string()));
+        }
+        if let Some(first) = members.first() {
+            keys.push(("cluster", "token", format!("\"{}\"", self.join_token(first).await?)));
+        }
+        let started = Process::start_at(&self.binary, &self.folder.join(host.to_string()), &keys, launch).await?;
+        let member = Member { handle: MonitoredNode::started(started).await, host, address: address.to_string() };
+        self.members.lock().unwrap_or_else(PoisonError::into_inner).push(member);
+        Ok(())
+    }
+
+    fn launch_options(&self, host: usize) -> Result<(LaunchOptions, SocketAddr)> {
+        let mut launch = LaunchOptions { cpus: self.spec.cpus.clone(), ..LaunchOptions::free()? };
+        let mut listen = process::free_address()?;
+        if let Some(net) = &self.net {
+            let at = |port| SocketAddr::from((Net::address(host), port));
+            (launch.http, launch.admin, listen) = (at(8080), at(9090), at(7000));
+            launch.within = net.exec_prefix(host);
+        }
+        if self.spec.clocks {
+            let folder = self.folder.join(host.to_string());
+            std::fs::create_dir_all(&folder)?;
+            launch.environment = fault::faketime_environment(&folder)?;
+        }
+        Ok((launch, listen))
+    }
+
+    async fn join_token(&self, member: &Member) -> Result<String> {
+        let output = member.handle.process().await?.command(&["cluster", "token"]).output()?;
+        ensure!(output.status.success(), "cannot create a join token: {}", String::from_utf8_lossy(&output.stderr).trim());
+        Ok(String::from_utf8(output.stdout)?.trim().to_owned())
+    }
+
+    /// Returns the cluster status as one node reports it, or `None` if it does not respond.
+    async fn status(&self, member: &Member) -> Result<Option<Status>> {
+        let command = member.handle.process().await?.command(&["--json", "cluster", "status"]);
+        let output = tokio::process::Command::from(command).kill_on_drop(true).output();
+        let Ok(output) = tokio::time::timeout(Duration::from_secs(5), output).await else { return Ok(None) };
+        Ok(serde_json::from_slice::<status::StatusOutput>(&output?.stdout).ok().map(|parsed| parsed.status))
+    }
+
+    /// Waits until every node is ready and reports that all nodes are active, have their slots, and no slot is moving.
+    pub async fn wait_until_settled(&self) -> Result<()> {
+        let (started, members) = (Instant::now(), self.members());
+        for member in &members {
+            loop {
+                let is_ready = member.handle.process().await?.is_ready().await;
+                let status = if is_ready { self.status(member).await? } else { None };
+                if status.as_ref().is_some_and(|status| status.is_settled(members.len())) {
+                    break;
+                }
+                ensure!(
+                    started.elapsed() < SETTLE_TIMEOUT,
+                    "the cluster did not recover within {} s: node {} reports {status:?}\n{}",
+                    SETTLE_TIMEOUT.as_secs(),
+                    member.host,
+                    self.log_tail().await
+                );
+                tokio::time::sleep(POLL_INTERVAL).await;
+            }
+        }
+        Ok(())
+    }
+
+    /// Waits until a running node is reported as the leader, and returns it.
+    async fn leader(&self) -> Result<Member> {
+        let started = Instant::now();
+        loop {
+            for member in self.members() {
+                if !member.handle.process().await?.is_running() {
+                    continue;
+                }
+                let Some(status) = self.status(&member).await? else { continue };
+                let leader = status.leader_address();
+                let leader_member = self.members().into_iter().find(|member| leader == Some(member.address.as_str()));
+                if let Some(leader_member) = leader_member
+                    && leader_member.handle.process().await?.is_running()
+                {
+                    return Ok(leader_member);
+                }
+            }
+            ensure!(started.elapsed() < SETTLE_TIMEOUT, "the cluster has no leader:\n{}", self.log_tail().await);
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    /// Returns the sum of a metric over all nodes.
+    pub async fn metric(&self, name: &str) -> Result<f64> {
+        let mut sum = 0.0;
+        for node in self.nodes() {
+            sum += node.process().await?.metric(name).await?;
+        }
+        Ok(sum)
+    }
+
+    /// Returns a metric of the store process, by labels.
+    pub async fn store_metric(&self, name: &str) -> Result<Vec<(String, f64)>> {
+        self.store.lock().await.metric(name).await
+    }
+
+    /// Returns the user and system CPU time of the store process or of the database's processes.
+    pub async fn store_cpu_us(&self) -> Result<u64> {
+        self.store.lock().await.cpu_us()
+    }
+
+    pub async fn log_tail(&self) -> String {
+        let mut logs = self.store.lock().await.log_tail();
+        for member in self.members() {
+            logs += &format!("node {}:\n{}\n", member.host, member.handle.log_tail().await);
+        }
+        logs
+    }
+
+    fn net(&self) -> Result<&Net> {
+        self.net.as_ref().context("this cluster does not run in network namespaces")
+    }
+}
+
+/// The store process's host number in the network.
+const STORE_HOST: usize = 0;
+
+impl Drop for LocalCluster {
+    fn drop(&mut self) {
+        self.members.get_mut().unwrap_or_else(PoisonError::into_inner).clear();
+    }
+}

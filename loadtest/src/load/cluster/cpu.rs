@@ -1,0 +1,130 @@
+//! Compares the CPU time per delivery of a four-node cluster with that of one node on its own store process, in alternating rounds. Rooms
+//! have 100 (as in `load/fan_out.rs`), 250 or 1,000 members, spread over all nodes. All processes share the first CPU.
+//!
+//! Each post also costs one peer message per node, so larger rooms have less overhead per delivery. Idle CPU use is included and is also
+//! reported separately. Four nodes wake four I/O workers for the same audience; a single node with four I/O workers isolates that cost.
+
+use std::time::{Duration, Instant};
+
+use super::{Launcher, lock_nodes};
+use crate::cluster::LocalCluster;
+use crate::load::fan_out::{Audience, IN_FLIGHT, Round};
+use crate::load::{Error, Measurement};
+use crate::peers::{MEMBERS, ROOMS};
+
+const NODES: usize = 4;
+/// The number of rooms and the members per room.
+const ROOM_SHAPES: [(usize, usize); 3] = [(ROOMS, MEMBERS), (4, 250), (2, 1_000)];
+const ROUNDS: u64 = 3;
+
+/// A cluster with its connected users.
+struct Setup {
+    cluster: LocalCluster,
+    audience: Audience,
+    rounds: Vec<Cost>,
+}
+
+/// CPU time per delivery, in microseconds.
+#[derive(Clone, Copy)]
+struct Cost {
+    nodes: f64,
+    store: f64,
+}
+
+pub async fn measure(launcher: &Launcher<'_>) -> Result<Vec<Measurement>, Error> {
+    let mut results = Vec::new();
+    for shape in ROOM_SHAPES {
+        results.extend(compare(launcher, shape).await?);
+    }
+    Ok(results)
+}
+
+async fn compare(launcher: &Launcher<'_>, shape: (usize, usize)) -> Result<Vec<Measurement>, Error> {
+    let members = shape.1;
+    let mut one = Setup::start(launcher, &format!("one-{members}"), 1, shape).await?;
+    let keys = [launcher.keys, &[("edge", "lots", NODES.to_string())]].concat();
+    let mut wide = Setup::start(&Launcher { keys: &keys, ..*launcher }, &format!("wide-{members}"), 1, shape).await?;
+    let mut many = Setup::start(launcher, &format!("many-{members}"), NODES, shape).await?;
+    let mut results = Vec::new();
+    for in_flight in IN_FLIGHT {
+        for setup in [&mut one, &mut wide, &mut many] {
+            setup.rounds.clear();
+            setup.audience.round(in_flight, 1).await?;
+        }
+        for _ in 0..ROUNDS {
+            for setup in [&mut one, &mut wide, &mut many] {
+                setup.measure_round(in_flight, (launcher.options.seconds / ROUNDS).max(1)).await?;
+            }
+        }
+        let ratios_to = |setup: &Setup| {
+            let mut ratios: Vec<f64> = setup.rounds.iter().zip(&many.rounds).map(|(setup, many)| many.nodes / setup.nodes).collect();
+            ratios.sort_by(f64::total_cmp);
+            ratios
+        };
+        let (ratios, over_wide) = (ratios_to(&one), ratios_to(&wide));
+        let median = |of: fn(&Cost) -> f64, setup: &Setup| {
+            let mut values: Vec<f64> = setup.rounds.iter().map(of).collect();
+            values.sort_by(f64::total_cmp);
+            values[values.len() / 2]
+        };
+        let nodes = |cost: &Cost| cost.nodes;
+        let store = |cost: &Cost| cost.store;
+        let detail = format!(
+            "{:.2} µs per delivery on {NODES} nodes, {:.2} on one ({:.2}–{:.2} × over {ROUNDS} paired rounds), {:.2} × one node \
+             with {NODES} I/O workers; the store process adds {:.2} and {:.2} µs",
+            median(nodes, &many),
+            median(nodes, &one),
+            ratios[0],
+            ratios[ratios.len() - 1],
+            over_wide[over_wide.len() / 2],
+            median(store, &many),
+            median(store, &one),
+        );
+        let name = format!("CPU of {NODES} nodes over one, rooms of {members}, {in_flight} under way");
+        results.push(Measurement::new(name, ratios[ratios.len() / 2], "×", detail));
+    }
+    for (setup, name) in [(&one, "one node"), (&many, "four nodes")] {
+        results.push(Measurement::new(
+            format!("{name}, {} people, nobody posting", shape.0 * members),
+            setup.idle_cpu_percent().await?,
+            "% of a CPU",
+            String::new(),
+        ));
+    }
+    Ok(results)
+}
+
+impl Setup {
+    async fn start(launcher: &Launcher<'_>, name: &str, nodes: usize, shape: (usize, usize)) -> Result<Self, Error> {
+        let cluster = launcher.start(name, &vec![100; nodes], 0, vec![0]).await?;
+        let audience = {
+            let nodes = lock_nodes(&cluster).await?;
+            let targets: Vec<_> = nodes.iter().map(|node| node.target()).collect();
+            Audience::connect(&nodes[0], &targets, shape).await?
+        };
+        Ok(Self { cluster, audience, rounds: Vec::new() })
+    }
+
+    async fn cpu_us(&self) -> Result<(u64, u64), Error> {
+        let mut sum = 0;
+        for node in lock_nodes(&self.cluster).await? {
+            sum += node.cpu_us()?;
+        }
+        Ok((sum, self.cluster.store_cpu_us().await?))
+    }
+
+    async fn measure_round(&mut self, in_flight: usize, seconds: u64) -> Result<(), Error> {
+        let before = self.cpu_us().await?;
+        let Round { deliveries, .. } = self.audience.round(in_flight, seconds).await?;
+        let after = self.cpu_us().await?;
+        let per_delivery = |before: u64, after: u64| (after - before) as f64 / deliveries.max(1) as f64;
+        self.rounds.push(Cost { nodes: per_delivery(before.0, after.0), store: per_delivery(before.1, after.1) });
+        Ok(())
+    }
+
+    async fn idle_cpu_percent(&self) -> Result<f64, Error> {
+        let (before, started) = (self.cpu_us().await?, Instant::now());
+        tokio::time::sleep(Duration::from_secs(5)).await;
+        Ok((self.cpu_us().await?.0 - before.0) as f64 / started.elapsed().as_micros() as f64 * 100.0)
+    }
+}

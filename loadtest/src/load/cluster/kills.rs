@@ -1,0 +1,90 @@
+//! Measures failover time. Each node in turn, including the leader, gets SIGKILL. At that moment one post goes to every room through the
+//! other two nodes, on top of the steady traffic. The result is the time to the acknowledgement in rooms that had to move.
+//!
+//! A room counts as moved if its post waited longer than any post to a live owner does. No node is declared dead sooner than that.
+
+use std::time::Duration;
+
+use anyhow::ensure;
+
+use super::traffic::{Plan, Traffic};
+use super::{Launcher, with_log_tail};
+use crate::cluster::LocalCluster;
+use crate::load::{Error, Measurement, create_groups, create_users, progress};
+
+const NODES: usize = 3;
+const ROOMS: usize = 300;
+const USERS: usize = 30;
+const PER_SECOND: f64 = 300.0;
+/// Rooms and posts per second on a database, which sustains much less load on one machine.
+const ON_DATABASE: (usize, f64) = (90, 20.0);
+/// Additional active rooms without posts, used on a database. No post waits for them.
+const IDLE_ROOMS: usize = 10_000;
+/// A node is suspected only after a longer silence than this.
+const MOVED_THRESHOLD_US: u64 = 200_000;
+
+pub async fn measure(launcher: &Launcher<'_>) -> Result<Vec<Measurement>, Error> {
+    let cluster = launcher.start("group-kills", &[100; NODES], 0, launcher.all_cpus()).await?;
+    let is_on_database = launcher.options.database.is_configured();
+    let (rooms, per_second) = if is_on_database { ON_DATABASE } else { (ROOMS, PER_SECOND) };
+    let outcome =
+        measure_failovers(&cluster, launcher.options.kills, (rooms, if is_on_database { IDLE_ROOMS } else { 0 }), per_second).await;
+    with_log_tail(&cluster, outcome).await
+}
+
+async fn measure_failovers(
+    cluster: &LocalCluster,
+    kills: usize,
+    (count, idle_rooms): (usize, usize),
+    per_second: f64,
+) -> Result<Vec<Measurement>, Error> {
+    let (users, rooms) = {
+        let nodes = super::lock_nodes(cluster).await?;
+        let users = create_users(&nodes[0], "poster", USERS).await?;
+        let members = |count| (0..count).map(|n| vec![n % USERS, (n + 1) % USERS]).collect();
+        if idle_rooms > 0 {
+            // These rooms belong to users who never connect, so that their initial sync is not measured.
+            create_groups(nodes[0].target(), &create_users(&nodes[0], "silent", USERS).await?, members(idle_rooms)).await?;
+        }
+        let rooms = create_groups(nodes[0].target(), &users, members(count)).await?;
+        (users, rooms)
+    };
+    let addresses = cluster.addresses().await?;
+    let traffic = Traffic::start(Plan { users, addresses, connect_to_all: true, rooms, busy_rooms: count / 2, per_second }).await?;
+    let (mut moved_us, mut worst_us, mut refused) = (Vec::new(), Vec::new(), 0);
+    let bar = progress("killing", kills);
+    for n in 0..kills {
+        let (index, node) = (n % NODES, cluster.nodes()[n % NODES].clone());
+        traffic.close(index).await?;
+        node.process().await?.kill()?;
+        let moved: Vec<u64> = traffic.burst().await?.into_iter().filter(|us| *us > MOVED_THRESHOLD_US).collect();
+        ensure!(moved.len() > count / NODES / 2, "of {count} rooms only {} failed over", moved.len());
+        worst_us.extend(moved.iter().max());
+        moved_us.extend(moved);
+        // Delay the restart, because a starting node uses most of a CPU.
+        tokio::time::sleep(Duration::from_secs(1)).await;
+        node.restart().await?;
+        cluster.wait_until_settled().await?;
+        traffic.open(index).await?;
+        refused += traffic.take_stats().await?.refused;
+        bar.inc(1);
+    }
+    bar.finish_and_clear();
+    traffic.end().await?;
+    [&mut moved_us, &mut worst_us].into_iter().for_each(|all| all.sort_unstable());
+    let at = |all: &[u64], share: f64| all.get((all.len() as f64 * share) as usize).or(all.last()).copied().unwrap_or(0) as f64 / 1e6;
+    let detail = format!(
+        "{kills} kills, {idle_rooms} other active rooms, {} rooms moved: p50 {:.2} s, p90 {:.2}, max {:.2}; slowest room per kill: \
+         p50 {:.2} s, p90 {:.2}",
+        moved_us.len(),
+        at(&moved_us, 0.5),
+        at(&moved_us, 0.9),
+        at(&moved_us, 1.0),
+        at(&worst_us, 0.5),
+        at(&worst_us, 0.9),
+    );
+    Ok(vec![
+        Measurement::new("first ack in a moved room after kill -9", at(&moved_us, 0.99), "s p99", detail),
+        Measurement::new("requests refused meanwhile", refused as f64, "refusals", String::new()),
+    ])
+}

@@ -1,0 +1,94 @@
+//! Benchmarks of a local cluster on one store process, with single-node baselines.
+
+mod cpu;
+mod idle;
+mod kills;
+mod message;
+mod moves;
+mod passive_rooms;
+mod peer_messages;
+mod scenarios;
+mod traffic;
+
+use std::path::Path;
+
+use anyhow::Context;
+use tokio::sync::OwnedMutexGuard;
+
+use super::{Error, Measurement, Options};
+use crate::cluster::{ClusterSpec, LocalCluster};
+use crate::process::{Key, Process};
+
+pub const BENCHMARKS: [&str; 9] = [
+    "group-message",
+    "group-words",
+    "group-cpu",
+    "group-moves",
+    "group-roll",
+    "group-kills",
+    "group-storm",
+    "group-idle",
+    "sleeping-rooms",
+];
+
+pub async fn run_benchmark(name: &str, options: &Options, keys: &[Key<'_>], folder: &Path) -> Result<Vec<Measurement>, Error> {
+    let launcher = Launcher { options, keys, folder };
+    match name {
+        "group-message" => message::measure(&launcher).await,
+        "group-words" => peer_messages::measure(&launcher).await,
+        "group-cpu" => cpu::measure(&launcher).await,
+        "group-moves" => moves::measure(&launcher).await,
+        "group-roll" => scenarios::rolling_restart(&launcher).await,
+        "group-kills" => kills::measure(&launcher).await,
+        "group-storm" => scenarios::storm(&launcher).await,
+        "group-idle" => idle::measure(&launcher).await,
+        _ => passive_rooms::measure(&launcher).await,
+    }
+}
+
+/// The settings from which clusters are started.
+struct Launcher<'a> {
+    options: &'a Options,
+    keys: &'a [Key<'a>],
+    folder: &'a Path,
+}
+
+impl Launcher<'_> {
+    /// Starts one node per weight and a store process, pinned to `cpus`.
+    async fn start(&self, name: &str, weights: &[u16], spare: usize, cpus: Vec<usize>) -> Result<LocalCluster, Error> {
+        eprintln!("{name}: starting {} nodes", weights.len());
+        let to_owned = |(section, key, value): &Key<'_>| (section.to_string(), key.to_string(), value.clone());
+        let spec = ClusterSpec {
+            nodes: weights.len(),
+            spare,
+            net: false,
+            clocks: false,
+            keys: self.keys.iter().map(to_owned).collect(),
+            weights: weights.to_vec(),
+            cpus: Some(cpus),
+            database: self.options.database.clone(),
+        };
+        let folder = self.folder.join(name);
+        LocalCluster::start(&self.options.server, &folder, spec).await.context("cannot start the cluster")
+    }
+
+    fn all_cpus(&self) -> Vec<usize> {
+        (0..self.options.processors).collect()
+    }
+}
+
+/// Locks every node's process, which keeps faults away while the guards are held.
+async fn lock_nodes(cluster: &LocalCluster) -> Result<Vec<OwnedMutexGuard<Process>>, Error> {
+    let mut guards = Vec::new();
+    for node in cluster.nodes() {
+        guards.push(node.process().await?);
+    }
+    Ok(guards)
+}
+
+async fn with_log_tail<T>(cluster: &LocalCluster, outcome: Result<T, Error>) -> Result<T, Error> {
+    match outcome {
+        Ok(outcome) => Ok(outcome),
+        Err(error) => Err(error.context(cluster.log_tail().await)),
+    }
+}

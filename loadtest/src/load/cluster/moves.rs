@@ -1,0 +1,72 @@
+//! Measures planned slot moves under load. Three nodes hold 10,000 rooms, then two nodes join and leave again. Reports refusals and
+//! acknowledgement latency for the clients of the three original nodes.
+
+use super::traffic::{Plan, Traffic, TrafficStats};
+use super::{Launcher, with_log_tail};
+use crate::cluster::LocalCluster;
+use crate::load::{Error, Measurement, create_groups, create_users};
+
+const NODES: usize = 3;
+const JOINING_NODES: usize = 2;
+const ROOMS: usize = 10_000;
+const BUSY_ROOMS: usize = 500;
+const USERS: usize = 600;
+const PER_SECOND: f64 = 1_000.0;
+
+pub async fn measure(launcher: &Launcher<'_>) -> Result<Vec<Measurement>, Error> {
+    let cluster = launcher.start("group-moves", &[100; NODES + JOINING_NODES][..NODES], JOINING_NODES, launcher.all_cpus()).await?;
+    let outcome = measure_moves(&cluster).await;
+    with_log_tail(&cluster, outcome).await
+}
+
+async fn measure_moves(cluster: &LocalCluster) -> Result<Vec<Measurement>, Error> {
+    let (users, rooms) = {
+        let nodes = super::lock_nodes(cluster).await?;
+        let users = create_users(&nodes[0], "mover", USERS).await?;
+        let members = (0..ROOMS).map(|n| vec![n % USERS, (n + 1) % USERS]).collect();
+        let rooms = create_groups(nodes[0].target(), &users, members).await?;
+        (users, rooms)
+    };
+    let addresses = cluster.addresses().await?;
+    let traffic =
+        Traffic::start(Plan { users, addresses, connect_to_all: false, rooms, busy_rooms: BUSY_ROOMS, per_second: PER_SECOND }).await?;
+    tokio::time::sleep(std::time::Duration::from_secs(2)).await;
+    traffic.take_stats().await?;
+    tokio::time::sleep(std::time::Duration::from_secs(5)).await;
+    let quiet = traffic.take_stats().await?;
+    for _ in 0..JOINING_NODES {
+        cluster.add_node().await?;
+    }
+    cluster.wait_until_settled().await?;
+    let grown = traffic.take_stats().await?;
+    for _ in 0..JOINING_NODES {
+        cluster.remove_last_node().await?;
+    }
+    cluster.wait_until_settled().await?;
+    let shrunk = traffic.take_stats().await?;
+    traffic.end().await?;
+    let phases = [("nothing moves", quiet), ("3 to 5 nodes", grown), ("5 to 3 nodes", shrunk)];
+    Ok(phases.into_iter().flat_map(|(name, phase)| phase_results(name, phase)).collect())
+}
+
+fn phase_results(name: &str, phase: TrafficStats) -> [Measurement; 2] {
+    let TrafficStats { acked, refused, wait_us, mut longest_us } = phase;
+    longest_us.sort_unstable();
+    let ms = |us: u64| us as f64 / 1_000.0;
+    let room = |share: f64| ms(longest_us.get((longest_us.len() as f64 * share) as usize).or(longest_us.last()).copied().unwrap_or(0));
+    let detail = format!(
+        "{acked} posts acknowledged at {PER_SECOND}/s over {ROOMS} rooms: p50 {:.1} p99 {:.1} max {:.1} ms; longest wait per \
+         room ({} rooms, one post every {:.1} s): p50 {:.1} ms, p99 {:.1} ms",
+        ms(wait_us.value_at_quantile(0.5)),
+        ms(wait_us.value_at_quantile(0.99)),
+        ms(wait_us.max()),
+        longest_us.len(),
+        BUSY_ROOMS as f64 / (PER_SECOND * 0.8),
+        room(0.5),
+        room(0.99),
+    );
+    [
+        Measurement::new(format!("{name}: longest wait in a room"), room(0.99), "ms p99", detail),
+        Measurement::new(format!("{name}: requests refused"), refused as f64, "refusals", String::new()),
+    ]
+}

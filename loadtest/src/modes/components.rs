@@ -1,0 +1,63 @@
+//! `hubbub-bench components`: benchmarks a node or cluster that the harness starts. `cargo xtask bench` runs it.
+
+use std::path::PathBuf;
+
+use anyhow::{Context, Result};
+
+use crate::cluster::Database;
+use crate::load;
+use crate::process;
+use crate::report::judge;
+
+#[derive(Clone, Debug, clap::Args)]
+pub struct Options {
+    /// Server binary; it runs in a temporary directory
+    #[arg(long, env = "HUBBUB_BIN", default_value = "hubbub")]
+    server: PathBuf,
+    /// Echo server used as the latency baseline; defaults to the one in `examples` next to the server binary
+    #[arg(long, value_name = "FILE")]
+    echo: Option<PathBuf>,
+    /// Duration of each timed benchmark
+    #[arg(long, default_value_t = 10)]
+    seconds: u64,
+    /// Number of idle connections, one per user
+    #[arg(long, default_value_t = 10_000)]
+    connections: usize,
+    /// Run only these benchmarks; defaults to all single-node benchmarks
+    #[arg(long, value_name = "PART", value_parser = load::benchmark_names())]
+    only: Vec<String>,
+    /// Number of node kills in `group-kills`
+    #[arg(long, default_value_t = 30)]
+    kills: usize,
+    #[command(flatten)]
+    database: Database,
+    /// Number of inactive rooms in `sleeping-rooms`
+    #[arg(long, default_value_t = 100_000)]
+    rooms: usize,
+    /// Minimum number of messages copied by `database-copy`
+    #[arg(long, default_value_t = 1_000_000)]
+    messages: u64,
+    /// Also write the results to this JSON file
+    #[arg(long, value_name = "FILE")]
+    json: Option<PathBuf>,
+}
+
+pub fn components(options: Options) -> Result<u8> {
+    let Options { server, echo, seconds, connections, only, kills, database, rooms, messages, json } = options;
+    let processors = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
+    let options = load::Options { server, echo, seconds, connections, only, kills, database, rooms, messages, processors };
+    let report = runtime(processors)?.block_on(load::bench(&options))?;
+    print!("{report}");
+    if let Some(file) = json {
+        std::fs::write(&file, serde_json::to_vec_pretty(&report)?).with_context(|| format!("cannot write {}", file.display()))?;
+    }
+    Ok(judge::GREEN)
+}
+
+/// Pins the harness to the last core, so that it does not disturb the node under measurement.
+fn runtime(processors: usize) -> Result<tokio::runtime::Runtime> {
+    if processors > 1 {
+        process::pin(&[processors - 1]).context("cannot pin the process to one core")?;
+    }
+    Ok(tokio::runtime::Builder::new_current_thread().enable_all().build()?)
+}

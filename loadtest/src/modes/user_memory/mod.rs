@@ -1,0 +1,83 @@
+//! `hubbub-bench user-memory`: connects many users to independent nodes and measures private memory per user once all actors are passive.
+//! It then checks that the users still receive messages.
+
+mod monitor;
+
+use std::cell::OnceCell;
+use std::future::pending;
+use std::pin::pin;
+use std::time::Duration;
+
+use anyhow::{Context, Result, bail};
+use monitor::Monitor;
+use tokio::time::timeout;
+
+use super::node;
+use super::run::{BuiltInOptions, execute};
+use crate::report::{RunReport, headline};
+use crate::run;
+use crate::scenario::{Scenario, Span};
+
+/// Leaves headroom below a limit of 20,000 open files per process.
+const USERS_PER_NODE: u32 = 17_000;
+/// The idle phase with `--skip-idle`: long enough for the monitor to count all connections.
+const SHORT_IDLE: Span = Span::from_us(10_000_000);
+
+#[derive(Clone, Debug, clap::Args)]
+#[group(id = "crowd_options")]
+pub struct Options {
+    /// Stop and report the connection count unless all users are connected within this time, setup included, such as 6m
+    #[arg(long, value_name = "TIME")]
+    connect_timeout: Option<Span>,
+    /// Do not wait for the nodes to become idle. The run is about 90 s shorter and does not report memory per user
+    #[arg(long)]
+    skip_idle: bool,
+    #[command(flatten)]
+    scenario: BuiltInOptions,
+}
+
+pub async fn user_memory(Options { connect_timeout, skip_idle, scenario: options }: &Options) -> Result<u8> {
+    let mut scenario = options.scenario("crowd")?;
+    if *skip_idle {
+        shorten_idle_phase(&mut scenario);
+    }
+    let mut node = node::Options { start: true, ..options.node.clone() };
+    node.nodes = node.nodes.max(scenario.people.users.div_ceil(USERS_PER_NODE));
+    node.workers = node.workers.max(node.nodes);
+    // The store cache is small so that it is full before users connect and does not count as memory per user. Canaries are off because
+    // those of many nodes would keep their room active.
+    for key in ["store.cache_bytes=2097152", "rooms.room_idle_ms=2000", "canary.every_ms=0"] {
+        node.set.push(node::parse_override(key).map_err(anyhow::Error::msg)?);
+    }
+    let (monitor, nodes) = (Monitor::new(scenario.people.users), OnceCell::new());
+    let configure = |run_options: &mut run::Options| {
+        run_options.until_asleep = !skip_idle;
+        nodes.get_or_init(|| run_options.nodes.clone());
+    };
+    let started_nodes = || nodes.get().map_or(&[][..], Vec::as_slice);
+    let too_slow = async {
+        let deadline = connect_timeout.map_or(Duration::MAX, Span::duration);
+        if timeout(deadline, monitor.all_connected(started_nodes)).await.is_ok() {
+            pending::<()>().await;
+        }
+        format!("not all users were connected within {} s", deadline.as_secs())
+    };
+    let results = |report: &RunReport| if *skip_idle { Vec::new() } else { headline::user_memory(report) };
+    let mut running = pin!(execute(&scenario, "crowd", &node, &options.output, configure, results));
+    let reason = tokio::select! {
+        result = &mut running => return result.inspect(|_| eprintln!("{monitor}")).with_context(|| monitor.to_string()),
+        reason = too_slow => reason,
+        reason = monitor.memory_shortage() => reason,
+    };
+    // The workers and nodes keep running until this function returns, so their connections can still be counted.
+    monitor.count(started_nodes()).await;
+    bail!("{monitor}: stopped because {reason}")
+}
+
+/// Shortens the first phase, and moves the faults, which all follow it, forward by the same time.
+fn shorten_idle_phase(scenario: &mut Scenario) {
+    let saved_us = std::mem::replace(&mut scenario.phase[0].lasts, SHORT_IDLE).us() - SHORT_IDLE.us();
+    for fault in &mut scenario.fault {
+        fault.at = Span::from_us(fault.at.us() - saved_us);
+    }
+}

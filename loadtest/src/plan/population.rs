@@ -1,0 +1,121 @@
+//! Pure. Derives each virtual user's account, node, persona and rooms from the scenario's seed.
+
+use std::collections::{HashSet, VecDeque};
+
+use super::random::Random;
+use crate::scenario::Scenario;
+
+#[derive(Clone, Debug, Default)]
+pub struct Population {
+    /// Each user's persona, as an index into the personas sorted by name.
+    pub personas: Vec<u16>,
+    pub rooms: Vec<Room>,
+    /// Each account's rooms, in ascending order.
+    pub rooms_of: Vec<Vec<u32>>,
+    nodes: u32,
+    accounts: u32,
+    /// `rooms_of` has an entry for one account in this many; 1 except in `for_worker`.
+    stride: u32,
+}
+
+#[derive(Clone, Debug)]
+pub struct Room {
+    /// Account numbers. The first account creates the room.
+    pub members: Vec<u32>,
+    /// The node that hosts the room and all its members.
+    pub node: u32,
+    /// The relative probability that a member chooses this room.
+    pub weight: f64,
+}
+
+impl Population {
+    pub fn of(scenario: &Scenario) -> Self {
+        Self::for_worker(scenario, 0, 1)
+    }
+
+    /// Like `of`, but `rooms_of` must only be asked about this worker's users. The lists of a million accounts take 56 MB,
+    /// which is too much to repeat in each of 60 workers.
+    pub(crate) fn for_worker(scenario: &Scenario, worker: u32, workers: u32) -> Self {
+        let (accounts, nodes) = (scenario.people.accounts(), scenario.people.nodes());
+        let mut rooms = Vec::new();
+        for (index, room_spec) in scenario.rooms.iter().enumerate() {
+            let mut random = Random::of(scenario.seed, 1_000 + index as u64);
+            let mut queues = vec![VecDeque::new(); nodes as usize];
+            for rank in 1..=room_spec.count {
+                let node = (rank - 1) % nodes;
+                let node_accounts = (node..accounts).step_by(nodes as usize);
+                let members = pick_members(&mut queues[node as usize], room_spec.members, node_accounts, &mut random);
+                rooms.push(Room { members, node, weight: room_spec.weight / f64::from(rank).powf(room_spec.zipf) });
+            }
+        }
+        let mut rooms_of = vec![Vec::new(); accounts.div_ceil(workers) as usize];
+        for (number, room) in rooms.iter().enumerate() {
+            let own_members = room.members.iter().filter(|account| *account % workers == worker);
+            own_members.for_each(|account| rooms_of[(account / workers) as usize].push(number as u32));
+        }
+        Self { personas: assign_personas(scenario), rooms, rooms_of, nodes, accounts, stride: workers }
+    }
+
+    pub fn accounts(&self) -> u32 {
+        self.accounts
+    }
+    /// The number of independent nodes.
+    pub fn nodes(&self) -> u32 {
+        self.nodes.max(1)
+    }
+    pub fn account(&self, user: u32) -> u32 {
+        user % self.accounts()
+    }
+    /// The node that hosts an account and all its users.
+    pub fn node(&self, account: u32) -> u32 {
+        account % self.nodes.max(1)
+    }
+    /// The accounts of a node, in ascending order.
+    pub(crate) fn accounts_on(&self, node: u32) -> Vec<u32> {
+        (node..self.accounts).step_by(self.nodes() as usize).collect()
+    }
+    pub fn rooms_of(&self, user: u32) -> &[u32] {
+        &self.rooms_of[(self.account(user) / self.stride) as usize]
+    }
+    /// All users of an account run on the same worker.
+    pub fn worker(&self, user: u32, workers: u32) -> u32 {
+        self.account(user) % workers
+    }
+}
+
+/// Picks `count` distinct accounts. Every account is picked once before any is picked again.
+fn pick_members(queue: &mut VecDeque<u32>, count: u32, accounts: impl Iterator<Item = u32> + Clone, random: &mut Random) -> Vec<u32> {
+    let mut members = Vec::with_capacity(count as usize);
+    let mut picked = HashSet::with_capacity(count as usize);
+    let mut skipped = Vec::new();
+    while members.len() < count as usize {
+        let Some(account) = queue.pop_front() else {
+            let mut all: Vec<_> = accounts.clone().collect();
+            random.shuffle(&mut all);
+            queue.extend(all);
+            continue;
+        };
+        if picked.insert(account) {
+            members.push(account);
+        } else {
+            skipped.push(account);
+        }
+    }
+    skipped.into_iter().rev().for_each(|account| queue.push_front(account));
+    members
+}
+
+/// Assigns personas in exact proportion to their shares, in random order.
+fn assign_personas(scenario: &Scenario) -> Vec<u16> {
+    let users = scenario.people.users;
+    let total_share: f64 = scenario.persona.values().map(|persona| persona.share).sum();
+    let (mut personas, mut cumulative) = (Vec::with_capacity(users as usize), 0.0);
+    for (index, persona) in scenario.persona.values().enumerate() {
+        cumulative += persona.share / total_share * f64::from(users);
+        let end = (cumulative.round() as usize).min(users as usize);
+        personas.resize(end.max(personas.len()), index as u16);
+    }
+    personas.resize(users as usize, scenario.persona.len().saturating_sub(1) as u16);
+    Random::of(scenario.seed, 999).shuffle(&mut personas);
+    personas
+}

@@ -1,0 +1,50 @@
+//! A smaller `storm` scenario. All clients must reconnect without loss. The CPU time per reconnect is compared with that of the same number
+//! of bare WebSocket handshakes, on the same node in the same run.
+
+use anyhow::{Context, Result};
+use futures_util::stream::{self, StreamExt, TryStreamExt};
+use schema::wire::Format;
+
+use super::{CheckResult, Node, Options, integrity_failure, runtime, scaled_scenario};
+use crate::client::{Socket, Target};
+use crate::process;
+use crate::report::headline;
+use crate::users::source;
+
+const USERS: u32 = 2_000;
+const ACCOUNTS: u32 = 500;
+const CONCURRENT_HANDSHAKES: usize = 64;
+const RATIO_MAX: f64 = 7.0;
+
+pub fn check(options: &Options) -> Result<CheckResult> {
+    let scenario = scaled_scenario("storm", |scenario| {
+        (scenario.people.users, scenario.people.accounts) = (USERS, Some(ACCOUNTS));
+    })?;
+    let (report, handshake_us) = runtime()?.block_on(async {
+        let node = Node::start(&options.server).await?;
+        let report = node.run_scenario(&scenario).await?;
+        anyhow::Ok((report, handshake_us(&node).await?))
+    })?;
+    if let Some(summary) = integrity_failure(&report) {
+        return Ok(CheckResult { kept: false, said: summary });
+    }
+    let reconnects = report.action("resume").and_then(|resume| resume.from_intended.as_ref()).context("no client reconnected")?.count;
+    let results = headline::storm(&report);
+    let reconnect_us = results.iter().find(|measurement| measurement.unit == "CPU µs").context("the node's CPU time is unavailable")?.value;
+    let (ratio, integrity) = (reconnect_us / handshake_us.max(1.0), &report.integrity);
+    let summary = format!(
+        "{reconnects} of {USERS} reconnected, {} of {} deliveries; a reconnect costs {ratio:.2} bare handshakes ({reconnect_us:.0} : \
+         {handshake_us:.0} CPU µs)",
+        integrity.delivered, integrity.due
+    );
+    Ok(CheckResult { kept: reconnects == u64::from(USERS) && ratio <= RATIO_MAX, said: summary })
+}
+
+/// Returns the node's CPU time for one connection that opens, completes the handshake and closes.
+async fn handshake_us(node: &Node) -> Result<f64> {
+    let before = process::cpu_us(node.pid)?;
+    let opening = stream::iter(0..USERS).map(|n| Socket::open(Target { source: Some(source(0, n)), ..node.target }, Format::Json));
+    let open: Vec<Socket> = opening.buffer_unordered(CONCURRENT_HANDSHAKES).try_collect().await?;
+    drop(open);
+    Ok((process::cpu_us(node.pid)? - before) as f64 / f64::from(USERS))
+}

@@ -1,0 +1,102 @@
+//! Assembles a run's report before it is judged, and records the run's faults in its history.
+
+use std::net::SocketAddr;
+
+use super::job::Outcome;
+use super::{LoadResults, Options, collect};
+use crate::client::{Api, Target};
+use crate::history::{Entry, Recorder};
+use crate::report::{self, FORMAT, Machine, RunReport, ScenarioEcho, Server, Verdict};
+use crate::scenario::{Scenario, Span};
+
+pub(super) fn build_report(
+    scenario: &Scenario,
+    options: &Options,
+    results: LoadResults,
+    outcomes: Vec<Outcome>,
+    rooms: usize,
+    started_us: u64,
+) -> RunReport {
+    let LoadResults { collector, faults, monitor, stopped_s, .. } = results;
+    let integrity = collect::integrity(outcomes, rooms as u64);
+    let delivered: u64 = collector
+        .phases()
+        .iter()
+        .flat_map(|phase| &phase.actions)
+        .filter(|it| ["deliver", "replay"].contains(&it.name.as_str()))
+        .map(|it| it.done)
+        .sum();
+    let (phases, actions) = (collector.phases(), collector.actions());
+    let generator = collector.generator(u64::from(scenario.people.users));
+    let (timeline, slices) = collector.into_timeline();
+    RunReport {
+        format: FORMAT,
+        id: format!("{started_us:x}"),
+        mode: options.mode.clone(),
+        started_ms: started_us / 1000,
+        elapsed_s: 0.0,
+        stopped_s,
+        verdict: Verdict::Red,
+        exit_code: report::judge::RED,
+        scenario: ScenarioEcho {
+            name: scenario.name.clone(),
+            about: scenario.about.clone(),
+            seed: scenario.seed,
+            toml: scenario.to_toml(),
+        },
+        machine: machine(),
+        server: Server {
+            address: options.addresses.iter().map(SocketAddr::to_string).collect::<Vec<_>>().join(", "),
+            version: None,
+            config: options.config.clone(),
+            nodes: monitor.summary(delivered),
+        },
+        phases,
+        faults,
+        actions,
+        generator,
+        timeline,
+        slices,
+        integrity,
+        thresholds: Vec::new(),
+        figures: Vec::new(),
+    }
+}
+
+/// Records the planned and the injected faults, so that the checker can reject a run whose faults did not happen.
+pub(super) fn write_faults(folder: &std::path::Path, scenario: &Scenario, report: &RunReport) -> std::io::Result<()> {
+    let mut recorder = Recorder::harness(folder)?;
+    for fault in &scenario.fault {
+        // Faults scheduled after an early stop do not count as planned.
+        let until_s = report.stopped_s.unwrap_or(f64::INFINITY);
+        let at_s = |n: u32| fault.at.seconds() + f64::from(n) * fault.every.map_or(0.0, Span::seconds);
+        let times = (0..fault.times).filter(|n| at_s(*n) < until_s).count() as u32;
+        if times > 0 {
+            recorder.write(0, &Entry::Plan { fault: fault.kind.text().to_owned(), times });
+        }
+    }
+    for fault in &report.faults {
+        recorder.write((fault.at_s * 1e6) as u64, &Entry::Fault { fault: fault.name.clone() });
+    }
+    recorder.finish()
+}
+
+fn machine() -> Machine {
+    let read = |path: &str| std::fs::read_to_string(path).unwrap_or_default();
+    let value = |text: &str, key: &str| {
+        text.lines().find(|line| line.starts_with(key)).and_then(|line| Some(line.split_once(':')?.1.trim().to_owned()))
+    };
+    let memory = value(&read("/proc/meminfo"), "MemTotal").and_then(|text| text.split_whitespace().next()?.parse::<u64>().ok());
+    Machine {
+        processors: std::thread::available_parallelism().map_or(1, |count| count.get() as u32),
+        model: value(&read("/proc/cpuinfo"), "model name").unwrap_or_default(),
+        system: format!("Linux {}", read("/proc/sys/kernel/osrelease").trim()),
+        memory_bytes: memory.unwrap_or(0) * 1024,
+    }
+}
+
+/// Returns the API version, for a node that is reachable only through its public port.
+pub(super) async fn api_version(node: Target) -> Option<String> {
+    let document: serde_json::Value = Api::anonymous(node).call(hyper::Method::GET, "/openapi.json", None).await.ok()?;
+    Some(format!("API version {}", document.pointer("/info/version")?.as_str()?))
+}

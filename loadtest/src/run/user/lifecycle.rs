@@ -1,0 +1,72 @@
+//! A virtual user's reconnect loop, from the first connection to the end of the run. It chooses the node; `reconnect` chooses the delay.
+
+use std::rc::Rc;
+use std::time::Duration;
+
+use schema::RoomId;
+use tokio::time::{sleep, sleep_until};
+
+use super::connection::{Disconnect, DisconnectReason, Shared, User};
+use super::reconnect::{AttemptOutcome, ReconnectBackoff};
+use crate::report::Offending;
+
+impl User {
+    /// Connects, and reconnects until the run ends.
+    pub async fn run(self: Rc<Self>, shared: Rc<Shared>) {
+        let mut backoff = ReconnectBackoff::new(shared.clock.now_us());
+        loop {
+            let offline_until = self.connection.borrow_mut().offline_until.take();
+            if let Some(until) = offline_until {
+                sleep_until(until).await;
+                backoff.back_online(shared.clock.now_us());
+            }
+            if self.connection.borrow().ended {
+                return;
+            }
+            let (outcome, try_next_node) = match self.connect(backoff.intended_us, &shared).await {
+                Ok(Disconnect { reason: DisconnectReason::Fatal(code), .. }) => {
+                    let description = format!("user {} was disconnected with {code}, which forbids reconnecting", self.core().number);
+                    shared.accounting.borrow_mut().ledger.violations.add(Offending::Wrong, RoomId::default(), None, description);
+                    return;
+                }
+                Ok(Disconnect { reason, was_ready }) => {
+                    let is_unauthenticated = matches!(reason, DisconnectReason::Unauthenticated);
+                    if is_unauthenticated && let Err(error) = shared.accounts.renew(self.account, self.target.get()).await {
+                        shared.last_error.replace(Some(format!("signing in again: {error}")));
+                    }
+                    let requested_delay = if let DisconnectReason::ReconnectAfter(wait) = reason { Some(wait) } else { None };
+                    let outcome = if was_ready { AttemptOutcome::Established { requested_delay } } else { AttemptOutcome::Failed };
+                    (outcome, requested_delay.is_some() || !was_ready && !is_unauthenticated)
+                }
+                Err(error) => {
+                    shared.last_error.replace(Some(error.to_string()));
+                    (AttemptOutcome::Failed, true)
+                }
+            };
+            if try_next_node {
+                self.target.set(shared.targets.next(self.target.get()));
+            }
+            let wait = backoff.next_delay(shared.clock.now_us(), outcome);
+            if self.connection.borrow().offline_until.is_none() && !wait.is_zero() {
+                let jitter = if outcome == AttemptOutcome::Failed { rand::random_range(0.5..1.0) } else { 1.0 };
+                self.wait_to_reconnect(wait.mul_f64(jitter), outcome != AttemptOutcome::Failed).await;
+            }
+        }
+    }
+
+    /// `is_requested` means that the node asked for the delay. A user with pending requests then stops waiting early.
+    async fn wait_to_reconnect(&self, wait: Duration, is_requested: bool) {
+        let timer = sleep(wait);
+        tokio::pin!(timer);
+        loop {
+            tokio::select! {
+                () = &mut timer => return,
+                () = self.wakeup.notified(), if is_requested => {
+                    if self.core().in_flight() > 0 || self.connection.borrow().ended {
+                        return;
+                    }
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,59 @@
+//! Creates and signs in users through the CLI of a node that the harness started. They have no passwords, so this handles thousands per
+//! second.
+
+use std::process::Stdio;
+
+use anyhow::{Context, Result, ensure};
+use schema::rest::Tokens;
+use schema::{DeviceId, LoginId, UserId};
+use serde::Deserialize;
+use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
+
+use super::{OnProgress, TestUser};
+use crate::process::Process;
+
+/// Existing users are signed in again, so their access tokens are valid for ten minutes from now.
+pub async fn provision(node: &Process, prefix: &str, count: u32, on_progress: OnProgress<'_>) -> Result<Vec<TestUser>> {
+    let mut command = tokio::process::Command::from(node.command(&["user", "add-all", "-", "--tokens", "--label", "load"]));
+    let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true).spawn()?;
+    let (stdin, stdout) = (child.stdin.take(), child.stdout.take());
+    let names: String = (0..count).map(|n| format!("{prefix}{n}\n")).collect();
+    let writer =
+        tokio::spawn(
+            async move { stdin.context("no stdin")?.write_all(names.as_bytes()).await.context("cannot write to the hubbub command") },
+        );
+    let mut lines = BufReader::new(stdout.context("no stdout")?).lines();
+    let mut users = Vec::with_capacity(count as usize);
+    while let Some(line) = lines.next_line().await? {
+        users.push(
+            serde_json::from_str::<ProvisionedUser>(&line)
+                .with_context(|| format!("unexpected output from the hubbub command: {line}"))?
+                .into(),
+        );
+        on_progress(users.len() as u32);
+    }
+    let output = child.wait_with_output().await?;
+    ensure!(output.status.success(), "cannot create users: {}", String::from_utf8_lossy(&output.stderr).trim());
+    writer.await??;
+    ensure!(users.len() == count as usize, "created {} users, expected {count}", users.len());
+    Ok(users)
+}
+
+/// A line of `hubbub user add-all --tokens`.
+#[derive(Deserialize)]
+struct ProvisionedUser {
+    id: UserId,
+    name: String,
+    device: DeviceId,
+    login: LoginId,
+    access: String,
+    expires_in_s: u32,
+    refresh: String,
+}
+
+impl From<ProvisionedUser> for TestUser {
+    fn from(provisioned: ProvisionedUser) -> Self {
+        let ProvisionedUser { id: user, name, device, login, access, expires_in_s, refresh } = provisioned;
+        Self { name, device, tokens: Tokens { user, login, access, expires_in_s, refresh: Some(refresh) } }
+    }
+}

@@ -1,0 +1,59 @@
+//! Signs users up through the public API, at the full cost of password hashing.
+
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result, bail, ensure};
+use futures_util::stream::{self, StreamExt, TryStreamExt};
+use hyper::Method;
+use schema::{DeviceId, ErrorCode};
+use uuid::Uuid;
+
+use super::{OnProgress, PASSWORD, SETUP_TIMEOUT, TestUser, source};
+use crate::client::{Api, Error, Target, is_temporary};
+
+const CONCURRENT_SIGN_UPS: usize = 8;
+/// The timeout for the first request, which a node serves from memory.
+const PROBE_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Signs up `count` users, named by the prefix and their number. `sources` selects the first loopback source address; `None` uses the
+/// machine's default. Fails if the node refuses permanently or for a minute.
+pub async fn sign_up(target: Target, sources: Option<u32>, prefix: &str, count: u32, on_progress: OnProgress<'_>) -> Result<Vec<TestUser>> {
+    let anonymous = Api::anonymous(target);
+    let probe = tokio::time::timeout(PROBE_TIMEOUT, anonymous.call::<serde_json::Value>(Method::GET, "/openapi.json", None));
+    // Any response will do, because the sign-up gives better errors.
+    ensure!(probe.await.is_ok(), "{} accepts connections but does not respond; is it a Hubbub node?", target.node);
+    let done = AtomicU32::new(0);
+    let users = stream::iter(0..count)
+        .map(|n| {
+            let (name, done) = (format!("{prefix}{n}"), &done);
+            let target = Target { source: sources.map(|first| source(first, n)), ..target };
+            async move {
+                let user = sign_up_one(target, &name).await.with_context(|| format!("cannot sign up {name}"))?;
+                on_progress(done.fetch_add(1, Ordering::Relaxed) + 1);
+                anyhow::Ok(user)
+            }
+        })
+        .buffered(CONCURRENT_SIGN_UPS);
+    users.try_collect().await
+}
+
+/// Retries while the node is busy hashing or is shutting down.
+async fn sign_up_one(target: Target, name: &str) -> Result<TestUser> {
+    let (device, started) = (DeviceId(Uuid::now_v7()), Instant::now());
+    loop {
+        match Api::anonymous(target).sign_up(name, PASSWORD, device).await {
+            Ok(tokens) => return Ok(TestUser { name: name.to_owned(), device, tokens }),
+            Err(error) if is_temporary(&error) && started.elapsed() < SETUP_TIMEOUT => tokio::time::sleep(Duration::from_millis(50)).await,
+            Err(Error::Connect(error)) => bail!("cannot connect to {}: {error}", target.node),
+            Err(Error::Problem(problem)) if problem.code != ErrorCode::RateLimited.text() => bail!("{}: {}", problem.code, problem.detail),
+            Err(error) if !matches!(error, Error::Problem(_)) => {
+                bail!("{} did not respond like a Hubbub node ({error}); check the port and the scheme (http:// or https://)", target.node)
+            }
+            Err(error) => bail!(
+                "{error}. By default one address may sign up 60 users, then one every 30 s; use fewer accounts or raise \
+                 `auth.signups_per_address_burst`"
+            ),
+        }
+    }
+}

@@ -1,0 +1,202 @@
+//! One-way peer messages. They arrive in order within a link session, and may be lost when it ends. The sender resends in the next link
+//! session whatever still matters.
+
+use serde::{Deserialize, Serialize};
+
+use super::trace::TracedMessage;
+use super::{RoomSnapshot, RoomView, SessionRoom};
+use crate::client::{ClientEvent, RequestHeader, Status};
+use crate::event::{Event, Role};
+use crate::id::{ConnectionId, LoginId, RoomId, UserId};
+use crate::rest::Committed;
+use crate::server::{Refusal, ServerEvent};
+
+pub use crate::client::RoomCommand;
+
+/// A message from one node to another. A *subscriber* is a node with connections in a room that another node owns.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum PeerMessage {
+    /// To any peer, as the first message of a link session: earlier messages may have been lost, so the recipient must resynchronise.
+    Begin {
+        /// The sending process failed to deliver at least one `Changed` notification, so the recipient must rescan its users' room lists.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        missed: bool,
+    },
+    /// To every peer, on clean shutdown: the sender owns no more rooms and has sent all their `Changed` notifications, so no rescan is
+    /// needed.
+    End {},
+    /// From an entry node to a room's owner: forwarded requests, in order.
+    Requests {
+        room: RoomId,
+        requests: Vec<Forwarded>,
+        /// The requests that must be traced although they are not sampled.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        followed: Vec<TracedMessage>,
+    },
+    /// From a room's owner to an entry node: the outcomes of forwarded requests, by [`Forwarded::token`]. Ordered after all events that
+    /// were broadcast earlier.
+    Answered { outcomes: Vec<(u64, Outcome)> },
+
+    /// To a room's owner: subscribes the sender to the room's events. The owner replies with `Following` or `NoRoom`.
+    Follow {
+        room: RoomId,
+        /// The highest seq that the subscriber already has.
+        #[serde(default)]
+        known: Option<u64>,
+        /// A request ID that `Following` echoes, or 0 from a node that does not match replies to requests.
+        #[serde(default, skip_serializing_if = "is_zero")]
+        ask: u64,
+        /// The subscriber's summary of the room, for an owner that has not loaded the room yet.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        view: Option<RoomView>,
+    },
+    /// To a room's owner: ends the sender's subscription.
+    Unfollow { room: RoomId },
+    /// From a room's owner to a subscriber: confirms `Follow` with the room's current summary. The events after `known` were sent before
+    /// this message, unless there were too many. All later events follow as `Shown`.
+    Following {
+        room: RoomId,
+        view: RoomView,
+        /// The `ask` of the `Follow` that this confirms.
+        #[serde(default, skip_serializing_if = "is_zero")]
+        ask: u64,
+    },
+    /// From a room's owner, in reply to `Follow`: the room does not exist.
+    NoRoom { room: RoomId },
+    /// From a room's owner to a subscriber: applied events, in order.
+    Shown {
+        room: RoomId,
+        events: Vec<Event>,
+        /// The events that must be traced although they are not sampled.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        followed: Vec<TracedMessage>,
+    },
+    /// From a room's owner to a subscriber: an ephemeral event for all of the subscriber's connections in the room.
+    Told {
+        room: RoomId,
+        event: ServerEvent,
+        /// A connection that must not receive the event, because it sent it.
+        #[serde(default)]
+        except: Option<ConnectionId>,
+    },
+
+    /// From a room's previous owner to its new owner, ahead of the room's pending requests: a snapshot that saves loading the room from the
+    /// store.
+    Awake { room: RoomId, state: RoomSnapshot },
+
+    /// To a room's owner: the user started or stopped typing. Ephemeral.
+    Typing { room: RoomId, user: UserId, on: bool },
+    /// To a room's owner: an ephemeral signal for the room's other connections. `connection` is the originating connection on the sending
+    /// node.
+    Signal { room: RoomId, user: UserId, kind: String, data: String, connection: ConnectionId },
+    /// From a session owner to a room's owner: the user has read up to `seq` and received up to `delivered`.
+    Receipt { room: RoomId, user: UserId, seq: u64, delivered: u64 },
+    /// From a session owner to a room's owner: the number of the room's online members whose sessions the sender owns.
+    Online { room: RoomId, count: u32 },
+
+    /// From a room's owner to a user's session owner: the event at `seq` changed the user's membership or mentioned the user.
+    Changed { user: UserId, room: RoomId, seq: u64, change: UserChange },
+    /// From an entry node to a user's session owner: a client event for the session (read marker, unread flag, delivery receipt, draft or
+    /// presence status). The response is a `Send`.
+    Said {
+        user: UserId,
+        connection: ConnectionId,
+        event: ClientEvent,
+        /// The event's read marker or unread position lies beyond the room's head, so the session must reject it.
+        #[serde(default)]
+        beyond: bool,
+    },
+    /// To a user's session owner: a read marker without a connection, set over REST or resent.
+    Marked {
+        user: UserId,
+        room: RoomId,
+        seq: u64,
+        ordinal: u64,
+        /// The marker is a resend that a previous session owner may have seen. It must not undo the user's later changes.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        again: bool,
+        /// The highest seq that reached one of the user's devices, if above `seq`.
+        #[serde(default, skip_serializing_if = "is_zero")]
+        delivered: u64,
+    },
+    /// From an entry node to a user's session owner: the connection has closed.
+    Detached { user: UserId, connection: ConnectionId },
+    /// To the session owner of `users`: subscribes the sender to their presence, which arrives as `Seen`.
+    Watch { users: Vec<UserId> },
+    /// To the session owner of `users`: ends the sender's subscription to their presence.
+    Unwatch { users: Vec<UserId> },
+    /// From a session owner to a watching node: the user's presence. Only members of one of `rooms` may see it.
+    Seen {
+        user: UserId,
+        status: Status,
+        #[serde(default)]
+        last_seen: Option<u64>,
+        rooms: Vec<RoomId>,
+    },
+
+    /// From a session owner to an entry node: an event to deliver to one of the entry node's connections.
+    Send { connection: ConnectionId, event: ServerEvent },
+    /// From a session owner to an entry node: the user joined a room. Subscribes these connections to it and sends them its state.
+    Enter { user: UserId, room: SessionRoom, connections: Vec<ConnectionId> },
+    /// From a session owner to an entry node: the user left a room. Unsubscribes these connections from it.
+    Exit { user: UserId, room: RoomId, connections: Vec<ConnectionId> },
+
+    /// To every peer: the login was revoked, so its tokens must be rejected and its connections closed.
+    Revoked { user: UserId, login: LoginId },
+    /// A best-effort notice from a feature, sent to the node that is responsible for its audience.
+    Notice { to: Audience, kind: String, data: String },
+}
+
+/// Who receives a notice.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Audience {
+    /// All connections of the user.
+    User(UserId),
+    /// All connections of the room's members.
+    Room(RoomId),
+    /// The features of every node.
+    Nodes,
+}
+
+/// A room request that an entry node forwards to the room's owner.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Forwarded {
+    /// Identifies the request in [`PeerMessage::Answered`].
+    pub token: u64,
+    pub user: UserId,
+    pub order: RequestHeader,
+    pub act: RoomCommand,
+}
+
+/// The result of a forwarded request.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Outcome {
+    /// The request's event is committed.
+    Landed(Committed),
+    Refused(Refusal),
+    /// This node did not resolve the request, because the room has another owner or moved while the request was in flight. The entry node
+    /// must resend it unchanged to the current owner.
+    Moved,
+}
+
+/// The effect of a room's event on one user.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum UserChange {
+    /// The user joined the room or has a new role.
+    Joined {
+        role: Role,
+    },
+    /// The user left the room or was removed.
+    Left,
+    Mentioned {
+        by: UserId,
+    },
+}
+
+fn is_zero(number: &u64) -> bool {
+    *number == 0
+}

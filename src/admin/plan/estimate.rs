@@ -1,0 +1,220 @@
+//! Pure. A capacity planning request and its estimate, formatted as a short table with remarks on how to improve it.
+
+use std::fmt;
+
+use serde::Serialize;
+
+use super::core::{Coverage, Load, Measurements, NodeLimits, Resources};
+use super::fit::Range;
+
+/// With fewer messages, the store's size reflects its own overhead more than the messages.
+const STORED_MESSAGES_MIN: u64 = 100_000;
+/// An estimate gets a remark if it extrapolates from the measurements by more than this factor.
+const EXTRAPOLATION_FACTOR: f64 = 1.25;
+const GIB: f64 = (1u64 << 30) as f64;
+/// The largest relative error with which a check passes.
+const RELATIVE_ERROR_MAX: f64 = 0.15;
+pub const MEASURE_COMMAND: &str = "hubbub-bench run capacity --start --lasts 60s --json run.json";
+
+#[derive(Clone, Copy, Debug, Serialize)]
+pub struct PlanRequest {
+    pub users: f64,
+    /// At peak time, like `messages_per_second`.
+    pub online_percent: f64,
+    pub messages_per_second: f64,
+    pub messages_per_day: f64,
+    /// Members per room. `None` uses the measured number of recipients per message.
+    pub room: Option<f64>,
+    /// Mean text size. `None` uses the mean of the stored messages.
+    pub text_bytes: Option<f64>,
+    pub kept_days: f64,
+    pub replicas: f64,
+    pub bounds: NodeLimits,
+}
+
+#[derive(Clone, Debug, Serialize)]
+pub struct Estimate {
+    pub asked: PlanRequest,
+    /// Recipient connections per message.
+    pub reach: f64,
+    #[serde(flatten)]
+    pub needs: Resources,
+    /// The total over all replicas. `None` if storage was not measured.
+    pub store_bytes: Option<Range>,
+    pub measured: Coverage,
+    pub remarks: Vec<String>,
+}
+
+#[derive(Debug, thiserror::Error)]
+pub enum PlanError {
+    #[error(
+        "not enough data for an estimate: {messages:.0} messages in {seconds:.0} s. Retry after more traffic, or run \
+         `{MEASURE_COMMAND}` and add `--run run.json`"
+    )]
+    Measured { messages: f64, seconds: f64 },
+    #[error("no number of nodes of this size is enough; allow higher utilisation or use larger nodes")]
+    Nodes,
+}
+
+pub fn plan(request: PlanRequest, measured: &Measurements) -> Result<Estimate, PlanError> {
+    let coverage = measured.coverage();
+    let model = measured.cost_model().ok_or(PlanError::Measured { messages: coverage.messages, seconds: coverage.seconds })?;
+    let connections = request.users * request.online_percent / 100.0;
+    let reach = request.room.map_or(coverage.reach, |members| members * request.online_percent / 100.0);
+    let load = Load { connections, messages: request.messages_per_second, reach };
+    let needs = model.required_resources(load, request.bounds).ok_or(PlanError::Nodes)?;
+    let stored_messages = request.messages_per_day * request.kept_days * request.replicas;
+    let has_enough_messages = measured.stored.is_some_and(|stored| stored.messages >= STORED_MESSAGES_MIN);
+    let store_bytes =
+        measured.message_bytes(request.text_bytes).filter(|_| has_enough_messages).map(|each| each.map(|bytes| bytes * stored_messages));
+    let remarks = remarks(load, &needs, measured, &coverage);
+    Ok(Estimate { asked: request, reach, needs, store_bytes, measured: coverage, remarks })
+}
+
+/// Lists what was not measured, with the command that measures it.
+fn remarks(load: Load, needs: &Resources, measured: &Measurements, coverage: &Coverage) -> Vec<String> {
+    let mut remarks = Vec::new();
+    let per_node = load.per_node(needs.nodes.likely);
+    if per_node.deliveries() > coverage.deliveries_most * EXTRAPOLATION_FACTOR {
+        let (most, planned) = (number(coverage.deliveries_most), number(per_node.deliveries()));
+        remarks.push(format!("extrapolated from {most} to {planned} deliveries per second per node; measure with `{MEASURE_COMMAND}`"));
+    }
+    if per_node.connections > coverage.connections_most * EXTRAPOLATION_FACTOR {
+        let (most, planned) = (number(coverage.connections_most), number(per_node.connections));
+        remarks.push(format!("extrapolated from {most} to {planned} connections per node; measure with `{MEASURE_COMMAND} --users N`"));
+    }
+    if (load.reach / coverage.reach).max(coverage.reach / load.reach) > EXTRAPOLATION_FACTOR {
+        let (measured_reach, planned) = (number(coverage.reach), number(load.reach));
+        let command = "hubbub-bench run SCENARIO --start --json run.json";
+        remarks.push(format!(
+            "extrapolated from {measured_reach} to {planned} recipients per message; measure rooms like yours with `{command}`"
+        ));
+    }
+    if measured.nodes == 1 && needs.nodes.likely > 1.0 {
+        let command = "hubbub-bench run capacity --start --group --nodes 3 --lasts 60s --json run.json";
+        remarks.push(format!("traffic between nodes is not included because only one node was measured; measure with `{command}`"));
+    }
+    match measured.stored {
+        Some(stored) if stored.messages >= STORED_MESSAGES_MIN => {}
+        Some(stored) => remarks.push(format!(
+            "the store has {} messages; a storage estimate needs at least {}",
+            number(stored.messages as f64),
+            number(STORED_MESSAGES_MIN as f64)
+        )),
+        None => remarks.push("storage per message was not measured; this requires a running node with the embedded store".into()),
+    }
+    remarks
+}
+
+impl fmt::Display for Estimate {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (request, NodeLimits { machine, processors_used, spare, .. }) = (&self.asked, self.asked.bounds);
+        writeln!(
+            out,
+            "{} users, {} % connected, {} messages per second at peak, each to {} connections,\non nodes with {} cores and {} GiB\n",
+            number(request.users),
+            number(request.online_percent),
+            number(request.messages_per_second),
+            number(self.reach),
+            number(machine.processors),
+            number(machine.memory_bytes / GIB)
+        )?;
+        writeln!(out, "{:24}{:>10}{:>10}{:>10}", "", "low", "likely", "high")?;
+        row(out, "nodes", self.needs.nodes, &format!("including {spare} spare"))?;
+        row(out, "CPU cores in use", self.needs.processors, &format!("at most {} % per node", number(processors_used * 100.0)))?;
+        row(out, "memory per node, GiB", self.needs.memory_bytes.map(|bytes| bytes / GIB), "")?;
+        let retention =
+            format!("{} days, {} messages per day, replicas: {}", request.kept_days, number(request.messages_per_day), request.replicas);
+        match self.store_bytes {
+            Some(bytes) => row(out, "storage, GiB", bytes.map(|bytes| bytes / GIB), &retention)?,
+            None => writeln!(out, "{:24}{:>30}   {retention}", "storage, GiB", "not measured")?,
+        }
+        let Coverage { seconds, messages, deliveries_most, connections_most, .. } = self.measured;
+        writeln!(
+            out,
+            "\nmeasured: {} messages in {} s; up to {} deliveries per second and {} connections per node",
+            number(messages),
+            number(seconds),
+            number(deliveries_most),
+            number(connections_most)
+        )?;
+        self.remarks.iter().try_for_each(|remark| writeln!(out, "- {remark}"))
+    }
+}
+
+fn row(out: &mut fmt::Formatter<'_>, name: &str, range: Range, remark: &str) -> fmt::Result {
+    let [low, likely, high] = [range.low, range.likely, range.high].map(number);
+    writeln!(out, "{}", format!("{name:24}{low:>10}{likely:>10}{high:>10}   {remark}").trim_end())
+}
+
+/// Formats a number for display: 1,234,567, 12.3, 0.045.
+fn number(value: f64) -> String {
+    let text = match value {
+        value if value >= 100.0 => format!("{value:.0}"),
+        value if value >= 1.0 => format!("{value:.1}"),
+        value => format!("{value:.3}"),
+    };
+    if text.contains('.') {
+        return text.trim_end_matches('0').trim_end_matches('.').to_owned();
+    }
+    let groups: Vec<_> = text.as_bytes().rchunks(3).rev().map(String::from_utf8_lossy).collect();
+    groups.join(",")
+}
+
+/// A run's predicted and actual resource usage, per node and averaged over the run.
+#[derive(Clone, Copy, Debug, Serialize)]
+pub struct Validation {
+    pub processors: Comparison,
+    pub memory_bytes: Comparison,
+}
+
+#[derive(Clone, Copy, Debug, Serialize)]
+pub struct Comparison {
+    /// The prediction.
+    pub said: Range,
+    /// The measured value.
+    pub was: f64,
+}
+
+pub fn check(run: &Measurements, measured: &Measurements) -> Result<Validation, PlanError> {
+    let not_enough_data = |coverage: Coverage| PlanError::Measured { messages: coverage.messages, seconds: coverage.seconds };
+    let (model, coverage) = (measured.cost_model().ok_or(not_enough_data(measured.coverage()))?, run.coverage());
+    if coverage.messages == 0.0 {
+        return Err(not_enough_data(coverage));
+    }
+    let mean = |of: fn(&super::core::Interval) -> f64| run.stretches.iter().map(of).sum::<f64>() / coverage.seconds;
+    let load =
+        Load { connections: mean(|it| it.connections * it.seconds), messages: coverage.messages / coverage.seconds, reach: coverage.reach };
+    let grown = mean(|it| it.grown_bytes * it.seconds);
+    Ok(Validation {
+        processors: Comparison { said: model.processors(load), was: mean(|it| it.cpu_s) },
+        memory_bytes: Comparison { said: model.memory_bytes(load), was: run.alone_bytes + grown },
+    })
+}
+
+impl Comparison {
+    pub fn relative_error(self) -> f64 {
+        self.said.likely / self.was - 1.0
+    }
+}
+
+impl Validation {
+    pub fn is_accurate(&self) -> bool {
+        self.processors.relative_error().abs() <= RELATIVE_ERROR_MAX && self.memory_bytes.relative_error().abs() <= RELATIVE_ERROR_MAX
+    }
+}
+
+impl fmt::Display for Validation {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        writeln!(out, "{:24}{:>10}{:>10}{:>10}", "per node", "low", "likely", "high")?;
+        let rows = [("CPU cores in use", self.processors, 1.0), ("memory, GiB", self.memory_bytes, GIB)];
+        rows.into_iter().try_for_each(|(name, it, unit)| {
+            let remark = format!("{} measured, {:+.0} % off", number(it.was / unit), it.relative_error() * 100.0);
+            row(out, name, it.said.map(|predicted| predicted / unit), &remark)
+        })
+    }
+}
+
+#[cfg(test)]
+#[path = "estimate_tests.rs"]
+mod tests;

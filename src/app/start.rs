@@ -1,0 +1,207 @@
+//! Starts a node, one step per function. The admin port opens first so that probes can watch the start, and the client port last.
+
+use std::sync::Arc;
+
+use actors::Node;
+use actors::peer::Peers;
+use actors::worker_queue::WorkerQueue;
+use features::engagement::Engagement;
+use features::moderation::Moderation;
+use features::transfer::Transfers;
+use store::ephemeral::Cache;
+use store::{Ephemeral, Records};
+use tokio::runtime::Handle;
+
+use super::active::ActiveUserTracker;
+use super::address::{listen, reserve};
+use super::cluster::{ClusterHandle, Invites, placement};
+use super::configured::{self, certificates, limited_records, origins, standalone_reason, worker_count};
+use super::data::{self, Opened};
+use super::memory::{Memory, limit_bytes};
+use super::wiring::{self, Wiring};
+use super::{Running, cluster, dispatch, feature_level, file_transfer, operators, router, usage};
+use crate::admin::canary::Canary;
+use crate::admin::observe::ObserverCell;
+use crate::admin::plan::UsageSampler;
+use crate::admin::{self, AdminHandler};
+use crate::auth::Auth;
+use crate::before_send::Gate;
+use crate::config::Config;
+use crate::edge::{IoWorkers, Listener};
+use crate::telemetry::health::Health;
+use crate::telemetry::logs;
+
+/// What the steps after joining the cluster have in common.
+struct Startup<'a> {
+    config: &'a Config,
+    health: Health,
+    store: Opened,
+    /// The store's records, with the configured limits on concurrent calls.
+    records: Arc<dyn Records>,
+    ephemeral: Arc<dyn Ephemeral>,
+    cluster: ClusterHandle,
+}
+
+/// The actors, and the features that must run before they serve.
+struct Core {
+    node: Node,
+    active: ActiveUserTracker,
+    moderation: Moderation,
+    engagement: Arc<Engagement>,
+}
+
+/// Starts a node and returns once it is serving.
+pub async fn start(config: &Config) -> anyhow::Result<Running> {
+    let (health, observer) = (Health::default(), ObserverCell::default());
+    let admin = operators::open_port(config, &health, &observer).await?;
+    let (certificates, origins) = (certificates(config)?, origins(config)?);
+    let socket = reserve(config.listen.http, "listen.http")?;
+    let http = socket.local_addr()?;
+
+    let store = open_store(config, &health).await?;
+    let (memory, peers) = (watch_memory(config, &health), Arc::<Peers>::default());
+    let cluster = join_cluster(config, &health, &store, peers.clone()).await?;
+    let (records, ephemeral) = (limited_records(config, store.records.clone()), data::ephemeral(config, store.installation, &health)?);
+    let startup = Startup { config, health, store, records, ephemeral, cluster };
+    let auth = startup.open_auth().await?;
+    let prepared = IoWorkers::prepare(&config.limits, worker_count(config))?;
+    let core = startup.start_actors(peers, prepared.queues()).await?;
+    let (Wiring { tasks: features, services, .. }, gate) = startup.start_features(&core, &auth, prepared.queues()).await?;
+    let Core { node, active, engagement, .. } = core;
+
+    let sink = dispatch::event_sink(node.clone(), gate, auth.clone(), active.clone(), prepared.queues(), Handle::current());
+    let workers = Arc::new(prepared.start(sink)?);
+    propagate_revocations(&auth, &node);
+    features::task::spawn(auth.clone().run_maintenance());
+    startup.start_admin(&node, &auth, &observer, services.get().cloned())?;
+    startup.start_canary(&auth, &workers);
+
+    let router = router::router(config, &auth, &node, &active, &workers, services);
+    let listener = Listener::new(workers.clone(), router, origins, config.edge.trusted_proxies.clone(), certificates);
+    usage::sample_usage(memory, node.clone(), &listener, &workers);
+    let (serving, socket) = (listener.clone(), listen(socket, config.listen.http, "listen.http")?);
+    features::task::spawn(async move { serving.serve(socket).await });
+    let Startup { health, store: Opened { lock, .. }, cluster: ClusterHandle { member, .. }, .. } = startup;
+    health.serving();
+    let drain_ms = config.node.drain_ms;
+    Ok(Running { node, auth, health, http, admin, active, engagement, member, listener, workers, features, drain_ms, _lock: lock })
+}
+
+async fn open_store(config: &Config, health: &Health) -> anyhow::Result<Opened> {
+    let mut store = data::open_serving(config).await?;
+    health.ready_while("store", std::mem::replace(&mut store.check, Box::new(|| Ok(()))));
+    store.findings.drain(..).for_each(|finding| health.note_while("database", move || Err(finding.clone())));
+    Ok(store)
+}
+
+fn watch_memory(config: &Config, health: &Health) -> Memory {
+    let memory = Memory::new(&config.limits);
+    let watched = memory.clone();
+    health.ready_while("memory", move || watched.check());
+    memory
+}
+
+/// Founds, joins or rejoins the cluster. `peers` receives what arrives on the chat lane.
+async fn join_cluster(config: &Config, health: &Health, store: &Opened, peers: Arc<Peers>) -> anyhow::Result<ClusterHandle> {
+    let level = store::level::read(&*store.records).await?;
+    let (standalone, invites) = (standalone_reason(config), Invites { records: store.records.clone(), installation: store.installation });
+    let highest_grant = data::highest_grant(&*store.journal, store.slots).await?;
+    let member = Arc::new(cluster::start(config, standalone, (store.slots, highest_grant), &invites, peers).await?);
+    if standalone.is_none() && !config.cluster.listen.is_empty() {
+        features::task::spawn(invites.publish_tokens(member.clone()));
+    }
+    logs::set_node_id(member.ring().node().0);
+    feature_level::start(member.clone(), store.records.clone(), level).await;
+    cluster::add_health_checks(&member, health);
+    let handle = ClusterHandle { member, alone: standalone, news: Arc::default() };
+    features::task::spawn(cluster::record_history(handle.member.clone(), handle.news.clone()));
+    Ok(handle)
+}
+
+impl<'a> Startup<'a> {
+    async fn open_auth(&self) -> anyhow::Result<Auth> {
+        let auth = Auth::open_with_ephemeral(self.records.clone(), self.ephemeral.clone(), self.config.auth.settings()).await?;
+        let ring = self.cluster.member.ring();
+        auth.set_feature_level_source(move || ring.feature_level());
+        Ok(auth)
+    }
+
+    /// Returns once this node serves its slots.
+    async fn start_actors(&self, peers: Arc<Peers>, queues: Vec<WorkerQueue>) -> anyhow::Result<Core> {
+        let Self { config, store, cluster: ClusterHandle { member, alone, .. }, .. } = self;
+        let cache_secret = config.redis.settings(store.installation).map(|_| member.derive_secret("hubbub shared pages")).transpose()?;
+        let cache = cache_secret.map(|secret| Arc::new(Cache::new(self.ephemeral.clone(), &secret)));
+        let settings = actors::Config { cache, ..configured::actors(config, store.installation, store.slots) };
+        let (context, initial_table) = (placement::cluster_context(member, peers, *alone), member.ring().table());
+        let node = Node::spawn_in_cluster(context, settings, store.journal.clone(), self.records.clone(), queues).await?;
+        let host = features::Host::new(node.clone());
+        let active = ActiveUserTracker::new(member.derive_secret("hubbub active users")?, self.records.clone());
+        // Other nodes forward posts as soon as the first slot is served.
+        let (moderation, engagement) = (Moderation::start(&host), Engagement::new(host, active.clone()));
+        placement::watch_tables(member.clone(), node.clone(), initial_table);
+        node.wait_until_serving().await?;
+        let (projecting, trimming) = (node.clone(), node.clone());
+        self.health.note_while("projection", move || projecting.check_projection());
+        self.health.note_while("trim", move || trimming.check_trim());
+        Ok(Core { node, active, moderation, engagement })
+    }
+
+    async fn start_features(&self, core: &Core, auth: &Auth, queues: Vec<WorkerQueue>) -> anyhow::Result<(Wiring<'a>, Arc<Gate>)> {
+        let (config, host) = (self.config, features::Host::new(core.node.clone()));
+        let mut wired = Wiring {
+            config,
+            tasks: features::start(&host),
+            host,
+            auth: auth.clone(),
+            outbound: config.outbound.client(&config.outbound.allow)?,
+            ephemeral: self.ephemeral.clone(),
+            cluster_secret: self.cluster.member.derive_secret("hubbub features")?,
+            keys: self.store.keys.clone(),
+            services: Default::default(),
+            personal_data: Vec::new(),
+            room_data: Vec::new(),
+        };
+        wired.provide(core.moderation.clone());
+        wired.provide(core.engagement.clone());
+        wiring::start(&mut wired).await?;
+        let gate = Arc::new(Gate::new(core.node.clone(), wired.get().expect("wiring provides the before-send hook"), queues));
+        wired.provide(gate.clone());
+        features::task::spawn(core.active.clone().run());
+        Ok((wired, gate))
+    }
+
+    /// Connects the admin port to the node and opens the admin socket.
+    fn start_admin(&self, node: &Node, auth: &Auth, port_observer: &ObserverCell, transfers: Option<Transfers>) -> anyhow::Result<()> {
+        let config = self.config;
+        let observer = operators::observe(config, node, &self.cluster.member)?;
+        let _ = port_observer.set(observer.clone());
+        let sampler = UsageSampler::new(admin::metrics::install()?, limit_bytes(&config.limits), data::embedded_store_dir(config));
+        features::task::spawn(sampler.clone().run());
+        let handler = AdminHandler {
+            auth: auth.clone(),
+            records: self.records.clone(),
+            node: node.clone(),
+            backup: file_transfer::with_files(self.store.backup.clone(), config),
+            group: Some(self.cluster.clone()),
+            observer,
+            watch: Some(sampler),
+            transfers: transfers.map(admin::transfer::Transfers::new),
+            slots: self.store.slots,
+        };
+        operators::serve_commands(config, handler)
+    }
+
+    fn start_canary(&self, auth: &Auth, workers: &Arc<IoWorkers>) {
+        let Some(interval) = self.config.canary.every() else { return };
+        let (member, installation) = (self.cluster.member.clone(), self.store.installation);
+        features::task::spawn(Canary { auth: auth.clone(), workers: Arc::downgrade(workers), member, installation, interval }.run());
+    }
+}
+
+/// When a login is revoked, locally or on another node, closes its connections and rejects its tokens.
+fn propagate_revocations(auth: &Auth, node: &Node) {
+    let closing = node.clone();
+    auth.on_revoked(move |user, login| closing.close_login(user, login));
+    let refusing = auth.clone();
+    node.on_revoked(move |login| refusing.apply_remote_revocation(login));
+}

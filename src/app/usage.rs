@@ -1,0 +1,34 @@
+//! Samples resource usage for the metrics, and applies the response to memory pressure.
+
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use actors::Node;
+
+use crate::app::memory::{Measures, Memory};
+use crate::edge::{IoWorkers, Listener};
+
+const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Samples immediately, then periodically for as long as the node runs.
+pub fn sample_usage(memory: Memory, node: Node, listener: &Arc<Listener>, workers: &Arc<IoWorkers>) {
+    sample(&memory, &node, listener, workers);
+    features::task::spawn(run(memory, node, Arc::downgrade(listener), Arc::downgrade(workers)));
+}
+
+async fn run(memory: Memory, node: Node, listener: Weak<Listener>, workers: Weak<IoWorkers>) {
+    let mut ticks = tokio::time::interval(SAMPLE_INTERVAL);
+    while let (Some(listener), Some(workers)) = (listener.upgrade(), workers.upgrade()) {
+        sample(&memory, &node, &listener, &workers);
+        drop((listener, workers));
+        ticks.tick().await;
+    }
+}
+
+fn sample(memory: &Memory, node: &Node, listener: &Listener, workers: &IoWorkers) {
+    let Measures { level, close_bytes } = memory.sample();
+    listener.set_accept_sockets(level.accepts_sockets());
+    node.shed(level.classes_shed());
+    workers.close_slowest(close_bytes);
+    node.measure();
+}

@@ -1,0 +1,107 @@
+//! User look-up by id, username or username prefix. Profiles from this module carry no presence.
+
+use std::collections::HashSet;
+
+use schema::client::Status;
+use schema::record::{User, Username};
+use schema::{UserId, rest};
+use store::{Range, RecordsExt};
+
+use super::{Auth, Error, name};
+
+pub const PROFILES_MAX: usize = 200;
+
+impl Auth {
+    /// Errors: `NotFound`.
+    pub async fn profile(&self, user: UserId) -> Result<rest::Profile, Error> {
+        self.user(user).await?.map(profile).ok_or(Error::NotFound)
+    }
+
+    /// Returns the profiles that exist among the first `PROFILES_MAX` ids, in request order.
+    pub async fn profiles(&self, users: &[UserId]) -> Result<Vec<rest::Profile>, Error> {
+        let (mut seen, mut found) = (HashSet::new(), Vec::new());
+        for user in users.iter().take(PROFILES_MAX).filter(|user| seen.insert(**user)) {
+            found.extend(self.user(*user).await?.map(profile));
+        }
+        Ok(found)
+    }
+
+    /// Returns the users whose username starts with `prefix`, sorted by name.
+    pub async fn find(&self, prefix: &str, limit: usize) -> Result<Vec<rest::Profile>, Error> {
+        let prefix = prefix.to_ascii_lowercase();
+        if prefix.is_empty() || !prefix.bytes().all(|byte| name::ALLOWED_CHARS.contains(&byte)) {
+            return Ok(Vec::new());
+        }
+        let users = self.scan_names(prefix.as_bytes(), b"", limit.min(PROFILES_MAX)).await?;
+        Ok(users.into_iter().map(profile).collect())
+    }
+
+    /// Lists users by name, starting after `after`. It scans every username partition, so it is meant for operators.
+    pub async fn users(&self, after: &str, limit: usize) -> Result<Vec<User>, Error> {
+        self.scan_names(b"", after.to_lowercase().as_bytes(), limit).await
+    }
+
+    pub async fn user(&self, user: UserId) -> Result<Option<User>, Error> {
+        Ok(self.records().fetch::<User>(User::key_of(user)).await?.map(|(user, _)| user))
+    }
+
+    /// Ignores case. Returns `None` until the user's sign-up is complete.
+    pub async fn user_named(&self, name: &str) -> Result<Option<User>, Error> {
+        match self.records().fetch::<Username>(Username::key_of(name)).await? {
+            Some((claim, _)) => Ok(self.user(claim.user).await?.filter(|user| user.name.eq_ignore_ascii_case(&claim.name))),
+            None => Ok(None),
+        }
+    }
+
+    /// Errors: `Rule`, `NotFound`, `Again`.
+    pub async fn change_display(&self, user: UserId, display: &str) -> Result<rest::Profile, Error> {
+        self.update_profile(user, rest::UpdateProfile { display: Some(display.to_owned()), ..Default::default() }).await?;
+        self.profile(user).await
+    }
+
+    /// Usernames are partitioned by their first two bytes. This scans only the partitions that `prefix` and `after` can match.
+    pub(super) async fn scan_names(&self, prefix: &[u8], after: &[u8], limit: usize) -> Result<Vec<User>, Error> {
+        let mut users = Vec::new();
+        for head in
+            partition_prefixes().filter(|head| head.starts_with(&prefix[..prefix.len().min(2)]) && head[..] >= after[..after.len().min(2)])
+        {
+            let mut from = prefix.max(&successor(after)).to_vec();
+            while users.len() < limit {
+                let partition = Username::key_of(std::str::from_utf8(&head).unwrap_or_default());
+                let page = Range::all(partition, limit - users.len()).from(from.clone()).to(prefix_end(prefix));
+                let rows = self.records().list::<Username>(page).await?;
+                let Some((last, _)) = rows.last() else { break };
+                from = successor(last.name.to_lowercase().as_bytes());
+                for (claim, _) in &rows {
+                    // The claim of an unfinished sign-up has no user yet, and a stale claim points to a user with another name.
+                    let user = self.user(claim.user).await?;
+                    users.extend(user.filter(|user| user.name.eq_ignore_ascii_case(&claim.name)));
+                }
+            }
+        }
+        Ok(users)
+    }
+}
+
+fn partition_prefixes() -> impl Iterator<Item = [u8; 2]> {
+    name::FIRST_CHARS.iter().flat_map(|first| name::ALLOWED_CHARS.iter().map(move |second| [*first, *second]))
+}
+
+/// Returns the smallest key above `key`.
+fn successor(key: &[u8]) -> Vec<u8> {
+    if key.is_empty() { Vec::new() } else { [key, &[0]].concat() }
+}
+
+/// Returns the smallest key above all keys with this prefix; empty means unbounded. Names are ASCII, so the last byte cannot overflow.
+fn prefix_end(prefix: &[u8]) -> Vec<u8> {
+    let mut end = prefix.to_vec();
+    if let Some(last) = end.last_mut() {
+        *last += 1;
+    }
+    end
+}
+
+pub fn profile(user: User) -> rest::Profile {
+    let User { id, name, display, admin, created_at: _, last_seen } = user;
+    rest::Profile { id, name, display, admin, status: Status::Offline, last_seen }
+}

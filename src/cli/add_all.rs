@@ -1,0 +1,129 @@
+//! `hubbub user add-all`: creates users from a file in batches of a few hundred and prints one JSON line each. Only one batch is in memory.
+//!
+//! The command is idempotent, so an interrupted run can be repeated with the same file.
+
+use std::fs::File;
+use std::io::{BufRead, BufReader, IsTerminal, Read, Write};
+use std::path::Path;
+
+use anyhow::{Context, bail, ensure};
+use indicatif::{ProgressBar, ProgressStyle};
+
+use super::connection::AdminConnection;
+use crate::admin::command::{ENSURE_USERS_MAX, UserSpec};
+use crate::admin::{AdminCommand, AdminResponse};
+use crate::auth::check_username;
+
+const LINE_BYTES_MAX: u64 = 1024;
+
+pub async fn add_all(connection: &AdminConnection, file: &Path, sign_in_as: Option<String>) -> anyhow::Result<()> {
+    let mut lines = Lines { reader: open(file)?, number: 0 };
+    let mut out = std::io::BufWriter::new(std::io::stdout().lock());
+    let bar = if std::io::stderr().is_terminal() { ProgressBar::new_spinner() } else { ProgressBar::hidden() };
+    bar.set_style(ProgressStyle::with_template("{pos} users in {elapsed}, {per_sec}")?);
+    loop {
+        let (users, invalid) = lines.next_batch();
+        if users.is_empty() && invalid.is_none() {
+            bar.finish_and_clear();
+            return Ok(());
+        }
+        let sent = users.len();
+        match connection.execute(AdminCommand::EnsureUsers { people: users, sign_in_as: sign_in_as.clone() }).await? {
+            AdminResponse::People { people: users } => {
+                for user in users {
+                    serde_json::to_writer(&mut out, &user)?;
+                    out.write_all(b"\n")?;
+                }
+            }
+            _ => bail!("unexpected response; the node may run a different version"),
+        }
+        out.flush()?;
+        bar.inc(sent as u64);
+        if let Some(invalid) = invalid {
+            return Err(invalid.context("users before that line were created; fix it and run the command again"));
+        }
+    }
+}
+
+fn open(file: &Path) -> anyhow::Result<Box<dyn BufRead + Send>> {
+    if file == Path::new("-") {
+        return Ok(Box::new(BufReader::new(std::io::stdin())));
+    }
+    let opened = File::open(file).with_context(|| format!("cannot read {}", file.display()))?;
+    Ok(Box::new(BufReader::new(opened)))
+}
+
+struct Lines {
+    reader: Box<dyn BufRead + Send>,
+    number: u64,
+}
+
+impl Lines {
+    /// Returns the next batch of users, and the error of the line that follows them. An empty batch without an error marks the end of the
+    /// file.
+    fn next_batch(&mut self) -> (Vec<UserSpec>, Option<anyhow::Error>) {
+        let mut users = Vec::new();
+        while users.len() < ENSURE_USERS_MAX {
+            self.number += 1;
+            match self.next().with_context(|| format!("line {}", self.number)) {
+                Ok(Some(user)) => users.extend(user),
+                Ok(None) => break,
+                Err(error) => return (users, Some(error)),
+            }
+        }
+        (users, None)
+    }
+
+    /// Returns `None` at the end of the file and `Some(None)` for an empty line.
+    fn next(&mut self) -> anyhow::Result<Option<Option<UserSpec>>> {
+        let mut line = String::new();
+        let read = (&mut self.reader).take(LINE_BYTES_MAX + 1).read_line(&mut line).context("not readable as text")?;
+        if read == 0 {
+            return Ok(None);
+        }
+        ensure!(read as u64 <= LINE_BYTES_MAX, "longer than {LINE_BYTES_MAX} bytes");
+        let line = line.trim();
+        if line.is_empty() {
+            return Ok(Some(None));
+        }
+        let user = match line.starts_with('{') {
+            true => serde_json::from_str(line).context("expected an object such as {\"name\": \"ada\", \"display\": \"Ada\"}")?,
+            false => UserSpec { name: line.to_owned(), display: String::new() },
+        };
+        check_username(&user.name)?;
+        Ok(Some(Some(user)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn lines(text: &'static str) -> Lines {
+        Lines { reader: Box::new(text.as_bytes()), number: 0 }
+    }
+
+    #[test]
+    fn a_file_can_mix_names_and_objects() {
+        let (users, invalid) = lines("ada\n\n{\"name\": \"bob\", \"display\": \"Bob B.\"}\n").next_batch();
+        let user = |name: &str, display: &str| UserSpec { name: name.into(), display: display.into() };
+        assert_eq!(users, [user("ada", ""), user("bob", "Bob B.")]);
+        assert!(invalid.is_none());
+    }
+
+    #[test]
+    fn an_invalid_line_is_reported_and_earlier_lines_are_returned() {
+        for invalid in ["not a name", "{\"nam\": 1}", "\u{feff}ada"] {
+            let (users, error) = Lines { reader: Box::new(std::io::Cursor::new(format!("ada\n{invalid}\nbob\n"))), number: 0 }.next_batch();
+            assert_eq!(users.len(), 1);
+            assert!(format!("{:#}", error.unwrap()).starts_with("line 2: "), "{invalid}");
+        }
+    }
+
+    #[test]
+    fn an_endless_line_is_rejected_without_reading_it_all() {
+        let endless = std::io::BufReader::new(std::io::repeat(b'x'));
+        let (users, error) = Lines { reader: Box::new(endless), number: 0 }.next_batch();
+        assert!(users.is_empty() && error.is_some());
+    }
+}

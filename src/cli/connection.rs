@@ -1,0 +1,104 @@
+//! Executes admin commands on the node that runs on the data directory, or on the data itself if no node is running.
+
+use std::io::ErrorKind;
+use std::path::PathBuf;
+
+use anyhow::{Context, anyhow};
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
+
+use crate::admin::transfer::TransferCommand;
+use crate::admin::{AdminCommand, AdminHandler, AdminResponse, ExecuteCommand, client};
+use crate::app::{self, cluster, data};
+use crate::config::{Backend, Config};
+
+/// What a command does if the data directory holds no installation.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum DataPolicy {
+    CreateIfMissing,
+    /// Missing data suggests a wrong path, which an empty list or backup would hide.
+    MustExist,
+}
+
+pub enum AdminConnection {
+    /// The data directory of a running node. Each command connects anew.
+    Online(PathBuf),
+    Offline(Box<AdminHandler>),
+}
+
+impl AdminConnection {
+    pub async fn open(config: &Config, policy: DataPolicy) -> anyhow::Result<Self> {
+        Self::open_with(config, policy, app::offline_handler(config).boxed()).await
+    }
+
+    /// For commands that need the current feature level.
+    pub async fn open_upgraded(config: &Config, policy: DataPolicy) -> anyhow::Result<Self> {
+        Self::open_with(config, policy, app::upgraded_offline_handler(config).boxed()).await
+    }
+
+    async fn open_with(config: &Config, policy: DataPolicy, offline: BoxFuture<'_, anyhow::Result<AdminHandler>>) -> anyhow::Result<Self> {
+        let data_dir = &config.node.data_dir;
+        let running = client::connect(data_dir).await;
+        let running = running.map_err(|error| match error.kind() {
+            ErrorKind::PermissionDenied => anyhow!("this user has no permission to access the node on {}", client::display_path(data_dir)),
+            _ => error.into(),
+        })?;
+        match running {
+            Some(_) => Ok(Self::Online(data_dir.clone())),
+            // Opening a shared store here would take every slot from the nodes that use it.
+            None if config.store.backend != Backend::Embedded => anyhow::bail!(
+                "no node is running on {} and the data is in {}; start a node and retry",
+                client::display_path(data_dir),
+                data::describe_location(config)
+            ),
+            // The node belongs to a cluster, but it has not joined yet or this command uses a different configuration.
+            None if !data::store_dir(data_dir).exists() && cluster::folder(data_dir).exists() => anyhow::bail!(
+                "the node on {} uses an external store and is not responding; start it or wait until it has joined the cluster, \
+                 then retry",
+                client::display_path(data_dir)
+            ),
+            None if policy == DataPolicy::MustExist && !data::store_dir(data_dir).exists() => anyhow::bail!(
+                "there is no data in {}; set node.data_dir (HUBBUB_NODE_DATA_DIR), or create a new installation with `hubbub user add`",
+                client::display_path(data_dir)
+            ),
+            None => {
+                let starting = || {
+                    format!("no node is responding on {} yet; if one is starting, retry when it is ready", client::display_path(data_dir))
+                };
+                Ok(Self::Offline(Box::new(offline.await.with_context(starting)?)))
+            }
+        }
+    }
+
+    pub async fn execute(&self, command: AdminCommand) -> anyhow::Result<AdminResponse> {
+        match self {
+            Self::Online(data_dir) => {
+                let running = client::connect(data_dir).await?.context("the node has stopped; run the command again")?;
+                Ok(running.call(&command).await?)
+            }
+            Self::Offline(handler) => Ok(handler.carry_out(command).await?),
+        }
+    }
+
+    /// Starts an import or export and passes on its output until it ends.
+    pub async fn transfer(&self, mut command: TransferCommand, mut output: impl FnMut(&[u8]) -> anyhow::Result<()>) -> anyhow::Result<()> {
+        loop {
+            let AdminResponse::Transfer(chunk) = self.execute(AdminCommand::Transfer(command)).await? else {
+                anyhow::bail!("unexpected response; the node may run a different version")
+            };
+            let Some(data) = chunk.data else { return Ok(()) };
+            output(&STANDARD.decode(data)?)?;
+            command = TransferCommand::Read { id: chunk.id };
+        }
+    }
+
+    /// Flushes offline changes to the projections.
+    pub async fn close(self) -> anyhow::Result<()> {
+        match self {
+            Self::Online(_) => Ok(()),
+            Self::Offline(handler) => Ok(handler.node.flush().await?),
+        }
+    }
+}

@@ -1,0 +1,289 @@
+//! An I/O worker: a thread with a poll instance, the connections assigned to it and their room subscriptions.
+//!
+//! Each iteration reads the ready sockets, processes the actors' commands, and finally sends each connection's output in as few writes as
+//! possible. The clock is read once per iteration. The pure modules `parser`, `outbox`, `heartbeat` and `decode` make the decisions, and
+//! this module applies them to sockets.
+//!
+//! Every socket is registered once, edge-triggered, for reading and writing, and is never re-registered. To apply backpressure, the worker
+//! simply stops reading a socket, and TCP slows the client down.
+
+mod batch;
+mod close;
+mod deadlines;
+mod deliver;
+mod drain;
+mod large_hello;
+mod messages;
+mod read;
+mod traced;
+mod work;
+
+use std::collections::VecDeque;
+use std::os::fd::AsRawFd;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::{Duration, Instant, SystemTime};
+
+use actors::worker_queue::{WorkerCommand, WorkerQueue};
+use mio::unix::SourceFd;
+use mio::{Events, Interest, Poll, Token};
+use schema::{CloseCode, ConnectionId};
+
+use super::heartbeat::{Tick, Timer, Wheel};
+use super::metrics::WorkerMetrics;
+use super::read_window::ReadWindow;
+use super::rooms::Rooms;
+use super::slab::{ClientInfo, Phase, Slab};
+use super::wake::WAKE;
+use super::workers::{NewConnection, Shared, WorkerHandle, WorkerMode};
+use super::{WorkerEvent, outbox};
+use batch::Delivery;
+use drain::StaggeredDrain;
+use work::Work;
+
+/// The size of the worker's shared read buffer. Each connection buffers only its incomplete input.
+const SCRATCH_BYTES: usize = 32 * 1024;
+const EVENTS_MAX: usize = 1024;
+
+pub(super) struct IoWorker {
+    number: u16,
+    shared: Arc<Shared>,
+    handle: Arc<WorkerHandle>,
+    commands: WorkerQueue,
+    poll: Poll,
+    read_window: ReadWindow,
+    /// Sockets are not polled before this time.
+    next_read: Option<Instant>,
+    slab: Slab,
+    rooms: Rooms,
+    wheel: Wheel,
+    now: Tick,
+    now_ms: u64,
+    /// The deadline for closing all connections, set by `WorkerCommand::Drain`.
+    draining: Option<Tick>,
+    /// Set until every connection has been told to reconnect.
+    staggered_drain: Option<StaggeredDrain>,
+    scratch: Vec<u8>,
+    inbox: Vec<WorkerCommand>,
+    /// Pushing to a non-empty inbox does not wake the worker, so the inbox must be checked before sleeping.
+    inbox_unchecked: bool,
+    work_queue: VecDeque<Work>,
+    delivery: Delivery,
+    /// Events that have not been passed to the sink yet.
+    pending_events: VecDeque<WorkerEvent>,
+    /// Connections that may have unread bytes and are allowed to be read.
+    ready: Vec<u32>,
+    /// Connections to remove from their rooms, and to free if they are closed.
+    leaving: Vec<u32>,
+    /// Connections that hold a permit for a large `hello`.
+    large_hellos: Vec<u32>,
+    due: Vec<Timer>,
+    tally: Tally,
+    /// For each batch delivered in this iteration, when the room accepted its oldest event, in Unix milliseconds.
+    delivered_event_times: Vec<u64>,
+    metrics: WorkerMetrics,
+}
+
+/// The current iteration's counters, and the running totals of all outboxes.
+#[derive(Debug, Default)]
+struct Tally {
+    bytes_in: u64,
+    bytes_out: u64,
+    messages_in: u64,
+    frames_out: u64,
+    writes: u64,
+    ephemerals_dropped: u64,
+    behind: u64,
+    outbox_bytes: usize,
+    outbox_frames: usize,
+}
+
+impl IoWorker {
+    pub fn new(number: u16, shared: Arc<Shared>, handle: Arc<WorkerHandle>, poll: Poll) -> Self {
+        let commands = shared.queues[usize::from(number)].clone();
+        Self {
+            read_window: ReadWindow::new(shared.limits.read_window_us),
+            next_read: None,
+            number,
+            shared,
+            handle,
+            commands,
+            poll,
+            slab: Slab::new(rand::random()),
+            rooms: Rooms::default(),
+            wheel: Wheel::new(Tick(0)),
+            now: Tick(0),
+            now_ms: 0,
+            draining: None,
+            staggered_drain: None,
+            scratch: vec![0; SCRATCH_BYTES],
+            inbox: Vec::new(),
+            inbox_unchecked: false,
+            work_queue: VecDeque::new(),
+            delivery: Delivery::default(),
+            pending_events: VecDeque::new(),
+            ready: Vec::new(),
+            leaving: Vec::new(),
+            large_hellos: Vec::new(),
+            due: Vec::new(),
+            tally: Tally::default(),
+            delivered_event_times: Vec::new(),
+            metrics: WorkerMetrics::new(number),
+        }
+    }
+
+    /// Runs until the node stops. A panic closes only this worker's connections, whose clients reconnect and resume.
+    pub fn run(mut self) {
+        let mut events = Events::with_capacity(EVENTS_MAX);
+        while !self.shared.stopping.load(Ordering::Acquire) {
+            match self.wait(&mut events) {
+                Err(error) if error.kind() != std::io::ErrorKind::Interrupted => {
+                    tracing::error!(lot = self.number, %error, "I/O worker failed to poll; closing its connections");
+                    break;
+                }
+                _ => {
+                    if catch_unwind(AssertUnwindSafe(|| self.run_iteration(&events))).is_err() {
+                        tracing::error!(lot = self.number, "I/O worker panicked; closing its connections and continuing");
+                        self.drop_all();
+                    }
+                }
+            }
+        }
+        self.drop_all();
+    }
+
+    /// Returns when there is work. During a read window that is only what actors send, and `events` is empty.
+    fn wait(&mut self, events: &mut Events) -> std::io::Result<()> {
+        let timeout = self.sleep_timeout();
+        if let Some(next_read) = self.next_read.filter(|at| Instant::now() < *at)
+            && (timeout == Some(Duration::ZERO) || self.handle.wakeup.pause(next_read))
+        {
+            events.clear();
+            return Ok(());
+        }
+        self.next_read = None;
+        self.handle.wakeup.poll(&mut self.poll, events, timeout)
+    }
+
+    fn run_iteration(&mut self, events: &Events) {
+        let started = Instant::now();
+        self.now_ms = started.duration_since(self.shared.started).as_millis() as u64;
+        self.now = Tick::from_ms(self.now_ms);
+        for event in events.iter().filter(|event| event.token() != WAKE) {
+            let index = event.token().0 as u32;
+            let Some(entry) = self.slab.get(index) else { continue };
+            entry.peer_closed |= event.is_read_closed() || event.is_error();
+            if (event.is_readable() || entry.peer_closed) && !entry.unread {
+                entry.unread = true;
+                self.ready.push(index);
+            }
+            if event.is_writable() {
+                self.write_outbox(index);
+            }
+        }
+        self.accept_new_connections();
+        for index in std::mem::take(&mut self.ready) {
+            self.read(index);
+        }
+        let next_read_us = self.read_window.next_read_us(started.duration_since(self.shared.started).as_micros() as u64);
+        self.next_read = self.next_read.or(next_read_us.map(|us| self.shared.started + Duration::from_micros(us)));
+        self.flush_events();
+        self.inbox_unchecked = !self.work_queue.is_empty();
+        if !self.inbox_unchecked {
+            self.take_inbox();
+        }
+        self.process_work();
+        self.check_deadlines();
+        self.drain_due();
+        self.flush();
+        self.record_delivery_latency();
+        self.reap();
+        self.flush_events();
+        self.publish_metrics();
+        self.metrics.iteration_seconds.record(started.elapsed());
+    }
+
+    fn sleep_timeout(&self) -> Option<Duration> {
+        if !self.work_queue.is_empty() || !self.ready.is_empty() || self.inbox_unchecked {
+            return Some(Duration::ZERO);
+        }
+        let now_ms = self.shared.started.elapsed().as_millis() as u64;
+        let due_ms = self.wheel.next().map(|at| (u64::from(at.0) * u64::from(Tick::MS)).saturating_sub(now_ms).max(1));
+        due_ms.into_iter().chain(self.next_drain_ms(now_ms)).min().map(Duration::from_millis)
+    }
+
+    fn accept_new_connections(&mut self) {
+        let connections = std::mem::take(&mut *self.handle.new_connections.lock());
+        for connection in connections {
+            self.register(connection);
+        }
+    }
+
+    fn register(&mut self, connection: NewConnection) {
+        let NewConnection { socket, tls, format, level, address, buffered, request } = connection;
+        let fd = socket.as_raw_fd();
+        let client = ClientInfo { user: Default::default(), address };
+        let index = self.slab.insert(socket, format, client, self.now);
+        let entry = self.slab.at(index);
+        (entry.tls, entry.level) = (tls, level);
+        self.shared.connections.fetch_add(1, Ordering::Relaxed);
+        let interest = Interest::READABLE | Interest::WRITABLE;
+        if let Err(error) = self.poll.registry().register(&mut SourceFd(&fd), Token(index as usize), interest) {
+            tracing::warn!(connection = %self.id(index), %error, "failed to register a socket for polling");
+            return self.drop_socket(index, None);
+        }
+        tracing::debug!(connection = %self.id(index), %request, "connection opened");
+        if self.draining.is_some() {
+            return self.close(index, CloseCode::Drain);
+        }
+        let entry = self.slab.at(index);
+        entry.parser.stash(&buffered);
+        entry.unread = true;
+        if self.shared.mode == WorkerMode::Echo {
+            entry.phase = Phase::Live;
+            self.release_unauthenticated(index);
+        }
+        self.schedule_check(index, self.now.after_ms(self.shared.limits.hello_ms));
+        self.ready.push(index);
+    }
+
+    fn id(&mut self, index: u32) -> ConnectionId {
+        ConnectionId { lot: self.number, generation: self.slab.at(index).generation, index }
+    }
+
+    fn outbox_limits(&self) -> outbox::OutboxLimits {
+        outbox::OutboxLimits { bytes_max: self.shared.limits.outbox_bytes_max, frames_max: self.shared.limits.outbox_frames_max }
+    }
+
+    /// Records the latency from the room to the socket write. Clock skew between nodes may exceed that latency.
+    fn record_delivery_latency(&mut self) {
+        if self.delivered_event_times.is_empty() {
+            return;
+        }
+        let now_ms = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_millis() as u64;
+        for at_ms in self.delivered_event_times.drain(..) {
+            self.metrics.delivery_seconds.record(Duration::from_millis(now_ms.saturating_sub(at_ms)));
+        }
+    }
+
+    fn publish_metrics(&mut self) {
+        let tally = &mut self.tally;
+        let add = |counter: &metrics::Counter, count: &mut u64| {
+            if *count > 0 {
+                counter.increment(std::mem::take(count));
+            }
+        };
+        add(&self.metrics.bytes_in, &mut tally.bytes_in);
+        add(&self.metrics.bytes_out, &mut tally.bytes_out);
+        add(&self.metrics.messages_in, &mut tally.messages_in);
+        add(&self.metrics.frames_out, &mut tally.frames_out);
+        add(&self.metrics.writes, &mut tally.writes);
+        add(&self.metrics.ephemerals_dropped, &mut tally.ephemerals_dropped);
+        add(&self.metrics.behind, &mut tally.behind);
+        self.metrics.connections.set(self.slab.count() as f64);
+        self.metrics.rooms.set(self.rooms.count() as f64);
+        self.metrics.outbox_bytes.set(tally.outbox_bytes as f64);
+        self.metrics.outbox_frames.set(tally.outbox_frames as f64);
+    }
+}

@@ -1,0 +1,27 @@
+//! Records when a traced message was written, and to which users.
+
+use actors::trace::{TRACED_USERS_MAX, WriteTrace};
+use schema::RoomId;
+
+use super::IoWorker;
+
+impl IoWorker {
+    /// Flushes first, to learn which connections got the message and for which it is still queued.
+    pub(super) fn record_trace(&mut self, room: RoomId, writing: &WriteTrace) {
+        self.flush();
+        let Some(number) = self.rooms.number(room) else { return };
+        let (mut connections, mut waiting, mut users) = (0, 0, Vec::new());
+        for &index in self.rooms.at(number).members.iter() {
+            let entry = self.slab.at(index);
+            if !entry.is_member() {
+                continue;
+            }
+            connections += 1;
+            waiting += u32::from(entry.outbox.as_ref().is_some_and(|outbox| outbox.has_bytes()));
+            if users.len() < TRACED_USERS_MAX {
+                users.extend(self.slab.client(index).map(|client| client.user));
+            }
+        }
+        writing.record_write(self.number, connections, waiting, users);
+    }
+}

@@ -1,0 +1,200 @@
+//! The client's I/O layer. It maintains one connection to the store process and reconnects when it breaks.
+
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use tokio::io::{AsyncReadExt, AsyncWriteExt, ReadHalf, WriteHalf};
+use tokio::sync::{Notify, oneshot, watch};
+use tokio::time::Instant;
+
+use super::codec::{Decoder, encode};
+use super::core::{Completion, Core, RequestError};
+use super::frame::{Frame, Response, Welcome};
+use super::handshake::{HandshakeError, Stream, client_handshake};
+use super::metrics::metrics;
+use super::secret::Secret;
+use super::tls::Dialer;
+
+pub type Waiter = oneshot::Sender<Result<Response, RequestError>>;
+
+/// The size of one socket write or read.
+pub const CHUNK_BYTES: usize = 64 << 10;
+/// Covers dialling and the handshake together.
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(3);
+/// The interval at which call deadlines are checked.
+const EXPIRY_INTERVAL: Duration = Duration::from_millis(50);
+/// The interval at which the connection's liveness is checked.
+const LIVENESS_INTERVAL: Duration = Duration::from_millis(250);
+/// The reconnect delay doubles with each attempt, up to the maximum. It is jittered so that the nodes do not all dial a restarted store
+/// process at once.
+const RECONNECT_DELAY_MIN: Duration = Duration::from_millis(20);
+const RECONNECT_DELAY_MAX: Duration = Duration::from_millis(1_000);
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Status {
+    /// The error of the last attempt. It is empty until the first attempt ends.
+    Unreachable(String),
+    Connected(Welcome),
+    /// The handshake was rejected, which needs an operator's action.
+    Refused(&'static str),
+}
+
+pub struct Connection {
+    pub core: Mutex<Core<Waiter>>,
+    pub wake_writer: Notify,
+    /// Wakes the suspended expiry timer.
+    pub wake_timer: Notify,
+    pub status: watch::Sender<Status>,
+    pub started: Instant,
+}
+
+impl Connection {
+    pub fn now_ms(&self) -> u64 {
+        self.started.elapsed().as_millis() as u64
+    }
+
+    /// Runs until the future is dropped.
+    pub async fn run(self: Arc<Self>, dial: Dialer, secret: Secret) {
+        tokio::select! {
+            () = self.stay_connected(&dial, &secret) => {}
+            () = self.expiry_loop() => {}
+        }
+    }
+
+    async fn stay_connected(&self, dial: &Dialer, secret: &Secret) {
+        let mut delay = RECONNECT_DELAY_MIN;
+        loop {
+            let status = match tokio::time::timeout(HANDSHAKE_TIMEOUT, connect(dial, secret)).await {
+                Ok(Ok((welcome, decoder, stream))) => {
+                    delay = RECONNECT_DELAY_MIN;
+                    let why = self.drive(welcome, decoder, stream).await;
+                    metrics().lost.increment(1);
+                    tracing::warn!(%why, "connection to the store process lost; reconnecting");
+                    Status::Unreachable(why.to_string())
+                }
+                Ok(Err(HandshakeError::Refused(why))) => Status::Refused(why),
+                Ok(Err(HandshakeError::Broken(error))) => Status::Unreachable(error.to_string()),
+                Err(_) => Status::Unreachable("no response".into()),
+            };
+            self.on_disconnected();
+            self.status.send_if_modified(|current| {
+                let is_new = *current != status;
+                if let (true, Status::Refused(why)) = (is_new, &status) {
+                    tracing::warn!("{why}");
+                }
+                *current = status;
+                is_new
+            });
+            tokio::time::sleep(delay.mul_f64(rand::random_range(0.5..=1.0))).await;
+            delay = (delay * 2).min(RECONNECT_DELAY_MAX);
+        }
+    }
+
+    /// Drives one connection until it fails.
+    async fn drive(&self, welcome: Welcome, decoder: Decoder, stream: Box<dyn Stream>) -> io::Error {
+        self.core.lock().on_connected(welcome, self.now_ms());
+        metrics().connected.increment(1);
+        metrics().unreachable.set(0.0);
+        self.status.send_replace(Status::Connected(welcome));
+        let (read, write) = tokio::io::split(stream);
+        tokio::select! {
+            why = self.read_loop(decoder, read) => why,
+            why = self.write_loop(write) => why,
+            why = self.liveness_loop() => why,
+        }
+    }
+
+    async fn read_loop(&self, mut decoder: Decoder, mut read: ReadHalf<Box<dyn Stream>>) -> io::Error {
+        let mut bytes = vec![0; CHUNK_BYTES];
+        loop {
+            loop {
+                let handled = match decoder.frame() {
+                    Ok(Some(frame)) => self.core.lock().handle_frame(frame, self.now_ms()),
+                    Ok(None) => break,
+                    Err(error) => return io::Error::other(error),
+                };
+                match handled {
+                    Ok(completion) => complete(completion),
+                    Err(error) => return io::Error::other(error),
+                }
+            }
+            // A response may have freed window space for queued calls.
+            self.wake_writer.notify_one();
+            match read.read(&mut bytes).await {
+                Ok(0) => return io::ErrorKind::UnexpectedEof.into(),
+                Ok(count) => decoder.push(&bytes[..count]),
+                Err(error) => return error,
+            }
+        }
+    }
+
+    async fn write_loop(&self, mut write: WriteHalf<Box<dyn Stream>>) -> io::Error {
+        let (mut frames, mut bytes): (Vec<Frame>, Vec<u8>) = (Vec::new(), Vec::new());
+        loop {
+            self.core.lock().take_frames(self.now_ms(), CHUNK_BYTES, |waiter: &Waiter| !waiter.is_closed(), &mut frames);
+            if frames.is_empty() {
+                self.wake_writer.notified().await;
+                continue;
+            }
+            frames.drain(..).for_each(|frame| encode(&frame, &mut bytes));
+            let written = async { write.write_all(&bytes).await.and(write.flush().await) };
+            if let Err(error) = written.await {
+                return error;
+            }
+            bytes.clear();
+            bytes.shrink_to(CHUNK_BYTES * 2);
+        }
+    }
+
+    async fn liveness_loop(&self) -> io::Error {
+        while self.core.lock().check_liveness(self.now_ms()) {
+            if self.core.lock().wants_ping() {
+                self.wake_writer.notify_one();
+            }
+            tokio::time::sleep(LIVENESS_INTERVAL).await;
+        }
+        io::Error::new(io::ErrorKind::TimedOut, "connection timed out")
+    }
+
+    /// Expires pending calls, whether connected or not.
+    async fn expiry_loop(&self) {
+        loop {
+            let mut completions = Vec::new();
+            let is_idle = {
+                let mut core = self.core.lock();
+                core.expire(self.now_ms(), &mut completions);
+                metrics().waiting_calls.set(core.waiting_calls() as f64);
+                metrics().waiting_bytes.set(core.waiting_bytes() as f64);
+                metrics().sent_calls.set(core.sent_calls() as f64);
+                metrics().sent_bytes.set(core.sent_bytes() as f64);
+                core.suspend_timer()
+            };
+            complete(completions);
+            if is_idle {
+                self.wake_timer.notified().await;
+            } else {
+                tokio::time::sleep(EXPIRY_INTERVAL).await;
+            }
+        }
+    }
+
+    fn on_disconnected(&self) {
+        let (completions, resent) = self.core.lock().on_disconnected();
+        metrics().repeated.increment(resent as u64);
+        metrics().unreachable.set(1.0);
+        complete(completions);
+    }
+}
+
+async fn connect(dial: &Dialer, secret: &Secret) -> Result<(Welcome, Decoder, Box<dyn Stream>), HandshakeError> {
+    let mut stream = dial.dial().await?;
+    let (welcome, decoder) = client_handshake(&mut stream, secret).await?;
+    Ok((welcome, decoder, stream))
+}
+
+/// Delivers results, ignoring waiters that have gone.
+pub fn complete(completions: impl IntoIterator<Item = Completion<Waiter>>) {
+    completions.into_iter().for_each(|(waiter, result)| drop(waiter.send(result)));
+}

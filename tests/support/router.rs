@@ -1,0 +1,39 @@
+//! The REST API's router over real actors and a simulated store.
+
+use std::sync::Arc;
+
+use actors::Node;
+use axum::Router;
+use hubbub::auth::{self, Auth};
+use hubbub::http::{Config, Http};
+use schema::rest::DirectoryScope;
+use store::SimStore;
+
+pub struct TestRouter {
+    pub auth: Auth,
+    pub node: Node,
+    pub router: Router,
+}
+
+impl TestRouter {
+    pub async fn start(auth: auth::Config, http: Config, directory: DirectoryScope) -> Self {
+        let store = Arc::new(SimStore::default());
+        let auth = Auth::open(store.clone(), auth).await.unwrap();
+        let config = actors::Config { slots: 4, ..actors::Config::default() };
+        let node = Node::start(config, store.clone(), store, Vec::new()).await.unwrap();
+        let router = Http::with_directory(auth.clone(), node.clone(), Box::new(|_| Ok(())), http, directory).router();
+        Self { auth, node, router }
+    }
+}
+
+pub fn http_config() -> Config {
+    Config {
+        origins: vec!["https://pages.example".into()],
+        nodes: Vec::new(),
+        trusted_proxies: Vec::new(),
+        web_dir: None,
+        refresh_days: 30,
+        requests_max: 1000,
+        events_per_minute: 120,
+    }
+}

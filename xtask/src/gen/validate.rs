@@ -1,0 +1,177 @@
+//! A minimal JSON Schema validator for tests, which checks the generated schemas against what serde writes.
+//!
+//! It supports only the keywords that our types use and rejects all others, so that nothing goes unchecked.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+
+use super::types::ref_name;
+
+type Schemas = BTreeMap<String, Value>;
+
+/// Validates `value` against `schema`. `path` is its location from the root, for error messages.
+pub fn check(all: &Schemas, schema: &Value, value: &Value, path: &str) -> Result<(), String> {
+    let keywords = schema.as_object().ok_or_else(|| format!("{path}: a schema is an object"))?;
+    for (keyword, rule) in keywords {
+        let result = match keyword.as_str() {
+            "description" | "default" | "required" | "additionalProperties" => Ok(()),
+            "$ref" => check(all, &all[ref_name(rule.as_str().unwrap_or_default())], value, path),
+            "type" => kind(rule, value),
+            "format" => format(rule, value),
+            "minimum" => at_least(rule, value),
+            "maximum" => at_most(rule, value),
+            "enum" => rule.as_array().filter(|values| values.contains(value)).map(drop).ok_or_else(|| format!("is none of {rule}")),
+            "const" => (rule == value).then_some(()).ok_or_else(|| format!("is not {rule}")),
+            "minLength" | "minItems" => at_least(rule, &length(value)),
+            "maxLength" | "maxItems" => at_most(rule, &length(value)),
+            "items" => items(all, rule, value, path),
+            "properties" => properties(all, schema, value, path),
+            "oneOf" => one_of(all, rule, value, path),
+            "anyOf" => any_of(all, rule, value, path),
+            other => Err(format!("unsupported keyword {other:?}; add it to the validator")),
+        };
+        result.map_err(|reason| if reason.starts_with(path) { reason } else { format!("{path} {reason}") })?;
+    }
+    Ok(())
+}
+
+fn kind(rule: &Value, value: &Value) -> Result<(), String> {
+    let actual = match value {
+        Value::Null => "null",
+        Value::Bool(_) => "boolean",
+        Value::Number(number) if number.is_f64() => "number",
+        Value::Number(_) => "integer",
+        Value::String(_) => "string",
+        Value::Array(_) => "array",
+        Value::Object(_) => "object",
+    };
+    let allowed = rule == actual || rule.as_array().is_some_and(|kinds| kinds.iter().any(|kind| kind == actual));
+    if allowed { Ok(()) } else { Err(format!("is {actual}, not {rule}")) }
+}
+
+fn format(rule: &Value, value: &Value) -> Result<(), String> {
+    let is_valid = match rule.as_str() {
+        Some("uuid") => value.as_str().is_some_and(|text| text.len() == 36 && text.split('-').map(str::len).eq([8, 4, 4, 4, 12])),
+        Some("uint16") => value.as_u64().is_some_and(|number| number <= u64::from(u16::MAX)),
+        Some("uint32") => value.as_u64().is_some_and(|number| number <= u64::from(u32::MAX)),
+        Some("uint64") => value.as_u64().is_some(),
+        _ => return Err(format!("has an unsupported format: {rule}")),
+    };
+    if is_valid || value.is_null() { Ok(()) } else { Err(format!("is no {rule}")) }
+}
+
+fn length(value: &Value) -> Value {
+    value.as_str().map(|text| text.chars().count()).or(value.as_array().map(Vec::len)).into()
+}
+
+fn at_least(rule: &Value, value: &Value) -> Result<(), String> {
+    if value.as_u64() >= rule.as_u64() { Ok(()) } else { Err(format!("is below {rule}")) }
+}
+
+fn at_most(rule: &Value, value: &Value) -> Result<(), String> {
+    if value.as_u64() <= rule.as_u64() { Ok(()) } else { Err(format!("is above {rule}")) }
+}
+
+fn items(all: &Schemas, rule: &Value, value: &Value, path: &str) -> Result<(), String> {
+    let items = value.as_array().map_or(&[][..], Vec::as_slice);
+    items.iter().enumerate().try_for_each(|(index, item)| check(all, rule, item, &format!("{path}[{index}]")))
+}
+
+/// Requires every field to be described, even where the schema allows others, because the schema must name all that serde writes.
+fn properties(all: &Schemas, schema: &Value, value: &Value, path: &str) -> Result<(), String> {
+    let Some(fields) = value.as_object() else { return Ok(()) };
+    for (name, field) in fields {
+        let rule = schema["properties"].get(name).ok_or_else(|| format!("has the field {name:?}, which is not described"))?;
+        check(all, rule, field, &format!("{path}.{name}"))?;
+    }
+    let required = schema["required"].as_array().map_or(&[][..], Vec::as_slice);
+    match required.iter().find(|name| !fields.contains_key(name.as_str().unwrap_or_default())) {
+        Some(missing) => Err(format!("lacks the field {missing}")),
+        None => Ok(()),
+    }
+}
+
+fn one_of(all: &Schemas, rule: &Value, value: &Value, path: &str) -> Result<(), String> {
+    let variants = rule.as_array().map_or(&[][..], Vec::as_slice);
+    let results: Vec<Result<(), String>> = variants.iter().map(|variant| check(all, variant, value, path)).collect();
+    match results.iter().filter(|result| result.is_ok()).count() {
+        1 => Ok(()),
+        0 => Err(format!("is none of its variants: {results:?}")),
+        many => Err(format!("is {many} of its variants at once")),
+    }
+}
+
+fn any_of(all: &Schemas, rule: &Value, value: &Value, path: &str) -> Result<(), String> {
+    let variants = rule.as_array().map_or(&[][..], Vec::as_slice);
+    if variants.iter().any(|variant| check(all, variant, value, path).is_ok()) { Ok(()) } else { Err("is none of its choices".into()) }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use serde_json::json;
+
+    use super::super::types::Types;
+    use super::*;
+
+    /// Returns the names and contents of the golden files of one kind.
+    fn golden(kind: &str) -> Vec<(String, Value)> {
+        let folder = super::super::root().unwrap().join("schema/golden").join(kind);
+        let mut files: Vec<_> = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()).collect();
+        files.retain(|file| file.extension().is_some_and(|ending| ending == "json"));
+        files.sort();
+        let read = |file: &std::path::PathBuf| serde_json::from_str(&fs::read_to_string(file).unwrap()).unwrap();
+        files.iter().map(|file| (file.file_stem().unwrap().to_str().unwrap().to_owned(), read(file))).collect()
+    }
+
+    fn assert_valid(types: &Types, name: &str, file: &str, value: &Value) {
+        check(&types.all, &types.all[name], value, file).unwrap_or_else(|reason| panic!("{name} does not describe {file}: {reason}"));
+    }
+
+    #[test]
+    fn golden_events_match_their_schemas() {
+        let types = Types::collect();
+        for (kind, name) in [("client", "ClientEvent"), ("server", "ServerEvent"), ("event", "Event")] {
+            for (file, value) in golden(kind) {
+                assert_valid(&types, name, &file, &value);
+            }
+        }
+    }
+
+    #[test]
+    fn golden_bodies_match_their_schemas() {
+        let types = Types::collect();
+        let squashed = |name: &str| name.replace('_', "").to_lowercase();
+        for (file, value) in golden("rest") {
+            // A file's type is the longest type name that its name starts with: `tokens_of_a_browser` is a `Tokens`.
+            let names = types.all.keys().filter(|name| squashed(&file).starts_with(&squashed(name)));
+            let name = names.max_by_key(|name| name.len()).unwrap_or_else(|| panic!("{file} has no schema"));
+            assert_valid(&types, name, &file, &value);
+        }
+    }
+
+    #[test]
+    fn golden_events_cover_every_variant() {
+        let types = Types::collect();
+        for (kind, name) in [("client", "ClientEvent"), ("server", "ServerEvent")] {
+            let seen: Vec<String> =
+                golden(kind).iter().map(|(_, value)| value.as_object().unwrap().keys().next().unwrap().clone()).collect();
+            for variant in types.all[name]["oneOf"].as_array().unwrap() {
+                let tag = variant["properties"].as_object().unwrap().keys().next().unwrap();
+                assert!(seen.contains(tag), "{name} has {tag}, but no golden file contains it");
+            }
+        }
+    }
+
+    #[test]
+    fn invalid_values_are_rejected_with_a_reason() {
+        let types = Types::collect();
+        let error_of = |value: Value| check(&types.all, &types.all["ClientEvent"], &value, "here").unwrap_err();
+        assert!(error_of(json!({ "ping": { "id": -1 } })).contains("is no"));
+        assert!(error_of(json!({ "ping": { "id": 4_294_967_296_u64 } })).contains("is no"));
+        assert!(error_of(json!({ "ping": {} })).contains("lacks the field"));
+        assert!(error_of(json!({ "ping": { "id": 1, "more": 1 } })).contains("which is not described"));
+    }
+}

@@ -1,0 +1,81 @@
+//! The TOML format of a dashboard: rows of panels with their queries. Panel positions follow from their widths.
+
+use serde::{Deserialize, Serialize};
+
+#[derive(Debug, Deserialize, Serialize)]
+#[serde(deny_unknown_fields)]
+pub struct Dashboard {
+    /// The position among the dashboards, from 1.
+    pub place: u8,
+    pub title: String,
+    pub about: String,
+    /// The labels that can be selected besides the node, each with a series that has it.
+    #[serde(default)]
+    pub variables: Vec<(String, String)>,
+    #[serde(rename = "row")]
+    pub rows: Vec<Row>,
+}
+
+#[derive(Debug, Deserialize, Serialize)]
+#[serde(deny_unknown_fields)]
+pub struct Row {
+    pub title: String,
+    /// The row's panels have data only with the CQL backend.
+    #[serde(default)]
+    pub needs_database: bool,
+    #[serde(rename = "panel")]
+    pub panels: Vec<Panel>,
+}
+
+#[derive(Debug, Deserialize, Serialize)]
+#[serde(deny_unknown_fields)]
+pub struct Panel {
+    pub title: String,
+    pub about: String,
+    /// Grafana's name for the unit.
+    pub unit: String,
+    #[serde(default)]
+    pub kind: Kind,
+    /// Legend and PromQL.
+    pub lines: Vec<(String, String)>,
+    /// The width in grid columns, of 24.
+    pub width: Option<u16>,
+    /// The threshold from which a stat panel is red. `bad_below` is the opposite.
+    pub bad_above: Option<f64>,
+    pub bad_below: Option<f64>,
+    /// The dashboard with more detail.
+    pub see: Option<String>,
+    /// The panel has a series but no value until the assistant is used.
+    #[serde(default, skip_serializing)]
+    pub needs_assistant: bool,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Kind {
+    #[default]
+    Graph,
+    /// Shows the latest value.
+    Stat,
+}
+
+impl Dashboard {
+    pub fn panels(&self) -> impl Iterator<Item = &Panel> {
+        self.rows.iter().flat_map(|row| &row.panels)
+    }
+}
+
+impl Panel {
+    pub fn width(&self) -> u16 {
+        self.width.unwrap_or(match self.kind {
+            Kind::Graph => 8,
+            Kind::Stat => 4,
+        })
+    }
+    pub fn height(&self) -> u16 {
+        match self.kind {
+            Kind::Graph => 7,
+            Kind::Stat => 4,
+        }
+    }
+}

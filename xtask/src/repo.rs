@@ -1,0 +1,58 @@
+//! Finds the repository's root and lists its files. Files that git ignores are excluded.
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use anyhow::{Context, Result, ensure};
+
+/// A text file of the repository.
+#[derive(Clone, Debug)]
+pub struct Source {
+    /// Relative to the root, with forward slashes.
+    pub path: String,
+    pub text: String,
+}
+
+impl Source {
+    pub fn name(&self) -> &str {
+        self.path.rsplit('/').next().unwrap_or(&self.path)
+    }
+    pub fn extension(&self) -> &str {
+        self.name().rsplit_once('.').map_or("", |(_, extension)| extension)
+    }
+}
+
+/// The workspace's root, found at run time: a shared target directory may hold a binary that was built in another checkout.
+pub fn root() -> Result<PathBuf> {
+    let root = match std::env::var_os("CARGO_MANIFEST_DIR") {
+        Some(folder) => PathBuf::from(folder).parent().map(Path::to_path_buf).unwrap_or_default(),
+        None => std::env::current_dir()?,
+    };
+    ensure!(root.join("xtask").is_dir(), "there is no xtask in {}: run `cargo xtask` inside the project", root.display());
+    Ok(root)
+}
+
+/// Changes to the workspace's root, so that tasks can use paths relative to it.
+pub fn enter() -> Result<()> {
+    let root = root()?;
+    std::env::set_current_dir(&root).with_context(|| format!("cannot enter {}", root.display()))
+}
+
+/// Returns every text file that git tracks or would track after `git add`.
+pub fn sources() -> Result<Vec<Source>> {
+    let listed = Command::new("git")
+        .args(["ls-files", "--cached", "--others", "--exclude-standard", "-z"])
+        .output()
+        .context("git is missing: it tells which files belong to the project")?;
+    ensure!(listed.status.success(), "git cannot list the files here: {}", String::from_utf8_lossy(&listed.stderr).trim());
+    let mut sources = Vec::new();
+    for path in listed.stdout.split(|byte| *byte == 0).filter(|path| !path.is_empty()) {
+        let path = String::from_utf8(path.to_vec()).context("a file name is not UTF-8")?;
+        // Skips deleted files that git still lists, and binary files.
+        let Ok(bytes) = std::fs::read(&path) else { continue };
+        if let Ok(text) = String::from_utf8(bytes) {
+            sources.push(Source { path, text });
+        }
+    }
+    Ok(sources)
+}

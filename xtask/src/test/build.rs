@@ -1,0 +1,52 @@
+//! The builds that test stages need.
+//!
+//! Every Cargo command selects the whole workspace, because a single package has other features and would rebuild its dependencies.
+
+use std::path::PathBuf;
+use std::sync::OnceLock;
+
+use anyhow::Result;
+
+use crate::{client, doctor, run};
+
+/// In the order in which they run. `Tests` is first because it includes `Server`, which Cargo can then link while it compiles tests.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Build {
+    Tests,
+    ServiceTests,
+    Server,
+    Client,
+}
+
+impl Build {
+    /// Runs the build at most once. Later calls return its result, so a failed build fails its suites at once.
+    pub fn ensure(self) -> Result<()> {
+        static RESULTS: [OnceLock<Result<(), String>>; 4] = [const { OnceLock::new() }; 4];
+        RESULTS[self as usize].get_or_init(|| self.run().map_err(|error| format!("{error:#}"))).clone().map_err(anyhow::Error::msg)
+    }
+
+    fn run(self) -> Result<()> {
+        match self {
+            Self::Tests => cargo_build(&["--bins", "--examples", "--tests"]),
+            Self::ServiceTests => cargo_build(&["--test", "services"]),
+            Self::Server if std::env::var_os("HUBBUB_BIN").is_some() => Ok(()),
+            Self::Server => cargo_build(&["--bins", "--examples"]),
+            Self::Client => client::build(),
+        }
+    }
+}
+
+/// Builds the server and returns its path, unless `HUBBUB_BIN` names one. The load harness and the examples are beside it.
+pub fn server() -> Result<PathBuf> {
+    Build::Server.ensure()?;
+    let binary = match std::env::var_os("HUBBUB_BIN") {
+        Some(binary) => binary.into(),
+        None => run::target_folder()?.join("debug/hubbub"),
+    };
+    Ok(std::path::absolute(binary)?)
+}
+
+fn cargo_build(targets: &[&str]) -> Result<()> {
+    doctor::require(&doctor::REQUIRED[..3])?;
+    run::checked(run::cargo().args(["build", "--workspace"]).args(targets))
+}

@@ -1,0 +1,47 @@
+//! Runs the store's tests on a new Cassandra on a free port: the conformance suite on one node, and the failover tests on three.
+
+use std::ffi::OsStr;
+use std::process::Command;
+
+use anyhow::{Context, Result};
+
+use super::build;
+use super::suites::{browser_suite, run_and_tally, service_tests};
+use super::tally::Tally;
+use super::task::{READY_LINE, TaskProcess};
+use crate::{cassandra, run};
+
+pub fn run_stage() -> Result<Tally> {
+    let mut tally = with_cluster(1, &["--quick-tables"], |_| service_tests(&["cql::", "--skip", "cql::cluster::"]))?;
+    // No `--quick-tables` here, because a killed node must still have its tables after a restart.
+    tally.add(with_cluster(3, &[], |output| {
+        let kill = output.iter().find_map(|line| line.strip_prefix("kill -9 ")?.split(' ').next());
+        let mut test = service_tests(&["cql::cluster::"]);
+        test.env("HUBBUB_CQL_VICTIM", kill.unwrap_or_default());
+        test
+    })?);
+    Ok(tally)
+}
+
+/// Runs a directory of `web/e2e` whose tests share one Cassandra node.
+pub fn e2e(directory: &str) -> Result<Tally> {
+    let mut tests = browser_suite(directory)?;
+    crate::client::build()?;
+    tests.env("HUBBUB_BIN", build::server()?);
+    with_cluster(1, &["--quick-tables"], |_| tests)
+}
+
+/// Runs a test against a new Cassandra cluster, named in `HUBBUB_CQL`. `test` receives the cluster's start-up output.
+pub fn with_cluster(nodes: u16, extra_args: &[&str], test: impl FnOnce(&[String]) -> Command) -> Result<Tally> {
+    // Each stage has its own directory. Its thread has its name.
+    let home = run::target_folder()?.join(format!("cassandra-{}", std::thread::current().name().unwrap_or_default()));
+    let port = cassandra::free_port(nodes)?.to_string();
+    let count = nodes.to_string();
+    let arguments = ["cassandra", "--fresh", "--nodes", &count, "--port", &port].into_iter().chain(extra_args.iter().copied());
+    let mut cassandra = TaskProcess::start(arguments.chain(["--home"]).map(OsStr::new).chain([home.as_os_str()]))?;
+    let output = cassandra.read_until(READY_LINE).context("no Cassandra for the tests")?;
+    let addresses = output.iter().find_map(|line| line.strip_prefix("Cassandra is up: ")).context("it does not say where it is")?;
+    let tally = run_and_tally(test(&output).env("HUBBUB_CQL", addresses))?;
+    cassandra.ctrl_c()?;
+    Ok(tally)
+}

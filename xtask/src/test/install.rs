@@ -1,0 +1,81 @@
+//! Installs the last commit as a user would, and tests the result in a browser.
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use anyhow::Result;
+
+use super::suites::{browser_suite, run_and_tally};
+use super::tally::Tally;
+use crate::run;
+
+pub fn run() -> Result<Tally> {
+    let binary = install_head(run::cargo, &std::env::current_dir()?, &run::target_folder()?.join("install"))?;
+    run_and_tally(browser_suite("installed")?.env("HUBBUB_BIN", binary))
+}
+
+/// Installs the last commit of `repository` under `root`, and returns the path of the binary.
+fn install_head(cargo: impl Fn() -> Command, repository: &Path, root: &Path) -> Result<PathBuf> {
+    let (target, url) = (root.join("target"), format!("file://{}", repository.display()));
+    // Cargo ignores modification times in its git checkouts, so it would reuse the libraries of an earlier commit.
+    run::checked(cargo().args(["clean", "--release", "--workspace"]).current_dir(repository).env("CARGO_TARGET_DIR", &target))?;
+    let mut install = cargo();
+    install.args(["install", "--locked", "--force", "--git", &url, "hubbub", "--root"]).arg(root);
+    // `cargo install --git` does not read this checkout's `.cargo/config.toml`, which has set the last three for this process.
+    for variable in ["HUBBUB_EMBED_WEB", "CFLAGS", "MAKEFLAGS", "JEMALLOC_SYS_WITH_MALLOC_CONF"] {
+        install.env_remove(variable);
+    }
+    run::checked(install.env("CARGO_TARGET_DIR", target))?;
+    Ok(root.join("bin/hubbub"))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use super::*;
+
+    const MANIFEST: &str = r#"
+        [workspace]
+        [package]
+        name = "hubbub"
+        edition = "2024"
+        [dependencies]
+        library = { path = "library" }
+    "#;
+
+    #[test]
+    fn a_second_install_rebuilds_a_changed_library() {
+        let temp = tempfile::tempdir().unwrap();
+        let repository = temp.path().join("repository");
+        let write = |path: &str, text: &str| {
+            let path = repository.join(path);
+            fs::create_dir_all(path.parent().unwrap()).unwrap();
+            fs::write(path, text).unwrap();
+        };
+        let git = |arguments: &[&str]| {
+            let mut git = Command::new("git");
+            git.args(["-c", "user.name=Test", "-c", "user.email=test@example.com", "-c", "commit.gpgsign=false"]);
+            run::capture(git.args(arguments).current_dir(&repository)).unwrap();
+        };
+        let cargo = || {
+            let mut cargo = run::cargo();
+            cargo.env("CARGO_HOME", temp.path().join("cargo"));
+            cargo
+        };
+        let commit_and_install = |text: &str| {
+            write("library/src/lib.rs", &format!("pub const TEXT: &str = {text:?};"));
+            git(&["add", "."]);
+            git(&["commit", "-m", text]);
+            let binary = install_head(cargo, &repository, &temp.path().join("install")).unwrap();
+            run::capture(&mut Command::new(binary)).unwrap()
+        };
+        write("Cargo.toml", MANIFEST);
+        write("src/main.rs", r#"fn main() { print!("{}", library::TEXT) }"#);
+        write("library/Cargo.toml", "[package]\nname = \"library\"\nedition = \"2024\"");
+        git(&["init"]);
+
+        assert_eq!(commit_and_install("first"), "first");
+        assert_eq!(commit_and_install("second"), "second");
+    }
+}

@@ -1,0 +1,126 @@
+//! The test stages that consist of a few commands. `stages.rs` lists all stages.
+
+use std::process::Command;
+
+use anyhow::{Context, Result};
+
+use super::tally::{self, Tally};
+use super::{build, slowest, venv};
+use crate::{client, doctor, run};
+
+/// The exit code of a test that lacks root, loop devices or network namespaces.
+const EXIT_SKIPPED: i32 = 77;
+/// For suites whose files share no service. One file keeps only about one core busy.
+const TWO_WORKERS: [&str; 2] = ["--fileParallelism", "--maxWorkers=2"];
+
+pub fn rust() -> Result<Tally> {
+    run_and_tally(&mut timed_tests(&[]))
+}
+
+pub fn kills() -> Result<Tally> {
+    run_and_tally(run::cargo().args(["test", "--workspace", "--test", "system", "kill::"]).env("HUBBUB_KILLS", "200"))
+}
+
+pub fn power() -> Result<Tally> {
+    run_and_tally(run::with_target(Command::new("python3").arg("store/tests/power_cut.py"))?)
+}
+
+pub fn net() -> Result<Tally> {
+    run_and_tally(run::cargo().args(["test", "--workspace", "--test", "net", "--", "all"]))
+}
+
+pub fn web() -> Result<Tally> {
+    let mut tally = run_and_tally(run::npm("web").args(["run", "test"]))?;
+    let types = run::checked(run::npm("web").args(["run", "check"]));
+    let budget = run::checked(Command::new("node").arg("app/build/budget.mjs").current_dir("web"));
+    tally.add(Tally::of(types.and(budget).is_ok()));
+    Ok(tally)
+}
+
+pub fn docs() -> Result<Tally> {
+    run_and_tally(
+        Command::new("node")
+            .args(["--test", "tests/docs/links.test.mjs", "tests/docs/guides.test.mjs"])
+            .env("HUBBUB_BIN", build::server()?),
+    )
+}
+
+pub fn api() -> Result<Tally> {
+    run_and_tally(e2e_suite("api")?.args(TWO_WORKERS).env("HUBBUB_BIN", build::server()?))
+}
+
+pub fn browser() -> Result<Tally> {
+    run_and_tally(browser_suite("tests")?.args(TWO_WORKERS).env("HUBBUB_BIN", build::server()?))
+}
+
+pub fn deploy() -> Result<Tally> {
+    let (node, python) = (build::server()?, venv::python("tests/deploy/requirements.txt")?);
+    let mut tally = run_and_tally(browser_suite("deploy")?.env("HUBBUB_BIN", &node))?;
+    for script in ["tests/deploy/machine_test.py", "tests/deploy/chart_test.py", "tests/deploy/release_test.py"] {
+        tally.add(run_and_tally(Command::new(&python).arg(script).env("HUBBUB_BIN", &node))?);
+    }
+    Ok(tally)
+}
+
+pub fn independent_clients() -> Result<Tally> {
+    client::install_in("tests/foreign")?;
+    let node = build::server()?;
+    let python = venv::python("tests/foreign/requirements.txt")?;
+    let mut tally = run_and_tally(Command::new(&python).arg("tests/foreign/state_hash_test.py"))?;
+    tally.add(run_and_tally(Command::new(&python).arg("tests/release/python_test.py"))?);
+    for script in ["tests/foreign/python_test.py", "tests/foreign/routes_test.py", "tests/foreign/protocol_test.py"] {
+        tally.add(run_and_tally(Command::new(&python).arg(script).env("HUBBUB_BIN", &node))?);
+    }
+    let echo = node.with_file_name("examples").join("echo");
+    tally.add(run_and_tally(Command::new(&python).arg("tests/foreign/rfc6455_test.py").env("HUBBUB_ECHO", &echo))?);
+    tally.add(run_and_tally(
+        Command::new("node").args(["--test", "tests/foreign/golden.test.mjs", "tests/foreign/ws.test.mjs"]).env("HUBBUB_BIN", &node),
+    )?);
+    Ok(tally)
+}
+
+/// The checks of CPU ratios need optimised builds, so `cargo xtask bench --guards` runs those.
+pub fn regression_checks() -> Result<Tally> {
+    let node = build::server()?;
+    run_and_tally(
+        Command::new(node.with_file_name("hubbub-bench")).args(["guards", "--only", "idle", "--only", "jitter"]).env("HUBBUB_BIN", &node),
+    )
+}
+
+pub fn service_tests(filters: &[&str]) -> Command {
+    let mut tests = timed_tests(&["--test", "services"]);
+    tests.args(filters);
+    tests
+}
+
+/// `cargo test` with the duration of each test. Further arguments go to the test binaries.
+fn timed_tests(targets: &[&str]) -> Command {
+    let mut tests = run::cargo();
+    // `--report-time` is unstable. A runner enables it in the test binaries alone, without affecting the build.
+    // Rustdoc would refuse it, so every library sets `doctest = false`.
+    tests.args(["test", "--workspace", "--no-fail-fast", "--config", "target.'cfg(all())'.runner=['env', 'RUSTC_BOOTSTRAP=1']"]);
+    tests.args(targets).args(["--", "-Zunstable-options", "--report-time"]);
+    tests
+}
+
+/// Runs the tests in one directory of `web/e2e`.
+pub fn e2e_suite(directory: &str) -> Result<Command> {
+    client::install()?;
+    let mut tests = run::npm("web/e2e");
+    tests.args(["exec", "--", "vitest", "run", "--dir", directory]);
+    Ok(tests)
+}
+
+pub fn browser_suite(directory: &str) -> Result<Command> {
+    let mut tests = e2e_suite(directory)?;
+    tests.env("CHROMIUM", doctor::chromium().context("Chromium is missing")?);
+    Ok(tests)
+}
+
+pub fn run_and_tally(command: &mut Command) -> Result<Tally> {
+    let output = run::stream(command)?;
+    if output.code == Some(EXIT_SKIPPED) {
+        return Ok(Tally::skip("needs root on Linux, with loop devices and network namespaces; see the stage's output.".to_owned()));
+    }
+    Ok(Tally { durations: slowest::read(&output.lines), ..tally::read(&output.lines, output.success) })
+}
