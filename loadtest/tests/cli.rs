@@ -87,7 +87,7 @@ fn compare_exits_with_99_for_a_regression_above_the_limit() {
     write_report(&first, 10_000);
     write_report(&second, 20_000);
     let compare = |from: &Path, to: &Path, max_percent: &str| {
-        bench(&["compare", path_str(from), path_str(to), "--worse-max", max_percent]).status.code()
+        bench(&["compare", path_str(from), path_str(to), "--max-regression", max_percent]).status.code()
     };
     assert_eq!(compare(&first, &second, "10"), Some(99));
     assert_eq!(compare(&first, &second, "300"), Some(0));

@@ -11,6 +11,7 @@ use toml::de::DeTable;
 use toml::{Table, Value};
 
 use super::nearest::nearest;
+use super::spelling::{released_key, standard_key};
 use super::{Config, Loaded, table};
 
 /// Names the configuration file, and is not itself a key.
@@ -91,12 +92,15 @@ impl Loader {
                 return Err(invalid(section.span().start, format!("\"{name}\" is a section: write [{name}] above its keys")));
             };
             for key in entries.keys() {
-                let (at, key) = (key.span().start, key.get_ref().as_ref());
+                let (at, typed) = (key.span().start, key.get_ref().as_ref());
+                let key = released_key(name, typed);
                 if !known.contains_key(key) {
-                    return Err(invalid(at, unknown(key, known.keys().map(String::as_str), &format!("[{name}] key"))));
+                    return Err(invalid(at, unknown(typed, known.keys().map(|key| standard_key(name, key)), &format!("[{name}] key"))));
                 }
-                known.insert(key.to_owned(), given[name][key].clone());
-                self.sources.insert(format!("{name}.{key}"), location(at));
+                known.insert(key.to_owned(), given[name][typed].clone());
+                if self.sources.insert(format!("{name}.{key}"), location(at)).is_some() {
+                    return Err(invalid(at, format!("\"{}\" and \"{key}\" are the same key: keep one of them", standard_key(name, key))));
+                }
             }
         }
         Ok(())
@@ -110,20 +114,19 @@ impl Loader {
         let mut unused: Vec<&String> = variables.keys().collect();
         for (section, known) in self.values.iter_mut().filter_map(|(name, value)| Some((name, value.as_table_mut()?))) {
             for (key, value) in known.iter_mut() {
-                let name = format!("{PREFIX}{}_{}", section.to_uppercase(), key.to_uppercase());
-                let by_file = format!("{name}_FILE");
-                unused.retain(|variable| **variable != name && **variable != by_file);
-                let (source, text) = match (variables.get(&name), variables.get(&by_file)) {
-                    (Some(text), None) => (name, text.clone()),
-                    (None, Some(path)) => {
-                        let content = std::fs::read_to_string(path)
-                            .map_err(|error| Error::Unreadable(format!("of {by_file} ({path})"), error.to_string()))?;
-                        (by_file, content.trim_end_matches(['\r', '\n']).to_owned())
-                    }
-                    (None, None) => continue,
-                    (Some(_), Some(_)) => {
-                        return Err(Error::Wrong { place: name, problem: format!("{by_file} is set too: keep one of them") });
-                    }
+                let names = [key, standard_key(section, key)].map(|key| variable(section, key));
+                let is_for_key = |variable: &str| names.iter().any(|name| matches!(variable.strip_prefix(name), Some("" | "_FILE")));
+                unused.retain(|variable| !is_for_key(variable));
+                let mut given = variables.iter().filter(|(variable, _)| is_for_key(variable));
+                let Some((source, text)) = given.next().map(|(variable, text)| (variable.clone(), text)) else { continue };
+                if let Some((other, _)) = given.next() {
+                    return Err(Error::Wrong { place: source, problem: format!("{other} is set too: keep one of them") });
+                }
+                let text = if names.contains(&source) {
+                    text.clone()
+                } else {
+                    let unreadable = |error: std::io::Error| Error::Unreadable(format!("of {source} ({text})"), error.to_string());
+                    std::fs::read_to_string(text).map_err(unreadable)?.trim_end_matches(['\r', '\n']).to_owned()
                 };
                 *value = parse_like(&defaults[section][key], &text).map_err(|problem| Error::Wrong { place: source.clone(), problem })?;
                 self.sources.insert(format!("{section}.{key}"), source);
@@ -144,7 +147,7 @@ impl Loader {
             .values
             .iter()
             .flat_map(|(section, value)| value.as_table().into_iter().flat_map(move |table| table.keys().map(move |key| (section, key))));
-        keys.map(|(section, key)| format!("{PREFIX}{}_{}", section.to_uppercase(), key.to_uppercase()))
+        keys.map(|(section, key)| variable(section, standard_key(section, key)))
     }
 
     fn build(&self) -> Result<Config, Error> {
@@ -164,12 +167,17 @@ impl Loader {
     }
 
     fn invalid_key(&self, path: &str, problem: String) -> Error {
+        let name = path.split_once('.').map_or(path.to_owned(), |(section, key)| format!("{section}.{}", standard_key(section, key)));
         let location = match self.sources.get(path) {
-            Some(source) => format!("{source}: {path}"),
-            None => path.to_owned(),
+            Some(source) => format!("{source}: {name}"),
+            None => name,
         };
         Error::Wrong { place: location, problem }
     }
+}
+
+fn variable(section: &str, key: &str) -> String {
+    format!("{PREFIX}{section}_{key}").to_uppercase()
 }
 
 fn unknown<'a>(typed: &str, known: impl Iterator<Item = &'a str>, what: &str) -> String {
@@ -292,6 +300,20 @@ mod tests {
         let both = load_error("", &[("HUBBUB_AUTH_ISSUER_FILE", &file), ("HUBBUB_AUTH_ISSUER", "x")]);
         assert_eq!(both, "HUBBUB_AUTH_ISSUER: HUBBUB_AUTH_ISSUER_FILE is set too: keep one of them");
         assert!(load_error("", &[("HUBBUB_AUTH_ISSUER_FILE", "/no/such/file")]).contains("HUBBUB_AUTH_ISSUER_FILE"));
+    }
+
+    #[test]
+    fn a_key_is_accepted_in_either_spelling_but_not_both() {
+        for (key, variable) in [("io_workers", "HUBBUB_EDGE_LOTS"), ("lots", "HUBBUB_EDGE_IO_WORKERS")] {
+            let file = format!("[edge]\n{key} = 3\n");
+            assert_eq!(read(&file, &[]).unwrap().config.edge.lots, 3);
+            let loaded = read(&file, &[(variable, "5")]).unwrap();
+            assert_eq!((loaded.config.edge.lots, loaded.warnings.len()), (5, 0));
+        }
+        assert!(load_error("[edge]\nlots = 1\nio_workers = 1\n", &[]).ends_with("are the same key: keep one of them"));
+        let both = load_error("", &[("HUBBUB_EDGE_LOTS", "1"), ("HUBBUB_EDGE_IO_WORKERS", "1")]);
+        assert_eq!(both, "HUBBUB_EDGE_IO_WORKERS: HUBBUB_EDGE_LOTS is set too: keep one of them");
+        assert!(load_error("[edge]\nioworkers = 1\n", &[]).ends_with("did you mean \"io_workers\"?"));
     }
 
     #[test]

@@ -21,6 +21,7 @@ mod previews;
 mod privacy;
 mod redis;
 mod search;
+mod spelling;
 mod trace;
 
 use std::collections::BTreeMap;
@@ -52,6 +53,7 @@ pub use previews::Previews;
 pub use privacy::Privacy;
 pub use redis::Redis;
 pub use search::Search;
+pub use spelling::standard_key;
 pub use trace::Trace;
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]

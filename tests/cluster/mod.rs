@@ -298,15 +298,15 @@ fn operator_pauses_and_resumes_moves_until_slots_are_balanced() {
         assert!(output.status.success(), "{output:?}");
         String::from_utf8(output.stdout).unwrap()
     };
-    assert!(rebalance(&cluster, &["--at-once", "0"]).contains("moves are paused"));
+    assert!(rebalance(&cluster, &["--max-moves", "0"]).contains("moves are paused"));
     let join_token = token(&cluster.nodes[0]);
     cluster.add(Some(join_token)).start_and_wait();
     let (first, second) = (cluster.nodes[0].id(), cluster.nodes[1].id());
     assert_eq!(cluster.nodes[0].view_of(second), Some(("active".into(), 0)));
-    assert!(rebalance(&cluster, &["--at-once", "0"]).starts_with("128 slots to move; moves are paused"));
-    let refused = cluster.nodes[0].command(&["cluster", "rebalance", "--at-once", "300"]);
+    assert!(rebalance(&cluster, &["--max-moves", "0"]).starts_with("128 slots to move; moves are paused"));
+    let refused = cluster.nodes[0].command(&["cluster", "rebalance", "--max-moves", "300"]);
     assert!(!refused.status.success() && String::from_utf8_lossy(&refused.stderr).contains("at most 256"), "{refused:?}");
-    assert!(rebalance(&cluster, &["--at-once", "64"]).contains("at most 64 move at once"));
+    assert!(rebalance(&cluster, &["--max-moves", "64"]).contains("at most 64 move at once"));
     until("the slots are balanced", || [first, second].iter().all(|node| cluster.nodes[1].view_of(*node) == Some(("active".into(), 128))));
     assert!(rebalance(&cluster, &[]).starts_with("slots are balanced; at most 4"));
 }

@@ -1,6 +1,6 @@
 //! The configuration reference, from the doc comments and defaults of the section structs.
 
-use hubbub::config::Config;
+use hubbub::config::{Config, standard_key};
 use schemars::generate::SchemaSettings;
 use serde_json::Value;
 
@@ -33,7 +33,7 @@ fn the_page_is_current() {
     for (section, keys) in defaults.as_object().unwrap() {
         let schema = &schema["properties"][section];
         let keys = keys.as_object().unwrap().iter().map(|(key, default)| Setting {
-            name: format!("{section}.{key}"),
+            name: format!("{section}.{}", standard_key(section, key)),
             default: default.to_string(),
             description: description(&schema["properties"][key]),
         });

@@ -11,31 +11,27 @@ fn read(release: &str, name: &str) -> String {
     std::fs::read_to_string(recorded(release, name)).unwrap()
 }
 
-fn assert_flags(recorded: &str, help: impl Fn(Vec<&str>) -> String) {
-    for (command, flags) in recorded.lines().map(|line| line.split_once(':').unwrap()) {
-        let help = help(command.split_whitespace().chain(["-h"]).collect());
-        let words = help.lines().flat_map(|line| line.split_whitespace().take_while(|word| word.starts_with('-')));
-        let offered: Vec<_> = words.flat_map(|word| word.split([',', '[', '.'])).collect();
+/// A flag may be a hidden alias of its standard spelling.
+fn assert_flags(recorded: &str, mut root: clap::Command) {
+    root.build();
+    for (path, flags) in recorded.lines().map(|line| line.split_once(':').unwrap()) {
+        let command = path.split_whitespace().fold(&root, |command, name| command.find_subcommand(name).expect(path));
+        let mut accepted = Vec::new();
+        for argument in command.get_arguments() {
+            let long = argument.get_long().into_iter().chain(argument.get_all_aliases().unwrap_or_default());
+            accepted.extend(long.map(|name| format!("--{name}")).chain(argument.get_short().map(|letter| format!("-{letter}"))));
+        }
         for flag in flags.split_whitespace() {
-            assert!(offered.contains(&flag), "`{command}` no longer has {flag}:\n{help}");
+            assert!(accepted.iter().any(|accepted| accepted == flag), "`{path}` no longer has {flag}: {accepted:?}");
         }
     }
 }
 
 #[test]
-fn released_server_commands_keep_their_flags() {
+fn released_commands_keep_their_flags() {
     for release in RELEASES {
-        assert_flags(&read(release, "cli.txt"), |arguments| succeed(Command::new(BINARY).args(arguments)));
-    }
-}
-
-#[test]
-fn released_load_test_commands_keep_their_flags() {
-    for release in RELEASES {
-        assert_flags(&read(release, "bench-cli.txt"), |arguments| {
-            let arguments = ["hubbub-bench"].into_iter().chain(arguments);
-            loadtest::modes::Arguments::command().try_get_matches_from(arguments).unwrap_err().to_string()
-        });
+        assert_flags(&read(release, "cli.txt"), hubbub::cli::command());
+        assert_flags(&read(release, "bench-cli.txt"), loadtest::modes::Arguments::command());
     }
 }
 

@@ -18,7 +18,7 @@ pub struct Options {
     #[arg(long, value_name = "NAME", value_delimiter = ',', num_args = 0..)]
     peers: Option<Vec<String>>,
     /// Run the regression checks: CPU ratios for delivery and reconnection, idle memory, unstable connections
-    #[arg(long, conflicts_with_all = ["peers", "json"])]
+    #[arg(long = "regression", alias = "guards", conflicts_with_all = ["peers", "json"])]
     guards: bool,
     /// Run realistic traffic with every feature on: users per core and the cost of each feature
     #[arg(long, conflicts_with_all = ["peers", "guards"])]
@@ -33,9 +33,9 @@ pub fn run(options: &Options) -> Result<()> {
     let mut bench = binaries.bench();
     match &options.peers {
         Some(only) => bench.arg("peers").args(peers::arguments(only)?),
-        None if options.guards => bench.arg("guards").args(peers::arguments(&["bun".to_owned()])?),
+        None if options.guards => bench.arg("regression").args(peers::arguments(&["bun".to_owned()])?),
         None if options.realistic => bench.arg("realistic"),
-        None => bench.arg("figures"),
+        None => bench.arg("components"),
     };
     bench.args(&options.rest);
     if let Some(file) = &options.json {

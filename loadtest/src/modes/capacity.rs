@@ -14,7 +14,7 @@ pub struct Options {
     #[arg(default_value = "capacity")]
     scenario: String,
     /// Load multiplier between steps
-    #[arg(long, default_value_t = 1.5, value_name = "FACTOR")]
+    #[arg(long = "step-factor", alias = "grow", default_value_t = 1.5, value_name = "FACTOR")]
     grow: f64,
     /// Maximum number of steps
     #[arg(long, default_value_t = 16)]
@@ -28,7 +28,7 @@ pub struct Options {
 }
 
 pub async fn capacity(options: &Options) -> Result<u8> {
-    ensure!(options.grow > 1.0, "--grow must be greater than 1");
+    ensure!(options.grow > 1.0, "--step-factor must be greater than 1");
     ensure!(options.steps > 0, "--steps must be greater than 0");
     let scenario = options.change.apply(load(&options.scenario)?)?;
     ensure!(!scenario.threshold.is_empty(), "{} has no threshold; a capacity run needs at least one", scenario.name);

@@ -3,11 +3,13 @@
 use std::path::PathBuf;
 
 use anyhow::{Context, Result};
+use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 
 use crate::cluster::Database;
 use crate::load;
 use crate::process;
 use crate::report::judge;
+use crate::spelling::BENCHMARKS;
 
 #[derive(Clone, Debug, clap::Args)]
 pub struct Options {
@@ -24,14 +26,14 @@ pub struct Options {
     #[arg(long, default_value_t = 10_000)]
     connections: usize,
     /// Run only these benchmarks; defaults to all single-node benchmarks
-    #[arg(long, value_name = "PART", value_parser = load::benchmark_names())]
+    #[arg(long, value_name = "BENCHMARK", value_parser = benchmark_parser())]
     only: Vec<String>,
-    /// Number of node kills in `group-kills`
+    /// Number of node kills in `cluster-failover`
     #[arg(long, default_value_t = 30)]
     kills: usize,
     #[command(flatten)]
     database: Database,
-    /// Number of inactive rooms in `sleeping-rooms`
+    /// Number of inactive rooms in `passive-rooms`
     #[arg(long, default_value_t = 100_000)]
     rooms: usize,
     /// Minimum number of messages copied by `database-copy`
@@ -40,6 +42,12 @@ pub struct Options {
     /// Also write the results to this JSON file
     #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
+}
+
+/// Accepts either spelling of a benchmark's name, and returns the released one.
+fn benchmark_parser() -> impl TypedValueParser<Value = String> {
+    let names = load::benchmark_names().into_iter().map(|name| PossibleValue::new(BENCHMARKS.standard(name)).alias(name));
+    PossibleValuesParser::new(names).map(|name| BENCHMARKS.released(&name).to_owned())
 }
 
 pub fn components(options: Options) -> Result<u8> {

@@ -42,8 +42,7 @@ pub struct Arguments {
 enum Mode {
     /// Run a one-minute test and print a summary; targets the `cargo xtask up` node unless --node or --start is given
     Quick(quick::Options),
-    /// Run a scenario file or a built-in scenario (storm, jitter, chaos, chaos-group, chaos-net, kills, capacity, soak, big-room, town,
-    /// crowd)
+    /// Run a scenario file or a built-in scenario; an unknown name lists them
     Run(run::Options),
     /// Increase the load until a threshold is missed and report the highest load sustained
     Capacity(capacity::Options),
@@ -54,7 +53,8 @@ enum Mode {
     /// Drop 17,000 connections at once and measure how they resume
     Storm(storm::Options),
     /// Measure memory per user with 68,000 users on four local nodes
-    Crowd(user_memory::Options),
+    #[command(alias = "crowd")]
+    UserMemory(user_memory::Options),
     /// Disconnect every client for 2 s every 15 s while each posts two messages per second
     Jitter(jitter::Options),
     /// Regenerate the HTML report from a JSON report
@@ -66,13 +66,15 @@ enum Mode {
     /// Check a recorded history (a JSON Lines file or a directory of them) against all consistency rules
     Check(check::Options),
     /// Benchmark a local node: durable posts per second, CPU per delivery and memory per idle connection
-    Figures(components::Options),
+    #[command(alias = "figures")]
+    Components(components::Options),
     /// Benchmark realistic traffic with TLS, search, moderation, notifications and a webhook: users per core and the cost of each feature
     Realistic(realistic::Options),
     /// Compare CPU per delivery with other servers; `cargo xtask bench --peers` installs them and runs this
     Peers(peers::Options),
     /// Run the regression checks: idle memory, delivery cost relative to Bun, reconnect storm and unstable connections
-    Guards(regression::Options),
+    #[command(alias = "guards")]
+    Regression(regression::Options),
     /// Print the JSON Schema of scenarios or reports
     Schema {
         /// Document to describe
@@ -101,16 +103,16 @@ fn dispatch(arguments: Arguments) -> Result<u8> {
         Mode::Soak(options) => runtime()?.block_on(soak::soak(&options)),
         Mode::Chaos(options) => runtime()?.block_on(chaos::chaos(&options)),
         Mode::Storm(options) => runtime()?.block_on(storm::storm(&options)),
-        Mode::Crowd(options) => runtime()?.block_on(user_memory::user_memory(&options)),
+        Mode::UserMemory(options) => runtime()?.block_on(user_memory::user_memory(&options)),
         Mode::Jitter(options) => runtime()?.block_on(jitter::jitter(&options)),
         Mode::Report(options) => report::report(&options),
         Mode::Compare(options) => compare::compare_reports(&options),
         Mode::Record(options) => record::record(&options),
         Mode::Check(options) => check::check(&options),
-        Mode::Figures(options) => components::components(options),
+        Mode::Components(options) => components::components(options),
         Mode::Realistic(options) => runtime()?.block_on(realistic::realistic(&options)),
         Mode::Peers(options) => peers::peers(&options),
-        Mode::Guards(options) => regression::regression(&options),
+        Mode::Regression(options) => regression::regression(&options),
         Mode::Schema { of } => {
             output::print(&format!("{}\n", output::schema(of)));
             Ok(judge::GREEN)

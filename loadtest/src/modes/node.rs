@@ -32,7 +32,7 @@ pub struct Options {
     #[arg(long, default_value_t = 1, value_name = "N")]
     pub nodes: u32,
     /// Run the started nodes as one cluster on a shared store process
-    #[arg(long)]
+    #[arg(long = "cluster", alias = "group")]
     pub group: bool,
     /// Run the cluster in network namespaces to allow network faults; requires Linux, root and nftables
     #[arg(long, requires = "group")]
@@ -149,7 +149,7 @@ impl TargetNodes {
         let worker_options = options.worker_options()?;
         if !options.start {
             let requires_start = options.nodes > 1 || options.group || !options.set.is_empty();
-            ensure!(!requires_start, "--nodes, --group and --set require --start");
+            ensure!(!requires_start, "--nodes, --cluster and --set require --start");
             for Address { socket: address, .. } in &options.node {
                 let connect_result = tokio::time::timeout(CONNECT_TIMEOUT, tokio::net::TcpStream::connect(address)).await;
                 ensure!(
@@ -169,7 +169,7 @@ impl TargetNodes {
             keys.push((section, key, value.clone()));
         }
         let folder = tempfile::tempdir()?;
-        ensure!(options.group || !options.database.is_configured(), "--cql requires --group (a single-node cluster is allowed)");
+        ensure!(options.group || !options.database.is_configured(), "--cql requires --cluster (a single-node cluster is allowed)");
         ensure!(!options.net || !options.database.is_configured(), "a cluster in network namespaces cannot reach an external database");
         let server = || format!("cannot start a node with {} (use --server to choose the binary)", options.server.display());
         let (mut nodes, mut addresses, mut cluster) = (Vec::new(), Vec::new(), None);

@@ -23,7 +23,7 @@ pub struct Options {
     #[arg(long, value_name = "ADDRESS")]
     pub metrics: Option<SocketAddr>,
     /// Record each device's history in this new directory and check it (see `hubbub-bench check`)
-    #[arg(long, value_name = "FOLDER")]
+    #[arg(long, value_name = "DIR")]
     pub history: Option<PathBuf>,
     /// Print only the summary instead of the full report.
     #[arg(skip)]
@@ -40,7 +40,11 @@ pub enum Document {
 
 pub fn schema(document: Document) -> String {
     let schema = match document {
-        Document::Scenario => schemars::schema_for!(Scenario),
+        Document::Scenario => {
+            let mut schema = schemars::schema_for!(Scenario);
+            schema.pointer_mut("").into_iter().for_each(crate::spelling::add_to_schema);
+            schema
+        }
         Document::Run => schemars::schema_for!(RunReport),
     };
     serde_json::to_string_pretty(&schema).unwrap_or_default()

@@ -14,7 +14,7 @@ pub struct Options {
     #[arg(long, env = "HUBBUB_BIN", default_value = "hubbub")]
     server: PathBuf,
     /// Run only these checks
-    #[arg(long, value_name = "GUARD", value_parser = CHECKS.map(|check| check.name))]
+    #[arg(long, value_name = "CHECK", value_parser = CHECKS.map(|check| check.name))]
     only: Vec<String>,
     #[command(flatten)]
     peers: peers::Options,

@@ -60,7 +60,7 @@ pub struct ScenarioOverrides {
     #[arg(long, value_name = "N")]
     pub accounts: Option<u32>,
     /// Duration of the last phase, such as 30s or 8h
-    #[arg(long, value_name = "TIME")]
+    #[arg(long = "duration", alias = "lasts", value_name = "TIME")]
     pub lasts: Option<Span>,
     /// Load multiplier, such as 0.1 for a tenth
     #[arg(long, value_name = "FACTOR")]
@@ -103,7 +103,7 @@ pub fn load(name: &str) -> Result<Scenario> {
     }
     let path = Path::new(name);
     if !path.exists() {
-        let names: Vec<_> = BUILT_IN.iter().map(|(name, _)| *name).collect();
+        let names: Vec<_> = BUILT_IN.iter().map(|(name, _)| crate::spelling::SCENARIOS.standard(name)).collect();
         bail!("{name} is neither a file nor a built-in scenario; available: {}", names.join(", "));
     }
     let text = std::fs::read_to_string(path).with_context(|| format!("cannot read {name}"))?;

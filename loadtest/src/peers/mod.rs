@@ -56,13 +56,13 @@ pub struct Options {
     #[arg(long = "missing", value_name = "NAME=REASON", value_parser = parse_pair)]
     missing: Vec<(String, String)>,
     /// Posts in flight per room in the `large-rooms` workload
-    #[arg(long, value_delimiter = ',', default_value = "1,4,16")]
+    #[arg(long = "in-flight", alias = "under-way", value_name = "N", value_delimiter = ',', default_value = "1,4,16")]
     under_way: Vec<usize>,
     /// Number of rounds per server
-    #[arg(long, default_value_t = 5)]
+    #[arg(long = "rounds", alias = "turns", value_name = "N", default_value_t = 5)]
     turns: usize,
     /// Duration of each round
-    #[arg(long, default_value_t = 2.0)]
+    #[arg(long = "round-seconds", alias = "turn-seconds", value_name = "SECONDS", default_value_t = 2.0)]
     turn_seconds: f64,
     /// Exit with 99 if Hubbub's CPU per delivery in the `large-rooms` workload exceeds this multiple of a peer's
     #[arg(long)]

@@ -1,4 +1,4 @@
-//! Checks the memory per idle user, as `hubbub-bench figures --only idle` does but with fewer users. It uses allocated bytes, because
+//! Checks the memory per idle user, as `hubbub-bench components --only idle` does but with fewer users. It uses allocated bytes, because
 //! private memory varies by up to 2 MiB, which is 400 bytes per user at this size.
 
 use anyhow::{Context, Result};

@@ -1,7 +1,7 @@
 //! Regression checks for resource use and message loss, each of which takes under a minute.
 //!
 //! A check compares counts, bytes and ratios within one run, never absolute times, so it gives the same result on a slow or busy machine.
-//! Its limits allow for noise and for a lightly optimised build. For measurements, use `hubbub-bench figures` and `peers`.
+//! Its limits allow for noise and for a lightly optimised build. For measurements, use `hubbub-bench components` and `peers`.
 
 mod delivery;
 mod idle;

@@ -148,7 +148,7 @@ fn fit_to_nodes(scenario: &Scenario, options: &Options) -> Result<Scenario> {
         let (available, flag) = match &options.group {
             Some(cluster) if cluster.has_net() => (FaultRequirement::Net, ""),
             Some(_) => (FaultRequirement::Group, "--net"),
-            None if options.nodes.first().is_some_and(MonitoredNode::is_managed) => (FaultRequirement::Node, "--group"),
+            None if options.nodes.first().is_some_and(MonitoredNode::is_managed) => (FaultRequirement::Node, "--cluster"),
             None => (FaultRequirement::Nothing, ""),
         };
         let (name, required) = (fault.kind.text(), fault.kind.requirement());

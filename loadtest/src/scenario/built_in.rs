@@ -1,6 +1,7 @@
 //! Pure. The built-in scenarios, embedded from `loadtest/scenarios`.
 
 use super::Scenario;
+use crate::spelling::SCENARIOS;
 
 macro_rules! built_in {
     ($($name:literal,)*) => {
@@ -12,7 +13,7 @@ macro_rules! built_in {
 built_in! { "quick", "storm", "jitter", "capacity", "chaos", "chaos-group", "chaos-database", "chaos-net", "kills", "roll", "group-storm", "soak", "big-room", "town", "crowd", }
 
 pub fn built_in(name: &str) -> Option<Scenario> {
-    let (_, text) = BUILT_IN.iter().find(|(candidate, _)| *candidate == name)?;
+    let (_, text) = BUILT_IN.iter().find(|(candidate, _)| *candidate == SCENARIOS.released(name))?;
     // A test checks that all of them are valid.
     Scenario::read(text).ok()
 }

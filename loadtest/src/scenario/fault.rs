@@ -7,42 +7,51 @@ use serde::{Deserialize, Serialize};
 #[serde(rename_all = "snake_case")]
 pub enum FaultKind {
     /// Connections drop without a close frame, then reconnect and resume.
+    #[serde(alias = "disconnect")]
     Cut,
     /// The node is killed (SIGKILL) and started again.
     Kill,
-    /// The node is paused (SIGSTOP) and resumed (SIGCONT) after `away`.
+    /// The node is paused (SIGSTOP) and resumed (SIGCONT) after `duration`.
     Pause,
     /// The node is stopped gracefully (SIGTERM) and restarted.
     Restart,
     /// The node is killed, then the current leader; both are restarted.
     KillTwo,
     /// All nodes are restarted, one after the other.
+    #[serde(alias = "rolling_restart")]
     Roll,
     /// All slots are moved away from the node, and it is restarted.
     Drain,
     /// A new node joins; then the node is stopped and removed.
     Replace,
     /// The node is partitioned from the other nodes.
+    #[serde(alias = "partition")]
     Split,
     /// Packets from other nodes to the node are dropped.
+    #[serde(alias = "drop_inbound")]
     Deaf,
     /// Packets from the node to other nodes are dropped.
+    #[serde(alias = "drop_outbound")]
     Mute,
     /// The node reaches neither the others nor the store process.
+    #[serde(alias = "isolate")]
     Alone,
     /// The node and the next one do not reach each other.
+    #[serde(alias = "partition_pair")]
     Between,
     /// Each node reaches only its two neighbours.
+    #[serde(alias = "partition_ring")]
     Ring,
     /// A `share` of all packets between nodes is lost.
     Loss,
     /// No node reaches the store process.
+    #[serde(alias = "store_partition")]
     StoreCut,
     /// The store process is killed (SIGKILL) and restarted. With a database, one node is killed and its supervisor must restart it.
     StoreKill,
-    /// The store process or a database node is paused (SIGSTOP) and resumed (SIGCONT) after `away`.
+    /// The store process or a database node is paused (SIGSTOP) and resumed (SIGCONT) after `duration`.
     StorePause,
-    /// The node's clock goes an hour ahead, and after half of `away` an hour behind.
+    /// The node's clock goes an hour ahead, and after half of `duration` an hour behind.
     Clock,
 }
 
@@ -114,6 +123,7 @@ impl FaultKind {
 pub enum Which {
     /// Each node in turn.
     #[default]
+    #[serde(alias = "round_robin")]
     Turn,
     /// The current leader.
     Leader,

@@ -25,7 +25,7 @@ use crate::measure::ActionKind;
 pub struct Scenario {
     pub name: String,
     /// One-sentence description.
-    #[serde(default)]
+    #[serde(default, alias = "description")]
     pub about: String,
     /// The same seed gives the same plan, to the microsecond.
     #[serde(default = "default_seed")]
@@ -35,6 +35,7 @@ pub struct Scenario {
     /// Require TLS (an `https://` node URL).
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub tls: bool,
+    #[serde(alias = "population")]
     pub people: People,
     pub rooms: Vec<Rooms>,
     pub persona: BTreeMap<String, Persona>,
@@ -160,6 +161,7 @@ impl Bytes {
 pub struct Flaps {
     pub every: Span,
     /// How long the client stays offline.
+    #[serde(alias = "duration")]
     pub away: Span,
 }
 
@@ -168,6 +170,7 @@ pub struct Flaps {
 #[serde(deny_unknown_fields)]
 pub struct Phase {
     pub name: String,
+    #[serde(alias = "duration")]
     pub lasts: Span,
     /// Multiplier for the personas' rates.
     #[serde(default = "default_factor")]
@@ -197,11 +200,11 @@ pub struct Fault {
     /// Interval between repetitions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub every: Option<Span>,
-    /// Fraction of connections (`cut`) or packets (`loss`) affected; all by default.
+    /// Fraction of connections (`disconnect`) or packets (`loss`) affected; all by default.
     #[serde(default = "default_factor")]
     pub share: f64,
     /// Duration of the fault.
-    #[serde(default)]
+    #[serde(default, alias = "duration")]
     pub away: Span,
     /// The cluster node to target.
     #[serde(default)]

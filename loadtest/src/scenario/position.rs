@@ -2,33 +2,30 @@
 
 use toml::de::{DeTable, DeValue};
 
-/// Returns the line of a path such as `rooms.1.members`, or of its longest existing prefix.
-pub fn line_of(text: &str, path: &str) -> usize {
-    let Ok(table) = DeTable::parse(text) else { return 1 };
-    let mut offset = 0;
-    let mut parts = path.split('.');
-    let Some(mut current) = parts.next().and_then(|first| descend(table.get_ref(), first, &mut offset)) else {
-        return 1;
-    };
-    for part in parts {
-        let next = match current {
-            DeValue::Table(table) => descend(table, part, &mut offset),
-            DeValue::Array(array) => part.parse().ok().and_then(|index: usize| array.get(index)).map(|value| {
-                offset = value.span().start;
-                value.get_ref()
-            }),
+use crate::spelling::SCENARIO_KEYS;
+
+/// Returns the line of a path such as `rooms.1.members`, or of its longest existing prefix, and the path as the text spells it.
+pub fn locate(text: &str, path: &str) -> (usize, String) {
+    let root = DeTable::parse(text).ok().map(|table| DeValue::Table(table.into_inner()));
+    let (mut current, mut offset, mut spelled) = (root.as_ref(), 0, Vec::new());
+    for mut part in path.split('.') {
+        let found = match current {
+            Some(DeValue::Table(table)) => {
+                let entry = |name: &str| table.iter().find(|(key, _)| key.get_ref() == name);
+                if entry(part).is_none() {
+                    part = SCENARIO_KEYS.standard(part);
+                }
+                entry(part).map(|(key, value)| (key.span().start, value))
+            }
+            Some(DeValue::Array(array)) => {
+                part.parse().ok().and_then(|index: usize| array.get(index)).map(|value| (value.span().start, value))
+            }
             _ => None,
         };
-        let Some(next) = next else { break };
-        current = next;
+        (current, offset) = (found.map(|(_, value)| value.get_ref()), found.map_or(offset, |(start, _)| start));
+        spelled.push(part);
     }
-    text[..offset.min(text.len())].matches('\n').count() + 1
-}
-
-fn descend<'a>(table: &'a DeTable<'a>, name: &str, offset: &mut usize) -> Option<&'a DeValue<'a>> {
-    let (key, value) = table.iter().find(|(key, _)| key.get_ref() == name)?;
-    *offset = key.span().start;
-    Some(value.get_ref())
+    (text[..offset.min(text.len())].matches('\n').count() + 1, spelled.join("."))
 }
 
 #[cfg(test)]
@@ -39,7 +36,7 @@ mod tests {
     fn line_is_found_for_nested_keys() {
         let text = "name = \"x\"\n\n[people]\nusers = 3\n\n[[rooms]]\ncount = 1\n\n[[rooms]]\ncount = 2\nmembers = 9\n";
         for (path, line) in [("name", 1), ("people.users", 4), ("rooms.0.count", 7), ("rooms.1.members", 11), ("rooms.1.zipf", 9)] {
-            assert_eq!(line_of(text, path), line, "{path}");
+            assert_eq!(locate(text, path).0, line, "{path}");
         }
     }
 }

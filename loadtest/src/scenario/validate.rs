@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use super::position::line_of;
+use super::position::locate;
 use super::{Fault, PERSONA_ACTIONS, Persona, Phase, Rooms, Scenario, Threshold};
 use crate::measure::ActionKind;
 use crate::report::judge;
@@ -54,13 +54,14 @@ impl Scenario {
         reject_if(self.rooms.is_empty(), "rooms", "no rooms defined; add [[rooms]] with `count` and `members`".into());
         reject_if(self.persona.is_empty(), "persona", "no personas defined; add [persona.<name>] with `per_minute` and `actions`".into());
         reject_if(self.persona.values().map(|it| it.share).sum::<f64>() <= 0.0, "persona", "all shares are 0".into());
-        reject_if(self.phase.is_empty(), "phase", "no phases defined; add [[phase]] with `name` and `lasts`".into());
+        reject_if(self.phase.is_empty(), "phase", "no phases defined; add [[phase]] with `name` and `duration`".into());
         self.rooms.iter().enumerate().for_each(|(n, rooms)| rooms.validate(&format!("rooms.{n}"), &self.people, &mut errors));
         self.persona.iter().for_each(|(name, persona)| persona.validate(&format!("persona.{name}"), &mut errors));
         self.phase.iter().enumerate().for_each(|(n, phase)| phase.validate(&format!("phase.{n}"), &mut errors));
         self.fault.iter().enumerate().for_each(|(n, fault)| fault.validate(&format!("fault.{n}"), self.duration_us(), &mut errors));
         self.threshold.iter().enumerate().for_each(|(n, threshold)| threshold.validate(&format!("threshold.{n}"), &mut errors));
-        errors.into_iter().map(|(key, message)| ScenarioError { line: line_of(text, &key), key, what: message }).collect()
+        let located = errors.into_iter().map(|(path, what)| (locate(text, &path), what));
+        located.map(|((line, key), what)| ScenarioError { line, key, what }).collect()
     }
 }
 
@@ -111,7 +112,7 @@ impl Persona {
         if let Some(flaps) = self.flaps
             && (flaps.away >= flaps.every || flaps.away.us() == 0)
         {
-            errors.push((format!("{path}.flaps.away"), "`away` must be greater than 0 and shorter than `every`".into()));
+            errors.push((format!("{path}.flaps.away"), "the duration must be greater than 0 and shorter than `every`".into()));
         }
     }
 }

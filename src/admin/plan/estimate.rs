@@ -14,7 +14,7 @@ const EXTRAPOLATION_FACTOR: f64 = 1.25;
 const GIB: f64 = (1u64 << 30) as f64;
 /// The largest relative error with which a check passes.
 const RELATIVE_ERROR_MAX: f64 = 0.15;
-pub const MEASURE_COMMAND: &str = "hubbub-bench run capacity --start --lasts 60s --json run.json";
+pub const MEASURE_COMMAND: &str = "hubbub-bench run capacity --start --duration 60s --json run.json";
 
 #[derive(Clone, Copy, Debug, Serialize)]
 pub struct PlanRequest {
@@ -91,7 +91,7 @@ fn remarks(load: Load, needs: &Resources, measured: &Measurements, coverage: &Co
         ));
     }
     if measured.nodes == 1 && needs.nodes.likely > 1.0 {
-        let command = "hubbub-bench run capacity --start --group --nodes 3 --lasts 60s --json run.json";
+        let command = "hubbub-bench run capacity --start --cluster --nodes 3 --duration 60s --json run.json";
         remarks.push(format!("traffic between nodes is not included because only one node was measured; measure with `{command}`"));
     }
     match measured.stored {

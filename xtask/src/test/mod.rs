@@ -60,7 +60,7 @@ pub struct Options {
 impl Options {
     fn selects(&self, stage: &Stage) -> bool {
         if !self.only.is_empty() {
-            return self.only.iter().any(|name| name == stage.name);
+            return self.only.iter().any(|name| stage.is_named(name));
         }
         match stage.tier {
             Tier::Default => !self.services,
@@ -85,7 +85,7 @@ pub fn run(options: &Options) -> Result<()> {
         return Ok(());
     }
     for name in &options.only {
-        ensure!(STAGES.iter().any(|stage| stage.name == name), "unknown stage `{name}`; see `cargo xtask test --list`");
+        ensure!(STAGES.iter().any(|stage| stage.is_named(name)), "unknown stage `{name}`; see `cargo xtask test --list`");
     }
     let (selected, omitted): (Vec<_>, Vec<_>) = STAGES.iter().partition(|stage| options.selects(stage));
     let started = Instant::now();

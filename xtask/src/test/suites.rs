@@ -79,11 +79,13 @@ pub fn independent_clients() -> Result<Tally> {
     Ok(tally)
 }
 
-/// The checks of CPU ratios need optimised builds, so `cargo xtask bench --guards` runs those.
+/// The checks of CPU ratios need optimised builds, so `cargo xtask bench --regression` runs those.
 pub fn regression_checks() -> Result<Tally> {
     let node = build::server()?;
     run_and_tally(
-        Command::new(node.with_file_name("hubbub-bench")).args(["guards", "--only", "idle", "--only", "jitter"]).env("HUBBUB_BIN", &node),
+        Command::new(node.with_file_name("hubbub-bench"))
+            .args(["regression", "--only", "idle", "--only", "jitter"])
+            .env("HUBBUB_BIN", &node),
     )
 }
 

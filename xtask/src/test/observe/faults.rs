@@ -50,7 +50,7 @@ pub fn outages(program: &Path, prometheus: &Prometheus, home: &Path) -> Result<(
     let lock = |number: u16| node(number).join("lock");
     let set_concurrent_moves = |count: &str| {
         let mut rebalance = Command::new(program);
-        run::capture(rebalance.args(["cluster", "rebalance", "--at-once", count]).env("HUBBUB_NODE_DATA_DIR", node(1)))
+        run::capture(rebalance.args(["cluster", "rebalance", "--max-moves", count]).env("HUBBUB_NODE_DATA_DIR", node(1)))
     };
     let expect_alert = |fault: &str, alert: &str| wait_for_alert(prometheus, fault, alert);
 
