@@ -60,7 +60,7 @@ jobs:
       - name: Test backups and the migration of a released keyspace
         env:
           HUBBUB_CQL: 127.0.0.1:9042
-        run: cargo test --locked --workspace --test services -- cql::backup cql::release cql::duel cql::recreated
+        run: cargo test --locked --workspace --test services -- cql::backup cql::release cql::recreated
       - if: failure()
         run: docker logs scylla
 

@@ -19,7 +19,6 @@ pub struct Refused {
 }
 
 impl Refused {
-    /// Rejects a malformed request.
     pub fn bad(why: &'static str) -> Self {
         Self { code: ErrorCode::BadRequest, why }
     }

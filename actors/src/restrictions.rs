@@ -50,7 +50,7 @@ pub trait RestrictionSource: Send + Sync {
     /// Describes a denial that a restriction caused. `is_final` is false if the same request will be decided again.
     fn explain(&self, subject: &Subject<'_>, denial: Denial, is_final: bool) -> Explanation;
 
-    /// `None` if it is not in memory. The source then loads it and calls `Node::refresh_presence`, as it does after every change.
+    /// `None` if the answer is not in memory. The source then loads it and calls `Node::refresh_presence`, as it does after every change.
     fn concealed(&self, user: UserId, viewer: UserId) -> Option<Concealed>;
 
     /// `None` if [`Self::concealed`] can already answer for all these users.
@@ -65,9 +65,9 @@ pub trait RestrictionSource: Send + Sync {
 
 /// The node's source, shared by its services. It is weak, because the source holds the node.
 #[derive(Clone, Default)]
-pub(crate) struct SourceSlot(Arc<OnceLock<Weak<dyn RestrictionSource>>>);
+pub(crate) struct SharedSource(Arc<OnceLock<Weak<dyn RestrictionSource>>>);
 
-impl SourceSlot {
+impl SharedSource {
     pub fn set(&self, source: Weak<dyn RestrictionSource>) {
         let _ = self.0.set(source);
     }

@@ -1,5 +1,4 @@
-//! Pure. The leader's failure detector. Every node sends heartbeats to the leader, and the detector reports the nodes that have been silent
-//! for too long. The leader marks them down; a false positive costs slot moves, never data.
+//! Pure. The leader's failure detector. It reports nodes whose heartbeats have stopped. A false positive costs slot moves, never data.
 //!
 //! After a local pause or clock jump, the detector suspects no node until it has observed a full timeout. The timeout grows when a suspect
 //! turns out to be alive, because that indicates CPU starvation, which slot moves would make worse.
@@ -73,7 +72,6 @@ impl Detector {
         }
     }
 
-    /// The current adaptive timeout.
     pub fn timeout_ms(&self) -> u64 {
         self.timeout_ms
     }
@@ -82,8 +80,7 @@ impl Detector {
         (self.timeout_ms, self.stable_since_ms) = (timeout_ms.clamp(TIMEOUT_MS, TIMEOUT_MAX_MS), now_ms);
     }
 
-    /// Returns the nodes that are up in `state` but have timed out. Only the leader has suspects. A process that is new in the state gets a
-    /// full timeout. `leader` is the leader as far as this node knows.
+    /// Returns the nodes that are up in `state` but silent. Only the leader has suspects, and a new incarnation gets a full timeout.
     pub fn check(&mut self, state: &State, leader: Option<NodeId>, now_ms: u64) -> Vec<Suspect> {
         let was_running = now_ms.checked_sub(self.last_check_ms).is_some_and(|gap_ms| gap_ms <= CHECK_GAP_MAX_MS);
         self.last_check_ms = now_ms;
@@ -97,10 +94,8 @@ impl Detector {
             self.last_heartbeats.values_mut().for_each(|last| last.at_ms = now_ms);
         }
         let leader = leader.or(self.leader);
-        let previous_leader = std::mem::replace(&mut self.leader, leader);
-        if let Some(last) =
-            previous_leader.filter(|_| previous_leader != leader).and_then(|previous_leader| self.last_heartbeats.get_mut(&previous_leader))
-        {
+        let previous = std::mem::replace(&mut self.leader, leader);
+        if let Some(last) = previous.filter(|_| previous != leader).and_then(|id| self.last_heartbeats.get_mut(&id)) {
             // The previous leader was replaced for being silent, so it gets half a timeout. If it is alive, it sends a heartbeat at once.
             last.at_ms = now_ms.saturating_sub(self.timeout_ms / 2);
         }

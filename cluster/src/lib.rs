@@ -1,5 +1,4 @@
-//! Cluster membership and slot ownership: the replicated state, the planner that decides how it should change, and the ring that hot paths
-//! read. Keys are opaque; this crate knows nothing about rooms.
+//! Cluster membership and slot ownership: the replicated state, its planner and the ring. Keys are opaque; rooms are unknown here.
 
 pub mod detector;
 pub mod link;

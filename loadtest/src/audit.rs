@@ -1,5 +1,4 @@
-//! The final audit of a run: one member of each room reads its full history through the API, and the harness records it. A page that does
-//! not continue where the previous one ended is an error.
+//! The final audit: one member of each room reads its full history through the API, which is recorded. A gap between pages is an error.
 
 use std::time::Duration;
 

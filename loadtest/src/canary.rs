@@ -40,14 +40,13 @@ impl Log {
         std::fs::read_to_string(&self.path).unwrap_or_default()
     }
 
-    /// Waits for the first line after byte offset `after` that contains the given text. If the process exits first, the error is the whole
-    /// log.
-    pub fn wait_for_line(&self, text_to_find: &str, after: usize, child: &mut Child) -> Result<String, String> {
+    /// Waits for a line after byte offset `after` that contains `needle`. If the process exits first, the error is the whole log.
+    pub fn wait_for_line(&self, needle: &str, after: usize, child: &mut Child) -> Result<String, String> {
         loop {
             let has_ended = !matches!(child.try_wait(), Ok(None));
             let text = self.text();
             let complete = text.get(after..).and_then(|new| new.rsplit_once('\n')).map_or("", |(complete, _)| complete);
-            match complete.lines().find(|line| line.contains(text_to_find)) {
+            match complete.lines().find(|line| line.contains(needle)) {
                 Some(line) => return Ok(line.to_owned()),
                 None if has_ended => return Err(text),
                 None => std::thread::sleep(POLL_INTERVAL),
@@ -117,18 +116,18 @@ mod tests {
     #[test]
     fn passwords_and_message_texts_contain_the_marker() {
         let text = crate::run::text::Marker::default().text(100);
-        assert!([crate::users::PASSWORD, &text].iter().all(|chosen| secret(chosen).is_some()), "{text}");
+        assert!([crate::users::PASSWORD, &text].iter().all(|value| secret(value).is_some()), "{text}");
     }
 
     #[test]
     fn logged_secret_panics_when_the_log_is_dropped() {
         let folder = tempfile::tempdir().unwrap();
-        let echo = |text_to_find: &str| {
+        let echo = |text: &str| {
             let log = Log::open(folder.path()).unwrap();
             let mut command = Command::new("echo");
             log.capture(&mut command).unwrap();
-            let mut child = command.arg(text_to_find).spawn().unwrap();
-            assert_eq!(log.wait_for_line(text_to_find, 0, &mut child).unwrap(), text_to_find);
+            let mut child = command.arg(text).spawn().unwrap();
+            assert_eq!(log.wait_for_line(text, 0, &mut child).unwrap(), text);
             child.wait().unwrap();
         };
         echo("hello");

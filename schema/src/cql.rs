@@ -27,8 +27,7 @@ impl Migration {
         let code: Vec<_> = self.text.lines().filter(|line| !line.starts_with("--")).collect();
         let statements: Vec<_> = code.join("\n").split(';').map(|statement| statement.trim().to_owned()).collect();
         statements.into_iter().filter(|statement| !statement.is_empty()).map(move |statement| {
-            let verb =
-                STATEMENT_PREFIXES.iter().find(|prefix| statement.starts_with(**prefix)).expect("a statement must create or alter a table");
+            let verb = STATEMENT_PREFIXES.iter().find(|prefix| statement.starts_with(**prefix)).expect("CREATE TABLE or ALTER TABLE");
             let (table, rest) = statement[verb.len()..].split_once(' ').expect("a table has columns");
             format!("{verb}{} {rest}", qualify(table))
         })

@@ -160,8 +160,7 @@ pub struct RoomSettings {
     pub archived: bool,
 }
 
-/// Decodes [`RoomSettings`] from a client, rejecting unknown fields by name. Stored rooms and peers use the lenient decoder, because they
-/// may have fields from a newer release.
+/// Decodes [`RoomSettings`] from a client and rejects unknown fields by name. Stored rooms and peers may have newer fields.
 #[derive(Deserialize)]
 #[serde(remote = "RoomSettings", deny_unknown_fields)]
 pub struct RequestedSettings {

@@ -1,7 +1,6 @@
 //! IDs as newtypes over 16 bytes. Callers generate them (UUIDv7), because this crate has no clock or randomness.
 //!
-//! Text formats write a hyphenated UUID and binary formats write 16 bytes. Decoders accept both, so a client can use whichever its library
-//! supports.
+//! Text formats write a hyphenated UUID and binary formats 16 bytes. Decoders accept both, so a client can use whichever is easier.
 
 use std::fmt;
 
@@ -148,8 +147,7 @@ impl Visitor<'_> for IdVisitor {
 }
 
 impl RoomId {
-    /// The direct room of two users: a UUIDv8 (RFC 9562, 5.8) from the SHA-256 of the sorted pair. Both users therefore open the same room,
-    /// even concurrently.
+    /// The direct room of two users: a UUIDv8 (RFC 9562, 5.8) from the SHA-256 of the sorted pair, so both always open the same room.
     pub fn direct(a: UserId, b: UserId) -> Self {
         let (low, high) = if a <= b { (a, b) } else { (b, a) };
         let hash = Sha256::new_with_prefix(b"hubbub direct").chain_update(low.as_bytes()).chain_update(high.as_bytes());

@@ -1,5 +1,4 @@
-//! Every wire and storage format: client and peer messages, journal contents and stored records. Each such type is defined once, in this
-//! crate. The crate has no async code, I/O or clock.
+//! The one definition of every wire and storage format: client and peer messages, journal blocks and records. No async, I/O or clock.
 
 pub mod authz;
 pub mod block;

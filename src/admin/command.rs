@@ -1,5 +1,4 @@
-//! Admin commands and their responses, as sent over the admin socket. If the node and the CLI differ in version, each rejects the names
-//! that it does not know.
+//! Admin commands and responses, as sent over the admin socket. A node and a CLI of different versions reject unknown names.
 
 use std::path::PathBuf;
 
@@ -249,7 +248,6 @@ pub struct RoomEntry {
     pub at: u64,
 }
 
-/// The reason why an admin command failed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 #[error("{message}")]
 pub struct Refused {

@@ -43,13 +43,14 @@ pub struct AdminHandler {
     /// This node's cluster. `None` for offline data.
     pub group: Option<ClusterHandle>,
     pub observer: Observer,
+    /// Samples usage for `hubbub plan`. `None` for offline data.
     pub watch: Option<UsageSampler>,
     pub transfers: Option<super::transfer::Transfers>,
     /// The cluster's slot count. Each slot has its own partition of rooms.
     pub slots: u16,
 }
 
-/// A target for the commands that arrive on the admin socket.
+/// A target for admin socket commands. `carry_out` executes one.
 pub trait ExecuteCommand: Clone + Send + Sync + 'static {
     fn carry_out(&self, command: AdminCommand) -> impl Future<Output = Result<AdminResponse, Refused>> + Send;
 }

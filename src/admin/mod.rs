@@ -1,5 +1,4 @@
-//! Operator interfaces: the admin port (probes, metrics, log level), and a Unix socket for admin commands from the CLI, which only the
-//! node's own user can open.
+//! Operator interfaces: the admin port (probes, metrics, log level) and the CLI's Unix socket, which only the node's own user can open.
 
 pub mod api_keys;
 mod audit;

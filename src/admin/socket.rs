@@ -1,5 +1,4 @@
-//! The server side of the admin socket: one route that executes a command and returns its response. Access to the socket grants every
-//! privilege, so it has mode 0600 in a directory of mode 0700.
+//! Serves admin commands on a Unix socket. Access to it grants every privilege, so it has mode 0600 in a directory of mode 0700.
 
 use std::fs::{DirBuilder, Permissions};
 use std::io;
@@ -45,8 +44,8 @@ pub async fn serve<D: ExecuteCommand>(listener: UnixListener, handler: D) -> io:
     axum::serve(listener, router).await
 }
 
-async fn handle_command<D: ExecuteCommand>(State(handler): State<D>, Json(order): Json<AdminCommand>) -> Response {
-    match handler.carry_out(order).await {
+async fn handle_command<D: ExecuteCommand>(State(handler): State<D>, Json(command): Json<AdminCommand>) -> Response {
+    match handler.carry_out(command).await {
         Ok(response) => Json(response).into_response(),
         Err(refused) => (StatusCode::BAD_REQUEST, Json(refused)).into_response(),
     }

@@ -14,7 +14,7 @@ use schema::{ErrorCode, RoomId};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-/// Beyond this, the oldest output is dropped: its command was interrupted.
+/// Beyond this limit, the oldest output is dropped, because its CLI command must have been interrupted.
 const OUTPUTS_MAX: usize = 8;
 
 #[derive(Clone, Serialize, Deserialize)]

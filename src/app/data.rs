@@ -92,11 +92,11 @@ pub(crate) async fn open_serving(config: &Config) -> anyhow::Result<Opened> {
 /// Uses Redis if it is configured, otherwise process memory. If Redis is unavailable, the node still works and reports a health note.
 pub fn ephemeral(config: &Config, installation: InstallationId, health: &Health) -> anyhow::Result<Arc<dyn Ephemeral>> {
     let Some(settings) = config.redis.settings(installation) else { return Ok(Arc::new(Memory::new())) };
-    let soft = Arc::new(FallbackEphemeral::new(Arc::new(Redis::new(&settings)?), Memory::new()));
-    features::task::spawn(soft.clone().watch());
-    let checked = soft.clone();
+    let fallback = Arc::new(FallbackEphemeral::new(Arc::new(Redis::new(&settings)?), Memory::new()));
+    features::task::spawn(fallback.clone().watch());
+    let checked = fallback.clone();
     health.note_while("redis", move || checked.check());
-    Ok(soft)
+    Ok(fallback)
 }
 
 pub fn store_dir(data_dir: &Path) -> PathBuf {
@@ -132,7 +132,6 @@ async fn embedded(config: &Config) -> anyhow::Result<Opened> {
     from_embedded(open_embedded(config, &config.node.data_dir).await?, config).await
 }
 
-/// Builds `Opened` from an embedded store that is already open.
 pub async fn from_embedded(store: Arc<Embedded>, config: &Config) -> anyhow::Result<Opened> {
     let keys = unlock(&*store, config).await?;
     let (data, backup, check) = (installation(&*store, config).await?, backup_of(&store), check_of(&store));
@@ -166,11 +165,11 @@ async fn cql(config: &Config) -> anyhow::Result<Opened> {
     let findings = store.findings().to_vec();
     findings.iter().for_each(|finding| tracing::warn!("{finding}"));
     let keys = unlock(&*store, config).await?;
-    let (data, read) = (installation(&*store, config).await?, store.clone());
+    let (data, source) = (installation(&*store, config).await?, store.clone());
     let slots = data.slots;
     let backup: Backup = Arc::new(move |to| {
-        let read = read.clone();
-        Box::pin(async move { read.backup(to, slots).await })
+        let source = source.clone();
+        Box::pin(async move { source.backup(to, slots).await })
     });
     Ok(Opened { findings, ..shared(store, data, Cql::check, backup, lock) }.with_keys(keys))
 }
@@ -200,8 +199,8 @@ fn shared<S: Journal + Records>(
 async fn open_remote(settings: &config::Store) -> anyhow::Result<Remote> {
     let secret = Secret::read(&settings.secret_file)?;
     let authority = Some(settings.tls_ca.clone()).filter(|file| !file.as_os_str().is_empty());
-    let timeout = Duration::from_millis(settings.call_ms.into());
-    Ok(Remote::open(RemoteConfig { authority, within: timeout, ..RemoteConfig::new(settings.address.clone(), secret) }).await?)
+    let within = Duration::from_millis(settings.call_ms.into());
+    Ok(Remote::open(RemoteConfig { authority, within, ..RemoteConfig::new(settings.address.clone(), secret) }).await?)
 }
 
 /// Opens the records without initialising them, so the store may be empty.
@@ -213,8 +212,8 @@ pub async fn open_records(config: &Config) -> anyhow::Result<Arc<dyn Records>> {
     })
 }
 
-/// Returns the projection intervals. A database gets rare, large batches because each statement has a fixed cost.
-pub fn project_every(config: &Config) -> (Duration, Duration) {
+/// A database gets rare, large projection batches, because each statement has a fixed cost.
+pub fn projection_intervals(config: &Config) -> (Duration, Duration) {
     match config.store.backend {
         Backend::Embedded | Backend::Remote => actors::Config::default().project_every,
         Backend::Cql => (Duration::from_secs(2), Duration::from_secs(10)),

@@ -50,7 +50,7 @@ struct Dispatcher {
     active: ActiveUserTracker,
     queues: Vec<WorkerQueue>,
     runtime: Handle,
-    /// By I/O worker. Invariant: a queue is dispatched while it is locked, which keeps its order; unless it is empty, a task will do so.
+    /// Per I/O worker. Invariant: a queue is dispatched under its lock, which keeps its order; a non-empty queue has a task scheduled.
     pending: Vec<Mutex<VecDeque<WorkerEvent>>>,
     initial_syncs: Arc<Semaphore>,
     /// Open connections whose initial sync has not started.
@@ -92,7 +92,7 @@ pub fn event_sink(
 
 impl Dispatcher {
     fn enqueue(self: &Arc<Self>, events: &mut VecDeque<WorkerEvent>) {
-        let Some(worker) = events.front().map(|worker_event| usize::from(worker_event.worker())) else { return };
+        let Some(worker) = events.front().map(|event| usize::from(event.worker())) else { return };
         let mut pending = self.pending[worker].lock();
         let is_scheduled = !pending.is_empty();
         pending.append(events);
@@ -108,12 +108,12 @@ impl Dispatcher {
     /// Consecutive ordered requests are submitted together, so that a room appends them as one batch.
     fn dispatch_batch(self: &Arc<Self>, events: &mut VecDeque<WorkerEvent>) {
         let mut commands = Vec::new();
-        for worker_event in events.drain(..) {
-            match classify(worker_event) {
+        for event in events.drain(..) {
+            match classify(event) {
                 Classified::Ordered(command) => commands.push(command),
-                Classified::Other(worker_event) => {
+                Classified::Other(event) => {
                     self.submit(&mut commands);
-                    self.dispatch_unordered(worker_event);
+                    self.dispatch_unordered(event);
                 }
             }
         }
@@ -140,7 +140,7 @@ impl Dispatcher {
         }
     }
 
-    fn handle_hello(self: &Arc<Self>, connection: ConnectionId, handle_hello: Hello) {
+    fn handle_hello(self: &Arc<Self>, connection: ConnectionId, hello: Hello) {
         let this = self.clone();
         self.waiting.lock().insert(connection);
         self.spawn_for(connection, async move {
@@ -149,7 +149,7 @@ impl Dispatcher {
             if !this.remove_waiting(connection) {
                 return;
             }
-            let Hello { token, ticket, device: _, resume } = handle_hello;
+            let Hello { token, ticket, device: _, resume } = hello;
             let identity = match (token, ticket) {
                 (Some(token), None) => this.auth.check(&token),
                 (None, Some(ticket)) => this.auth.check_ticket(&ticket).await,
@@ -160,7 +160,7 @@ impl Dispatcher {
                 Err(code) => return this.reject_hello(connection, Refusal::new(0, code)),
             };
             // Boxed, because spawning copies the task's future several times.
-            match Box::pin(this.node.attach(ConnectRequest { user, device, login, connection, resume })).await {
+            match Box::pin(this.node.request(ConnectRequest { user, device, login, connection, resume })).await {
                 Ok(()) => {
                     tracing::debug!(%user, "client authenticated");
                     this.active.record([user]);
@@ -248,10 +248,10 @@ impl Dispatcher {
         tokio::time::timeout(READ_TIMEOUT, limited).await.unwrap_or(Err(ErrorCode::Unavailable.into()))
     }
 
-    fn respond(&self, connection: ConnectionId, id: u32, respond: Result<ServerEvent, Refused>) {
+    fn respond(&self, connection: ConnectionId, id: u32, response: Result<ServerEvent, Refused>) {
         let retry_after_ms = |code: ErrorCode| code.is_temporary().then_some(READ_RETRY_MS);
         let refuse = |error: Refused| ServerEvent::Error(Refusal { retry_after_ms: retry_after_ms(error.code), ..error.refusal(id) });
-        self.send(connection, respond.unwrap_or_else(refuse));
+        self.send(connection, response.unwrap_or_else(refuse));
     }
 
     fn queue_for(&self, connection: ConnectionId) -> &WorkerQueue {

@@ -8,18 +8,18 @@ use metrics::gauge;
 use schema::level::FeatureLevel;
 use store::Records;
 
-const RETRY: Duration = Duration::from_secs(1);
+const RETRY_DELAY: Duration = Duration::from_secs(1);
 
-/// Sets the level that the node starts with, then follows the membership. `stored` must have been read before joining the cluster.
+/// Sets the node's initial level, then tracks the membership. `stored` must have been read before joining the cluster.
 pub async fn start(member: Arc<Member>, records: Arc<dyn Records>, stored: FeatureLevel) {
     enable(&member, stored);
-    // Also at an unchanged level: data that was copied into a database does not keep older releases out yet.
+    // Runs even if the level is unchanged, because data that was copied into a database does not lock out older releases yet.
     let mut is_recorded = raise(&member, &*records).await;
     features::task::spawn(async move {
         let mut state = member.membership().watch();
         while !is_recorded || member.ring().feature_level() < FeatureLevel::CURRENT {
             if !is_recorded {
-                tokio::time::sleep(RETRY).await;
+                tokio::time::sleep(RETRY_DELAY).await;
             } else if state.wait_for(|state| state.feature_level() > member.ring().feature_level()).await.is_err() {
                 return;
             }

@@ -148,9 +148,9 @@ pub async fn copy(
     target: &Config,
     target_key: Option<[u8; 32]>,
 ) -> anyhow::Result<()> {
-    let (own, storage) = (source_data_dir.join(DIRECTORY), open_storage(target)?);
+    let (local, storage) = (source_data_dir.join(DIRECTORY), open_storage(target)?);
     let source = match &storage {
-        _ if has_entries(&own)? => open_directory(&own, 0)?,
+        _ if has_entries(&local)? => open_directory(&local, 0)?,
         Some(storage) if target_key.is_some() => storage.clone(),
         _ => return Ok(()),
     };

@@ -81,9 +81,8 @@ pub async fn offline_handler_with(config: &Config, opened: Opened) -> anyhow::Re
     let (local_id, grant) = (NodeId(1), data::highest_grant(&*journal, slots).await? + 1);
     let ring = Arc::new(Ring::new(local_id, Table::single_node(local_id, grant, slots)));
     ring.set_feature_level(level);
-    let context = ClusterContext { ring, peers: Arc::default() };
-    let node =
-        Node::start_in_cluster(context, configured::actors(config, installation, slots), journal, records.clone(), Vec::new()).await?;
+    let cx = ClusterContext { ring, peers: Arc::default() };
+    let node = Node::start_in_cluster(cx, configured::actors(config, installation, slots), journal, records.clone(), Vec::new()).await?;
     let observer = Observer::new(node.clone(), None);
     let backup = file_transfer::with_files(backup, config);
     Ok(AdminHandler { auth, records, node, backup, group: None, observer, watch: None, transfers: None, slots })

@@ -31,7 +31,7 @@ use crate::edge::{IoWorkers, Listener};
 use crate::telemetry::health::Health;
 use crate::telemetry::logs;
 
-/// What the steps after joining the cluster have in common.
+/// The state shared by the steps that follow joining the cluster.
 struct Startup<'a> {
     config: &'a Config,
     health: Health,
@@ -43,7 +43,7 @@ struct Startup<'a> {
 }
 
 /// The actors, and the features that must run before they serve.
-struct Core {
+struct Actors {
     node: Node,
     active: ActiveUserTracker,
     moderation: Moderation,
@@ -65,9 +65,9 @@ pub async fn start(config: &Config) -> anyhow::Result<Running> {
     let startup = Startup { config, health, store, records, ephemeral, cluster };
     let auth = startup.open_auth().await?;
     let prepared = IoWorkers::prepare(&config.limits, worker_count(config))?;
-    let core = startup.start_actors(peers, prepared.queues()).await?;
-    let (Wiring { tasks: features, services, .. }, gate) = startup.start_features(&core, &auth, prepared.queues()).await?;
-    let Core { node, active, engagement, .. } = core;
+    let actors = startup.start_actors(peers, prepared.queues()).await?;
+    let (Wiring { tasks: features, services, .. }, gate) = startup.start_features(&actors, &auth, prepared.queues()).await?;
+    let Actors { node, active, engagement, .. } = actors;
 
     let sink = dispatch::event_sink(node.clone(), gate, auth.clone(), active.clone(), prepared.queues(), Handle::current());
     let workers = Arc::new(prepared.start(sink)?);
@@ -127,7 +127,7 @@ impl<'a> Startup<'a> {
     }
 
     /// Returns once this node serves its slots.
-    async fn start_actors(&self, peers: Arc<Peers>, queues: Vec<WorkerQueue>) -> anyhow::Result<Core> {
+    async fn start_actors(&self, peers: Arc<Peers>, queues: Vec<WorkerQueue>) -> anyhow::Result<Actors> {
         let Self { config, store, cluster: ClusterHandle { member, alone, .. }, .. } = self;
         let cache_secret = config.redis.settings(store.installation).map(|_| member.derive_secret("hubbub shared pages")).transpose()?;
         let cache = cache_secret.map(|secret| Arc::new(Cache::new(self.ephemeral.clone(), &secret)));
@@ -143,12 +143,12 @@ impl<'a> Startup<'a> {
         let (projecting, trimming) = (node.clone(), node.clone());
         self.health.note_while("projection", move || projecting.check_projection());
         self.health.note_while("trim", move || trimming.check_trim());
-        Ok(Core { node, active, moderation, engagement })
+        Ok(Actors { node, active, moderation, engagement })
     }
 
-    async fn start_features(&self, core: &Core, auth: &Auth, queues: Vec<WorkerQueue>) -> anyhow::Result<(Wiring<'a>, Arc<Gate>)> {
-        let (config, host) = (self.config, features::Host::new(core.node.clone()));
-        let mut wired = Wiring {
+    async fn start_features(&self, actors: &Actors, auth: &Auth, queues: Vec<WorkerQueue>) -> anyhow::Result<(Wiring<'a>, Arc<Gate>)> {
+        let (config, host) = (self.config, features::Host::new(actors.node.clone()));
+        let mut cx = Wiring {
             config,
             tasks: features::start(&host),
             host,
@@ -161,13 +161,13 @@ impl<'a> Startup<'a> {
             personal_data: Vec::new(),
             room_data: Vec::new(),
         };
-        wired.provide(core.moderation.clone());
-        wired.provide(core.engagement.clone());
-        wiring::start(&mut wired).await?;
-        let gate = Arc::new(Gate::new(core.node.clone(), wired.get().expect("wiring provides the before-send hook"), queues));
-        wired.provide(gate.clone());
-        features::task::spawn(core.active.clone().run());
-        Ok((wired, gate))
+        cx.provide(actors.moderation.clone());
+        cx.provide(actors.engagement.clone());
+        wiring::start(&mut cx).await?;
+        let gate = Arc::new(Gate::new(actors.node.clone(), cx.get().expect("wiring provides the before-send hook"), queues));
+        cx.provide(gate.clone());
+        features::task::spawn(actors.active.clone().run());
+        Ok((cx, gate))
     }
 
     /// Connects the admin port to the node and opens the admin socket.

@@ -46,7 +46,7 @@ impl PersonalData for DeviceData {
         Box::pin(async move {
             let listed = self.0.devices(Identity { user, login: LoginId::default(), device: DeviceId::default() }).await?;
             // Without the login ids, which are confidential.
-            let describe = |each: schema::rest::Device| json!({ "label": each.label, "address": each.address, "created_at": each.created_at, "last_used": each.last_used });
+            let describe = |device: schema::rest::Device| json!({ "label": device.label, "address": device.address, "created_at": device.created_at, "last_used": device.last_used });
             Ok(listed.devices.into_iter().map(describe).collect::<Value>())
         })
     }

@@ -9,8 +9,7 @@ use schema::rest::{AdminUser, UpdateUser};
 use super::{Auth, Error, READS_IN_FLIGHT, UserQuery};
 
 impl Auth {
-    /// Whether the account is an enabled administrator; a request also needs `is_admin_session`. Reads the store, so a demotion takes
-    /// effect at once on every node.
+    /// Whether the account is an enabled administrator (requests need `is_admin_session`). Uncached, so a demotion applies at once.
     pub async fn may_administer(&self, user: UserId) -> Result<bool, Error> {
         let is_admin = self.user(user).await?.is_some_and(|user| user.admin) && !self.is_disabled(user).await?;
         let principal = if is_admin { Principal::Admin } else { Principal::User };

@@ -47,11 +47,11 @@ impl Auth {
     pub async fn is_banned(&self, user: UserId) -> Result<bool, Error> {
         let key = ModerationRow::sanction_key(SERVER, user, None);
         let row = if self.is_upgraded() { self.records().fetch::<ModerationRow>(key).await? } else { None };
-        // A lifted ban has an end.
+        // A lifted ban has an end time.
         Ok(matches!(row.map(|(row, _)| row.item), Some(ModerationItem::Sanction(Sanction { kind: SanctionKind::Ban, until: None, .. }))))
     }
 
-    /// The devices come last: a sign-in in between finds the account disabled when it checks again.
+    /// Signs the devices out last, so that a concurrent sign-in finds the account disabled when it checks again.
     async fn disable(&self, user: UserId, by_ban: bool) -> Result<(), Error> {
         self.put(&LastDisabled { user, at: self.next_epoch(user).await? }, Expect::Any).await?;
         let disable = |row: Option<Row>| {

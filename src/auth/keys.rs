@@ -10,7 +10,7 @@ use store::{Expect, Put, Range, Records, RecordsExt};
 use super::token::{self, Keyring};
 use super::{Auth, Error};
 
-/// Far more than needed: rotating faster than tokens expire is pointless.
+/// Far more than needed, because rotating faster than tokens expire is pointless.
 const KEYS_MAX: usize = 64;
 /// How long a retired key still verifies tokens.
 const RETIRED_MS: u64 = (token::LIFE_S + token::LEEWAY_S + 60) * 1000;
@@ -47,8 +47,7 @@ impl Auth {
         if old.len() >= KEYS_MAX - 1 {
             return Err(Error::Busy);
         }
-        // The new key is stored first, so that a crash leaves two signing keys rather than none. It must also be the newest key, even if
-        // the others were created by a clock that is ahead.
+        // Stored first, so that a crash leaves two signing keys rather than none. It must be the newest, even if another clock was ahead.
         let newest = old.iter().map(|(key, _)| key.created_at).max().unwrap_or(0);
         let key = token::generate_key(now.max(newest + 1))?;
         put(self.records(), &key, Expect::Absent).await?;

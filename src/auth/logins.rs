@@ -50,7 +50,7 @@ impl Auth {
     }
 
     /// Rotates the refresh token. `device` is the id that the caller claims. Errors: `Unauthenticated`, `LoginRevoked`.
-    pub async fn refresh(&self, token: &str, origin: std::net::IpAddr, device: Option<DeviceId>) -> Result<SignedIn, Error> {
+    pub async fn refresh(&self, token: &str, ip: std::net::IpAddr, device: Option<DeviceId>) -> Result<SignedIn, Error> {
         let claim = refresh::parse(token).ok_or(Error::Unauthenticated)?;
         let (session, version) = self.login(claim.user, claim.login).await?.ok_or(Error::Unauthenticated)?;
         let (grant, login, now) = (grant_of(&session), session.record, self.now());
@@ -71,7 +71,7 @@ impl Auth {
         let rotation = login.rotation + 1;
         let previous = PreviousToken { token_hash: login.token_hash, salt: secret::salt()?, at: now };
         let next = refresh::encode(refresh::Claim { rotation, ..claim }, &secret::derive(token, &previous.salt));
-        let address = origin.to_canonical().to_string();
+        let address = ip.to_canonical().to_string();
         let (token_hash, expires_at) = (secret::hash(&next), now + self.refresh_ms());
         let rotated = Login { rotation, token_hash, address, last_used: now, expires_at, previous: Some(previous), ..login };
         let rotated = Granted::with_grant(rotated, grant);

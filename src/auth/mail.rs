@@ -1,4 +1,4 @@
-//! What e-mail needs from accounts: self-service password resets, invitation checks and rate limits.
+//! Account operations for e-mail: self-service password resets, invitation checks and rate limits.
 
 use std::net::IpAddr;
 

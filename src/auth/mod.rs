@@ -1,8 +1,7 @@
 //! Authentication: usernames and passwords, access and refresh tokens, signed-in devices, single-use tickets and revocation.
 //!
-//! `Auth` is a cheaply cloned handle over `Records`. Every request calls `check`, which costs one in-memory look-up, plus a signature
-//! verification if the token is new to this node. This module does not depend on HTTP, sockets or rooms; each room authorises its own
-//! actions.
+//! `Auth` is a cheap-to-clone handle over `Records`. `check` runs on every request and costs one in-memory look-up, plus a signature
+//! verification if the token is new to this node. Nothing here depends on HTTP, sockets or rooms; rooms authorise their own actions.
 
 mod account_data;
 mod admin;
@@ -230,8 +229,7 @@ impl Auth {
         Ok(auth)
     }
 
-    /// Sets the callback for logins revoked on this node or, according to the records, on another. Only the first call has an effect, and
-    /// earlier revocations are not replayed.
+    /// Sets the callback, once, for logins revoked on this node or loaded from the records. Earlier revocations are not replayed.
     pub fn on_revoked(&self, callback: impl Fn(UserId, LoginId) + Send + Sync + 'static) {
         let _ = self.0.on_revoked.set(Box::new(callback));
     }
@@ -250,8 +248,7 @@ impl Auth {
         let _ = self.0.feature_level.set(Box::new(level));
     }
 
-    /// Whether every node supports renames, user settings, invitation links and password resets. Callers must check this
-    /// before they use those.
+    /// Whether every node supports renames, user settings, invitation links and password resets. Callers must check it before use.
     pub fn is_upgraded(&self) -> bool {
         self.0.feature_level.get().is_none_or(|level| level() >= FeatureLevel::WORKSPACES)
     }

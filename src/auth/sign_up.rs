@@ -63,7 +63,7 @@ impl Auth {
         }
         let password_hash = self.hash_password(&new.password).await?;
         let (id, created_at) = (id(), self.now());
-        let Some(claim) = self.claim(&new.name, id).await? else { return Err(Error::NameTaken) };
+        let Some(claim_version) = self.claim(&new.name, id).await? else { return Err(Error::NameTaken) };
         let first = self.claim(FIRST_USER, id).await?;
         let user =
             User { id, name: new.name, display, admin: new.admin || (promote_first && first.is_some()), created_at, last_seen: None };
@@ -73,7 +73,7 @@ impl Auth {
         if let Some(version) = first {
             self.confirm(FIRST_USER, id, version).await?;
         }
-        if self.confirm(&user.name, id, claim).await? {
+        if self.confirm(&user.name, id, claim_version).await? {
             metrics().accounts_created.increment(1);
             return Ok(user);
         }
@@ -103,8 +103,7 @@ impl Auth {
         Ok(self.records().get(Credential::key_of(user)).await?.is_none() && self.managed_account(user).await?.is_none())
     }
 
-    /// Returns the account with this name, and whether this call created it. A new account has no password and is never an administrator;
-    /// an existing one is unchanged. Errors: `Rule`.
+    /// Returns the account with this name unchanged, or creates one without a password or admin rights (`true`). Errors: `Rule`.
     pub async fn ensure_user(&self, name: &str, display: &str) -> Result<(User, bool), Error> {
         name::check_username(name)?;
         let display = name::check_display(display)?;
@@ -121,11 +120,11 @@ impl Auth {
     /// Returns `None` if the name is taken.
     pub(super) async fn add_without_password(&self, id: UserId, name: String, display: String) -> Result<Option<User>, Error> {
         let created_at = self.now();
-        let Some(claim) = self.claim(&name, id).await? else { return Ok(None) };
+        let Some(claim_version) = self.claim(&name, id).await? else { return Ok(None) };
         let user = User { id, name, display, admin: false, created_at, last_seen: None };
         self.index_new_user(&user).await?;
         self.put(&user, Expect::Absent).await?;
-        if self.confirm(&user.name, id, claim).await? {
+        if self.confirm(&user.name, id, claim_version).await? {
             metrics().accounts_created.increment(1);
             return Ok(Some(user));
         }

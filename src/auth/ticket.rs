@@ -1,7 +1,6 @@
 //! Single-use tickets, which a page that cannot hold a token sends in its `hello`.
 //!
-//! A ticket is valid for 30 s on the issuing node, or on any node if they share an `Ephemeral`. A restart may invalidate tickets; clients
-//! then request new ones.
+//! A ticket is valid for 30 s on its node, or on all nodes that share an `Ephemeral`. A restart may void it; clients then request another.
 
 use std::time::Duration;
 

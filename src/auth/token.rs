@@ -1,7 +1,6 @@
-//! Access tokens: JWTs (RFC 7519, profile RFC 9068) signed with EdDSA and valid for ten minutes.
+//! Access tokens: JWTs (RFC 7519, profile RFC 9068) signed with EdDSA and valid for ten minutes. Revocation is checked elsewhere.
 //!
-//! The `kid` selects a key from a fixed map, and that key determines the algorithm, whatever the header says. Revocation is checked
-//! elsewhere.
+//! The `kid` selects a key from a fixed map, and that key determines the algorithm, whatever the header says.
 
 use std::collections::HashMap;
 

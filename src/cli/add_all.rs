@@ -59,8 +59,7 @@ struct Lines {
 }
 
 impl Lines {
-    /// Returns the next batch of users, and the error of the line that follows them. An empty batch without an error marks the end of the
-    /// file.
+    /// Returns the next batch, and the error of the line after it. An empty batch without an error marks the end of the file.
     fn next_batch(&mut self) -> (Vec<UserSpec>, Option<anyhow::Error>) {
         let mut users = Vec::new();
         while users.len() < ENSURE_USERS_MAX {

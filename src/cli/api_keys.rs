@@ -38,16 +38,16 @@ fn scope(name: &str) -> Result<ApiScope, String> {
 
 pub async fn run(command: ApiKeyCommand, config: &Config, json: bool) -> anyhow::Result<()> {
     logs::start(&config.log.quiet())?;
-    let (key_command, data) = match command {
+    let (key_command, policy) = match command {
         ApiKeyCommand::Create { name, scopes } => (ApiKeyAdminCommand::Create(CreateApiKey { name, scopes }), DataPolicy::CreateIfMissing),
         ApiKeyCommand::List => (ApiKeyAdminCommand::List, DataPolicy::MustExist),
         ApiKeyCommand::Revoke { id } => (ApiKeyAdminCommand::Revoke(id), DataPolicy::MustExist),
     };
     // Upgrading an offline store lets a key exist before the node's first start.
-    let connection = if data == DataPolicy::CreateIfMissing {
-        AdminConnection::open_upgraded(config, data).await?
+    let connection = if policy == DataPolicy::CreateIfMissing {
+        AdminConnection::open_upgraded(config, policy).await?
     } else {
-        AdminConnection::open(config, data).await?
+        AdminConnection::open(config, policy).await?
     };
     let response = connection.execute(AdminCommand::ApiKey(key_command)).await;
     connection.close().await?;

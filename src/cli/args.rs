@@ -377,7 +377,6 @@ pub fn apply_join_args(cluster: &mut config::Cluster, join: Vec<String>, token_f
     Ok(())
 }
 
-/// The error tells the user where to find a room id.
 pub fn room_id(text: &str) -> Result<RoomId, &'static str> {
     text.parse().map_err(|_| "invalid room id; see `hubbub room list`")
 }

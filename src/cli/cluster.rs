@@ -50,7 +50,6 @@ pub enum ClusterCommand {
     },
 }
 
-/// The error tells the user where to find a node id.
 fn node_number(text: &str) -> Result<u64, &'static str> {
     text.parse().map_err(|_| "invalid node id; see `hubbub cluster status`")
 }

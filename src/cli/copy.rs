@@ -38,13 +38,13 @@ pub async fn run(from: Backend, to: Backend, into: Option<PathBuf>, config: &Con
     .await
     .context("the copy is incomplete; run the same command again to resume")?;
     bar.finish_and_clear();
-    let (bar, copied) = (progress("compared"), started.elapsed());
+    let (bar, elapsed) = (progress("compared"), started.elapsed());
     let (source_sums, target_sums) = compare(&source, &*target_records, |count| bar.inc(count as u64)).await?;
     bar.finish_and_clear();
     let [source_key, target_key] = [&source_keys, &target_keys].map(|keys| keys.as_ref().map(|keys| keys.derive("files")));
     app::file_transfer::copy(data_dir, source_key, &target, target_key).await?;
     checkpoint.remove();
-    report(&source_sums, &target_sums, copied, json)
+    report(&source_sums, &target_sums, elapsed, json)
 }
 
 /// Encrypted rows are copied as they are, with their keyring. Plain rows are encrypted on the way if a key is configured.
@@ -80,18 +80,17 @@ async fn open_flushed_source(config: &Config) -> anyhow::Result<(Arc<Embedded>, 
     Ok((store, keys))
 }
 
-fn report(source_sums: &Sums, target_sums: &Sums, copied: Duration, json: bool) -> anyhow::Result<()> {
+fn report(source: &Sums, target: &Sums, elapsed: Duration, json: bool) -> anyhow::Result<()> {
     let rows = |sums: &Sums| sums.values().map(|sum| sum.rows).sum::<u64>();
-    let mismatched: Vec<&str> =
-        source_sums.iter().filter(|(table, sum)| target_sums.get(table) != Some(sum)).map(|(table, _)| table.name()).collect();
-    ensure!(mismatched.is_empty(), "verification found differences in {}; run the same command again", mismatched.join(", "));
-    let total = rows(source_sums);
+    let differing: Vec<&str> = source.iter().filter(|(table, sum)| target.get(table) != Some(sum)).map(|(table, _)| table.name()).collect();
+    ensure!(differing.is_empty(), "verification found differences in {}; run the same command again", differing.join(", "));
+    let total = rows(source);
     output::print(&match json {
-        true => format!("{}\n", serde_json::json!({ "rows": total, "tables": source_sums.len(), "copied_ms": copied.as_millis() as u64 })),
+        true => format!("{}\n", serde_json::json!({ "rows": total, "tables": source.len(), "copied_ms": elapsed.as_millis() as u64 })),
         false => format!(
             "{total} rows of {} tables copied in {:.1} s and verified; nodes can now use the new store\n",
-            source_sums.len(),
-            copied.as_secs_f64()
+            source.len(),
+            elapsed.as_secs_f64()
         ),
     });
     Ok(())

@@ -29,8 +29,7 @@ pub async fn archive(connection: &AdminConnection, room: RoomId, path: &Path, js
     Ok(())
 }
 
-/// Writes a room's messages to stdout as JSON Lines that `import` accepts, without deleted ones. With `as_events`, writes every event in
-/// API format.
+/// Writes a room's undeleted messages to stdout as JSON Lines for `import`, or with `as_events` all its events in API format.
 pub async fn export(connection: &AdminConnection, room: RoomId, as_events: bool) -> anyhow::Result<()> {
     let mut out = std::io::BufWriter::new(std::io::stdout().lock());
     let mut after = 0;

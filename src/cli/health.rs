@@ -1,5 +1,4 @@
-//! `hubbub health`: queries the readiness probe on the configured admin port. It serves as a health check where no HTTP client is
-//! installed.
+//! `hubbub health`: queries the configured admin port's readiness probe, for health checks where no HTTP client is installed.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::time::Duration;

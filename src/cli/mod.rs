@@ -190,9 +190,9 @@ fn config_command(command: &ConfigCommand, loaded: &Loaded, json: bool) -> anyho
 }
 
 /// Opens an admin connection, and limits the log to warnings.
-async fn connect_quietly(loaded: &Loaded, data: DataPolicy) -> anyhow::Result<AdminConnection> {
+async fn connect_quietly(loaded: &Loaded, policy: DataPolicy) -> anyhow::Result<AdminConnection> {
     logs::start(&loaded.config.log.quiet())?;
-    AdminConnection::open(&loaded.config, data).await
+    AdminConnection::open(&loaded.config, policy).await
 }
 
 async fn restore(from: PathBuf, ledger: Option<PathBuf>, loaded: &Loaded, json: bool) -> anyhow::Result<()> {

@@ -6,7 +6,6 @@ use crate::admin::AdminResponse;
 use crate::admin::command::{RoomEntry, UserEntry};
 use crate::telemetry::date_time;
 
-/// `generated_password` is the password that was generated for the command, if any.
 pub fn print_response(response: &AdminResponse, generated_password: Option<&str>, json: bool) {
     print(&if json { as_json(response, generated_password) } else { as_text(response, generated_password) });
 }

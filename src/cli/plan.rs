@@ -1,5 +1,4 @@
-//! `hubbub plan`: builds a workload from the arguments, and takes measurements from the local node or from load test reports.
-//! `crate::admin::plan` computes the estimate.
+//! `hubbub plan`: gives `crate::admin::plan` a workload from the arguments, and measurements from the local node or load test reports.
 
 use std::path::{Path, PathBuf};
 
@@ -98,9 +97,9 @@ async fn load_measurements(runs: &[PathBuf], config: &Config) -> anyhow::Result<
     Ok(Measurements { stored: from_node.and_then(|node| node.stored), ..from_runs })
 }
 
-fn read(file: &Path, all: bool) -> anyhow::Result<Measurements> {
+fn read(file: &Path, all_phases: bool) -> anyhow::Result<Measurements> {
     let text = std::fs::read(file).with_context(|| format!("cannot read {}", file.display()))?;
-    plan::read(&text, all).map_err(|error| anyhow::anyhow!("{}: {error}", file.display()))
+    plan::read(&text, all_phases).map_err(|error| anyhow::anyhow!("{}: {error}", file.display()))
 }
 
 impl PlanArgs {
@@ -109,11 +108,11 @@ impl PlanArgs {
         let busy_s = self.busy_hours * 3600.0;
         let messages_per_second = match (self.rate, self.per_day) {
             (Some(rate), _) => rate,
-            (None, Some(each)) => each * users / busy_s,
+            (None, Some(per_day)) => per_day * users / busy_s,
             (None, None) => bail!("--rate or --per-day is required"),
         };
         let default_replicas = if config.store.backend == Backend::Cql { 3.0 } else { 1.0 };
-        let workload = PlanRequest {
+        let load = PlanRequest {
             users,
             online_percent: self.online,
             messages_per_second,
@@ -132,20 +131,14 @@ impl PlanArgs {
                 spare: self.spare,
             },
         };
-        let above_zero = [
-            workload.users,
-            workload.messages_per_second,
-            workload.messages_per_day,
-            workload.online_percent,
-            self.busy,
-            self.room.unwrap_or(1.0),
-        ];
+        let positive =
+            [load.users, load.messages_per_second, load.messages_per_day, load.online_percent, self.busy, self.room.unwrap_or(1.0)];
         ensure!(
-            above_zero.iter().all(|number| *number > 0.0 && number.is_finite()),
+            positive.iter().all(|number| *number > 0.0 && number.is_finite()),
             "user counts, message rates, room sizes and percentages must be greater than 0"
         );
-        ensure!(workload.online_percent <= 100.0 && self.busy <= 100.0, "--online and --busy are percentages and must not exceed 100");
-        Ok(workload)
+        ensure!(load.online_percent <= 100.0 && self.busy <= 100.0, "--online and --busy are percentages and must not exceed 100");
+        Ok(load)
     }
 }
 

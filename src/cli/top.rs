@@ -70,7 +70,7 @@ fn draw(frame: &mut Frame<'_>, board: &Result<Board, String>) {
         Err(error) => return frame.render_widget(Paragraph::new(format!("{error}\n\nretrying; q to quit")), frame.area()),
     };
     let nodes = board.nodes.len() as u16 + 3;
-    let [nodes_area, rooms_area, footer_area] =
+    let [top, middle, bottom] =
         Layout::vertical([Constraint::Length(nodes), Constraint::Min(3), Constraint::Length(1)]).areas(frame.area());
     let rows = board.nodes.iter().map(|node| {
         let style = if node.state != "active" || node.failing > 0 { Style::new().red().bold() } else { Style::new() };
@@ -78,14 +78,14 @@ fn draw(frame: &mut Frame<'_>, board: &Result<Board, String>) {
     });
     let head = Row::new(NodeRow::HEAD.map(|name| Cell::from(ratatui::text::Text::from(name).right_aligned()))).bold();
     let widths = [6, 10, 5, 8, 6, 10, 7, 8, 9, 10, 10, 8, 7].map(Constraint::Length);
-    frame.render_widget(Table::new(rows, widths).header(head).block(Block::bordered().title(" nodes ")), nodes_area);
+    frame.render_widget(Table::new(rows, widths).header(head).block(Block::bordered().title(" nodes ")), top);
     let rooms = board.rooms.iter().map(|room| Row::new([room.room.to_string(), room.node.to_string(), format!("{:.1}", room.events)]));
     let rooms = Table::new(rooms, [Constraint::Length(36), Constraint::Length(6), Constraint::Length(10)])
         .header(Row::new(["room", "node", "events/s"]).bold())
         .block(Block::bordered().title(" busiest rooms "));
-    frame.render_widget(rooms, rooms_area);
+    frame.render_widget(rooms, middle);
     let moving = if board.moving > 0 { format!("{} slots moving; ", board.moving) } else { String::new() };
-    frame.render_widget(Paragraph::new(format!(" {moving}* cluster leader; q to quit")).dim(), footer_area);
+    frame.render_widget(Paragraph::new(format!(" {moving}* cluster leader; q to quit")).dim(), bottom);
 }
 
 #[cfg(test)]

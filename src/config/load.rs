@@ -25,6 +25,7 @@ const FILE_BYTES_MAX: u64 = 1024 * 1024;
 pub enum Error {
     #[error("cannot read the configuration {0}: {1}")]
     Unreadable(String, String),
+    /// An invalid key or value. `place` names its file and line, or its variable.
     #[error("{place}: {}", one_line(problem))]
     Wrong { place: String, problem: String },
 }

@@ -137,7 +137,7 @@ pub struct Auth {
     ///
     /// The grace period ends early once the new refresh token is used.
     pub refresh_grace_s: u32,
-    /// Signed-in devices per user. Beyond it, the oldest is signed out.
+    /// Signed-in devices per user. Beyond it, the least recently used is signed out.
     pub logins_per_user_max: usize,
     /// Concurrent password checks, 19 MiB each. 0: one per core, at most 8.
     pub passwords_parallel: usize,

@@ -1,4 +1,4 @@
-//! Where the erasure ledger is kept, and how long the audit log is.
+//! The `[privacy]` section: the erasure ledger's location and the audit log's retention.
 
 use std::path::{Path, PathBuf};
 

@@ -81,7 +81,7 @@ struct Upgrade {
     address: IpAddr,
     format: Format,
     level: u8,
-    address_permits: [AddressPermit; 2],
+    permits: [AddressPermit; 2],
     request: RequestId,
 }
 
@@ -188,9 +188,8 @@ impl Listener {
         if self.is_proxy(peer.ip()) {
             return Ok((permit, None));
         }
-        let address_permit =
-            self.workers.addresses().try_acquire(peer.ip(), SocketKind::Unknown).ok_or(&self.metrics.refused_unauthenticated)?;
-        Ok((permit, Some(address_permit)))
+        let unknown = self.workers.addresses().try_acquire(peer.ip(), SocketKind::Unknown).ok_or(&self.metrics.refused_unauthenticated)?;
+        Ok((permit, Some(unknown)))
     }
 
     async fn serve_connection(self: Arc<Self>, socket: TcpStream, peer: SocketAddr, address_permit: Option<AddressPermit>) {
@@ -267,13 +266,13 @@ impl Listener {
     }
 
     fn handle_upgrade(&self, mut request: Request<Incoming>, connection: &HttpConnection, id: &RequestId) -> Response<Body> {
-        let on_upgrade = hyper::upgrade::on(&mut request);
+        let socket = hyper::upgrade::on(&mut request);
         let (parts, _) = request.into_parts();
         let handshake = match Handshake::read(&parts, &self.origins) {
             Ok(handshake) => handshake,
             Err(refused) => {
-                let count = if refused == Refused::Origin { &self.metrics.refused_origin } else { &self.metrics.refused_request };
-                count.increment(1);
+                let counter = if refused == Refused::Origin { &self.metrics.refused_origin } else { &self.metrics.refused_request };
+                counter.increment(1);
                 return refusal_response(refused, id);
             }
         };
@@ -288,7 +287,7 @@ impl Listener {
         let direct = Peer { address: connection.peer.ip(), tls: connection.secure };
         let address = direct.resolve_proxies(&parts.headers, &self.proxies).address;
         let addresses = self.workers.addresses();
-        let (Some(socket_permit), Some(unauthenticated_permit)) =
+        let (Some(websocket), Some(unknown)) =
             (addresses.try_acquire(address, SocketKind::WebSocket), addresses.try_acquire(address, SocketKind::Unknown))
         else {
             return self.reject_too_many(id);
@@ -297,27 +296,20 @@ impl Listener {
         *response.status_mut() = StatusCode::SWITCHING_PROTOCOLS;
         response.headers_mut().extend(handshake.headers().into_iter().map(|(name, value)| (Some(name), value)));
         let Handshake { format, level, .. } = handshake;
-        let upgrade = Upgrade {
-            socket: on_upgrade,
-            address,
-            format,
-            level,
-            address_permits: [socket_permit, unauthenticated_permit],
-            request: id.clone(),
-        };
+        let upgrade = Upgrade { socket, address, format, level, permits: [websocket, unknown], request: id.clone() };
         *connection.upgrade.lock() = Some(upgrade);
         response
     }
 
     /// Moves the socket to an I/O worker after hyper has finished with it. Does nothing if the 101 could not be written.
     async fn hand_to_worker(&self, upgrade: Upgrade) {
-        let Upgrade { socket, address, format, level, address_permits, request } = upgrade;
+        let Upgrade { socket, address, format, level, permits, request } = upgrade;
         let Ok(upgraded) = socket.await else { return };
-        let Some((socket, tls, read)) = into_raw_parts(upgraded) else { return };
+        let Some((socket, tls, buffered)) = into_raw_parts(upgraded) else { return };
         let Ok(socket) = socket.into_std() else { return };
         self.metrics.handshakes.increment(1);
-        self.workers.assign(NewConnection { socket, tls, format, level, address, buffered: read, request });
-        address_permits.into_iter().for_each(AddressPermit::forget);
+        self.workers.assign(NewConnection { socket, tls, format, level, address, buffered, request });
+        permits.into_iter().for_each(AddressPermit::forget);
     }
 }
 

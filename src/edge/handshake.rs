@@ -133,7 +133,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_known_subprotocol_of_the_client_is_taken() {
+    fn first_supported_subprotocol_is_selected() {
         let handshake = read(&format!("{GOOD}\nsec-websocket-protocol: chat, hubbub.v1.msgpack\nsec-websocket-protocol: hubbub.v1.json"));
         assert_eq!(handshake.unwrap().format, Format::MessagePack);
         assert_eq!(read(&format!("{GOOD}\nsec-websocket-protocol: hubbub.v2.json")), Err(Refused::Subprotocol));

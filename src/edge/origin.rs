@@ -63,7 +63,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_exact_origin_and_the_own_host_may_open_a_socket() {
+    fn only_listed_origins_and_the_request_host_are_allowed() {
         check(&[], "example.com", true);
         check(&["https://chat.example.com"], "10.0.0.1:8080", true);
         check(&["https://CHAT.example.com"], "10.0.0.1:8080", true);

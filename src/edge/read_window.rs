@@ -53,7 +53,7 @@ impl ReadWindow {
 mod tests {
     use super::*;
 
-    /// One message every 500 µs during the first period, from these many connections in turn.
+    /// Simulates one period with a message every 500 µs, round-robin over `connections`.
     fn after_a_period(window_us: u32, connections: u32) -> ReadWindow {
         let mut window = ReadWindow::new(window_us);
         for number in 0..200 {

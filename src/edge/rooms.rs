@@ -128,9 +128,8 @@ impl Rooms {
         members.swap_remove(subscription.position as usize);
         if let Some(&moved) = members.get(subscription.position as usize) {
             let subscriptions = slab.at(moved).subscriptions.as_mut_slice();
-            let moved_subscription =
-                subscriptions.iter_mut().find(|subscription| subscription.room == room).expect("every member has a subscription");
-            moved_subscription.position = subscription.position;
+            let swapped = subscriptions.iter_mut().find(|it| it.room == room).expect("every member has a subscription");
+            swapped.position = subscription.position;
         }
         if self.rooms[room as usize].members.is_empty() {
             self.remove(room);

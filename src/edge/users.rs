@@ -68,7 +68,7 @@ impl Users {
         let mut shard = self.shard(user).lock();
         let entry = shard.users.entry(user).or_default();
         let mut connections = entry.connections.take();
-        let idlest = connections.iter().enumerate().min_by_key(|(_, active)| active.last_event_s).map(|(index, _)| index);
+        let idlest = connections.iter().enumerate().min_by_key(|(_, open)| open.last_event_s).map(|(index, _)| index);
         let replaced = idlest.filter(|_| connections.len() >= self.connections_max).map(|index| connections.remove(index).connection);
         connections.push(UserConnection { connection, last_event_s: (now_ms / 1000) as u32 });
         entry.connections = Connections::from_vec(connections);
@@ -80,7 +80,7 @@ impl Users {
         let mut shard = self.shard(user).lock();
         let Some(entry) = shard.users.get_mut(&user) else { return };
         let mut connections = entry.connections.take();
-        connections.retain(|active| active.connection != connection);
+        connections.retain(|open| open.connection != connection);
         entry.connections = Connections::from_vec(connections);
         if entry.is_expired(now_ms) {
             shard.users.remove(&user);
@@ -92,8 +92,8 @@ impl Users {
     pub fn admit(&self, user: UserId, connection: Option<ConnectionId>, now_ms: u64) -> Result<(), u32> {
         let mut shard = self.shard(user).lock();
         let entry = shard.users.entry(user).or_default();
-        if let Some(active) = entry.connections.as_mut_slice().iter_mut().find(|active| Some(active.connection) == connection) {
-            active.last_event_s = (now_ms / 1000) as u32;
+        if let Some(open) = entry.connections.as_mut_slice().iter_mut().find(|open| Some(open.connection) == connection) {
+            open.last_event_s = (now_ms / 1000) as u32;
         }
         let due = entry.due_ms.max(now_ms);
         // Above 60,000 a minute there is no limit. Callers read the clock separately, so `now_ms` can step back.

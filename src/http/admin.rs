@@ -7,7 +7,7 @@ use schema::UserId;
 use schema::rest::{AdminUser, AdminUsers, PasswordResetCode, ServerSettings, UpdateServerSettings, UpdateUser};
 use serde::Deserialize;
 
-use super::request::{Admin, Body, PathParams, QueryParams, page_limit};
+use super::request::{Admin, Body, Params, QueryParams, page_limit};
 use super::service::Service;
 use super::{Http, Problem};
 use crate::auth::{UserOrder, UserQuery};
@@ -32,7 +32,7 @@ pub async fn users(State(http): State<Http>, _: Admin, QueryParams(filter): Quer
 pub async fn update_user(
     State(http): State<Http>,
     Admin(admin): Admin,
-    PathParams(user): PathParams<UserId>,
+    Params(user): Params<UserId>,
     Body(update): Body<UpdateUser>,
 ) -> Result<Json<AdminUser>, Problem> {
     for (name, value) in [("admin", update.admin), ("disabled", update.disabled)] {
@@ -46,7 +46,7 @@ pub async fn update_user(
 pub async fn create_password_reset(
     State(http): State<Http>,
     Admin(admin): Admin,
-    PathParams(user): PathParams<UserId>,
+    Params(user): Params<UserId>,
 ) -> Result<Json<PasswordResetCode>, Problem> {
     http.require_upgrade()?;
     Ok(Json(http.0.auth.create_password_reset(admin, user).await?))

@@ -9,7 +9,7 @@ use features::assistant::Assistant;
 use schema::rest::{AssistantAnswer, AssistantAnswers, AssistantInfo, RoomAssistant, StartSummary, UpdateRoomAssistant};
 use schema::{JobId, RoomId, UserId};
 
-use crate::http::request::{Body, Caller, PathParams};
+use crate::http::request::{Body, Caller, Params};
 use crate::http::service::Service;
 use crate::http::{Http, Problem};
 
@@ -25,7 +25,7 @@ pub async fn info(State(http): State<Http>, _: Caller) -> Result<Json<AssistantI
 pub async fn show(
     Caller(who): Caller,
     Service(assistant): Configured,
-    PathParams(room): PathParams<RoomId>,
+    Params(room): Params<RoomId>,
 ) -> Result<Json<RoomAssistant>, Problem> {
     Ok(Json(assistant.room_settings(who.user, room).await?))
 }
@@ -33,7 +33,7 @@ pub async fn show(
 pub async fn update(
     Caller(who): Caller,
     Service(assistant): Configured,
-    PathParams(room): PathParams<RoomId>,
+    Params(room): Params<RoomId>,
     Body(update): Body<UpdateRoomAssistant>,
 ) -> Result<Json<RoomAssistant>, Problem> {
     Ok(Json(assistant.update_room(who.user, room, update).await?))
@@ -42,7 +42,7 @@ pub async fn update(
 pub async fn answers(
     Caller(who): Caller,
     Service(assistant): Configured,
-    PathParams(room): PathParams<RoomId>,
+    Params(room): Params<RoomId>,
 ) -> Result<Json<AssistantAnswers>, Problem> {
     Ok(Json(AssistantAnswers { answers: assistant.list_answers(who.user, room).await? }))
 }
@@ -50,7 +50,7 @@ pub async fn answers(
 pub async fn stop(
     Caller(who): Caller,
     Service(assistant): Configured,
-    PathParams((room, id)): PathParams<(RoomId, JobId)>,
+    Params((room, id)): Params<(RoomId, JobId)>,
 ) -> Result<StatusCode, Problem> {
     assistant.stop(who.user, room, id).await?;
     Ok(StatusCode::NO_CONTENT)
@@ -59,7 +59,7 @@ pub async fn stop(
 pub async fn summarize(
     Caller(who): Caller,
     Service(assistant): Configured,
-    PathParams(room): PathParams<RoomId>,
+    Params(room): Params<RoomId>,
     Body(request): Body<StartSummary>,
 ) -> Result<Json<AssistantAnswer>, Problem> {
     Ok(Json(assistant.summarize(who.user, room, request).await?))

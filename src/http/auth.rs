@@ -88,7 +88,7 @@ pub async fn refresh(State(http): State<Http>, client: ClientInfo, Body(body): B
     }
 }
 
-/// Accepts the access token, or only the refresh token if the access token has expired.
+/// Accepts the access token, or the refresh token alone, because the access token may have expired.
 pub async fn log_out(State(http): State<Http>, client: ClientInfo, Body(body): Body<Refresh>) -> Result<Response, Problem> {
     let caller = bearer(&client.headers).map(|token| http.0.auth.check(token));
     match (caller, body.refresh.as_deref()) {

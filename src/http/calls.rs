@@ -10,21 +10,17 @@ use schema::rest::{CallHeartbeat, CallSignal, JoinCall, LeaveCall};
 use serde_json::Value;
 
 use super::Problem;
-use super::request::{Body, Caller, PathParams};
+use super::request::{Body, Caller, Params};
 use super::service::Service;
 
-pub async fn get(
-    Caller(who): Caller,
-    Service(calls): Service<Arc<Calls>>,
-    PathParams(room): PathParams<RoomId>,
-) -> Result<Json<Value>, Problem> {
+pub async fn get(Caller(who): Caller, Service(calls): Service<Arc<Calls>>, Params(room): Params<RoomId>) -> Result<Json<Value>, Problem> {
     Ok(Json(calls.request(who.user, room, Request::Get).await?))
 }
 
 pub async fn options(
     Caller(who): Caller,
     Service(calls): Service<Arc<Calls>>,
-    PathParams(room): PathParams<RoomId>,
+    Params(room): Params<RoomId>,
 ) -> Result<Json<Value>, Problem> {
     Ok(Json(calls.request(who.user, room, Request::Options).await?))
 }
@@ -32,7 +28,7 @@ pub async fn options(
 pub async fn join(
     Caller(who): Caller,
     Service(calls): Service<Arc<Calls>>,
-    PathParams(room): PathParams<RoomId>,
+    Params(room): Params<RoomId>,
     Body(body): Body<JoinCall>,
 ) -> Result<Json<Value>, Problem> {
     Ok(Json(calls.request(who.user, room, Request::Join(body)).await?))
@@ -41,24 +37,20 @@ pub async fn join(
 pub async fn heartbeat(
     Caller(who): Caller,
     Service(calls): Service<Arc<Calls>>,
-    PathParams(room): PathParams<RoomId>,
+    Params(room): Params<RoomId>,
     Body(body): Body<CallHeartbeat>,
 ) -> Result<Json<Value>, Problem> {
     Ok(Json(calls.request(who.user, room, Request::Heartbeat(body)).await?))
 }
 
-pub async fn whip(
-    Caller(who): Caller,
-    Service(calls): Service<Arc<Calls>>,
-    PathParams(room): PathParams<RoomId>,
-) -> Result<Json<Value>, Problem> {
+pub async fn whip(Caller(who): Caller, Service(calls): Service<Arc<Calls>>, Params(room): Params<RoomId>) -> Result<Json<Value>, Problem> {
     Ok(Json(calls.request(who.user, room, Request::Whip).await?))
 }
 
 pub async fn signal(
     Caller(who): Caller,
     Service(calls): Service<Arc<Calls>>,
-    PathParams(room): PathParams<RoomId>,
+    Params(room): Params<RoomId>,
     Body(body): Body<CallSignal>,
 ) -> Result<StatusCode, Problem> {
     calls.request(who.user, room, Request::Signal(body)).await?;
@@ -68,7 +60,7 @@ pub async fn signal(
 pub async fn leave(
     Caller(who): Caller,
     Service(calls): Service<Arc<Calls>>,
-    PathParams(room): PathParams<RoomId>,
+    Params(room): Params<RoomId>,
     Body(body): Body<LeaveCall>,
 ) -> Result<StatusCode, Problem> {
     calls.request(who.user, room, Request::Leave(body)).await?;
@@ -78,17 +70,13 @@ pub async fn leave(
 pub async fn decline(
     Caller(who): Caller,
     Service(calls): Service<Arc<Calls>>,
-    PathParams(room): PathParams<RoomId>,
+    Params(room): Params<RoomId>,
 ) -> Result<StatusCode, Problem> {
     calls.request(who.user, room, Request::Decline).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
-pub async fn end(
-    Caller(who): Caller,
-    Service(calls): Service<Arc<Calls>>,
-    PathParams(room): PathParams<RoomId>,
-) -> Result<StatusCode, Problem> {
+pub async fn end(Caller(who): Caller, Service(calls): Service<Arc<Calls>>, Params(room): Params<RoomId>) -> Result<StatusCode, Problem> {
     calls.request(who.user, room, Request::End).await?;
     Ok(StatusCode::NO_CONTENT)
 }

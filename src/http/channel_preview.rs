@@ -6,14 +6,10 @@ use schema::authz::Action;
 use schema::rest::ChannelPreview;
 use schema::{ErrorCode, RoomId, RoomKind};
 
-use super::request::{Caller, PathParams};
+use super::request::{Caller, Params};
 use super::{Http, Problem};
 
-pub async fn show(
-    State(http): State<Http>,
-    Caller(who): Caller,
-    PathParams(room): PathParams<RoomId>,
-) -> Result<Json<ChannelPreview>, Problem> {
+pub async fn show(State(http): State<Http>, Caller(who): Caller, Params(room): Params<RoomId>) -> Result<Json<ChannelPreview>, Problem> {
     match http.0.node.authorize(who.user, room, Action::Join).await {
         // An archived channel cannot be joined, but it is still listed.
         Ok(()) | Err(ErrorCode::Archived) => {}

@@ -5,7 +5,7 @@ use axum::extract::State;
 use schema::RoomId;
 use schema::rest::Channels;
 
-use super::request::{Caller, List, PathParams, QueryParams, cursor};
+use super::request::{Caller, List, Params, QueryParams, cursor};
 use super::{Http, Problem};
 
 #[derive(Default, serde::Deserialize)]
@@ -19,7 +19,7 @@ pub struct Query {
 pub async fn list(
     State(http): State<Http>,
     Caller(who): Caller,
-    PathParams(workspace): PathParams<RoomId>,
+    Params(workspace): Params<RoomId>,
     QueryParams(query): QueryParams<Query>,
 ) -> Result<Json<Channels>, Problem> {
     let list = List { cursor: query.cursor, limit: query.limit };

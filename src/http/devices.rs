@@ -5,7 +5,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use schema::{LoginId, rest};
 
-use super::request::{Caller, PathParams};
+use super::request::{Caller, Params};
 use super::{Http, Problem};
 
 pub async fn list(State(http): State<Http>, Caller(who): Caller) -> Result<Json<rest::Devices>, Problem> {
@@ -17,11 +17,7 @@ pub async fn sign_out_others(State(http): State<Http>, Caller(who): Caller) -> R
     Ok(StatusCode::NO_CONTENT)
 }
 
-pub async fn sign_out(
-    State(http): State<Http>,
-    Caller(who): Caller,
-    PathParams(login): PathParams<LoginId>,
-) -> Result<StatusCode, Problem> {
+pub async fn sign_out(State(http): State<Http>, Caller(who): Caller, Params(login): Params<LoginId>) -> Result<StatusCode, Problem> {
     http.0.auth.revoke(who.user, login).await?;
     Ok(StatusCode::NO_CONTENT)
 }

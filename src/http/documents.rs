@@ -11,54 +11,46 @@ use schema::{DocumentId, RoomId};
 
 use super::Problem;
 use super::json::Body;
-use super::request::{Caller, PathParams};
+use super::request::{Caller, Params};
 use super::service::Service;
 
 type Documents = Service<Arc<features::documents::Documents>>;
-type Document = PathParams<(RoomId, DocumentId)>;
-type Version = PathParams<(RoomId, DocumentId, u64)>;
+type Document = Params<(RoomId, DocumentId)>;
+type Version = Params<(RoomId, DocumentId, u64)>;
 
-pub async fn list(
-    Caller(who): Caller,
-    Service(documents): Documents,
-    PathParams(room): PathParams<RoomId>,
-) -> Result<Json<DocumentList>, Problem> {
+pub async fn list(Caller(who): Caller, Service(documents): Documents, Params(room): Params<RoomId>) -> Result<Json<DocumentList>, Problem> {
     Ok(Json(documents.list(who.user, room).await?))
 }
 
 pub async fn create(
     Caller(who): Caller,
     Service(documents): Documents,
-    PathParams(room): PathParams<RoomId>,
+    Params(room): Params<RoomId>,
     Body(fields): Body<DocumentFields>,
 ) -> Result<Json<DocumentInfo>, Problem> {
     Ok(Json(documents.create(who.user, room, fields).await?))
 }
 
-pub async fn text(
-    Caller(who): Caller,
-    Service(documents): Documents,
-    PathParams((room, id)): Document,
-) -> Result<Json<DocumentText>, Problem> {
+pub async fn text(Caller(who): Caller, Service(documents): Documents, Params((room, id)): Document) -> Result<Json<DocumentText>, Problem> {
     Ok(Json(documents.text(who.user, room, id).await?.1))
 }
 
 pub async fn update(
     Caller(who): Caller,
     Service(documents): Documents,
-    PathParams((room, id)): Document,
+    Params((room, id)): Document,
     Body(fields): Body<DocumentFields>,
 ) -> Result<StatusCode, Problem> {
     documents.update(who.user, room, id, fields).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
-pub async fn delete(Caller(who): Caller, Service(documents): Documents, PathParams((room, id)): Document) -> Result<StatusCode, Problem> {
+pub async fn delete(Caller(who): Caller, Service(documents): Documents, Params((room, id)): Document) -> Result<StatusCode, Problem> {
     documents.delete(who.user, room, id).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
-pub async fn export(Caller(who): Caller, Service(documents): Documents, PathParams((room, id)): Document) -> Result<Response, Problem> {
+pub async fn export(Caller(who): Caller, Service(documents): Documents, Params((room, id)): Document) -> Result<Response, Problem> {
     let (title, content) = documents.text(who.user, room, id).await?;
     let name = if title.is_empty() { "document".to_owned() } else { title.replace(['/', '\\'], "_") };
     let disposition = format!("attachment; filename=\"document.md\"; filename*=UTF-8''{}.md", utf8_percent_encode(&name, NON_ALPHANUMERIC));
@@ -68,7 +60,7 @@ pub async fn export(Caller(who): Caller, Service(documents): Documents, PathPara
 pub async fn state(
     Caller(who): Caller,
     Service(documents): Documents,
-    PathParams((room, id)): Document,
+    Params((room, id)): Document,
 ) -> Result<Json<DocumentState>, Problem> {
     Ok(Json(documents.state(who.user, room, id).await?))
 }
@@ -76,7 +68,7 @@ pub async fn state(
 pub async fn versions(
     Caller(who): Caller,
     Service(documents): Documents,
-    PathParams((room, id)): Document,
+    Params((room, id)): Document,
 ) -> Result<Json<DocumentVersions>, Problem> {
     Ok(Json(documents.versions(who.user, room, id).await?))
 }
@@ -84,7 +76,7 @@ pub async fn versions(
 pub async fn save_version(
     Caller(who): Caller,
     Service(documents): Documents,
-    PathParams((room, id)): Document,
+    Params((room, id)): Document,
 ) -> Result<Json<DocumentVersions>, Problem> {
     Ok(Json(documents.save_version(who.user, room, id).await?))
 }
@@ -92,7 +84,7 @@ pub async fn save_version(
 pub async fn version(
     Caller(who): Caller,
     Service(documents): Documents,
-    PathParams((room, id, revision)): Version,
+    Params((room, id, revision)): Version,
 ) -> Result<Json<DocumentText>, Problem> {
     Ok(Json(documents.version(who.user, room, id, revision).await?))
 }
@@ -100,7 +92,7 @@ pub async fn version(
 pub async fn restore(
     Caller(who): Caller,
     Service(documents): Documents,
-    PathParams((room, id, revision)): Version,
+    Params((room, id, revision)): Version,
 ) -> Result<StatusCode, Problem> {
     documents.restore(who.user, room, id, revision).await?;
     Ok(StatusCode::NO_CONTENT)

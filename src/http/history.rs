@@ -11,7 +11,7 @@ use schema::wire::Format;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use super::request::{Caller, List, PathParams, QueryParams, cursor};
+use super::request::{Caller, List, Params, QueryParams, cursor};
 use super::{Http, Problem};
 
 #[derive(Default, Deserialize)]
@@ -29,7 +29,7 @@ pub struct HistoryQuery {
 pub async fn page(
     State(http): State<Http>,
     Caller(who): Caller,
-    PathParams(room): PathParams<RoomId>,
+    Params(room): Params<RoomId>,
     QueryParams(params): QueryParams<HistoryQuery>,
 ) -> Result<impl IntoResponse, Problem> {
     let HistoryQuery { before, after, around, at, limit, compact, level } = params;
@@ -53,7 +53,7 @@ pub struct PinsQuery {
 pub async fn pins(
     State(http): State<Http>,
     Caller(who): Caller,
-    PathParams(room): PathParams<RoomId>,
+    Params(room): Params<RoomId>,
     QueryParams(query): QueryParams<PinsQuery>,
 ) -> Result<Json<Pins>, Problem> {
     let (level, list) = (query.level.max(1), List { cursor: query.cursor, limit: query.limit });
@@ -83,7 +83,7 @@ pub struct StateHash {
 pub async fn state_hash(
     State(http): State<Http>,
     Caller(who): Caller,
-    PathParams(room): PathParams<RoomId>,
+    Params(room): Params<RoomId>,
     QueryParams(Span { from, to }): QueryParams<Span>,
 ) -> Result<Json<StateHash>, Problem> {
     let hash = http.0.node.state_hash(who.user, room, from, to).await?;

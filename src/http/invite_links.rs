@@ -11,7 +11,7 @@ use schema::record::InviteLink;
 use schema::rest::{CreateWorkspaceInvite, CreatedWorkspaceInvite, WorkspaceInvite, WorkspaceInvites};
 use schema::{ErrorCode, InviteId, Role, RoomId, RoomKind, UserId};
 
-use super::request::{Body, Caller, PathParams};
+use super::request::{Body, Caller, Params};
 use super::{Http, Problem};
 
 const CHANNELS_MAX: usize = 50;
@@ -19,7 +19,7 @@ const CHANNELS_MAX: usize = 50;
 pub async fn create(
     State(http): State<Http>,
     Caller(who): Caller,
-    PathParams(workspace): PathParams<RoomId>,
+    Params(workspace): Params<RoomId>,
     Body(mut request): Body<CreateWorkspaceInvite>,
 ) -> Result<Json<CreatedWorkspaceInvite>, Problem> {
     require_manager(&http, who.user, workspace).await?;
@@ -44,7 +44,7 @@ pub async fn create(
 pub async fn list(
     State(http): State<Http>,
     Caller(who): Caller,
-    PathParams(workspace): PathParams<RoomId>,
+    Params(workspace): Params<RoomId>,
 ) -> Result<Json<WorkspaceInvites>, Problem> {
     require_manager(&http, who.user, workspace).await?;
     let mut invites = Vec::new();
@@ -59,7 +59,7 @@ pub async fn list(
 pub async fn revoke(
     State(http): State<Http>,
     Caller(who): Caller,
-    PathParams((workspace, id)): PathParams<(RoomId, InviteId)>,
+    Params((workspace, id)): Params<(RoomId, InviteId)>,
 ) -> Result<StatusCode, Problem> {
     require_manager(&http, who.user, workspace).await?;
     let link = http.0.auth.link(workspace, id).await?;

@@ -5,7 +5,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use schema::{InviteId, rest};
 
-use super::request::{Admin, Body, PathParams};
+use super::request::{Admin, Body, Params};
 use super::{Http, Problem};
 
 pub async fn list(State(http): State<Http>, _: Admin) -> Result<Json<rest::Invites>, Problem> {
@@ -22,7 +22,7 @@ pub async fn create(
     Ok(Json(created))
 }
 
-pub async fn revoke(State(http): State<Http>, _: Admin, PathParams(invite): PathParams<InviteId>) -> Result<StatusCode, Problem> {
+pub async fn revoke(State(http): State<Http>, _: Admin, Params(invite): Params<InviteId>) -> Result<StatusCode, Problem> {
     http.0.auth.revoke_invite(invite).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -6,13 +6,13 @@ use schema::client::RoomCommand;
 use schema::rest::{Members, PutMember};
 use schema::{RoomId, UserId};
 
-use super::request::{Body, Caller, Key, List, PathParams, QueryParams, cursor};
-use super::{CommitResponse, Http, Problem};
+use super::request::{Body, Caller, Key, List, Params, QueryParams, cursor};
+use super::{Ack, Http, Problem};
 
 pub async fn list(
     State(http): State<Http>,
     Caller(who): Caller,
-    PathParams(room): PathParams<RoomId>,
+    Params(room): Params<RoomId>,
     QueryParams(list): QueryParams<List>,
 ) -> Result<Json<Members>, Problem> {
     let (limit, after) = (list.limit()?, list.after()?.map(UserId));
@@ -24,10 +24,10 @@ pub async fn list(
 pub async fn invite_or_promote(
     State(http): State<Http>,
     Caller(who): Caller,
-    PathParams((room, user)): PathParams<(RoomId, UserId)>,
+    Params((room, user)): Params<(RoomId, UserId)>,
     key: Key,
     Body(body): Body<PutMember>,
-) -> Result<CommitResponse, Problem> {
+) -> Result<Ack, Problem> {
     let act = match body.role {
         Some(role) => RoomCommand::Role { user, role },
         None => RoomCommand::Invite { user },
@@ -38,8 +38,8 @@ pub async fn invite_or_promote(
 pub async fn kick(
     State(http): State<Http>,
     Caller(who): Caller,
-    PathParams((room, user)): PathParams<(RoomId, UserId)>,
+    Params((room, user)): Params<(RoomId, UserId)>,
     key: Key,
-) -> Result<CommitResponse, Problem> {
+) -> Result<Ack, Problem> {
     http.commit(who, room, key, None, RoomCommand::Kick { user }).await
 }

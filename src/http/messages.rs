@@ -7,16 +7,16 @@ use schema::event::Message;
 use schema::rest::{EditMessage, PostMessage};
 use serde::Deserialize;
 
-use super::request::{Body, Caller, Key, PathParams, QueryParams};
-use super::{CommitResponse, Http, Problem};
+use super::request::{Body, Caller, Key, Params, QueryParams};
+use super::{Ack, Http, Problem};
 
 pub async fn post(
     State(http): State<Http>,
     Caller(who): Caller,
-    PathParams(room): PathParams<RoomId>,
+    Params(room): Params<RoomId>,
     key: Key,
     Body(body): Body<PostMessage>,
-) -> Result<CommitResponse, Problem> {
+) -> Result<Ack, Problem> {
     let PostMessage { text, reply, after, attachments, thread, custom } = body;
     http.commit(who, room, key, after, RoomCommand::post(Message { text, reply, attachments, thread, custom, ..Message::default() })).await
 }
@@ -24,10 +24,10 @@ pub async fn post(
 pub async fn edit(
     State(http): State<Http>,
     Caller(who): Caller,
-    PathParams((room, target)): PathParams<(RoomId, u64)>,
+    Params((room, target)): Params<(RoomId, u64)>,
     key: Key,
     Body(body): Body<EditMessage>,
-) -> Result<CommitResponse, Problem> {
+) -> Result<Ack, Problem> {
     http.commit(who, room, key, None, RoomCommand::Edit { target, text: body.text }).await
 }
 
@@ -40,29 +40,19 @@ pub struct DeleteQuery {
 pub async fn delete(
     State(http): State<Http>,
     Caller(who): Caller,
-    PathParams((room, target)): PathParams<(RoomId, u64)>,
+    Params((room, target)): Params<(RoomId, u64)>,
     key: Key,
     QueryParams(query): QueryParams<DeleteQuery>,
-) -> Result<CommitResponse, Problem> {
+) -> Result<Ack, Problem> {
     http.commit(who, room, key, None, RoomCommand::Delete { target, reason: query.reason }).await
 }
 
-type MessagePath = PathParams<(RoomId, u64)>;
+type MessagePath = Params<(RoomId, u64)>;
 
-pub async fn pin(
-    State(http): State<Http>,
-    Caller(who): Caller,
-    PathParams((room, target)): MessagePath,
-    key: Key,
-) -> Result<CommitResponse, Problem> {
+pub async fn pin(State(http): State<Http>, Caller(who): Caller, Params((room, target)): MessagePath, key: Key) -> Result<Ack, Problem> {
     http.commit(who, room, key, None, RoomCommand::Pin { target, on: true }).await
 }
 
-pub async fn unpin(
-    State(http): State<Http>,
-    Caller(who): Caller,
-    PathParams((room, target)): MessagePath,
-    key: Key,
-) -> Result<CommitResponse, Problem> {
+pub async fn unpin(State(http): State<Http>, Caller(who): Caller, Params((room, target)): MessagePath, key: Key) -> Result<Ack, Problem> {
     http.commit(who, room, key, None, RoomCommand::Pin { target, on: false }).await
 }

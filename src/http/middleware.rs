@@ -22,9 +22,8 @@ use crate::telemetry::logs::{LogContext, RequestId};
 /// Only an unhealthy node takes this long. Its clients then retry.
 const DEADLINE: Duration = Duration::from_secs(30);
 
-/// The Content Security Policy: only this installation's scripts, styles and connections, and no framing. Script URLs must come from the
-/// client's single Trusted Types policy (`web/app/src/model/trusted.ts`), and no policy creates markup. End-to-end encryption needs
-/// WebAssembly.
+/// Allows only this installation's scripts, styles and connections, and no framing. Script URLs must come from the client's single Trusted
+/// Types policy (`web/app/src/model/trusted.ts`); no policy creates markup. End-to-end encryption needs WebAssembly.
 const POLICY: &str = "default-src 'self'; connect-src 'self'{nodes}; img-src 'self' data: blob:{nodes}; \
     media-src 'self' blob:{nodes}; script-src 'self' 'wasm-unsafe-eval'; \
     style-src 'self' 'unsafe-inline'; worker-src 'self' blob:; object-src 'none'; base-uri 'self'; form-action 'self'; \
@@ -50,8 +49,8 @@ pub async fn handle(State(http): State<Http>, request: Request, next: Next) -> R
         None if is_api(&request) => "none".to_owned(),
         None => "page".to_owned(),
     };
-    let served = LogContext::Request { id: id.clone(), method: request.method().clone(), route: route.clone() };
-    served.scope(respond(http, request, next, id, route)).await
+    let log_context = LogContext::Request { id: id.clone(), method: request.method().clone(), route: route.clone() };
+    log_context.scope(respond(http, request, next, id, route)).await
 }
 
 fn is_api(request: &Request) -> bool {

@@ -3,6 +3,7 @@
 //! Every request passes through `middleware`, and every error is a `Problem`. Handlers delegate decisions about rooms and users to `auth`
 //! and the actors.
 
+mod ack;
 mod admin;
 mod assistant;
 mod auth;
@@ -10,7 +11,6 @@ mod body;
 mod calls;
 mod channel_preview;
 mod channels;
-mod committed;
 mod cookie;
 mod cors;
 mod devices;
@@ -73,7 +73,7 @@ pub(crate) use integration::ServerApi;
 pub use peer::Peer;
 pub use problem::Problem;
 
-use committed::CommitResponse;
+use ack::Ack;
 use request::Key;
 
 /// Admits one ordered request of a user, or returns the retry delay in milliseconds.
@@ -126,7 +126,7 @@ impl Http {
         let permits = Semaphore::new(config.requests_max.max(1));
         let used = gauge!("hubbub_queue_used_ratio", "queue" => "http");
         let pages = pages::Pages::new(config.web_dir.clone());
-        // An invalid origin would allow no other origins, but the configuration check has ruled that out.
+        // An invalid origin would disable the whole list, but the configuration check rules that out.
         let origins = Origins::new(config.origins.iter().chain(&config.nodes).cloned()).unwrap_or_default();
         let (policy, rates) = (OnceLock::new(), limits::Rates::new(config.events_per_minute));
         Self(Arc::new(Inner {
@@ -201,24 +201,24 @@ impl Http {
     }
 
     /// Submits a room command as the caller and waits until it commits. Errors: the room's refusal, `unavailable`.
-    async fn commit(&self, who: Identity, room: RoomId, key: Key, after: Option<u64>, act: RoomCommand) -> Result<CommitResponse, Problem> {
+    async fn commit(&self, who: Identity, room: RoomId, key: Key, after: Option<u64>, act: RoomCommand) -> Result<Ack, Problem> {
         self.submit(who.user, room, key, after, act).await
     }
 
     /// Like `commit`, on behalf of any user.
-    async fn submit(&self, user: UserId, room: RoomId, key: Key, after: Option<u64>, act: RoomCommand) -> Result<CommitResponse, Problem> {
-        let request_header = RequestHeader { id: 0, room, cmid: key.cmid(user, room, after), after: after.unwrap_or(0), prev: None };
+    async fn submit(&self, user: UserId, room: RoomId, key: Key, after: Option<u64>, act: RoomCommand) -> Result<Ack, Problem> {
+        let header = RequestHeader { id: 0, room, cmid: key.cmid(user, room, after), after: after.unwrap_or(0), prev: None };
         if let Some(parent) = key.parent {
-            self.0.node.set_trace_parent(user, &request_header, parent);
+            self.0.node.set_trace_parent(user, &header, parent);
         }
         let (sender, receiver) = oneshot::channel();
-        let command = Command { user, order: request_header, act, reply: Reply::Once(sender) };
+        let command = Command { user, order: header, act, reply: Reply::Once(sender) };
         match self.0.services.get().and_then(Extensions::get::<Arc<Gate>>) {
             Some(gate) => gate.commands([command]),
             None => self.0.node.command(command),
         }
         match receiver.await {
-            Ok(Ok(committed)) => Ok(CommitResponse { trace: key.parent.map(|parent| response(parent, root(committed.cmid))), committed }),
+            Ok(Ok(committed)) => Ok(Ack { trace: key.parent.map(|parent| response(parent, root(committed.cmid))), committed }),
             Ok(Err(refusal)) => Err(refusal.into()),
             Err(_) => Err(ErrorCode::Unavailable.into()),
         }

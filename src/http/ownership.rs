@@ -1,4 +1,4 @@
-//! What owners do with a room: transfer it, recover it, delete it.
+//! Transfers, recovers and deletes rooms, and assigns an owner to a workspace that has no enabled one.
 
 use axum::extract::State;
 use schema::authz::Action;
@@ -6,8 +6,8 @@ use schema::client::RoomCommand;
 use schema::rest::{AssignOwner, TransferRoom};
 use schema::{ErrorCode, Role, RoomId, RoomKind, UserId};
 
-use super::request::{Admin, Body, Caller, Key, PathParams};
-use super::{CommitResponse, Http, Problem};
+use super::request::{Admin, Body, Caller, Key, Params};
+use super::{Ack, Http, Problem};
 
 const MEMBERS_PAGE: usize = 1_000;
 
@@ -15,10 +15,10 @@ const MEMBERS_PAGE: usize = 1_000;
 pub async fn transfer(
     State(http): State<Http>,
     Caller(who): Caller,
-    PathParams(room): PathParams<RoomId>,
+    Params(room): Params<RoomId>,
     key: Key,
     Body(TransferRoom { user }): Body<TransferRoom>,
-) -> Result<CommitResponse, Problem> {
+) -> Result<Ack, Problem> {
     http.0.node.authorize(who.user, room, Action::Read).await?;
     if user == who.user || http.0.node.role(room, user).await?.is_none() {
         return Err(Problem::new(ErrorCode::BadRequest, "field `user`: the new owner must be another member of the room"));
@@ -27,12 +27,7 @@ pub async fn transfer(
     http.commit(who, room, key, None, RoomCommand::Role { user: who.user, role: Role::Moderator }).await
 }
 
-pub async fn recover(
-    State(http): State<Http>,
-    Caller(who): Caller,
-    PathParams(room): PathParams<RoomId>,
-    key: Key,
-) -> Result<CommitResponse, Problem> {
+pub async fn recover(State(http): State<Http>, Caller(who): Caller, Params(room): Params<RoomId>, key: Key) -> Result<Ack, Problem> {
     http.commit(who, room, key, None, RoomCommand::Role { user: who.user, role: Role::Owner }).await
 }
 
@@ -40,10 +35,10 @@ pub async fn recover(
 pub async fn assign(
     State(http): State<Http>,
     _: Admin,
-    PathParams(room): PathParams<RoomId>,
+    Params(room): Params<RoomId>,
     key: Key,
     Body(AssignOwner { user }): Body<AssignOwner>,
-) -> Result<CommitResponse, Problem> {
+) -> Result<Ack, Problem> {
     let (auth, reader) = (&http.0.auth, http.0.node.reader());
     if http.view(room).await?.kind != RoomKind::Workspace {
         return Err(ErrorCode::NotFound.into());
@@ -66,11 +61,6 @@ pub async fn assign(
     http.submit(UserId::SYSTEM, room, key, None, RoomCommand::Role { user, role: Role::Owner }).await
 }
 
-pub async fn delete(
-    State(http): State<Http>,
-    Caller(who): Caller,
-    PathParams(room): PathParams<RoomId>,
-    key: Key,
-) -> Result<CommitResponse, Problem> {
+pub async fn delete(State(http): State<Http>, Caller(who): Caller, Params(room): Params<RoomId>, key: Key) -> Result<Ack, Problem> {
     http.commit(who, room, key, None, RoomCommand::DeleteRoom).await
 }

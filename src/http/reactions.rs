@@ -4,25 +4,25 @@ use axum::extract::State;
 use schema::RoomId;
 use schema::client::RoomCommand;
 
-use super::request::{Caller, Key, PathParams};
-use super::{CommitResponse, Http, Problem};
+use super::request::{Caller, Key, Params};
+use super::{Ack, Http, Problem};
 
-type Reaction = PathParams<(RoomId, u64, String)>;
+type Reaction = Params<(RoomId, u64, String)>;
 
 pub async fn react(
     State(http): State<Http>,
     Caller(who): Caller,
-    PathParams((room, target, emoji)): Reaction,
+    Params((room, target, emoji)): Reaction,
     key: Key,
-) -> Result<CommitResponse, Problem> {
+) -> Result<Ack, Problem> {
     http.commit(who, room, key, None, RoomCommand::React { target, emoji, on: true }).await
 }
 
 pub async fn remove(
     State(http): State<Http>,
     Caller(who): Caller,
-    PathParams((room, target, emoji)): Reaction,
+    Params((room, target, emoji)): Reaction,
     key: Key,
-) -> Result<CommitResponse, Problem> {
+) -> Result<Ack, Problem> {
     http.commit(who, room, key, None, RoomCommand::React { target, emoji, on: false }).await
 }

@@ -6,13 +6,13 @@ use axum::http::StatusCode;
 use schema::rest::{PutRead, Receipts};
 use schema::{RoomId, UserId};
 
-use super::request::{Body, Caller, List, PathParams, QueryParams, cursor};
+use super::request::{Body, Caller, List, Params, QueryParams, cursor};
 use super::{Http, Problem};
 
 pub async fn read(
     State(http): State<Http>,
     Caller(who): Caller,
-    PathParams(room): PathParams<RoomId>,
+    Params(room): Params<RoomId>,
     Body(PutRead { seq, ordinal }): Body<PutRead>,
 ) -> Result<StatusCode, Problem> {
     http.0.node.read(who.user, room, seq, ordinal).await?;
@@ -22,7 +22,7 @@ pub async fn read(
 pub async fn receipts(
     State(http): State<Http>,
     Caller(who): Caller,
-    PathParams(room): PathParams<RoomId>,
+    Params(room): Params<RoomId>,
     QueryParams(list): QueryParams<List>,
 ) -> Result<Json<Receipts>, Problem> {
     let (limit, after) = (list.limit()?, list.after()?.map(UserId));

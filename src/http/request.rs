@@ -58,9 +58,9 @@ pub fn bearer(headers: &HeaderMap) -> Option<&str> {
 }
 
 /// Path parameters. A malformed id is reported as `not_found`.
-pub struct PathParams<T>(pub T);
+pub struct Params<T>(pub T);
 
-impl<T: DeserializeOwned + Send> FromRequestParts<Http> for PathParams<T> {
+impl<T: DeserializeOwned + Send> FromRequestParts<Http> for Params<T> {
     type Rejection = Problem;
 
     async fn from_request_parts(parts: &mut Parts, http: &Http) -> Result<Self, Problem> {

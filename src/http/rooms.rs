@@ -10,19 +10,14 @@ use schema::{ErrorCode, RoomId, RoomKind, RoomSettings};
 use serde::Deserialize;
 
 use super::json::{Patch, merge};
-use super::request::{Body, Caller, Key, PathParams};
-use super::{CommitResponse, Http, Problem};
+use super::request::{Body, Caller, Key, Params};
+use super::{Ack, Http, Problem};
 
 pub async fn list(State(http): State<Http>, Caller(who): Caller) -> Result<Json<Rooms>, Problem> {
     Ok(Json(Rooms { rooms: http.0.node.rooms(who.user).await? }))
 }
 
-pub async fn create(
-    State(http): State<Http>,
-    Caller(who): Caller,
-    key: Key,
-    Body(body): Body<CreateRoom>,
-) -> Result<CommitResponse, Problem> {
+pub async fn create(State(http): State<Http>, Caller(who): Caller, key: Key, Body(body): Body<CreateRoom>) -> Result<Ack, Problem> {
     let CreateRoom { room, kind, settings, members } = body;
     let room = match (kind, room) {
         (RoomKind::Direct, _) => RoomId::direct(who.user, members.first().copied().unwrap_or(who.user)),
@@ -32,7 +27,7 @@ pub async fn create(
     http.commit(who, room, key, None, RoomCommand::Create { kind, settings, members }).await
 }
 
-pub async fn show(State(http): State<Http>, Caller(who): Caller, PathParams(room): PathParams<RoomId>) -> Result<Json<RoomState>, Problem> {
+pub async fn show(State(http): State<Http>, Caller(who): Caller, Params(room): Params<RoomId>) -> Result<Json<RoomState>, Problem> {
     Ok(Json(http.0.node.room(who.user, room).await?))
 }
 
@@ -42,10 +37,10 @@ pub struct SettingsBody(#[serde(deserialize_with = "RequestedSettings::deseriali
 pub async fn change(
     State(http): State<Http>,
     Caller(who): Caller,
-    PathParams(room): PathParams<RoomId>,
+    Params(room): Params<RoomId>,
     key: Key,
     patch: Patch<SettingsBody>,
-) -> Result<CommitResponse, Problem> {
+) -> Result<Ack, Problem> {
     let settings = match patch {
         Patch::Replace(SettingsBody(settings)) => settings,
         Patch::Merge(fields) => merge(&*http.view(room).await?.settings, fields)?,
@@ -53,20 +48,10 @@ pub async fn change(
     http.commit(who, room, key, None, RoomCommand::Settings { settings }).await
 }
 
-pub async fn join(
-    State(http): State<Http>,
-    Caller(who): Caller,
-    PathParams(room): PathParams<RoomId>,
-    key: Key,
-) -> Result<CommitResponse, Problem> {
+pub async fn join(State(http): State<Http>, Caller(who): Caller, Params(room): Params<RoomId>, key: Key) -> Result<Ack, Problem> {
     http.commit(who, room, key, None, RoomCommand::Join).await
 }
 
-pub async fn leave(
-    State(http): State<Http>,
-    Caller(who): Caller,
-    PathParams(room): PathParams<RoomId>,
-    key: Key,
-) -> Result<CommitResponse, Problem> {
+pub async fn leave(State(http): State<Http>, Caller(who): Caller, Params(room): Params<RoomId>, key: Key) -> Result<Ack, Problem> {
     http.commit(who, room, key, None, RoomCommand::Leave).await
 }

@@ -10,7 +10,7 @@ use futures_util::{StreamExt, stream};
 use schema::{ErrorCode, RoomId};
 use tokio::io::AsyncWriteExt;
 
-use super::request::{Admin, Caller, PathParams, QueryParams};
+use super::request::{Admin, Caller, Params, QueryParams};
 use super::service::Service;
 use super::{Http, Problem};
 
@@ -33,7 +33,7 @@ pub async fn import(
 pub async fn export(
     Caller(who): Caller,
     Service(transfers): Service<Transfers>,
-    PathParams(room): PathParams<RoomId>,
+    Params(room): Params<RoomId>,
 ) -> Result<Response, Problem> {
     Ok(respond("application/zip", transfers.export(room, Some(who.user)).await?))
 }
@@ -43,13 +43,13 @@ async fn receive(context: &Context, body: Body) -> Result<std::fs::File, Problem
     let no_space = |_: std::io::Error| Problem::new(ErrorCode::ReadOnly, "the server cannot store the upload");
     let interrupted = || Problem::new(ErrorCode::BadRequest, "the upload was interrupted");
     let disk = rustix::fs::statvfs(&context.scratch_dir).map_err(|error| no_space(error.into()))?;
-    let mut left = (disk.f_bavail * disk.f_frsize).saturating_sub(context.reserve_bytes) / 2;
+    let mut remaining = (disk.f_bavail * disk.f_frsize).saturating_sub(context.reserve_bytes) / 2;
     let mut file = tokio::fs::File::from(tempfile::tempfile_in(&context.scratch_dir).map_err(no_space)?);
     let mut chunks = body.into_data_stream();
     while let Some(chunk) = tokio::time::timeout(IDLE_TIMEOUT, chunks.next()).await.map_err(|_| interrupted())? {
         let chunk = chunk.map_err(|_| interrupted())?;
         let too_large = || Problem::new(ErrorCode::TooLong, "the upload exceeds half of the server's free disk space");
-        left = left.checked_sub(chunk.len() as u64).ok_or_else(too_large)?;
+        remaining = remaining.checked_sub(chunk.len() as u64).ok_or_else(too_large)?;
         file.write_all(&chunk).await.map_err(no_space)?;
     }
     file.flush().await.map_err(no_space)?;

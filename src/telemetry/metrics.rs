@@ -41,8 +41,7 @@ pub fn refresh() {
     gauge!(description: "The node's clock as Unix time. Compare nodes to detect skew.", "hubbub_clock_seconds").set(now.as_secs_f64());
 }
 
-/// Returns the current values, each summed over its labels. CPU time is read directly, because the page's whole seconds are too coarse for
-/// sampling once a second.
+/// Returns the current values, each summed over its labels. CPU time is read directly: the page's whole seconds are too coarse.
 pub fn current_values(handle: &PrometheusHandle, names: &[String]) -> Vec<(String, f64)> {
     refresh();
     let mut sums = sums(&handle.render(), names);

@@ -1,6 +1,5 @@
-//! Measures the durable throughput and append latency of the embedded store: 256 slots, each with one append in flight, and blocks of 1, 32
-//! and 128 events of 200 bytes. Each case runs with and without one projected row per event, both directly and over a socket with both ends
-//! in this process. The benchmark prints results and asserts none.
+//! Prints the durable throughput and append latency of the embedded store: 256 slots with one append in flight each, and blocks of 1, 32
+//! and 128 events of 200 bytes. Each case runs with and without a projected row per event, directly and over an in-process socket.
 //!
 //! `cargo bench -p hubbub-store [seconds]`
 
@@ -38,7 +37,7 @@ fn main() {
             for is_remote in [false, true] {
                 let load = Load { events, has_rows, is_remote, duration: Duration::from_secs(seconds) };
                 runtime.block_on(async {
-                    let folder = tempfile::tempdir().expect("a folder is made");
+                    let folder = tempfile::tempdir().expect("a directory is created");
                     let store = Arc::new(Embedded::open(folder.path(), EmbeddedConfig::default()).expect("the store opens"));
                     if is_remote {
                         let (server, remote) = serve_remote(store).await;

@@ -28,8 +28,7 @@ impl Breaker {
         self.open_until_ms.is_some()
     }
 
-    /// Returns whether a call may proceed. While the breaker is open, one probe is admitted per interval, even if the outcome of the
-    /// previous probe was never recorded.
+    /// Returns whether a call may proceed. An open breaker admits one probe per interval, even if the last probe's outcome is unrecorded.
     pub fn admits(&mut self, now_ms: u64) -> bool {
         match self.open_until_ms {
             None => true,

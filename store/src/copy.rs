@@ -1,7 +1,6 @@
-//! Copies an installation from an embedded store into another store, through `Records`.
+//! Copies an installation from an embedded store into another store, through `Records`. Copying is idempotent.
 //!
-//! The source must be idle and fully projected: the journal is not copied, and neither are the rows that describe it. Copying is
-//! idempotent.
+//! The source must be idle and fully projected: neither the journal nor the rows that describe it are copied.
 
 use std::collections::BTreeMap;
 use std::pin::pin;
@@ -28,13 +27,11 @@ pub struct Sum {
     pub hash: u64,
 }
 
-/// The checksums of one store, by table.
 pub type Sums = BTreeMap<Table, Sum>;
 
-/// Copies all rows after `done`. `on_progress` receives the last key that the destination has accepted, and the number of rows since its
-/// previous call.
+/// Copies all rows after `done`. `on_progress` gets the last key that `to` has accepted, and the row count since its previous call.
 ///
-/// Errors: `to` holds another installation's data, or does not respond. In that case, resume from the last reported key.
+/// Errors: `to` holds another installation's data, or does not respond. After the latter, resume from the last reported key.
 pub async fn copy(from: &Embedded, to: &dyn Records, done: Option<Key>, mut on_progress: impl FnMut(&Key, usize)) -> Result<(), Error> {
     claim(from, to).await?;
     let read = async |after: Option<Key>| {
@@ -50,7 +47,7 @@ pub async fn copy(from: &Embedded, to: &dyn Records, done: Option<Key>, mut on_p
     while let Some((last, count)) = put.try_next().await? {
         on_progress(&last, count);
     }
-    // `compare` finds whatever a power cut took before this point.
+    // `compare` detects rows that a power cut lost before this point.
     if let Some(barrier) = to.write_barrier().await? {
         barrier.await?;
     }
@@ -91,8 +88,7 @@ async fn put_all(to: &dyn Records, rows: Vec<Row>) -> Result<(), Error> {
     let (stamped, single): (Vec<Row>, Vec<Row>) = rows.into_iter().filter(is_copied).partition(|row| row.key.table.mode() == Mode::Stamped);
     let writes = stamped.into_iter().map(|Row { key, value, stamp }| Write { key, stamp, value: Some(value) }).collect();
     to.put_many(writes).await?;
-    // Conditional rows of one partition are written sequentially: a database serialises them anyway, and concurrent attempts starve each
-    // other.
+    // A database serialises the conditional writes of one partition, and concurrent attempts starve each other.
     let must_serialise = |one: &Row, next: &Row| one.key.table.mode() == Mode::Conditional && is_same_partition(&one.key, &next.key);
     let groups: Vec<Vec<Row>> = single.chunk_by(must_serialise).map(<[Row]>::to_vec).collect();
     let put_group = async |rows: Vec<Row>| {

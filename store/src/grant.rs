@@ -7,8 +7,7 @@ use schema::record::LastGrant;
 
 use crate::{Error, Expect, Put, Records, RecordsExt};
 
-/// Returns a grant higher than `above` and than every earlier grant. An attempt with an unknown outcome may skip a number, which is
-/// harmless.
+/// Returns a grant above `above` and every earlier grant. An attempt with an unknown outcome may skip a number, which is harmless.
 pub async fn take_grant(records: &impl Records, above: u64) -> Result<u64, Error> {
     loop {
         let last = match records.fetch::<LastGrant>(LastGrant::key_of()).await {

@@ -40,7 +40,6 @@ pub struct Trimmed {
 }
 
 impl Ledger {
-    /// Restores a ledger from its stored state.
     pub fn load(epoch: u64, head: u64, last_batch: Option<Uuid>, segments: VecDeque<Segment>) -> Self {
         Self { epoch, head, last_batch, segments }
     }

@@ -1,5 +1,4 @@
-//! Durable state behind the `Journal` and `Records` traits, disposable state behind `Ephemeral`, their backends, and the conformance suites
-//! that test them.
+//! Durable state behind the `Journal` and `Records` traits, disposable state behind `Ephemeral`, their backends and conformance suites.
 //!
 //! This crate knows nothing about room rules, actors or client connections. No driver type appears in a public signature.
 

@@ -56,7 +56,7 @@ impl LimitedRecords {
             self.rejected.increment(1);
             return Err(Error::Unknown("the store is not responding and calls are paused; retry later".into()));
         }
-        // The semaphore is never closed.
+        // The semaphore is never closed, so only the timeout can fail.
         let Ok(_permit) = tokio::time::timeout(self.timeout, self.permits.acquire()).await else {
             self.timed_out.increment(1);
             return Err(Error::Unknown("the store is overloaded; retry later".into()));

@@ -12,7 +12,7 @@ pub const KEY_BYTES_MAX: usize = 32 * 1024;
 /// The limit for one row's value.
 pub const VALUE_BYTES_MAX: usize = 1024 * 1024;
 
-/// Returns whether the key is within the size limit. No row exists under a larger key.
+/// No row exists under a key that does not fit.
 pub fn fits(key: &Key) -> bool {
     key.partition.len() + key.sort.len() <= KEY_BYTES_MAX
 }
@@ -56,8 +56,7 @@ impl Op {
         matches!(self, Self::PutMany(_) | Self::PutMax { .. } | Self::Trim { .. })
     }
 
-    /// Rejects rows that are too large to store. Panics if the caller broke the contract with an oversized block, or with a write in the
-    /// wrong mode for its table.
+    /// Rejects rows that are too large. Panics if the caller broke the contract: an oversized block, or the wrong write mode for a table.
     pub fn check(&self) -> Result<(), Error> {
         match self {
             Self::Append(append) => {

@@ -77,7 +77,6 @@ impl Range {
     pub fn all(partition: Key, limit: usize) -> Self {
         Self { partition, from: Bytes::new(), to: Bytes::new(), limit, newest_first: false }
     }
-    /// Returns the range that contains only this key.
     pub fn one(key: Key) -> Self {
         let (from, to) = (key.sort.clone(), [&key.sort[..], &[0]].concat().into());
         Self { partition: key, from, to, limit: 1, newest_first: false }

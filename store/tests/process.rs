@@ -23,7 +23,7 @@ const SLOTS: u16 = 16;
 /// Slots below this number never trim their journals. The others trim projected blocks, as a node does.
 const UNTRIMMED_SLOTS: u16 = 4;
 const KILLS: usize = 6;
-const ABORTED: i32 = 6;
+const SIGABRT: i32 = 6;
 /// Blocks of 60,000 bytes: twice what the size-limited file can hold.
 const FILL_BLOCKS_MAX: u128 = 5_000;
 
@@ -153,7 +153,7 @@ fn kill_when(mut child: Child, acked: &mut Acked, mut should_kill: impl FnMut(us
     }
     child.kill().expect("the child is killed");
     while take(lines.next()) {}
-    child.wait().expect("the child ends");
+    child.wait().expect("the child exits");
 }
 
 async fn journal(store: &Embedded, slot: SlotId) -> Vec<(u64, String)> {
@@ -169,7 +169,7 @@ async fn journal(store: &Embedded, slot: SlotId) -> Vec<(u64, String)> {
 }
 
 fn acknowledged_blocks_survive_every_kill() {
-    let folder = tempfile::tempdir().expect("a folder is made");
+    let folder = tempfile::tempdir().expect("a directory is created");
     let mut acked = Acked::new();
     for round in 0..KILLS {
         kill_after(start("child-append", folder.path()), 300 + round * 700, &mut acked);
@@ -181,7 +181,7 @@ fn acknowledged_blocks_survive_every_kill() {
 
 /// The kills fall into the log padding, the log rotation, and the flushes and compactions after the old log is deleted.
 fn kills_during_scrubs_lose_nothing_acknowledged() {
-    let folder = tempfile::tempdir().expect("a folder is made");
+    let folder = tempfile::tempdir().expect("a directory is created");
     let has_log = |id: usize| folder.path().join(format!("db/{id}.jnl")).exists();
     let mut acked = Acked::new();
     let mut kill = |should_kill: &mut dyn FnMut(usize) -> bool| {
@@ -201,8 +201,7 @@ async fn watermark(store: &Embedded, slot: SlotId) -> u64 {
     store.fetch::<Watermark>(Watermark::key_of(slot)).await.expect("a watermark is read").map_or(0, |(row, _)| row.block)
 }
 
-/// Checks that every acknowledged block has its number or was trimmed below the watermark, that numbers are contiguous, that no batch is
-/// duplicated, and that every watermark has its rows.
+/// Checks that each acknowledged block is in place or trimmed below the watermark, with no gap or duplicate, and that watermarks have rows.
 async fn check(store: &Embedded, acked: &Acked) {
     for slot in (0..SLOTS).map(SlotId) {
         let (blocks, watermark) = (journal(store, slot).await, watermark(store, slot).await);
@@ -247,23 +246,23 @@ fn read_from_start(mut file: std::fs::File) -> String {
 
 /// A file size limit simulates the disk failure: a write fails without any warning.
 fn a_failing_disk_stops_the_process_and_loses_nothing_acknowledged() {
-    let folder = tempfile::tempdir().expect("a folder is made");
+    let folder = tempfile::tempdir().expect("a directory is created");
     let this = std::env::current_exe().expect("this program has a path");
     // The log file is preallocated at 64 MiB. The limit, in blocks of 512 or 1,024 bytes, is above that.
     let limited = r#"trap "" XFSZ; ulimit -c 0; ulimit -f 140000; exec "$0" child-fill "$1""#;
     let mut shell = Command::new("sh");
     shell.arg("-c").arg(limited).arg(this).arg(folder.path());
-    let stderr = tempfile::tempfile().expect("a file is made");
+    let stderr = tempfile::tempfile().expect("a file is created");
     shell.stderr(stderr.try_clone().expect("a file is shared"));
     let mut child = shell.stdout(Stdio::piped()).spawn().expect("the child starts");
     let lines = BufReader::new(child.stdout.take().expect("stdout is piped")).lines().map_while(Result::ok);
     let acked: Vec<String> = lines.filter_map(|line| Some(line.split(' ').nth(2)?.to_owned())).collect();
-    let status = child.wait().expect("the child ends");
-    assert_eq!(status.signal(), Some(ABORTED), "{status}");
+    let status = child.wait().expect("the child exits");
+    assert_eq!(status.signal(), Some(SIGABRT), "{status}");
     let stderr = read_from_start(stderr);
     assert!(stderr.starts_with("disk write failed, stopping the process: "), "{stderr:?}");
     assert!(stderr.ends_with(" MiB left\n") && stderr.lines().count() == 1, "{stderr:?}");
     let store = Embedded::open(folder.path(), config()).expect("the store opens after the failure");
     let batches: Vec<String> = block_on(journal(&store, SlotId(0))).into_iter().map(|(_, batch)| batch).collect();
-    assert!(!acked.is_empty() && batches.starts_with(&acked), "{} acknowledged, {} there", acked.len(), batches.len());
+    assert!(!acked.is_empty() && batches.starts_with(&acked), "{} acknowledged, {} stored", acked.len(), batches.len());
 }

@@ -11,85 +11,85 @@ use store::sim::Fault;
 use crate::support::auth::{PASSWORD, TestAuth, code, now_ms, origin};
 
 /// Collects the logins whose sockets would be closed.
-fn watch(fixture: &TestAuth) -> Arc<Mutex<Vec<LoginId>>> {
+fn watch(node: &TestAuth) -> Arc<Mutex<Vec<LoginId>>> {
     let ended = Arc::new(Mutex::new(Vec::new()));
     let recorded = ended.clone();
-    fixture.auth.on_revoked(move |_, login| recorded.lock().push(login));
+    node.auth.on_revoked(move |_, login| recorded.lock().push(login));
     ended
 }
 
 #[tokio::test]
 async fn a_refresh_token_works_once_and_gives_the_next() {
-    let fixture = TestAuth::new().await;
-    let first = fixture.sign_up("ada").await.unwrap();
-    let second = fixture.refresh(&first.refresh).await.unwrap();
+    let node = TestAuth::new().await;
+    let first = node.sign_up("ada").await.unwrap();
+    let second = node.refresh(&first.refresh).await.unwrap();
     assert_eq!(second.identity, first.identity);
     assert_ne!(second.refresh, first.refresh);
-    assert_eq!(fixture.auth.check(&second.access), Ok(first.identity));
-    assert!(fixture.refresh(&second.refresh).await.is_ok());
+    assert_eq!(node.auth.check(&second.access), Ok(first.identity));
+    assert!(node.refresh(&second.refresh).await.is_ok());
 }
 
 #[tokio::test]
 async fn an_old_refresh_token_signs_its_whole_family_out() {
-    let fixture = TestAuth::new().await;
-    let ended = watch(&fixture);
-    let (first, other) = (fixture.sign_up("ada").await.unwrap(), fixture.log_in("ada", PASSWORD).await.unwrap());
-    let second = fixture.refresh(&first.refresh).await.unwrap();
-    assert_eq!(fixture.refresh(&first.refresh).await.err(), Some(ErrorCode::LoginRevoked));
-    assert_eq!(fixture.refresh(&second.refresh).await.err(), Some(ErrorCode::LoginRevoked));
+    let node = TestAuth::new().await;
+    let ended = watch(&node);
+    let (first, other) = (node.sign_up("ada").await.unwrap(), node.log_in("ada", PASSWORD).await.unwrap());
+    let second = node.refresh(&first.refresh).await.unwrap();
+    assert_eq!(node.refresh(&first.refresh).await.err(), Some(ErrorCode::LoginRevoked));
+    assert_eq!(node.refresh(&second.refresh).await.err(), Some(ErrorCode::LoginRevoked));
     for access in [&first.access, &second.access] {
-        assert_eq!(fixture.auth.check(access), Err(ErrorCode::LoginRevoked));
+        assert_eq!(node.auth.check(access), Err(ErrorCode::LoginRevoked));
     }
     assert_eq!(*ended.lock(), [first.identity.login]);
-    assert_eq!(fixture.auth.check(&other.access), Ok(other.identity), "the other device stays signed in");
+    assert_eq!(node.auth.check(&other.access), Ok(other.identity), "the other device stays signed in");
 }
 
 #[tokio::test]
 async fn concurrent_refreshes_yield_at_most_one_successor() {
-    let fixture = TestAuth::new().await;
-    let first = fixture.sign_up("ada").await.unwrap();
-    let tries = (0..16).map(|_| fixture.refresh(&first.refresh));
+    let node = TestAuth::new().await;
+    let first = node.sign_up("ada").await.unwrap();
+    let tries = (0..16).map(|_| node.refresh(&first.refresh));
     let results = futures_util::future::join_all(tries).await;
     let winners: Vec<_> = results.iter().filter_map(|result| result.as_ref().ok()).collect();
     assert!(winners.len() <= 1, "{} refreshes succeeded", winners.len());
     assert!(results.iter().filter_map(|r| r.as_ref().err()).all(|code| *code == ErrorCode::LoginRevoked));
     for winner in winners {
-        assert_eq!(fixture.auth.check(&winner.access), Err(ErrorCode::LoginRevoked), "the token was reused");
+        assert_eq!(node.auth.check(&winner.access), Err(ErrorCode::LoginRevoked), "the token was reused");
     }
 }
 
 #[tokio::test]
 async fn a_retried_refresh_returns_the_same_successor_to_the_same_device() {
-    let fixture = TestAuth::new().await;
-    let first = fixture.sign_up("ada").await.unwrap();
+    let node = TestAuth::new().await;
+    let first = node.sign_up("ada").await.unwrap();
     let device = Some(first.identity.device);
-    let lost = fixture.refresh_from(&first.refresh, device).await.unwrap();
+    let lost = node.refresh_from(&first.refresh, device).await.unwrap();
     // Access tokens are validated against the wall clock, so the test clock must stay close to it.
-    fixture.advance_ms(4_000);
-    let again = fixture.refresh_from(&first.refresh, device).await.unwrap();
+    node.advance_ms(4_000);
+    let again = node.refresh_from(&first.refresh, device).await.unwrap();
     assert_eq!((again.identity, &again.refresh), (first.identity, &lost.refresh), "no second family");
-    assert_eq!(fixture.auth.check(&again.access), Ok(first.identity));
-    fixture.advance_ms(25_000);
-    assert_eq!(fixture.refresh_from(&first.refresh, device).await.unwrap().refresh, lost.refresh, "still within the grace period");
-    let third = fixture.refresh_from(&again.refresh, device).await.unwrap();
-    assert_eq!(fixture.refresh_from(&first.refresh, device).await.err(), Some(ErrorCode::LoginRevoked), "its successor was used");
-    assert_eq!(fixture.refresh_from(&third.refresh, device).await.err(), Some(ErrorCode::LoginRevoked));
+    assert_eq!(node.auth.check(&again.access), Ok(first.identity));
+    node.advance_ms(25_000);
+    assert_eq!(node.refresh_from(&first.refresh, device).await.unwrap().refresh, lost.refresh, "still within the grace period");
+    let third = node.refresh_from(&again.refresh, device).await.unwrap();
+    assert_eq!(node.refresh_from(&first.refresh, device).await.err(), Some(ErrorCode::LoginRevoked), "its successor was used");
+    assert_eq!(node.refresh_from(&third.refresh, device).await.err(), Some(ErrorCode::LoginRevoked));
 }
 
 #[tokio::test]
 async fn a_retry_from_another_device_or_after_the_grace_period_is_reuse() {
-    let fixture = TestAuth::new().await;
+    let node = TestAuth::new().await;
     for (device, after_ms) in [(None, 0), (Some(crate::support::auth::device()), 0), (Some(DeviceId::default()), 31_000)] {
-        let first = match fixture.log_in("ada", PASSWORD).await {
+        let first = match node.log_in("ada", PASSWORD).await {
             Ok(signed_in) => signed_in,
-            Err(_) => fixture.sign_up("ada").await.unwrap(),
+            Err(_) => node.sign_up("ada").await.unwrap(),
         };
         // The default id stands for the login's own device.
         let device = device.map(|device| if device == DeviceId::default() { first.identity.device } else { device });
-        let second = fixture.refresh_from(&first.refresh, Some(first.identity.device)).await.unwrap();
-        fixture.advance_ms(after_ms);
-        assert_eq!(fixture.refresh_from(&first.refresh, device).await.err(), Some(ErrorCode::LoginRevoked), "{device:?} {after_ms}");
-        assert_eq!(fixture.auth.check(&second.access), Err(ErrorCode::LoginRevoked));
+        let second = node.refresh_from(&first.refresh, Some(first.identity.device)).await.unwrap();
+        node.advance_ms(after_ms);
+        assert_eq!(node.refresh_from(&first.refresh, device).await.err(), Some(ErrorCode::LoginRevoked), "{device:?} {after_ms}");
+        assert_eq!(node.auth.check(&second.access), Err(ErrorCode::LoginRevoked));
     }
     let strict = TestAuth::with(Config { refresh_grace_ms: 0, ..Config::default() }).await;
     let first = strict.sign_up("ada").await.unwrap();
@@ -101,80 +101,80 @@ async fn a_retry_from_another_device_or_after_the_grace_period_is_reuse() {
 
 #[tokio::test]
 async fn concurrent_refreshes_from_one_device_share_one_successor() {
-    let fixture = TestAuth::new().await;
-    let first = fixture.sign_up("ada").await.unwrap();
+    let node = TestAuth::new().await;
+    let first = node.sign_up("ada").await.unwrap();
     let device = Some(first.identity.device);
-    let results = futures_util::future::join_all((0..16).map(|_| fixture.refresh_from(&first.refresh, device))).await;
+    let results = futures_util::future::join_all((0..16).map(|_| node.refresh_from(&first.refresh, device))).await;
     let successors: std::collections::HashSet<String> = results.into_iter().map(|result| result.unwrap().refresh).collect();
     assert_eq!(successors.len(), 1);
     for successor in successors {
-        assert!(fixture.refresh_from(&successor, device).await.is_ok());
+        assert!(node.refresh_from(&successor, device).await.is_ok());
     }
 }
 
 #[tokio::test]
 async fn a_forged_refresh_token_is_rejected_without_revoking_the_login() {
-    let fixture = TestAuth::new().await;
-    let ada = fixture.sign_up("ada").await.unwrap();
+    let node = TestAuth::new().await;
+    let ada = node.sign_up("ada").await.unwrap();
     let altered = ada.refresh[..ada.refresh.len() - 1].to_owned() + "!";
     let ahead = ada.refresh.replace(".0.", ".1.");
     for token in ["", "hr_", "x", altered.as_str(), ahead.as_str(), ada.access.as_str(), &"hr_x".repeat(10_000)] {
-        assert_eq!(fixture.refresh(token).await.err(), Some(ErrorCode::Unauthenticated), "{token}");
+        assert_eq!(node.refresh(token).await.err(), Some(ErrorCode::Unauthenticated), "{token}");
     }
-    assert!(fixture.refresh(&ada.refresh).await.is_ok());
+    assert!(node.refresh(&ada.refresh).await.is_ok());
 }
 
 #[tokio::test]
 async fn an_unused_login_expires_after_the_refresh_period() {
-    let fixture = TestAuth::new().await;
-    let ada = fixture.sign_up("ada").await.unwrap();
-    fixture.advance_ms(29 * 24 * 3600 * 1000);
-    let ada = fixture.refresh(&ada.refresh).await.unwrap();
-    fixture.advance_ms(31 * 24 * 3600 * 1000);
-    assert_eq!(fixture.refresh(&ada.refresh).await.err(), Some(ErrorCode::Unauthenticated));
+    let node = TestAuth::new().await;
+    let ada = node.sign_up("ada").await.unwrap();
+    node.advance_ms(29 * 24 * 3600 * 1000);
+    let ada = node.refresh(&ada.refresh).await.unwrap();
+    node.advance_ms(31 * 24 * 3600 * 1000);
+    assert_eq!(node.refresh(&ada.refresh).await.err(), Some(ErrorCode::Unauthenticated));
 }
 
 #[tokio::test]
 async fn a_revocation_applies_at_once_and_survives_a_restart() {
-    let fixture = TestAuth::new().await;
-    let ended = watch(&fixture);
-    let (phone, laptop) = (fixture.sign_up("ada").await.unwrap(), fixture.log_in("ada", PASSWORD).await.unwrap());
-    let ticket = fixture.auth.ticket(phone.identity).await.unwrap();
-    fixture.auth.revoke(laptop.identity.user, phone.identity.login).await.unwrap();
+    let node = TestAuth::new().await;
+    let ended = watch(&node);
+    let (phone, laptop) = (node.sign_up("ada").await.unwrap(), node.log_in("ada", PASSWORD).await.unwrap());
+    let ticket = node.auth.ticket(phone.identity).await.unwrap();
+    node.auth.revoke(laptop.identity.user, phone.identity.login).await.unwrap();
 
-    assert_eq!(fixture.auth.check(&phone.access), Err(ErrorCode::LoginRevoked));
-    assert_eq!(fixture.auth.check_ticket(&ticket).await, Err(ErrorCode::LoginRevoked));
-    assert_eq!(fixture.refresh(&phone.refresh).await.err(), Some(ErrorCode::LoginRevoked));
+    assert_eq!(node.auth.check(&phone.access), Err(ErrorCode::LoginRevoked));
+    assert_eq!(node.auth.check_ticket(&ticket).await, Err(ErrorCode::LoginRevoked));
+    assert_eq!(node.refresh(&phone.refresh).await.err(), Some(ErrorCode::LoginRevoked));
     assert_eq!(*ended.lock(), [phone.identity.login]);
-    let restarted = fixture.restarted().await;
+    let restarted = node.restarted().await;
     assert_eq!(restarted.check(&phone.access), Err(ErrorCode::LoginRevoked));
     assert_eq!(restarted.check(&laptop.access), Ok(laptop.identity));
 
-    fixture.advance_ms(3600 * 1000);
-    fixture.auth.maintain().await.unwrap();
-    let remaining = fixture.records.scan(store::Range::all(schema::record::Revocation::partition(), 10)).await.unwrap();
+    node.advance_ms(3600 * 1000);
+    node.auth.maintain().await.unwrap();
+    let remaining = node.records.scan(store::Range::all(schema::record::Revocation::partition(), 10)).await.unwrap();
     assert!(remaining.is_empty(), "expired revocations are deleted");
 }
 
 #[tokio::test]
 async fn a_revocation_applies_on_a_node_that_is_notified() {
-    let fixture = TestAuth::new().await;
-    let phone = fixture.sign_up("ada").await.unwrap();
-    let other = fixture.restarted().await;
-    fixture.auth.revoke(phone.identity.user, phone.identity.login).await.unwrap();
+    let node = TestAuth::new().await;
+    let phone = node.sign_up("ada").await.unwrap();
+    let other = node.restarted().await;
+    node.auth.revoke(phone.identity.user, phone.identity.login).await.unwrap();
     other.apply_remote_revocation(phone.identity.login);
     assert_eq!(other.check(&phone.access), Err(ErrorCode::LoginRevoked));
 }
 
 #[tokio::test]
 async fn a_node_loads_missed_revocations_and_reports_each_once() {
-    let fixture = TestAuth::new().await;
-    let phone = fixture.sign_up("ada").await.unwrap();
-    let other = fixture.restarted().await;
+    let node = TestAuth::new().await;
+    let phone = node.sign_up("ada").await.unwrap();
+    let other = node.restarted().await;
     let ended = Arc::new(Mutex::new(Vec::new()));
     let recorded = ended.clone();
     other.on_revoked(move |user, login| recorded.lock().push((user, login)));
-    fixture.auth.revoke(phone.identity.user, phone.identity.login).await.unwrap();
+    node.auth.revoke(phone.identity.user, phone.identity.login).await.unwrap();
     other.maintain().await.unwrap();
     other.maintain().await.unwrap();
     assert_eq!(other.check(&phone.access), Err(ErrorCode::LoginRevoked));
@@ -183,20 +183,20 @@ async fn a_node_loads_missed_revocations_and_reports_each_once() {
 
 #[tokio::test]
 async fn a_user_cannot_revoke_another_users_device() {
-    let fixture = TestAuth::new().await;
-    let (ada, bob) = (fixture.sign_up("ada").await.unwrap(), fixture.sign_up("bob").await.unwrap());
-    let swapped = fixture.auth.revoke(bob.identity.user, ada.identity.login).await;
+    let node = TestAuth::new().await;
+    let (ada, bob) = (node.sign_up("ada").await.unwrap(), node.sign_up("bob").await.unwrap());
+    let swapped = node.auth.revoke(bob.identity.user, ada.identity.login).await;
     assert_eq!(code(swapped), Some(ErrorCode::NotFound));
-    assert_eq!(fixture.auth.check(&ada.access), Ok(ada.identity));
+    assert_eq!(node.auth.check(&ada.access), Ok(ada.identity));
 }
 
 #[tokio::test]
 async fn the_device_list_marks_the_caller_and_omits_signed_out_devices() {
-    let fixture = TestAuth::new().await;
-    let (phone, laptop) = (fixture.sign_up("ada").await.unwrap(), fixture.log_in("ada", PASSWORD).await.unwrap());
-    let signed_out = fixture.log_in("ada", PASSWORD).await.unwrap();
-    fixture.auth.log_out(signed_out.identity).await.unwrap();
-    let devices = fixture.auth.devices(laptop.identity).await.unwrap().devices;
+    let node = TestAuth::new().await;
+    let (phone, laptop) = (node.sign_up("ada").await.unwrap(), node.log_in("ada", PASSWORD).await.unwrap());
+    let signed_out = node.log_in("ada", PASSWORD).await.unwrap();
+    node.auth.log_out(signed_out.identity).await.unwrap();
+    let devices = node.auth.devices(laptop.identity).await.unwrap().devices;
     assert_eq!(devices.len(), 2);
     for device in devices {
         assert_eq!(device.current, device.login == laptop.identity.login);
@@ -208,71 +208,71 @@ async fn the_device_list_marks_the_caller_and_omits_signed_out_devices() {
 
 #[tokio::test]
 async fn a_new_password_signs_out_every_other_device() {
-    let fixture = TestAuth::new().await;
-    let (phone, laptop) = (fixture.sign_up("ada").await.unwrap(), fixture.log_in("ada", PASSWORD).await.unwrap());
-    let wrong = fixture.auth.change_password(laptop.identity, "not the one", "another password").await;
+    let node = TestAuth::new().await;
+    let (phone, laptop) = (node.sign_up("ada").await.unwrap(), node.log_in("ada", PASSWORD).await.unwrap());
+    let wrong = node.auth.change_password(laptop.identity, "not the one", "another password").await;
     assert_eq!(code(wrong), Some(ErrorCode::WrongPassword));
-    assert_eq!(fixture.auth.check(&phone.access), Ok(phone.identity));
+    assert_eq!(node.auth.check(&phone.access), Ok(phone.identity));
 
-    fixture.auth.change_password(laptop.identity, PASSWORD, "another password").await.unwrap();
-    assert_eq!(fixture.auth.check(&phone.access), Err(ErrorCode::LoginRevoked));
-    assert_eq!(fixture.auth.check(&laptop.access), Ok(laptop.identity));
-    assert_eq!(code(fixture.log_in("ada", PASSWORD).await), Some(ErrorCode::WrongPassword));
-    assert!(fixture.log_in("ada", "another password").await.is_ok());
+    node.auth.change_password(laptop.identity, PASSWORD, "another password").await.unwrap();
+    assert_eq!(node.auth.check(&phone.access), Err(ErrorCode::LoginRevoked));
+    assert_eq!(node.auth.check(&laptop.access), Ok(laptop.identity));
+    assert_eq!(code(node.log_in("ada", PASSWORD).await), Some(ErrorCode::WrongPassword));
+    assert!(node.log_in("ada", "another password").await.is_ok());
 }
 
 #[tokio::test]
 async fn a_password_set_by_an_administrator_signs_out_all_devices() {
-    let fixture = TestAuth::new().await;
-    let ada = fixture.sign_up("ada").await.unwrap();
-    fixture.auth.set_password("ADA", "another password").await.unwrap();
-    assert_eq!(fixture.auth.check(&ada.access), Err(ErrorCode::LoginRevoked));
-    assert!(fixture.log_in("ada", "another password").await.is_ok());
-    assert_eq!(code(fixture.auth.set_password("nobody", "another password").await), Some(ErrorCode::NotFound));
+    let node = TestAuth::new().await;
+    let ada = node.sign_up("ada").await.unwrap();
+    node.auth.set_password("ADA", "another password").await.unwrap();
+    assert_eq!(node.auth.check(&ada.access), Err(ErrorCode::LoginRevoked));
+    assert!(node.log_in("ada", "another password").await.is_ok());
+    assert_eq!(code(node.auth.set_password("nobody", "another password").await), Some(ErrorCode::NotFound));
 }
 
 #[tokio::test]
 async fn the_least_recently_used_device_is_signed_out_at_the_limit() {
-    let fixture = TestAuth::with(Config { logins_max: 2, ..Config::default() }).await;
-    let mut logins = vec![fixture.sign_up("ada").await.unwrap()];
+    let node = TestAuth::with(Config { logins_max: 2, ..Config::default() }).await;
+    let mut logins = vec![node.sign_up("ada").await.unwrap()];
     for _ in 0..2 {
-        fixture.advance_ms(10);
-        logins.push(fixture.log_in("ada", PASSWORD).await.unwrap());
+        node.advance_ms(10);
+        logins.push(node.log_in("ada", PASSWORD).await.unwrap());
     }
-    assert_eq!(fixture.auth.check(&logins[0].access), Err(ErrorCode::LoginRevoked));
-    assert!(logins[1..].iter().all(|login| fixture.auth.check(&login.access).is_ok()));
+    assert_eq!(node.auth.check(&logins[0].access), Err(ErrorCode::LoginRevoked));
+    assert!(logins[1..].iter().all(|login| node.auth.check(&login.access).is_ok()));
 }
 
 #[tokio::test]
 async fn logging_out_by_a_refresh_token_needs_the_valid_one() {
-    let fixture = TestAuth::new().await;
-    let first = fixture.sign_up("ada").await.unwrap();
-    let second = fixture.refresh(&first.refresh).await.unwrap();
+    let node = TestAuth::new().await;
+    let first = node.sign_up("ada").await.unwrap();
+    let second = node.refresh(&first.refresh).await.unwrap();
     for other in ["", "hr_x", first.refresh.as_str()] {
-        fixture.auth.log_out_by_refresh(other).await.unwrap();
+        node.auth.log_out_by_refresh(other).await.unwrap();
     }
-    assert_eq!(fixture.auth.check(&second.access), Ok(first.identity));
-    fixture.auth.log_out_by_refresh(&second.refresh).await.unwrap();
-    assert_eq!(fixture.auth.check(&second.access), Err(ErrorCode::LoginRevoked));
+    assert_eq!(node.auth.check(&second.access), Ok(first.identity));
+    node.auth.log_out_by_refresh(&second.refresh).await.unwrap();
+    assert_eq!(node.auth.check(&second.access), Err(ErrorCode::LoginRevoked));
 }
 
 #[tokio::test]
 async fn control_and_direction_characters_are_removed_from_device_labels() {
-    let fixture = TestAuth::new().await;
-    fixture.sign_up("ada").await.unwrap();
+    let node = TestAuth::new().await;
+    node.sign_up("ada").await.unwrap();
     let mut from = origin();
     from.label = "phone\u{202e}\r\nadmin".into();
-    let ada = fixture.auth.log_in("ada", PASSWORD, from).await.unwrap();
-    let devices = fixture.auth.devices(ada.identity).await.unwrap().devices;
+    let ada = node.auth.log_in("ada", PASSWORD, from).await.unwrap();
+    let devices = node.auth.devices(ada.identity).await.unwrap().devices;
     assert!(devices.iter().any(|device| device.label == "phoneadmin"));
 }
 
 #[tokio::test]
 async fn a_lost_store_response_during_rotation_is_not_treated_as_reuse() {
-    let fixture = TestAuth::new().await;
-    let first = fixture.sign_up("ada").await.unwrap();
+    let node = TestAuth::new().await;
+    let first = node.sign_up("ada").await.unwrap();
     let mut faults = vec![Fault::AnswerLost, Fault::Never].into_iter();
-    fixture.store.set_faults(move |_| faults.next().unwrap_or(Fault::None));
-    let second = fixture.refresh(&first.refresh).await.unwrap();
-    assert!(fixture.refresh(&second.refresh).await.is_ok());
+    node.store.set_faults(move |_| faults.next().unwrap_or(Fault::None));
+    let second = node.refresh(&first.refresh).await.unwrap();
+    assert!(node.refresh(&second.refresh).await.is_ok());
 }

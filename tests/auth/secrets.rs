@@ -28,7 +28,7 @@ async fn a_password_works_in_either_normal_form_whichever_was_hashed() {
 }
 
 #[tokio::test]
-async fn a_reset_code_ends_with_time_a_password_change_or_its_issuers_demotion() {
+async fn use_expiry_password_change_or_issuer_demotion_invalidates_a_reset_code() {
     let node = TestAuth::new().await;
     let (ada, bob) = (node.sign_up("ada").await.unwrap().identity.user, node.auth.ensure_imported_user("bob").await.unwrap());
     for cause in ["used", "expired", "changed", "demoted"] {

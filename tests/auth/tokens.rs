@@ -16,19 +16,19 @@ const REFUSED: Result<(), ErrorCode> = Err(ErrorCode::Unauthenticated);
 
 /// Builds arbitrary tokens with the installation's real signing key.
 struct TokenForger {
-    fixture: TestAuth,
+    node: TestAuth,
     key: SigningKey,
     claims: Value,
 }
 
 impl TokenForger {
     async fn new() -> Self {
-        let fixture = TestAuth::new().await;
-        let ada = fixture.sign_up("ada").await.unwrap();
-        let keys = fixture.records.list::<SigningKey>(Range::all(SigningKey::partition(), 10)).await.unwrap();
+        let node = TestAuth::new().await;
+        let ada = node.sign_up("ada").await.unwrap();
+        let keys = node.records.list::<SigningKey>(Range::all(SigningKey::partition(), 10)).await.unwrap();
         let payload = ada.access.split('.').nth(1).unwrap();
         let claims = serde_json::from_slice(&URL_SAFE_NO_PAD.decode(payload).unwrap()).unwrap();
-        Self { fixture, key: keys[0].0.clone(), claims }
+        Self { node, key: keys[0].0.clone(), claims }
     }
     fn header(&self) -> Header {
         Header { typ: Some("at+jwt".into()), kid: Some(self.key.kid.clone()), ..Header::new(Algorithm::EdDSA) }
@@ -42,7 +42,7 @@ impl TokenForger {
         self.sign(&self.header(), &claims)
     }
     fn check(&self, token: &str) -> Result<(), ErrorCode> {
-        self.fixture.auth.check(token).map(drop)
+        self.node.auth.check(token).map(drop)
     }
 }
 
@@ -135,15 +135,15 @@ async fn a_token_outside_its_validity_period_is_reported_as_expired() {
 #[tokio::test]
 async fn other_credentials_are_not_accepted_as_access_tokens() {
     let forger = TokenForger::new().await;
-    let bob = forger.fixture.sign_up("bob").await.unwrap();
-    let ticket = forger.fixture.auth.ticket(bob.identity).await.unwrap();
+    let bob = forger.node.sign_up("bob").await.unwrap();
+    let ticket = forger.node.auth.ticket(bob.identity).await.unwrap();
     let other_type = Header { typ: Some("JWT".into()), ..forger.header() };
     let no_type = Header { typ: None, ..forger.header() };
     let invalid = [bob.refresh, ticket, forger.sign(&other_type, &forger.claims), forger.sign(&no_type, &forger.claims)];
     for token in invalid.iter().map(String::as_str).chain(["", ".", "..", "a.b.c", &"a".repeat(1 << 20)]) {
         assert_eq!(forger.check(token), REFUSED);
     }
-    assert_eq!(forger.fixture.auth.check_ticket(&bob.access).await.err(), Some(ErrorCode::Unauthenticated));
+    assert_eq!(forger.node.auth.check_ticket(&bob.access).await.err(), Some(ErrorCode::Unauthenticated));
 }
 
 #[tokio::test]
@@ -167,62 +167,62 @@ async fn a_token_of_another_installation_is_refused() {
 
 #[tokio::test]
 async fn tokens_signed_before_a_key_rotation_stay_valid_until_they_expire() {
-    let fixture = TestAuth::new().await;
-    let ada = fixture.sign_up("ada").await.unwrap();
-    let old = fixture.auth.kid();
-    let new = fixture.auth.rotate_keys().await.unwrap();
+    let node = TestAuth::new().await;
+    let ada = node.sign_up("ada").await.unwrap();
+    let old = node.auth.kid();
+    let new = node.auth.rotate_keys().await.unwrap();
     assert_ne!(old, new);
-    assert_eq!(fixture.auth.kid(), new);
-    assert_eq!(fixture.auth.check(&ada.access), Ok(ada.identity));
-    let next = fixture.refresh(&ada.refresh).await.unwrap();
+    assert_eq!(node.auth.kid(), new);
+    assert_eq!(node.auth.check(&ada.access), Ok(ada.identity));
+    let next = node.refresh(&ada.refresh).await.unwrap();
     assert_eq!(jsonwebtoken::decode_header(&next.access).unwrap().kid, Some(new.clone()));
-    assert_eq!(fixture.restarted().await.kid(), new, "a restart creates no new key");
+    assert_eq!(node.restarted().await.kid(), new, "a restart creates no new key");
 
-    fixture.advance_ms(11 * 60 * 1000 + 6_000);
-    fixture.auth.maintain().await.unwrap();
-    assert_eq!(fixture.auth.check(&ada.access), Err(ErrorCode::Unauthenticated));
-    let keys = fixture.records.list::<SigningKey>(Range::all(SigningKey::partition(), 10)).await.unwrap();
+    node.advance_ms(11 * 60 * 1000 + 6_000);
+    node.auth.maintain().await.unwrap();
+    assert_eq!(node.auth.check(&ada.access), Err(ErrorCode::Unauthenticated));
+    let keys = node.records.list::<SigningKey>(Range::all(SigningKey::partition(), 10)).await.unwrap();
     assert_eq!(keys.into_iter().map(|(key, _)| key.kid).collect::<Vec<_>>(), [new]);
 }
 
 #[tokio::test]
 async fn a_ticket_works_once_and_expires() {
-    let fixture = TestAuth::new().await;
-    let ada = fixture.sign_up("ada").await.unwrap();
-    let ticket = fixture.auth.ticket(ada.identity).await.unwrap();
-    assert_eq!(fixture.auth.check_ticket(&ticket).await, Ok(ada.identity));
-    assert_eq!(fixture.auth.check_ticket(&ticket).await, Err(ErrorCode::Unauthenticated));
-    let late = fixture.auth.ticket(ada.identity).await.unwrap();
-    fixture.advance_ms(30_001);
-    assert_eq!(fixture.auth.check_ticket(&late).await, Err(ErrorCode::Unauthenticated));
+    let node = TestAuth::new().await;
+    let ada = node.sign_up("ada").await.unwrap();
+    let ticket = node.auth.ticket(ada.identity).await.unwrap();
+    assert_eq!(node.auth.check_ticket(&ticket).await, Ok(ada.identity));
+    assert_eq!(node.auth.check_ticket(&ticket).await, Err(ErrorCode::Unauthenticated));
+    let late = node.auth.ticket(ada.identity).await.unwrap();
+    node.advance_ms(30_001);
+    assert_eq!(node.auth.check_ticket(&late).await, Err(ErrorCode::Unauthenticated));
 }
 
 /// The cache skips only the signature check. Everything else is checked on each use.
 #[tokio::test]
 async fn a_cached_token_is_rejected_after_revocation_expiry_or_key_removal() {
     let forger = TokenForger::new().await;
-    let ada = forger.fixture.sign_up("bea").await.unwrap();
-    let claims = ada.access.split('.').nth(1).unwrap();
-    let (_, signature) = ada.access.rsplit_once('.').unwrap();
+    let bea = forger.node.sign_up("bea").await.unwrap();
+    let claims = bea.access.split('.').nth(1).unwrap();
+    let (_, signature) = bea.access.rsplit_once('.').unwrap();
     let mut other: Value = serde_json::from_slice(&URL_SAFE_NO_PAD.decode(claims).unwrap()).unwrap();
     other["sub"] = forger.claims["sub"].clone();
-    let header = ada.access.split('.').next().unwrap();
+    let header = bea.access.split('.').next().unwrap();
     let swapped = format!("{header}.{}.{signature}", URL_SAFE_NO_PAD.encode(other.to_string()));
-    assert_eq!(forger.check(&ada.access), Ok(()));
+    assert_eq!(forger.check(&bea.access), Ok(()));
     assert_eq!(forger.check(&swapped), REFUSED, "the same signature under other claims");
 
-    let Identity { user, login, .. } = ada.identity;
-    forger.fixture.auth.revoke(user, login).await.unwrap();
-    assert_eq!(forger.check(&ada.access), Err(ErrorCode::LoginRevoked));
+    let Identity { user, login, .. } = bea.identity;
+    forger.node.auth.revoke(user, login).await.unwrap();
+    assert_eq!(forger.check(&bea.access), Err(ErrorCode::LoginRevoked));
 
     let token = forger.sign(&forger.header(), &forger.claims);
     assert_eq!(forger.check(&token), Ok(()));
-    forger.fixture.advance_ms(604_000);
+    forger.node.advance_ms(604_000);
     assert_eq!(forger.check(&token), Ok(()), "within the leeway");
-    forger.fixture.advance_ms(3_000);
+    forger.node.advance_ms(3_000);
     assert_eq!(forger.check(&token), Err(ErrorCode::TokenExpired));
-    forger.fixture.auth.rotate_keys().await.unwrap();
-    forger.fixture.advance_ms(70_000 + 604_000);
-    forger.fixture.auth.maintain().await.unwrap();
+    forger.node.auth.rotate_keys().await.unwrap();
+    forger.node.advance_ms(70_000 + 604_000);
+    forger.node.auth.maintain().await.unwrap();
     assert_eq!(forger.check(&token), REFUSED, "its key was deleted");
 }

@@ -85,8 +85,7 @@ async fn several_workers_report_the_same_counts_as_one() {
     options.history = Some(folder.path().join("history"));
     let three = run(&scenario(""), &options).await;
     assert_eq!((one.verdict, three.verdict), (Verdict::Green, Verdict::Green), "{:#?}", three.integrity);
-    let counts =
-        |report: &RunReport| (report.integrity.asked, report.integrity.due, report.integrity.delivered, report.integrity.receivers);
+    let counts = |it: &RunReport| (it.integrity.asked, it.integrity.due, it.integrity.delivered, it.integrity.receivers);
     assert_eq!(counts(&one), counts(&three));
     assert_eq!(three.generator.workers, 3);
     // The histories of all workers are checked together, including deliveries across workers.

@@ -74,10 +74,10 @@ impl Proxy {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
         let shared = Arc::new(Shared { bug, state: Mutex::default() });
-        let proxy_state = Arc::clone(&shared);
+        let task_shared = Arc::clone(&shared);
         tokio::spawn(async move {
             while let Ok((client, _)) = listener.accept().await {
-                tokio::spawn(proxy_connection(client, node, Arc::clone(&proxy_state)));
+                tokio::spawn(proxy_connection(client, node, Arc::clone(&task_shared)));
             }
         });
         Self { address, shared }
@@ -103,7 +103,7 @@ async fn proxy_connection(mut client: TcpStream, node: SocketAddr, shared: Arc<S
         return;
     }
     let Some(response) = read_at_least_head(&mut upstream).await else { return };
-    let split = response.windows(4).position(|four| four == b"\r\n\r\n").unwrap() + 4;
+    let split = response.windows(4).position(|window| window == b"\r\n\r\n").unwrap() + 4;
     if client.write_all(&response[..split]).await.is_err() {
         return;
     }
@@ -123,7 +123,7 @@ async fn read_head(stream: &mut TcpStream) -> Option<Vec<u8>> {
 /// Reads a complete HTTP head and returns it with any bytes that follow.
 async fn read_at_least_head(stream: &mut TcpStream) -> Option<Vec<u8>> {
     let mut bytes = Vec::new();
-    while !bytes.windows(4).any(|four| four == b"\r\n\r\n") {
+    while !bytes.windows(4).any(|window| window == b"\r\n\r\n") {
         if stream.read_buf(&mut bytes).await.ok()? == 0 {
             return None;
         }

@@ -217,14 +217,14 @@ fn errors_are_reported_in_one_line() {
     std::fs::write(workdir.path("hubbub.toml"), "[limits]\nheart_beat_ms = 1\n").unwrap();
     let error = workdir.error(&["config", "check"]);
     assert_eq!(error, "hubbub.toml:2: unknown [limits] key \"heart_beat_ms\": did you mean \"heartbeat_ms\"?");
-    for (text, start) in [
+    for (text, expected) in [
         ("[log]\nlevel = \"loud\"\n", "\"loud\" is not a log level"),
         ("[node]\nweb_dir = \"nowhere\"\n", "node.web_dir: nowhere is not a directory"),
         ("[listen]\ntls_cert = \"a.pem\"\n", "tls_key"),
     ] {
         std::fs::write(workdir.path("hubbub.toml"), text).unwrap();
         let error = workdir.error(&["config", "check"]);
-        assert!(error.contains(start), "{error}");
+        assert!(error.contains(expected), "{error}");
     }
     std::fs::remove_file(workdir.path("hubbub.toml")).unwrap();
     assert!(workdir.error(&["--config", "none.toml", "serve"]).starts_with("cannot read the configuration none.toml"));
@@ -343,7 +343,7 @@ fn a_failed_join_is_explained_in_one_line() {
 }
 
 /// Returns the report of a ten-second load test, in the harness's format.
-fn load_run(cpu_percent: f64) -> Vec<u8> {
+fn load_test_report(cpu_percent: f64) -> Vec<u8> {
     use loadtest::report::{Beat, Machine, Moment, Node, NodeMoment, Phase, RunReport, Server};
     let beat = |count| Beat { count, ..Beat::default() };
     let moment = |second: u32| Moment {
@@ -370,16 +370,16 @@ fn plan_uses_measurements_and_reports_when_there_are_none() {
     assert!(workdir.error(&workload).contains("so there are no measurements"));
     let node = RunningNode::start(&workdir);
     assert!(workdir.error(&workload).starts_with("not enough data for an estimate: 0 messages"));
-    std::fs::write(workdir.path("run.json"), load_run(50.0)).unwrap();
-    std::fs::write(workdir.path("dearer.json"), load_run(90.0)).unwrap();
-    let by_run = |more: &[&'static str]| [&workload[..], &["--run", "run.json"], more].concat();
-    let planned = workdir.json(&by_run(&["--spare", "0"]));
+    std::fs::write(workdir.path("run.json"), load_test_report(50.0)).unwrap();
+    std::fs::write(workdir.path("dearer.json"), load_test_report(90.0)).unwrap();
+    let with_report = |more: &[&'static str]| [&workload[..], &["--run", "run.json"], more].concat();
+    let planned = workdir.json(&with_report(&["--spare", "0"]));
     assert_eq!((&planned["nodes"]["likely"], &planned["reach"]), (&1.0.into(), &10.0.into()), "{planned}");
-    let text = String::from_utf8(workdir.run(&by_run(&[])).stdout).unwrap();
+    let text = String::from_utf8(workdir.run(&with_report(&[])).stdout).unwrap();
     assert!(text.contains("the store has 0 messages") && text.contains("including 1 spare"), "{text}");
     workdir.json(&["plan", "--run", "run.json", "--check", "run.json"]);
-    let off = workdir.run(&["plan", "--run", "run.json", "--check", "dearer.json"]);
-    assert!(off.status.code() == Some(1) && String::from_utf8_lossy(&off.stdout).contains("-44 % off"), "{off:?}");
+    let inaccurate = workdir.run(&["plan", "--run", "run.json", "--check", "dearer.json"]);
+    assert!(inaccurate.status.code() == Some(1) && String::from_utf8_lossy(&inaccurate.stdout).contains("-44 % off"), "{inaccurate:?}");
     assert_eq!(workdir.run(&["plan", "--users", "1000"]).status.code(), Some(2), "a message rate is required");
     assert_eq!(node.stop(), Some(0));
 }

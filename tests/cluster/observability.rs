@@ -104,7 +104,7 @@ fn canaries_measure_every_node_pair_and_top_lists_all_nodes() {
 }
 
 #[test]
-fn canaries_are_lost_to_a_node_that_cannot_answer_but_not_to_one_without_a_canary() {
+fn canary_losses_count_only_for_nodes_with_a_responder() {
     let folder = tempfile::tempdir().unwrap();
     let mut cluster = ProcessCluster::start(folder.path(), 0);
     // The third node's responder spends its whole rate limit on registering.

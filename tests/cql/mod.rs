@@ -28,7 +28,6 @@ struct StatementMeter {
     posted: Vec<u64>,
 }
 
-/// Returns the number of statements of each kind that the node has sent.
 async fn statement_counts(node: &Process) -> [u64; 3] {
     let mut counts = [0; 3];
     for (count, kind) in counts.iter_mut().zip(KINDS) {
@@ -101,37 +100,33 @@ async fn user_actions_stay_within_their_statement_budgets() {
     }
     let author = connect(target, &users[0]).await;
     let room = author.create_group("a room", users[1..].iter().map(|user| user.settings(target).user).collect()).await.unwrap();
-    let mut fixture = StatementMeter { node, author, room, posted: Vec::new() };
+    let mut meter = StatementMeter { node, author, room, posted: Vec::new() };
     for n in 0..RUNS {
-        fixture.posted.push(fixture.author.post(room, format!("message {n}")).await.unwrap().unwrap());
+        meter.posted.push(meter.author.post(room, format!("message {n}")).await.unwrap().unwrap());
     }
-    let fixture = fixture;
-    let target = |n: u64| fixture.posted[n as usize];
-    let posts = fixture
-        .assert_cost("a message", [1, 0, 0], |n| {
-            fixture.submit(RoomCommand::Post { text: format!("again {n}"), reply: None, origin: None })
-        })
+    let meter = meter;
+    let seq = |n: u64| meter.posted[n as usize];
+    let posts = meter
+        .assert_cost("a message", [1, 0, 0], |n| meter.submit(RoomCommand::Post { text: format!("again {n}"), reply: None, origin: None }))
         .await;
     let at_budget = posts.iter().filter(|cost| **cost == [1, 0, 0]).count();
     assert!(at_budget * 2 >= posts.len(), "most posts cost more than one append: {posts:?}");
     // The search indexer reads the original message.
-    fixture.assert_cost("an edit", [1, 0, 1], |n| fixture.submit(RoomCommand::Edit { target: target(n), text: "edited".into() })).await;
-    fixture
-        .assert_cost("a reaction", [1, 0, 1], |n| fixture.submit(RoomCommand::React { target: target(n), emoji: "👍".into(), on: true }))
-        .await;
-    fixture.assert_cost("a pin", [1, 0, 0], |n| fixture.submit(RoomCommand::Pin { target: target(n), on: true })).await;
-    fixture.assert_cost("a deletion", [1, 0, 3], |n| fixture.submit(RoomCommand::Delete { target: target(n), reason: None })).await;
+    meter.assert_cost("an edit", [1, 0, 1], |n| meter.submit(RoomCommand::Edit { target: seq(n), text: "edited".into() })).await;
+    meter.assert_cost("a reaction", [1, 0, 1], |n| meter.submit(RoomCommand::React { target: seq(n), emoji: "👍".into(), on: true })).await;
+    meter.assert_cost("a pin", [1, 0, 0], |n| meter.submit(RoomCommand::Pin { target: seq(n), on: true })).await;
+    meter.assert_cost("a deletion", [1, 0, 3], |n| meter.submit(RoomCommand::Delete { target: seq(n), reason: None })).await;
     let page = PageRequest { room, before: None, after: None, limit: Some(50) };
     // Only the first request reads the database.
-    fixture.assert_cost("a page", [0, 0, 0], async |_| drop(fixture.author.page(page).await.unwrap())).await;
-    let address = fixture.node.target();
+    meter.assert_cost("a page", [0, 0, 0], async |_| drop(meter.author.page(page).await.unwrap())).await;
+    let address = meter.node.target();
     let tokens = Api::anonymous(address).log_in(&users[1].name, users::PASSWORD, users[1].device).await.unwrap();
     let reader = Api::signed_in(address, &tokens.access);
-    fixture.assert_cost("a page over REST", [0, 0, 0], async |_| drop(reader.page_after(room, 0, 50).await.unwrap())).await;
-    fixture.assert_cost("a connection", [0, 0, 6], async |_| drop(connect(address, &users[1]).await)).await;
+    meter.assert_cost("a page over REST", [0, 0, 0], async |_| drop(reader.page_after(room, 0, 50).await.unwrap())).await;
+    meter.assert_cost("a connection", [0, 0, 6], async |_| drop(connect(address, &users[1]).await)).await;
     let log_in = async |_| drop(Api::anonymous(address).log_in(&users[2].name, users::PASSWORD, users[2].device).await.unwrap());
     // Two of the reads find the account's security epoch.
-    fixture.assert_cost("a sign-in", [1, 0, 10], log_in).await;
-    let create_group = async |n: u64| assert_ne!(fixture.author.create_group(&n.to_string(), Vec::new()).await.unwrap(), room);
-    fixture.assert_cost("a new group", [1, 0, 7], create_group).await;
+    meter.assert_cost("a sign-in", [1, 0, 10], log_in).await;
+    let create_group = async |n: u64| assert_ne!(meter.author.create_group(&n.to_string(), Vec::new()).await.unwrap(), room);
+    meter.assert_cost("a new group", [1, 0, 7], create_group).await;
 }

@@ -40,8 +40,8 @@ fn slow_tls_client_loses_nothing_and_new_connections_use_a_renewed_certificate()
                 assert_eq!(event.seq, last + 1);
                 last = event.seq;
             }
-            ServerEvent::Behind(remainder) => {
-                assert!(remainder.head > last);
+            ServerEvent::Behind(behind) => {
+                assert!(behind.head > last);
                 break;
             }
             other => panic!("{other:?}"),
@@ -124,7 +124,7 @@ fn serve(session: &mut Session, wire: &mut Wire) -> std::io::Result<()> {
 
 /// Returns the client's pending output, with handshake messages split into records of at most `payload_max` bytes.
 fn take_output(client: &mut ClientConnection, payload_max: usize) -> Vec<u8> {
-    let (mut bytes, mut cut) = (Vec::new(), Vec::new());
+    let (mut bytes, mut records) = (Vec::new(), Vec::new());
     while client.wants_write() {
         client.write_tls(&mut bytes).unwrap();
     }
@@ -134,13 +134,13 @@ fn take_output(client: &mut ClientConnection, payload_max: usize) -> Vec<u8> {
         // Only unencrypted records can be split.
         let pieces = if kind == 22 { payload_max } else { payload.len().max(1) };
         for piece in payload.chunks(pieces) {
-            cut.extend([kind, major, minor]);
-            cut.extend((piece.len() as u16).to_be_bytes());
-            cut.extend(piece);
+            records.extend([kind, major, minor]);
+            records.extend((piece.len() as u16).to_be_bytes());
+            records.extend(piece);
         }
         rest = remainder;
     }
-    cut
+    records
 }
 
 #[test]

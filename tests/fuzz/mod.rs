@@ -39,8 +39,8 @@ fn run_input(target: &Target, input: &[u8], describe: impl FnOnce() -> String) {
 fn fuzz(name: &str) {
     let target = target(name);
     for entry in std::fs::read_dir(Path::new("tests/fuzz/found").join(name)).into_iter().flatten() {
-        let file = entry.expect("a folder that can be read").path();
-        run_input(target, &std::fs::read(&file).expect("a file that can be read"), || file.display().to_string());
+        let file = entry.expect("the directory is readable").path();
+        run_input(target, &std::fs::read(&file).expect("the file is readable"), || file.display().to_string());
     }
     let seeds = (target.seeds)();
     assert!(!seeds.is_empty(), "a target needs at least one seed");

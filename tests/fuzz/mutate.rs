@@ -1,5 +1,4 @@
-//! Structure-aware mutation. JSON and MessagePack are mutated as trees, text by its tokens, and bytes with values that decoders treat
-//! specially. The result depends only on the `Rng`.
+//! Mutates JSON and MessagePack as trees, text by tokens, and bytes with values special to decoders. The `Rng` determines the result.
 
 use super::tree::{Encoding, Tree};
 
@@ -22,7 +21,6 @@ impl Rng {
     }
 }
 
-/// The format of a target's input.
 #[derive(Clone, Copy, Debug)]
 pub enum InputFormat {
     Json,

@@ -12,10 +12,10 @@ async fn broken_requests_are_refused_and_the_next_one_is_served() {
     let long = "x".repeat(64 * 1024);
     let many: String = (0..5000).map(|n| format!("h{n}: x\r\n")).collect();
     for (what, head) in [
-        ("a header of 64 KiB", format!("GET /v1/me HTTP/1.1\r\nhost: {host}\r\nx: {long}{long}{long}{long}{long}{long}{long}\r\n\r\n")),
+        ("a header of 448 KiB", format!("GET /v1/me HTTP/1.1\r\nhost: {host}\r\nx: {long}{long}{long}{long}{long}{long}{long}\r\n\r\n")),
         ("5,000 headers", format!("GET /v1/me HTTP/1.1\r\nhost: {host}\r\n{many}\r\n")),
         ("two lengths", format!("POST /v1/auth/login HTTP/1.1\r\nhost: {host}\r\ncontent-length: 2\r\ncontent-length: 3\r\n\r\n{{}}")),
-        ("a length that is none", format!("POST /v1/auth/login HTTP/1.1\r\nhost: {host}\r\ncontent-length: -1\r\n\r\n{{}}")),
+        ("a negative length", format!("POST /v1/auth/login HTTP/1.1\r\nhost: {host}\r\ncontent-length: -1\r\n\r\n{{}}")),
         ("a control character in a name", format!("GET /v1/me HTTP/1.1\r\nhost: {host}\r\nbad\u{1}name: x\r\n\r\n")),
         ("no HTTP at all", "\u{16}\u{3}\u{1}hello\r\n\r\n".into()),
     ] {

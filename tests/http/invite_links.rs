@@ -138,7 +138,7 @@ async fn an_existing_member_keeps_their_role_and_consumes_no_use() {
 }
 
 #[tokio::test]
-async fn a_link_ends_with_its_revocation_or_its_creators_permission() {
+async fn a_link_stops_working_once_revoked_or_its_creator_loses_permission() {
     let team = Team::new(SignUpPolicy::Open).await;
     let outsider = team.server.add_user("outsider").await;
     for cause in ["demoted", "removed", "disabled", "revoked"] {

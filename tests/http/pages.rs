@@ -54,10 +54,9 @@ async fn every_documented_route_exists() {
     let document = server.request("GET", "/openapi.json", &[], None).await.json();
     let id = uuid::Uuid::now_v7().to_string();
     for (path, methods) in document["paths"].as_object().unwrap() {
-        let concrete_path =
-            path.split('/').map(|part| if part.starts_with('{') { id.as_str() } else { part }).collect::<Vec<_>>().join("/");
+        let url = path.split('/').map(|part| if part.starts_with('{') { id.as_str() } else { part }).collect::<Vec<_>>().join("/");
         for (method, _) in methods.as_object().unwrap().iter().filter(|(_, route)| route.get("responses").is_some()) {
-            let response = server.request(&method.to_uppercase(), &concrete_path, &[], None).await;
+            let response = server.request(&method.to_uppercase(), &url, &[], None).await;
             assert!(response.status != 405 && !response.body.contains("no such route"), "{method} {path}: {response:?}");
         }
     }

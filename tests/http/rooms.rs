@@ -26,11 +26,11 @@ async fn two_users_chat_using_only_rest() {
     let server = TestApi::new().await;
     let (ada, bob) = (server.sign_up("ada").await, server.sign_up("bob").await);
     let room = server.create_room(&ada, "group", json!({ "name": "Tea" }), &[&bob]).await;
-    let first_post = server.post(&ada, room, "milk?").await.committed();
+    let post = server.post(&ada, room, "milk?").await.committed();
     let reply = server.post(&bob, room, "please").await.committed();
-    assert_eq!((first_post.seq + 1, first_post.ordinal + 1), (reply.seq, reply.ordinal));
+    assert_eq!((post.seq + 1, post.ordinal + 1), (reply.seq, reply.ordinal));
 
-    let message = format!("/v1/rooms/{room}/messages/{}", first_post.seq);
+    let message = format!("/v1/rooms/{room}/messages/{}", post.seq);
     assert_eq!(server.request_as(&ada, "PATCH", &message, Some(&json!({ "text": "milk or lemon?" }))).await.status, 200);
     assert_eq!(server.request_as(&bob, "PUT", &format!("{message}/reactions/%F0%9F%8D%8B"), None).await.status, 200);
     assert_eq!(server.request_as(&ada, "PUT", &format!("{message}/pin"), None).await.status, 200);
@@ -39,7 +39,7 @@ async fn two_users_chat_using_only_rest() {
     let hash = server.request_as(&bob, "GET", &format!("/v1/rooms/{room}/state_hash?from={}&to={}", page.from, page.to), None).await;
     assert_eq!(hash.json()["hash"], fold.hash());
     let compact = server.request_as(&bob, "GET", &format!("/v1/rooms/{room}/messages?compact=true&limit=2"), None).await.json();
-    assert_eq!(compact["events"][0]["seq"], first_post.seq);
+    assert_eq!(compact["events"][0]["seq"], post.seq);
     assert_eq!(compact["marks"].as_array().unwrap().len(), 3);
 
     let read = json!({ "seq": reply.seq, "ordinal": reply.ordinal });
@@ -61,9 +61,7 @@ async fn the_pin_list_reflects_projected_and_unprojected_changes() {
     }
     let message = |n: usize| format!("/v1/rooms/{room}/messages/{}", posted[n]);
     let listed = async |query: &str| server.request_as(&ada, "GET", &format!("/v1/rooms/{room}/pins{query}"), None).await.json();
-    let seqs = |response: &serde_json::Value| {
-        response["events"].as_array().unwrap().iter().map(|e| e["seq"].as_u64().unwrap()).collect::<Vec<_>>()
-    };
+    let seqs = |page: &serde_json::Value| page["events"].as_array().unwrap().iter().map(|e| e["seq"].as_u64().unwrap()).collect::<Vec<_>>();
     for n in [0, 1, 2] {
         assert_eq!(server.request_as(&ada, "PUT", &format!("{}/pin", message(n)), None).await.status, 200);
     }
@@ -114,11 +112,11 @@ async fn with_after_the_key_is_the_cmid_itself() {
     let room = server.create_room(&ada, "group", json!({}), &[]).await;
     let (key, token) = (Uuid::now_v7().to_string(), format!("Bearer {}", ada.access));
     let headers = [("authorization", token.as_str()), ("idempotency-key", key.as_str())];
-    let committed = server
+    let ack = server
         .request("POST", &format!("/v1/rooms/{room}/messages"), &headers, Some(&json!({ "text": "hi", "after": 1 })))
         .await
         .committed();
-    assert_eq!(committed.cmid.to_string(), key);
+    assert_eq!(ack.cmid.to_string(), key);
 }
 
 #[tokio::test]
@@ -148,8 +146,8 @@ async fn a_room_needs_an_id_and_members_that_exist() {
     let ada = server.sign_up("ada").await;
     assert_eq!(server.request_as(&ada, "POST", "/v1/rooms", Some(&json!({ "kind": "group" }))).await.code(), "bad_request");
     let room = RoomId(Uuid::now_v7());
-    let stranger = json!({ "room": room, "kind": "group", "members": [Uuid::now_v7()] });
-    assert_eq!(server.request_as(&ada, "POST", "/v1/rooms", Some(&stranger)).await.code(), "not_found");
+    let body = json!({ "room": room, "kind": "group", "members": [Uuid::now_v7()] });
+    assert_eq!(server.request_as(&ada, "POST", "/v1/rooms", Some(&body)).await.code(), "not_found");
     assert_eq!(server.request_as(&ada, "GET", &format!("/v1/rooms/{room}"), None).await.code(), "not_found");
 }
 

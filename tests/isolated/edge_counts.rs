@@ -1,5 +1,4 @@
-//! Measures a delivery's cost in machine-independent counts: socket writes, frames and encodings. The counters are process-wide, so the
-//! test runs in its own process.
+//! Measures a delivery's cost in machine-independent counts (socket writes, frames, encodings), using process-wide counters.
 
 use crate::support::edge::{TestEdge, message, room, user};
 use crate::support::ws_client::{Client, frame};

@@ -88,9 +88,7 @@ fn user(n: usize) -> UserId {
 /// Opens a connection that is subscribed to its user's rooms and has completed its initial sync.
 fn connect_idle(edge: &TestEdge, n: usize, rooms: u8) -> (TcpStream, ConnectionId) {
     let (mut client, connection) = edge.hello(Format::Json);
-    (0..rooms).for_each(|room_number| {
-        edge.send_command(WorkerCommand::Join { connection, user: user(n), room: room(n / ROOM_MEMBERS, room_number) })
-    });
+    (0..rooms).for_each(|index| edge.send_command(WorkerCommand::Join { connection, user: user(n), room: room(n / ROOM_MEMBERS, index) }));
     edge.complete_sync(connection, user(n));
     client.event();
     (client.socket, connection)
@@ -247,7 +245,7 @@ fn dispatch(node: &Node, runtime: &tokio::runtime::Handle, event: WorkerEvent) {
             let (node, login) = (node.clone(), LoginId(Uuid::now_v7()));
             runtime.spawn(async move {
                 let attach = ConnectRequest { user, device: hello.device, login, connection, resume: Vec::new() };
-                node.attach(attach).await.unwrap();
+                node.request(attach).await.unwrap();
             });
         }
         WorkerEvent::Left { room, lot: worker, count } => node.unsubscribe(room, worker, count),
@@ -258,21 +256,21 @@ fn dispatch(node: &Node, runtime: &tokio::runtime::Handle, event: WorkerEvent) {
 
 /// Returns the heap bytes per user while the users are connected, and after they have disconnected.
 fn measure_node(rooms: u8) -> (usize, usize) {
-    let house = IdleNode::new();
+    let server = IdleNode::new();
     for group in 0..(WARM_UP_USERS + USERS) / ROOM_MEMBERS {
         let members: Vec<UserId> = (group * ROOM_MEMBERS..(group + 1) * ROOM_MEMBERS).map(user).collect();
-        (0..rooms).for_each(|n| house.create_room(room(group, n), members.clone()));
+        (0..rooms).for_each(|n| server.create_room(room(group, n), members.clone()));
     }
     let mut open = Vec::with_capacity(WARM_UP_USERS + USERS);
-    open.extend((0..WARM_UP_USERS).map(|n| house.connect(user(n))));
-    house.wait_until_idle(WARM_UP_USERS);
+    open.extend((0..WARM_UP_USERS).map(|n| server.connect(user(n))));
+    server.wait_until_idle(WARM_UP_USERS);
     let (before, activations) = (heap(), session_activations());
-    open.extend((WARM_UP_USERS..WARM_UP_USERS + USERS).map(|n| house.connect(user(n))));
-    house.wait_until_idle(WARM_UP_USERS + USERS);
+    open.extend((WARM_UP_USERS..WARM_UP_USERS + USERS).map(|n| server.connect(user(n))));
+    server.wait_until_idle(WARM_UP_USERS + USERS);
     assert_eq!(self::session_activations(), activations, "connecting must not activate a session");
     let connected = heap().saturating_sub(before) / USERS;
     open.clear();
-    house.wait_until_idle(0);
+    server.wait_until_idle(0);
     (connected, heap().saturating_sub(before) / USERS)
 }
 

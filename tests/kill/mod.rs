@@ -136,19 +136,17 @@ async fn create_rooms(users: &[TestUser], clients: &[Arc<Client>]) -> Vec<(RoomI
 /// Keeps three requests in flight: mostly posts, with an occasional edit, reaction or page read.
 async fn post_loop(client: Arc<Client>, n: usize, rooms: Vec<RoomId>, shared: Arc<Shared>) {
     let mut last_post: Option<(RoomId, u64)> = None;
-    let mut iteration = n;
+    let mut round = n;
     while !shared.stop.load(Ordering::Relaxed) {
-        let room = rooms[iteration % rooms.len()];
+        let room = rooms[round % rooms.len()];
         let mut in_flight = Vec::new();
         for step in 0..3 {
-            let command = match (last_post, (iteration + step) % 7) {
+            let command = match (last_post, (round + step) % 7) {
                 (Some((at, target)), 3) if at == room => {
-                    RoomCommand::Edit { target, text: format!("{n} changed it in turn {iteration} {CANARY}") }
+                    RoomCommand::Edit { target, text: format!("{n} changed it in turn {round} {CANARY}") }
                 }
-                (Some((at, target)), 5) if at == room => {
-                    RoomCommand::React { target, emoji: "👍".into(), on: iteration.is_multiple_of(2) }
-                }
-                _ => RoomCommand::Post { text: format!("{n} says {iteration}.{step} {CANARY}"), reply: None, origin: None },
+                (Some((at, target)), 5) if at == room => RoomCommand::React { target, emoji: "👍".into(), on: round.is_multiple_of(2) },
+                _ => RoomCommand::Post { text: format!("{n} says {round}.{step} {CANARY}"), reply: None, origin: None },
             };
             let is_post = matches!(command, RoomCommand::Post { .. });
             in_flight.push((is_post, client.submit(room, command).await.unwrap()));
@@ -160,10 +158,10 @@ async fn post_loop(client: Arc<Client>, n: usize, rooms: Vec<RoomId>, shared: Ar
                 last_post = if is_post { Some((room, seq)) } else { last_post };
             }
         }
-        if iteration.is_multiple_of(5) {
+        if round.is_multiple_of(5) {
             client.page(PageRequest { room, before: None, after: None, limit: Some(20) }).await.unwrap();
         }
-        iteration += 1;
+        round += 1;
     }
 }
 

@@ -27,7 +27,7 @@ fn main() -> ExitCode {
     let filters: Vec<_> = std::env::args().skip(1).filter(|filter| !filter.starts_with('-')).collect();
     let chosen: Vec<_> = cases::ALL.iter().filter(|case| filters.iter().any(|filter| case.matches_filter(filter))).collect();
     if let Some(filter) = filters.iter().find(|filter| !cases::ALL.iter().any(|case| case.matches_filter(filter))) {
-        eprintln!("there is no fault `{filter}`: without words this program names them");
+        eprintln!("unknown case `{filter}`; run without arguments to list the cases");
         return ExitCode::FAILURE;
     }
     if chosen.is_empty() {
@@ -64,10 +64,10 @@ fn run_case(case: &Case) -> Result<String> {
     // The cluster must exist before the threads that run in its network namespace are spawned.
     let to_owned_key = |(section, key, value): process::Key<'_>| (section.to_owned(), key.to_owned(), value);
     let keys = process::unbounded_keys().into_iter().map(to_owned_key).collect();
-    let plan = ClusterSpec { nodes: case.nodes, spare: 1, net: true, clocks: case.clocks, keys, ..ClusterSpec::default() };
+    let spec = ClusterSpec { nodes: case.nodes, spare: 1, net: true, clocks: case.clocks, keys, ..ClusterSpec::default() };
     let binary = Path::new(env!("CARGO_BIN_EXE_hubbub"));
     let local = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    let cluster = Arc::new(local.block_on(LocalCluster::start(binary, folder.path(), plan))?);
+    let cluster = Arc::new(local.block_on(LocalCluster::start(binary, folder.path(), spec))?);
     let report = runtime()?.block_on(async { tokio::time::timeout(CASE_TIMEOUT, run_load(case, &cluster, folder.path())).await });
     let report = report.map_err(anyhow::Error::from).and_then(|report| report);
     let checked = report.and_then(|report| check_report(&report));
@@ -109,5 +109,5 @@ fn check_report(report: &RunReport) -> Result<String> {
     }
     ensure!(integrity.asked > 100 && integrity.acked == integrity.asked && integrity.unknown == 0, "{integrity:#?}");
     let healed: Vec<_> = report.faults.iter().map(|fault| format!("{:.1}", fault.until_s.unwrap_or_default() - fault.at_s)).collect();
-    Ok(format!("{} acknowledged, {} deliveries, whole again after {} s", integrity.acked, integrity.delivered, healed.join(", ")))
+    Ok(format!("{} acknowledged, {} deliveries, recovered after {} s", integrity.acked, integrity.delivered, healed.join(", ")))
 }

@@ -13,9 +13,9 @@ const UPGRADE: &str =
     "Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\nSec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n";
 
 /// Returns the response head in lower case.
-async fn get(house: &TestServer, path: &str, headers: &str) -> String {
-    let mut socket = TcpStream::connect(house.node.http).await.unwrap();
-    let request = format!("GET {path} HTTP/1.1\r\nHost: {}\r\n{headers}\r\n", house.node.http);
+async fn get(server: &TestServer, path: &str, headers: &str) -> String {
+    let mut socket = TcpStream::connect(server.node.http).await.unwrap();
+    let request = format!("GET {path} HTTP/1.1\r\nHost: {}\r\n{headers}\r\n", server.node.http);
     socket.write_all(request.as_bytes()).await.unwrap();
     let mut response = String::new();
     while !response.contains("\r\n\r\n") {
@@ -31,15 +31,15 @@ async fn get(house: &TestServer, path: &str, headers: &str) -> String {
 async fn memory_pressure_rejects_new_sockets_and_reports_the_reason() {
     // The limit is below any process's memory usage.
     let limits = Limits { memory_bytes: 1 << 20, ..Limits::default() };
-    let house = TestServer::with(|config| config.limits = limits).await;
-    let refused = get(&house, "/v1/ws", UPGRADE).await;
+    let server = TestServer::with(|config| config.limits = limits).await;
+    let refused = get(&server, "/v1/ws", UPGRADE).await;
     assert!(refused.starts_with("http/1.1 503 ") && refused.contains("retry-after: "), "{refused}");
-    let ready = house.node.health.ready();
+    let ready = server.node.health.ready();
     assert!(!ready.ok && ready.wrong[0].contains("of 1 MiB are in use: rejecting new connections"), "{ready:?}");
-    assert!(house.node.health.live().ok, "memory pressure must not fail liveness");
-    assert!(get(&house, "/v1/rooms", "").await.starts_with("http/1.1 401 "), "other requests are answered");
+    assert!(server.node.health.live().ok, "memory pressure must not fail liveness");
+    assert!(get(&server, "/v1/rooms", "").await.starts_with("http/1.1 401 "), "other requests are answered");
     let (reply_tx, reply_rx) = tokio::sync::oneshot::channel();
-    house.node.node.command(actors::Command {
+    server.node.node.command(actors::Command {
         user: UserId::default(),
         order: schema::client::RequestHeader { id: 0, room: RoomId(Uuid::now_v7()), cmid: Cmid(Uuid::now_v7()), after: 0, prev: None },
         act: RoomCommand::Create { kind: RoomKind::Group, settings: RoomSettings::default(), members: Vec::new() },
@@ -51,7 +51,7 @@ async fn memory_pressure_rejects_new_sockets_and_reports_the_reason() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn node_without_memory_pressure_accepts_sockets() {
-    let house = TestServer::new().await;
-    assert!(get(&house, "/v1/ws", UPGRADE).await.starts_with("http/1.1 101 "));
-    assert!(house.node.health.ready().ok);
+    let server = TestServer::new().await;
+    assert!(get(&server, "/v1/ws", UPGRADE).await.starts_with("http/1.1 101 "));
+    assert!(server.node.health.ready().ok);
 }

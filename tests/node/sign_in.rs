@@ -9,13 +9,13 @@ use crate::support::server::{TestServer, close_code, hello_with_ticket, hello_wi
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn only_an_access_token_or_unused_ticket_authenticates_a_socket() {
-    let house = TestServer::new().await;
-    let ada = house.sign_up("ada").await;
-    house.connect(&ada).await;
-    let ticket = house.node.auth.ticket(ada.identity).await.unwrap();
-    assert!(receives_ready(&mut house.hello(hello_with_ticket(&ticket)).await).await);
+    let server = TestServer::new().await;
+    let ada = server.sign_up("ada").await;
+    server.connect(&ada).await;
+    let ticket = server.node.auth.ticket(ada.identity).await.unwrap();
+    assert!(receives_ready(&mut server.hello(hello_with_ticket(&ticket)).await).await);
 
-    let unspent = house.node.auth.ticket(ada.identity).await.unwrap();
+    let unspent = server.node.auth.ticket(ada.identity).await.unwrap();
     for hello in [
         hello_with_ticket(&ticket),
         hello_with_token(&unspent),
@@ -24,20 +24,20 @@ async fn only_an_access_token_or_unused_ticket_authenticates_a_socket() {
         hello_with_token(""),
         hello_with_token("a.b.c"),
     ] {
-        assert_eq!(close_code(house.hello(hello).await).await, CloseCode::Unauthenticated.number());
+        assert_eq!(close_code(server.hello(hello).await).await, CloseCode::Unauthenticated.number());
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn every_way_of_ending_a_login_closes_its_sockets() {
-    let house = TestServer::new().await;
-    house.sign_up("ada").await;
-    let auth = &house.node.auth;
+    let server = TestServer::new().await;
+    server.sign_up("ada").await;
+    let auth = &server.node.auth;
     for cause in
         ["revoked", "logged out", "refresh token used twice", "logged out everywhere", "password set by an administrator", "disabled"]
     {
-        let phone = house.log_in("ada").await;
-        let socket = house.connect(&phone).await;
+        let phone = server.log_in("ada").await;
+        let socket = server.connect(&phone).await;
         let user = phone.identity.user;
         match cause {
             "revoked" => auth.revoke(user, phone.identity.login).await.unwrap(),
@@ -52,7 +52,7 @@ async fn every_way_of_ending_a_login_closes_its_sockets() {
         }
         assert_eq!(close_code(socket).await, CloseCode::Revoked.number(), "{cause}");
         assert_ne!(
-            close_code(house.hello(hello_with_token(&phone.access)).await).await,
+            close_code(server.hello(hello_with_token(&phone.access)).await).await,
             CloseCode::Normal.number(),
             "{cause}: reconnecting must fail"
         );
@@ -61,27 +61,27 @@ async fn every_way_of_ending_a_login_closes_its_sockets() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_new_password_closes_the_sockets_of_the_other_devices_only() {
-    let house = TestServer::new().await;
-    let (phone, laptop) = (house.sign_up("ada").await, house.log_in("ada").await);
-    let bob = house.sign_up("bob").await;
-    let (on_phone, mut on_laptop, mut bobs) = (house.connect(&phone).await, house.connect(&laptop).await, house.connect(&bob).await);
-    house.node.auth.change_password(laptop.identity, PASSWORD, "another password").await.unwrap();
+    let server = TestServer::new().await;
+    let (phone, laptop) = (server.sign_up("ada").await, server.log_in("ada").await);
+    let bob = server.sign_up("bob").await;
+    let (on_phone, mut on_laptop, mut bobs) = (server.connect(&phone).await, server.connect(&laptop).await, server.connect(&bob).await);
+    server.node.auth.change_password(laptop.identity, PASSWORD, "another password").await.unwrap();
     assert_eq!(close_code(on_phone).await, CloseCode::Revoked.number());
     assert!(responds_to_ping(&mut on_laptop).await && responds_to_ping(&mut bobs).await);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_device_signed_out_over_rest_loses_its_socket() {
-    let house = TestServer::new().await;
-    let (phone, laptop) = (house.sign_up("ada").await, house.log_in("ada").await);
-    let socket = house.connect(&phone).await;
-    sign_out(&house, &laptop, &phone).await;
+    let server = TestServer::new().await;
+    let (phone, laptop) = (server.sign_up("ada").await, server.log_in("ada").await);
+    let socket = server.connect(&phone).await;
+    sign_out(&server, &laptop, &phone).await;
     assert_eq!(close_code(socket).await, CloseCode::Revoked.number());
 }
 
-async fn sign_out(house: &TestServer, by: &SignedIn, target: &SignedIn) {
+async fn sign_out(server: &TestServer, by: &SignedIn, target: &SignedIn) {
     let path = format!("/v1/devices/{}", target.identity.login);
-    let api = Api::signed_in(house.target(), &by.access);
+    let api = Api::signed_in(server.target(), &by.access);
     // The 204 response has no body, so the decoding error is ignored.
     let _ = api.call::<serde_json::Value>(hyper::Method::DELETE, &path, None).await;
 }

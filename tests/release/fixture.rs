@@ -83,8 +83,8 @@ impl Fixture {
     }
 
     pub async fn start(&self) -> Process {
-        let place = LaunchOptions { environment: self.environment(), ..LaunchOptions::free().unwrap() };
-        Process::start_at(Path::new(BINARY), self.directory.path(), &self.keys, place).await.unwrap()
+        let options = LaunchOptions { environment: self.environment(), ..LaunchOptions::free().unwrap() };
+        Process::start_at(Path::new(BINARY), self.directory.path(), &self.keys, options).await.unwrap()
     }
 
     pub async fn log_in(&self, node: &Process, name: &str) -> Api {

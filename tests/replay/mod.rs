@@ -1,5 +1,4 @@
-//! Replays a conversation with one WebSocket client per author and kills the node halfway. Every client must end with
-//! the same sequence, and history must match the input.
+//! Replays a conversation with a client per author and a kill halfway. All clients must see one sequence, and history must match the input.
 
 use std::collections::HashMap;
 use std::io::{BufRead, BufReader};
@@ -52,12 +51,12 @@ async fn all_clients_see_the_same_conversation_across_a_kill() {
     let before = users.len().saturating_sub(INITIAL_MEMBERS) as u64 + 1;
 
     let started = Instant::now();
-    let mut pace = tokio::time::interval(POST_INTERVAL);
-    pace.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-    let mut waiting: Vec<oneshot::Receiver<Outcome>> = Vec::with_capacity(conversation.len());
+    let mut ticks = tokio::time::interval(POST_INTERVAL);
+    ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+    let mut responses: Vec<oneshot::Receiver<Outcome>> = Vec::with_capacity(conversation.len());
     for (number, line) in conversation.iter().enumerate() {
         let post = RoomCommand::Post { text: line.text.clone(), reply: None, origin: None };
-        waiting.push(clients[authors[line.user.as_str()]].submit(room, post).await.unwrap());
+        responses.push(clients[authors[line.user.as_str()]].submit(room, post).await.unwrap());
         if number == conversation.len() / 2 {
             node.kill().unwrap();
             let downtime = node.restart().await.unwrap();
@@ -66,9 +65,9 @@ async fn all_clients_see_the_same_conversation_across_a_kill() {
         if number.is_multiple_of(2000) {
             eprintln!("{number} messages after {:.0?}", started.elapsed());
         }
-        pace.tick().await;
+        ticks.tick().await;
     }
-    for response in waiting {
+    for response in responses {
         assert!(matches!(response.await.unwrap(), Outcome::Landed { seq: Some(_) }));
     }
     let head = before + conversation.len() as u64;
@@ -78,7 +77,7 @@ async fn all_clients_see_the_same_conversation_across_a_kill() {
         tokio::time::timeout(Duration::from_secs(120), caught_up).await.expect("every client catches up").unwrap();
         chains.push(client.inspect(move |core| core.room(room).map(|log| log.chain())).await.unwrap());
     }
-    eprintln!("{} messages to {} listeners in {:.0?}", conversation.len(), clients.len(), started.elapsed());
+    eprintln!("{} messages to {} clients in {:.0?}", conversation.len(), clients.len(), started.elapsed());
     chains.dedup();
     assert_eq!(chains.len(), 1, "every client ends with the same sequence");
     assert_history_matches(&conversation, &authors, &users, &node, room).await;
@@ -110,7 +109,7 @@ async fn create_room(users: &[TestUser], clients: &[Client]) -> RoomId {
             let state =
                 client.inspect(move |core| (core.is_ready(), core.last_seq(room), core.rooms().count(), core.delivered, core.given_up));
             let state = state.await.unwrap();
-            panic!("author {number} of {} never got all of the room (ready, have, rooms, delivered, given up): {state:?}", clients.len());
+            panic!("author {number} of {} did not catch up (ready, last seq, rooms, delivered, abandoned): {state:?}", clients.len());
         }
     }
     room
@@ -120,11 +119,11 @@ async fn create_room(users: &[TestUser], clients: &[Client]) -> RoomId {
 async fn assert_history_matches(conversation: &[Line], authors: &HashMap<&str, usize>, users: &[TestUser], node: &Process, room: RoomId) {
     let reader = users[0].fresh_api(node.target()).await.unwrap();
     let events = audit::read(&AuditTarget { room, reader }).await.unwrap();
-    let number: HashMap<_, _> = users.iter().enumerate().map(|(n, user)| (user.tokens.user, n)).collect();
+    let author_index: HashMap<_, _> = users.iter().enumerate().map(|(n, user)| (user.tokens.user, n)).collect();
     let mut stored: Vec<Vec<&str>> = vec![Vec::new(); users.len()];
     for event in &events {
         if let EventBody::Message(message) = &event.body {
-            stored[number[&event.user]].push(&message.text);
+            stored[author_index[&event.user]].push(&message.text);
         }
     }
     let mut expected: Vec<Vec<&str>> = vec![Vec::new(); users.len()];

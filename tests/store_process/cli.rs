@@ -12,11 +12,10 @@ use crate::support::store_process::{BINARY, StoreProcess, command};
 fn error_message(output: &Output) -> String {
     assert_eq!(output.status.code(), Some(1), "{output:?}");
     let text = String::from_utf8_lossy(&output.stderr);
-    let last = text.lines().find_map(|line| line.strip_prefix("hubbub: "));
-    last.unwrap_or_else(|| panic!("no error message: {text}")).to_owned()
+    let message = text.lines().find_map(|line| line.strip_prefix("hubbub: "));
+    message.unwrap_or_else(|| panic!("no error message: {text}")).to_owned()
 }
 
-/// Returns a node command that is configured for this store process.
 fn node_command(folder: &TempDir, store: &StoreProcess, arguments: &[&str]) -> Command {
     let mut command = Command::new(BINARY);
     command.args(arguments).current_dir(folder.path()).env("HUBBUB_NODE_DATA_DIR", folder.path().join("node"));
@@ -71,11 +70,8 @@ async fn backup_runs_on_the_store_process_and_user_commands_need_a_node() {
     let copy = folder.path().join("copy");
     let output = Command::new(BINARY).arg("backup").arg(&copy).env("HUBBUB_NODE_DATA_DIR", &store.folder).output().unwrap();
     assert!(output.status.success() && copy.is_dir(), "{output:?}");
-    let without_node = error_message(&node_command(&tempfile::tempdir().unwrap(), &store, &["user", "list"]).output().unwrap());
-    assert!(
-        without_node.contains("the data is in the store process at") && without_node.ends_with("start a node and retry"),
-        "{without_node}"
-    );
+    let no_node = error_message(&node_command(&tempfile::tempdir().unwrap(), &store, &["user", "list"]).output().unwrap());
+    assert!(no_node.contains("the data is in the store process at") && no_node.ends_with("start a node and retry"), "{no_node}");
     let on_store = error_message(&Command::new(BINARY).args(["user", "list"]).env("HUBBUB_NODE_DATA_DIR", &store.folder).output().unwrap());
     assert_eq!(on_store, "a store process does not manage users or rooms; run the command on a node");
 }

@@ -41,7 +41,7 @@ async fn upgrade_under_load(rollout: &Rollout, history: &Path) -> Result<()> {
     let addresses = rollout.cluster.addresses().await?;
     let options = Options {
         addresses: addresses.clone(),
-        // The harness would take the restart of a node that it watches for a crash.
+        // The harness would mistake the restart of a monitored node for a crash.
         nodes: Vec::new(),
         group: Some(rollout.cluster.clone()),
         hiring: WorkerOptions { workers: 1, kind: WorkerKind::Thread, guests: None },

@@ -68,7 +68,7 @@ pub fn build_binaries() -> Result<Binaries> {
         let built = run::inherit(
             run::cargo().args(["build", "--profile=dist", "--package", package, kind, program]).env("HUBBUB_EMBED_WEB", "none"),
         )?;
-        ensure!(built, "{program} does not build");
+        ensure!(built, "cannot build {program}");
     }
     Ok(Binaries { folder: std::path::absolute(run::target_folder()?.join("dist"))? })
 }

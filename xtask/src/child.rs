@@ -66,13 +66,13 @@ impl Child {
                 if status.code() == Some(EXIT_REMOVED) {
                     return Ok(Startup::Removed);
                 }
-                bail!("{} did not start ({status}); the end of its log:\n{}", self.name, self.log_tail());
+                bail!("{} did not start ({status}); end of its log:\n{}", self.name, self.log_tail());
             }
             if stop.recv_timeout(POLL_INTERVAL).is_ok() {
                 return Ok(Startup::Interrupted);
             }
         }
-        bail!("{} does not answer after {} s; the end of its log:\n{}", self.name, READY_TIMEOUT.as_secs(), self.log_tail())
+        bail!("{} was not ready after {} s; end of its log:\n{}", self.name, READY_TIMEOUT.as_secs(), self.log_tail())
     }
 
     pub fn try_wait(&mut self) -> Result<Option<ExitStatus>> {
@@ -103,8 +103,7 @@ impl Child {
         Ok(())
     }
 
-    /// Waits for the drain and kills the process on timeout, which its store survives. Ignores a process that exited before the stop
-    /// request.
+    /// Waits for the drain and kills the process on timeout, which its store survives. Ignores an exit that preceded the stop request.
     pub fn wait_stopped(&mut self) -> Result<()> {
         if !self.stop_requested {
             return Ok(());
@@ -113,19 +112,19 @@ impl Child {
         while Instant::now() < deadline {
             if let Some(status) = self.try_wait()? {
                 let is_clean = status.success() || status.code() == Some(EXIT_JAVA_SIGTERM);
-                ensure!(is_clean, "{} ended with {status}; the end of its log:\n{}", self.name, self.log_tail());
+                ensure!(is_clean, "{} exited with {status}; end of its log:\n{}", self.name, self.log_tail());
                 return Ok(());
             }
             std::thread::sleep(POLL_INTERVAL);
         }
         self.child.kill()?;
         self.child.wait()?;
-        bail!("{} did not end within {} s and was killed", self.name, STOP_TIMEOUT.as_secs())
+        bail!("{} did not stop within {} s and was killed", self.name, STOP_TIMEOUT.as_secs())
     }
 
     /// Formats the end of the log for a message about an unexpected exit.
     pub fn describe_log_tail(&self) -> String {
-        format!("the end of its log:\n{}", self.log_tail())
+        format!("end of its log:\n{}", self.log_tail())
     }
 
     fn log_tail(&self) -> String {

@@ -33,7 +33,7 @@ pub fn install_in(folder: &str) -> Result<()> {
         return Ok(());
     }
     let arguments = ["ci", "--ignore-scripts", "--no-audit", "--no-fund", "--fetch-retries=2", "--fetch-timeout=30000"];
-    ensure!(run::stream(run::npm(folder).args(arguments))?.success, "npm could not install what {folder}/package-lock.json names");
+    ensure!(run::stream(run::npm(folder).args(arguments))?.success, "`npm ci` failed in {folder}");
     std::fs::write(stamp_file, stamp)?;
     Ok(())
 }
@@ -52,7 +52,7 @@ pub fn build() -> Result<()> {
         return Ok(());
     }
     let arguments = ["run", "--silent", "build", "--workspace=app", "--", "--logLevel=error"];
-    ensure!(run::stream(run::npm(WEB).args(arguments))?.success, "the web client does not build");
+    ensure!(run::stream(run::npm(WEB).args(arguments))?.success, "cannot build the web client");
     std::fs::write(stamp_file, stamp)?;
     Ok(())
 }

@@ -12,9 +12,9 @@ pub struct Tool {
     pub name: &'static str,
     /// Alternative names of the executable.
     programs: &'static [&'static str],
-    arguments: &'static [&'static str],
+    args: &'static [&'static str],
     min_version: &'static [u32],
-    install_hint: &'static str,
+    hint: &'static str,
 }
 
 const BROWSERS: &[&str] = &["chromium", "chromium-browser", "google-chrome"];
@@ -24,141 +24,69 @@ pub const REQUIRED: &[Tool] = &[
     Tool {
         name: "Rust",
         programs: &["cargo"],
-        arguments: &["--version"],
+        args: &["--version"],
         min_version: &[1, 95],
-        install_hint: "install Rust with rustup, or `rustup update stable`",
+        hint: "install it with rustup, or run `rustup update stable`",
     },
     Tool {
         name: "C compiler",
         programs: &["cc"],
-        arguments: &["--version"],
+        args: &["--version"],
         min_version: &[],
-        install_hint: "install a C compiler: `apt-get install gcc`, or Xcode's command line tools",
+        hint: "run `apt-get install gcc`, or install Xcode's command line tools",
     },
-    Tool {
-        name: "make",
-        programs: &["make", "gmake"],
-        arguments: &["--version"],
-        min_version: &[],
-        install_hint: "install make: `apt-get install make`",
-    },
-    Tool {
-        name: "Node",
-        programs: &["node"],
-        arguments: &["--version"],
-        min_version: &[20, 19],
-        install_hint: "install Node 20.19 or newer, from its home page or your package manager",
-    },
-    Tool { name: "npm", programs: &["npm"], arguments: &["--version"], min_version: &[], install_hint: "install npm: it comes with Node" },
+    Tool { name: "make", programs: &["make", "gmake"], args: &["--version"], min_version: &[], hint: "run `apt-get install make`" },
+    Tool { name: "Node", programs: &["node"], args: &["--version"], min_version: &[20, 19], hint: "install Node 20.19 or newer" },
+    Tool { name: "npm", programs: &["npm"], args: &["--version"], min_version: &[], hint: "it comes with Node" },
 ];
 
 /// Additional tools for `test`.
 pub const FOR_TESTS: &[Tool] = &[
-    Tool {
-        name: "rustfmt",
-        programs: &["cargo"],
-        arguments: &["fmt", "--version"],
-        min_version: &[],
-        install_hint: "`rustup component add rustfmt`",
-    },
-    Tool {
-        name: "clippy",
-        programs: &["cargo"],
-        arguments: &["clippy", "--version"],
-        min_version: &[],
-        install_hint: "`rustup component add clippy`",
-    },
+    Tool { name: "rustfmt", programs: &["cargo"], args: &["fmt", "--version"], min_version: &[], hint: "`rustup component add rustfmt`" },
+    Tool { name: "clippy", programs: &["cargo"], args: &["clippy", "--version"], min_version: &[], hint: "`rustup component add clippy`" },
     Tool {
         name: "Chromium",
         programs: BROWSERS,
-        arguments: &["--version"],
+        args: &["--version"],
         min_version: &[],
-        install_hint: "install Chromium: `apt-get install chromium fonts-dejavu-core fonts-noto-color-emoji`",
+        hint: "run `apt-get install chromium fonts-dejavu-core fonts-noto-color-emoji`",
     },
     Tool {
         name: "Python",
         programs: &["python3"],
         // Debian packages ensurepip, which venv needs, separately.
-        arguments: &["-c", "import ensurepip, platform; print(platform.python_version())"],
+        args: &["-c", "import ensurepip, platform; print(platform.python_version())"],
         min_version: &[3, 11],
-        install_hint: "install Python 3.11 or newer with venv: `apt-get install python3 python3-venv`",
+        hint: "run `apt-get install python3 python3-venv` (3.11 or newer)",
     },
-    Tool {
-        name: "git",
-        programs: &["git"],
-        arguments: &["--version"],
-        min_version: &[2],
-        install_hint: "install git: `apt-get install git`",
-    },
-    Tool {
-        name: "ffmpeg",
-        programs: &["ffmpeg"],
-        arguments: &["-version"],
-        min_version: &[],
-        install_hint: "install ffmpeg: `apt-get install ffmpeg`",
-    },
-    Tool {
-        name: "coturn",
-        programs: &["turnserver"],
-        arguments: &["--version"],
-        min_version: &[],
-        install_hint: "install coturn: `apt-get install coturn`",
-    },
-    Tool {
-        name: "nginx",
-        programs: &["nginx"],
-        arguments: &["-v"],
-        min_version: &[],
-        install_hint: "install nginx: `apt-get install nginx`",
-    },
-    Tool {
-        name: "HAProxy",
-        programs: &["haproxy"],
-        arguments: &["-v"],
-        min_version: &[],
-        install_hint: "install HAProxy: `apt-get install haproxy`",
-    },
-    Tool {
-        name: "OpenSSL",
-        programs: &["openssl"],
-        arguments: &["version"],
-        min_version: &[],
-        install_hint: "install OpenSSL: `apt-get install openssl`",
-    },
+    Tool { name: "git", programs: &["git"], args: &["--version"], min_version: &[2], hint: "run `apt-get install git`" },
+    Tool { name: "ffmpeg", programs: &["ffmpeg"], args: &["-version"], min_version: &[], hint: "run `apt-get install ffmpeg`" },
+    Tool { name: "coturn", programs: &["turnserver"], args: &["--version"], min_version: &[], hint: "run `apt-get install coturn`" },
+    Tool { name: "nginx", programs: &["nginx"], args: &["-v"], min_version: &[], hint: "run `apt-get install nginx`" },
+    Tool { name: "HAProxy", programs: &["haproxy"], args: &["-v"], min_version: &[], hint: "run `apt-get install haproxy`" },
+    Tool { name: "OpenSSL", programs: &["openssl"], args: &["version"], min_version: &[], hint: "run `apt-get install openssl`" },
     Tool {
         name: "systemd",
         programs: &["systemd-analyze"],
-        arguments: &["--version"],
+        args: &["--version"],
         min_version: &[],
-        install_hint: "install systemd: `apt-get install systemd` (Linux alone has it; nothing of it has to run)",
+        hint: "run `apt-get install systemd` (Linux only; it need not be running)",
     },
-    Tool {
-        name: "ip",
-        programs: &["ip"],
-        arguments: &["-V"],
-        min_version: &[],
-        install_hint: "install iproute2: `apt-get install iproute2` (Linux alone has network namespaces)",
-    },
-    Tool {
-        name: "nft",
-        programs: &["nft"],
-        arguments: &["--version"],
-        min_version: &[],
-        install_hint: "install nftables: `apt-get install nftables` (Linux alone has it)",
-    },
+    Tool { name: "ip", programs: &["ip"], args: &["-V"], min_version: &[], hint: "run `apt-get install iproute2` (Linux only)" },
+    Tool { name: "nft", programs: &["nft"], args: &["--version"], min_version: &[], hint: "run `apt-get install nftables` (Linux only)" },
     Tool {
         name: "faketime",
         programs: &["faketime"],
-        arguments: &["-f", "+0", "true"],
+        args: &["-f", "+0", "true"],
         min_version: &[],
-        install_hint: "install faketime: `apt-get install faketime`",
+        hint: "run `apt-get install faketime`",
     },
     Tool {
         name: "actionlint",
         programs: &["actionlint"],
-        arguments: &["-version"],
+        args: &["-version"],
         min_version: &[],
-        install_hint: "install actionlint with Go, Homebrew or conda",
+        hint: "install it with Go, Homebrew or conda",
     },
 ];
 
@@ -166,9 +94,9 @@ pub const FOR_TESTS: &[Tool] = &[
 pub const FOR_OBSERVE: &[Tool] = &[Tool {
     name: "Prometheus",
     programs: &["prometheus"],
-    arguments: &["--version"],
+    args: &["--version"],
     min_version: &[2, 42],
-    install_hint: "install Prometheus: `apt-get install prometheus`",
+    hint: "run `apt-get install prometheus`",
 }];
 
 /// For `cassandra`, and for the test stages that use it.
@@ -176,44 +104,38 @@ pub const FOR_CASSANDRA: &[Tool] = &[
     Tool {
         name: "Java",
         programs: &["java"],
-        arguments: &["--version"],
+        args: &["--version"],
         min_version: &[17],
-        install_hint: "install Java 17 or 21 (24 is too new for Cassandra 5): `apt-get install default-jdk-headless`",
+        hint: "install Java 17 or 21 (24 is too new for Cassandra 5): `apt-get install default-jdk-headless`",
     },
-    Tool {
-        name: "Maven",
-        programs: &["mvn"],
-        arguments: &["--version"],
-        min_version: &[],
-        install_hint: "install Maven: `apt-get install maven`",
-    },
+    Tool { name: "Maven", programs: &["mvn"], args: &["--version"], min_version: &[], hint: "run `apt-get install maven`" },
 ];
 
 /// For `up --redis` and the `redis` test stage.
 pub const FOR_REDIS: &[Tool] = &[Tool {
     name: "Redis",
     programs: &["redis-server"],
-    arguments: &["--version"],
+    args: &["--version"],
     min_version: &[],
-    install_hint: "install Redis: `apt-get install redis-server`",
+    hint: "run `apt-get install redis-server`",
 }];
 
 /// For `fuzz`, besides what `up` needs to build the node.
 pub const FOR_FUZZ: &[Tool] = &[Tool {
     name: "C++ compiler",
     programs: &["c++"],
-    arguments: &["--version"],
+    args: &["--version"],
     min_version: &[],
-    install_hint: "install a C++ compiler: `apt-get install g++`, or Xcode's command line tools",
+    hint: "run `apt-get install g++`, or install Xcode's command line tools",
 }];
 
 /// Returns a message if the tool is missing or too old.
 pub fn problem(tool: &Tool) -> Option<String> {
     match version_output(tool) {
-        None => Some(format!("{} is missing: {}.", tool.name, tool.install_hint)),
+        None => Some(format!("{} is missing: {}.", tool.name, tool.hint)),
         Some(output) if !new_enough(&output, tool.min_version) => {
             let wanted = tool.min_version.iter().map(u32::to_string).collect::<Vec<_>>().join(".");
-            Some(format!("{} is too old (`{output}`); {wanted} is required: {}.", tool.name, tool.install_hint))
+            Some(format!("{} is too old (`{output}`); {wanted} is required: {}.", tool.name, tool.hint))
         }
         Some(_) => None,
     }
@@ -241,7 +163,7 @@ pub fn all_tools() -> impl Iterator<Item = &'static Tool> {
     GROUPS.iter().flat_map(|(_, tools)| *tools)
 }
 
-/// Says which of the named tools are missing and how to install them.
+/// Returns a message about those of the named tools that are missing, with how to install them.
 pub fn missing(names: &[&str]) -> Option<String> {
     let reasons: Vec<_> = all_tools().filter(|tool| names.contains(&tool.name)).filter_map(problem).collect();
     (!reasons.is_empty()).then(|| reasons.join(" "))
@@ -270,10 +192,10 @@ pub fn run() -> Result<()> {
 
 fn version_output(tool: &Tool) -> Option<String> {
     if tool.programs == BROWSERS {
-        return run::capture(Command::new(chromium()?).args(tool.arguments)).ok();
+        return run::capture(Command::new(chromium()?).args(tool.args)).ok();
     }
     tool.programs.iter().find_map(|program| {
-        let output = run::capture(Command::new(program).args(tool.arguments)).ok()?;
+        let output = run::capture(Command::new(program).args(tool.args)).ok()?;
         Some(output.lines().next().unwrap_or_default().to_owned())
     })
 }
@@ -302,8 +224,7 @@ mod tests {
 
     #[test]
     fn missing_tool_is_reported_with_its_install_hint() {
-        let tool =
-            Tool { name: "Lute", programs: &["a-program-nobody-has"], arguments: &[], min_version: &[], install_hint: "build a lute" };
+        let tool = Tool { name: "Lute", programs: &["a-program-nobody-has"], args: &[], min_version: &[], hint: "build a lute" };
         assert_eq!(problem(&tool).as_deref(), Some("Lute is missing: build a lute."));
     }
 }

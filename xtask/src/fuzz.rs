@@ -16,7 +16,6 @@ const FLAGS: &str = "-Cpasses=sancov-module -Cllvm-args=-sanitizer-coverage-leve
 /// A message has at most 64 KiB, and some decoders read slightly more before they reject it.
 const INPUT_BYTES_MAX: u32 = 70_000;
 const MEMORY_MB_MAX: u32 = 2_048;
-/// The timeout for one input.
 const INPUT_TIMEOUT_SECONDS: u32 = 10;
 /// Lines of libFuzzer's output to print after a failure.
 const LINES_SHOWN: usize = 40;
@@ -49,12 +48,12 @@ pub fn run(options: &Options) -> Result<()> {
     for name in &options.targets {
         ensure!(all.lines().any(|known| known == name), "unknown target `{name}`; see `cargo xtask fuzz --list`");
     }
-    let is_selected = |name: &&str| options.targets.is_empty() || options.targets.iter().any(|is_selected| is_selected == name);
-    let names: Vec<&str> = all.lines().filter(is_selected).collect();
+    let wanted = |name: &&str| options.targets.is_empty() || options.targets.iter().any(|wanted| wanted == name);
+    let names: Vec<&str> = all.lines().filter(wanted).collect();
     if let Some(input) = &options.input {
         ensure!(names.len() == 1, "--input requires exactly one target");
         let passed = run::inherit(Command::new(&program).env("FUZZ_TARGET", names[0]).arg(input))?;
-        ensure!(passed, "{} breaks on {}", names[0], input.display());
+        ensure!(passed, "{} fails on {}", names[0], input.display());
         return Ok(());
     }
     let mut failed = Vec::new();
@@ -64,20 +63,20 @@ pub fn run(options: &Options) -> Result<()> {
         }
     }
     if !failed.is_empty() {
-        bail!("broke: {}", failed.join(", "));
+        bail!("failed: {}", failed.join(", "));
     }
     Ok(())
 }
 
 fn build(work_dir: &Path) -> Result<PathBuf> {
     let host = run::capture(Command::new("rustc").arg("-vV"))?;
-    let host = host.lines().find_map(|line| line.strip_prefix("host: ")).context("rustc does not say its host")?.to_owned();
+    let host = host.lines().find_map(|line| line.strip_prefix("host: ")).context("`rustc -vV` printed no host")?.to_owned();
     // Use the product's dependency versions. Cargo adds those that only fuzzing needs.
     std::fs::copy("Cargo.lock", "fuzz/Cargo.lock")?;
     let mut build = run::cargo();
     // With an explicit target, macros and build scripts are compiled without the counters.
     build.args(["build", "--release", "--manifest-path", "fuzz/Cargo.toml", "--target", &host]).arg("--target-dir").arg(work_dir);
-    ensure!(run::inherit(build.env("RUSTFLAGS", FLAGS).env("HUBBUB_EMBED_WEB", "none"))?, "the fuzz targets do not build");
+    ensure!(run::inherit(build.env("RUSTFLAGS", FLAGS).env("HUBBUB_EMBED_WEB", "none"))?, "cannot build the fuzz targets");
     Ok(work_dir.join(host).join("release/hubbub-fuzz"))
 }
 
@@ -91,16 +90,16 @@ fn fuzz_target(program: &Path, work_dir: &Path, name: &str, seconds: u32) -> Res
     fuzzer.args([format!("-max_total_time={seconds}"), format!("-max_len={INPUT_BYTES_MAX}"), format!("-rss_limit_mb={MEMORY_MB_MAX}")]);
     fuzzer.args([format!("-timeout={INPUT_TIMEOUT_SECONDS}"), format!("-artifact_prefix={}/{name}-", artifacts.display())]);
     fuzzer.arg("-print_final_stats=1").stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped());
-    let output = fuzzer.spawn().and_then(std::process::Child::wait_with_output).context("the fuzz program does not start")?;
+    let output = fuzzer.spawn().and_then(std::process::Child::wait_with_output).context("cannot start the fuzzer")?;
     let log = String::from_utf8_lossy(&output.stderr);
     let lines: Vec<&str> = log.lines().collect();
     if output.status.success() {
         println!("{name:<16} {}", summary(&lines));
         return Ok(true);
     }
-    println!("{name:<16} BROKE\n{}", lines[lines.len().saturating_sub(LINES_SHOWN)..].join("\n"));
+    println!("{name:<16} FAILED\n{}", lines[lines.len().saturating_sub(LINES_SHOWN)..].join("\n"));
     if let Some(file) = lines.iter().find_map(|line| line.split("Test unit written to ").nth(1)) {
-        println!("Repeat it with `cargo xtask fuzz {name} --input {file}`; after the fix, keep that file in tests/fuzz/found/{name}/.");
+        println!("Reproduce it with `cargo xtask fuzz {name} --input {file}`; after the fix, keep that file in tests/fuzz/found/{name}/.");
     }
     Ok(false)
 }

@@ -1,5 +1,4 @@
-//! Checks every dependency's licence against an allowlist. It trusts `cargo metadata` and the npm lock file, and does not read licence
-//! texts.
+//! Checks dependency licences against an allowlist. It trusts `cargo metadata` and the npm lock file, and reads no licence texts.
 
 use anyhow::{Context, Result, bail};
 use serde_json::Value;
@@ -33,7 +32,6 @@ const ALLOWED: &[&str] = &[
 const EXCEPTIONS: &[(&str, &str)] =
     &[("@fontsource-variable/inter", "a font under OFL-1.1: may be bundled with software under any licence, and is not sold by itself")];
 
-/// A package and its declared licence.
 #[derive(Debug)]
 struct Package {
     name: String,
@@ -70,7 +68,7 @@ fn violation(package: &Package) -> Option<String> {
 /// Returns the crates for this machine's platform. Those of other platforms are not fetched.
 fn crates() -> Result<Vec<Package>> {
     let host = run::capture(std::process::Command::new("rustc").arg("-vV"))?;
-    let host = host.lines().find_map(|line| line.strip_prefix("host: ")).context("rustc does not say its host")?.to_owned();
+    let host = host.lines().find_map(|line| line.strip_prefix("host: ")).context("`rustc -vV` printed no host")?.to_owned();
     let metadata = run::capture(run::cargo().args(["metadata", "--format-version", "1", "--locked", "--filter-platform", &host]))?;
     let metadata: Value = serde_json::from_str(&metadata)?;
     let packages = metadata["packages"].as_array().context("cargo metadata lists no packages")?;

@@ -28,7 +28,7 @@ mod up;
 #[command(name = "cargo xtask", about = "Development tasks for Hubbub", arg_required_else_help = true)]
 struct Cli {
     #[command(subcommand)]
-    chore: Task,
+    task: Task,
 }
 
 #[derive(Subcommand)]
@@ -58,7 +58,7 @@ enum Task {
 }
 
 fn main() -> std::process::ExitCode {
-    let outcome = repo::enter().and_then(|()| match Cli::parse().chore {
+    let outcome = repo::enter().and_then(|()| match Cli::parse().task {
         Task::Up(options) => up::run(&options),
         Task::Test(options) => test::run(&options),
         Task::Compat => test::compat::run(),

@@ -28,7 +28,7 @@ pub fn root() -> Result<PathBuf> {
         Some(folder) => PathBuf::from(folder).parent().map(Path::to_path_buf).unwrap_or_default(),
         None => std::env::current_dir()?,
     };
-    ensure!(root.join("xtask").is_dir(), "there is no xtask in {}: run `cargo xtask` inside the project", root.display());
+    ensure!(root.join("xtask").is_dir(), "no xtask directory in {}; run `cargo xtask` inside the repository", root.display());
     Ok(root)
 }
 
@@ -43,8 +43,8 @@ pub fn sources() -> Result<Vec<Source>> {
     let listed = Command::new("git")
         .args(["ls-files", "--cached", "--others", "--exclude-standard", "-z"])
         .output()
-        .context("git is missing: it tells which files belong to the project")?;
-    ensure!(listed.status.success(), "git cannot list the files here: {}", String::from_utf8_lossy(&listed.stderr).trim());
+        .context("cannot run git, which lists the repository's files")?;
+    ensure!(listed.status.success(), "`git ls-files` failed: {}", String::from_utf8_lossy(&listed.stderr).trim());
     let mut sources = Vec::new();
     for path in listed.stdout.split(|byte| *byte == 0).filter(|path| !path.is_empty()) {
         let path = String::from_utf8(path.to_vec()).context("a file name is not UTF-8")?;

@@ -51,11 +51,10 @@ pub fn cache_folder() -> Option<PathBuf> {
     Some(cache.join("hubbub"))
 }
 
-/// Returns Cargo's target directory.
 pub fn target_folder() -> Result<PathBuf> {
     let metadata = capture(cargo().args(["metadata", "--format-version", "1", "--no-deps", "--offline"]))?;
     let metadata: serde_json::Value = serde_json::from_str(&metadata)?;
-    Ok(metadata["target_directory"].as_str().context("cargo does not say where it builds")?.into())
+    Ok(metadata["target_directory"].as_str().context("`cargo metadata` has no target directory")?.into())
 }
 
 pub fn npm(folder: &str) -> Command {
@@ -97,7 +96,7 @@ fn stream_with_timeout(command: &mut Command, silence_timeout: Duration) -> Resu
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
         .spawn()
-        .with_context(|| format!("cannot start {program}: `cargo xtask doctor` tells what is missing"))?;
+        .with_context(|| format!("cannot start {program}; run `cargo xtask doctor` to list missing tools"))?;
     let (lines, incoming) = mpsc::sync_channel(1024);
     let readers = [
         child.stdout.take().map(|pipe| Box::new(pipe) as Box<dyn Read + Send>),

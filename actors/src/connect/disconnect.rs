@@ -20,7 +20,7 @@ use crate::session::core::Input;
 const POLL_INTERVAL_MAX: Duration = Duration::from_secs(1);
 const CONCURRENT_USERS: usize = 64;
 
-/// Reverses an attachment. Must be called once for each.
+/// Detaches a local connection. Must be called once per attachment.
 pub fn detach(ctx: &Connector, user: UserId, connection: ConnectionId) {
     match ctx.router.session_owner(user) {
         None => detach_at_session_owner(ctx, user, connection),
@@ -40,8 +40,7 @@ pub fn detach_at_session_owner(ctx: &Connector, user: UserId, connection: Connec
     }
     let unwatched = ctx.presence.detach(user, connection);
     ctx.delivery.unwatch(unwatched);
-    // Recorded before the session is notified, so that a session that activates concurrently sees it. If the session has moved, its new
-    // owner runs the offline delay.
+    // Recorded first, so that a session that activates concurrently sees it. If the session has moved, its new owner runs the delay.
     if ctx.router.session_owner(user).is_none() {
         ctx.presence.mark_disconnected(user, ctx.router.elapsed_ms());
     }
@@ -89,7 +88,7 @@ mod tests {
 
     async fn connect(node: &Node, index: u32) {
         let (device, login) = (DeviceId::default(), LoginId::default());
-        node.attach(ConnectRequest { user: USER, device, login, connection: connection(index), resume: Vec::new() }).await.unwrap();
+        node.request(ConnectRequest { user: USER, device, login, connection: connection(index), resume: Vec::new() }).await.unwrap();
     }
 
     /// Starts a node with one connected user whose session is passive.

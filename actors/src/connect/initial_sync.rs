@@ -31,9 +31,8 @@ use crate::telemetry::metrics::{Resumed, metrics};
 
 /// Maximum concurrent room subscriptions per connection.
 const JOINS_MAX: usize = 64;
-/// Maximum number of resumed rooms that are looked up although the session owner did not list them. The client learns of any others when
-/// their owners notify the session.
-const UNLISTED_ROOMS_MAX: usize = 64;
+/// Maximum rooms that [`unlisted`] looks up. The client learns of any others when their owners notify the session.
+const UNLISTED_MAX: usize = 64;
 /// How long an attachment is retried while the session changes owner.
 const ATTACH_TIMEOUT: Duration = Duration::from_secs(4);
 const ATTACH_RETRY_DELAY: Duration = Duration::from_millis(20);
@@ -64,19 +63,15 @@ pub async fn attach_at_session_owner(
     if ctx.peers.remote_connection(attachment.connection).is_some() {
         ctx.presence.attach(user, attachment);
     }
-    load_session_rooms(ctx, user, attachment, again).await
+    user_rooms(ctx, user, attachment, again).await
 }
 
 async fn build_initial_sync(ctx: &Arc<Connector>, request: ConnectRequest) -> Result<Vec<EncodedEvent>, Refusal> {
     let ConnectRequest { user, device, login, connection, resume } = request;
     let mut session_rooms = attach(ctx, user, Attachment { connection, login }, false).await.map_err(|code| Refusal::new(0, code))?;
-    session_rooms.extend(unlisted_rooms(ctx, user, &session_rooms, &resume).await.map_err(|error| Refusal::new(0, code_of(error)))?);
+    session_rooms.extend(unlisted(ctx, user, &session_rooms, &resume).await.map_err(|error| Refusal::new(0, code_of(error)))?);
     if ctx.router.session_owner(user).is_some() {
-        ctx.delivery.update_online_counts(ctx.presence.set_rooms(
-            &ctx.subscribers,
-            user,
-            session_rooms.iter().map(|session_room| session_room.room),
-        ));
+        ctx.delivery.update_online_counts(ctx.presence.set_rooms(&ctx.subscribers, user, session_rooms.iter().map(|entry| entry.room)));
     }
     // Concurrent, so that subscriptions to remote rooms overlap.
     let joins = stream::iter(session_rooms).map(async |session_room| {
@@ -106,15 +101,9 @@ async fn build_initial_sync(ctx: &Arc<Connector>, request: ConnectRequest) -> Re
 
 /// Returns resumed rooms that the user is in but the session owner did not list. Such a room is between owners, and its next owner notifies
 /// the session. Fails if the user's membership of one of them cannot be determined.
-async fn unlisted_rooms(
-    ctx: &Arc<Connector>,
-    user: UserId,
-    listed: &[SessionRoom],
-    resume: &[Resume],
-) -> Result<Vec<SessionRoom>, store::Error> {
-    let listed: HashSet<RoomId> = listed.iter().map(|session_room| session_room.room).collect();
-    let missing: Vec<RoomId> =
-        resume.iter().map(|resume| resume.room).filter(|room| !listed.contains(room)).take(UNLISTED_ROOMS_MAX).collect();
+async fn unlisted(ctx: &Arc<Connector>, user: UserId, listed: &[SessionRoom], resume: &[Resume]) -> Result<Vec<SessionRoom>, store::Error> {
+    let listed: HashSet<RoomId> = listed.iter().map(|entry| entry.room).collect();
+    let missing: Vec<RoomId> = resume.iter().map(|resume| resume.room).filter(|room| !listed.contains(room)).take(UNLISTED_MAX).collect();
     let roles = try_join_all(missing.iter().map(|room| ctx.reader.role(*room, user))).await?;
     let rooms: BTreeMap<_, _> = missing.into_iter().zip(roles).filter_map(|(room, role)| Some((room, (role?, 0)))).collect();
     if rooms.is_empty() {
@@ -167,21 +156,14 @@ fn schedule_late_detach(ctx: &Arc<Connector>, user: UserId, connection: Connecti
     });
 }
 
-/// Returns the user's rooms from the active session, or else from the session cache or the store. Both are current, because a passive
-/// session has no unsaved state.
-///
+/// Returns the user's rooms from the active session, or else from the session cache or the store: a passive session has no unsaved state.
 /// The connection is already attached, so a session that activates concurrently sends it any changes.
 ///
 /// Fails with `unavailable` if another node may own the session by now.
-async fn load_session_rooms(
-    ctx: &Arc<Connector>,
-    user: UserId,
-    attachment: Attachment,
-    again: bool,
-) -> Result<Vec<SessionRoom>, ErrorCode> {
+async fn user_rooms(ctx: &Arc<Connector>, user: UserId, attachment: Attachment, again: bool) -> Result<Vec<SessionRoom>, ErrorCode> {
     ctx.sessions.confirm_ownership(user).await?;
     ctx.sessions.homes.wait_for_handover(ctx.router.session_slot(user)).await;
-    if let Some(response) = attach_to_active_session(ctx, user, attachment, again) {
+    if let Some(response) = attach_if_active(ctx, user, attachment, again) {
         return response.await.map_err(|_| ErrorCode::Unavailable);
     }
     let (grant, generation, snapshot) =
@@ -189,47 +171,35 @@ async fn load_session_rooms(
     let is_fully_cached = snapshot.as_ref().is_some_and(|snapshot| snapshot.told.is_some());
     let loaded = if again { load_rooms(&ctx.sessions, user, snapshot).await } else { load(&ctx.sessions, user, snapshot).await };
     let loaded = loaded.map_err(code_of)?;
-    // Another of the user's devices may lack a room, because it connected earlier or was synced from older state during this read. The
-    // session then subscribes it.
+    // Another device may lack a room if it connected earlier or was synced from older state during this read. The session subscribes it.
     let announced: HashSet<RoomId> = ctx.presence.rooms_of(user).into_iter().collect();
     let is_room_missing = ctx.presence.attachments(user).len() > 1 && loaded.rooms.keys().any(|room| !announced.contains(room));
     if is_room_missing && ctx.sessions.directory.is_passive(user) {
         // Any message activates the session, which then sends the missing rooms.
         ctx.sessions.send_to_session(user, if is_fully_cached { SessionMessage::Tick } else { SessionMessage::Reload });
     }
-    if let Some(response) = attach_to_active_session(ctx, user, attachment, again) {
+    if let Some(response) = attach_if_active(ctx, user, attachment, again) {
         return response.await.map_err(|_| ErrorCode::Unavailable);
     }
     let chosen = loaded.personal.chosen;
     let core = Core::new(user, 0, loaded);
     let rooms = core.rooms();
     // The rooms determine who may see the user's presence, so they are set before the status.
-    ctx.delivery.update_online_counts(ctx.presence.set_rooms(&ctx.subscribers, user, rooms.iter().map(|session_room| session_room.room)));
-    let is_session_owner = || ctx.router.owns_session(user, grant);
-    ctx.delivery.update_online_counts(ctx.presence.set_initial_status(
-        &ctx.subscribers,
-        user,
-        attachment.connection,
-        chosen,
-        is_session_owner,
-    ));
+    ctx.delivery.update_online_counts(ctx.presence.set_rooms(&ctx.subscribers, user, rooms.iter().map(|entry| entry.room)));
+    let is_owner = || ctx.router.owns_session(user, grant);
+    ctx.delivery.update_online_counts(ctx.presence.set_initial_status(&ctx.subscribers, user, attachment.connection, chosen, is_owner));
     if is_fully_cached || !again {
         ctx.sessions.cache_while_connected(user, grant, generation, &core.snapshot());
     }
     // A session that activated concurrently overrides the presence and the snapshot that were just set.
-    if attach_to_active_session(ctx, user, attachment, again).is_some() {
+    if attach_if_active(ctx, user, attachment, again).is_some() {
         ctx.presence.take_snapshot(user);
     }
     Ok(rooms)
 }
 
 /// Returns `None` if the session is passive.
-fn attach_to_active_session(
-    ctx: &Connector,
-    user: UserId,
-    attachment: Attachment,
-    again: bool,
-) -> Option<oneshot::Receiver<Vec<SessionRoom>>> {
+fn attach_if_active(ctx: &Connector, user: UserId, attachment: Attachment, again: bool) -> Option<oneshot::Receiver<Vec<SessionRoom>>> {
     let (reply, response) = oneshot::channel();
     ctx.sessions.directory.send_if_active(user, SessionMessage::Attach { attachment, again, answer: reply }).then_some(response)
 }

@@ -6,10 +6,8 @@ use std::ops::Deref;
 
 use schema::RoomId;
 
-/// One user's sorted room numbers and an optional payload, in one allocation because there is one set per user.
-///
-/// The first word holds the room count in its lower half and the payload length in bytes in its upper half. The room numbers, the payload's
-/// tag and the payload follow.
+/// One user's sorted room numbers and an optional payload, in one allocation because there is one set per user. The first word holds the
+/// room count (lower half) and the payload's length in bytes (upper half). The room numbers, the payload's tag and the payload follow.
 #[derive(Clone, Debug, Default)]
 pub struct RoomSet(Box<[u32]>);
 
@@ -62,7 +60,6 @@ pub struct RoomInterner {
     by_room: HashMap<RoomId, u32>,
     /// Indexed by number: the room and its reference count.
     rooms: Vec<(RoomId, u32)>,
-    /// Unassigned numbers.
     free: Vec<u32>,
 }
 

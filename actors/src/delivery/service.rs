@@ -59,8 +59,7 @@ impl Delivery {
             Some(_) => self.relay.receipt(room, user, seq, delivered),
         }
     }
-    /// Subscribes the connection to the events after the returned view. Returns `None` if the room does not exist or the user is no longer
-    /// a member.
+    /// Subscribes the connection to the events after the returned view. `None` if the room does not exist or the user has left it.
     pub async fn join(&self, user: UserId, session_room: &SessionRoom, connection: ConnectionId) -> Result<Option<View>, store::Error> {
         let view = self.subscribers.join(&self.reader, (user, session_room.since), session_room.room, connection).await?;
         if view.as_ref().is_some_and(|view| view.online == 0) {
@@ -80,25 +79,20 @@ impl Delivery {
         session_room
     }
     /// Subscribes the user's connections to a room and sends them its state.
-    pub async fn add_room_to_connections(&self, user: UserId, session_room: &SessionRoom, connections: Vec<ConnectionId>) {
+    pub async fn add_room_to_connections(&self, user: UserId, entry: &SessionRoom, connections: Vec<ConnectionId>) {
         for connection in connections {
-            match self.join(user, session_room, connection).await {
+            match self.join(user, entry, connection).await {
                 Ok(Some(view)) => {
                     // Sent before any lookup, because clients drop events of rooms they do not know yet.
-                    self.subscribers.send(connection, ServerEvent::Room(room_state(user, session_room, &view)));
-                    if self.reader.with_mentions(user, session_room.clone(), &view).await.mentions != session_room.mentions {
-                        self.subscribers.send_room_state(
-                            user,
-                            &self.with_mentions(user, session_room.clone()).await,
-                            connection,
-                            view.removed,
-                        );
+                    self.subscribers.send(connection, ServerEvent::Room(room_state(user, entry, &view)));
+                    if self.reader.with_mentions(user, entry.clone(), &view).await.mentions != entry.mentions {
+                        self.subscribers.send_room_state(user, &self.with_mentions(user, entry.clone()).await, connection, view.removed);
                     }
                 }
                 Ok(None) => {}
                 // The client gets the room with its next initial sync.
                 Err(error) => {
-                    tracing::warn!(%error, room = %session_room.room, "failed to subscribe a connection to a room; closing the connection");
+                    tracing::warn!(%error, room = %entry.room, "failed to subscribe a connection to a room; closing the connection");
                     self.subscribers.close(connection, CloseCode::Busy);
                 }
             }
@@ -147,7 +141,6 @@ pub fn unavailable(id: u32) -> ServerEvent {
     ServerEvent::Error(Refusal { retry_after_ms: Some(RETRY_MS), ..Refusal::new(id, ErrorCode::Unavailable) })
 }
 
-/// Builds the state of a room as it is sent to one member.
 pub fn room_state(user: UserId, session_room: &SessionRoom, view: &View) -> RoomState {
     RoomState {
         room: session_room.room,

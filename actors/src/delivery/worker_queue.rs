@@ -45,7 +45,6 @@ impl EncodedEvent {
         let ServerEvent::Events(many) = &self.0.event else { return std::slice::from_ref(self) };
         self.0.split.get_or_init(|| many.events.iter().map(|event| EncodedEvent::new(ServerEvent::Event(event.clone()))).collect())
     }
-    /// Returns the durable events in this frame.
     pub fn events(&self) -> &[Event] {
         match &self.0.event {
             ServerEvent::Event(event) => std::slice::from_ref(event),
@@ -74,7 +73,6 @@ impl EncodedEvent {
     }
 }
 
-/// A command for an I/O worker.
 #[derive(Clone, Debug)]
 pub enum WorkerCommand {
     /// Subscribes the connection to the room's batches, until a batch removes its user.
@@ -218,8 +216,7 @@ impl WorkerQueue {
         }
     }
 
-    /// Takes all commands and returns whether a batch was dropped since the last call. `into` is swapped with the queue's buffer, so
-    /// neither side allocates.
+    /// Takes all commands by swapping buffers, so neither side allocates. Returns whether a batch was dropped since the last call.
     pub fn take(&self, into: &mut Vec<WorkerCommand>) -> bool {
         into.clear();
         let mut queue = self.inbox.queue.lock();
@@ -231,6 +228,6 @@ impl WorkerQueue {
 
 impl fmt::Debug for WorkerQueue {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "Outlet({})", self.lot)
+        write!(f, "WorkerQueue({})", self.lot)
     }
 }

@@ -36,7 +36,7 @@ impl Reader {
             let sort = from.map(|room| [room.as_bytes().as_slice(), &[0]].concat()).unwrap_or_default();
             let range = Range::all(Channel::key_of(workspace, RoomId::default()), limit).from(sort);
             let rows = self.records.list::<Channel>(range).await?;
-            let last = rows.len() < limit;
+            let is_last_page = rows.len() < limit;
             from = rows.last().map(|(row, _)| row.room);
             for (Channel { room, settings, .. }, _) in rows {
                 while entries.len() < limit
@@ -56,7 +56,7 @@ impl Reader {
                     entries.push(entry);
                 }
             }
-            if last {
+            if is_last_page {
                 break;
             }
         }

@@ -40,7 +40,7 @@ impl Reader {
         // The session owner may not yet know of a change that was acknowledged through this node, from its own slots or a remote one.
         let mut changes = self.memberships().for_users([user]).0.pop()?;
         let forwarded = join_all(self.peers.forwarded_slots(user).into_iter().map(|slot| self.memberships_in(slot, user)));
-        let (notified, forwarded) = join(self.ask_session_owner(user), forwarded).await;
+        let (notified, forwarded) = join(self.query_session_owner(user), forwarded).await;
         for found in forwarded.into_iter().chain([notified]) {
             changes.extend(found?);
         }
@@ -50,7 +50,7 @@ impl Reader {
         Some(changes)
     }
 
-    async fn ask_session_owner(&self, user: UserId) -> Option<Vec<MembershipChange>> {
+    async fn query_session_owner(&self, user: UserId) -> Option<Vec<MembershipChange>> {
         let owner = self.session_owner(user);
         if owner == self.ring.node() {
             return self.memberships_as_session_owner(user).await;

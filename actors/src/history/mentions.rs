@@ -39,8 +39,7 @@ impl Default for MentionCache {
 }
 
 impl Reader {
-    /// Returns `session_room` with the mentions as of `view`. Keeps the session's list if the lookup fails: a badge must not prevent
-    /// connecting.
+    /// Returns `session_room` with the mentions as of `view`, or unchanged if the lookup fails: a badge must not prevent connecting.
     pub(crate) async fn with_mentions(&self, user: UserId, session_room: SessionRoom, view: &View) -> SessionRoom {
         if session_room.mentions.is_empty() && session_room.mark.ordinal >= view.ordinal {
             return session_room;

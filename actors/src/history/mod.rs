@@ -1,7 +1,6 @@
 //! Reads rooms from the slot's tail and from history, without activating them. Serves pages, resumes, room activations and views.
 //!
-//! Invariant: the tail is read first. An event that leaves the tail between the two reads is in history by then; the other order would miss
-//! it.
+//! Invariant: the tail is read first. An event that leaves it between the two reads is in history by then; the other order would miss it.
 
 mod access;
 mod annotations;
@@ -33,7 +32,7 @@ use store::{Journal, Range, Records, RecordsExt};
 
 use crate::config::PAGES_BYTES_MAX;
 use crate::journal::{Commits, Memberships, Tail, TailBudget};
-use crate::restrictions::SourceSlot;
+use crate::restrictions::SharedSource;
 use crate::routing::Peers;
 use cache::PageCache;
 
@@ -61,7 +60,7 @@ pub struct Reader {
     cache: Arc<PageCache>,
     commits: Arc<Commits>,
     mentions: Arc<mentions::MentionCache>,
-    pub(crate) restrictions: SourceSlot,
+    pub(crate) restrictions: SharedSource,
 }
 
 impl Reader {
@@ -72,7 +71,7 @@ impl Reader {
         Self {
             records,
             journal: None,
-            restrictions: SourceSlot::default(),
+            restrictions: SharedSource::default(),
             ring,
             peers: Arc::default(),
             tails,

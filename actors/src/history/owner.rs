@@ -56,16 +56,14 @@ pub(super) enum TailSource {
     },
 }
 
-/// Where a member's subscription may start. The local broadcast head must first reach `since`, so that the member receives no event from
-/// before their join.
+/// Where a subscription may start. The local broadcast head must first reach `since`, so that a member gets no event from before joining.
 pub(crate) struct JoinPoint {
     pub is_local: bool,
     pub since: u64,
 }
 
 impl Reader {
-    /// Waits until this node serves the slot. `table` is the table version that the caller routed by. Returns false if the slot belongs to
-    /// another node or is not served in time.
+    /// Waits until this node serves the slot; false if it has moved or `timeout` passes. `table` is the version that the caller routed by.
     pub async fn wait_until_served(&self, slot: SlotId, table: u64, timeout: Duration) -> bool {
         let deadline = Instant::now() + timeout;
         loop {
@@ -161,9 +159,8 @@ impl Reader {
             || self.is_caught_up(slot) && self.confirm_ownership(slot, Confirmation::Lately).await? && self.is_ownership_confirmed(slot))
     }
 
-    /// Confirms with the store that this node still owns a slot, which may have been reassigned while the node was partitioned or paused.
-    /// Returns false if it was. After true, a read sees everything acknowledged up to `CONFIRMATION_TTL` ago, or up to the call for
-    /// `Confirmation::Now`.
+    /// Asks the store whether this node still owns a slot, which may have been reassigned while the node was partitioned or paused. If so,
+    /// a later read sees everything acknowledged up to `CONFIRMATION_TTL` ago, or up to the call for `Confirmation::Now`.
     pub(crate) async fn confirm_ownership(&self, slot: SlotId, confirmation: Confirmation) -> Result<bool, store::Error> {
         let (Some(journal), tail, since) = (&self.journal, self.slot_tail(slot), confirmation.since()) else { return Ok(true) };
         let cached_result = || match self.ring.placement(slot).grant {
@@ -209,7 +206,7 @@ impl Reader {
         self.ring.is_local(slot) && self.slot_tail(slot).is_open(self.ring.placement(slot).grant)
     }
 
-    /// The heads of the slot's rooms that have events above the watermark. `None`: this node does not serve the slot.
+    /// Returns the heads of the slot's rooms that have events above the watermark, or `None` if this node does not serve the slot.
     pub fn unprojected_heads(&self, slot: SlotId) -> Option<Vec<(RoomId, u64)>> {
         self.slot_tail(slot).room_heads(self.ring.placement(slot).grant)
     }

@@ -35,8 +35,7 @@ pub struct EncodedPage {
 }
 
 impl Reader {
-    /// Fails with `not_found` if the room does not exist or the user may not read it, and with `bad_request` for an invalid limit or more
-    /// than one position.
+    /// Fails with `not_found` if the room is missing or the user may not read it, and `bad_request` for a bad limit or several positions.
     pub async fn page(&self, user: UserId, query: PageQuery) -> Result<Arc<rest::Page>, Refused> {
         let view = self.view(query.room).await.map_err(code_of)?.ok_or(ErrorCode::NotFound)?;
         self.page_of(&view, user, query).await

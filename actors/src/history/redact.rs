@@ -15,7 +15,7 @@ impl Reader {
             match (&original.body, &redacted.body) {
                 (EventBody::React { .. }, _) => {
                     writes.push(Write::delete(Annotation(original.clone()).key(), stamp));
-                    // Deleting the key of release 0.2.0 stores its text, so that is done only if the row exists.
+                    // The key that release 0.2.0 used contains the text, and a tombstone would store it: delete it only if the row exists.
                     if let Some((target, what)) = original.annotation_key() {
                         let row = self.records.get(Annotation::key_of(original.room, target, &what)).await?;
                         writes.extend(row.map(|row| Write::delete(row.key, stamp)));

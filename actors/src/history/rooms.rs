@@ -42,33 +42,32 @@ impl Reader {
     /// Also returns whether every slot answered.
     pub(crate) async fn collect_memberships(&self, user: UserId, is_notified: bool) -> (Vec<MembershipChange>, bool) {
         let (mut recent, deadline, mut delay) = (Vec::new(), Instant::now() + MEMBERSHIPS_TIMEOUT, RETRY_DELAY_MIN);
-        let mut pending_slots: Vec<SlotId> = (0..self.slots()).map(SlotId).collect();
+        let mut slots: Vec<SlotId> = (0..self.slots()).map(SlotId).collect();
         loop {
             let table = self.ring.table();
             let owner = |slot: &SlotId| table.slots[usize::from(slot.0)].owner;
             let is_session_owner = owner(&self.ring.slot(Kind::User, user.as_bytes())) == self.ring.node();
             let owner_table = (is_notified && is_session_owner).then_some(table.version);
             // There are far fewer nodes than slots, so a search costs less than hashing each owner.
-            let mut pending_nodes: Vec<NodeId> = Vec::new();
-            for node in pending_slots.iter().map(owner) {
-                if !pending_nodes.contains(&node) {
-                    pending_nodes.push(node);
+            let mut nodes: Vec<NodeId> = Vec::new();
+            for node in slots.iter().map(owner) {
+                if !nodes.contains(&node) {
+                    nodes.push(node);
                 }
             }
-            let requests =
-                pending_nodes.iter().map(async |node| (*node, timeout_at(deadline, self.memberships_at(*node, user, owner_table)).await));
-            let responses = join_all(requests).await;
+            let calls = nodes.iter().map(async |node| (*node, timeout_at(deadline, self.memberships_at(*node, user, owner_table)).await));
+            let responses = join_all(calls).await;
             for (node, response) in responses {
                 let Ok(Some((changes, served))) = response else { continue };
-                pending_nodes.retain(|other| *other != node);
+                nodes.retain(|other| *other != node);
                 recent.extend(changes);
-                pending_slots.retain(|slot| !served.as_ref().map_or(owner(slot) == node, |served| served.contains(*slot)));
+                slots.retain(|slot| !served.as_ref().map_or(owner(slot) == node, |served| served.contains(*slot)));
             }
-            if pending_slots.is_empty() {
+            if slots.is_empty() {
                 return (recent, true);
             }
             if Instant::now() + delay > deadline {
-                self.peers.notifications.lock().record_unreachable(pending_nodes);
+                self.peers.notifications.lock().record_unreachable(nodes);
                 return (recent, false);
             }
             tokio::time::sleep(delay).await;
@@ -127,8 +126,7 @@ impl Reader {
         roles.filter_map(|(room, role)| std::future::ready(matches!(role, Ok(None)).then_some(room))).collect().await
     }
 
-    /// Returns each room's role and the seq that set it. In a stable cluster, the number of peer messages does not depend on the number of
-    /// nodes.
+    /// Returns each room's role and the seq that set it. In a stable cluster, its peer messages do not grow with the number of nodes.
     pub async fn rooms_of(&self, user: UserId) -> Result<BTreeMap<RoomId, (Role, u64)>, store::Error> {
         // Tails are read first: a change that leaves a tail between the reads is in the room list by then.
         let recent = self.lookup_memberships(user).await;

@@ -1,7 +1,6 @@
-//! The byte budget for the tails of all the node's slots. Tails add to it, and appends wait for room in it.
+//! The byte budget for the tails of all the node's slots. Tails add to it, and appends wait until their bytes fit.
 //!
-//! Blocks replayed by a takeover are counted even beyond the limit, because they already exist. Appends then wait until the projections
-//! catch up.
+//! Blocks replayed by a takeover count even beyond the limit, because they already exist. Appends then wait for projections to catch up.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -34,7 +33,6 @@ impl TailBudget {
         Some(Reservation { budget: self.clone(), bytes })
     }
 
-    /// Returns the number of appends that wait for the budget.
     pub fn waiting(&self) -> usize {
         self.waiting.load(Ordering::Relaxed)
     }

@@ -69,7 +69,7 @@ mod tests {
     #[test]
     fn cached_head_is_correct_despite_slow_lookups() {
         let (mut heads, mut truth, mut lookups) = (HeadCache::default(), HashMap::<RoomId, u64>::new(), VecDeque::new());
-        let (mut learned, mut refused) = (0, 0);
+        let (mut accepted, mut ignored) = (0, 0);
         for n in 0..200_000_usize {
             let mixed = n.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 40;
             let id = room(mixed % if mixed % 7 == 0 { 8 * ROOMS_MAX } else { 40 });
@@ -82,12 +82,12 @@ mod tests {
             }
             if lookups.len() > 500 {
                 let (id, head, generation) = lookups.pop_front().expect("the queue is not empty");
-                *if generation == heads.generation() { &mut learned } else { &mut refused } += 1;
+                *if generation == heads.generation() { &mut accepted } else { &mut ignored } += 1;
                 heads.insert_loaded(id, head, generation);
             }
             assert!(heads.get(id).is_none_or(|head| head == truth.get(&id).copied().unwrap_or(0)), "{id} after {n}");
         }
-        assert!(learned > 1_000 && refused > 1_000, "{learned} {refused}");
+        assert!(accepted > 1_000 && ignored > 1_000, "{accepted} {ignored}");
     }
 
     #[test]

@@ -1,5 +1,4 @@
-//! Indexes the membership changes in the node's tails by user, and tracks which slots the index covers. Users' room lists may not contain
-//! these changes yet.
+//! Indexes the membership changes in the node's tails by user, as room lists may lack them, and tracks which slots are covered.
 
 use std::collections::HashMap;
 
@@ -65,7 +64,6 @@ impl Memberships {
         let listed = (index.changes.len() <= LISTED_USERS_MAX).then(|| index.changes.keys().copied().collect());
         (changes, served, listed)
     }
-    /// Returns the changes of the users who match `filter`.
     pub fn matching(&self, filter: impl Fn(UserId) -> bool) -> Vec<(UserId, MembershipChange)> {
         let index = self.0.lock();
         let matches = index.changes.iter().filter(|(user, _)| filter(**user));

@@ -6,12 +6,12 @@
 //!    the epoch and the head match. No event is acknowledged or broadcast before that.
 //! 2. **Group commit.** One append per slot is in flight. Events submitted meanwhile form the next block, so batching needs no timer.
 //! 3. **Unknown outcomes.** An append that times out may still commit, so it is resent unchanged until the result is definite. If the store
-//!    names its batch ID as the last batch, an earlier attempt committed. Any other mismatch, or a higher epoch, ends the activation, and
-//!    the senders of uncommitted events retry.
+//!    names its batch ID as the last batch, an earlier attempt committed, even if the epoch has risen since. A higher epoch, another last
+//!    batch or a definite store error ends the activation; the remaining requests are rerouted or rejected.
 //! 4. **Tail.** A committed block joins the in-memory [`Tail`]. Readers take the tail first and history second, so they miss no event that
 //!    is projected in between. Appends wait while the slot's tail or the node's [`TailBudget`] is full.
 //! 5. **Watermark.** The projector writes the tail's rows, waits until they are durable, and then raises the stored watermark. Blocks up to
-//!    the watermark leave the tail and are trimmed from the journal, which makes the rows the only copy.
+//!    it leave the tail at once. They are trimmed from the journal later, in whole segments, which makes the rows the only copy.
 //!
 //! The `slot` module describes how a journal passes to a new writer.
 

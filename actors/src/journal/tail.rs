@@ -78,7 +78,7 @@ impl Tail {
 
     /// Waits until the slot is served under this grant.
     pub async fn wait_until_open(&self, grant: u64) {
-        // Never closed: `self` has the sender.
+        // The channel never closes, because `self` holds the sender.
         let _ = self.open.subscribe().wait_for(|open| *open == Some(grant)).await;
     }
     /// Starts serving the slot. `blocks` is the complete tail, and is installed atomically.
@@ -119,7 +119,7 @@ impl Tail {
         let inner = self.inner.read();
         inner.grant == Some(grant) && inner.confirmed.is_some_and(|requested_at| since.is_none_or(|since| requested_at > since))
     }
-    /// Records that the store knows a higher grant, which is permanent.
+    /// Records that the store knows a higher grant, so this one can never be confirmed again.
     pub fn mark_superseded(&self, grant: u64) {
         let mut inner = self.inner.write();
         inner.superseded = inner.superseded.max(Some(grant));
@@ -155,8 +155,12 @@ impl Tail {
     /// Returns the heads and the watermark for the slot's next owner.
     pub fn handover_state(&self) -> PeerResponse {
         let inner = self.inner.read();
-        let had_it = inner.grant.is_some() || inner.closed.is_some_and(|closed| closed.elapsed() < WATERMARK_TTL);
-        PeerResponse::HandOver { block: inner.upto, heads: inner.heads.all().collect(), watermark: had_it.then_some(inner.watermark) }
+        let is_recent_owner = inner.grant.is_some() || inner.closed.is_some_and(|closed| closed.elapsed() < WATERMARK_TTL);
+        PeerResponse::HandOver {
+            block: inner.upto,
+            heads: inner.heads.all().collect(),
+            watermark: is_recent_owner.then_some(inner.watermark),
+        }
     }
     /// Stores the previous owner's heads for the next `open`.
     pub fn store_handover(&self, block: u64, heads: Vec<(RoomId, u64)>) {
@@ -205,7 +209,7 @@ impl Tail {
         self.inner.read().grant == Some(grant)
     }
 
-    /// The heads of the rooms that have events here, if the slot is served under this grant.
+    /// Returns the heads of the rooms that have events in the tail, if the slot is served under this grant.
     pub fn room_heads(&self, grant: u64) -> Option<Vec<(RoomId, u64)>> {
         let inner = self.inner.read();
         (inner.grant == Some(grant)).then(|| inner.rooms.iter().filter_map(|(room, events)| Some((*room, events.last()?.seq))).collect())

@@ -69,11 +69,9 @@ impl Admission {
         })
     }
 
-    /// Returns the bytes of all pending requests.
     pub fn node_bytes(&self) -> usize {
         self.node.bytes.load(Ordering::Relaxed)
     }
-    /// Returns the pending bytes of the fullest slot.
     pub fn largest_slot_bytes(&self) -> usize {
         self.slots.iter().map(|slot| slot.bytes.load(Ordering::Relaxed)).max().unwrap_or(0)
     }

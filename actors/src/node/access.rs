@@ -36,7 +36,7 @@ impl Node {
         self.services.presence.refresh(&self.services.subscribers, user);
     }
 
-    /// Has the room's online count sent again, if this node owns the room.
+    /// Schedules a broadcast of the room's online count, if this node owns the room.
     pub fn refresh_online_count(&self, room: RoomId) {
         self.services.delivery.schedule_online_count(room);
     }

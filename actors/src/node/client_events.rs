@@ -53,7 +53,7 @@ impl Node {
         };
         match self.services.router.session_owner(user) {
             None => self.services.sessions.handle_client_event(user, connection, event, is_beyond_head),
-            Some(session_owner) => {
+            Some(owner) => {
                 let marker = match &event {
                     ClientEvent::Read(e) if !is_beyond_head => {
                         Some((e.room, ReadMarker { seq: e.seq, ordinal: e.ordinal, delivered: e.seq }))
@@ -65,9 +65,8 @@ impl Node {
                 if let Some((room, marker)) = marker.filter(|(room, _)| self.services.subscribers.audience(*room) > 0) {
                     self.services.peers.record_marker(user, room, marker);
                 }
-                let (request_id, message) =
-                    (session_request_id(&event), PeerMessage::Said { user, connection, event, beyond: is_beyond_head });
-                self.services.delivery.forward_to_session_owner(session_owner, request_id.map(|id| (connection, id)), &message);
+                let (id, message) = (session_request_id(&event), PeerMessage::Said { user, connection, event, beyond: is_beyond_head });
+                self.services.delivery.forward_to_session_owner(owner, id.map(|id| (connection, id)), &message);
             }
         }
     }
@@ -155,8 +154,7 @@ fn session_request_id(event: &ClientEvent) -> Option<u32> {
     }
 }
 
-/// Returns the marker to store, or `None` if it lies beyond the head. At the head the room's ordinal replaces the client's, because a wrong
-/// ordinal would give the user a wrong unread count.
+/// Returns the marker to store, or `None` beyond the head. At the head the room's ordinal wins, because a wrong one skews the unread count.
 fn validate_marker(view: &View, seq: u64, ordinal: u64) -> Option<(u64, u64)> {
     if seq == view.head {
         metrics().unread_mismatches.increment(u64::from(ordinal != view.ordinal));

@@ -94,8 +94,7 @@ impl Node {
         Ok(node)
     }
 
-    /// Like [`Self::start_in_cluster`], without waiting. The caller can then apply new tables, which may move slots away before they are
-    /// served.
+    /// Like [`Self::start_in_cluster`], without waiting, so that the caller can apply tables that move slots away before they are served.
     pub async fn spawn_in_cluster(
         ClusterContext { ring, peers }: ClusterContext,
         config: Config,
@@ -198,8 +197,8 @@ impl Node {
     }
 
     /// Sends a new connection its initial sync. On error, the caller must send the refusal and close the connection.
-    pub async fn attach(&self, attach: ConnectRequest) -> Result<(), Refusal> {
-        crate::connect::initial_sync::sync_connection(&self.services.connector, attach).await
+    pub async fn request(&self, request: ConnectRequest) -> Result<(), Refusal> {
+        crate::connect::initial_sync::sync_connection(&self.services.connector, request).await
     }
 
     /// Reports that a connection has closed.
@@ -245,13 +244,12 @@ impl Node {
         self.services.delivery.topics.subscribe(kind)
     }
 
-    /// Asks all connections to disconnect.
+    /// Tells all connections to disconnect.
     pub fn drain_connections(&self, drain: Drain) {
-        self.services.subscribers.worker_queues().iter().for_each(|worker_queue| worker_queue.push(WorkerCommand::Drain(drain)));
+        self.services.subscribers.worker_queues().iter().for_each(|queue| queue.push(WorkerCommand::Drain(drain)));
     }
 
-    /// Tells peers that this node owns no more rooms and has sent all their notifications, so that peers need not rescan room lists. Does
-    /// nothing while the node still owns a slot.
+    /// Tells peers that all notifications are sent and no room is left here, so no rescan is needed. Does nothing while a slot is local.
     pub fn announce_shutdown(&self) {
         let services = &self.services;
         if !(0..services.ring.slots()).any(|slot| services.ring.is_local(SlotId(slot))) {
@@ -283,8 +281,7 @@ impl Node {
         is_saved
     }
 
-    /// Projects every applied event and saves all sessions. Gives up on the sessions if the store rejects their writes for too long.
-    /// Errors: projection failed.
+    /// Projects every applied event and saves all sessions, giving up on the sessions after `SAVE_TIMEOUT`. Errors: projection failed.
     pub async fn flush(&self) -> Result<(), Error> {
         let saved = async {
             while !self.save_sessions(|_| true).await {
@@ -298,6 +295,5 @@ impl Node {
     }
 }
 
-/// How long `flush` tries to save sessions.
 const SAVE_TIMEOUT: Duration = Duration::from_secs(5);
 const SAVE_RETRY_DELAY: Duration = Duration::from_millis(100);

@@ -52,21 +52,21 @@ impl Node {
     /// The most recently traced messages of all nodes, newest first.
     pub async fn traces(&self) -> Vec<MergedTrace> {
         let local = self.services.subscribers.tracer.newest(TRACES_MAX.into());
-        let remote =
+        let peers =
             self.call_all(&PeerRequest::Traces { max: TRACES_MAX }).await.into_iter().filter_map(|(node, response)| match response {
                 PeerResponse::Traces { traces } => Some((node, traces)),
                 _ => None,
             });
         let mut by_cmid: HashMap<Cmid, Vec<(u64, Trace)>> = HashMap::new();
-        for (node, traces) in remote.chain([(self.id(), local)]) {
+        for (node, traces) in peers.chain([(self.id(), local)]) {
             traces.into_iter().for_each(|trace| by_cmid.entry(trace.cmid).or_default().push((node, trace)));
         }
         // A trace whose first step has been evicted is older than the listed ones.
-        let has_first_step = |journey: &MergedTrace| journey.legs.first().is_some_and(|leg| leg.step == Step::Received {});
-        let mut journeys: Vec<MergedTrace> = by_cmid.values().filter_map(|traces| merge(traces)).filter(has_first_step).collect();
-        journeys.sort_by_key(|journey| Reverse(journey.at_us));
-        journeys.truncate(TRACES_MAX.into());
-        journeys
+        let has_first_step = |trace: &MergedTrace| trace.legs.first().is_some_and(|leg| leg.step == Step::Received {});
+        let mut merged: Vec<MergedTrace> = by_cmid.values().filter_map(|traces| merge(traces)).filter(has_first_step).collect();
+        merged.sort_by_key(|trace| Reverse(trace.at_us));
+        merged.truncate(TRACES_MAX.into());
+        merged
     }
 
     /// Traces all messages of a room or user for `for_s` seconds. Returns the number of nodes that started tracing, including this one.
@@ -80,8 +80,7 @@ impl Node {
     pub fn set_trace_parent(&self, user: UserId, order: &RequestHeader, parent: Parent) {
         self.services.subscribers.tracer.set_parent(user, order, parent);
     }
-    /// Takes up to `max` traces for export, each only once. Only traces that started before `before_us` (microseconds since the Unix epoch)
-    /// are taken.
+    /// Takes up to `max` traces that started before `before_us` (microseconds since the Unix epoch). Each is exported only once.
     pub fn take_traces(&self, before_us: u64, max: usize) -> Vec<Trace> {
         self.services.subscribers.tracer.take_for_export(before_us, max)
     }

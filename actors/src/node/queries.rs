@@ -1,4 +1,4 @@
-//! Read-only queries about rooms and users. Non-members get `not_found`. Under memory pressure, everyone but operators gets `busy`.
+//! Read-only queries about rooms and users. Non-members get `not_found`. Load shedding rejects most with `busy`, but never an operator's.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -96,17 +96,17 @@ impl Node {
 
     /// Reads no view for rooms that `filter` rejects.
     async fn rooms_matching(&self, user: UserId, filter: impl Fn(RoomId) -> bool) -> Result<Vec<RoomState>, ErrorCode> {
-        let session_rooms = match self.services.router.session_owner(user) {
+        let listed = match self.services.router.session_owner(user) {
             None => self.services.sessions.session_rooms(user).await?,
-            Some(session_owner) => match self.services.peers.call(session_owner, &PeerRequest::Rooms { user }).await {
+            Some(owner) => match self.services.peers.call(owner, &PeerRequest::Rooms { user }).await {
                 Some(PeerResponse::Rooms { rooms }) => rooms,
                 _ => return Err(ErrorCode::Unavailable),
             },
         };
-        let session_rooms = session_rooms.into_iter().filter(|session_rooms| filter(session_rooms.room));
-        let rooms = stream::iter(session_rooms).map(async |session_room| {
-            let Some(view) = self.view(session_room.room).await? else { return Ok::<_, ErrorCode>(None) };
-            Ok(Some(room_state(user, &self.services.reader.with_mentions(user, session_room, &view).await, &view)))
+        let listed = listed.into_iter().filter(|listed| filter(listed.room));
+        let rooms = stream::iter(listed).map(async |entry| {
+            let Some(view) = self.view(entry.room).await? else { return Ok::<_, ErrorCode>(None) };
+            Ok(Some(room_state(user, &self.services.reader.with_mentions(user, entry, &view).await, &view)))
         });
         rooms.buffered(CONCURRENT_VIEWS_MAX).try_filter_map(async |room| Ok(room)).try_collect().await
     }
@@ -220,8 +220,7 @@ impl Node {
         self.services.reader.page_after(room, after, limit).await.map_err(code_of)?.ok_or(ErrorCode::NotFound)
     }
 
-    /// The presence of `users` as `user` may see it: only users who share a room see a status. Costs one store lookup and one RPC per node,
-    /// whatever the number of users.
+    /// The presence of `users` as `user` may see it, which requires a shared room. Costs one store lookup and one RPC per node in all.
     pub async fn presence_of(&self, user: UserId, users: &[UserId]) -> Result<Vec<UserStatus>, ErrorCode> {
         self.services.shed.check(Class::Presence).map_err(|refused| refused.code)?;
         let rooms = self.services.reader.rooms_of(user).await.map_err(code_of)?;
@@ -249,18 +248,18 @@ impl Node {
         let mut statuses = self.services.presence.statuses_for(user, rooms.iter().copied(), users);
         let mut users_by_owner: BTreeMap<NodeId, Vec<UserId>> = BTreeMap::new();
         for user in users {
-            if let Some(session_owner) = self.services.router.session_owner(*user) {
-                users_by_owner.entry(session_owner).or_default().push(*user);
+            if let Some(owner) = self.services.router.session_owner(*user) {
+                users_by_owner.entry(owner).or_default().push(*user);
             }
         }
-        let calls = users_by_owner.into_iter().map(async |(session_owner, users)| {
+        let calls = users_by_owner.into_iter().map(async |(owner, users)| {
             let request = PeerRequest::Presence { user, rooms: rooms.clone(), users };
-            self.services.peers.call(session_owner, &request).await
+            self.services.peers.call(owner, &request).await
         });
         for response in join_all(calls).await {
             // Users whose session owner is unreachable are reported as offline.
-            let Some(PeerResponse::Presence { users: remote_statuses }) = response else { continue };
-            for status in remote_statuses {
+            let Some(PeerResponse::Presence { users: remote }) = response else { continue };
+            for status in remote {
                 statuses.iter_mut().filter(|current| current.user == status.user).for_each(|current| *current = status.clone());
             }
         }

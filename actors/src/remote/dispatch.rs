@@ -26,33 +26,31 @@ impl PeerReceiver for Inbound {
 
 fn dispatch(ctx: &Arc<Inbound>, event: LinkEvent) {
     match event {
-        LinkEvent::Message(received) => match PeerMessage::from_msgpack(&received.body) {
-            Ok(message @ PeerMessage::Requests { room, .. }) => ctx.early.handle_or_hold(ctx, ctx.reader.slot(room), received, message),
+        LinkEvent::Message(frame) => match PeerMessage::from_msgpack(&frame.body) {
+            Ok(message @ PeerMessage::Requests { room, .. }) => ctx.early.handle_or_hold(ctx, ctx.reader.slot(room), frame, message),
             Ok(message @ PeerMessage::Changed { user, change, .. }) => {
                 if !matches!(change, UserChange::Mentioned { .. }) {
-                    ctx.peers.tail_users.lock().on_notification(received.from.node, received.table, user);
+                    ctx.peers.tail_users.lock().on_notification(frame.from.node, frame.table, user);
                 }
-                ctx.early.handle_or_hold(ctx, ctx.router.session_slot(user), received, message);
+                ctx.early.handle_or_hold(ctx, ctx.router.session_slot(user), frame, message);
             }
-            Ok(message @ PeerMessage::Marked { user, .. }) => {
-                ctx.early.handle_or_hold(ctx, ctx.router.session_slot(user), received, message)
-            }
-            Ok(message) => messages::handle_message(ctx, received.from.node, received.table, message),
-            Err(error) => report_undecodable(received.from.node, &error),
+            Ok(message @ PeerMessage::Marked { user, .. }) => ctx.early.handle_or_hold(ctx, ctx.router.session_slot(user), frame, message),
+            Ok(message) => messages::handle_message(ctx, frame.from.node, frame.table, message),
+            Err(error) => report_undecodable(frame.from.node, &error),
         },
-        LinkEvent::Request(received) => {
+        LinkEvent::Request(frame) => {
             let ctx = ctx.clone();
             tokio::spawn(async move {
-                let response = match PeerRequest::from_msgpack(&received.body) {
+                let response = match PeerRequest::from_msgpack(&frame.body) {
                     // The caller has timed out. Requests that have already started keep running, so that a retry benefits from their reads.
-                    Ok(_) if Instant::now() >= received.until => return,
-                    Ok(request) => rpc::handle_request(&ctx, received.from.node, received.table, request).await,
+                    Ok(_) if Instant::now() >= frame.until => return,
+                    Ok(request) => rpc::handle_request(&ctx, frame.from.node, frame.table, request).await,
                     Err(error) => {
-                        report_undecodable(received.from.node, &error);
+                        report_undecodable(frame.from.node, &error);
                         PeerResponse::Unavailable
                     }
                 };
-                received.respond(Ok(to_msgpack(&response)), ctx.ring.version());
+                frame.respond(Ok(to_msgpack(&response)), ctx.ring.version());
             });
         }
         LinkEvent::OutboundUp(node) => resync::on_link_up(ctx, node),

@@ -14,7 +14,7 @@ use tokio::time::Instant;
 use super::messages::handle_message;
 use crate::remote::Inbound;
 
-/// Further messages are handled under the current table, and their senders resend them.
+/// Above this many, messages are handled under the current table, and their senders resend them.
 const HELD_MAX: usize = 1_024;
 /// How long a message waits for the table before it is handled under the current one.
 const HOLD_TIMEOUT: Duration = Duration::from_millis(500);
@@ -34,22 +34,21 @@ impl EarlyMessages {
         let mut held = self.0.lock();
         let is_early = is_early(ctx, slot, &received) && held.len() < HELD_MAX;
         // A message must not overtake held messages of the same slot.
-        if is_early || held.iter().any(|early| early.slot == slot) {
+        if is_early || held.iter().any(|entry| entry.slot == slot) {
             return held.push_back(HeldMessage { since: Instant::now(), slot, received, message });
         }
         drop(held);
         handle_message(ctx, received.from.node, received.table, message);
     }
 
-    /// Handles the messages whose table has arrived or whose wait has expired. Holds the lock meanwhile so that new messages stay behind
-    /// them.
+    /// Handles the messages whose table has arrived or whose wait has expired. Holds the lock so that new messages stay behind them.
     pub fn release_ready(&self, ctx: &Arc<Inbound>) {
         let mut held = self.0.lock();
-        for early in std::mem::take(&mut *held) {
-            if early.since.elapsed() < HOLD_TIMEOUT && is_early(ctx, early.slot, &early.received) {
-                held.push_back(early);
+        for entry in std::mem::take(&mut *held) {
+            if entry.since.elapsed() < HOLD_TIMEOUT && is_early(ctx, entry.slot, &entry.received) {
+                held.push_back(entry);
             } else {
-                handle_message(ctx, early.received.from.node, early.received.table, early.message);
+                handle_message(ctx, entry.received.from.node, entry.received.table, entry.message);
             }
         }
     }

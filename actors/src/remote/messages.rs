@@ -133,16 +133,16 @@ fn handle_outcomes(ctx: &Arc<Inbound>, from: NodeId, outcomes: Vec<(u64, Outcome
     ctx.subscribers.respond(responses);
 }
 
-fn handle_subscribe(ctx: Arc<Inbound>, (from, table): (NodeId, u64), room: RoomId, subscriber: SubscribeRequest) {
+fn handle_subscribe(ctx: Arc<Inbound>, (from, table): (NodeId, u64), room: RoomId, request: SubscribeRequest) {
     // While the store is slow the subscriber retries. Starting a read for each retry would keep all of them from finishing.
-    let Some(in_flight) = ctx.subscribes.try_start((room, from, subscriber.ask)) else { return };
+    let Some(in_flight) = ctx.subscribes.try_start((room, from, request.ask)) else { return };
     tokio::spawn(async move {
         let _in_flight = in_flight;
         // A subscriber that asked the wrong node asks again when it gets the new table.
         if !ctx.reader.wait_until_served(ctx.reader.slot(room), table, SERVING_TIMEOUT).await {
             return;
         }
-        if let Err(error) = ctx.subscribers.add_remote_subscriber(&ctx.reader, room, from, subscriber).await {
+        if let Err(error) = ctx.subscribers.add_remote_subscriber(&ctx.reader, room, from, request).await {
             return tracing::warn!(%room, node = from.0, %error, "failed to subscribe a peer to a room; the peer will retry");
         }
         if ctx.subscribers.view(room).is_some_and(|view| view.online == 0) {

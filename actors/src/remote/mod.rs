@@ -34,7 +34,6 @@ pub use rpc::{serve_handover, serve_tail};
 use subscribe_requests::InFlightSubscribes;
 pub use table_diff::TableDiff;
 
-/// The number of busiest rooms that a node reports.
 const BUSIEST_ROOMS_MAX: usize = 10;
 
 /// Called for a login that another node revoked.

@@ -38,8 +38,7 @@ fn resend_membership_changes(ctx: &Arc<Inbound>, filter: impl Fn(UserId) -> bool
     ctx.reader.memberships().matching(filter).into_iter().for_each(|(user, change)| ctx.sessions.notify_membership(user, change));
 }
 
-/// Handles `Begin`: the inbound link from `node` is up, and its earlier messages may have been lost. `missed` means that some of its
-/// notifications were lost.
+/// Handles `Begin`: the inbound link from `node` is up, and earlier messages may have been lost. `missed`: notifications were lost.
 pub(super) fn on_link_session_started(ctx: &Arc<Inbound>, node: NodeId, missed: bool) {
     ctx.peers.tail_users.lock().forget_node(node);
     let was_long_outage = ctx.peers.outages.lock().end(node, Instant::now().into_std());
@@ -118,7 +117,7 @@ async fn rescan_user(ctx: &Arc<Inbound>, user: UserId) -> Option<UserId> {
     None
 }
 
-/// Whether the user's rooms differ from those that their connections are subscribed to.
+/// Whether the user's rooms differ from those that their connections are subscribed to. Errors: the store is unavailable.
 async fn has_room_list_changed(ctx: &Inbound, user: UserId) -> Result<bool, store::Error> {
     let subscribed: HashSet<RoomId> = ctx.presence.rooms_of(user).into_iter().collect();
     let rooms = ctx.reader.rooms_from_all_owners(user).await?;
@@ -185,7 +184,7 @@ fn resync_slots(ctx: &Arc<Inbound>, is_affected: impl Fn(SlotId) -> bool, needs_
     // Collected now, because they may expire before each user is handled.
     let markers = ctx.peers.forwarded_markers.lock().matching(|user| is_affected(ctx.router.session_slot(user)));
     users.extend(markers.keys());
-    let to_refresh: Vec<UserId> = users.iter().copied().filter(|user| needs_refresh(ctx.router.session_slot(*user))).collect();
+    let stale: Vec<UserId> = users.iter().copied().filter(|user| needs_refresh(ctx.router.session_slot(*user))).collect();
     if !users.is_empty() {
         let ctx = ctx.clone();
         tokio::spawn(async move {
@@ -196,9 +195,7 @@ fn resync_slots(ctx: &Arc<Inbound>, is_affected: impl Fn(SlotId) -> bool, needs_
                 markers.for_each(|entry| _ = ctx.sessions.send_marker(user, entry.room, entry.marker, true));
             };
             stream::iter(users).for_each_concurrent(CONCURRENT_USERS_MAX, resync_user).await;
-            stream::iter(to_refresh)
-                .for_each_concurrent(CONCURRENT_REFRESHES_MAX, async |user| refresh_room_states(&ctx, user).await)
-                .await;
+            stream::iter(stale).for_each_concurrent(CONCURRENT_REFRESHES_MAX, async |user| refresh_room_states(&ctx, user).await).await;
         });
     }
 }
@@ -248,10 +245,8 @@ async fn reattach(ctx: &Arc<Inbound>, user: UserId) {
             Err(_) => return attachments.iter().for_each(|attachment| ctx.subscribers.close(attachment.connection, CloseCode::Busy)),
         }
     }
-    for session_room in rooms.iter().filter(|session_room| !subscribed.contains(&session_room.room)) {
-        ctx.delivery
-            .add_room_to_connections(user, session_room, attachments.iter().map(|attachment| attachment.connection).collect())
-            .await;
+    for joined in rooms.iter().filter(|joined| !subscribed.contains(&joined.room)) {
+        ctx.delivery.add_room_to_connections(user, joined, attachments.iter().map(|attachment| attachment.connection).collect()).await;
     }
     let mut current_rooms: HashSet<RoomId> = rooms.iter().map(|session_room| session_room.room).collect();
     let departed = ctx.reader.departed_rooms(user, subscribed.difference(&current_rooms).copied()).await;

@@ -21,8 +21,8 @@ const TABLE_POLL_INTERVAL: Duration = Duration::from_millis(5);
 const CHANGES_MAX: usize = 4_096;
 
 /// `table` is the caller's table version.
-pub async fn handle_request(ctx: &Arc<Inbound>, from: NodeId, table: u64, peer_request: PeerRequest) -> PeerResponse {
-    if let PeerRequest::Attach { user, .. } = peer_request {
+pub async fn handle_request(ctx: &Arc<Inbound>, from: NodeId, table: u64, request: PeerRequest) -> PeerResponse {
+    if let PeerRequest::Attach { user, .. } = request {
         // An attachment made under an older grant would be discarded with the new table, and the caller would not retry.
         let table_arrived = async {
             while ctx.router.session_owner(user).is_none() && ctx.ring.version() < table {
@@ -33,17 +33,16 @@ pub async fn handle_request(ctx: &Arc<Inbound>, from: NodeId, table: u64, peer_r
             return PeerResponse::Elsewhere;
         }
     }
-    match peer_request {
+    match request {
         PeerRequest::Tail { room, after, sure } => {
-            let mut response =
-                serve_tail(&ctx.reader, (room, after), table, if sure { Confirmation::Now } else { Confirmation::Lately }).await;
-            if let PeerResponse::Tail { head, .. } = &mut response {
+            let mut page = serve_tail(&ctx.reader, (room, after), table, if sure { Confirmation::Now } else { Confirmation::Lately }).await;
+            if let PeerResponse::Tail { head, .. } = &mut page {
                 *head = Some(room)
                     .filter(|room| ctx.reader.is_room_caught_up(*room))
                     .and_then(|room| ctx.subscribers.view(room))
                     .map(|view| view.head);
             }
-            response
+            page
         }
         PeerRequest::View { room } => serve_view(ctx, room, table).await,
         PeerRequest::Receipts { room } => {

@@ -70,8 +70,7 @@ pub struct Request {
 
 struct PendingRequest {
     responder: Responder,
-    /// A copy for resending to the room's next owner. `None` for a forwarded request, whose entry node has a copy, and on a standalone
-    /// node.
+    /// A copy to resend to the room's next owner. `None` on a standalone node, and for a forwarded request, whose entry node has one.
     resend: Option<(UserId, RequestHeader, RoomCommand)>,
 }
 
@@ -97,7 +96,6 @@ pub struct State {
     last_used: Instant,
 }
 
-/// How often a load is retried after a store error.
 const LOAD_RETRIES_MAX: usize = 5;
 const LOAD_RETRY_DELAY: Duration = Duration::from_millis(100);
 
@@ -207,8 +205,7 @@ impl State {
         }
     }
 
-    /// Runs the inputs through the core and batches the effects: admitted events go to the slot, and responses and events to the I/O
-    /// workers.
+    /// Runs the inputs through the core and batches the effects: admitted events to the slot, responses and events to the I/O workers.
     fn step(&mut self, myself: &ActorRef<RoomMessage>, inputs: impl IntoIterator<Item = Input>) {
         let (mut effects, mut admitted, mut responses, mut direct_responses) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
         let core = self.core.as_mut().expect("a room handles no message before it has loaded");

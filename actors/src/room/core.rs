@@ -240,9 +240,9 @@ impl Core {
 
     fn try_admit(&mut self, parked: Parked, now_ms: u64, gate: &mut Gate<'_>, effects: &mut Vec<Effect>) {
         let Parked { request, facts, .. } = &parked;
-        let is_ownership_confirmed = !self.is_clustered || facts.contains(&Fact::Ours);
-        let decision = match self.decide(request, facts, now_ms, Rules { source: gate.source, is_final: is_ownership_confirmed }) {
-            Decision::Admit(event) => self.review(&parked, event, !is_ownership_confirmed, gate.policy),
+        let is_confirmed = !self.is_clustered || facts.contains(&Fact::Ours);
+        let decision = match self.decide(request, facts, now_ms, Rules { source: gate.source, is_final: is_confirmed }) {
+            Decision::Admit(event) => self.review(&parked, event, !is_confirmed, gate.policy),
             decision => decision,
         };
         let decision = match decision {
@@ -256,9 +256,7 @@ impl Core {
             decision => decision,
         };
         let decision = match decision {
-            Decision::Done(Outcome::Refused(refused)) if !is_ownership_confirmed && !refused.code.is_temporary() => {
-                Decision::Need(Need::Ours)
-            }
+            Decision::Done(Outcome::Refused(refused)) if !is_confirmed && !refused.code.is_temporary() => Decision::Need(Need::Ours),
             decision => decision,
         };
         match decision {
@@ -347,8 +345,7 @@ impl Core {
                 self.already_created()
             }
             Err(Verdict::Refuse(refused)) => Decision::Done(Outcome::Refused(refused)),
-            // The client claims a head above the room's: another room's head, or a forged one. The rules run first, so that a non-member
-            // cannot discover a room by guessing heads.
+            // Checked after the rules, so that a non-member cannot discover a room by guessing heads.
             _ if request.order.after > self.state.head => Decision::Done(Outcome::Refused(Refused::bad(rules::AFTER_EXCEEDS_HEAD))),
             Ok(body) => Decision::Admit(self.event(request, body, now_ms)),
             Err(Verdict::Need(need)) => Decision::Need(need),

@@ -8,8 +8,7 @@ use schema::{ErrorCode, Event, EventBody, limits};
 use super::core::{Need, RoomRequest};
 use super::state::State;
 
-/// How many events are searched for a non-member's request: enough for a retry around a removal, but too few to load the node or reveal the
-/// room's age.
+/// The search range for a non-member: enough for a retry around a removal, but too short to load the node or reveal the room's age.
 const NON_MEMBER_SCAN_MAX: u64 = 1_000;
 
 pub enum Lookup {

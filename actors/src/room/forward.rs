@@ -111,9 +111,7 @@ impl Forwards {
                         let followed = tracer.flags_for(requests.iter().map(|request| request.order.cmid));
                         let message = PeerMessage::Requests { room, requests, followed };
                         let is_sent = ctx.peers.send(to, &message);
-                        let PeerMessage::Requests { requests, .. } = message else {
-                            unreachable!("the message was just built as `Requests`")
-                        };
+                        let PeerMessage::Requests { requests, .. } = message else { unreachable!("built above") };
                         if !is_sent {
                             pending.mark_unsent(&requests);
                             break;

@@ -72,13 +72,8 @@ impl Rooms {
                 && same(&spelling, emoji)
             {
                 let order = RequestHeader { id: 0, room, cmid: Cmid(Uuid::now_v7()), after: seq, prev: None };
-                let responder = Responder::new(Reply::Once(oneshot::channel().0), room, order.cmid, self.subscribers.clone());
-                requests.push(Request {
-                    user,
-                    order,
-                    act: RoomCommand::React { target, emoji: spelling, on: false },
-                    answering: responder,
-                });
+                let answering = Responder::new(Reply::Once(oneshot::channel().0), room, order.cmid, self.subscribers.clone());
+                requests.push(Request { user, order, act: RoomCommand::React { target, emoji: spelling, on: false }, answering });
             }
         }
         Ok(requests)

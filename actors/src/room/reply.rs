@@ -33,8 +33,7 @@ pub enum Reply {
     },
 }
 
-/// Sends a request's response. If dropped without one it responds `unavailable`: the outcome is unknown, and the client must retry
-/// unchanged.
+/// Sends a request's response. Dropping it responds `unavailable`: the outcome is unknown, and the client must retry unchanged.
 pub struct Responder {
     reply: Option<Reply>,
     room: RoomId,
@@ -102,8 +101,7 @@ impl Responder {
         }
     }
 
-    /// For a room that has moved: responds `Moved` to a forwarded request, and returns a local one for rerouting. The next owner determines
-    /// the outcome.
+    /// For a moved room, whose next owner decides: responds `Moved` to a forwarded request, and returns a local one for rerouting.
     pub fn keep_if_local(mut self) -> Option<Self> {
         match self.reply.take() {
             Some(Reply::Node { node, token }) => {

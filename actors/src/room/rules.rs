@@ -364,9 +364,7 @@ fn require_accounts(facts: &Facts, users: &[UserId], why: &'static str) -> Check
 /// Errors: `not_found` if a user is not in the workspace, or the fact that must be fetched first.
 fn require_workspace_members(facts: &Facts, workspace: RoomId, users: Vec<UserId>) -> Check<()> {
     match facts.iter().find_map(|fact| match fact {
-        Fact::Colleagues { workspace: queried_workspace, users: queried, are } if *queried_workspace == workspace && *queried == users => {
-            Some(*are)
-        }
+        Fact::Colleagues { workspace: id, users: queried, are } if *id == workspace && *queried == users => Some(*are),
         _ => None,
     }) {
         Some(true) => Ok(()),

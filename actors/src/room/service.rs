@@ -40,13 +40,13 @@ impl Rooms {
         }
     }
     /// Sends local users' requests to the room, in order, wherever it is owned.
-    pub fn route_requests(&self, room: RoomId, route_requests: Vec<Request>) {
-        if route_requests.is_empty() {
+    pub fn route_requests(&self, room: RoomId, requests: Vec<Request>) {
+        if requests.is_empty() {
             return;
         }
         match self.reader.owner(room) {
-            None => self.submit_local(room, route_requests),
-            Some(_) => self.forwards.forward(self, room, route_requests),
+            None => self.submit_local(room, requests),
+            Some(_) => self.forwards.forward(self, room, requests),
         }
     }
     /// Sends requests to a room that this node owns.

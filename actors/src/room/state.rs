@@ -81,8 +81,7 @@ impl State {
             self.deleted.remove(&target);
         }
     }
-    /// The state as of `applied`, for the room's next owner. `None` if a later event changed more than messages, or if the room is deleted,
-    /// encrypted or too large.
+    /// The state at `applied`. `None` if a later event changed more than messages, or if the room is deleted, encrypted or too large.
     pub fn snapshot_at(&self, applied: u64) -> Option<RoomSnapshot> {
         let has_changed = (applied + 1..=self.head).any(|seq| self.recent(seq).is_none_or(|event| event.body.changes_room()));
         if has_changed || self.room_deleted || self.encrypted_since.is_some() || self.members.count() > SNAPSHOT_MEMBERS_MAX {

@@ -12,9 +12,9 @@ use ractor::{ActorId, ActorRef, Message};
 const SHARDS: usize = 64;
 
 /// Releases the memory of a map that has mostly emptied after a burst.
-pub fn shrink_if_sparse<K: Eq + Hash, V>(table: &mut HashMap<K, V>) {
-    if table.capacity() > 64 && table.len() * 4 < table.capacity() {
-        table.shrink_to(table.len() * 2);
+pub fn shrink_if_sparse<K: Eq + Hash, V>(map: &mut HashMap<K, V>) {
+    if map.capacity() > 64 && map.len() * 4 < map.capacity() {
+        map.shrink_to(map.len() * 2);
     }
 }
 
@@ -131,17 +131,16 @@ impl<K: Eq + Hash + Copy + AsRef<[u8]>, M: Message> Directory<K, M> {
 
     /// Removes the matching actors, which have stopped or moved, and drops their queued messages. Returns the keys that had any.
     pub fn remove_where(&self, filter: impl Fn(&K) -> bool) -> Vec<K> {
-        let mut with_dropped_messages = Vec::new();
+        let mut keys = Vec::new();
         for shard in &self.shards {
             let mut shard = shard.lock();
             let removed = shard.extract_if(|key, _| filter(key)).collect::<Vec<_>>();
             shrink_if_sparse(&mut shard);
             drop(shard);
-            let has_queued =
-                |entry: &Entry<M>| matches!(entry, Entry::Activating(queue) | Entry::Passivating(_, queue) if !queue.is_empty());
-            with_dropped_messages.extend(removed.iter().filter(|(_, entry)| has_queued(entry)).map(|(key, _)| *key));
+            let has_mail = |entry: &Entry<M>| matches!(entry, Entry::Activating(queue) | Entry::Passivating(_, queue) if !queue.is_empty());
+            keys.extend(removed.iter().filter(|(_, entry)| has_mail(entry)).map(|(key, _)| *key));
         }
-        with_dropped_messages
+        keys
     }
 
     pub fn for_each_active(&self, mut visit: impl FnMut(K, &ActorRef<M>)) {
@@ -161,12 +160,12 @@ mod tests {
 
     #[test]
     fn only_a_mostly_empty_map_is_shrunk() {
-        let mut table: HashMap<u32, u32> = (0..10_000).map(|n| (n, n)).collect();
-        table.retain(|n, _| *n < 5_000);
-        shrink_if_sparse(&mut table);
-        assert!(table.capacity() >= 10_000);
-        table.retain(|n, _| *n < 100);
-        shrink_if_sparse(&mut table);
-        assert!(table.capacity() < 500 && table.len() == 100);
+        let mut map: HashMap<u32, u32> = (0..10_000).map(|n| (n, n)).collect();
+        map.retain(|n, _| *n < 5_000);
+        shrink_if_sparse(&mut map);
+        assert!(map.capacity() >= 10_000);
+        map.retain(|n, _| *n < 100);
+        shrink_if_sparse(&mut map);
+        assert!(map.capacity() < 500 && map.len() == 100);
     }
 }

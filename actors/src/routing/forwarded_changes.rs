@@ -1,7 +1,7 @@
 //! Pure. The membership changes that this node recently forwarded to other nodes, by user.
 //!
-//! A room owner's acknowledgement can overtake its notification to the session owner, because they use different links. A lookup on the node
-//! that forwarded the request therefore also asks the room's owner.
+//! A room owner's acknowledgement can overtake its notification to the session owner, because they use different links. A lookup on the
+//! node that forwarded the request therefore also asks the room's owner.
 
 use std::collections::HashMap;
 
@@ -40,7 +40,7 @@ pub fn affected_users(sender: UserId, act: &RoomCommand) -> Vec<UserId> {
 impl ForwardedChanges {
     pub fn record(&mut self, user: UserId, slot: SlotId, now_ms: u64) {
         let slots = self.0.entry(user).or_default();
-        slots.retain(|(known, _)| *known != slot);
+        slots.retain(|(other, _)| *other != slot);
         slots.push((slot, now_ms + TTL_MS));
     }
 

@@ -16,7 +16,7 @@ pub const HANDOVER_TTL: Duration = Duration::from_secs(10);
 /// The limit on received snapshots. Further ones are dropped.
 const BYTES_MAX: usize = 16 << 20;
 
-/// Keeps snapshots from filling the links and delaying requests and events.
+/// Keeps snapshots from filling the links and delaying requests and events. Rooms over the budget are loaded from the store.
 const SENT_BYTES_PER_SECOND_MAX: usize = 2 << 20;
 
 /// The snapshot bytes sent in the current one-second window.

@@ -30,7 +30,7 @@ use crate::telemetry::metrics::metrics;
 
 /// How long a forwarded request waits for its response. About the same as a client's timeout.
 pub const FORWARD_TIMEOUT_MS: u64 = 5_000;
-/// The target size of one frame's payload. A frame may be twice as large.
+/// The target size of one frame's payload. The link accepts frames of up to twice this size.
 pub const FRAME_BYTES: usize = 512 << 10;
 /// Shorter than a client's timeout for a connect or a page.
 const RPC_TIMEOUT: Duration = Duration::from_secs(2);
@@ -127,8 +127,8 @@ impl Peers {
     }
 
     /// Retains a marker that was forwarded to a session owner, until the owner has had time to save it.
-    pub(crate) fn record_marker(&self, user: UserId, room: RoomId, record_marker: ReadMarker) {
-        if !self.forwarded_markers.lock().record(user, room, record_marker, Instant::now().into_std()) {
+    pub(crate) fn record_marker(&self, user: UserId, room: RoomId, marker: ReadMarker) {
+        if !self.forwarded_markers.lock().record(user, room, marker, Instant::now().into_std()) {
             metrics().markers_evicted.increment(1);
         }
     }

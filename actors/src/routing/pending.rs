@@ -41,8 +41,7 @@ pub enum Due<A> {
 }
 
 impl<A> Pending<A> {
-    /// `last_token` must be above, or far from, all tokens that earlier processes of this node used. Responses to their requests may still
-    /// arrive and must not match.
+    /// `last_token` must be above, or far from, the tokens of this node's earlier processes, whose late responses must match no request.
     pub fn new(last_token: u64) -> Self {
         Self { last_token, waiting: BTreeMap::new(), unsent: BTreeSet::new() }
     }
@@ -67,8 +66,8 @@ impl<A> Pending<A> {
         }
     }
     /// Marks the requests that match by destination and slot.
-    pub fn mark_for_resend(&mut self, mark_for_resend: impl Fn(NodeId, SlotId) -> bool) {
-        let matching = self.waiting.iter().filter(|(_, waiting)| mark_for_resend(waiting.to, waiting.slot));
+    pub fn mark_for_resend(&mut self, filter: impl Fn(NodeId, SlotId) -> bool) {
+        let matching = self.waiting.iter().filter(|(_, waiting)| filter(waiting.to, waiting.slot));
         self.unsent.extend(matching.map(|(token, _)| *token));
     }
     /// Records that sending these requests failed.
@@ -134,7 +133,7 @@ fn split_into_frames(requests: impl Iterator<Item = Forwarded>) -> Vec<Vec<Forwa
 mod tests {
     use super::*;
 
-    const US: NodeId = NodeId(1);
+    const LOCAL: NodeId = NodeId(1);
 
     fn pending(texts: &[&str]) -> Pending<usize> {
         let mut pending = Pending::new(0);
@@ -157,22 +156,22 @@ mod tests {
     #[test]
     fn requests_are_sent_in_order_and_resent_only_when_marked() {
         let mut pending = pending(&["a", "b", "c", "d"]);
-        assert_eq!(sent(pending.due(US, |slot| NodeId(2 + u64::from(slot.0)))), [(2, vec![vec![1, 3]]), (3, vec![vec![2, 4]])]);
-        assert_eq!(sent(pending.due(US, |_| NodeId(2))), [], "all requests count as sent");
+        assert_eq!(sent(pending.due(LOCAL, |slot| NodeId(2 + u64::from(slot.0)))), [(2, vec![vec![1, 3]]), (3, vec![vec![2, 4]])]);
+        assert_eq!(sent(pending.due(LOCAL, |_| NodeId(2))), [], "all requests count as sent");
         pending.handle_moved(3, NodeId(3));
         assert!(!pending.has_unsent(), "node 3 was not the last destination");
         pending.handle_moved(3, NodeId(2));
         pending.handle_moved(1, NodeId(2));
-        assert_eq!(sent(pending.due(US, |_| NodeId(4))), [(4, vec![vec![1, 3]])]);
+        assert_eq!(sent(pending.due(LOCAL, |_| NodeId(4))), [(4, vec![vec![1, 3]])]);
         pending.mark_for_resend(|to, slot| to == NodeId(4) || slot == SlotId(1));
         assert_eq!(pending.complete(4), Some(3));
-        assert_eq!(sent(pending.due(US, |_| NodeId(4))), [(4, vec![vec![1, 3]]), (4, vec![vec![2]])]);
+        assert_eq!(sent(pending.due(LOCAL, |_| NodeId(4))), [(4, vec![vec![1, 3]]), (4, vec![vec![2]])]);
     }
 
     #[test]
     fn requests_for_a_room_that_became_local_are_handed_back() {
         let mut pending = pending(&["a", "b", "c"]);
-        let due = pending.due(US, |slot| if slot == SlotId(0) { US } else { NodeId(2) });
+        let due = pending.due(LOCAL, |slot| if slot == SlotId(0) { LOCAL } else { NodeId(2) });
         assert!(matches!(&due[0], Due::Take { requests, .. } if requests.iter().map(|(_, responder)| *responder).eq([0, 2])));
         assert_eq!((sent(due), pending.complete(1)), (vec![(2, vec![vec![2]])], None));
     }
@@ -180,10 +179,10 @@ mod tests {
     #[test]
     fn unsent_requests_are_resent_until_completed_or_expired() {
         let mut pending = pending(&["a", "b", "c", "d"]);
-        let Due::Say { frames, .. } = pending.due(US, |_| NodeId(2)).remove(0) else { panic!("expected a send") };
+        let Due::Say { frames, .. } = pending.due(LOCAL, |_| NodeId(2)).remove(0) else { panic!("expected a send") };
         pending.complete(1);
         pending.mark_unsent(&frames[0]);
-        assert_eq!(sent(pending.due(US, |_| NodeId(2))), [(2, vec![vec![3]])]);
+        assert_eq!(sent(pending.due(LOCAL, |_| NodeId(2))), [(2, vec![vec![3]])]);
         assert_eq!(pending.expired(2), [1]);
         assert_eq!((pending.expired(9), pending.is_empty(), pending.has_unsent()), (vec![2, 3], true, false));
     }
@@ -191,7 +190,7 @@ mod tests {
     #[test]
     fn response_to_a_previous_process_matches_no_request() {
         let mut previous = pending(&["a", "b"]);
-        let Due::Say { frames, .. } = previous.due(US, |_| NodeId(2)).remove(0) else { panic!("expected a send") };
+        let Due::Say { frames, .. } = previous.due(LOCAL, |_| NodeId(2)).remove(0) else { panic!("expected a send") };
         let mut pending = Pending::new(1 << 40);
         let Forwarded { user, order, act, .. } = frames[0][0].clone();
         pending.add(SlotId(0), (user, order, act), 7, 9);
@@ -203,6 +202,6 @@ mod tests {
     fn frames_stay_within_the_size_limit() {
         let long = "~".repeat(FRAME_BYTES / 2);
         let mut pending = pending(&[&long, "", &long, "", &long, "", "short"]);
-        assert_eq!(sent(pending.due(US, |_| NodeId(2)))[0], (2, vec![vec![1], vec![3], vec![5, 7]]));
+        assert_eq!(sent(pending.due(LOCAL, |_| NodeId(2)))[0], (2, vec![vec![1], vec![3], vec![5, 7]]));
     }
 }

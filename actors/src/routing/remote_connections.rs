@@ -33,16 +33,16 @@ impl RemoteConnections {
     }
 
     fn node_index(&self, node: NodeId) -> u16 {
-        if let Some(index) = self.0.read().iter().position(|index| *index == node) {
-            return index as u16;
+        if let Some(n) = self.0.read().iter().position(|other| *other == node) {
+            return n as u16;
         }
         let mut nodes = self.0.write();
-        let index = nodes.iter().position(|index| *index == node).unwrap_or_else(|| {
+        let n = nodes.iter().position(|other| *other == node).unwrap_or_else(|| {
             nodes.push(node);
             nodes.len() - 1
         });
-        assert!(index < usize::from(REMOTE_FLAG), "too many nodes for remote connection IDs");
-        index as u16
+        assert!(n < usize::from(REMOTE_FLAG), "too many nodes for remote connection IDs");
+        n as u16
     }
 }
 

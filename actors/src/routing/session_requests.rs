@@ -11,16 +11,16 @@ use schema::ConnectionId;
 pub struct PendingSessionRequests(BTreeMap<(ConnectionId, u32), (NodeId, u64)>);
 
 impl PendingSessionRequests {
-    pub fn add(&mut self, connection: ConnectionId, id: u32, session_owner: NodeId, deadline_ms: u64) {
-        self.0.insert((connection, id), (session_owner, deadline_ms));
+    pub fn add(&mut self, connection: ConnectionId, id: u32, owner: NodeId, deadline_ms: u64) {
+        self.0.insert((connection, id), (owner, deadline_ms));
     }
     /// Returns false if the request already has a response.
     pub fn complete(&mut self, connection: ConnectionId, id: u32) -> bool {
         self.0.remove(&(connection, id)).is_some()
     }
     /// Removes the requests to a node that may never respond.
-    pub fn take_sent_to(&mut self, session_owner: NodeId) -> Vec<(ConnectionId, u32)> {
-        self.take_where(|(to, _)| to == session_owner)
+    pub fn take_sent_to(&mut self, owner: NodeId) -> Vec<(ConnectionId, u32)> {
+        self.take_where(|(to, _)| to == owner)
     }
     pub fn expired(&mut self, now_ms: u64) -> Vec<(ConnectionId, u32)> {
         self.take_where(|(_, deadline_ms)| deadline_ms < now_ms)
@@ -38,8 +38,8 @@ mod tests {
     fn each_request_completes_or_fails_exactly_once() {
         let connection = |index| ConnectionId { lot: 0, generation: 0, index };
         let mut requests = PendingSessionRequests::default();
-        for (index, session_owner) in [(1, 1), (2, 2), (3, 2), (4, 1)] {
-            requests.add(connection(index), 7, NodeId(session_owner), 10 * u64::from(index));
+        for (index, owner) in [(1, 1), (2, 2), (3, 2), (4, 1)] {
+            requests.add(connection(index), 7, NodeId(owner), 10 * u64::from(index));
         }
         assert!(requests.complete(connection(2), 7) && !requests.complete(connection(2), 7));
         assert_eq!(requests.take_sent_to(NodeId(2)), [(connection(3), 7)]);

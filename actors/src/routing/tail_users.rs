@@ -20,7 +20,7 @@ pub struct TailUsers {
 
 #[derive(Debug, Default)]
 struct PeerUsers {
-    /// The users notified since the last request. `None`: more than `NAMED_MAX`, or notifications may have been lost.
+    /// The users notified since the last request. `None`: more than `LISTED_USERS_MAX`, or notifications may have been lost.
     since_request: Option<HashSet<UserId>>,
     /// The complete list, with the table version of the response.
     listed: Option<(u64, HashSet<UserId>)>,
@@ -33,17 +33,17 @@ impl TailUsers {
     }
     /// Records that under `table` the peer's tails have changes for exactly these users.
     pub fn on_response(&mut self, node: NodeId, table: u64, users: impl IntoIterator<Item = UserId>) {
-        if let Some(node) = self.nodes.get_mut(&node) {
-            node.listed = node.since_request.take().map(|since| (table, users.into_iter().chain(since).collect()));
+        if let Some(peer) = self.nodes.get_mut(&node) {
+            peer.listed = peer.since_request.take().map(|since| (table, users.into_iter().chain(since).collect()));
         }
     }
 
     /// `table` is the sender's table version.
     pub fn on_notification(&mut self, node: NodeId, table: u64, user: UserId) {
         self.newest_table = self.newest_table.max(table);
-        let Some(node) = self.nodes.get_mut(&node) else { return };
-        node.since_request = node.since_request.take().and_then(|since| insert_limited(since, user));
-        node.listed = node.listed.take().and_then(|(table, all)| Some((table, insert_limited(all, user)?)));
+        let Some(peer) = self.nodes.get_mut(&node) else { return };
+        peer.since_request = peer.since_request.take().and_then(|since| insert_limited(since, user));
+        peer.listed = peer.listed.take().and_then(|(table, listed)| Some((table, insert_limited(listed, user)?)));
     }
     /// Called when notifications from `node` may have been lost.
     pub fn forget_node(&mut self, node: NodeId) {
@@ -52,8 +52,8 @@ impl TailUsers {
 
     /// Whether a lookup must ask `node` about a user whose session is local under `table`.
     pub fn may_have_changes(&self, node: NodeId, user: UserId, table: u64) -> bool {
-        let all = self.nodes.get(&node).and_then(|node| node.listed.as_ref());
-        self.newest_table > table || all.is_none_or(|(listed_table, all)| *listed_table != table || all.contains(&user))
+        let listed = self.nodes.get(&node).and_then(|peer| peer.listed.as_ref());
+        self.newest_table > table || listed.is_none_or(|(listed_table, listed)| *listed_table != table || listed.contains(&user))
     }
 }
 
@@ -72,57 +72,46 @@ mod tests {
     const EVE: UserId = UserId::from_bytes([3; 16]);
 
     fn with_response() -> TailUsers {
-        let mut tail_users = TailUsers::default();
-        tail_users.on_request(NODE);
-        tail_users.on_response(NODE, 7, [ANN]);
-        tail_users
+        let mut peers = TailUsers::default();
+        peers.on_request(NODE);
+        peers.on_response(NODE, 7, [ANN]);
+        peers
     }
 
     #[test]
     fn peer_is_asked_only_about_listed_or_notified_users() {
-        let mut tail_users = with_response();
-        assert!(
-            tail_users.may_have_changes(NODE, ANN, 7)
-                && !tail_users.may_have_changes(NODE, BOB, 7)
-                && tail_users.may_have_changes(NodeId(3), BOB, 7)
-        );
-        tail_users.on_notification(NODE, 7, BOB);
-        assert!(tail_users.may_have_changes(NODE, BOB, 7) && !tail_users.may_have_changes(NODE, EVE, 7));
-        tail_users.on_request(NODE);
-        tail_users.on_response(NODE, 7, []);
-        assert!(
-            !tail_users.may_have_changes(NODE, ANN, 7) && !tail_users.may_have_changes(NODE, BOB, 7),
-            "the changes have been projected"
-        );
-        assert!(tail_users.may_have_changes(NODE, ANN, 8), "under another table the rooms or sessions have moved");
-        tail_users.on_notification(NodeId(3), 8, EVE);
-        assert!(tail_users.may_have_changes(NODE, BOB, 7), "a room may have moved to a node that is not asked yet");
+        let mut peers = with_response();
+        assert!(peers.may_have_changes(NODE, ANN, 7) && !peers.may_have_changes(NODE, BOB, 7) && peers.may_have_changes(NodeId(3), BOB, 7));
+        peers.on_notification(NODE, 7, BOB);
+        assert!(peers.may_have_changes(NODE, BOB, 7) && !peers.may_have_changes(NODE, EVE, 7));
+        peers.on_request(NODE);
+        peers.on_response(NODE, 7, []);
+        assert!(!peers.may_have_changes(NODE, ANN, 7) && !peers.may_have_changes(NODE, BOB, 7), "the changes are projected");
+        assert!(peers.may_have_changes(NODE, ANN, 8), "under another table the rooms or sessions have moved");
+        peers.on_notification(NodeId(3), 8, EVE);
+        assert!(peers.may_have_changes(NODE, BOB, 7), "a room may have moved to a node that is not asked yet");
     }
 
     #[test]
     fn user_notified_during_a_request_stays_listed() {
-        let mut tail_users = TailUsers::default();
-        tail_users.on_request(NODE);
-        tail_users.on_notification(NODE, 7, BOB);
-        tail_users.on_response(NODE, 7, [ANN]);
-        assert!(
-            tail_users.may_have_changes(NODE, ANN, 7)
-                && tail_users.may_have_changes(NODE, BOB, 7)
-                && !tail_users.may_have_changes(NODE, EVE, 7)
-        );
+        let mut peers = TailUsers::default();
+        peers.on_request(NODE);
+        peers.on_notification(NODE, 7, BOB);
+        peers.on_response(NODE, 7, [ANN]);
+        assert!(peers.may_have_changes(NODE, ANN, 7) && peers.may_have_changes(NODE, BOB, 7) && !peers.may_have_changes(NODE, EVE, 7));
     }
 
     #[test]
     fn peer_is_always_asked_after_overflow_or_link_loss() {
-        let mut tail_users = with_response();
-        (0..=LISTED_USERS_MAX).for_each(|n| tail_users.on_notification(NODE, 7, UserId::from_bytes((n as u128 + 9).to_be_bytes())));
-        assert!(tail_users.may_have_changes(NODE, BOB, 7));
-        let mut tail_users = with_response();
-        tail_users.forget_node(NODE);
-        assert!(tail_users.may_have_changes(NODE, BOB, 7));
-        tail_users.on_request(NODE);
-        tail_users.forget_node(NODE);
-        tail_users.on_response(NODE, 7, []);
-        assert!(tail_users.may_have_changes(NODE, BOB, 7), "the request predates the link loss");
+        let mut peers = with_response();
+        (0..=LISTED_USERS_MAX).for_each(|n| peers.on_notification(NODE, 7, UserId::from_bytes((n as u128 + 9).to_be_bytes())));
+        assert!(peers.may_have_changes(NODE, BOB, 7));
+        let mut peers = with_response();
+        peers.forget_node(NODE);
+        assert!(peers.may_have_changes(NODE, BOB, 7));
+        peers.on_request(NODE);
+        peers.forget_node(NODE);
+        peers.on_response(NODE, 7, []);
+        assert!(peers.may_have_changes(NODE, BOB, 7), "the request predates the link loss");
     }
 }

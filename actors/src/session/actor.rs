@@ -150,8 +150,7 @@ impl Actor for SessionActor {
             SessionMessage::Attach { attachment, again, answer } => {
                 let rooms = state.core().rooms();
                 // The rooms decide who may see the user's presence, so they are set before it is published.
-                let counts =
-                    state.ctx.presence.set_rooms(&state.ctx.subscribers, state.user, rooms.iter().map(|session_room| session_room.room));
+                let counts = state.ctx.presence.set_rooms(&state.ctx.subscribers, state.user, rooms.iter().map(|entry| entry.room));
                 state.ctx.delivery.update_online_counts(counts);
                 // The connection may have closed already, and its detach may have been handled first.
                 if state.ctx.presence.has(state.user, attachment.connection) {
@@ -238,8 +237,7 @@ impl State {
         }
     }
 
-    /// Leaves each missing room at the given seq once its owner confirms the departure. Runs in a task because the room may be between
-    /// owners.
+    /// Leaves each missing room at the given seq once its owner confirms the departure. Spawned, because a room may be between owners.
     fn confirm_departures(&self, missing: BTreeMap<RoomId, u64>) {
         if missing.is_empty() {
             return;
@@ -253,7 +251,7 @@ impl State {
     }
 
     fn is_new_owner_unreachable(&self) -> bool {
-        self.ctx.router.session_owner(self.user).is_some_and(|session_owner| !self.ctx.peers.reachable_nodes().contains(&session_owner))
+        self.ctx.router.session_owner(self.user).is_some_and(|owner| !self.ctx.peers.reachable_nodes().contains(&owner))
     }
     fn is_idle(&self) -> bool {
         self.unsaved.is_empty() && self.core().is_idle(self.ctx.router.elapsed_ms())

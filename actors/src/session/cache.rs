@@ -26,7 +26,7 @@ const BYTES_MAX: usize = 16 << 20;
 const MEMBERSHIP_NOTICE_TTL: Duration = Duration::from_secs(1);
 /// Longer than a mention takes to be projected. Membership changes need no such wait, because lookups read the tails.
 const MENTION_NOTICE_TTL: Duration = Duration::from_secs(60);
-/// Maximum users with a recent notice. On overflow, no cached memberships are trusted for `MENTION_NOTICE_TTL`.
+/// Maximum users in `notices`. On overflow, no cached memberships are trusted for `MENTION_NOTICE_TTL`.
 const NOTICES_MAX: usize = 65_536;
 
 #[derive(Default)]
@@ -75,8 +75,7 @@ impl SessionCache {
     pub fn generation(&self) -> CacheGeneration {
         self.0.lock().generation
     }
-    /// The generation for an activating session, taken before it reads anything. `None`: the user has a recent mention that the store may
-    /// not have yet.
+    /// The generation for an activating session, taken before it reads anything. `None`: the store may still lack a recent mention.
     pub fn generation_for(&self, user: UserId) -> Option<CacheGeneration> {
         let inner = self.0.lock();
         Some(inner.generation).filter(|_| inner.has_no_recent_notice(user, |notice| notice.is_mention))
@@ -171,10 +170,7 @@ impl SessionCache {
 impl Inner {
     fn decode(&self, entry: &CacheEntry, grant: u64) -> Option<SessionSnapshot> {
         let snapshot: SessionSnapshot = from_msgpack(&entry.snapshot).ok().filter(|_| entry.grant == grant)?;
-        Some(SessionSnapshot {
-            told: snapshot.told.filter(|_| entry.generation.is_some_and(|generation| self.is_current(generation))),
-            ..snapshot
-        })
+        Some(SessionSnapshot { told: snapshot.told.filter(|_| entry.generation.is_some_and(|seen| self.is_current(seen))), ..snapshot })
     }
     fn is_current(&self, generation: CacheGeneration) -> bool {
         generation == self.generation && self.uncovered_since.is_none_or(|since| since.elapsed() < COVERAGE_GRACE)

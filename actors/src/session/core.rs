@@ -1,5 +1,4 @@
-//! Pure. A session's decisions: the effects of each input on the user's rooms (`rooms`), connections (`connections`), presence (`presence`)
-//! and stored rows.
+//! Pure. A session's decisions: the effects of each input on the user's rooms, connections, presence and stored rows.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
@@ -255,9 +254,9 @@ impl Core {
                 self.update_presence(elapsed_ms, effects);
             }
             Input::Tick => {
-                let marks = self.rooms.take_dirty();
-                if !marks.is_empty() {
-                    effects.push(Effect::SaveMarks(marks));
+                let markers = self.rooms.take_dirty();
+                if !markers.is_empty() {
+                    effects.push(Effect::SaveMarks(markers));
                 }
                 self.update_presence(elapsed_ms, effects);
             }

@@ -116,8 +116,8 @@ fn decode_drafts(drafts: &[Row]) -> Result<Vec<(RoomId, DraftState)>, Error> {
 /// Combines the read markers with the delivery receipts of the same rooms.
 async fn load_markers(ctx: &Sessions, user: UserId, markers: &[Row]) -> Result<Vec<(RoomId, ReadMarker)>, Error> {
     let mut loaded = Vec::new();
-    for part in markers.chunks(RECEIPTS_MAX) {
-        let markers: Vec<Marker> = part.iter().map(decode).collect::<Result<_, _>>()?;
+    for chunk in markers.chunks(RECEIPTS_MAX) {
+        let markers: Vec<Marker> = chunk.iter().map(decode).collect::<Result<_, _>>()?;
         let receipts = markers.iter().map(|marker| Range::one(Receipt::key_of(marker.room, user))).collect();
         let receipts = ctx.reader.records.scan_all(receipts).await?;
         for (Marker { room, seq, ordinal, .. }, receipt) in markers.into_iter().zip(receipts) {

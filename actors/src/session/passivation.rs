@@ -30,8 +30,7 @@ impl Sessions {
             self.presence.take_snapshot(user);
         }
     }
-    /// Restores the snapshot of a session that failed to load. With `should_retry`, a connected user's session is reloaded later to recover
-    /// the notifications that it dropped.
+    /// Restores the snapshot after a failed load. With `should_retry`, a connected user's session reloads later to recover notifications.
     pub(crate) fn handle_load_failure(self: &Arc<Self>, user: UserId, grant: u64, snapshot: Option<SessionSnapshot>, should_retry: bool) {
         if let Some(snapshot) = snapshot {
             self.asleep.put(user, grant, None, &snapshot, Instant::now());
@@ -60,14 +59,13 @@ impl Sessions {
     /// Removes and returns the snapshot, for an activating session.
     pub(crate) fn take_snapshot(&self, user: UserId, grant: u64) -> Option<SessionSnapshot> {
         let recent = self.asleep.take(user, grant);
-        let connected =
-            self.presence.take_snapshot(user).map(|(generation, snapshot)| self.asleep.drop_stale_updates(snapshot, generation));
-        connected.or(recent)
+        let held = self.presence.take_snapshot(user).map(|(generation, snapshot)| self.asleep.drop_stale_updates(snapshot, generation));
+        held.or(recent)
     }
     /// Returns the snapshot, for a connect that leaves the session passive.
     pub(crate) fn cached_snapshot(&self, user: UserId) -> Option<SessionSnapshot> {
-        let connected = self.presence.snapshot(user).map(|(generation, snapshot)| self.asleep.drop_stale_updates(snapshot, generation));
-        connected.or_else(|| self.asleep.get(user, self.router.session_grant(user)))
+        let held = self.presence.snapshot(user).map(|(generation, snapshot)| self.asleep.drop_stale_updates(snapshot, generation));
+        held.or_else(|| self.asleep.get(user, self.router.session_grant(user)))
     }
 
     /// Moves the snapshots of these slots' connected users into the session cache, where the new owner requests them by grant.

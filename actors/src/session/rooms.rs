@@ -26,7 +26,6 @@ pub enum LeaveOutcome {
     Stale,
 }
 
-/// The result of setting a read marker.
 #[derive(Debug, PartialEq, Eq)]
 pub struct ReadChange {
     pub rose: bool,
@@ -37,7 +36,7 @@ pub struct ReadChange {
 }
 
 /// Maximum mentions per room in `ready`.
-const MENTIONS_LISTED_MAX: usize = 100;
+const LISTED_MAX: usize = 100;
 /// Maximum mentions retained per room. The oldest are dropped.
 const MENTIONS_MAX: usize = 1_000;
 
@@ -58,7 +57,7 @@ impl Rooms {
         mentions: HashMap<RoomId, BTreeSet<u64>>,
     ) -> Self {
         let mut markers = Markers::default();
-        read_markers.into_iter().for_each(|(room, mark)| markers.load(room, mark));
+        read_markers.into_iter().for_each(|(room, marker)| markers.load(room, marker));
         Self { roles, markers, drafts, mentions }
     }
 
@@ -81,8 +80,7 @@ impl Rooms {
         let (role, since) = *self.roles.get(&room)?;
         let mark = self.markers.get(room);
         let DraftState { text: draft, unread_from } = self.drafts.get(&room).cloned().unwrap_or_default();
-        let mentions =
-            self.mentions.get(&room).into_iter().flatten().copied().filter(|seq| *seq > mark.seq).take(MENTIONS_LISTED_MAX).collect();
+        let mentions = self.mentions.get(&room).into_iter().flatten().copied().filter(|seq| *seq > mark.seq).take(LISTED_MAX).collect();
         Some(SessionRoom { room, role, since, mark, unread_from, mentions, draft })
     }
     pub fn marker(&self, room: RoomId) -> ReadMarker {

@@ -59,8 +59,8 @@ impl Sessions {
     /// Sends a read marker to the user's session, wherever it is. `again` marks a resend. Returns false if it could not be sent.
     pub fn send_marker(&self, user: UserId, room: RoomId, marker: ReadMarker, again: bool) -> bool {
         let ReadMarker { seq, ordinal, delivered } = marker;
-        if let Some(session_owner) = self.router.session_owner(user) {
-            return self.peers.send(session_owner, &PeerMessage::Marked { user, room, seq, ordinal, again, delivered });
+        if let Some(owner) = self.router.session_owner(user) {
+            return self.peers.send(owner, &PeerMessage::Marked { user, room, seq, ordinal, again, delivered });
         }
         // A session that activates for this finds the marker already stored, and would not report it.
         self.reader.commits().notify(|listener| listener.marker_moved(user, room, seq));
@@ -102,11 +102,11 @@ impl Sessions {
         self.notify(user, room, seq, role.map_or(UserChange::Left, |role| UserChange::Joined { role }));
     }
     /// Sends a room's notification to the user's session owner.
-    pub(crate) fn notify(self: &Arc<Self>, user: UserId, room: RoomId, seq: u64, notify: UserChange) {
+    pub(crate) fn notify(self: &Arc<Self>, user: UserId, room: RoomId, seq: u64, change: UserChange) {
         match self.router.session_owner(user) {
-            None => self.handle_notification(user, room, seq, notify),
-            Some(session_owner) if self.peers.send(session_owner, &PeerMessage::Changed { user, room, seq, change: notify }) => {}
-            Some(session_owner) => self.peers.notifications.lock().record_missed(session_owner),
+            None => self.handle_notification(user, room, seq, change),
+            Some(owner) if self.peers.send(owner, &PeerMessage::Changed { user, room, seq, change }) => {}
+            Some(owner) => self.peers.notifications.lock().record_missed(owner),
         }
     }
     /// Handles a room's notification for a user whose session is local.

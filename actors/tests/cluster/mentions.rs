@@ -24,7 +24,7 @@ impl Chat {
         let room = cluster.create_group(1, 1, author, &[reader]).await;
         Self { cluster, room, author, reader, connections: 100 }
     }
-    async fn act(&self, act: RoomCommand) {
+    async fn execute(&self, act: RoomCommand) {
         self.cluster.node(3).execute(self.author, header(self.room, 1), act).await.unwrap();
     }
     async fn post(&self, text: &str) -> u64 {
@@ -50,13 +50,13 @@ async fn edits_and_deletions_change_mentions() {
         let text = if is_channel { "<@channel>".to_owned() } else { format!("<@{}>", chat.reader) };
         let (first, second) = (chat.post(&text).await, chat.post("plain").await);
         chat.expect(chat.reader, &[first]).await;
-        chat.act(RoomCommand::Edit { target: second, text: text.clone() }).await;
+        chat.execute(RoomCommand::Edit { target: second, text: text.clone() }).await;
         chat.expect(chat.reader, &[first, second]).await;
-        chat.act(RoomCommand::Edit { target: first, text: format!("`{text}`") }).await;
+        chat.execute(RoomCommand::Edit { target: first, text: format!("`{text}`") }).await;
         chat.expect(chat.reader, &[second]).await;
-        chat.act(RoomCommand::Delete { target: second, reason: None }).await;
+        chat.execute(RoomCommand::Delete { target: second, reason: None }).await;
         chat.expect(chat.reader, &[]).await;
-        chat.act(RoomCommand::Edit { target: first, text }).await;
+        chat.execute(RoomCommand::Edit { target: first, text }).await;
         chat.expect(chat.reader, &[first]).await;
         chat.cluster.node(2).node.read(chat.reader, chat.room, first, 1).await.unwrap();
         chat.expect(chat.reader, &[]).await;
@@ -68,7 +68,7 @@ async fn an_edit_notifies_a_connected_user() {
     let chat = Chat::new().await;
     chat.cluster.node(3).attach(chat.reader, 1, Vec::new()).await;
     let target = chat.post("plain").await;
-    chat.act(RoomCommand::Edit { target, text: format!("<@{}>", chat.reader) }).await;
+    chat.execute(RoomCommand::Edit { target, text: format!("<@{}>", chat.reader) }).await;
     let notified =
         chat.cluster.node(3).wait_for_event(1, |event| if let ServerEvent::Notify(notify) = event { Some(notify.seq) } else { None }).await;
     assert_eq!(notified, target);
@@ -79,7 +79,7 @@ async fn channel_mentions_skip_the_author_and_later_members_and_write_nothing_pe
     let mut chat = Chat::new().await;
     let (seq, newcomer) = (chat.post("<@channel>").await, chat.cluster.user_owned_by(3));
     chat.post("<@here>").await;
-    chat.act(RoomCommand::Invite { user: newcomer }).await;
+    chat.execute(RoomCommand::Invite { user: newcomer }).await;
     chat.expect(chat.reader, &[seq]).await;
     chat.expect(chat.author, &[]).await;
     chat.expect(newcomer, &[]).await;
@@ -91,7 +91,7 @@ async fn deleted_mentions_do_not_hide_a_later_one() {
     let mut chat = Chat::new().await;
     let text = format!("<@{}>", chat.reader);
     for _ in 0..110 {
-        chat.act(RoomCommand::Delete { target: chat.post(&text).await, reason: None }).await;
+        chat.execute(RoomCommand::Delete { target: chat.post(&text).await, reason: None }).await;
     }
     let seq = chat.post(&text).await;
     chat.expect(chat.reader, &[seq]).await;

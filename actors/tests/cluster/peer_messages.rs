@@ -16,14 +16,10 @@ async fn post_costs_one_message_per_subscribed_node() {
     for members in [10, 100, 200] {
         let users: Vec<_> = (0..members).map(user).collect();
         let room = room_with_connections(&cluster, &users, &[1, 2, 3]).await;
-        let from_owner = messages_for_posts(&cluster, room, users[0], 1, &[1, 2, 3]).await;
-        assert_eq!(from_owner, once_per_post([("shown", 2), ("shown", 3)]), "{members} members, from its owner's node");
-        let from_remote = messages_for_posts(&cluster, room, users[1], 2, &[1, 2, 3]).await;
-        assert_eq!(
-            from_remote,
-            once_per_post([("requests", 1), ("answered", 2), ("shown", 2), ("shown", 3)]),
-            "{members} members, from another"
-        );
+        let local = messages_for_posts(&cluster, room, users[0], 1, &[1, 2, 3]).await;
+        assert_eq!(local, once_per_post([("shown", 2), ("shown", 3)]), "{members} members, local post");
+        let remote = messages_for_posts(&cluster, room, users[1], 2, &[1, 2, 3]).await;
+        assert_eq!(remote, once_per_post([("requests", 1), ("answered", 2), ("shown", 2), ("shown", 3)]), "{members} members, remote post");
     }
 }
 
@@ -33,12 +29,8 @@ async fn node_without_members_receives_no_room_events() {
     let users: Vec<_> = (0..30).map(user).collect();
     let room = room_with_connections(&cluster, &users, &[2]).await;
     assert_eq!(messages_for_posts(&cluster, room, users[0], 1, &[2]).await, once_per_post([("shown", 2)]));
-    let from_remote = messages_for_posts(&cluster, room, users[0], 3, &[2]).await;
-    assert_eq!(
-        from_remote,
-        once_per_post([("requests", 1), ("answered", 3), ("shown", 2)]),
-        "the entry node gets the response but no event"
-    );
+    let remote = messages_for_posts(&cluster, room, users[0], 3, &[2]).await;
+    assert_eq!(remote, once_per_post([("requests", 1), ("answered", 3), ("shown", 2)]), "the entry node gets the response but no event");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -66,7 +58,7 @@ async fn room_with_connections(cluster: &TestCluster, users: &[UserId], nodes: &
     room
 }
 
-/// A connection index that is distinct for each room.
+/// A connection index that differs between rooms unless their IDs end in the same byte.
 fn connection_index(room: RoomId, index: u32) -> u32 {
     u32::from(room.as_bytes()[15]) << 10 | index
 }
@@ -80,8 +72,7 @@ async fn messages_for_posts(
     from: u64,
     nodes: &[u64],
 ) -> BTreeMap<(&'static str, u64), u64> {
-    let mut head =
-        cluster.node(from).try_events(author, room).await.expect("the room is readable").last().expect("the room has an event").seq;
+    let mut head = cluster.node(from).try_events(author, room).await.expect("a page").last().expect("an event").seq;
     cluster.nodes.iter().for_each(|node| drop(node.take_sent()));
     for n in 0..POSTS {
         head = cluster.node(from).post(author, room, head, &n.to_string()).await.expect("the post commits").seq;
@@ -118,18 +109,18 @@ async fn repeated_subscribe_requests_share_one_read_and_response() {
     let room = cluster.create_group(2, 2, cluster.user_owned_by(2), &[]).await;
     cluster.node(2).take_sent();
     cluster.store.stall_reads(true);
-    let subscribe = |subscribe| cluster.node(1).send(2, &PeerMessage::Follow { room, known: None, ask: subscribe, view: None });
+    let subscribe = |ask| cluster.node(1).send(2, &PeerMessage::Follow { room, known: None, ask, view: None });
     (0..5).for_each(|_| subscribe(7));
     tokio::time::sleep(std::time::Duration::from_millis(100)).await; // poll: paused time, until all requests have arrived
     cluster.store.stall_reads(false);
     tokio::time::sleep(std::time::Duration::from_millis(100)).await; // poll: until they are confirmed
     subscribe(8);
     tokio::time::sleep(std::time::Duration::from_millis(100)).await; // poll: a different request ID is a new request
-    let confirmed_ids: Vec<u64> = cluster
+    let confirmed: Vec<u64> = cluster
         .node(2)
         .take_sent()
         .into_iter()
         .filter_map(|(_, message)| if let PeerMessage::Following { ask, .. } = message { Some(ask) } else { None })
         .collect();
-    assert_eq!(confirmed_ids, [7, 8]);
+    assert_eq!(confirmed, [7, 8]);
 }

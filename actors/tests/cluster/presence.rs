@@ -255,12 +255,12 @@ async fn unsaved_marker_is_saved_after_its_session_moves() {
 #[tokio::test(start_paused = true)]
 async fn new_session_owner_learns_a_marker_once_it_is_saved() {
     let (cluster, bob, _, seq) = with_unsaved_marker(2).await;
-    let nodes = [(NodeId(1), NodeId(2)), (NodeId(2), NodeId(1))];
-    nodes.into_iter().for_each(|(from, to)| cluster.net.cut(from, to));
+    let links = [(NodeId(1), NodeId(2)), (NodeId(2), NodeId(1))];
+    links.into_iter().for_each(|(from, to)| cluster.net.cut(from, to));
     cluster.move_slots(1, |slot, _| slot == cluster.session_slot(bob));
     tokio::time::sleep(Duration::from_secs(2)).await; // poll: paused time, longer than the handover timeout
     assert_eq!(cluster.node(1).attach(bob, 2, Vec::new()).await.rooms[0].read_seq, 0, "the marker is not available yet");
-    nodes.into_iter().for_each(|(from, to)| cluster.net.heal(from, to));
+    links.into_iter().for_each(|(from, to)| cluster.net.heal(from, to));
     settle().await;
     cluster.store.set_faults(|_| Fault::None);
     let delivered = cluster.node(1).wait_for_event(2, |event| match event {
@@ -277,13 +277,12 @@ async fn mention_during_a_partition_is_delivered_afterwards() {
     let room = cluster.create_group(2, 2, ann, &[bob]).await;
     cluster.node(1).attach(bob, 1, Vec::new()).await;
     settle().await;
-    let nodes = [(NodeId(1), NodeId(3)), (NodeId(3), NodeId(1))];
-    nodes.into_iter().for_each(|(from, to)| cluster.net.cut(from, to));
+    let links = [(NodeId(1), NodeId(3)), (NodeId(3), NodeId(1))];
+    links.into_iter().for_each(|(from, to)| cluster.net.cut(from, to));
     tokio::time::sleep(Duration::from_secs(4)).await; // poll: paused time, until both nodes detect the partition
     cluster.node(2).post(ann, room, 1, &format!("<@{bob}>")).await.unwrap();
     tokio::time::sleep(Duration::from_secs(1)).await; // poll: paused time, until the mention reaches the session
-    nodes.into_iter().for_each(|(from, to)| cluster.net.heal(from, to));
-    let delivered =
-        cluster.node(1).wait_for_event(1, |event| matches!(event, ServerEvent::Notify(notify) if notify.seq == 2).then_some(()));
-    tokio::time::timeout(SETTLE_TIME, delivered).await.expect("the mention is delivered");
+    links.into_iter().for_each(|(from, to)| cluster.net.heal(from, to));
+    let mention = cluster.node(1).wait_for_event(1, |event| matches!(event, ServerEvent::Notify(notify) if notify.seq == 2).then_some(()));
+    tokio::time::timeout(SETTLE_TIME, mention).await.expect("the mention is delivered");
 }

@@ -163,9 +163,8 @@ async fn session_owner_that_skipped_a_table_finds_rooms_joined_meanwhile() {
     cluster.move_slots_without_telling(1, |_, owner| owner == NodeId(2), 2);
     let room = cluster.create_group(1, 1, ada, &[bob]).await;
     cluster.move_slots(2, |slot, _| slot == cluster.session_slot(bob));
-    let room_state =
-        cluster.node(2).wait_for_event(1, |event| matches!(event, ServerEvent::Room(state) if state.room == room).then_some(()));
-    tokio::time::timeout(Duration::from_secs(60), room_state).await.expect("the connection receives the room");
+    let joined = cluster.node(2).wait_for_event(1, |event| matches!(event, ServerEvent::Room(state) if state.room == room).then_some(()));
+    tokio::time::timeout(Duration::from_secs(60), joined).await.expect("the connection receives the room");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -49,11 +49,7 @@ async fn stale_owner_rejects_nothing_permanently() {
     cluster.move_slots_without_telling(2, |_, owner| owner == NodeId(1), 1);
     assert_eq!(cluster.node(2).post(ada, room, 1, "at the next owner").await.unwrap().seq, 2);
     let react = || RoomCommand::React { target: 2, emoji: "+1".into(), on: true };
-    assert_eq!(
-        cluster.node(1).execute(ada, header(room, 1), react()).await.unwrap_err(),
-        ErrorCode::Unavailable,
-        "the stale owner does not know the post"
-    );
+    assert_eq!(cluster.node(1).execute(ada, header(room, 1), react()).await.unwrap_err(), ErrorCode::Unavailable, "node 1 lacks the post");
     cluster.node(1).apply_table(&cluster.table.lock().clone());
     assert_eq!(cluster.node(1).execute(ada, header(room, 1), react()).await.unwrap().seq, 3);
 }

@@ -87,12 +87,12 @@ proptest! {
 
     #[test]
     fn page_with_annotations_folds_to_the_same_state_as_all_events(
-        actions in actions(), carried in 0..100usize, known in 0..100usize, before in 1..100u64, limit in 1..30u16,
+        actions in actions(), projected in 0..100usize, known in 0..100usize, before in 1..100u64, limit in 1..30u16,
     ) {
         let events = events(&actions);
         // The client read the page at this head, and received the later events live.
         let known = 1 + known % events.len();
-        let reader = reader(&events[..known], carried % (known + 1));
+        let reader = reader(&events[..known], projected % (known + 1));
         let query = PageQuery { room: ROOM, before: Some(2 + before % known as u64), limit: Some(limit), ..PageQuery::default() };
         let page = run_to_completion(reader.page(UserId::from_bytes([1; 16]), query)).unwrap();
         let stale = RoomFold::of(ROOM, page.events.iter().chain(&page.marks));

@@ -1,5 +1,4 @@
-//! Tests of the pure cores: scripts that compare inputs with printed effects (one `check` per core), and property tests. They use no real
-//! store, runtime or clock.
+//! Tests of the pure cores, without a real store, runtime or clock: scripts of inputs and printed effects (`check`), and property tests.
 
 mod fold;
 mod handover;

@@ -1,5 +1,4 @@
-//! The order and size of projection rounds. An append that is blocked by a full tail waits for one short round, whatever the node's
-//! backlog.
+//! The order and size of projection rounds. An append blocked by a full tail waits for one short round, whatever the node's backlog.
 
 use std::sync::Arc;
 
@@ -60,8 +59,7 @@ fn event(slot: SlotId, seq: u64) -> Arc<Event> {
 
 #[test]
 fn fullest_slots_are_projected_first_in_short_rounds() {
-    // A quarter of a round's 4,096 events is reserved for quiet slots. The rest takes 31 blocks, and a slot that is alone gets the whole
-    // round.
+    // A quarter of a round's 4,096 events is reserved for quiet slots. The rest takes 31 blocks; a lone slot gets the whole round.
     assert_eq!(watermarks(&[30, 90, 1]), [(1, 31), (0, 10), (2, 1), (1, 62), (0, 21), (1, 90), (0, 30)]);
     assert_eq!(watermarks(&[90]), [(0, 41), (0, 82), (0, 90)]);
 }

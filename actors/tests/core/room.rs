@@ -1,5 +1,4 @@
-//! Scripted tests of the room core: requests apply exactly once, in order, and get their response when applied. A line is an input; `->`
-//! marks an effect.
+//! Scripted tests of the room core: requests apply once and in order, then get a response. A line is an input; `->` marks an effect.
 
 use std::sync::Arc;
 
@@ -46,7 +45,8 @@ struct Script {
 }
 
 impl Script {
-    /// `ask token user cmid after [prev] text`, `applied n` (of the submitted), `searched token upto nothing|found seq|prev`, `failed token`.
+    /// `ask token user cmid after [prev=cmid] text`, `applied n` (of the submitted events), `ours token`, `failed token`,
+    /// `searched token upto nothing|prev|found seq cmid text`.
     fn input(&mut self, line: &str) -> Input {
         let words: Vec<&str> = line.split_whitespace().collect();
         let number = |index: usize| words[index].parse::<u64>().unwrap();
@@ -231,9 +231,7 @@ fn predecessor_found_by_the_first_of_two_searches_counts() {
     }
     effects.clear();
     core.handle(Input::Learned { token: 1, fact: Fact::Searched { upto: 199, found: None, prev_found: true } }, 0, &mut effects);
-    let Some(Effect::Learn { need: Need::Search { from: 200, upto, .. }, .. }) = effects.pop() else {
-        panic!("expected a second search from seq 200")
-    };
+    let Some(Effect::Learn { need: Need::Search { from: 200, upto, .. }, .. }) = effects.pop() else { panic!("expected a second search") };
     core.handle(Input::Learned { token: 1, fact: Fact::Searched { upto, found: None, prev_found: false } }, 0, &mut effects);
     assert!(matches!(&effects[..], [Effect::Submit(event)] if event.cmid == cmid("b")), "{effects:?}");
 }

@@ -228,11 +228,11 @@ fn last_owner_cannot_leave_or_step_down_while_members_remain() {
     let demote = RoomCommand::Role { user: user(REQUESTER), role: Role::Member };
     core.handle(Input::Ask(RoomRequest { token: 1, user: user(REQUESTER), order: order(3), act: RoomCommand::Leave }), 10, &mut effects);
     core.handle(Input::Ask(RoomRequest { token: 2, user: user(REQUESTER), order: order(4), act: demote }), 10, &mut effects);
-    let is_rejected: Vec<_> = effects
+    let rejected: Vec<_> = effects
         .iter()
         .map(|e| matches!(e, Effect::Answer { outcome: Outcome::Refused(refused), .. } if refused.code == schema::ErrorCode::LastOwner))
         .collect();
-    assert_eq!(is_rejected, [true, true]);
+    assert_eq!(rejected, [true, true]);
 }
 
 /// Returns the rejection message for a command by the room's owner or creator.
@@ -296,11 +296,11 @@ fn malformed_request_is_rejected_with_the_field_and_reason() {
 #[test]
 fn deleted_messages_cannot_be_edited_however_many_there_are() {
     let mut state = state(RoomKind::Group, Some(Role::Owner), false);
-    let mut take = |seq, body| {
+    let mut push = |seq, body| {
         state.push_event(Event { room: ROOM, seq, ordinal: seq, at: 3, user: user(REQUESTER), cmid: Cmid::default(), body }.into(), seq);
     };
-    (4..404).for_each(|seq| take(seq, EventBody::Message(Message { text: "x".into(), reply: None, origin: None, ..Default::default() })));
-    (404..804).for_each(|seq| take(seq, EventBody::Delete { target: seq - 400, reason: None }));
+    (4..404).for_each(|seq| push(seq, EventBody::Message(Message { text: "x".into(), reply: None, origin: None, ..Default::default() })));
+    (404..804).for_each(|seq| push(seq, EventBody::Delete { target: seq - 400, reason: None }));
     let head = state.head;
     let mut core = Core::new(ROOM, state);
     let mut effects = Vec::new();

@@ -1,5 +1,4 @@
-//! Scripted tests of the session core, for one user with several devices. A line is an input; `->` marks an effect. `c1` and `c2` are
-//! connections, and `r5` is a room.
+//! Scripted tests of the session core for one user. A line is an input; `->` marks an effect. `c1` and `c2` are connections, `r5` a room.
 
 use actors::session::core::{Attachment, Core, Effect, Input, Loaded};
 use schema::client::Status;

@@ -25,8 +25,8 @@ fn batch(head: u64) -> Uuid {
     Uuid::new_v8((u128::from(EPOCH) << 64 | u128::from(head)).to_be_bytes())
 }
 
-/// `start`, `watermark n`, `fenced n`, `stale n`, `tail a..=b` (one event a block), `submit room seq count bytes`, `applied`,
-/// `unknown`, `moved epoch mine-of-head|other`, `read-only`, `projected n`, `lost room`.
+/// `start`, `watermark n`, `no-watermark`, `fenced head`, `stale epoch`, `tail first last` (one event per block), `submit room seq count
+/// bytes`, `applied`, `unknown`, `moved epoch head|other` (whose batch is last), `read-only`, `projected n`, `lost room`.
 fn input(line: &str) -> Input {
     let words: Vec<&str> = line.split_whitespace().collect();
     let number = |index: usize| words[index].parse::<u64>().unwrap();
@@ -66,7 +66,7 @@ fn print(effect: &Effect) -> String {
         Effect::ReadTail { from } => format!("read from {from}"),
         Effect::Again(step) => format!("again: {}", print(step)),
         Effect::Append { append, again } => {
-            assert_eq!(append.batch, batch(append.head), "a batch is named by its epoch and head");
+            assert_eq!(append.batch, batch(append.head), "the batch ID is derived from the epoch and head");
             let block = Block::decode(&append.block).unwrap();
             format!("append{} after {}: {}", if *again { " again" } else { "" }, append.head, events(&block.events))
         }

@@ -12,7 +12,6 @@ use store::sim::Fault;
 
 use crate::support::{TestNode, connection_id, header, post, user};
 
-/// Counts the blocks of all slots.
 async fn blocks(fixture: &TestNode) -> usize {
     let mut count = 0;
     for slot in (0..4).map(SlotId) {

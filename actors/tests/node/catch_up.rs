@@ -26,12 +26,12 @@ const OWNER: NodeId = NodeId(2);
 struct FakeOwner {
     broadcast_head: u64,
     tail_requested: Arc<Notify>,
-    messages_sent: Arc<AtomicU64>,
+    sent: Arc<AtomicU64>,
 }
 
 impl PeerTransport for FakeOwner {
     fn say(&self, _: NodeId, _: Bytes) -> bool {
-        self.messages_sent.fetch_add(1, Ordering::Relaxed);
+        self.sent.fetch_add(1, Ordering::Relaxed);
         true
     }
     fn ask(&self, _: NodeId, _: Bytes, _: Duration) -> Pin<Box<dyn Future<Output = Option<Bytes>> + Send>> {
@@ -53,7 +53,7 @@ struct SubscriberNode {
     subscribers: Subscribers,
     tail_requested: Arc<Notify>,
     /// The number of peer messages sent to the owner.
-    messages_sent: Arc<AtomicU64>,
+    sent: Arc<AtomicU64>,
 }
 
 fn table(version: u64, owner: NodeId) -> Table {
@@ -66,16 +66,12 @@ async fn subscriber_node() -> SubscriberNode {
     let fixture = TestNode::new().await;
     let room = fixture.create_group(user(1), &[user(2)]).await;
     fixture.node.flush().await.unwrap();
-    let (tail_requested, messages_sent, peers) = (Arc::new(Notify::new()), Arc::<AtomicU64>::default(), Arc::<Peers>::default());
-    peers.set_transport(Arc::new(FakeOwner {
-        broadcast_head: 2,
-        tail_requested: tail_requested.clone(),
-        messages_sent: messages_sent.clone(),
-    }));
+    let (tail_requested, sent, peers) = (Arc::new(Notify::new()), Arc::<AtomicU64>::default(), Arc::<Peers>::default());
+    peers.set_transport(Arc::new(FakeOwner { broadcast_head: 2, tail_requested: tail_requested.clone(), sent: sent.clone() }));
     let ring = Arc::new(Ring::new(LOCAL, table(2, OWNER)));
     let reader = Reader::new(Arc::new(fixture.store.clone()), ring.clone()).with_peers(peers.clone());
     let subscribers = Subscribers::new(vec![WorkerQueue::new(0, 1 << 20, || {})], peers);
-    SubscriberNode { fixture, room, reader, ring, subscribers, tail_requested, messages_sent }
+    SubscriberNode { fixture, room, reader, ring, subscribers, tail_requested, sent }
 }
 
 impl SubscriberNode {
@@ -92,7 +88,7 @@ impl SubscriberNode {
         self.subscribers.join(&self.reader, (user(2), 0), self.room, connection_id(index)).await.unwrap().expect("a member").head
     }
     async fn wait_for_subscribe_request(&self) {
-        while self.messages_sent.load(Ordering::Relaxed) == 0 {
+        while self.sent.load(Ordering::Relaxed) == 0 {
             tokio::task::yield_now().await;
         }
     }

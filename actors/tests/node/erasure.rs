@@ -41,14 +41,11 @@ fn assert_erased(read: &str) {
 }
 
 #[tokio::test]
-async fn a_deleted_text_is_unreadable_from_the_acknowledgement_on() {
+async fn deleted_text_is_unreadable_once_the_deletion_is_acknowledged() {
     for is_projected in [false, true] {
         let fixture = TestNode::new().await;
         let (room, before) = post_and_edit(&fixture).await;
-        assert!(
-            format!("{before:?}").contains(SECRET) && format!("{before:?}").contains(EDITED),
-            "the text is readable before the deletion"
-        );
+        assert!(format!("{before:?}").contains(SECRET) && format!("{before:?}").contains(EDITED), "readable before the deletion");
         if is_projected {
             fixture.node.flush().await.unwrap();
         }

@@ -10,9 +10,9 @@ use crate::support::{TestNode, header, post, user};
 async fn retry_gets_the_same_response_and_is_applied_once() {
     let fixture = TestNode::new().await;
     let room = fixture.create_group(user(1), &[user(2)]).await;
-    let order = header(room, 1);
-    let first = fixture.execute(user(1), order, post("once")).await.unwrap();
-    let second = fixture.execute(user(1), order, post("once")).await.unwrap();
+    let request = header(room, 1);
+    let first = fixture.execute(user(1), request, post("once")).await.unwrap();
+    let second = fixture.execute(user(1), request, post("once")).await.unwrap();
     assert_eq!(first, second);
     assert_eq!(fixture.events(user(2), room).await.len(), 2);
 }
@@ -34,10 +34,10 @@ async fn retry_is_detected_beyond_the_recent_events() {
 async fn one_cmid_for_two_requests_is_a_conflict() {
     let fixture = TestNode::new().await;
     let room = fixture.create_group(user(1), &[user(2)]).await;
-    let order = header(room, 1);
-    fixture.execute(user(1), order, post("one")).await.unwrap();
-    assert_eq!(fixture.execute(user(1), order, post("other")).await, Err(ErrorCode::IdConflict));
-    assert_eq!(fixture.execute(user(2), order, post("one")).await, Err(ErrorCode::IdConflict));
+    let request = header(room, 1);
+    fixture.execute(user(1), request, post("one")).await.unwrap();
+    assert_eq!(fixture.execute(user(1), request, post("other")).await, Err(ErrorCode::IdConflict));
+    assert_eq!(fixture.execute(user(2), request, post("one")).await, Err(ErrorCode::IdConflict));
 }
 
 #[tokio::test]
@@ -61,6 +61,6 @@ async fn append_with_unknown_outcome_commits_once_and_is_acknowledged() {
         fixture.store.set_faults(move |op| if matches!(op, Op::Append(_)) { faults.pop().unwrap_or(Fault::None) } else { Fault::None });
         fixture.post(user(1), room, 1, "said once").await.unwrap();
     }
-    let texts = fixture.events(user(1), room).await;
-    assert_eq!(texts.len(), 3, "the room's first event and two messages: {texts:?}");
+    let events = fixture.events(user(1), room).await;
+    assert_eq!(events.len(), 3, "the room's first event and two messages: {events:?}");
 }

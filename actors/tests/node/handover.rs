@@ -71,7 +71,7 @@ async fn former_owner_stops_reporting_its_watermark_after_ten_seconds() {
         PeerResponse::HandOver { watermark, .. } => watermark,
         other => panic!("{other:?}"),
     };
-    assert_eq!(reported_watermark(), None, "it was never served here");
+    assert_eq!(reported_watermark(), None, "this node never served the slot");
     reader.slot_tail(SLOT).open(1, 3, Vec::new());
     reader.slot_tail(SLOT).drop_upto(4);
     assert_eq!(reported_watermark(), Some(4));

@@ -97,6 +97,6 @@ async fn read_marker_beyond_the_head_is_rejected() {
     };
     assert_eq!(fixture.wait_for(non_member_error).await, schema::ErrorCode::NotFound);
     let state = fixture.node.room(user(2), room).await.unwrap();
-    assert_eq!((state.read_seq, state.read_ordinal), (head, state.ordinal), "at the head the ordinal is the room's");
+    assert_eq!((state.read_seq, state.read_ordinal), (head, state.ordinal), "a marker at the head takes the room's ordinal");
     assert!(fixture.node.read(user(2), room, head + 1, 1).await.is_err());
 }

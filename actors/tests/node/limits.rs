@@ -35,7 +35,6 @@ fn long_text() -> String {
     "x".repeat(TEXT_BYTES)
 }
 
-/// Yields until the condition holds.
 async fn wait_until(mut condition: impl FnMut() -> bool) {
     for _ in 0..100_000 {
         if condition() {
@@ -122,9 +121,8 @@ async fn permits_are_released_on_every_path() {
 
 #[tokio::test(start_paused = true)]
 async fn appends_wait_for_projections_when_the_tail_budget_is_full() {
-    let limit = 4 * REQUEST_BYTES_MAX;
-    let fixture =
-        TestNode::with_config(Config { slots: SLOTS, node_tail_bytes_max: limit, ..Config::default() }, SimStore::default()).await;
+    let max = 4 * REQUEST_BYTES_MAX;
+    let fixture = TestNode::with_config(Config { slots: SLOTS, node_tail_bytes_max: max, ..Config::default() }, SimStore::default()).await;
     let mut rooms = Vec::new();
     for slot in 0..SLOTS {
         rooms.extend(groups_in(&fixture, SlotId(slot), 1).await);
@@ -138,7 +136,7 @@ async fn appends_wait_for_projections_when_the_tail_budget_is_full() {
     let waiting: Vec<_> = rooms.iter().map(|room| fixture.submit(user(1), header(*room, 2), post(&long_text()))).collect();
     wait_until(|| fixture.node.load().appends_waiting == rooms.len()).await;
     let full = fixture.node.load();
-    assert!(full.tail_bytes > 4 * TEXT_BYTES && full.tail_bytes <= limit, "{full:?}");
+    assert!(full.tail_bytes > 4 * TEXT_BYTES && full.tail_bytes <= max, "{full:?}");
     fixture.store.set_faults(|_| Fault::None);
     fixture.store.release_all();
     for response in waiting {
@@ -219,5 +217,5 @@ async fn stalled_appends_do_not_make_the_projector_spin() {
     // Longer than the projector's maximum delay.
     tokio::time::sleep(Duration::from_millis(1_200)).await; // poll: an idle projector cannot be observed
     fixture.store.release_all();
-    tokio::time::timeout(Duration::from_secs(20), response).await.expect("the thread is free").unwrap().unwrap();
+    tokio::time::timeout(Duration::from_secs(20), response).await.expect("the projector blocks the thread").unwrap().unwrap();
 }

@@ -27,7 +27,6 @@ async fn start_with_history() -> (Node, Arc<CountingStore>, RoomId) {
     (node, counting, room)
 }
 
-/// Starts a new node on the same data.
 async fn restart(store: &SimStore, cache: Option<Arc<Cache>>) -> (Node, Arc<CountingStore>) {
     store.with(|core| core.restart());
     let counting = CountingStore::new(store);

@@ -60,12 +60,12 @@ async fn scenario(mut seed: u64, kind: BarrierKind) -> Result<(), String> {
     submit(&node, 0, RoomCommand::Create { kind: RoomKind::Group, settings: RoomSettings::default(), members: Vec::new() }).await?;
     for step in 1..=STEPS {
         // Each cycle keeps one message, and posts, edits and deletes another.
-        let act = match step % 4 {
+        let command = match step % 4 {
             1 | 2 => post("text"),
             3 => RoomCommand::Edit { target: step, text: "edited".into() },
             _ => RoomCommand::Delete { target: step - 1, reason: None },
         };
-        submit(&node, step, act).await?;
+        submit(&node, step, command).await?;
         store.journal.with(|core| core.set_now(step * SEGMENT_MS_MAX));
         sleep(Duration::from_millis(below(12_000))).await; // poll: paused time
         if below(5) == 0 {

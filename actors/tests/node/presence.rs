@@ -1,4 +1,4 @@
-//! A user's presence is visible only to users who share a room (attack 16).
+//! A user's presence is visible only to users who share a room.
 
 use actors::Config;
 use actors::worker_queue::WorkerCommand;

@@ -24,7 +24,6 @@ async fn room_of(fixture: &TestNode, members: u8) -> RoomId {
     room
 }
 
-/// Waits until the room has been broadcast up to `seq`.
 async fn wait_for_broadcast(fixture: &TestNode, room: RoomId, seq: u64) {
     let reaches_seq = |command: &WorkerCommand| matches!(command, WorkerCommand::Batch { room: target, events, .. } if *target == room && events.iter().flat_map(|event| event.events()).any(|event| event.seq >= seq));
     fixture.wait_for(|command| reaches_seq(command).then_some(())).await;

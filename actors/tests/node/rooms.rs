@@ -7,23 +7,23 @@ use uuid::Uuid;
 use crate::support::{TestNode, header, post, user};
 
 #[tokio::test]
-async fn strangers_neither_write_nor_read_nor_learn_that_a_room_exists() {
+async fn non_member_cannot_write_read_or_discover_a_room() {
     let fixture = TestNode::new().await;
     let room = fixture.create_group(user(1), &[]).await;
-    let nowhere = RoomId(Uuid::now_v7());
+    let missing = RoomId(Uuid::now_v7());
     assert_eq!(fixture.post(user(9), room, 0, "hi").await, Err(ErrorCode::NotFound));
-    assert_eq!(fixture.post(user(9), nowhere, 0, "hi").await, Err(ErrorCode::NotFound));
+    assert_eq!(fixture.post(user(9), missing, 0, "hi").await, Err(ErrorCode::NotFound));
     let page = |room| fixture.node.history(user(9), actors::PageQuery { room, ..actors::PageQuery::default() });
     assert_eq!(page(room).await.map_err(|refused| refused.code), Err(ErrorCode::NotFound));
-    assert_eq!(page(nowhere).await.map_err(|refused| refused.code), Err(ErrorCode::NotFound));
+    assert_eq!(page(missing).await.map_err(|refused| refused.code), Err(ErrorCode::NotFound));
 }
 
 #[tokio::test]
 async fn both_sides_open_one_direct_room() {
     let fixture = TestNode::new().await;
     let open = |me, other| {
-        let act = RoomCommand::Create { kind: RoomKind::Direct, settings: RoomSettings::default(), members: vec![user(other)] };
-        fixture.submit(user(me), header(RoomId::default(), 0), act)
+        let create = RoomCommand::Create { kind: RoomKind::Direct, settings: RoomSettings::default(), members: vec![user(other)] };
+        fixture.submit(user(me), header(RoomId::default(), 0), create)
     };
     let (a, b) = (open(1, 2), open(2, 1));
     let (a, b) = (a.await.unwrap().unwrap(), b.await.unwrap().unwrap());
@@ -69,11 +69,11 @@ async fn only_the_author_edits_and_deleted_text_is_erased() {
     assert_eq!(edit(1, "forged").await.unwrap().unwrap_err().code, ErrorCode::Forbidden);
     edit(2, "a secret too").await.unwrap().unwrap();
     fixture.execute(user(2), header(room, 3), RoomCommand::Delete { target, reason: None }).await.unwrap();
-    let seen = format!("{:?}", fixture.events(user(1), room).await);
-    assert!(!seen.contains("secret"), "before the projection: {seen}");
+    let history = format!("{:?}", fixture.events(user(1), room).await);
+    assert!(!history.contains("secret"), "before the projection: {history}");
     fixture.node.flush().await.unwrap();
-    let seen = format!("{:?}", fixture.events(user(1), room).await);
-    assert!(!seen.contains("secret"), "after it: {seen}");
+    let history = format!("{:?}", fixture.events(user(1), room).await);
+    assert!(!history.contains("secret"), "after the projection: {history}");
     assert_eq!(edit(2, "again").await.unwrap().unwrap_err().code, ErrorCode::NotFound);
 }
 
@@ -82,15 +82,19 @@ async fn only_workspace_members_find_and_join_a_public_channel() {
     let fixture = TestNode::new().await;
     let workspace = RoomId(Uuid::now_v7());
     let settings = RoomSettings { name: "home".into(), ..RoomSettings::default() };
-    let act = RoomCommand::Create { kind: RoomKind::Workspace, settings, members: vec![user(2)] };
-    fixture.execute(user(1), header(workspace, 0), act).await.unwrap();
+    let create = RoomCommand::Create { kind: RoomKind::Workspace, settings, members: vec![user(2)] };
+    fixture.execute(user(1), header(workspace, 0), create).await.unwrap();
     assert_eq!(fixture.execute(user(1), header(workspace, 1), post("no")).await, Err(ErrorCode::Forbidden));
     let channel = RoomId(Uuid::now_v7());
     let settings = RoomSettings { name: "tea".into(), workspace: Some(workspace), public: true, ..RoomSettings::default() };
-    let act = RoomCommand::Create { kind: RoomKind::Channel, settings, members: vec![] };
-    fixture.execute(user(1), header(channel, 0), act).await.unwrap();
-    let seen = fixture.node.channels(user(1), workspace, None, 10).await.unwrap();
-    assert_eq!(seen.iter().map(|c| (c.room, c.joined)).collect::<Vec<_>>(), vec![(channel, true)], "the creator sees the channel at once");
+    let create = RoomCommand::Create { kind: RoomKind::Channel, settings, members: vec![] };
+    fixture.execute(user(1), header(channel, 0), create).await.unwrap();
+    let listed = fixture.node.channels(user(1), workspace, None, 10).await.unwrap();
+    assert_eq!(
+        listed.iter().map(|c| (c.room, c.joined)).collect::<Vec<_>>(),
+        vec![(channel, true)],
+        "the creator sees the channel at once"
+    );
     assert!(fixture.node.channels(user(1), workspace, Some(channel), 10).await.unwrap().is_empty(), "the channel is on one page only");
     assert_eq!(fixture.execute(user(9), header(channel, 0), RoomCommand::Join).await, Err(ErrorCode::NotFound));
     fixture.execute(user(2), header(channel, 0), RoomCommand::Join).await.unwrap();

@@ -138,7 +138,7 @@ async fn quick_rejoin_finds_the_updated_view_without_a_store_read() {
     let Poll::Ready(Ok(Some(view))) = rejoin.poll(&mut Context::from_waker(Waker::noop())) else { panic!("the join read from the store") };
     assert_eq!(view.head, 2);
     subscribers.evict_idle(Instant::now() + IDLE_RETENTION);
-    assert!(subscribers.view(room).is_some(), "it is in use again");
+    assert!(subscribers.view(room).is_some(), "the room has a subscriber again");
 }
 
 /// Records peer messages. All RPCs fail.

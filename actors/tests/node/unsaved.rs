@@ -24,11 +24,11 @@ fn fail_session_writes(store: &SimStore) {
 }
 
 async fn wait_for_ok(fixture: &TestNode, id: u32) {
-    let is_response = |command: &WorkerCommand| match command {
+    let is_ok = |command: &WorkerCommand| match command {
         WorkerCommand::Send { event, .. } => matches!(event.event(), ServerEvent::Ok(done) if done.id == id).then_some(()),
         _ => None,
     };
-    fixture.wait_for(is_response).await;
+    fixture.wait_for(is_ok).await;
 }
 
 async fn connect(fixture: &TestNode, room: RoomId) -> schema::server::RoomState {

@@ -2,7 +2,7 @@
 
 use crate::sim::bugs::Bug;
 use crate::sim::invariants::{
-    Violation, acked, agreement, cmid_once, erased, fences, healed, listeners, lists, order, owners, pages, phantoms, seqs, trimmed,
+    Violation, acked, agreement, cmid_once, erased, fences, healed, lists, order, owners, pages, phantoms, seqs, subscribers, trimmed,
     watermark,
 };
 
@@ -29,10 +29,10 @@ caught! {
     detects_a_store_that_checks_only_the_epoch: EpochOnly by cmid_once::NAME, seqs::NAME;
     detects_a_fence_that_covers_only_the_first_segment: NoFenceOnRoll by fences::NAME;
     detects_missing_deduplication_after_a_takeover: NoDedup by cmid_once::NAME;
-    detects_an_ack_of_an_unknown_outcome: AckUnknown by acked::NAME, listeners::NAME;
-    detects_a_store_that_overwrites_blocks: PlainWrite by acked::NAME, listeners::NAME, cmid_once::NAME, seqs::NAME, fences::NAME;
-    detects_a_batch_rebuilt_under_the_same_id: RebuildBatch by acked::NAME, listeners::NAME, seqs::NAME, cmid_once::NAME;
-    detects_two_owners_with_one_epoch: SameEpoch by acked::NAME, listeners::NAME, seqs::NAME, cmid_once::NAME;
+    detects_an_ack_of_an_unknown_outcome: AckUnknown by acked::NAME, subscribers::NAME;
+    detects_a_store_that_overwrites_blocks: PlainWrite by acked::NAME, subscribers::NAME, cmid_once::NAME, seqs::NAME, fences::NAME;
+    detects_a_batch_rebuilt_under_the_same_id: RebuildBatch by acked::NAME, subscribers::NAME, seqs::NAME, cmid_once::NAME;
+    detects_two_owners_with_one_epoch: SameEpoch by acked::NAME, subscribers::NAME, seqs::NAME, cmid_once::NAME;
     detects_an_ack_before_the_commit: AckAdmitted by acked::NAME;
     detects_serving_before_the_tail_is_replayed: ServeBeforeReplay by seqs::NAME, cmid_once::NAME, watermark::NAME;
     detects_a_watermark_raised_too_early: WatermarkEarly by watermark::NAME;
@@ -40,11 +40,11 @@ caught! {
     detects_deduplication_against_recent_events_only: RecentEventsOnly by cmid_once::NAME;
     detects_history_rows_without_stamps: NoTimestamps by erased::NAME;
     detects_a_retry_with_a_newer_head: ResendNewAfter by cmid_once::NAME;
-    detects_an_erasure_that_drops_the_cmid: ErasureDropsCmid by cmid_once::NAME, listeners::NAME, healed::NAME;
+    detects_an_erasure_that_drops_the_cmid: ErasureDropsCmid by cmid_once::NAME, subscribers::NAME, healed::NAME;
     detects_loading_history_before_the_tail: LoadHistoryFirst by seqs::NAME, cmid_once::NAME;
     detects_an_erasure_with_a_low_stamp: LowStamp by erased::NAME;
     detects_journaled_events_of_a_failed_room: SubmitAfterFailure by acked::NAME, seqs::NAME, cmid_once::NAME;
-    detects_a_restart_that_skips_its_broadcast: SilentRestart by listeners::NAME, healed::NAME;
+    detects_a_restart_that_skips_its_broadcast: SilentRestart by subscribers::NAME, healed::NAME;
 }
 
 /// Also covers the invariants that no injected bug triggers first.
@@ -57,7 +57,7 @@ fn every_invariant_has_its_own_name() {
         erased::NAME,
         fences::NAME,
         healed::NAME,
-        listeners::NAME,
+        subscribers::NAME,
         lists::NAME,
         order::NAME,
         owners::NAME,

@@ -62,10 +62,9 @@ impl Simulation {
         for client in &self.clients {
             problems.extend(client.outbox.first().map(|request| format!("{} waits for {:?}", client.user, request.order)));
         }
-        for subscriber in &self.subscribers {
-            let head = net.oracle.head(subscriber.room);
-            problems
-                .extend((subscriber.last < head).then(|| format!("a subscriber of {} has {} of {head}", subscriber.room, subscriber.last)));
+        for sub in &self.subscribers {
+            let head = net.oracle.head(sub.room);
+            problems.extend((sub.last < head).then(|| format!("a subscriber of {} has {} of {head}", sub.room, sub.last)));
         }
         problems.extend(net.core.held().next().map(|(_, op)| format!("held: {op:?}")));
         for (slot, journaled) in &net.oracle.slots {

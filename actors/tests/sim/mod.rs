@@ -76,10 +76,7 @@ fn invariants_hold_for_every_seed() {
     }
     println!("{runs} seeds: {total:?}");
     let rarest_fault = total.crashes.min(total.takeovers).min(total.unknown).min(total.power_cuts);
-    assert!(
-        runs < SEEDS || (total.acks as u64 > 50 * runs && rarest_fault > runs),
-        "too few events or faults for a meaningful run: {total:?}"
-    );
+    assert!(runs < SEEDS || (total.acks as u64 > 50 * runs && rarest_fault > runs), "too few events or faults: {total:?}");
 }
 
 #[test]

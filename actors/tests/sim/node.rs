@@ -50,8 +50,8 @@ impl Node {
         }
     }
 
-    pub fn on_task_finished(&mut self, on_task_finished: TaskResult, out: &mut StepOutput) {
-        match on_task_finished {
+    pub fn on_task_finished(&mut self, result: TaskResult, out: &mut StepOutput) {
+        match result {
             TaskResult::Slot { slot, activation, input } => self.slot(slot).inbox.push_back(SlotMail::Step { activation, input }),
             TaskResult::Loaded { slot, room, incarnation, state } => self.slot(slot).on_room_loaded(room, incarnation, *state, out),
             TaskResult::FactFetched { slot, room, incarnation, token, fact } => {

@@ -161,9 +161,9 @@ impl Simulation {
         }
     }
 
-    fn on_task_finished(&mut self, on_task_finished: Option<(usize, TaskResult)>) {
+    fn on_task_finished(&mut self, finished: Option<(usize, TaskResult)>) {
         let mut out = StepOutput::default();
-        match on_task_finished {
+        match finished {
             Some((_, TaskResult::Joined { subscriber, missed, .. })) => self.subscribers[subscriber].on_joined(missed),
             Some((node, result)) => {
                 self.nodes[node].on_task_finished(result, &mut out);
@@ -188,11 +188,7 @@ impl Simulation {
         for slot in &self.nodes[node].slots {
             for command in slot.take_worker_commands() {
                 for subscriber in &mut self.subscribers {
-                    if subscriber
-                        .attachment
-                        .as_ref()
-                        .is_some_and(|attachment| attachment.node == node && attachment.generation == slot.generation)
-                    {
+                    if subscriber.attachment.as_ref().is_some_and(|a| a.node == node && a.generation == slot.generation) {
                         subscriber.handle_command(&command);
                     }
                 }
@@ -340,7 +336,7 @@ impl Simulation {
             && let Some(event) = attachment.frames.pop_front()
         {
             if event.seq > subscriber.last {
-                invariants::listeners::check(&self.net.lock().oracle, subscriber.last, &event)?;
+                invariants::subscribers::check(&self.net.lock().oracle, subscriber.last, &event)?;
                 subscriber.last = event.seq;
             }
         }

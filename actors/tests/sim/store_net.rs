@@ -265,8 +265,7 @@ impl StoreNet {
         }
     }
 
-    /// The store and the nodes share one machine here, so calls in flight are lost. Each unsynced row survives at random, and the
-    /// invariants are checked again.
+    /// The store shares the nodes' machine, so calls in flight are lost. Unsynced rows survive at random. Rechecks the invariants.
     pub fn power_cut(&mut self, mut survives: impl FnMut() -> bool) {
         self.calls.clear();
         let held: Vec<u64> = self.core.held().map(|(ticket, _)| ticket).collect();

@@ -56,7 +56,7 @@ impl TestCluster {
     }
 
     pub fn node(&self, n: u64) -> &ClusterNode {
-        self.nodes.iter().find(|node| node.id == NodeId(n)).expect("a node of this number")
+        self.nodes.iter().find(|node| node.id == NodeId(n)).expect("the node exists")
     }
 
     /// A new room ID in a slot that node `n` owns.

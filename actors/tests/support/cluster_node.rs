@@ -140,10 +140,9 @@ impl ClusterNode {
     }
 
     /// Waits until this node has asked `session_owner` to attach one of the user's connections.
-    pub async fn wait_for_attach_request(&self, user: UserId, session_owner: u64) {
-        let is_match = |(to, request): &(NodeId, PeerRequest)| {
-            to.0 == session_owner && matches!(request, PeerRequest::Attach { user: id, .. } if *id == user)
-        };
+    pub async fn wait_for_attach_request(&self, user: UserId, owner: u64) {
+        let is_match =
+            |(to, request): &(NodeId, PeerRequest)| to.0 == owner && matches!(request, PeerRequest::Attach { user: id, .. } if *id == user);
         self.traffic.requests.subscribe().wait_for(|requests| requests.iter().any(is_match)).await.expect("the recorder is alive");
     }
 

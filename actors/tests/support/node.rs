@@ -37,9 +37,10 @@ struct FakeWorker {
 
 impl FakeWorker {
     fn drain(&self) {
-        let mut found = Vec::new();
-        self.queue.get().expect("the queue is set before the first command").take(&mut found);
-        self.batches.lock().push_back(found);
+        // Locked first, so that concurrent wake-ups record their batches in order.
+        let (mut batches, mut batch) = (self.batches.lock(), Vec::new());
+        self.queue.get().expect("the queue is set before the first command").take(&mut batch);
+        batches.push_back(batch);
         self.arrived.notify_waiters();
     }
 }
@@ -99,7 +100,7 @@ impl TestNode {
     pub async fn connect(&self, user: UserId, connection: u32, resume: Vec<Resume>) -> Result<(), Refusal> {
         let request =
             ConnectRequest { user, device: DeviceId::default(), login: LoginId::default(), connection: connection_id(connection), resume };
-        self.node.attach(request).await
+        self.node.request(request).await
     }
 
     /// Connects and waits for the initial sync.
@@ -133,7 +134,7 @@ impl TestNode {
         self.find(|_| None::<()>);
         self.received.lock().iter().filter_map(select).collect()
     }
-    /// Waits for the next accepted command after the first `skip`.
+    /// Like `wait_for`, but skips the first `skip` accepted commands.
     pub async fn wait_for_nth<T>(&self, skip: usize, select: impl Fn(&WorkerCommand) -> Option<T>) -> T {
         self.wait_until(|| self.find_all(&select).into_iter().nth(skip)).await
     }
@@ -145,7 +146,7 @@ impl TestNode {
     pub async fn wait_for_initial_sync(&self, connection: u32) -> (Ready, Vec<ServerEvent>) {
         self.wait_for(|command| match command {
             WorkerCommand::Greet { connection: c, events, .. } if *c == connection_id(connection) => {
-                let ServerEvent::Ready(ready) = events[0].event() else { panic!("an initial sync starts with `ready`") };
+                let ServerEvent::Ready(ready) = events[0].event() else { panic!("an initial sync starts with `ready`: {events:?}") };
                 Some((ready.clone(), events[1..].iter().map(|e| e.event().clone()).collect()))
             }
             _ => None,
@@ -164,23 +165,24 @@ impl TestNode {
     }
     /// The worker's commands after the first `count`.
     pub fn commands_since(&self, count: usize) -> Vec<WorkerCommand> {
-        self.find_all(|command| Some(command.clone())).split_off(count)
+        self.find(|_| None::<()>);
+        self.received.lock()[count..].to_vec()
     }
     pub fn count_commands(&self, filter: impl Fn(&WorkerCommand) -> bool) -> usize {
         self.find_all(|command| filter(command).then_some(())).len()
     }
     /// Waits for a matching event to one connection.
-    pub async fn wait_for_event<T>(&self, index: u32, find: impl Fn(&ServerEvent) -> Option<T>) -> T {
+    pub async fn wait_for_event<T>(&self, index: u32, select: impl Fn(&ServerEvent) -> Option<T>) -> T {
         self.wait_for(|command| match command {
-            WorkerCommand::Send { connection, event } if *connection == connection_id(index) => find(event.event()),
+            WorkerCommand::Send { connection, event } if *connection == connection_id(index) => select(event.event()),
             _ => None,
         })
         .await
     }
     /// Waits for a matching ephemeral event in the room.
-    pub async fn wait_for_ephemeral<T>(&self, room: RoomId, find: impl Fn(&ServerEvent) -> Option<T>) -> T {
+    pub async fn wait_for_ephemeral<T>(&self, room: RoomId, select: impl Fn(&ServerEvent) -> Option<T>) -> T {
         self.wait_for(|command| match command {
-            WorkerCommand::Ephemeral { room: id, event, .. } if *id == room => find(event.event()),
+            WorkerCommand::Ephemeral { room: id, event, .. } if *id == room => select(event.event()),
             _ => None,
         })
         .await

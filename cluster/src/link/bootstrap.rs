@@ -1,5 +1,4 @@
-//! Bootstrap requests: one request and one response, on a dedicated connection, for a peer that is not authenticated as a member. Nothing
-//! else is read from such a peer.
+//! Bootstrap requests: a peer that is not authenticated as a member gets one request and one response, on a dedicated connection.
 
 use std::io;
 use std::time::Duration;
@@ -27,8 +26,6 @@ pub struct BootstrapRequest {
     pub answer: oneshot::Sender<Bytes>,
 }
 
-/// Sends `body` to the node at `address` and returns its response.
-///
 /// Errors: the address is unreachable, the node is not certified by `authority`, or it rejects the request or times out.
 pub async fn send_bootstrap_request<T: Transport>(transport: &T, address: &str, authority: [u8; 32], body: Bytes) -> io::Result<Bytes> {
     let exchange = async {

@@ -26,9 +26,9 @@ impl VersionRange {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Lane {
-    /// Heartbeats and Raft.
+    /// The cluster lane: heartbeats and Raft.
     Group,
-    /// Requests and events.
+    /// The chat lane: requests and events.
     Chat,
 }
 

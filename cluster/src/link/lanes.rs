@@ -1,4 +1,4 @@
-//! Dispatches the traffic of one listener to the handler of each lane.
+//! Dispatches the traffic of one listener to the handler of each lane. Bootstrap requests go to the cluster lane's handler, `group`.
 
 use std::sync::Arc;
 

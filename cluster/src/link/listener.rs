@@ -74,8 +74,8 @@ pub struct ReceivedRequest {
 
 impl ReceivedRequest {
     /// Sends the response. `table` is the newest slot table version known to this node.
-    pub fn respond(mut self, respond: Result<Bytes, Refusal>, table: u64) {
-        self.send_response(respond.map_or_else(ResponseBody::Refused, ResponseBody::Done), Some(table));
+    pub fn respond(mut self, result: Result<Bytes, Refusal>, table: u64) {
+        self.send_response(result.map_or_else(ResponseBody::Refused, ResponseBody::Done), Some(table));
     }
     fn send_response(&mut self, response: ResponseBody, table: Option<u64>) {
         self.responded = true;
@@ -111,7 +111,7 @@ impl Drop for WindowPermit {
     fn drop(&mut self) {
         let mut core = self.connection.core.lock();
         core.release(self.bytes);
-        // Usually too little credit is due for a frame, and the writer can stay asleep.
+        // Usually too little credit is due for a frame, so the writer need not be woken.
         if core.has_queued_frames() {
             self.connection.wake.notify_one();
         }
@@ -206,12 +206,7 @@ impl<R: LinkHandler> Acceptor<R> {
         }
     }
 
-    async fn read_loop<S: AsyncRead>(
-        &self,
-        connection: &Arc<Connection>,
-        mut read: ReadHalf<S>,
-        permit: OwnedSemaphorePermit,
-    ) -> io::Error {
+    async fn read_loop<S: AsyncRead>(&self, conn: &Arc<Connection>, mut read: ReadHalf<S>, permit: OwnedSemaphorePermit) -> io::Error {
         let (mut decoder, mut bytes) = (Decoder::default(), vec![0; READ_BYTES]);
         let (mut handshake_permit, mut registration): (_, Option<Registration<'_, R>>) = (Some(permit), None);
         let idle_timeout = Duration::from_millis(self.limits.silence_ms);
@@ -230,7 +225,7 @@ impl<R: LinkHandler> Acceptor<R> {
             decoder.push(&bytes[..count]);
             loop {
                 let event = match decoder.next_frame() {
-                    Ok(Some(frame)) => connection.core.lock().handle_frame(frame),
+                    Ok(Some(frame)) => conn.core.lock().handle_frame(frame),
                     Ok(None) => break,
                     Err(error) => return io::Error::other(error),
                 };
@@ -241,11 +236,11 @@ impl<R: LinkHandler> Acceptor<R> {
                         handshake_permit = None;
                     }
                     (Ok(InboundEvent::Said { table, body }), Some(registration)) => {
-                        let permit = WindowPermit { connection: connection.clone(), bytes: body.len() };
+                        let permit = WindowPermit { connection: conn.clone(), bytes: body.len() };
                         self.handler.said(ReceivedMessage { from: registration.from, table, body, _permit: permit });
                     }
                     (Ok(InboundEvent::Asked { id, table, within_ms, body }), Some(registration)) => {
-                        let permit = WindowPermit { connection: connection.clone(), bytes: body.len() };
+                        let permit = WindowPermit { connection: conn.clone(), bytes: body.len() };
                         let until = Instant::now() + Duration::from_millis(u64::from(within_ms));
                         self.handler.asked(ReceivedRequest { from: registration.from, table, body, until, id, responded: false, permit });
                     }
@@ -254,8 +249,8 @@ impl<R: LinkHandler> Acceptor<R> {
                 }
             }
             drop(handshake_permit.take_if(|_| registration.is_some()));
-            if connection.core.lock().has_queued_frames() {
-                connection.wake.notify_one();
+            if conn.core.lock().has_queued_frames() {
+                conn.wake.notify_one();
             }
         }
     }

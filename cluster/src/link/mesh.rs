@@ -1,5 +1,4 @@
-//! The outbound connections to all other nodes on one lane, addressed by node ID. Nothing is queued for an unreachable node;
-//! [`ConnectionObserver`] reports when to resend.
+//! One lane's outbound connections, by node ID. Nothing is queued for an unreachable node; [`ConnectionObserver`] says when to resend.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -18,7 +17,7 @@ use super::transport::Transport;
 use crate::NodeId;
 
 pub struct Mesh {
-    local_node: NodeId,
+    local: NodeId,
     lane: Lane,
     /// A closure, so that `Mesh` need not be generic over the transport.
     dial: Box<dyn Fn(DialTarget, DialLock) -> Peer + Send + Sync>,
@@ -41,29 +40,22 @@ struct DialledPeer {
 
 impl Mesh {
     /// Creates a mesh without peers. Its connections run on the current runtime, wherever its methods are called later.
-    pub fn new<T: Transport>(
-        transport: Arc<T>,
-        local_node: NodeId,
-        lane: Lane,
-        limits: Limits,
-        observer: Arc<dyn ConnectionObserver>,
-    ) -> Self {
+    pub fn new<T: Transport>(transport: Arc<T>, local: NodeId, lane: Lane, limits: Limits, observer: Arc<dyn ConnectionObserver>) -> Self {
         let started = Instant::now();
         let dial = move |target, dial_lock| Peer::with_observer(transport.clone(), target, limits, observer.clone(), (dial_lock, started));
-        Self { local_node, lane, dial: Box::new(dial), runtime: Handle::current(), inner: RwLock::default() }
+        Self { local, lane, dial: Box::new(dial), runtime: Handle::current(), inner: RwLock::default() }
     }
 
-    /// Dials nodes that are new or have a new address, and disconnects from nodes that are not listed. Other connections are unaffected.
-    /// The local node is never dialled.
+    /// Dials nodes that are new or have a new address, except the local one, and drops unlisted nodes. Other connections stay open.
     pub fn set_peers(&self, addresses: &BTreeMap<NodeId, String>) {
         let _guard = self.runtime.enter();
         let mut inner = self.inner.write();
         let MeshState { peers, dial_locks, table } = &mut *inner;
         peers.retain(|node, dialled| addresses.get(node) == Some(&dialled.address));
         dial_locks.retain(|node, dial_lock| addresses.contains_key(node) || Arc::strong_count(dial_lock) > 1);
-        for (node, address) in addresses.iter().filter(|(node, _)| **node != self.local_node) {
+        for (node, address) in addresses.iter().filter(|(node, _)| **node != self.local) {
             peers.entry(*node).or_insert_with(|| {
-                let target = DialTarget { us: self.local_node, them: *node, address: address.clone(), lane: self.lane };
+                let target = DialTarget { us: self.local, them: *node, address: address.clone(), lane: self.lane };
                 let peer = (self.dial)(target, dial_locks.entry(*node).or_default().clone());
                 peer.set_table_version(*table);
                 DialledPeer { address: address.clone(), peer }
@@ -76,8 +68,7 @@ impl Mesh {
         self.inner.read().peers.get(&node).into_iter().for_each(|dialled| dialled.peer.redial_now());
     }
 
-    /// Queues a message behind earlier ones to the same node. After an error the message is never delivered. An unknown node counts as
-    /// unreachable.
+    /// Queues a message behind earlier ones to the same node. After an error it is never delivered. An unknown node is unreachable.
     pub fn send(&self, to: NodeId, body: Bytes) -> Result<(), SendError> {
         self.inner.read().peers.get(&to).map_or(Err(SendError::Away), |dialled| dialled.peer.send(body))
     }

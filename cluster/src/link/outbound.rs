@@ -14,7 +14,7 @@ const IDLE_TICK_MS_MAX: u64 = 500;
 
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
-    /// The size of the send queue. A message that exceeds it resets the connection.
+    /// The size of the send queue in bytes. A message that would exceed it resets the connection.
     pub queue_bytes_max: usize,
     /// The maximum number of pending requests. Further ones are rejected as `Busy`.
     pub asks_max: usize,
@@ -32,7 +32,6 @@ impl Default for Limits {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SendError {
-    /// The node is unreachable.
     #[error("not connected to the node")]
     Away,
     #[error("send queue to the node is full; connection reset")]
@@ -200,8 +199,7 @@ impl<T> Outbound<T> {
         }
     }
 
-    /// Returns whether the frame completed the handshake, and the request that it completed, if any. After an error the connection must be
-    /// closed.
+    /// Returns whether the frame completed the handshake, and the request that it completed, if any. An error ends the connection.
     pub fn handle_frame(&mut self, frame: Frame, now_ms: u64) -> Result<(bool, Option<Completion<T>>), FrameError> {
         (self.last_received_ms, self.pinged) = (now_ms, false);
         match (frame, &self.phase) {

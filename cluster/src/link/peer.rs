@@ -36,8 +36,7 @@ pub enum Status {
     Up { session: u64 },
 }
 
-/// Observes the start and end of each session, so that a sender can resend its state. The methods are called in order on the connection's
-/// task and must not block.
+/// Observes sessions, so that a sender can resend its state. Methods are called in order on the connection's task and must not block.
 pub trait ConnectionObserver: Send + Sync + 'static {
     /// A session has started. Later messages belong to it, and none of its responses has been delivered yet.
     fn up(&self, _node: NodeId, _session: u64) {}

@@ -84,8 +84,8 @@ impl SimNet {
     }
 
     /// Makes `name` resolve to `addresses`.
-    pub fn set_dns(&self, set_dns: &str, addresses: &[&str]) {
-        self.0.names.lock().insert(set_dns.to_owned(), addresses.iter().map(|address| (*address).to_owned()).collect());
+    pub fn set_dns(&self, name: &str, addresses: &[&str]) {
+        self.0.names.lock().insert(name.to_owned(), addresses.iter().map(|address| (*address).to_owned()).collect());
     }
 
     /// Holds all bytes from `from` to `to` until the direction is healed.
@@ -165,7 +165,7 @@ impl Transport for SimTransport {
         let certificate = *certificate.lock();
         let endpoint = self.net.endpoint(address)?;
         if !endpoint.identity.get().is_some_and(|(node, fingerprint, _)| *node == to && trust(to, *fingerprint.lock())) {
-            return Err(io::Error::other("somebody else has this address"));
+            return Err(io::Error::other("a different node is at this address"));
         }
         self.net.connect(endpoint, *local_node, to, Some((*local_node, certificate)), Some(lane)).await
     }
@@ -188,7 +188,7 @@ impl Transport for SimTransport {
 
     fn appear(&self, node: NodeId, credentials: &Credentials, trust: Arc<Trust>) -> io::Result<()> {
         let fingerprint = Mutex::new(credentials.fingerprint());
-        self.identity.set((node, fingerprint, trust)).map_err(|_| io::Error::other("it has appeared before"))
+        self.identity.set((node, fingerprint, trust)).map_err(|_| io::Error::other("the transport already has an identity"))
     }
 
     fn replace(&self, credentials: &Credentials) -> io::Result<()> {

@@ -1,5 +1,4 @@
-//! TCP with mutual TLS 1.3. Each end presents a certificate from the cluster's CA, which must match the one that the cluster state records
-//! for that node.
+//! TCP with mutual TLS 1.3. Each end's certificate must come from the cluster's CA and match the one in the cluster state.
 
 use std::io;
 use std::net::SocketAddr;

@@ -1,5 +1,4 @@
-//! TLS configuration. Members authenticate each other. A bootstrap client presents no certificate and recognises the cluster only by the CA
-//! fingerprint in its token.
+//! TLS configuration. Members authenticate each other. A bootstrap client has no certificate and knows only the CA's fingerprint.
 
 use std::io;
 use std::sync::Arc;

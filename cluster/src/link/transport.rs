@@ -1,5 +1,4 @@
-//! The interface below the link: authenticated byte streams between nodes. The layers above it behave identically over TLS and in memory,
-//! down to the encoded bytes.
+//! Authenticated byte streams between nodes. The layers above behave identically over TLS and in memory, down to the encoded bytes.
 
 use std::future::Future;
 use std::io;

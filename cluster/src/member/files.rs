@@ -1,5 +1,4 @@
-//! A node's key and certificate files, readable only by their owner (0600). They include the cluster's CA key, so that any node can admit
-//! another.
+//! A node's keys and certificates, readable only by their owner (0600). They include the CA key, so that any node can admit another.
 
 use std::fs::{self, DirBuilder, File, OpenOptions};
 use std::io::{self, Write};

@@ -1,14 +1,14 @@
 //! Both sides of joining a cluster.
 //!
 //! 1. A member creates a [`Token`] with its address, the CA fingerprint and a random secret. It commits the secret's hash (`Invite`).
-//! 2. The new node generates a key and tries each seed address, or the token's address if there are no seeds. It sends a [`JoinRequest`]
-//!    only after TLS has shown that the peer is certified by the token's CA.
-//! 3. The member checks the secret against its local state, so that an uninvited peer cannot write to the Raft log.
-//! 4. The member commits `Admit`, which uses up the invitation. The log index of that entry is the new node's ID, and its status is
-//!    `Joining`. If the response is lost, the node can repeat the request from the same address, and gets a new ID.
-//! 5. The member responds with the node and cluster IDs, a signed certificate, and the CA's certificate and key.
-//! 6. The new node saves them, checks the CA against its token, persists its identity and starts Raft. The leader adds it as a learner.
-//! 7. The new node commits `Activate`, which records its certificate fingerprint. The planner can now give it slots and a vote.
+//! 2. The new node generates a key and tries the seeds, or the token's address if there are none, until any member responds. It sends its
+//!    [`JoinRequest`] only after TLS has shown that the peer is certified by the token's CA. A rejection is final.
+//! 3. That member checks the secret against its local state, so that an uninvited peer cannot write to the Raft log.
+//! 4. It commits `Admit`, which uses up the invitation. The entry's log index is the new node's ID, and the leader adds it as a learner.
+//! 5. It responds with the node and cluster IDs, a signed certificate, and the CA's certificate and key. The response may be lost, so until
+//!    step 7 the secret stays valid from the same address. A repeated request gets a new ID, which replaces the previous one.
+//! 6. The new node saves the keys, checks the CA against its token, persists its identity and starts Raft.
+//! 7. It commits `Activate`, which records its certificate fingerprint. The planner can now give it slots and a vote.
 
 use std::io;
 use std::sync::Arc;
@@ -31,10 +31,9 @@ use crate::raft::{decode, encode};
 use crate::ring::NodeId;
 use crate::state::{Command, Outcome, Refusal, Spec};
 
-/// The maximum number of resolved addresses to try.
+/// The maximum number of resolved addresses to try. The rest are ignored.
 pub const SEEDS_MAX: usize = 64;
 
-/// A request to join the cluster, with the secret from a token.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct JoinRequest {
     pub secret: [u8; 32],

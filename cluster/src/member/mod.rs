@@ -35,7 +35,6 @@ pub use join::JoinRequest;
 pub use probe::MembershipQuery;
 pub use token::{InvalidToken, Token};
 
-/// The ID of the first node of every cluster.
 const FOUNDER: crate::NodeId = membership::FOUNDER;
 
 #[derive(Clone, Debug)]
@@ -104,8 +103,8 @@ pub struct Member {
     ring: Arc<Ring>,
     spec: Spec,
     files: KeyFiles,
-    /// A closure, so that `Member` need not be generic over the transport.
-    new_chat_mesh: Box<dyn Fn(Arc<dyn ConnectionObserver>) -> Mesh + Send + Sync>,
+    /// Creates a chat-lane mesh. It is a closure, so that `Member` need not be generic over the transport.
+    new_mesh: Box<dyn Fn(Arc<dyn ConnectionObserver>) -> Mesh + Send + Sync>,
     tasks: Mutex<Vec<JoinHandle<()>>>,
     removed: watch::Receiver<bool>,
     listener: Mutex<Option<Listener>>,
@@ -212,17 +211,8 @@ impl Member {
         let renewer = CertificateRenewer { transport: dialler.clone(), membership: membership.clone(), files: files.clone(), lifetime };
         tasks.lock().push(tokio::spawn(renewer.run()));
         let ring = membership.ring();
-        let new_chat_mesh = move |observer| Mesh::new(dialler.clone(), local_node, Lane::Chat, Limits::default(), observer);
-        Ok(Self {
-            membership,
-            ring,
-            spec,
-            files,
-            new_chat_mesh: Box::new(new_chat_mesh),
-            tasks,
-            removed,
-            listener: Mutex::new(Some(listener)),
-        })
+        let new_mesh = move |observer| Mesh::new(dialler.clone(), local_node, Lane::Chat, Limits::default(), observer);
+        Ok(Self { membership, ring, spec, files, new_mesh: Box::new(new_mesh), tasks, removed, listener: Mutex::new(Some(listener)) })
     }
 
     /// Waits until the cluster has removed this node, which then receives no more updates.
@@ -234,7 +224,6 @@ impl Member {
         *self.removed.borrow()
     }
 
-    /// The ring, which tracks the replicated slot table.
     pub fn ring(&self) -> Arc<Ring> {
         self.ring.clone()
     }
@@ -244,7 +233,7 @@ impl Member {
 
     /// Creates a mesh for the chat lane. It dials no node until it is passed to [`Self::keep_mesh_updated`].
     pub fn chat_mesh(&self, observer: Arc<dyn ConnectionObserver>) -> Arc<Mesh> {
-        Arc::new((self.new_chat_mesh)(observer))
+        Arc::new((self.new_mesh)(observer))
     }
     /// Keeps the mesh's peers and table version in step with the cluster state. Must be called in a Tokio runtime.
     pub fn keep_mesh_updated(&self, mesh: Arc<Mesh>) {
@@ -292,7 +281,7 @@ impl Member {
 }
 
 async fn wait_until_set(flag: &mut watch::Receiver<bool>) {
-    // The sender is gone, so the flag will never be set.
+    // If the sender is gone, the flag will never be set.
     if flag.wait_for(|is_set| *is_set).await.is_err() {
         std::future::pending().await
     }

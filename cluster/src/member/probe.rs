@@ -1,8 +1,7 @@
 //! Detects removal and changed addresses after a node has lost its quorum.
 //!
-//! The node queries every known address for its membership status. It uses bootstrap requests, because a removed node's normal connections
-//! are rejected and it would wait for ever. Each response carries the responder's ID, so nodes whose addresses changed find each other
-//! again.
+//! The node asks every known address for its membership status. It uses bootstrap requests, because a removed node's links are rejected and
+//! it would wait for ever. Each response carries the responder's ID, so nodes whose addresses changed find each other again.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,5 +1,5 @@
-//! Renews the node's certificate at run time, well before it expires, using the node's copy of the CA key. The new fingerprint is committed
-//! before the certificate is used and the previous one stays trusted, so no connection is rejected in between.
+//! Renews the node's certificate with its copy of the CA key once a third of the lifetime remains. The new fingerprint is committed before
+//! the certificate is used and the previous one stays trusted, so no connection is rejected in between.
 
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};

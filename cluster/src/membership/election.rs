@@ -1,9 +1,8 @@
 //! Decides when a follower may stand for election.
 //!
-//! A CPU-starved cluster hears its leader late, and would elect one leader after another without committing anything. A node that was
-//! paused therefore waits a full timeout first. A starting node waits longer, because even an election that it cannot win deposes the
-//! leader. The timeout grows when a replaced leader proves to be alive, or when elections produce no leader. Replacing a dead leader never
-//! raises it.
+//! A CPU-starved cluster would see its leader's heartbeats late and elect one leader after another without committing anything. A node that
+//! was paused therefore waits a full timeout first. A starting node waits longer, because even an election that it cannot win deposes the
+//! leader. The timeout grows when a replaced leader proves to be alive or elections keep failing, but never when a leader has died.
 
 use std::time::Duration;
 
@@ -86,8 +85,7 @@ impl ElectionBackoff {
         self.stable_since_ms = now_ms;
     }
 
-    /// Returns whether this node may stand for election. Call it every `CHECK_INTERVAL_MS` with the leader of `term` and a fresh `random`
-    /// value from 0 to 1.
+    /// Whether this node may stand. Call it every `CHECK_INTERVAL_MS` with the leader of `term` and a fresh `random` from 0 to 1.
     pub fn check(&mut self, term: u64, leader: Option<Process>, random: f64, now_ms: u64) -> bool {
         if term > self.term {
             (self.term, self.jitter) = (term, random);

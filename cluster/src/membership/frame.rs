@@ -1,5 +1,4 @@
-//! The messages of the cluster lane. A request names its cluster and its recipient, so that a node that has inherited another node's
-//! address does not act on it.
+//! The messages of the cluster lane. A request names its cluster and recipient, so a node that has inherited the address ignores it.
 
 use openraft::error::{InstallSnapshotError, RaftError};
 use openraft::raft::{

@@ -12,7 +12,7 @@ use crate::ring::NodeId;
 use crate::state::{Command, Outcome, Refusal};
 
 impl LinkHandler for Membership {
-    /// Dials back at once, so that a starting node hears its leader before it stands for election.
+    /// Dials back at once, so that the leader reaches a starting node before that node stands for election.
     fn arrived(&self, from: SenderInfo) {
         self.inner.mesh.redial_now(from.node);
     }
@@ -109,7 +109,7 @@ impl Membership {
     }
 
     /// Commits `Activate` for this process and records the resulting incarnation.
-    pub(super) async fn announce(&self) -> Result<(), super::Error> {
+    pub(super) async fn commit_activation(&self) -> Result<(), super::Error> {
         let (node, spec, above) = (self.node(), self.inner.spec.lock().clone(), self.inner.grant_floor);
         match self.propose(Command::Activate { node, spec, above }).await? {
             Outcome::Active { incarnation } => {

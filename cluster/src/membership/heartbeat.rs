@@ -1,5 +1,4 @@
-//! Sends heartbeats: to the leader while it is in contact, otherwise to all voters. Also reactivates this node if it is wrongly marked
-//! down.
+//! Sends heartbeats to the leader, or to all voters if none is in contact. Also reactivates this node if it is wrongly marked down.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -13,7 +12,7 @@ use crate::raft::encode;
 use crate::ring::NodeId;
 use crate::state::State;
 
-/// Two of the leader's Raft heartbeat intervals.
+/// Covers two of the leader's Raft heartbeats, which openraft sends on its 90 ms tick.
 const LEADER_TIMEOUT_MS: u64 = 200;
 
 /// Pure. Chooses the recipients of heartbeats. It does not use openraft's view of the leader, which changes only after a disk write.
@@ -69,7 +68,7 @@ impl Membership {
                 }
                 continue;
             }
-            match self.announce().await {
+            match self.commit_activation().await {
                 Ok(()) => {}
                 Err(Error::Unavailable) => tracing::warn!("this node is marked down and cannot reach the cluster"),
                 Err(error) => return tracing::warn!(%error, "this node is no longer a cluster member"),
@@ -77,8 +76,8 @@ impl Membership {
         }
     }
 
-    /// Adopts the incarnation in the state if it is higher. Only this process has activated the node since its first announcement, but a
-    /// retry after a lost response may have been committed twice.
+    /// Adopts a higher incarnation from the state. Once this process has activated, only its own repeated `Activate`, retried after a lost
+    /// response, can have raised it.
     fn adopt_incarnation(&self, state: &State) {
         if let Some(local) = state.nodes.get(&self.node()).filter(|_| self.incarnation() > 0) {
             self.inner.incarnation.fetch_max(local.incarnation, Ordering::AcqRel);

@@ -16,7 +16,7 @@ use crate::state::{Command, Outcome, State};
 
 /// A voter change that takes longer is recomputed from the current state and retried.
 const VOTER_CHANGE_TIMEOUT: Duration = Duration::from_secs(3);
-const PROPOSAL_TIMEOUT: Duration = Duration::from_millis(500);
+const ENTRY_TIMEOUT: Duration = Duration::from_millis(500);
 /// A learner may become a voter if it lags by at most this many entries.
 const LEARNER_LAG_MAX: u64 = 100;
 
@@ -44,7 +44,7 @@ impl Membership {
                 entries = plan_to_commands(&plan, may_start_moves);
             }
             for entry in entries {
-                let Some(outcome) = self.propose_once(&entry, Instant::now() + PROPOSAL_TIMEOUT).await else { break };
+                let Some(outcome) = self.propose_once(&entry, Instant::now() + ENTRY_TIMEOUT).await else { break };
                 match (&entry, outcome) {
                     (Command::Down { node, .. }, Outcome::Done) => tracing::info!(node = node.0, "node missed its heartbeats"),
                     (_, outcome) => tracing::debug!(?entry, ?outcome, "applying the cluster plan"),

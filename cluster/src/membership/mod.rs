@@ -1,19 +1,19 @@
-//! The membership protocol. It runs on a dedicated thread, so that chat load cannot delay heartbeats. A single node is a one-member cluster
-//! running the same code.
+//! The membership protocol. It runs on a dedicated thread, so that chat load cannot delay heartbeats, and reaches other nodes through
+//! [`crate::link`]. A single node is a one-member cluster running the same code.
 //!
 //! 1. **Raft** replicates the [`State`]: the members and each slot's owner. Any node can propose a [`Command`], which is forwarded to the
 //!    leader. Up to five nodes vote and the rest are learners.
-//! 2. **Activation.** A starting process commits `Activate`. The entry's log index is its incarnation.
-//! 3. **Heartbeats.** Each process sends its incarnation to the leader every 50 ms, or to all voters while it hears no leader.
+//! 2. **Activation.** A starting process commits `Activate`, or `Found` if it creates the cluster. That log index is its incarnation.
+//! 3. **Heartbeats.** Every 50 ms each process sends its incarnation to the leader, or to all voters if no leader is in contact.
 //! 4. **Failure detection.** The leader commits `Down` for an incarnation that is silent for 250 ms. Each false positive doubles that
-//!    timeout, up to 2 s. A live node that finds itself marked down activates again.
+//!    timeout, up to 2 s, and 30 s without one halve it. A live node that finds itself marked down activates again.
 //! 5. **Slot moves.** The leader commits what [`crate::plan`] computes. `Assign` reassigns a down node's slots at once. Other slots move in
 //!    paced batches: the leader commits `BeginMoves`, and the old owner hands over and commits `EndMoves`.
 //! 6. **Grants.** Each change of owner and each activation gives the affected slots a grant higher than all earlier ones. The owner derives
 //!    its journal epoch from the grant and fences its predecessors, so a wrong `Down` costs a move but never data.
-//! 7. **Elections.** A voter stands about 300 ms after it last heard the leader, provided that it was itself running during that time. The
-//!    wait grows to at most 8 s when a replaced leader proves to be alive or elections keep failing.
-//! 8. **Quorum loss.** Without a majority nothing can be committed, and each node keeps serving the slots that it owns.
+//! 7. **Elections.** A voter stands 260 to 410 ms after its last contact with the leader, or later if it was paused or has just started.
+//!    The wait grows to almost 8 s when a replaced leader proves to be alive or elections keep failing.
+//! 8. **Quorum loss.** A node without a majority commits nothing. It keeps serving its slots unless a new owner fences them.
 
 mod election;
 mod frame;
@@ -57,8 +57,7 @@ pub use crate::raft::Identity;
 pub use start::{Config, FOUNDER, RaftStorage};
 pub use status::ClusterStatus;
 
-/// A log target and level that silence openraft, which logs every step and reports each failed connection attempt as an error. This module
-/// logs the events that matter.
+/// Silences openraft, which logs every step and treats each failed connection as an error. This module logs the events that matter.
 pub const OPENRAFT_LOG_FILTER: (&str, &str) = ("openraft", "off");
 
 /// How long [`Membership::remove`] waits for a node's slots to be reassigned, which usually takes a second or two.
@@ -127,9 +126,8 @@ impl Membership {
             if self.incarnation() > 0 && state.borrow_and_update().version >= self.incarnation() {
                 return Ok(());
             }
-            match self.announce().await {
-                // Announce only once. Each announcement creates a new incarnation, so a lagging node would never catch up with its latest
-                // one.
+            match self.commit_activation().await {
+                // Do not activate again while waiting: each activation is a new incarnation, so a lagging node would never catch up.
                 Ok(()) => {
                     let applied = state.wait_for(|state| state.version >= self.incarnation()).await;
                     return applied.map(drop).map_err(|_| Error::Stopped("the membership thread exited".into()));
@@ -163,7 +161,7 @@ impl Membership {
 
     /// Makes this node eligible for slots again after a drain.
     pub async fn activate(&self) -> Result<(), Error> {
-        self.announce().await
+        self.commit_activation().await
     }
 
     /// Removes a down or drained node once its slots are reassigned. A removed node can only return by joining as a new one.
@@ -185,7 +183,7 @@ impl Membership {
 
     /// Commits the fingerprint of this node's new certificate. The previous one stays trusted until the next change.
     pub async fn renew_fingerprint(&self, fingerprint: [u8; 32]) -> Result<(), Error> {
-        // Update the spec first, so that a concurrent reactivation also announces the new fingerprint.
+        // Update the spec first, so that a concurrent reactivation also carries the new fingerprint.
         self.inner.spec.lock().fingerprint = fingerprint;
         self.commit(Command::Renew { node: self.node(), fingerprint }).await
     }
@@ -195,8 +193,7 @@ impl Membership {
         self.commit(Command::Pace { moves_in_flight }).await
     }
 
-    /// Requests a grant above `epoch`, which the store holds for one of this node's slots. Returns `false` if the slot has another owner or
-    /// already has such a grant.
+    /// Requests a grant above the store's `epoch` for a local slot. Returns `false` if the slot has moved or already has such a grant.
     pub async fn raise_grant(&self, slot: SlotId, epoch: u64) -> Result<bool, Error> {
         let (state, above) = (self.state(), epoch >> 16);
         if state.slot(slot).is_none_or(|placement| placement.owner != self.node() || placement.grant > above) {

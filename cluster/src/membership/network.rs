@@ -36,31 +36,24 @@ pub struct Network {
 }
 
 impl RaftNetworkFactory<TypeConfig> for Network {
-    type Network = RaftClient;
+    type Network = Client;
 
-    async fn new_client(&mut self, target: u64, _node: &BasicNode) -> RaftClient {
+    async fn new_client(&mut self, id: u64, _node: &BasicNode) -> Client {
         let Self { cluster, mesh, quorum, detector } = self;
-        RaftClient {
-            cluster: *cluster,
-            node: NodeId(target),
-            mesh: mesh.clone(),
-            quorum: quorum.clone(),
-            detector: detector.clone(),
-            pending_append: None,
-        }
+        Client { cluster: *cluster, to: NodeId(id), mesh: mesh.clone(), quorum: quorum.clone(), detector: detector.clone(), pending: None }
     }
 }
 
 /// The Raft client for one node. The mesh resolves its address.
-pub struct RaftClient {
+pub struct Client {
     cluster: u128,
-    node: NodeId,
+    to: NodeId,
     mesh: Arc<Mesh>,
     quorum: Arc<Quorum>,
     detector: Arc<Mutex<Detector>>,
     /// An append that openraft has timed out on. If openraft resends the same entries, the original response is used. Otherwise a cluster
     /// whose disk or network latency exceeds the heartbeat interval could never commit.
-    pending_append: Option<PendingAppend>,
+    pending: Option<PendingAppend>,
 }
 
 struct PendingAppend {
@@ -82,35 +75,34 @@ impl AppendKey {
     }
 }
 
-impl RaftClient {
+impl Client {
     /// The request is queued before the future is polled.
     fn send(&self, body: RequestBody, timeout: Duration) -> impl Future<Output = Result<Bytes, CallError>> + Send + use<> {
         // Only a leader appends. It shares its quorum age and failure timeout with its followers.
         let is_leader = matches!(body, RequestBody::Append(_));
         let quorum_ago_ms = is_leader.then(|| self.quorum.age_ms());
         let silence_ms = is_leader.then(|| self.detector.lock().timeout_ms());
-        let request = Request { cluster: self.cluster, to: self.node, ask: body, quorum_ago_ms, silence_ms };
-        self.mesh.request(self.node, encode(&request).into(), timeout)
+        let request = Request { cluster: self.cluster, to: self.to, ask: body, quorum_ago_ms, silence_ms };
+        self.mesh.request(self.to, encode(&request).into(), timeout)
     }
 
-    async fn call<E: std::error::Error + 'static>(&self, call: RequestBody, option: &RPCOption) -> Result<Response, Failure<E>> {
-        decode_response(self.send(call, option.hard_ttl())).await
+    async fn call<E: std::error::Error + 'static>(&self, body: RequestBody, option: &RPCOption) -> Result<Response, Failure<E>> {
+        decode_response(self.send(body, option.hard_ttl())).await
     }
 
     async fn append(&mut self, request: AppendEntriesRequest<TypeConfig>) -> Result<Response, Failure<openraft::error::Infallible>> {
         let key = AppendKey::of(&request);
-        if self.pending_append.as_ref().is_none_or(|pending| pending.key != key) {
-            self.pending_append =
-                Some(PendingAppend { key, response: tokio::spawn(self.send(RequestBody::Append(request), APPEND_TIMEOUT)) });
+        if self.pending.as_ref().is_none_or(|pending| pending.key != key) {
+            self.pending = Some(PendingAppend { key, response: tokio::spawn(self.send(RequestBody::Append(request), APPEND_TIMEOUT)) });
         }
-        let pending = self.pending_append.as_mut().expect("a pending append was just set");
+        let pending = self.pending.as_mut().expect("a pending append was just set");
         let response = (&mut pending.response).await.unwrap_or(Err(CallError::Away));
-        self.pending_append = None;
+        self.pending = None;
         decode_response(std::future::ready(response)).await
     }
 
     fn remote_error<E: std::error::Error + 'static>(&self, error: RaftError<u64, E>) -> Failure<E> {
-        RPCError::RemoteError(RemoteError::new(self.node.0, error))
+        RPCError::RemoteError(RemoteError::new(self.to.0, error))
     }
 }
 
@@ -130,7 +122,7 @@ fn wrong_node<E: std::error::Error + 'static>() -> Failure<E> {
     RPCError::Unreachable(Unreachable::from(AnyError::error("a different node responded at that address")))
 }
 
-impl RaftNetwork<TypeConfig> for RaftClient {
+impl RaftNetwork<TypeConfig> for Client {
     async fn append_entries(
         &mut self,
         request: AppendEntriesRequest<TypeConfig>,

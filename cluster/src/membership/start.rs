@@ -157,8 +157,8 @@ impl Membership {
     }
 }
 
-/// A follower stands for election 260 to 320 ms after it last heard the leader, and checks that every 90 ms, so a new leader is elected
-/// within 450 ms. openraft's defaults take twice as long.
+/// A follower stands for election 260 to 320 ms after its last contact with the leader. openraft checks that every 90 ms, so a new leader
+/// is elected within 450 ms. openraft's defaults take about twice as long.
 fn raft_config() -> openraft::Config {
     let config = openraft::Config {
         cluster_name: "hubbub".into(),

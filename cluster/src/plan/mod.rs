@@ -37,8 +37,7 @@ pub struct Plan {
     pub begin: Vec<Move>,
 }
 
-/// Returns the fewest moves that give every active node its share by weight, at most rounded up. Rendezvous hashing chooses the slots and
-/// their new owners.
+/// Returns the fewest moves that give each active node its share by weight, at most rounded up. Rendezvous hashing selects them.
 pub fn plan(state: &State, moves_in_flight_max: usize) -> Plan {
     let quotas = quota::quotas(state);
     if quotas.is_empty() {
@@ -69,7 +68,6 @@ pub fn plan(state: &State, moves_in_flight_max: usize) -> Plan {
     Plan { assign, begin }
 }
 
-/// The moves that have started and not ended.
 pub fn in_flight(state: &State) -> impl Iterator<Item = Move> {
     let slots = state.slots.iter().enumerate();
     slots.filter_map(|(number, slot)| slot.moving.map(|to| Move { slot: SlotId(number as u16), from: slot.owner, to }))

@@ -1,5 +1,4 @@
-//! Pure. Computes each active node's slot quota by weight, first among zones and then within each zone. Leftover slots go to nodes that
-//! already hold them, so rounding causes no moves.
+//! Pure. Each active node's slot quota, by weight among zones and then within each. Rounding favours current holders to avoid moves.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -37,7 +36,7 @@ struct Claim<T> {
     held: usize,
 }
 
-/// The largest remainder method, except that claimants who already hold more than their whole part are rounded up first.
+/// The largest remainder method, except that claimants that already hold more than their whole part are rounded up first.
 fn divide<T: Copy + Ord>(count: usize, claims: Vec<Claim<T>>) -> Vec<(T, usize)> {
     // A zone of weight 0 has no slots to divide.
     let total = claims.iter().map(|claim| claim.weight).sum::<u64>().max(1);

@@ -1,5 +1,4 @@
-//! Pure. Weighted rendezvous hashing with the score of Schindelhauer and Schomaker, weight / −ln(hash). It uses integer arithmetic, so that
-//! every machine computes the same result.
+//! Pure. Weighted rendezvous hashing (Schindelhauer and Schomaker): weight / −ln(hash), in integers so that all machines agree.
 
 use schema::SlotId;
 use xxhash_rust::xxh3::xxh3_64;

@@ -1,6 +1,5 @@
-//! openraft's log storage. Compaction keeps the log short, so all of it is held in memory and the disk is read only at start-up. Entries
-//! are readable when `append` returns and durable when its callback runs. The commit index is not persisted; the cluster re-establishes it
-//! after a restart.
+//! openraft's log storage. Compaction keeps the log short, so it is held in memory and read from disk only at start-up. Entries are
+//! readable when `append` returns and durable when its callback runs. The commit index is not persisted; a restarted node relearns it.
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;

@@ -1,5 +1,4 @@
-//! openraft's state machine. The state is held in memory and rebuilt at start-up from the last snapshot and the log. Only log entries
-//! change it, and readers observe it through a watch channel.
+//! openraft's state machine. It is held in memory, rebuilt at start-up from the last snapshot and the log, and changed only by entries.
 
 use std::io::Cursor;
 use std::sync::Arc;

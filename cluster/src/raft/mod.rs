@@ -1,5 +1,4 @@
-//! openraft's storage: the log and the state machine, read from memory and persisted in one small redb file. `state` defines what the
-//! entries mean, and `membership` handles the network.
+//! openraft's log and state machine, read from memory and persisted in one small redb file. `state` defines what the entries mean.
 
 mod disk;
 mod log;

@@ -42,8 +42,8 @@ impl Writer {
 
     /// The write is durable when this returns.
     pub async fn write(&self, write: Write) -> io::Result<()> {
-        let (completion, result) = oneshot::channel();
-        self.enqueue(write, Completion::Reply(completion)).await?;
+        let (reply, result) = oneshot::channel();
+        self.enqueue(write, Completion::Reply(reply)).await?;
         result.await.unwrap_or_else(|_| Err(writer_stopped()))
     }
 

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Kind, StaleGrants, slot_of};
 
-/// A node's ID: the Raft log index of its join entry. It is never reused.
+/// A node's ID: the Raft log index of its join entry, or 1 for the founder. It is never reused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct NodeId(pub u64);

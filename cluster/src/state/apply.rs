@@ -1,5 +1,4 @@
-//! Pure. Applies one log entry. An entry that does not fit the current state was proposed against an older one and is rejected. A rejected
-//! entry changes nothing.
+//! Pure. Applies one log entry. An entry that was proposed against an older state and no longer fits is rejected and changes nothing.
 
 use schema::SlotId;
 
@@ -228,7 +227,7 @@ impl State {
     /// Issues a grant higher than all earlier grants and than `above`. It equals the entry's index if that is high enough.
     fn next_grant(&mut self, index: u64, above: u64) -> Result<u64, Refusal> {
         let grant = index.max(self.granted.saturating_add(1)).max(above.saturating_add(1));
-        // Only the founder may report a store grant in the upper half of the range. Otherwise one node could exhaust the grants for all.
+        // Once founded, accept `above` from the upper half only if it was already issued, or one node could exhaust the grants.
         let is_forged = self.is_founded() && above > GRANT_MAX / 2 && above > self.granted;
         if grant > GRANT_MAX || is_forged {
             return Err(Refusal::Exhausted);

@@ -73,7 +73,7 @@ pub enum Command {
         node: NodeId,
         incarnation: u64,
     },
-    /// Removes a node that owns no slots.
+    /// Removes a node that is not active and owns no slots.
     Remove {
         node: NodeId,
     },

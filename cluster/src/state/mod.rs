@@ -70,7 +70,7 @@ pub struct State {
     /// Indexed by slot number. The length is a power of two and never changes. Invariant: every owner is in `nodes`.
     pub slots: Vec<Placement>,
     pub nodes: BTreeMap<NodeId, Node>,
-    /// Invariant: no grant ever issued is higher than this, and the next one will be.
+    /// The highest grant issued so far. Invariant: every new grant is higher.
     pub granted: u64,
     /// The hashes of unused join secrets, oldest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -85,7 +85,6 @@ impl State {
         !self.slots.is_empty()
     }
 
-    /// The part of the state that the ring needs.
     pub fn table(&self) -> Table {
         Table { version: self.version, slots: self.slots.clone() }
     }

@@ -144,7 +144,7 @@ pub struct Tcp {
     proxy_tasks: Arc<Mutex<JoinSet<()>>>,
 }
 
-pub fn any_loopback_port() -> SocketAddr {
+pub fn any_port() -> SocketAddr {
     SocketAddr::from(([127, 0, 0, 1], 0))
 }
 
@@ -155,10 +155,10 @@ impl TestNet for Tcp {
         let authority = Authority::generate().unwrap();
         let bind = async |node| {
             let credentials = authority.issue(node).unwrap();
-            Arc::new(TcpTransport::bind(any_loopback_port(), &credentials, Arc::new(|_, _| true)).await.unwrap())
+            Arc::new(TcpTransport::bind(any_port(), &credentials, Arc::new(|_, _| true)).await.unwrap())
         };
         let (a, b) = (bind(A).await, bind(B).await);
-        let proxy = TcpListener::bind(any_loopback_port()).await.unwrap();
+        let proxy = TcpListener::bind(any_port()).await.unwrap();
         let (proxy_address, to) = (proxy.local_addr().unwrap(), b.address().unwrap());
         let proxy_tasks = Arc::<Mutex<JoinSet<()>>>::default();
         let tasks = proxy_tasks.clone();

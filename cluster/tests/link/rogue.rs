@@ -1,5 +1,4 @@
-//! Tests peers that are not members or that impersonate another node. None of their traffic may reach the handler, and a real member must
-//! still be able to connect afterwards.
+//! Tests non-members and impersonators. None of their traffic may reach the handler, and a member must still be able to connect.
 
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
@@ -11,7 +10,7 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
 use crate::link::conformance::{lenient_limits, wait_until_up};
-use crate::link::fixture::{A, B, EventLog, any_loopback_port, listen};
+use crate::link::fixture::{A, B, EventLog, any_port, listen};
 
 struct TestListener {
     authority: Authority,
@@ -22,14 +21,14 @@ struct TestListener {
 
 async fn start_listener() -> TestListener {
     let authority = Authority::generate().unwrap();
-    let b = Arc::new(TcpTransport::bind(any_loopback_port(), &authority.issue(B).unwrap(), Arc::new(|_, _| true)).await.unwrap());
+    let b = Arc::new(TcpTransport::bind(any_port(), &authority.issue(B).unwrap(), Arc::new(|_, _| true)).await.unwrap());
     let (listener, events) = listen(&b, B, lenient_limits());
     TestListener { authority, address: b.address().unwrap().to_string(), events, _listener: listener }
 }
 
 impl TestListener {
     async fn transport(&self, credentials: &Credentials) -> TcpTransport {
-        TcpTransport::bind(any_loopback_port(), credentials, Arc::new(|_, _| true)).await.unwrap()
+        TcpTransport::bind(any_port(), credentials, Arc::new(|_, _| true)).await.unwrap()
     }
 
     /// Asserts that no peer was admitted and that a member can still connect.

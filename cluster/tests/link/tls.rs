@@ -7,14 +7,14 @@ use cluster::NodeId;
 use cluster::link::{Authority, DialTarget, Incoming, Lane, Peer, TcpTransport, Transport, Trust, fingerprint};
 
 use crate::link::conformance::{lenient_limits, wait_until_up};
-use crate::link::fixture::{A, B, any_loopback_port, listen};
+use crate::link::fixture::{A, B, any_port, listen};
 
 fn trust_all() -> Arc<Trust> {
     Arc::new(|_, _| true)
 }
 
 async fn bind(authority: &Authority, node: NodeId, trust: Arc<Trust>) -> Arc<TcpTransport> {
-    Arc::new(TcpTransport::bind(any_loopback_port(), &authority.issue(node).unwrap(), trust).await.unwrap())
+    Arc::new(TcpTransport::bind(any_port(), &authority.issue(node).unwrap(), trust).await.unwrap())
 }
 
 /// Returns whether the handshake from A to B succeeded on each side.
@@ -72,7 +72,7 @@ async fn trust_check_receives_the_issued_fingerprint() {
     let authority = Authority::generate().unwrap();
     let issued = authority.issue(A).unwrap();
     let expected = issued.fingerprint();
-    let a = TcpTransport::bind(any_loopback_port(), &issued, trust_all()).await.unwrap();
+    let a = TcpTransport::bind(any_port(), &issued, trust_all()).await.unwrap();
     let b = bind(&authority, B, Arc::new(move |node, fingerprint| (node, fingerprint) == (A, expected))).await;
     assert_eq!(handshake(&a, &b).await, (true, true));
 }

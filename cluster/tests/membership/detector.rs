@@ -20,8 +20,7 @@ fn two_nodes() -> State {
 const LOCAL_LEADER: Option<NodeId> = Some(NodeId(1));
 const OTHER: Suspect = Suspect { node: NodeId(3), incarnation: 4 };
 
-/// Runs node 1's checks from `from` to `to`, while node 3 sends heartbeats whenever `alive` is true. Returns when node 3 is first
-/// suspected.
+/// Runs node 1's checks from `from` to `to`. Node 3 sends heartbeats while `alive` is true. Returns when it is first suspected.
 fn run(detector: &mut Detector, state: &State, from: u64, to: u64, alive: impl Fn(u64) -> bool) -> Option<u64> {
     (from..=to).find(|now| {
         if now % HEARTBEAT_MS == 0 && alive(*now) {
@@ -50,10 +49,7 @@ fn paused_detector_waits_a_full_timeout_before_suspecting() {
     let resumed = 9_000;
     assert_eq!(detector.check(&state, LOCAL_LEADER, resumed), []);
     assert_eq!(run(&mut detector, &state, resumed + 1, resumed + TIMEOUT_MS, |_| false), None);
-    assert!(
-        run(&mut detector, &state, resumed + TIMEOUT_MS + 1, resumed + 350, |_| false).is_some(),
-        "the dead node should be suspected after a full timeout"
-    );
+    assert!(run(&mut detector, &state, resumed + TIMEOUT_MS + 1, resumed + 350, |_| false).is_some(), "suspected after a full timeout");
 }
 
 #[test]
@@ -63,10 +59,7 @@ fn clock_jump_causes_no_suspicion() {
         assert_eq!(run(&mut detector, &state, 10_000_000, 10_000_000, |_| true), None);
         assert_eq!(detector.check(&state, LOCAL_LEADER, jump), [], "at {jump}");
         assert_eq!(run(&mut detector, &state, jump + 1, jump + 5_000, |_| true), None);
-        assert!(
-            run(&mut detector, &state, jump + 5_001, jump + 5_400, |_| false).is_some(),
-            "the detector should still work after the jump"
-        );
+        assert!(run(&mut detector, &state, jump + 5_001, jump + 5_400, |_| false).is_some(), "detection must resume after the jump");
     }
 }
 
@@ -133,7 +126,7 @@ fn real_crash_and_restart_does_not_raise_the_timeout() {
 }
 
 /// Node 1 takes over the leadership from node 3, which is silent for `silent_ms` or for ever. Returns how long until node 3 is suspected.
-fn previous_leader_suspected_after(silent_ms: Option<u64>) -> Option<u64> {
+fn suspected_after(silent_ms: Option<u64>) -> Option<u64> {
     let (mut detector, state) = (Detector::new(NodeId(1), 0), two_nodes());
     for now in (0..=5_000).step_by(CHECK_INTERVAL_MS as usize) {
         assert_eq!(detector.check(&state, Some(NodeId(3)), now), [], "a follower has no suspects");
@@ -144,12 +137,8 @@ fn previous_leader_suspected_after(silent_ms: Option<u64>) -> Option<u64> {
 
 #[test]
 fn previous_leader_gets_half_a_timeout() {
-    assert!(
-        previous_leader_suspected_after(None).is_some_and(|after| after <= TIMEOUT_MS / 2 + CHECK_INTERVAL_MS),
-        "{:?}",
-        previous_leader_suspected_after(None)
-    );
-    assert_eq!(previous_leader_suspected_after(Some(100)), None);
+    assert!(suspected_after(None).is_some_and(|after| after <= TIMEOUT_MS / 2 + CHECK_INTERVAL_MS), "{:?}", suspected_after(None));
+    assert_eq!(suspected_after(Some(100)), None);
 }
 
 #[test]

@@ -54,16 +54,14 @@ impl TestCluster {
 
     /// Starts a cluster that n1 founds and the other nodes join one by one.
     pub async fn with_nodes(count: usize) -> Self {
-        let mut test_cluster = Self::empty();
-        test_cluster.start("n1", FOUNDER).await.expect("n1 should found the cluster");
+        let mut cluster = Self::empty();
+        cluster.start("n1", FOUNDER).await.expect("n1 should found the cluster");
         for n in 2..=count {
-            test_cluster.join(&format!("n{n}")).await;
+            cluster.join(&format!("n{n}")).await;
         }
         let voters = [0, 1, 1, 3, 3, 5, 5, 5][count];
-        test_cluster
-            .wait_until("the voter set is complete", |test_cluster| test_cluster.all_agree(|status| status.voters.len() == voters))
-            .await;
-        test_cluster
+        cluster.wait_until("the voter set is complete", |cluster| cluster.all_agree(|status| status.voters.len() == voters)).await;
+        cluster
     }
 
     pub async fn join(&mut self, name: &str) -> NodeId {

@@ -1,5 +1,4 @@
-//! Tests of a node that has lost contact with its cluster: reporting the lost quorum, detecting its own removal, and finding peers whose
-//! addresses changed.
+//! Tests of a node that has lost contact: it reports the lost quorum, detects its own removal and finds peers at new addresses.
 
 use std::time::Duration;
 
@@ -89,7 +88,7 @@ async fn quorum_loss_is_reported_and_cleared_on_recovery() {
     let (net, dirs) = (SimNet::default(), [temp_dir(), temp_dir(), temp_dir()]);
     let nodes = start_three(&net, &dirs).await;
     let leader = nodes[0].member.membership().status().leader.unwrap();
-    // Keep the leader, which has no other node to tell it about the quorum.
+    // Keep the leader running, because it must detect the loss by itself.
     let (survivors, stopped): (Vec<_>, Vec<_>) = nodes.iter().partition(|node| node.member.membership().node() == leader);
     let survivor = survivors[0].member.membership();
     assert!(survivor.no_quorum_since().is_none());

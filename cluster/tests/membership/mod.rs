@@ -1,5 +1,4 @@
-//! Tests of a cluster in one process, with real code and files, a network that can be partitioned, and a clock that skips ahead whenever
-//! all tasks wait.
+//! Tests of an in-process cluster with real files, a network that can be partitioned, and a clock that skips ahead when all tasks wait.
 
 mod detector;
 mod failure;

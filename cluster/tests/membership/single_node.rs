@@ -64,15 +64,15 @@ async fn the_ring_follows_the_state() {
 
 #[tokio::test(start_paused = true)]
 async fn restart_resumes_from_the_snapshot_after_compaction() {
-    let mut test_cluster = TestCluster::with_nodes(1).await;
-    let node = test_cluster.nodes["n1"].clone();
+    let mut cluster = TestCluster::with_nodes(1).await;
+    let node = cluster.nodes["n1"].clone();
     for above in 0..1_300 {
         node.propose(cluster::Command::Raise { slot: schema::SlotId(0), owner: NodeId(1), above }).await.unwrap();
     }
     let (before, log) = (node.state().slots[0].grant, node.status().log);
     drop(node);
-    test_cluster.kill("n1").await;
-    test_cluster.restart("n1").await.wait_until_active().await.unwrap();
-    let status = test_cluster.status("n1");
+    cluster.kill("n1").await;
+    cluster.restart("n1").await.wait_until_active().await.unwrap();
+    let status = cluster.status("n1");
     assert!(status.log > log && status.state.slots[0].grant > before);
 }

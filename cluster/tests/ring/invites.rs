@@ -38,13 +38,7 @@ fn oldest_invitations_are_dropped_over_the_limit() {
 #[test]
 fn certificate_is_trusted_if_recorded_or_the_node_is_too_new() {
     let mut state = State::default();
-    let spec = |fingerprint_byte| Spec {
-        address: "a".into(),
-        zone: String::new(),
-        weight: 1,
-        fingerprint: [fingerprint_byte; 32],
-        ..Spec::default()
-    };
+    let spec = |byte| Spec { address: "a".into(), zone: String::new(), weight: 1, fingerprint: [byte; 32], ..Spec::default() };
     assert!(state.trusts(NodeId(1), [9; 32]), "an empty state relies on the CA alone");
     state.apply(2, &Command::Found { cluster: 1, node: NodeId(1), spec: spec(1), slots: 4, above: 0 });
     state.apply(5, &Command::Join { spec: spec(0) });

@@ -99,11 +99,11 @@ fn moves_in_flight_count_for_their_destination_and_the_limit() {
 #[test]
 fn rounding_moves_nothing() {
     // 8 slots for three nodes: any two of them have three.
-    for smaller_node in [NodeId(1), NodeId(3), NodeId(5)] {
+    for smaller in [NodeId(1), NodeId(3), NodeId(5)] {
         let mut log = TestLog::founded(8);
         let nodes = [NodeId(1), log.add_node(spec("n2:1")), log.add_node(spec("n3:1"))];
         assert_eq!(nodes[1..], [NodeId(3), NodeId(5)]);
-        let wanted = nodes.iter().flat_map(|node| vec![*node; if *node == smaller_node { 2 } else { 3 }]);
+        let wanted = nodes.iter().flat_map(|node| vec![*node; if *node == smaller { 2 } else { 3 }]);
         for (slot, to) in wanted.enumerate().filter(|(_, to)| *to != NodeId(1)) {
             let slot = SlotId(slot as u16);
             log.apply_ok(Command::BeginMove { slot, to });

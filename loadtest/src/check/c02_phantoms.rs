@@ -1,5 +1,4 @@
-//! Pure. C2: the final log contains no event that was never requested or was permanently refused. Events up to a room's base predate the
-//! run.
+//! Pure. C2: every event in the final log was requested and not permanently refused. Events up to a room's base predate the run.
 
 use schema::{ErrorCode, EventBody};
 

@@ -1,5 +1,4 @@
-//! Pure. C4: all devices observe the same event at each seq, and it matches the final log. An erased event may differ from earlier
-//! observations only in its body.
+//! Pure. C4: all devices and the final log agree on the event at each seq. An erased event may differ only in its body.
 
 use std::collections::HashMap;
 

@@ -59,10 +59,10 @@ impl RoomProgress {
 }
 
 pub fn check(index: &Index<'_>, _: Tolerances, violations: &mut Vec<String>) {
-    for (room, end) in &index.run.rooms {
-        let is_contiguous = end.events.iter().map(|event| event.seq).eq(1..=end.head);
+    for (room, log) in &index.run.rooms {
+        let is_contiguous = log.events.iter().map(|event| event.seq).eq(1..=log.head);
         if !is_contiguous {
-            violations.push(format!("the final log of room {room} is not 1..={}", end.head));
+            violations.push(format!("the final log of room {room} is not 1..={}", log.head));
         }
     }
     for device in &index.run.devices {

@@ -1,5 +1,4 @@
-//! Pure. C7: a device's requests to a room are committed in the order in which it first sent them, despite refusals, retries and
-//! reconnects.
+//! Pure. C7: a device's requests to a room commit in the order in which it first sent them, despite refusals, retries and reconnects.
 
 use std::collections::HashMap;
 
@@ -14,8 +13,8 @@ type CommittedRequest = (usize, u64, Cmid);
 pub fn check(index: &Index<'_>, _: Tolerances, violations: &mut Vec<String>) {
     let mut by_device: HashMap<(usize, RoomId), Vec<CommittedRequest>> = HashMap::new();
     for (key, seqs) in &index.landed {
-        if let Some(it) = index.asked.get(key) {
-            by_device.entry((it.device, key.room)).or_default().push((it.place, seqs[0], key.cmid));
+        if let Some(record) = index.asked.get(key) {
+            by_device.entry((record.device, key.room)).or_default().push((record.place, seqs[0], key.cmid));
         }
     }
     for ((_, room), mut requests) in by_device {

@@ -1,5 +1,4 @@
-//! Pure. C9: a room's head never decreases for a device. Every response has at least the head that the device knew when it sent the
-//! request.
+//! Pure. C9: a room's head never decreases for a device. Every response has at least the head that the device knew at request time.
 
 use std::collections::HashMap;
 
@@ -9,7 +8,7 @@ use super::Tolerances;
 use super::index::{Index, name};
 use crate::history::{Device, Entry};
 
-/// For each room, the times at which a device learned a head, as ascending `(time, head)` pairs.
+/// For each room, the heads that a device learned, as ascending `(time, head)` pairs.
 type KnownHeads = HashMap<RoomId, Vec<(u64, u64)>>;
 
 pub fn check(index: &Index<'_>, _: Tolerances, violations: &mut Vec<String>) {

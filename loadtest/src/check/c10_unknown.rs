@@ -1,5 +1,4 @@
-//! Pure. C10: a request has one outcome. All its responses agree. An unanswered request is committed at most once, and every device that
-//! observed it did so at that seq.
+//! Pure. C10: a request has one outcome. Its responses agree. If unanswered, it commits at most once and is observed only at that seq.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -36,7 +35,7 @@ mod tests {
     use super::super::script::{Script, message_body, post};
     use schema::ErrorCode;
 
-    fn unknown() -> Script {
+    fn unanswered_post() -> Script {
         let mut script = Script::valid();
         script.sent(1, 9, post("x"));
         script
@@ -44,7 +43,7 @@ mod tests {
 
     #[test]
     fn accepts_an_unanswered_request_committed_at_most_once() {
-        let mut script = unknown();
+        let mut script = unanswered_post();
         script.end_unknown(1, 9, 4);
         script.assert_holds(Rule::C10);
         script.logged(1, 9, message_body("x"));
@@ -54,7 +53,7 @@ mod tests {
 
     #[test]
     fn detects_an_unanswered_request_committed_twice() {
-        let mut script = unknown();
+        let mut script = unanswered_post();
         script.logged(1, 9, message_body("x"));
         script.logged(1, 9, message_body("x"));
         script.assert_violates(Rule::C10);
@@ -62,7 +61,7 @@ mod tests {
 
     #[test]
     fn detects_an_observed_request_missing_from_the_log() {
-        let mut script = unknown();
+        let mut script = unanswered_post();
         script.logged(1, 9, message_body("x"));
         script.delivered(2, 5);
         script.log.pop();
@@ -71,7 +70,7 @@ mod tests {
 
     #[test]
     fn detects_conflicting_responses() {
-        let mut script = unknown();
+        let mut script = unanswered_post();
         script.logged(1, 9, message_body("x"));
         script.acked(1, 9, 5);
         script.acked(1, 9, 5);

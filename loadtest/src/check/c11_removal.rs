@@ -59,9 +59,9 @@ fn check_device(device: &Device, absences: &HashMap<(RoomId, UserId), Vec<Absenc
         let known = known_heads.entry(room).or_default();
         *known = (*known).max(head);
         for seq in seen.iter().map(|it| it.seq) {
-            let knows_rejoin = |absence: &Absence| absence.rejoined.is_some_and(|back| *known >= back);
+            let knows_rejoin = |absence: &Absence| absence.rejoined.is_some_and(|rejoin| *known >= rejoin);
             let hidden =
-                |absence: &&Absence| seq > absence.from && absence.rejoined.is_none_or(|back| seq < back) && !knows_rejoin(absence);
+                |absence: &&Absence| seq > absence.from && absence.rejoined.is_none_or(|rejoin| seq < rejoin) && !knows_rejoin(absence);
             if let Some(absence) = periods.iter().find(hidden) {
                 violations.push(format!(
                     "{} was delivered to device {}, whose user was removed at seq {}",

@@ -16,7 +16,6 @@ pub struct Index<'a> {
     pub landed: HashMap<RequestKey, Vec<u64>>,
 }
 
-/// A request and all responses to it.
 pub struct RequestRecord {
     pub device: usize,
     pub user: UserId,
@@ -86,14 +85,14 @@ impl<'a> Index<'a> {
                     Entry::Refused { room, cmid, code } => (RequestKey { room: *room, cmid: *cmid }, ResponseKind::Refused(*code)),
                     _ => continue,
                 };
-                if let Some(asked) = asked.get_mut(&key) {
-                    asked.answers.push(Response { at_us: line.0, is });
+                if let Some(record) = asked.get_mut(&key) {
+                    record.answers.push(Response { at_us: line.0, is });
                 }
             }
         }
         let mut landed: HashMap<RequestKey, Vec<u64>> = HashMap::new();
-        for (room, end) in &run.rooms {
-            for event in &end.events {
+        for (room, log) in &run.rooms {
+            for event in &log.events {
                 landed.entry(RequestKey { room: *room, cmid: event.cmid }).or_default().push(event.seq);
             }
         }
@@ -122,7 +121,7 @@ impl<'a> Index<'a> {
 
     /// Returns `(request, device, time, seq)` for every ack that has a seq.
     pub fn acks(&self) -> impl Iterator<Item = (RequestKey, usize, u64, u64)> {
-        self.asked.iter().flat_map(|(key, asked)| asked.acks().filter_map(move |(at_us, seq)| Some((*key, asked.device, at_us, seq?))))
+        self.asked.iter().flat_map(|(key, record)| record.acks().filter_map(move |(at_us, seq)| Some((*key, record.device, at_us, seq?))))
     }
 
     /// Returns for each room `(time, highest seq acknowledged so far)`, sorted by time. `only_device` restricts the acks to one device.

@@ -107,7 +107,7 @@ pub fn check(run: &Run, tolerances: Tolerances) -> Verdict {
         found,
         devices: run.devices.len(),
         asked: index.asked.len(),
-        acked: index.asked.values().filter(|asked| asked.is_acked()).count(),
+        acked: index.asked.values().filter(|record| record.is_acked()).count(),
         sightings: index.observations().count(),
         events: run.rooms.values().map(|room| room.events.len()).sum(),
     }
@@ -118,7 +118,7 @@ impl Verdict {
         self.found.is_empty()
     }
     pub fn violates(&self, rule: Rule) -> bool {
-        self.found.iter().any(|(broken, _)| *broken == rule)
+        self.found.iter().any(|(violated, _)| *violated == rule)
     }
 }
 

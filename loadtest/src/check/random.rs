@@ -1,5 +1,4 @@
-//! Property tests of the checker: the history of a correct model passes however its connections fail, and fails after one injected
-//! corruption.
+//! Property tests of the checker: a correct model's history passes despite any disconnects, and fails after one injected corruption.
 
 use proptest::prelude::*;
 use schema::client::Resume;
@@ -9,7 +8,6 @@ use super::script::{Script, message_body, post, room, user};
 use super::{Rule, check};
 use crate::history::Entry;
 
-/// One step of the model.
 #[derive(Clone, Copy, Debug)]
 enum Step {
     /// The device and the outcome: 0 acknowledged, 1 resent and then acknowledged, 2 delivered but never answered, 3 refused.

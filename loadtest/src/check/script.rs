@@ -109,17 +109,17 @@ impl Script {
         let seen = seqs.map(|seq| self.seen(seq)).collect();
         self.add(device, Entry::Page { room: room(), asked, fill: true, from, to, head, seen });
     }
-    pub fn hello(&mut self, device: u8, have: u64, head: u64) {
+    pub fn hello(&mut self, device: u8, last_seq: u64, head: u64) {
         self.add(device, Entry::Lost {});
-        self.add(device, Entry::Hello { resume: vec![Resume { room: room(), seq: have }] });
+        self.add(device, Entry::Hello { resume: vec![Resume { room: room(), seq: last_seq }] });
         self.add(device, Entry::Ready { heads: vec![Resume { room: room(), seq: head }] });
     }
-    pub fn end(&mut self, device: u8, have: u64) {
-        self.add(device, Entry::End { unknown: Vec::new(), have: vec![Resume { room: room(), seq: have }] });
+    pub fn end(&mut self, device: u8, last_seq: u64) {
+        self.add(device, Entry::End { unknown: Vec::new(), have: vec![Resume { room: room(), seq: last_seq }] });
     }
-    pub fn end_unknown(&mut self, device: u8, id: u8, have: u64) {
+    pub fn end_unknown(&mut self, device: u8, id: u8, last_seq: u64) {
         let unknown = vec![RequestKey { room: room(), cmid: cmid(id) }];
-        self.add(device, Entry::End { unknown, have: vec![Resume { room: room(), seq: have }] });
+        self.add(device, Entry::End { unknown, have: vec![Resume { room: room(), seq: last_seq }] });
     }
 
     pub fn run(&self) -> Run {
@@ -133,14 +133,13 @@ impl Script {
 
     pub fn assert_violates(&self, rule: Rule) {
         let verdict = self.verdict();
-        assert!(verdict.violates(rule), "{rule:?} should be broken:\n{verdict}");
+        assert!(verdict.violates(rule), "{rule:?} should be violated:\n{verdict}");
     }
     /// Ignores violations of other rules.
     pub fn assert_holds(&self, rule: Rule) {
         let verdict = self.verdict();
         assert!(!verdict.violates(rule), "{rule:?} should hold:\n{verdict}");
     }
-    /// Applies `edit` to every entry.
     pub fn edited(mut self, mut edit: impl FnMut(&mut Entry)) -> Self {
         self.lines.iter_mut().for_each(|line| edit(&mut line.1));
         self

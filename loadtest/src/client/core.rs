@@ -129,8 +129,8 @@ impl Core {
     }
 
     /// Returns the ID under which the page will appear in `Effects::pages`.
-    pub fn request_page(&mut self, now_us: u64, request_page: PageRequest, fx: &mut Effects) -> u32 {
-        self.send_page_request(now_us, request_page, false, fx)
+    pub fn request_page(&mut self, now_us: u64, request: PageRequest, fx: &mut Effects) -> u32 {
+        self.send_page_request(now_us, request, false, fx)
     }
 
     pub fn ping(&mut self, fx: &mut Effects) {
@@ -242,8 +242,7 @@ impl Core {
         }
     }
 
-    /// Resolves a request by its own event. A request that is in flight on this connection waits for its `ok` instead, because the event
-    /// may just have arrived first.
+    /// Resolves a request by its own event, unless it is in flight on this connection: the event may just have overtaken its `ok`.
     fn match_own_event(&mut self, event: &Event, fx: &mut Effects) {
         let is_own = event.user == self.user;
         if is_own && !self.outbox.mark_seen(event.room, event.cmid, event.seq) && self.outbox.on_committed(event.room, event.cmid) {

@@ -222,9 +222,9 @@ impl Driver {
         Ok(())
     }
 
-    fn handle_command(&mut self, handle_command: Option<Command>, fx: &mut Effects) -> Option<Disconnect> {
+    fn handle_command(&mut self, command: Option<Command>, fx: &mut Effects) -> Option<Disconnect> {
         let now_us = self.clock.now_us();
-        match handle_command {
+        match command {
             None => return Some(Disconnect::Dropped),
             Some(Command::Submit { room, cmid, act, reply }) => {
                 self.outcomes.insert(cmid, reply);

@@ -16,7 +16,6 @@ pub enum Message {
     Close(u16),
 }
 
-/// A violation of the WebSocket protocol by the node.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the node violated RFC 6455: {0}")]
 pub struct ProtocolError(pub &'static str);
@@ -28,7 +27,6 @@ pub struct Incoming {
     fragments: Option<(u8, Vec<u8>)>,
 }
 
-/// A frame header.
 #[derive(Debug)]
 pub(crate) struct FrameHeader {
     pub fin: bool,
@@ -123,9 +121,9 @@ pub fn write(out: &mut BytesMut, opcode: u8, payload: &[u8], mask: [u8; 4]) {
     out.extend_from_slice(&[0x80 | opcode]);
     match payload.len() {
         short @ 0..=125 => out.extend_from_slice(&[0x80 | short as u8]),
-        middle @ 126..=0xffff => {
+        medium @ 126..=0xffff => {
             out.extend_from_slice(&[0x80 | 126]);
-            out.extend_from_slice(&(middle as u16).to_be_bytes());
+            out.extend_from_slice(&(medium as u16).to_be_bytes());
         }
         long => {
             out.extend_from_slice(&[0x80 | 127]);
@@ -146,9 +144,9 @@ mod tests {
         let mut frame = vec![if fin { 0x80 | opcode } else { opcode }];
         match body.len() {
             short @ 0..=125 => frame.push(short as u8),
-            middle => {
+            medium => {
                 frame.push(126);
-                frame.extend_from_slice(&(middle as u16).to_be_bytes());
+                frame.extend_from_slice(&(medium as u16).to_be_bytes());
             }
         }
         frame.extend_from_slice(body);
@@ -180,7 +178,7 @@ mod tests {
                 Message::Text(long.clone().into()),
                 Message::Close(4000),
             ];
-            assert_eq!(messages, expected, "cut into {chunk_size}");
+            assert_eq!(messages, expected, "chunk size {chunk_size}");
         }
     }
 

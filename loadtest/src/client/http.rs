@@ -97,9 +97,9 @@ impl Api {
         let connection = tokio::spawn(connection);
         let response = sender.send_request(self.request(method, path, body)?).await.map_err(Error::http)?;
         let status = response.status();
-        let collected =
+        let data =
             Limited::new(response.into_body(), RESPONSE_BYTES_MAX).collect().await.map_err(|error| Error::Http(error.to_string()))?;
-        let body = collected.to_bytes();
+        let body = data.to_bytes();
         drop(sender);
         connection.abort();
         if status.is_success() {

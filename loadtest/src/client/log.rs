@@ -25,11 +25,9 @@ pub struct RoomLog {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OfferResult {
-    /// The event was the next one expected.
     Next,
     /// The event is a duplicate.
     Double,
-    /// The event lies beyond a gap.
     Ahead,
 }
 

@@ -36,10 +36,8 @@ pub use trust::{Tls, Trust};
 use crate::history::{Clock, Recorder};
 use driver::{Command, Driver};
 
-/// Capacity of a client task's command queue.
 const COMMANDS_MAX: usize = 256;
 
-/// A client error.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     #[error("cannot connect to the node: {0}")]

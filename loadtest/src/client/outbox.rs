@@ -100,7 +100,7 @@ impl Outbox {
         self.next_id = next_id;
     }
 
-    /// Returns when `send_due` next has something to send.
+    /// Returns the time at which `send_due` next has something to send.
     pub fn due_us(&self) -> Option<u64> {
         let waiting = |queue: &&Queue| queue.items.iter().any(|item| !item.in_flight);
         self.rooms.values().filter(waiting).map(|queue| queue.not_before).min()
@@ -115,8 +115,7 @@ impl Outbox {
         self.in_flight.get(&id).copied()
     }
 
-    /// Records that the request's event arrived. Returns whether the request is in flight on this connection, so that a response will
-    /// follow.
+    /// Records that the request's event arrived. Returns whether the request is in flight on this connection, so a response will follow.
     pub fn mark_seen(&mut self, room: RoomId, cmid: Cmid, seq: u64) -> bool {
         let item = self.rooms.get_mut(&room).and_then(|queue| queue.items.iter_mut().find(|item| item.cmid == cmid));
         item.is_some_and(|item| {
@@ -136,12 +135,12 @@ impl Outbox {
     /// Removes a permanently refused request. Requests that named it as `prev` now name its predecessor.
     pub fn on_refused(&mut self, room: RoomId, cmid: Cmid) -> bool {
         let Some(removed) = self.remove(room, cmid) else { return false };
-        let before = removed.fixed.and_then(|(_, prev)| prev);
+        let predecessor = removed.fixed.and_then(|(_, prev)| prev);
         for item in self.rooms.get_mut(&room).into_iter().flat_map(|queue| &mut queue.items) {
             if let Some((_, prev)) = &mut item.fixed
                 && *prev == Some(cmid)
             {
-                *prev = before;
+                *prev = predecessor;
             }
         }
         true

@@ -90,8 +90,8 @@ pub fn matches_event(act: &RoomCommand, sender: UserId, body: &EventBody) -> boo
         (RoomCommand::Invite { user }, EventBody::Member { user: member, role, .. }) => user == member && role.is_some(),
         (RoomCommand::Kick { user }, EventBody::Member { user: member, role, .. }) => user == member && role.is_none(),
         (RoomCommand::Role { user, role }, EventBody::Member { user: member, role: now, .. }) => user == member && *now == Some(*role),
-        (RoomCommand::Create { kind, members, .. }, EventBody::Created { kind: made, members: all, .. }) => {
-            kind == made && members.iter().all(|user| all.iter().any(|member| member.user == *user))
+        (RoomCommand::Create { kind, members, .. }, EventBody::Created { kind: created, members: all, .. }) => {
+            kind == created && members.iter().all(|user| all.iter().any(|member| member.user == *user))
         }
         (RoomCommand::Settings { settings }, EventBody::Settings(now)) => settings == now,
         (RoomCommand::PostMessage(sent), EventBody::Message(stored)) => **sent == *stored,

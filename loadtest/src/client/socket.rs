@@ -13,7 +13,6 @@ use super::{Error, Stream, Target};
 const HEADER_BYTES_MAX: usize = 16 * 1024;
 const READ_BYTES: usize = 16 * 1024;
 
-/// An event or a close frame from the node.
 #[derive(Debug)]
 pub enum Received {
     Event(Box<ServerEvent>),
@@ -140,9 +139,8 @@ fn check_upgrade(head: &str, format: Format) -> Result<(), Error> {
     if status != 101 {
         return Err(Error::Status { path: "/v1/ws".to_owned(), status });
     }
-    let subprotocol =
-        head.lines().filter_map(|line| line.split_once(':')).find(|(name, _)| name.eq_ignore_ascii_case("sec-websocket-protocol"));
-    if subprotocol.map(|(_, value)| value.trim()) != Some(format.subprotocol()) {
+    let header = head.lines().filter_map(|line| line.split_once(':')).find(|(name, _)| name.eq_ignore_ascii_case("sec-websocket-protocol"));
+    if header.map(|(_, value)| value.trim()) != Some(format.subprotocol()) {
         return Err(Error::Http(format!("the node does not support {}", format.subprotocol())));
     }
     Ok(())

@@ -1,5 +1,4 @@
-//! A TCP stream with optional TLS, usable through both the async I/O traits and readiness-based calls. It waits by itself only during the
-//! handshake, and its operations are cancel-safe.
+//! A cancel-safe TCP stream with optional TLS, for both async I/O and readiness-based calls. It waits by itself only in the handshake.
 
 use std::io::{self, ErrorKind, Read, Write};
 use std::pin::Pin;
@@ -57,8 +56,7 @@ impl Stream {
         if self.tls.is_some() { Err(io::Error::other("unexpected TLS connection")) } else { Ok(self.tcp) }
     }
 
-    /// Whether `try_write` accepted bytes that the kernel has not. If so, the caller must write again, even with no data, once the socket
-    /// is writable.
+    /// Whether `try_write` accepted bytes that the kernel has not. If so, the caller must write again once writable, even with no data.
     pub fn has_pending_writes(&self) -> bool {
         self.tls.as_ref().is_some_and(|tls| lock(tls).wants_write())
     }

@@ -33,8 +33,7 @@ impl Database {
         !self.contact_points.is_empty()
     }
 
-    /// Creates a keyspace with all tables and returns the nodes' configuration for it. The replication factor is the number of database
-    /// nodes, at most three.
+    /// Creates a keyspace with all tables, one replica per database node but at most three. Returns the nodes' configuration for it.
     pub fn prepare(&self, binary: &Path) -> Result<Vec<Key<'static>>> {
         let keyspace = self.create_keyspace(binary)?;
         Ok(vec![
@@ -50,7 +49,7 @@ impl Database {
         [("HUBBUB_STORE_BACKEND", "cql".into()), ("HUBBUB_CQL_CONTACT_POINTS", points), ("HUBBUB_CQL_KEYSPACE", keyspace.into())]
     }
 
-    /// Returns the keyspace's name.
+    /// Creates the keyspace and returns its name.
     pub fn create_keyspace(&self, binary: &Path) -> Result<String> {
         let keyspace = format!("bench_{:08x}", rand::random::<u32>());
         let points = self.contact_points.join(",");

@@ -27,7 +27,6 @@ use store::Store;
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(90);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// The configuration of a local cluster.
 #[derive(Clone, Debug, Default)]
 pub struct ClusterSpec {
     pub nodes: usize,
@@ -47,7 +46,6 @@ pub struct ClusterSpec {
     pub database: Database,
 }
 
-/// A node of the cluster.
 #[derive(Clone)]
 struct Member {
     handle: MonitoredNode,
@@ -194,12 +192,12 @@ impl LocalCluster {
                     continue;
                 }
                 let Some(status) = self.status(&member).await? else { continue };
-                let leader = status.leader_address();
-                let leader_member = self.members().into_iter().find(|member| leader == Some(member.address.as_str()));
-                if let Some(leader_member) = leader_member
-                    && leader_member.handle.process().await?.is_running()
+                let address = status.leader_address();
+                let leader = self.members().into_iter().find(|member| address == Some(member.address.as_str()));
+                if let Some(leader) = leader
+                    && leader.handle.process().await?.is_running()
                 {
-                    return Ok(leader_member);
+                    return Ok(leader);
                 }
             }
             ensure!(started.elapsed() < SETTLE_TIMEOUT, "the cluster has no leader:\n{}", self.log_tail().await);

@@ -37,8 +37,7 @@ impl Store {
         }
     }
 
-    /// Sends SIGKILL. A store process is restarted after `duration`. A database node is restarted by its supervisor, while the others keep
-    /// serving.
+    /// Sends SIGKILL. A store process restarts after `duration`. A database node is restarted by its supervisor while the others serve.
     pub async fn kill(&mut self, duration: Duration) -> Result<()> {
         match self {
             Self::Process(process) => {

@@ -27,10 +27,10 @@ impl StoreProcess {
         std::fs::create_dir_all(folder)?;
         let address = launch.http;
         if !address.ip().is_loopback() {
-            let certified =
+            let tls =
                 rcgen::generate_simple_self_signed(vec![address.ip().to_string()]).context("creating the store process certificate")?;
-            std::fs::write(folder.join("chain.pem"), certified.cert.pem())?;
-            std::fs::write(folder.join("key.pem"), certified.signing_key.serialize_pem())?;
+            std::fs::write(folder.join("chain.pem"), tls.cert.pem())?;
+            std::fs::write(folder.join("key.pem"), tls.signing_key.serialize_pem())?;
         }
         let log = Log::open(folder)?;
         let child = spawn(binary, folder, &launch, &log)?;

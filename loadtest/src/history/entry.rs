@@ -106,7 +106,6 @@ pub enum Entry {
     },
 }
 
-/// Identifies a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct RequestKey {
     pub room: RoomId,

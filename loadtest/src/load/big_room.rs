@@ -22,10 +22,10 @@ use crate::process::Process;
 use crate::users::TestUser;
 
 const POSTS: u64 = 40;
-/// Each client pings once in this many posts.
+/// Each client pings once per this many posts.
 const POSTS_PER_PING: usize = 10;
 const TYPISTS: usize = 1_000;
-/// Each reacts once to the last message. The reactions are spread over all rounds.
+/// Each of these users reacts once to the last message. The reactions are spread over all rounds.
 const REACTORS: usize = 1_000;
 const TICKS_PER_ROUND: u64 = 20;
 /// The number of one-second rounds of typing notices and receipts.
@@ -94,7 +94,7 @@ async fn measure_activity(
 ) -> Result<Measurement, Error> {
     let frames = || counts.told.load(Ordering::Relaxed) + counts.frames.load(Ordering::Relaxed);
     let (before, deliveries, started) = (frames(), counts.deliveries.load(Ordering::Relaxed), Instant::now());
-    let (node_us, own_us) = (node.cpu_us()?, own::cpu_us());
+    let (node_us, harness_us) = (node.cpu_us()?, own::cpu_us());
     let reactors = REACTORS.min(users.len());
     for tick in 0..ROUNDS * TICKS_PER_ROUND {
         let due = started + Duration::from_millis(tick * 1000 / TICKS_PER_ROUND);
@@ -125,7 +125,7 @@ async fn measure_activity(
     super::wait_for_deliveries(counts, all).await?;
     let (seconds, frame_count) = (started.elapsed().as_secs_f64(), frames() - before);
     // A process whose CPU time is close to the elapsed time was the bottleneck.
-    let [node_s, own_s] = [node.cpu_us()? - node_us, own::cpu_us() - own_us].map(|us| us as f64 / 1e6);
+    let [node_s, harness_s] = [node.cpu_us()? - node_us, own::cpu_us() - harness_us].map(|us| us as f64 / 1e6);
     for connection in connections.iter() {
         let mut out = BytesMut::new();
         push(&mut out, &ClientEvent::Delivered(Delivered { room, seq: head }));
@@ -142,7 +142,7 @@ async fn measure_activity(
     let per_client = frame_count as f64 / users.len() as f64 / seconds;
     let detail = format!(
         "{TYPISTS} typing and {} sending receipts for {ROUNDS} rounds, {reactors} reacting; all reactions delivered once and in \
-         order after {seconds:.1} s (CPU: node {node_s:.1} s, harness {own_s:.1} s); {correct} of {} receipts correct",
+         order after {seconds:.1} s (CPU: node {node_s:.1} s, harness {harness_s:.1} s); {correct} of {} receipts correct",
         users.len(),
         users.len()
     );

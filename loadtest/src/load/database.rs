@@ -33,15 +33,15 @@ pub async fn one_room(node: &Process, options: &Options) -> Result<Vec<Measureme
     let bare_ms = bare.latency_ms(options.seconds, LIGHT_PER_SECOND).await?;
     let light = posts::run(node.target(), &users[..1], plan(&[0], Pace::Open { posts_per_second: LIGHT_PER_SECOND })).await?;
     let blocks = bare.blocks(options.seconds).await?;
-    let full = posts::run(node.target(), &users[..4], plan(&[0, 1, 2, 3], Pace::Closed)).await?;
+    let saturated = posts::run(node.target(), &users[..4], plan(&[0, 1, 2, 3], Pace::Closed)).await?;
     let events = bare::BLOCK_EVENTS;
     Ok(vec![
         measurement("ack at light load", light.p50_ms / bare_ms, "of a statement", &light, format!("one bare statement {bare_ms:.1} ms")),
         measurement(
             "one room",
-            full.per_second / blocks,
+            saturated.per_second / blocks,
             "of a bare loop",
-            &full,
+            &saturated,
             format!("bare blocks of {events}: {blocks:.0} events/s"),
         ),
     ])
@@ -75,7 +75,6 @@ fn measurement(name: &str, value: f64, unit: &'static str, posted: &PostResults,
     Measurement::new(format!("on a database: {name}"), value, unit, detail)
 }
 
-/// Returns the number of conditional statements so far.
 async fn conditional_statements(node: &Process) -> Result<f64, Error> {
     Ok(node.metric("hubbub_store_statements_total{kind=\"conditional\"}").await?)
 }

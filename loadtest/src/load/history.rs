@@ -111,8 +111,7 @@ async fn post(writer: &mut OwnedWriteHalf, author: &Pager, posted: &mut u64) -> 
     wait_until("a post", || author.head.load(Ordering::Relaxed) > before).await
 }
 
-/// Keeps `IN_FLIGHT` requests outstanding until the deadline, then waits for the last page. Returns the writer, because dropping it would
-/// close the connection.
+/// Keeps `IN_FLIGHT` requests outstanding until the deadline and awaits the last page. Returns the writer to keep the connection open.
 async fn request_pages(mut writer: OwnedWriteHalf, pager: Arc<Pager>, deadline: Instant) -> Result<OwnedWriteHalf, Error> {
     pager.request_permits.add_permits(IN_FLIGHT);
     let (mut requested, mut out) = (0u64, BytesMut::new());

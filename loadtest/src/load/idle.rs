@@ -24,9 +24,8 @@ const ROOM_MEMBERS: usize = 100;
 /// Connections that are opened first, so that one-time allocations are not counted.
 const WARM_UP_CONNECTIONS: usize = 200;
 /// Sessions passivate after 10 s and are checked every 5 s. A much longer wait means that the node does not release them.
-const PASSIVATION_TIMEOUT: Duration = Duration::from_secs(90);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(90);
 
-/// Returns the node's configuration for this benchmark.
 pub fn keys() -> Vec<Key<'static>> {
     // No user posts, so short idle timeouts only shorten the wait for room creators and disconnected users.
     let short = || "2000".to_owned();
@@ -66,7 +65,6 @@ pub async fn measure(node: &Process, connections: usize, rooms_each: usize, file
     Ok(vec![measurement("private", |memory| memory.private_bytes), measurement("allocated", |memory| memory.allocated_bytes)])
 }
 
-/// The memory of an idle node.
 struct Memory {
     private_bytes: u64,
     allocated_bytes: u64,
@@ -85,7 +83,7 @@ fn assign_rooms(users: usize, each: usize) -> Vec<Vec<usize>> {
 
 /// Returns the node's memory once it has `connections` connections, no actor is active, and memory has not fallen for five seconds.
 async fn settled_memory(node: &Process, connections: usize) -> Result<Memory, Error> {
-    let bar = progress("waiting for actors to unload", PASSIVATION_TIMEOUT.as_secs() as usize);
+    let bar = progress("waiting for actors to unload", IDLE_TIMEOUT.as_secs() as usize);
     let started = Instant::now();
     loop {
         let mut active = BTreeMap::new();
@@ -96,18 +94,14 @@ async fn settled_memory(node: &Process, connections: usize) -> Result<Memory, Er
         if active.values().all(|count| *count == 0.0) {
             break;
         }
-        ensure!(
-            started.elapsed() < PASSIVATION_TIMEOUT,
-            "the node did not become idle within {} s: {active:?}",
-            PASSIVATION_TIMEOUT.as_secs()
-        );
+        ensure!(started.elapsed() < IDLE_TIMEOUT, "the node did not become idle within {} s: {active:?}", IDLE_TIMEOUT.as_secs());
         bar.set_position(started.elapsed().as_secs());
         tokio::time::sleep(Duration::from_millis(500)).await;
     }
     bar.set_message("waiting for memory to settle");
     let mut since = Instant::now();
     let mut lowest = Memory { private_bytes: u64::MAX, allocated_bytes: 0 };
-    while since.elapsed() < Duration::from_secs(5) && started.elapsed() < 2 * PASSIVATION_TIMEOUT {
+    while since.elapsed() < Duration::from_secs(5) && started.elapsed() < 2 * IDLE_TIMEOUT {
         let private_bytes = node.private_bytes()?;
         // A fall of less than 1/4096 is noise.
         if private_bytes < lowest.private_bytes - lowest.private_bytes / 4096 {

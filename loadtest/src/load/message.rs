@@ -39,7 +39,7 @@ const IN_FLIGHT: u64 = 8;
 const TARGET_LOAD: f64 = 0.3;
 /// Iterations of the search for the rate that causes `TARGET_LOAD`.
 const CALIBRATION_ROUNDS: usize = 4;
-/// The store's background work after the capacity run must finish first, or it would distort the latencies.
+/// The CPU share below which the server is idle. The store's background work after the capacity run would distort the latencies.
 const IDLE_CPU_SHARE: f64 = 0.08;
 const IDLE_SAMPLES_MAX: u32 = 60;
 const IDLE_SAMPLE_INTERVAL: Duration = Duration::from_millis(500);
@@ -150,10 +150,9 @@ pub async fn measure_alternately(
     Ok(both)
 }
 
-/// Measures the disk's share of the latency, including its stalls: writes and syncs the same data at the same rate, batching whatever is
-/// due.
+/// Measures the disk's share of the latency, stalls included: writes and syncs the same data at the same rate, batching what is due.
 fn measure_fsync(file: &Path, per_second: f64, duration: Duration) -> Result<Histogram<u64>, Error> {
-    let (mut file, mut waits) = (File::create(file)?, Histogram::new(3)?);
+    let (mut file, mut latencies) = (File::create(file)?, Histogram::new(3)?);
     let (started, mut done) = (Instant::now(), 0);
     while started.elapsed() < duration {
         let due = (started.elapsed().as_secs_f64() * per_second) as u64;
@@ -162,13 +161,13 @@ fn measure_fsync(file: &Path, per_second: f64, duration: Duration) -> Result<His
             file.sync_data()?;
             let now = started.elapsed();
             for n in done..due {
-                waits.record(now.saturating_sub(Duration::from_secs_f64((n + 1) as f64 / per_second)).as_micros() as u64)?;
+                latencies.record(now.saturating_sub(Duration::from_secs_f64((n + 1) as f64 / per_second)).as_micros() as u64)?;
             }
             done = due;
         }
         std::hint::spin_loop();
     }
-    Ok(waits)
+    Ok(latencies)
 }
 
 /// Waits until the server uses almost no CPU.
@@ -220,8 +219,8 @@ pub async fn connect_pairs(node: &Process, prefix: &str, targets: [Target; 2], c
         senders,
         readers,
         write: |out, sender| {
-            let seen = sender.head + sender.tracker.arrived.load(Ordering::Relaxed);
-            raw::write_post(out, sender.sent as u32 + 1, sender.room, seen, TEXT);
+            let after = sender.head + sender.tracker.arrived.load(Ordering::Relaxed);
+            raw::write_post(out, sender.sent as u32 + 1, sender.room, after, TEXT);
         },
     })
 }

@@ -40,7 +40,6 @@ const TEXT: &str =
     "The quick brown fox jumps over the lazy dog, and the dog, who has seen this all before, goes back to sleep in the warm sun again";
 const _: () = assert!(TEXT.len() == 128);
 
-/// Benchmark options.
 #[derive(Clone, Debug)]
 pub struct Options {
     pub server: PathBuf,
@@ -92,9 +91,7 @@ pub async fn bench(options: &Options) -> Result<Report, Error> {
             "group-kills" if options.database.is_configured() => database::keys(),
             _ => Vec::new(),
         };
-        let is_overridden = |(section, key, _): &process::Key<'_>| {
-            overrides.iter().any(|(other_section, other, _)| (other_section, other) == (section, key))
-        };
+        let is_overridden = |(section, key, _): &process::Key<'_>| overrides.iter().any(|(s, k, _)| (s, k) == (section, key));
         let mut keys: Vec<_> = keys.iter().filter(|key| !is_overridden(key)).cloned().collect();
         keys.extend(overrides);
         let outcome = run_benchmark(name, options, &keys, folder.path(), files_max).await;

@@ -48,7 +48,7 @@ struct Schedule {
 }
 
 impl Schedule {
-    /// Returns when post `n` (from 0) is due, or `None` if that is past the deadline.
+    /// Returns the time at which post `n` (from 0) is due, or `None` if that is past the deadline.
     fn due(&self, n: u64, now: Instant) -> Option<Instant> {
         let due = self.interval.map_or(now, |interval| self.started + interval.mul_f64(n as f64));
         Some(due).filter(|due| *due < self.deadline)

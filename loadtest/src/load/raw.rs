@@ -231,7 +231,6 @@ fn parse_number(digits: &[u8]) -> u64 {
     digits.iter().take_while(|byte| byte.is_ascii_digit()).fold(0, |n, digit| n * 10 + u64::from(digit - b'0'))
 }
 
-/// Appends a `post` to the bytes to be sent.
 pub fn write_post(out: &mut BytesMut, id: u32, room: RoomId, after: u64, text: &str) {
     let cmid = schema::Cmid(uuid::Uuid::now_v7());
     let post = schema::client::Post {
@@ -249,7 +248,6 @@ pub fn write_post(out: &mut BytesMut, id: u32, room: RoomId, after: u64, text: &
     frame::write(out, frame::TEXT, &schema::wire::to_json(&ClientEvent::Post(post)), rand::random());
 }
 
-/// Appends a reaction.
 pub fn write_react(out: &mut BytesMut, id: u32, room: RoomId, after: u64, target: u64, emoji: &str) {
     let cmid = schema::Cmid(uuid::Uuid::now_v7());
     let react = schema::client::React { id, room, cmid, after, prev: None, target, emoji: emoji.to_owned(), on: true };

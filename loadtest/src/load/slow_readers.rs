@@ -106,7 +106,7 @@ pub async fn measure(node: &Process) -> Result<Vec<Measurement>, Error> {
 }
 
 impl Room {
-    async fn open(node: &Process, room: RoomId, first: u32, users: &[TestUser], counts: &Arc<Counts>) -> Result<Self, Error> {
+    async fn open(node: &Process, room: RoomId, first_source: u32, users: &[TestUser], counts: &Arc<Counts>) -> Result<Self, Error> {
         let (received, head) = (Arc::new(AtomicU64::new(0)), Arc::new(AtomicU64::new(0)));
         let on_frame = {
             let (received, head) = (Arc::clone(&received), Arc::clone(&head));
@@ -117,7 +117,7 @@ impl Room {
                 }
             }
         };
-        let connections = connect(node.target(), first, users, counts, on_frame).await?;
+        let connections = connect(node.target(), first_source, users, counts, on_frame).await?;
         Ok(Self { room, connections, received, head, posted: 0 })
     }
 

@@ -36,9 +36,9 @@ action_kinds! {
     Resume = "resume",
 }
 
-/// The statistics of one kind of action.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct ActionStats {
+    /// Started actions.
     pub begun: u64,
     pub done: u64,
     /// Completed actions whose phase had already ended.
@@ -46,6 +46,7 @@ pub struct ActionStats {
     pub refused: u64,
     /// Temporary rejections.
     pub put_off: u64,
+    /// Latency from the scheduled time. `from_actual` counts from the actual start.
     pub from_intended: Latencies,
     pub from_actual: Latencies,
 }
@@ -80,18 +81,18 @@ impl Default for Tally {
 }
 
 impl Tally {
-    pub fn of(&self, deed: ActionKind) -> &ActionStats {
-        &self.timed[deed as usize]
+    pub fn of(&self, kind: ActionKind) -> &ActionStats {
+        &self.timed[kind as usize]
     }
-    pub fn of_mut(&mut self, deed: ActionKind) -> &mut ActionStats {
-        &mut self.timed[deed as usize]
+    pub fn of_mut(&mut self, kind: ActionKind) -> &mut ActionStats {
+        &mut self.timed[kind as usize]
     }
 
-    pub fn record_start(&mut self, deed: ActionKind) {
-        self.of_mut(deed).begun += 1;
+    pub fn record_start(&mut self, kind: ActionKind) {
+        self.of_mut(kind).begun += 1;
     }
-    pub fn record_done(&mut self, deed: ActionKind, from_intended_us: u64, from_actual_us: u64) {
-        let stats = self.of_mut(deed);
+    pub fn record_done(&mut self, kind: ActionKind, from_intended_us: u64, from_actual_us: u64) {
+        let stats = self.of_mut(kind);
         stats.done += 1;
         stats.from_intended.record(from_intended_us);
         stats.from_actual.record(from_actual_us);
@@ -119,15 +120,15 @@ impl Tally {
     }
 
     pub fn actions_over(&self, seconds: impl Fn(ActionKind) -> f64) -> Vec<Action> {
-        let present = ActionKind::ALL.iter().map(|deed| (deed, self.of(*deed))).filter(|(_, stats)| !stats.is_empty());
-        let actions = present.map(|(deed, stats)| Action {
-            name: deed.text().to_owned(),
+        let present = ActionKind::ALL.iter().map(|kind| (kind, self.of(*kind))).filter(|(_, stats)| !stats.is_empty());
+        let actions = present.map(|(kind, stats)| Action {
+            name: kind.text().to_owned(),
             count: stats.begun,
             done: stats.done,
             late: stats.late,
             refused: stats.refused,
             put_off: stats.put_off,
-            per_second: if seconds(*deed) > 0.0 { (stats.done - stats.late) as f64 / seconds(*deed) } else { 0.0 },
+            per_second: if seconds(*kind) > 0.0 { (stats.done - stats.late) as f64 / seconds(*kind) } else { 0.0 },
             from_intended: stats.from_intended.summary(),
             from_actual: stats.from_actual.summary(),
         });
@@ -135,10 +136,10 @@ impl Tally {
     }
 
     pub fn samples(&self) -> impl Iterator<Item = (String, Beat)> {
-        let present = ActionKind::ALL.iter().map(|deed| (deed, self.of(*deed))).filter(|(_, stats)| stats.done > 0);
-        present.map(|(deed, stats)| {
+        let present = ActionKind::ALL.iter().map(|kind| (kind, self.of(*kind))).filter(|(_, stats)| stats.done > 0);
+        present.map(|(kind, stats)| {
             let times = &stats.from_intended;
-            (deed.text().to_owned(), Beat { count: stats.done, p50_us: times.at(0.5), p99_us: times.at(0.99), max_us: times.max() })
+            (kind.text().to_owned(), Beat { count: stats.done, p50_us: times.at(0.5), p99_us: times.at(0.99), max_us: times.max() })
         })
     }
 }
@@ -175,6 +176,6 @@ mod tests {
 
     #[test]
     fn action_names_round_trip() {
-        ActionKind::ALL.iter().for_each(|deed| assert_eq!(ActionKind::of(deed.text()), Some(*deed)));
+        ActionKind::ALL.iter().for_each(|kind| assert_eq!(ActionKind::of(kind.text()), Some(*kind)));
     }
 }

@@ -1,5 +1,4 @@
-//! `hubbub-bench capacity`: raises the load in steps until a threshold is missed or the harness saturates. The result is the last step that
-//! passed.
+//! `hubbub-bench capacity`: raises the load in steps until a threshold is missed or the harness saturates, and reports the last good step.
 
 use anyhow::{Context, Result, ensure};
 
@@ -40,8 +39,7 @@ pub async fn capacity(options: &Options) -> Result<u8> {
         headline::capacity(report, &loads, last_passed, &reason)
     };
     // A missed threshold is the expected way for a capacity run to end.
-    let code =
-        execute(&scenario, "capacity", &options.node, &options.output, |run_options| run_options.until_missed = true, results).await?;
+    let code = execute(&scenario, "capacity", &options.node, &options.output, |run| run.until_missed = true, results).await?;
     Ok(if code == judge::RED { code } else { judge::GREEN })
 }
 

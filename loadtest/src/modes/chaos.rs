@@ -1,5 +1,5 @@
-//! `hubbub-bench chaos`: kills, pauses and restarts a node under load. With `--cluster` the faults hit each node in turn and all of them;
-//! `--cql` adds database faults and `--net` network faults. Every device's history is recorded and checked against all rules.
+//! `hubbub-bench chaos`: kills, pauses and restarts a node under load, or with `--cluster` each node in turn and all of them. `--cql` adds
+//! database faults and `--net` network faults. Every device's history is recorded and checked against all rules.
 
 use anyhow::Result;
 

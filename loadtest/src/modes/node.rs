@@ -165,18 +165,18 @@ impl TargetNodes {
         }
         let mut keys = process::quiet_keys();
         for (section, key, value) in &options.set {
-            keys.retain(|(in_section, existing_key, _)| (*in_section, *existing_key) != (section.as_str(), key.as_str()));
+            keys.retain(|(old_section, old_key, _)| (*old_section, *old_key) != (section.as_str(), key.as_str()));
             keys.push((section, key, value.clone()));
         }
         let folder = tempfile::tempdir()?;
         ensure!(options.group || !options.database.is_configured(), "--cql requires --cluster (a single-node cluster is allowed)");
         ensure!(!options.net || !options.database.is_configured(), "a cluster in network namespaces cannot reach an external database");
-        let server = || format!("cannot start a node with {} (use --server to choose the binary)", options.server.display());
+        let start_error = || format!("cannot start a node with {} (use --server to choose the binary)", options.server.display());
         let (mut nodes, mut addresses, mut cluster) = (Vec::new(), Vec::new(), None);
         if options.group {
             let to_owned_key = |(section, key, value): &process::Key<'_>| (section.to_string(), key.to_string(), value.clone());
             let keys = keys.iter().map(to_owned_key).collect();
-            let plan = ClusterSpec {
+            let spec = ClusterSpec {
                 nodes: options.nodes as usize,
                 spare: 1,
                 net: options.net,
@@ -184,13 +184,13 @@ impl TargetNodes {
                 database: options.database.clone(),
                 ..ClusterSpec::default()
             };
-            let started = Arc::new(LocalCluster::start(&options.server, folder.path(), plan).await.with_context(server)?);
+            let started = Arc::new(LocalCluster::start(&options.server, folder.path(), spec).await.with_context(start_error)?);
             (nodes, addresses) = (started.nodes(), started.addresses().await?);
             cluster = Some(started);
         } else {
             for number in 0..options.nodes {
                 let folder = folder.path().join(number.to_string());
-                let process = Process::start(&options.server, &folder, &keys, None).await.with_context(server)?;
+                let process = Process::start(&options.server, &folder, &keys, None).await.with_context(start_error)?;
                 addresses.push(process.target().node);
                 nodes.push(MonitoredNode::started(process).await);
             }

@@ -118,8 +118,7 @@ pub async fn run(options: &Options) -> Result<u8> {
     execute(&scenario, "run", &options.node, &options.output, |_| {}, |_| Vec::new()).await
 }
 
-/// Runs a scenario, shows its progress and writes its report. `configure` adjusts the run options, and `results` computes the subcommand's
-/// headline results.
+/// Runs a scenario, shows its progress and writes its report. `configure` adjusts the run options; `results` adds the headline results.
 pub async fn execute(
     scenario: &Scenario,
     mode: &str,
@@ -136,8 +135,8 @@ pub async fn execute(
     let stop = StopSignal::default();
     process::shield_from_interrupts();
     let view = View::open(scenario, &stop, output.metrics).await?;
-    let node = stop.cancel_on_request(TargetNodes::prepare(node, mode)).await?;
-    let mut run_options = node.options.clone();
+    let targets = stop.cancel_on_request(TargetNodes::prepare(node, mode)).await?;
+    let mut run_options = targets.options.clone();
     run_options.history.clone_from(&output.history);
     configure(&mut run_options);
     run_options.stop = stop.clone();
@@ -152,6 +151,6 @@ pub async fn execute(
             report.figures = results(&report);
             output.finish(&report)
         }
-        Err(error) => Err(node.with_log_tail(error).await),
+        Err(error) => Err(targets.with_log_tail(error).await),
     }
 }

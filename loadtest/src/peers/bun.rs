@@ -14,27 +14,27 @@ use uuid::Uuid;
 
 use super::adapter::{Adapter, FrameKind};
 use super::server::Server;
-use super::{Launch, RunningServer, websocket};
+use super::{RunningServer, Setup, websocket};
 use crate::process::free_address;
 
 const SCRIPT: &str = include_str!("../../peers/bun.js");
 
-pub fn launch(launch: &Launch<'_>) -> Result<RunningServer, Error> {
-    start(launch, Body::Text)
+pub fn launch(setup: &Setup<'_>) -> Result<RunningServer, Error> {
+    start(setup, Body::Text)
 }
 
-pub fn launch_with_hubbub_payload(launch: &Launch<'_>) -> Result<RunningServer, Error> {
-    start(launch, Body::Event(Uuid::now_v7()))
+pub fn launch_with_hubbub_payload(setup: &Setup<'_>) -> Result<RunningServer, Error> {
+    start(setup, Body::Event(Uuid::now_v7()))
 }
 
-fn start(launch: &Launch<'_>, body: Body) -> Result<RunningServer, Error> {
+fn start(setup: &Setup<'_>, body: Body) -> Result<RunningServer, Error> {
     let address = free_address()?;
-    let script = launch.folder.join("server.js");
+    let script = setup.folder.join("server.js");
     std::fs::write(&script, SCRIPT)?;
-    let mut command = Command::new(launch.program);
+    let mut command = Command::new(setup.program);
     command.arg("run").arg(script).env("PORT", address.port().to_string());
-    let version = super::version_from_output(Command::new(launch.program).arg("--version"))?;
-    let server = Server::start(command, launch.folder, launch.cpus, address, version)?;
+    let version = super::version_from_output(Command::new(setup.program).arg("--version"))?;
+    let server = Server::start(command, setup.folder, setup.cpus, address, version)?;
     Ok(RunningServer { server, adapter: Box::new(Bun { address, body }) })
 }
 

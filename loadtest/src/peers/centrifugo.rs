@@ -15,25 +15,25 @@ use uuid::Uuid;
 use super::adapter::{Adapter, FrameKind};
 use super::server::Server;
 use super::text::Finder;
-use super::{Launch, RunningServer, websocket};
+use super::{RunningServer, Setup, websocket};
 use crate::process::free_address;
 
 const CONFIGURATION: &str = include_str!("../../peers/centrifugo.toml");
 const TOKEN_LIFETIME_S: u64 = 24 * 3600;
 
-pub fn launch(launch: &Launch<'_>) -> Result<RunningServer, Error> {
+pub fn launch(setup: &Setup<'_>) -> Result<RunningServer, Error> {
     let (address, secret) = (free_address()?, Uuid::new_v4().to_string());
-    let file = launch.folder.join("centrifugo.toml");
+    let file = setup.folder.join("centrifugo.toml");
     std::fs::write(&file, CONFIGURATION.replace("PORT", &address.port().to_string()).replace("SECRET", &secret))?;
-    let mut command = Command::new(launch.program);
+    let mut command = Command::new(setup.program);
     command.arg("--config").arg(file);
-    let server = Server::start(command, launch.folder, launch.cpus, address, version(launch))?;
+    let server = Server::start(command, setup.folder, setup.cpus, address, version(setup))?;
     Ok(RunningServer { server, adapter: Box::new(Centrifugo { address, key: EncodingKey::from_secret(secret.as_bytes()), command_id: 1 }) })
 }
 
 /// `go install` leaves Centrifugo's own version at 0.0.0, so the version comes from the Go build information in the binary.
-fn version(launch: &Launch<'_>) -> String {
-    let output = Command::new("go").args(["version", "-m"]).arg(launch.program).output();
+fn version(setup: &Setup<'_>) -> String {
+    let output = Command::new("go").args(["version", "-m"]).arg(setup.program).output();
     let information = output.map(|output| String::from_utf8_lossy(&output.stdout).into_owned()).unwrap_or_default();
     module_version(&information).unwrap_or("(unknown version)").to_owned()
 }

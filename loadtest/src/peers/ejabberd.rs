@@ -11,28 +11,28 @@ use bytes::BytesMut;
 
 use super::adapter::{Adapter, BlockingConnection, FrameKind, find};
 use super::server::Server;
-use super::{Launch, RunningServer};
+use super::{RunningServer, Setup};
 use crate::process::free_address;
 
 const CONFIGURATION: &str = include_str!("../../peers/ejabberd.yml");
 
-/// `launch.program` is a directory of unpacked Debian packages. The Erlang node is unnamed, so it needs no port mapper.
-pub fn launch(launch: &Launch<'_>) -> Result<RunningServer, Error> {
+/// `setup.program` is a directory of unpacked Debian packages. The Erlang node is unnamed, so it needs no port mapper.
+pub fn launch(setup: &Setup<'_>) -> Result<RunningServer, Error> {
     let address = free_address()?;
-    let (folder, root) = (launch.folder.display().to_string(), launch.program.join("usr/lib/erlang"));
-    let file = launch.folder.join("ejabberd.yml");
+    let (folder, root) = (setup.folder.display().to_string(), setup.program.join("usr/lib/erlang"));
+    let file = setup.folder.join("ejabberd.yml");
     std::fs::write(&file, CONFIGURATION.replace("FOLDER", &folder).replace("PORT", &address.port().to_string()))?;
     let erlexec = super::find_file(&root, "erlexec").context("Erlang not found")?;
-    let library = super::find_file(launch.program, "ejabberd.app").context("ejabberd not found")?;
+    let library = super::find_file(setup.program, "ejabberd.app").context("ejabberd not found")?;
     let library = library.ancestors().nth(2).context("ejabberd directory not found")?;
     let libraries = library.parent().context("ejabberd directory not found")?;
     let mut command = Command::new(&erlexec);
     command.args(["-noinput", "-mnesia", "dir", &format!("\"{folder}/mnesia\""), "-s", "ejabberd"]);
     command.env("ROOTDIR", &root).env("BINDIR", erlexec.parent().unwrap_or(&root)).env("EMU", "beam").env("PROGNAME", "erl");
-    command.env("ERL_LIBS", libraries).env("LD_LIBRARY_PATH", super::library_path(launch.program)).env("HOME", launch.folder);
-    command.env("EJABBERD_CONFIG_PATH", file).env("EJABBERD_LOG_PATH", launch.folder.join("ejabberd.log"));
+    command.env("ERL_LIBS", libraries).env("LD_LIBRARY_PATH", super::library_path(setup.program)).env("HOME", setup.folder);
+    command.env("EJABBERD_CONFIG_PATH", file).env("EJABBERD_LOG_PATH", setup.folder.join("ejabberd.log"));
     let version = library.file_name().unwrap_or_default().to_string_lossy().replace("ejabberd-", "");
-    let server = Server::start(command, launch.folder, launch.cpus, address, version)?;
+    let server = Server::start(command, setup.folder, setup.cpus, address, version)?;
     Ok(RunningServer { server, adapter: Box::new(Ejabberd { address }) })
 }
 

@@ -13,28 +13,28 @@ use uuid::Uuid;
 
 use super::adapter::{Adapter, FrameKind};
 use super::server::Server;
-use super::{Launch, Layout, RunningServer, websocket};
+use super::{Layout, RunningServer, Setup, websocket};
 use crate::client::{self, Socket, Target};
 use crate::load::progress_callback;
 use crate::process::{self, Process};
 use crate::users::{TestUser, create_rooms, provision, source};
 
-pub fn launch(launch: &Launch<'_>) -> Result<RunningServer, Error> {
+pub fn launch(setup: &Setup<'_>) -> Result<RunningServer, Error> {
     eprintln!("hubbub: starting a node");
-    let layout = launch.layout;
+    let layout = setup.layout;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    let cpus = (!launch.cpus.is_empty()).then(|| launch.cpus.to_vec());
+    let cpus = (!setup.cpus.is_empty()).then(|| setup.cpus.to_vec());
     let (node, users, rooms) = runtime.block_on(async {
-        let mut node = Process::start(launch.program, launch.folder, &process::benchmark_keys(), cpus).await?;
-        let user_count = layout.connections() + if launch.cold { layout.rooms } else { 0 };
+        let mut node = Process::start(setup.program, setup.folder, &process::benchmark_keys(), cpus).await?;
+        let user_count = layout.connections() + if setup.cold { layout.rooms } else { 0 };
         let users = provision(&node, "member", user_count as u32, &progress_callback("creating users", user_count)).await?;
         // An owner connects to create the room, so a cold start needs owners who are not among the measured users.
-        let extra_owner = |room| launch.cold.then_some(layout.connections() + room);
+        let extra_owner = |room| setup.cold.then_some(layout.connections() + room);
         let members: Vec<_> =
             (0..layout.rooms).map(|room| extra_owner(room).into_iter().chain(layout.members_of(room)).collect()).collect();
         let rooms = create_rooms(node.target(), None, &users, &members, &progress_callback("creating rooms", layout.rooms)).await?;
         let rooms = rooms.into_iter().map(|(room, _)| room).collect();
-        if launch.cold {
+        if setup.cold {
             node.terminate().await?;
             node.restart().await?;
         }

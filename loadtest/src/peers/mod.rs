@@ -1,8 +1,7 @@
 //! Compares Hubbub with other fan-out servers. Both sides get the same rooms, members and posts from the same event loop, in alternating
 //! rounds of one run, so the result is a ratio. Every delivery is counted and its number checked; a lost one fails the run.
 //!
-//! The servers differ in their persistence guarantees, which each row states. This module installs nothing: the caller supplies the paths
-//! of the programs.
+//! Each row states the server's persistence guarantee. This module installs nothing: the caller supplies the paths of the programs.
 
 mod adapter;
 mod bun;
@@ -79,7 +78,7 @@ struct Peer {
     name: &'static str,
     /// The server's persistence guarantee for a delivered message.
     persistence: &'static str,
-    launch: fn(&Launch<'_>) -> Result<RunningServer, Error>,
+    launch: fn(&Setup<'_>) -> Result<RunningServer, Error>,
 }
 
 const PEERS: &[Peer] = &[
@@ -95,7 +94,7 @@ const PEERS: &[Peer] = &[
 ];
 
 /// The parameters for starting a server.
-struct Launch<'a> {
+struct Setup<'a> {
     program: &'a Path,
     /// The directory for the server's configuration, data and log.
     folder: &'a Path,
@@ -106,7 +105,6 @@ struct Launch<'a> {
     cold: bool,
 }
 
-/// A running server and its protocol adapter.
 struct RunningServer {
     server: Server,
     adapter: Box<dyn Adapter>,
@@ -125,16 +123,16 @@ impl Options {
                 // Both servers are new for each comparison, so neither carries state from an earlier one.
                 let folder = tempfile::tempdir()?;
                 let (layout, cold) = (workload.layout(self.turns), workload == Workload::Connect);
-                let launch = Launch { program: server, folder: &folder.path().join("hubbub"), cpus: server_cpus(processors), layout, cold };
-                let peer_launch = Launch { program, folder: &folder.path().join(peer.name), ..launch };
-                let peer_testbed = match require_files(layout).and_then(|()| Testbed::start(peer.launch, &peer_launch)) {
+                let setup = Setup { program: server, folder: &folder.path().join("hubbub"), cpus: server_cpus(processors), layout, cold };
+                let peer_setup = Setup { program, folder: &folder.path().join(peer.name), ..setup };
+                let peer_testbed = match require_files(layout).and_then(|()| Testbed::start(peer.launch, &peer_setup)) {
                     Ok(testbed) => testbed,
                     Err(error) => {
                         results.report.missing.push((peer.name.to_owned(), format!("{workload}: {error:#}")));
                         continue;
                     }
                 };
-                let testbeds = &mut [Testbed::start(hubbub::launch, &launch).context("hubbub")?, peer_testbed];
+                let testbeds = &mut [Testbed::start(hubbub::launch, &setup).context("hubbub")?, peer_testbed];
                 match workload.posts_per_second() {
                     Some(rate) => results.open_loop.push(open_loop::compare(self, peer, workload, rate, testbeds).context(label)?),
                     None => results.connect.push(connect::compare(peer, layout, testbeds).context(label)?),
@@ -150,17 +148,15 @@ impl Options {
         let layout = Workload::LargeRooms.layout(self.turns);
         require_files(layout)?;
         let folder = tempfile::tempdir()?;
-        let launch = Launch { program: server, folder: &folder.path().join("hubbub"), cpus: server_cpus(processors), layout, cold: false };
-        let mut hubbub_testbed = Testbed::start(hubbub::launch, &launch).context("hubbub")?;
+        let setup = Setup { program: server, folder: &folder.path().join("hubbub"), cpus: server_cpus(processors), layout, cold: false };
+        let mut hubbub = Testbed::start(hubbub::launch, &setup).context("hubbub")?;
         let mut report = self.empty_report(processors);
         for (peer, program) in self.selected()? {
             let name = peer.name;
             eprintln!("{name}: starting");
             // A peer that fails to start is listed as missing and the others are still measured. A lost delivery fails the run.
-            match Testbed::start(peer.launch, &Launch { program, folder: &folder.path().join(name), ..launch }) {
-                Ok(peer_testbed) => report
-                    .rows
-                    .extend(self.compare_with(&mut hubbub_testbed, peer, peer_testbed).with_context(|| format!("against {name}"))?),
+            match Testbed::start(peer.launch, &Setup { program, folder: &folder.path().join(name), ..setup }) {
+                Ok(testbed) => report.rows.extend(self.compare(&mut hubbub, peer, testbed).with_context(|| format!("against {name}"))?),
                 Err(error) => report.missing.push((name.to_owned(), format!("{error:#}"))),
             }
         }
@@ -186,21 +182,20 @@ impl Options {
         Report { missing: self.missing.clone(), ..Report::new(processors) }
     }
 
-    fn compare_with(&self, hubbub_testbed: &mut Testbed, peer: &Peer, mut peer_testbed: Testbed) -> Result<Vec<Row>, Error> {
+    fn compare(&self, hubbub: &mut Testbed, peer: &Peer, mut other: Testbed) -> Result<Vec<Row>, Error> {
         let mut rows = Vec::new();
         for in_flight in &self.under_way {
             eprintln!("{}: {in_flight} in flight per room", peer.name);
             // A warm-up round for both servers lets a JIT compiler do its work before the measurement.
-            for testbed in [&mut *hubbub_testbed, &mut peer_testbed] {
+            for testbed in [&mut *hubbub, &mut other] {
                 testbed.run_round(*in_flight, self.turn_seconds)?;
             }
             let mut pairs = Vec::new();
             for _ in 0..self.turns {
-                let (hubbub_sample, peer_sample) =
-                    (hubbub_testbed.run_round(*in_flight, self.turn_seconds)?, peer_testbed.run_round(*in_flight, self.turn_seconds)?);
-                pairs.push(Pair { ours: hubbub_sample, theirs: peer_sample });
+                let (ours, theirs) = (hubbub.run_round(*in_flight, self.turn_seconds)?, other.run_round(*in_flight, self.turn_seconds)?);
+                pairs.push(Pair { ours, theirs });
             }
-            rows.push(Row::new(peer.name, peer_testbed.running.server.version(), peer.persistence, *in_flight, pairs));
+            rows.push(Row::new(peer.name, other.running.server.version(), peer.persistence, *in_flight, pairs));
         }
         Ok(rows)
     }
@@ -236,11 +231,11 @@ struct Testbed {
 
 impl Testbed {
     /// Starts the server and, unless the start is cold, connects every member.
-    fn start(start: fn(&Launch<'_>) -> Result<RunningServer, Error>, launch: &Launch<'_>) -> Result<Self, Error> {
-        std::fs::create_dir_all(launch.folder)?;
-        let mut testbed = Self { running: start(launch)?, clients: Clients::new(launch.layout)? };
-        if !launch.cold {
-            testbed.join(launch.layout.connections())?;
+    fn start(launch: fn(&Setup<'_>) -> Result<RunningServer, Error>, setup: &Setup<'_>) -> Result<Self, Error> {
+        std::fs::create_dir_all(setup.folder)?;
+        let mut testbed = Self { running: launch(setup)?, clients: Clients::new(setup.layout)? };
+        if !setup.cold {
+            testbed.join(setup.layout.connections())?;
         }
         Ok(testbed)
     }

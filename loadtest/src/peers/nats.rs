@@ -11,32 +11,32 @@ use serde_json::json;
 
 use super::adapter::{Adapter, BlockingConnection, FrameKind, find};
 use super::server::Server;
-use super::{Launch, Layout, RunningServer};
+use super::{Layout, RunningServer, Setup};
 use crate::process::free_address;
 
 /// Disables pings and slow-consumer disconnects: both cost CPU, and neither is measured.
 const CONFIGURATION: &str = include_str!("../../peers/nats.conf");
 const JETSTREAM: &str = include_str!("../../peers/jetstream.conf");
 
-pub fn launch(launch: &Launch<'_>) -> Result<RunningServer, Error> {
-    let (server, address) = start(launch, CONFIGURATION)?;
-    Ok(RunningServer { server, adapter: Box::new(Nats { address, is_jetstream: false, layout: launch.layout }) })
+pub fn launch(setup: &Setup<'_>) -> Result<RunningServer, Error> {
+    let (server, address) = start(setup, CONFIGURATION)?;
+    Ok(RunningServer { server, adapter: Box::new(Nats { address, is_jetstream: false, layout: setup.layout }) })
 }
 
-pub fn launch_jetstream(launch: &Launch<'_>) -> Result<RunningServer, Error> {
-    let (server, address) = start(launch, &format!("{CONFIGURATION}{JETSTREAM}"))?;
-    create_streams(address, launch.layout.rooms)?;
-    Ok(RunningServer { server, adapter: Box::new(Nats { address, is_jetstream: true, layout: launch.layout }) })
+pub fn launch_jetstream(setup: &Setup<'_>) -> Result<RunningServer, Error> {
+    let (server, address) = start(setup, &format!("{CONFIGURATION}{JETSTREAM}"))?;
+    create_streams(address, setup.layout.rooms)?;
+    Ok(RunningServer { server, adapter: Box::new(Nats { address, is_jetstream: true, layout: setup.layout }) })
 }
 
-fn start(launch: &Launch<'_>, configuration: &str) -> Result<(Server, SocketAddr), Error> {
+fn start(setup: &Setup<'_>, configuration: &str) -> Result<(Server, SocketAddr), Error> {
     let address = free_address()?;
-    let file = launch.folder.join("nats.conf");
-    std::fs::write(&file, configuration.replace("ADDRESS", &address.to_string()).replace("FOLDER", &launch.folder.display().to_string()))?;
-    let mut command = Command::new(launch.program);
+    let file = setup.folder.join("nats.conf");
+    std::fs::write(&file, configuration.replace("ADDRESS", &address.to_string()).replace("FOLDER", &setup.folder.display().to_string()))?;
+    let mut command = Command::new(setup.program);
     command.arg("--config").arg(file);
-    let version = super::version_from_output(Command::new(launch.program).arg("--version"))?;
-    Ok((Server::start(command, launch.folder, launch.cpus, address, version)?, address))
+    let version = super::version_from_output(Command::new(setup.program).arg("--version"))?;
+    Ok((Server::start(command, setup.folder, setup.cpus, address, version)?, address))
 }
 
 /// Creates one stream per room, so that each has its own sequence like a Hubbub room.

@@ -10,33 +10,32 @@ use bytes::BytesMut;
 
 use super::adapter::{Adapter, FrameKind, find};
 use super::server::Server;
-use super::{Launch, RunningServer, websocket};
+use super::{RunningServer, Setup, websocket};
 use crate::process::free_address;
 
 const CONFIGURATION: &str = include_str!("../../peers/nginx.conf");
 
-/// `launch.program` is a directory of unpacked Debian packages.
-pub fn launch(launch: &Launch<'_>) -> Result<RunningServer, Error> {
+/// `setup.program` is a directory of unpacked Debian packages.
+pub fn launch(setup: &Setup<'_>) -> Result<RunningServer, Error> {
     let address = free_address()?;
-    let module = super::find_file(launch.program, "ngx_nchan_module.so").context("nchan module not found")?;
-    let nginx = launch.program.join("usr/sbin/nginx");
+    let module = super::find_file(setup.program, "ngx_nchan_module.so").context("nchan module not found")?;
+    let nginx = setup.program.join("usr/sbin/nginx");
     let configuration = CONFIGURATION
         .replace("ADDRESS", &address.to_string())
-        .replace("FOLDER", &launch.folder.display().to_string())
+        .replace("FOLDER", &setup.folder.display().to_string())
         .replace("MODULE", &module.display().to_string());
-    let file = launch.folder.join("nginx.conf");
+    let file = setup.folder.join("nginx.conf");
     std::fs::write(&file, configuration)?;
     let mut command = command_with_private_var_lib(&nginx);
-    command.arg("-p").arg(launch.folder).arg("-c").arg(file).arg("-e").arg("stderr");
-    let libraries = super::library_path(launch.program);
+    command.arg("-p").arg(setup.folder).arg("-c").arg(file).arg("-e").arg("stderr");
+    let libraries = super::library_path(setup.program);
     command.env("LD_LIBRARY_PATH", &libraries);
     let version = super::version_from_output(Command::new(&nginx).arg("-v").env("LD_LIBRARY_PATH", libraries))?;
-    let server = Server::start(command, launch.folder, launch.cpus, address, version)?;
+    let server = Server::start(command, setup.folder, setup.cpus, address, version)?;
     Ok(RunningServer { server, adapter: Box::new(Nchan { address }) })
 }
 
-/// Debian's nginx with nchan creates directories in /var/lib/nginx regardless of its configuration, so it runs in a mount namespace with a
-/// private /var/lib.
+/// Debian's nginx with nchan writes to /var/lib/nginx regardless of its configuration, so it runs with a private /var/lib.
 fn command_with_private_var_lib(nginx: &Path) -> Command {
     let mut command = Command::new("unshare");
     if !rustix::process::geteuid().is_root() {

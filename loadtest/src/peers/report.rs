@@ -131,8 +131,7 @@ impl fmt::Display for Report {
             "in flight", "ours µs", "theirs µs", "ratio", "least–most", "generator µs", "deliveries/s"
         )?;
         for row in &self.rows {
-            let (hubbub_generator_us, peer_generator_us) =
-                (row.median(|pair| pair.ours.generator_us()), row.median(|pair| pair.theirs.generator_us()));
+            let (hubbub_us, peer_us) = (row.median(|pair| pair.ours.generator_us()), row.median(|pair| pair.theirs.generator_us()));
             let (hubbub_rate, peer_rate) = (row.median(|pair| pair.ours.per_second()), row.median(|pair| pair.theirs.per_second()));
             writeln!(
                 f,
@@ -143,7 +142,7 @@ impl fmt::Display for Report {
                 row.theirs_cpu_us,
                 format!("{:.2}×", row.ratio),
                 format!("{:.2}–{:.2}", row.ratio_least, row.ratio_greatest),
-                format!("{hubbub_generator_us:.2} | {peer_generator_us:.2}"),
+                format!("{hubbub_us:.2} | {peer_us:.2}"),
                 format!("{:.0} k | {:.0} k", hubbub_rate / 1000.0, peer_rate / 1000.0),
                 row.keeps
             )?;
@@ -159,14 +158,13 @@ impl Report {
             row.median(|pair| pair.ours.generator_us() / pair.ours.cpu_us()) > 1.0
                 || row.median(|pair| pair.theirs.generator_us() / pair.theirs.cpu_us()) > 1.0
         };
-        let affected: Vec<_> =
-            self.rows.iter().filter(is_generator_bound).map(|row| format!("{} at {}", row.peer, row.under_way)).collect();
-        if affected.is_empty() {
+        let rows: Vec<_> = self.rows.iter().filter(is_generator_bound).map(|row| format!("{} at {}", row.peer, row.under_way)).collect();
+        if rows.is_empty() {
             return "\nThe generator used less CPU than either server in every row: it was not the bottleneck.\n".to_owned();
         }
         format!(
             "\nThe generator used more CPU than the server in these rows, so CPU per delivery was measured\nbelow full load: {}.\n",
-            affected.join(", ")
+            rows.join(", ")
         )
     }
 }

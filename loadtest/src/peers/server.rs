@@ -1,5 +1,4 @@
-//! Manages a server's processes: starts them in their own process group on the given cores, measures them with all descendants, and kills
-//! the group on drop.
+//! Starts a server in its own process group on the given cores, measures it with all its descendants, and kills the group on drop.
 
 use std::fs::{self, File};
 use std::net::{SocketAddr, TcpStream};

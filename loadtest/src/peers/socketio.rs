@@ -9,23 +9,23 @@ use bytes::BytesMut;
 
 use super::adapter::{Adapter, FrameKind};
 use super::server::Server;
-use super::{Launch, RunningServer, websocket};
+use super::{RunningServer, Setup, websocket};
 use crate::process::free_address;
 
 const SCRIPT: &str = include_str!("../../peers/socketio.js");
 
-/// `launch.program` is a `node_modules` directory that contains `socket.io`. The system's Node runs the server.
-pub fn launch(launch: &Launch<'_>) -> Result<RunningServer, Error> {
+/// `setup.program` is a `node_modules` directory that contains `socket.io`. The system's Node runs the server.
+pub fn launch(setup: &Setup<'_>) -> Result<RunningServer, Error> {
     let address = free_address()?;
-    let script = launch.folder.join("server.js");
+    let script = setup.folder.join("server.js");
     std::fs::write(&script, SCRIPT)?;
-    let package = std::fs::read(launch.program.join("socket.io/package.json")).context("package socket.io not found")?;
+    let package = std::fs::read(setup.program.join("socket.io/package.json")).context("package socket.io not found")?;
     let package: serde_json::Value = serde_json::from_slice(&package)?;
     let mut command = Command::new("node");
-    command.arg(script).env("PORT", address.port().to_string()).env("NODE_PATH", launch.program);
+    command.arg(script).env("PORT", address.port().to_string()).env("NODE_PATH", setup.program);
     command.env("NODE_ENV", "production");
     let version = package["version"].as_str().unwrap_or_default().to_owned();
-    let server = Server::start(command, launch.folder, launch.cpus, address, version)?;
+    let server = Server::start(command, setup.folder, setup.cpus, address, version)?;
     Ok(RunningServer { server, adapter: Box::new(SocketIo { address, frame: Vec::new() }) })
 }
 

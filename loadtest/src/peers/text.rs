@@ -1,5 +1,4 @@
-//! Pure. The text of a post: 128 bytes that contain its room and number, so that a recipient can check the order regardless of the server's
-//! envelope.
+//! Pure. The text of a post: 128 bytes that contain its room and number, so that a recipient can check the order inside any envelope.
 
 use std::fmt::Write;
 

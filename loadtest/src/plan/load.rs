@@ -86,11 +86,8 @@ mod tests {
     fn ramps_rise_and_fall_linearly() {
         let up = seconds(&[phase(4, 0.0, Some(4.0))]);
         assert!(up.iter().zip([500, 1500, 2500, 3500]).all(|(actual, expected)| actual.abs_diff(expected) <= 1), "{up:?}");
-        let denominator = seconds(&[phase(4, 4.0, Some(0.0))]);
-        assert!(
-            denominator.iter().zip([3500, 2500, 1500, 500]).all(|(actual, expected)| actual.abs_diff(expected) <= 1),
-            "{denominator:?}"
-        );
+        let down = seconds(&[phase(4, 4.0, Some(0.0))]);
+        assert!(down.iter().zip([3500, 2500, 1500, 500]).all(|(actual, expected)| actual.abs_diff(expected) <= 1), "{down:?}");
     }
 
     #[test]

@@ -1,5 +1,4 @@
-//! Pure. The schedule of every virtual user's actions, in time order. A scenario gives the same plan on every machine, and the workers'
-//! shares add up to the whole plan.
+//! Pure. Every virtual user's actions in time order. A scenario gives the same plan on any machine, and the workers' shares add up to it.
 
 mod load;
 mod population;
@@ -35,7 +34,7 @@ pub struct PlannedAction {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Activity {
-    /// Performs an action in a room. `bytes` is the text length, if the action has a text.
+    /// Performs the action `deed` in a room. `bytes` is the text length, if the action has a text.
     Act { deed: ActionKind, room: u32, bytes: u32 },
     /// Goes offline for `us` microseconds.
     Away { us: u64 },

@@ -45,8 +45,7 @@ fn plan_is_in_time_order_and_ends_with_the_phases() {
 #[test]
 fn action_counts_match_rates_and_weights() {
     let plan: Vec<_> = Plan::of(&scenario(""), 0, 1).collect();
-    let count =
-        |wanted: ActionKind| plan.iter().filter(|action| matches!(action.what, Activity::Act { deed: kind, .. } if kind == wanted)).count();
+    let count = |wanted: ActionKind| plan.iter().filter(|it| matches!(it.what, Activity::Act { deed: kind, .. } if kind == wanted)).count();
     // 75 chatters act once a second and post 3 times in 4; 25 lurkers act every 10 s.
     assert!((3_200..3_550).contains(&count(ActionKind::Post)), "{}", count(ActionKind::Post));
     assert!((1_000..1_250).contains(&count(ActionKind::React)), "{}", count(ActionKind::React));

@@ -24,7 +24,7 @@ use crate::client::{Api, Target};
 pub use ports::free_address;
 pub use system::{Paused, cpu_us, is_alive, private_bytes, signal};
 
-/// A start may replay a journal, and a store's first write after a kill takes up to 12 s.
+/// Also limits a shutdown. A start may replay a journal, and a store's first write after a kill takes up to 12 s.
 const START_TIMEOUT: Duration = Duration::from_secs(60);
 
 #[derive(Debug, thiserror::Error)]
@@ -49,17 +49,17 @@ pub type Key<'a> = (&'a str, &'a str, String);
 
 /// Returns configuration that lifts the per-address and per-user limits, because all load comes from one machine.
 pub fn unbounded_keys() -> Vec<Key<'static>> {
-    let many = |n: u32| n.to_string();
+    let value = |n: u32| n.to_string();
     vec![
-        ("auth", "signups_per_address_burst", many(1_000_000)),
-        ("auth", "passwords_waiting_max", many(10_000)),
-        ("limits", "accepts_per_second_max", many(100_000)),
-        ("limits", "unauthenticated_per_address_max", many(10_000)),
-        ("limits", "connections_per_address_max", many(100_000)),
-        ("limits", "connections_per_user_max", many(10_000)),
-        ("limits", "user_events_per_minute", many(100_000_000)),
-        ("limits", "user_events_burst", many(1_000_000)),
-        ("limits", "requests_in_flight_max", many(255)),
+        ("auth", "signups_per_address_burst", value(1_000_000)),
+        ("auth", "passwords_waiting_max", value(10_000)),
+        ("limits", "accepts_per_second_max", value(100_000)),
+        ("limits", "unauthenticated_per_address_max", value(10_000)),
+        ("limits", "connections_per_address_max", value(100_000)),
+        ("limits", "connections_per_user_max", value(10_000)),
+        ("limits", "user_events_per_minute", value(100_000_000)),
+        ("limits", "user_events_burst", value(1_000_000)),
+        ("limits", "requests_in_flight_max", value(255)),
     ]
 }
 
@@ -81,7 +81,6 @@ pub fn benchmark_keys() -> Vec<Key<'static>> {
     keys
 }
 
-/// Whether nodes are started in their own process groups.
 static OWN_PROCESS_GROUP: AtomicBool = AtomicBool::new(false);
 
 /// Keeps Ctrl-C at the terminal from reaching nodes that are started afterwards. The harness must then stop them itself.
@@ -184,8 +183,8 @@ impl Process {
         self.signal(Signal::CONT)
     }
 
-    fn signal(&self, sent: Signal) -> Result<(), Error> {
-        signal(self.pid(), sent)
+    fn signal(&self, kind: Signal) -> Result<(), Error> {
+        signal(self.pid(), kind)
     }
 
     /// Starts the node again with the same data and addresses. Returns the time until it was ready.
@@ -197,7 +196,7 @@ impl Process {
     }
 
     pub fn is_running(&mut self) -> bool {
-        self.child.try_wait().is_ok_and(|ended| ended.is_none())
+        self.child.try_wait().is_ok_and(|status| status.is_none())
     }
     pub async fn is_ready(&self) -> bool {
         is_ready(self.launch.admin).await
@@ -238,12 +237,10 @@ impl Process {
         last_lines(&self.log.text())
     }
 
-    /// See `cpu_us`.
     pub fn cpu_us(&self) -> Result<u64, Error> {
         cpu_us(self.pid())
     }
 
-    /// See `private_bytes`.
     pub fn private_bytes(&self) -> Result<u64, Error> {
         private_bytes(self.pid())
     }

@@ -23,8 +23,8 @@ const BLOCKED_PHRASE: &str = "free spins";
 const CONCURRENT_REQUESTS: usize = 32;
 const WAIT_MAX: Duration = Duration::from_secs(60);
 /// Each poll of the node costs it CPU time that counts in the result.
-const POLL_NODE_EVERY: Duration = Duration::from_millis(500);
-const POLL_RECEIVER_EVERY: Duration = Duration::from_millis(20);
+const NODE_POLL_INTERVAL: Duration = Duration::from_millis(500);
+const RECEIVER_POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// Job queues poll once a second, so an idle one lags by about that much.
 const JOB_LAG_S_MAX: f64 = 2.0;
 
@@ -98,7 +98,7 @@ impl Features<'_> {
                 expected.webhooks,
                 expected.pushes
             );
-            tokio::time::sleep(POLL_RECEIVER_EVERY).await;
+            tokio::time::sleep(RECEIVER_POLL_INTERVAL).await;
         }
     }
 
@@ -107,7 +107,7 @@ impl Features<'_> {
         let started = Instant::now();
         while !self.is_idle().await? {
             ensure!(started.elapsed() < WAIT_MAX, "background work did not finish within {} s", WAIT_MAX.as_secs());
-            tokio::time::sleep(POLL_NODE_EVERY).await;
+            tokio::time::sleep(NODE_POLL_INTERVAL).await;
         }
         Ok(())
     }

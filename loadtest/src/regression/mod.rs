@@ -18,7 +18,6 @@ use crate::process;
 use crate::run::{self, MonitoredNode};
 use crate::scenario::Scenario;
 
-/// Options of the regression checks.
 #[derive(Clone, Debug)]
 pub struct Options {
     /// The server's binary.
@@ -53,7 +52,6 @@ pub const CHECKS: [RegressionCheck; 4] = [
     },
 ];
 
-/// The result of a regression check.
 #[derive(Clone, Debug)]
 pub struct CheckResult {
     /// Whether the check passed.
@@ -91,7 +89,6 @@ struct Node {
     handle: MonitoredNode,
     pid: u32,
     target: crate::client::Target,
-    /// Deleted on drop.
     _folder: tempfile::TempDir,
 }
 

@@ -23,7 +23,12 @@ pub const CERTIFICATION_RULE: &str = "a run is certified when its busiest worker
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Metric {
     PerSecond(ActionKind),
-    Latency { deed: ActionKind, from_intended: bool, at: Statistic },
+    /// The statistic `at` of the latency of the action `deed`.
+    Latency {
+        deed: ActionKind,
+        from_intended: bool,
+        at: Statistic,
+    },
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -166,7 +171,7 @@ impl Integrity {
     }
 }
 
-/// Whether any request other than connecting or resuming had an outcome.
+/// Whether `action` is neither a connect nor a resume, and had any outcome.
 fn is_work(action: &Action) -> bool {
     action.done + action.refused + action.put_off > 0
         && ![ActionKind::Connect, ActionKind::Resume].iter().any(|kind| kind.text() == action.name)

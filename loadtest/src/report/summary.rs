@@ -1,5 +1,4 @@
-//! Pure. The short form of a report: one sentence and the key numbers, on one screen of 80 columns. `screen`, the JSON and the HTML report
-//! have the rest.
+//! Pure. The short form of a report: one sentence and the key numbers, on one screen of 80 columns. `screen` renders the full form.
 
 use std::fmt::Write;
 

@@ -37,10 +37,10 @@ fn summary_states_verdict_throughput_and_limit() {
     let expected = "GREEN: integrity checks passed at 100 messages and 2,000 deliveries per second, delivery p99 5.94 ms; \
                     this is the offered load, not the node's limit.";
     assert_eq!(actual, expected);
-    let text_summary = summary(&report());
-    assert_fits_screen(&text_summary);
+    let output = summary(&report());
+    assert_fits_screen(&output);
     for text in ["measured for 30 s", "Over 47 s, 81,234 deliveries were expected", "200 connections resumed", "10 % of one core"] {
-        assert!(text_summary.contains(text), "no {text} in\n{text_summary}");
+        assert!(output.contains(text), "no {text} in\n{output}");
     }
 }
 
@@ -48,17 +48,13 @@ fn summary_states_verdict_throughput_and_limit() {
 fn failed_run_lists_violations_and_fits_the_screen() {
     let mut red = report();
     red.verdict = Verdict::Red;
-    let description = "user 7 never got seq 41, which was acknowledged to user 3 long before that ".repeat(2);
-    let violation =
-        Offence { kind: Offending::Lost, room: "0193b0c4-7e07-7c11-9d5e-0123456789ab".into(), seq: Some(41), what: description };
+    let what = "user 7 never got seq 41, which was acknowledged to user 3 long before that ".repeat(2);
+    let violation = Offence { kind: Offending::Lost, room: "0193b0c4-7e07-7c11-9d5e-0123456789ab".into(), seq: Some(41), what };
     (red.integrity.lost, red.integrity.offences) = (1_200, vec![violation; 20]);
     red.integrity.delivered -= 1_200;
-    let text_summary = summary(&red);
-    assert_fits_screen(&text_summary);
-    assert!(
-        text_summary.starts_with("RED: integrity check failed: 1,200 lost,") && text_summary.contains("user 7 never got seq 41"),
-        "{text_summary}"
-    );
+    let output = summary(&red);
+    assert_fits_screen(&output);
+    assert!(output.starts_with("RED: integrity check failed: 1,200 lost,") && output.contains("user 7 never got seq 41"), "{output}");
     red.integrity.unfinished = Some("the node ended".into());
     assert!(summary(&red).starts_with("RED: verification did not finish: the node ended"));
 }
@@ -66,6 +62,6 @@ fn failed_run_lists_violations_and_fits_the_screen() {
 #[test]
 fn run_stopped_before_measurement_has_a_summary() {
     let early = RunReport { verdict: Verdict::Green, stopped_s: Some(2.0), ..RunReport::default() };
-    let text_summary = summary(&early);
-    assert!(text_summary.contains("nothing was posted") && text_summary.contains("interrupted after 2 s"), "{text_summary}");
+    let output = summary(&early);
+    assert!(output.contains("nothing was posted") && output.contains("interrupted after 2 s"), "{output}");
 }

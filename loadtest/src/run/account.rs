@@ -1,5 +1,4 @@
-//! The accounts and tokens of a worker's virtual users. A refresh token is single-use, so one user renews at a time and the others reuse
-//! the result.
+//! The accounts and tokens of a worker's users. A refresh token is single-use, so one user renews at a time and the others reuse that.
 
 use std::cell::RefCell;
 use std::collections::HashMap;
@@ -62,7 +61,6 @@ impl Accounts {
         Ok(self.access_token(account))
     }
 
-    /// Returns a REST client that is authenticated as `account`.
     pub async fn api(&self, account: u32, target: Target) -> Result<Api, Error> {
         Ok(Api::signed_in(target, &self.token_valid_for(account, target, API_TOKEN_VALIDITY_MIN_S).await?))
     }

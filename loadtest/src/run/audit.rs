@@ -26,8 +26,8 @@ const RETRY_TIMEOUT: Duration = Duration::from_secs(60);
 /// Returns the heads of the rooms that this worker's accounts created.
 pub async fn heads(job: &Job, shared: &Shared) -> Result<Vec<(u32, u64)>> {
     let population = Population::for_worker(&job.scenario, job.worker, job.workers);
-    let requests = (0..).zip(&population.rooms).filter(|(_, plan)| is_own_room(job, plan)).map(|(room, plan)| {
-        let (owner, target) = (plan.members[0], shared.targets.for_user(&population, plan.members[0]));
+    let requests = (0..).zip(&population.rooms).filter(|(_, spec)| is_own_room(job, spec)).map(|(room, spec)| {
+        let (owner, target) = (spec.members[0], shared.targets.for_user(&population, spec.members[0]));
         async move { anyhow::Ok((room, fetch_page(room, job.rooms[room as usize].1, 1, owner, target, job, shared).await?.head)) }
     });
     stream::iter(requests).buffer_unordered(CONCURRENT_ROOMS).try_collect().await

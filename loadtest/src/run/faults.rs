@@ -58,10 +58,10 @@ impl FaultInjector {
     /// Waits for the next step, forever if there is none. Cancel-safe.
     pub async fn next(&mut self) -> Result<Step> {
         if let Some((_, task)) = &mut self.in_flight {
-            let until_us =
+            let end_us =
                 tokio::time::timeout(RECOVERY_TIMEOUT, task).await.context("no recovery from the fault within three minutes")???;
             let (mut fault, _) = self.in_flight.take().context("the fault was still in progress")?;
-            fault.until_s = Some(until_us.saturating_sub(self.start_us) as f64 / 1e6);
+            fault.until_s = Some(end_us.saturating_sub(self.start_us) as f64 / 1e6);
             self.records.push(fault.clone());
             return Ok(Step::Report(fault));
         }

@@ -19,6 +19,7 @@ pub struct Job {
     pub scenario: Scenario,
     pub worker: u32,
     pub workers: u32,
+    /// The nodes to connect to, and the source addresses.
     pub places: TargetConfig,
     /// The accounts of this worker's users, sorted by account number.
     pub accounts: Vec<(u32, TestUser)>,
@@ -85,6 +86,7 @@ pub struct SecondStats {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Outcome {
     pub counts: Counts,
+    /// Requests that were never answered.
     pub unknown: u64,
     /// Expected and actual deliveries, counted per event and device.
     pub due: u64,

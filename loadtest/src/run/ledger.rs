@@ -35,7 +35,7 @@ struct RoomLedger {
     /// All entries up to this seq are present and their message numbers were checked.
     checked: u64,
     /// The highest message number of each sender. `missing` holds the lower (sender, number) pairs that have not appeared.
-    highest_number: HashMap<u32, u32>,
+    highest: HashMap<u32, u32>,
     missing: HashSet<(u32, u32)>,
     refused: HashSet<(u32, u32)>,
     /// Messages that were acknowledged at a seq but have not been seen there yet.
@@ -51,7 +51,6 @@ pub struct Ledger {
     pub uncompared: u64,
 }
 
-/// The result of looking up a room and seq.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Lookup {
     Found(LedgerEntry),
@@ -72,7 +71,7 @@ impl Ledger {
             base: *head,
             entries: VecDeque::new(),
             checked: *head,
-            highest_number: HashMap::new(),
+            highest: HashMap::new(),
             missing: HashSet::new(),
             refused: HashSet::new(),
             acked: HashMap::new(),
@@ -174,8 +173,7 @@ impl Ledger {
             let description = format!("message {number} of user {sender} was acknowledged without a seq");
             return self.violations.add(Offending::Wrong, state.room, None, description);
         };
-        let counted =
-            state.highest_number.get(&sender).is_some_and(|highest| *highest >= number) && !state.missing.contains(&(sender, number));
+        let checked = state.highest.get(&sender).is_some_and(|highest| *highest >= number) && !state.missing.contains(&(sender, number));
         match state.entry(seq).map(|entry| entry.marker) {
             Some(Some(marker)) if (marker.sender, marker.number) == (sender, number) => {}
             Some(_) => {
@@ -185,14 +183,14 @@ impl Ledger {
                 state.acked.insert((sender, number), seq);
             }
             // The message was checked, and its entry has since been evicted.
-            None if counted && seq <= state.base => {}
+            None if checked && seq <= state.base => {}
             None => {
                 state.acked.insert((sender, number), seq);
             }
         }
     }
 
-    pub fn record_rejection(&mut self, room: u32, sender: u32, number: u32) {
+    pub fn record_refusal(&mut self, room: u32, sender: u32, number: u32) {
         let state = &mut self.rooms[room as usize];
         state.refused.insert((sender, number));
         state.missing.remove(&(sender, number));
@@ -254,7 +252,7 @@ impl RoomLedger {
             let description = format!("message {number} of user {sender} was refused but appears at seq {seq}");
             violations.add(Offending::Wrong, self.room, Some(seq), description);
         }
-        let highest = self.highest_number.entry(sender).or_default();
+        let highest = self.highest.entry(sender).or_default();
         if number > *highest {
             let between = (*highest + 1..number).map(|number| (sender, number)).filter(|it| !self.refused.contains(it));
             self.missing.extend(between);

@@ -84,7 +84,7 @@ fn ack_with_another_seq_is_wrong_before_and_after_the_event() {
 #[test]
 fn rejected_message_may_be_missing_but_must_not_appear() {
     let mut missing = ledger_with(&[(2, 4, 1)]);
-    missing.record_rejection(0, 4, 2);
+    missing.record_refusal(0, 4, 2);
     missing.record(0, &event(3, 4, 3), None);
     assert!(missing.violations.is_empty());
     missing.record(0, &event(4, 4, 2), None);

@@ -1,7 +1,4 @@
 //! Runs a scenario against the nodes and builds the report. This file is the coordinator; workers generate the traffic.
-//!
-//! These modules do no I/O: `text`, `prose`, `wire`, `ledger`, `accounting`, `violations`, `collect`, `user/core`, `user/receive`,
-//! `user/cursor`.
 
 mod account;
 mod accounting;
@@ -56,13 +53,11 @@ use job::{CoordinatorMessage, Outcome, WorkerMessage};
 use nodes::ResourceMonitor;
 use prepare::prepare;
 
-/// Options for running a scenario.
 #[derive(Clone)]
 pub struct Options {
     /// The subcommand name that the report shows.
     pub mode: String,
-    /// The nodes' addresses. Unless they form a cluster, the nodes are independent: users and rooms are divided among them, and node faults
-    /// hit the first one.
+    /// The nodes' addresses. Unless they form a cluster, users and rooms are divided among them, and node faults hit the first one.
     pub addresses: Vec<SocketAddr>,
     /// TLS trust settings; `None` disables TLS.
     pub trust: Option<Trust>,
@@ -113,6 +108,7 @@ impl Options {
 /// A progress event for observers. The run does not depend on how it is handled.
 #[derive(Clone, Debug)]
 pub enum RunEvent {
+    /// The preparation step `what` has completed `done` of `all` items.
     Preparing {
         what: &'static str,
         done: u32,
@@ -126,7 +122,9 @@ pub enum RunEvent {
     },
     Second(Box<(Moment, Tally)>),
     Fault(report::Fault),
+    /// The phases have ended, and the workers wait for outstanding deliveries and audit the rooms.
     Converging,
+    /// The recorded histories are being checked.
     Auditing,
 }
 
@@ -258,9 +256,7 @@ async fn run_phases(
 
 /// Whether a phase ended at `at_s` and failed.
 fn has_phase_failed(scenario: &Scenario, collector: &Collector, at_s: f64) -> bool {
-    collector
-        .phase_ended_at(at_s)
-        .is_some_and(|index| report::judge::failure_reason(&collector.phases()[index], &scenario.threshold).is_some())
+    collector.phase_ended_at(at_s).is_some_and(|i| report::judge::failure_reason(&collector.phases()[i], &scenario.threshold).is_some())
 }
 
 /// Collects the room heads after the load, then has the workers wait until they reach them and audit the rooms.

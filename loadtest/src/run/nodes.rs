@@ -1,5 +1,4 @@
-//! Monitors the local processes of the nodes under load, and injects process faults. A process is started by the harness or found by its
-//! port; remote nodes cannot be monitored.
+//! Monitors node processes, started by the harness or found by their port, and injects process faults. Remote nodes are not monitored.
 
 use std::fs;
 use std::net::SocketAddr;

@@ -1,5 +1,4 @@
-//! Pure. Divides the measured part of a run into a bounded number of equal slices, each with its own histograms. Comparisons use them to
-//! estimate the variation within a run.
+//! Pure. Divides a run's measured part into a bounded number of equal slices with histograms, so that comparisons can estimate its noise.
 
 use std::collections::BTreeMap;
 

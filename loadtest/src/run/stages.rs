@@ -76,7 +76,7 @@ impl Loaded<'_> {
         };
         drop(fleet);
         // Partial results are still reported, which matters most when a node crashed.
-        let (outcomes, unfinished) = outcomes.map_or_else(|reason| (Vec::new(), Some(format!("{reason:#}"))), |outcomes| (outcomes, None));
+        let (outcomes, unfinished) = outcomes.map_or_else(|error| (Vec::new(), Some(format!("{error:#}"))), |outcomes| (outcomes, None));
         let mut report = build_report(scenario, options, results, outcomes, prepared.rooms.len(), started_us);
         report.integrity.unfinished = unfinished;
         report.server.version = match options.nodes.first().and_then(MonitoredNode::version) {
@@ -86,8 +86,8 @@ impl Loaded<'_> {
         if let Some(folder) = options.history.as_ref().filter(|_| report.integrity.unfinished.is_none()) {
             on_event(RunEvent::Auditing);
             write_faults(folder, scenario, &report).context("cannot write the complete history")?;
-            let bounds = if options.group.is_some() { Tolerances::for_cluster() } else { Tolerances::default() };
-            let verdict = check::check(&Run::read(folder)?, bounds);
+            let tolerances = if options.group.is_some() { Tolerances::for_cluster() } else { Tolerances::default() };
+            let verdict = check::check(&Run::read(folder)?, tolerances);
             report.integrity.history = Some(folder.display().to_string());
             report.integrity.checker = Some(verdict.to_string());
         }

@@ -1,5 +1,4 @@
-//! Pure. The tracking marker at the start of every posted message: `[room/sender/number/intended/lag]`. It lets each recipient identify a
-//! message without coordination.
+//! Pure. The marker that starts every post: `[room/sender/number/intended/lag]`. It lets recipients identify a post without coordination.
 
 use std::fmt::Write;
 

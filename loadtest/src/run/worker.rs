@@ -121,8 +121,8 @@ impl Worker {
         self.finish(&heads).await
     }
 
-    /// Connects all users with limited concurrency, so that every member must receive every post. Users connect room by room, which lets
-    /// the node combine their online-count updates.
+    /// Connects all users before the load starts, so that every member must receive every post. Concurrency is limited, and users connect
+    /// room by room, which lets the node combine their online-count updates.
     async fn connect(&self) -> Result<()> {
         let plan = self.plan.as_ref().context("the run has already started")?;
         let mut users: Vec<_> = self.users.iter().collect();
@@ -218,9 +218,8 @@ impl Worker {
         let tally = self.shared.accounting.borrow_mut().tally.take();
         let (number, connections, cpu_us) = (self.seconds, self.shared.connections.get(), cpu - self.cpu_us);
         (self.seconds, self.cpu_us) = (self.seconds + 1, cpu);
-        let (unanswered, violations) = (self.unanswered(), self.shared.accounting.borrow().ledger.violations.total());
-        self.send(WorkerMessage::Second(Box::new(SecondStats { number, tally, connections, cpu_us, unanswered, offences: violations })))
-            .await
+        let (unanswered, offences) = (self.unanswered(), self.shared.accounting.borrow().ledger.violations.total());
+        self.send(WorkerMessage::Second(Box::new(SecondStats { number, tally, connections, cpu_us, unanswered, offences }))).await
     }
 
     /// Waits until every device has reached `heads`. On timeout, records a violation for each one that has not.

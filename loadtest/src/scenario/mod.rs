@@ -228,7 +228,6 @@ pub struct Threshold {
     pub at_least: Option<f64>,
 }
 
-/// The actions that a persona may perform.
 pub const PERSONA_ACTIONS: &[ActionKind] =
     &[ActionKind::Post, ActionKind::Edit, ActionKind::React, ActionKind::Read, ActionKind::Typing, ActionKind::Page, ActionKind::Ping];
 

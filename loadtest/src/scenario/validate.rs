@@ -164,7 +164,7 @@ mod tests {
     const VALID: &str = "name = \"x\"\n[people]\nusers = 4\n[[rooms]]\ncount = 1\nmembers = 4\n[persona.a]\nper_minute = 1\nactions = { post = 1 }\n[[phase]]\nname = \"p\"\nlasts = \"1s\"\n";
 
     /// Replaces `from` with `to` in the valid scenario and returns the errors, one per line.
-    fn errors_after_replacing(from: &str, to: &str) -> String {
+    fn errors_for(from: &str, to: &str) -> String {
         assert!(VALID.contains(from));
         let errors = Scenario::read(&VALID.replace(from, to)).unwrap_err();
         errors.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n")
@@ -177,51 +177,40 @@ mod tests {
 
     #[test]
     fn validation_errors_name_the_line_and_key() {
-        assert_eq!(
-            errors_after_replacing("users = 4", "users = 0").lines().next(),
-            Some("line 3, `people.users`: a run needs at least one user")
-        );
-        assert_eq!(
-            errors_after_replacing("members = 4", "members = 5"),
-            "line 6, `rooms.0.members`: cannot choose 5 members from 4 accounts"
-        );
+        assert_eq!(errors_for("users = 4", "users = 0").lines().next(), Some("line 3, `people.users`: a run needs at least one user"));
+        assert_eq!(errors_for("members = 4", "members = 5"), "line 6, `rooms.0.members`: cannot choose 5 members from 4 accounts");
         assert!(
-            errors_after_replacing("{ post = 1 }", "{ pots = 1 }")
+            errors_for("{ post = 1 }", "{ pots = 1 }")
                 .starts_with("line 9, `persona.a.actions.pots`: unknown action `pots`; available: post, edit")
         );
         assert!(
-            errors_after_replacing("per_minute = 1\n", "per_minute = 1\ntext_bytes = 3\n")
+            errors_for("per_minute = 1\n", "per_minute = 1\ntext_bytes = 3\n")
                 .starts_with("line 9, `persona.a.text_bytes`: the text must be")
         );
-        assert_eq!(errors_after_replacing("\"1s\"", "\"0s\""), "line 12, `phase.0.lasts`: the duration must be greater than 0");
+        assert_eq!(errors_for("\"1s\"", "\"0s\""), "line 12, `phase.0.lasts`: the duration must be greater than 0");
     }
 
     #[test]
     fn parse_errors_name_the_line() {
+        assert!(errors_for("users", "userz").starts_with("line 3: unknown field `userz`, expected"), "{}", errors_for("users", "userz"));
         assert!(
-            errors_after_replacing("users", "userz").starts_with("line 3: unknown field `userz`, expected"),
+            errors_for("\"1s\"", "\"1 year\"").starts_with("line 12: `1 year` is not a duration"),
             "{}",
-            errors_after_replacing("users", "userz")
+            errors_for("\"1s\"", "\"1 year\"")
         );
-        assert!(
-            errors_after_replacing("\"1s\"", "\"1 year\"").starts_with("line 12: `1 year` is not a duration"),
-            "{}",
-            errors_after_replacing("\"1s\"", "\"1 year\"")
-        );
-        assert!(errors_after_replacing("lasts = ", "lasts ").starts_with("line 12: "));
+        assert!(errors_for("lasts = ", "lasts ").starts_with("line 12: "));
     }
 
     #[test]
     fn late_faults_and_repeats_without_an_interval_are_rejected() {
-        let fault = |more: &str| errors_after_replacing("lasts = \"1s\"\n", &format!("lasts = \"1s\"\n[[fault]]\ndo = \"cut\"\n{more}\n"));
+        let fault = |more: &str| errors_for("lasts = \"1s\"\n", &format!("lasts = \"1s\"\n[[fault]]\ndo = \"cut\"\n{more}\n"));
         assert_eq!(fault("at = \"2s\""), "line 15, `fault.0.at`: the fault is scheduled after the last phase");
         assert!(fault("at = \"0s\"\ntimes = 3").starts_with("line 13, `fault.0.every`: a repeated fault"));
     }
 
     #[test]
     fn threshold_on_an_unknown_metric_is_rejected() {
-        let errors =
-            errors_after_replacing("lasts = \"1s\"\n", "lasts = \"1s\"\n[[threshold]]\nof = \"deliver.intended.p98_ms\"\nat_most = 1.0\n");
+        let errors = errors_for("lasts = \"1s\"\n", "lasts = \"1s\"\n[[threshold]]\nof = \"deliver.intended.p98_ms\"\nat_most = 1.0\n");
         assert!(errors.starts_with("line 14, `threshold.0.of`: "), "{errors}");
     }
 }

@@ -22,7 +22,7 @@ pub struct Dashboard {
     pub rejections: BTreeMap<&'static str, (u64, u64)>,
     pub faults: Vec<Fault>,
     /// An instruction that the operator must follow before the run can continue.
-    pub manual_step: Option<String>,
+    pub instruction: Option<String>,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -43,14 +43,14 @@ impl Dashboard {
             intended: 0.0,
             rejections: BTreeMap::new(),
             faults: Vec::new(),
-            manual_step: None,
+            instruction: None,
         }
     }
 
     pub fn on_event(&mut self, event: RunEvent) {
         match event {
             RunEvent::Preparing { what, done, all } => self.stage = Stage::Preparing { step: what, done, total: all },
-            RunEvent::Wanted(instruction) => self.manual_step = Some(instruction),
+            RunEvent::Wanted(instruction) => self.instruction = Some(instruction),
             RunEvent::Begun { .. } => self.stage = Stage::Running,
             RunEvent::Converging => self.stage = Stage::Converging,
             RunEvent::Auditing => self.stage = Stage::Auditing,
@@ -149,9 +149,8 @@ mod tests {
         let at_s = scenario.phase[0].lasts.seconds() + 1.0;
         let planned = crate::plan::Plan::of(&scenario, 0, 1);
         let (from, to) = (scenario.phase[0].lasts.us(), scenario.phase[0].lasts.us() + steady.lasts.us());
-        let action_count =
-            planned.filter(|it| it.at_us >= from && it.at_us < to && matches!(it.what, crate::plan::Activity::Act { .. })).count();
-        let (actual, expected) = (intended_per_second(&scenario, at_s), action_count as f64 / steady.lasts.seconds());
+        let count = planned.filter(|it| it.at_us >= from && it.at_us < to && matches!(it.what, crate::plan::Activity::Act { .. })).count();
+        let (actual, expected) = (intended_per_second(&scenario, at_s), count as f64 / steady.lasts.seconds());
         assert!((actual / expected - 1.0).abs() < 0.1, "{actual} differs from the planned rate {expected}");
         assert_eq!(intended_per_second(&scenario, scenario.duration_us() as f64 / 1e6 + last.load), 0.0);
     }

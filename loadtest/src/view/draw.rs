@@ -24,11 +24,11 @@ pub fn draw(frame: &mut Frame<'_>, dashboard: &Dashboard, is_stopping: bool) {
         // The hint about a second Ctrl-C may wrap and must stay fully visible.
         Constraint::Length(if is_stopping { 2 } else { 1 }),
     ];
-    let [header, latencies, spark, states, faults, footer] = Layout::vertical(rows).areas(frame.area());
+    let [header, latencies, spark, panels, faults, footer] = Layout::vertical(rows).areas(frame.area());
     draw_header(frame, header, dashboard, is_stopping);
     draw_latencies(frame, latencies, dashboard);
     draw_sparkline(frame, spark, dashboard);
-    let [rate, nodes, checker] = Layout::horizontal([Constraint::Ratio(1, 3); 3]).areas(states);
+    let [rate, nodes, checker] = Layout::horizontal([Constraint::Ratio(1, 3); 3]).areas(panels);
     draw_rate(frame, rate, dashboard);
     draw_nodes(frame, nodes, dashboard);
     draw_checker(frame, checker, dashboard);
@@ -76,8 +76,7 @@ fn draw_latencies(frame: &mut Frame<'_>, area: Rect, dashboard: &Dashboard) {
 }
 
 fn draw_sparkline(frame: &mut Frame<'_>, area: Rect, dashboard: &Dashboard) {
-    let p99 =
-        |name: &str| dashboard.timeline.iter().map(|moment| moment.actions.get(name).map_or(0, |stats| stats.p99_us)).collect::<Vec<_>>();
+    let p99 = |name: &str| dashboard.timeline.iter().map(|it| it.actions.get(name).map_or(0, |stats| stats.p99_us)).collect::<Vec<_>>();
     let width = usize::from(area.width.saturating_sub(2));
     let values = p99("deliver");
     let visible = &values[values.len().saturating_sub(width)..];
@@ -88,15 +87,15 @@ fn draw_sparkline(frame: &mut Frame<'_>, area: Rect, dashboard: &Dashboard) {
 }
 
 fn draw_rate(frame: &mut Frame<'_>, area: Rect, dashboard: &Dashboard) {
-    let Some(now) = dashboard.latest() else { return frame.render_widget(Block::bordered().title(" load "), area) };
-    let (is_late, is_busy) = (now.lag_p99_us > LAG_US_MAX, now.generator_cpu_percent > CPU_PERCENT_MAX);
+    let Some(latest) = dashboard.latest() else { return frame.render_widget(Block::bordered().title(" load "), area) };
+    let (is_late, is_busy) = (latest.lag_p99_us > LAG_US_MAX, latest.generator_cpu_percent > CPU_PERCENT_MAX);
     let warn = |is_bad: bool| if is_bad { Style::new().fg(Color::Yellow) } else { Style::new() };
     let lines = vec![
         Line::raw(format!("intended {:.0}/s, sent {}/s", dashboard.intended, dashboard.sent)),
-        Line::raw(format!("in flight {}", now.unanswered)),
-        Line::raw(format!("connections {}", now.connections)),
-        Line::styled(format!("harness lag p99 {} ms", ms(now.lag_p99_us)), warn(is_late)),
-        Line::styled(format!("harness CPU {:.0} %", now.generator_cpu_percent), warn(is_busy)),
+        Line::raw(format!("in flight {}", latest.unanswered)),
+        Line::raw(format!("connections {}", latest.connections)),
+        Line::styled(format!("harness lag p99 {} ms", ms(latest.lag_p99_us)), warn(is_late)),
+        Line::styled(format!("harness CPU {:.0} %", latest.generator_cpu_percent), warn(is_busy)),
     ];
     frame.render_widget(Paragraph::new(lines).block(Block::bordered().title(" load ")), area);
 }
@@ -113,18 +112,18 @@ fn draw_nodes(frame: &mut Frame<'_>, area: Rect, dashboard: &Dashboard) {
 
 fn draw_checker(frame: &mut Frame<'_>, area: Rect, dashboard: &Dashboard) {
     let violations = dashboard.latest().map_or(0, |moment| moment.offences);
-    let first = match violations {
+    let status = match violations {
         0 => Line::styled("no violations so far", Style::new().fg(Color::Green)),
         violations => Line::styled(format!("VIOLATIONS: {violations}"), Style::new().fg(Color::Red).add_modifier(Modifier::BOLD)),
     };
     let more =
         dashboard.rejections.iter().map(|(name, (refused, deferred))| Line::raw(format!("{name}: {refused} refused, {deferred} retried")));
-    let lines: Vec<_> = [first].into_iter().chain(more).collect();
+    let lines: Vec<_> = [status].into_iter().chain(more).collect();
     frame.render_widget(Paragraph::new(lines).block(Block::bordered().title(" checker and errors ")), area);
 }
 
 fn draw_faults(frame: &mut Frame<'_>, area: Rect, dashboard: &Dashboard) {
-    if let (Stage::Preparing { .. }, Some(instruction)) = (&dashboard.stage, &dashboard.manual_step) {
+    if let (Stage::Preparing { .. }, Some(instruction)) = (&dashboard.stage, &dashboard.instruction) {
         let paragraph = Paragraph::new(instruction.as_str()).wrap(Wrap { trim: true }).style(Style::new().fg(Color::Yellow));
         return frame.render_widget(paragraph.block(Block::bordered().title(" manual steps ")), area);
     }
@@ -173,7 +172,7 @@ mod tests {
         };
         dashboard.on_event(RunEvent::Second(Box::new((moment, tally))));
         dashboard.on_event(RunEvent::Fault(Fault { name: "cut".into(), at_s: 6.5, ..Fault::default() }));
-        let visible = screen(&dashboard, 80, 30);
+        let output = screen(&dashboard, 80, 30);
         for text in [
             "phase ",
             "7 of 47 s",
@@ -187,7 +186,7 @@ mod tests {
             "fault at 6.50 s: cut",
             "q or Ctrl-C",
         ] {
-            assert!(visible.contains(text), "no {text} in\n{visible}");
+            assert!(output.contains(text), "no {text} in\n{output}");
         }
     }
 
@@ -198,9 +197,9 @@ mod tests {
         dashboard.on_event(RunEvent::Begun { lasts_s: 47.0 });
         let mut terminal = Terminal::new(TestBackend::new(80, 24)).unwrap();
         terminal.draw(|frame| draw(frame, &dashboard, true)).unwrap();
-        let visible = terminal.backend().to_string().replace(['"', '\n'], " ");
-        let visible = visible.split_whitespace().collect::<Vec<_>>().join(" ");
-        assert!(visible.contains(STOPPING_HINT), "{visible}");
+        let output = terminal.backend().to_string().replace(['"', '\n'], " ");
+        let output = output.split_whitespace().collect::<Vec<_>>().join(" ");
+        assert!(output.contains(STOPPING_HINT), "{output}");
     }
 
     #[test]

@@ -1,5 +1,4 @@
-//! Pure. A run's metrics in the Prometheus text format (version 0.0.4): counters and histograms by action, harness lag, and node resource
-//! use.
+//! Pure. A run's metrics in the Prometheus text format (version 0.0.4): counts and latencies by action, harness lag and node resource use.
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Write};

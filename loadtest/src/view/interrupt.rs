@@ -10,8 +10,7 @@ use crate::run::StopSignal;
 /// Shown after the first stop request.
 pub const STOPPING_HINT: &str = "stopping: verification and the report take up to a minute; press Ctrl-C again to abort";
 
-/// Handles signals until the runtime shuts down. Pass `has_started` if there is no live screen: the hint is then printed to stderr,
-/// provided that the run has started.
+/// Handles signals until the runtime shuts down. Without a live screen, pass `has_started`: while it is true, the hint goes to stderr.
 pub fn handle_signals(stop: &StopSignal, has_started: Option<&Arc<AtomicBool>>) {
     for kind in [SignalKind::interrupt(), SignalKind::terminate()] {
         // If registration fails, the signal keeps its default behaviour.
@@ -19,8 +18,7 @@ pub fn handle_signals(stop: &StopSignal, has_started: Option<&Arc<AtomicBool>>) 
         let (stop, has_started) = (stop.clone(), has_started.cloned());
         tokio::spawn(async move {
             while signal.recv().await.is_some() {
-                let show_hint =
-                    has_started.as_ref().is_some_and(|started| should_show_hint(stop.is_requested(), started.load(Ordering::Relaxed)));
+                let show_hint = has_started.as_ref().is_some_and(|it| should_show_hint(stop.is_requested(), it.load(Ordering::Relaxed)));
                 if show_hint {
                     eprintln!("{STOPPING_HINT}");
                 }

@@ -1,5 +1,4 @@
-//! Shows a run's progress: a live screen on a terminal, plain lines elsewhere, and Prometheus metrics. Its only effect on the run is that
-//! it may request a stop.
+//! Shows a run's progress as a live screen or plain lines, and as Prometheus metrics. It affects the run only by requesting a stop.
 
 mod dashboard;
 mod draw;
@@ -61,8 +60,8 @@ impl View {
         }
         match &self.renderer {
             Renderer::Live(live) => live.on_event(event),
-            Renderer::Plain(lines) => {
-                let line = lines.lock().ok().and_then(|mut lines| lines.line(&event));
+            Renderer::Plain(logger) => {
+                let line = logger.lock().ok().and_then(|mut logger| logger.line(&event));
                 line.iter().for_each(|line| eprintln!("{line}"));
             }
         }

@@ -23,8 +23,7 @@ pub enum PeerMessage {
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         missed: bool,
     },
-    /// To every peer, on clean shutdown: the sender owns no more rooms and has sent all their `Changed` notifications, so no rescan is
-    /// needed.
+    /// To every peer, on clean shutdown: the sender has no rooms left and has sent all `Changed` notifications, so no rescan is needed.
     End {},
     /// From an entry node to a room's owner: forwarded requests, in order.
     Requests {
@@ -34,8 +33,7 @@ pub enum PeerMessage {
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         followed: Vec<TracedMessage>,
     },
-    /// From a room's owner to an entry node: the outcomes of forwarded requests, by [`Forwarded::token`]. Ordered after all events that
-    /// were broadcast earlier.
+    /// From a room's owner to an entry node: the outcomes of forwarded requests, by [`Forwarded::token`]. Follows all earlier broadcasts.
     Answered { outcomes: Vec<(u64, Outcome)> },
 
     /// To a room's owner: subscribes the sender to the room's events. The owner replies with `Following` or `NoRoom`.
@@ -81,14 +79,12 @@ pub enum PeerMessage {
         except: Option<ConnectionId>,
     },
 
-    /// From a room's previous owner to its new owner, ahead of the room's pending requests: a snapshot that saves loading the room from the
-    /// store.
+    /// From a room's previous owner to its new one, ahead of its pending requests: a snapshot that saves loading the room from the store.
     Awake { room: RoomId, state: RoomSnapshot },
 
     /// To a room's owner: the user started or stopped typing. Ephemeral.
     Typing { room: RoomId, user: UserId, on: bool },
-    /// To a room's owner: an ephemeral signal for the room's other connections. `connection` is the originating connection on the sending
-    /// node.
+    /// To a room's owner: an ephemeral signal for the room's other connections. `connection` is its origin on the sending node.
     Signal { room: RoomId, user: UserId, kind: String, data: String, connection: ConnectionId },
     /// From a session owner to a room's owner: the user has read up to `seq` and received up to `delivered`.
     Receipt { room: RoomId, user: UserId, seq: u64, delivered: u64 },

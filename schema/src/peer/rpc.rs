@@ -58,8 +58,7 @@ pub enum PeerRequest {
     Figures { names: Vec<String> },
     /// To a room's owner: runs a feature's request. The response is `Rpc` or `RpcFailed`.
     Rpc { request: RoomRpc },
-    /// To a user's session owner, from feature level 1: returns the user's membership changes in the tails of all slots. The response is
-    /// `Memberships`.
+    /// To a user's session owner, from feature level 1: returns, as `Memberships`, the user's membership changes in all slots' tails.
     RecentMemberships { user: UserId },
 }
 
@@ -87,10 +86,13 @@ pub enum PeerResponse {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         head: Option<u64>,
     },
-    /// The room's summary as last broadcast.
-    View { view: RoomView },
+    View {
+        view: RoomView,
+    },
     /// Recent receipts, each as (user, read seq, delivered seq).
-    Receipts { receipts: Vec<(UserId, u64, u64)> },
+    Receipts {
+        receipts: Vec<(UserId, u64, u64)>,
+    },
     /// What a slot's previous owner knows about its journal.
     HandOver {
         /// The newest block that the previous owner knows.
@@ -104,8 +106,7 @@ pub enum PeerResponse {
     /// The cached sessions of a slot's connected or recently active users, as many as fit in one frame.
     Sessions {
         sessions: Vec<(UserId, SessionSnapshot)>,
-        /// Set if a session owner before the responder was lost, possibly with its users' connections: how long the users have already had
-        /// to reconnect.
+        /// Set if an earlier session owner was lost, possibly with its users' connections: how long the users have had to reconnect.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         awaited_ms: Option<u64>,
     },
@@ -126,20 +127,25 @@ pub enum PeerResponse {
         named: Option<(u64, Vec<UserId>)>,
     },
     /// The user's rooms, in response to `Attach` or `Rooms`.
-    Rooms { rooms: Vec<SessionRoom> },
-    /// The presence of the requested users.
-    Presence { users: Vec<UserStatus> },
-    /// The responder's trace of the message, if it has one.
-    Trace { trace: Option<Trace> },
-    /// The responder's newest traces.
-    Traces { traces: Vec<Trace> },
+    Rooms {
+        rooms: Vec<SessionRoom>,
+    },
+    Presence {
+        users: Vec<UserStatus>,
+    },
+    Trace {
+        trace: Option<Trace>,
+    },
+    Traces {
+        traces: Vec<Trace>,
+    },
     /// Acknowledges `Follow`: tracing has started.
     Follows,
     /// The responder's metrics.
     Figures {
         /// Metrics by name, each summed over its labels.
         figures: Vec<(String, f64)>,
-        /// The busiest rooms, each with its number of messages in the last ten seconds.
+        /// The busiest rooms, each with its number of events in the last ten seconds.
         rooms: Vec<(RoomId, u32)>,
     },
     /// The responder does not serve the room, session or slot. The link carries its table version, which may be newer than the caller's.
@@ -147,7 +153,11 @@ pub enum PeerResponse {
     /// A temporary failure.
     Unavailable,
     /// The result of a feature's request, as JSON text.
-    Rpc { data: String },
+    Rpc {
+        data: String,
+    },
     /// A feature's request was rejected.
-    RpcFailed { refusal: Refusal },
+    RpcFailed {
+        refusal: Refusal,
+    },
 }

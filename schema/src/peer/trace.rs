@@ -82,8 +82,7 @@ pub enum Step {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         refused: Option<crate::ErrorCode>,
     },
-    /// I/O worker `lot` wrote the event to `connections` connections, and for `waiting` connections it is still in the outbox. `users`
-    /// lists the first recipients.
+    /// I/O worker `lot` wrote the event to `connections` connections; `waiting` still have it in their outbox. `users` lists the first.
     Written { lot: u16, connections: u32, waiting: u32, users: Vec<UserId> },
     /// The user's read marker reached or passed the event.
     Read { user: UserId },

@@ -59,7 +59,7 @@ impl<R> Granted<R> {
     }
 }
 
-/// When the account was last disabled. It follows the account's `Disabled` row, and outlasts it.
+/// When the account was last disabled. It follows the account's `DisabledAccount` row, and outlasts it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LastDisabled {
     pub user: UserId,
@@ -80,7 +80,7 @@ impl Record for LastDisabled {
     }
 }
 
-/// Extends `Disabled`, so that lifting a ban cannot enable an account that an administrator disabled.
+/// Extends `DisabledAccount`, so that lifting a ban cannot enable an account that an administrator disabled.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DisabledCause {
     /// Whether a server ban is the only cause. `None` in a row from release 0.2.0 or earlier.

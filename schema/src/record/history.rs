@@ -48,14 +48,14 @@ impl Annotation {
     pub fn pin_key_of(room: RoomId, target: u64) -> Key {
         Key { sort: target.to_be_bytes().to_vec().into(), ..Self::pins(room) }
     }
-    /// The key of a reaction with text, because a deleted row keeps its key. Release 0.2.0 used [`Self::key_of`]; readers take the
-    /// newer of the two rows. `what` starts with `r` and the user's id, which stay readable for scans.
-    pub fn hashed_key_of(room: RoomId, target: u64, what: &[u8]) -> Key {
-        let hash = Sha256::new_with_prefix(room.as_bytes()).chain_update(what).finalize();
-        Self::key_of(room, target, &[&what[..what.len().min(17)], &[1], &hash[..16]].concat())
+    /// The key of a reaction with text, hashed because a deleted row keeps its key. Release 0.2.0 used [`Self::key_of`]; readers take the
+    /// newer of the two rows. `suffix` starts with `r` and the user's id, which stay readable for scans.
+    pub fn hashed_key_of(room: RoomId, target: u64, suffix: &[u8]) -> Key {
+        let hash = Sha256::new_with_prefix(room.as_bytes()).chain_update(suffix).finalize();
+        Self::key_of(room, target, &[&suffix[..suffix.len().min(17)], &[1], &hash[..16]].concat())
     }
-    pub fn key_of(room: RoomId, target: u64, what: &[u8]) -> Key {
-        Key { sort: [&target.to_be_bytes()[..], what].concat().into(), ..Self::partition(room, target) }
+    pub fn key_of(room: RoomId, target: u64, suffix: &[u8]) -> Key {
+        Key { sort: [&target.to_be_bytes()[..], suffix].concat().into(), ..Self::partition(room, target) }
     }
 }
 
@@ -64,10 +64,10 @@ impl Record for Annotation {
     codec!();
     /// Panics: on an event without a target; only events about a message are annotations.
     fn key(&self) -> Key {
-        let (target, what) = self.0.annotation_key().expect("an annotation refers to a message");
+        let (target, suffix) = self.0.annotation_key().expect("an annotation refers to a message");
         match &self.0.body {
-            EventBody::React { emoji, .. } if crate::emoji::is_text(emoji) => Self::hashed_key_of(self.0.room, target, &what),
-            _ => Self::key_of(self.0.room, target, &what),
+            EventBody::React { emoji, .. } if crate::emoji::is_text(emoji) => Self::hashed_key_of(self.0.room, target, &suffix),
+            _ => Self::key_of(self.0.room, target, &suffix),
         }
     }
 }

@@ -52,8 +52,7 @@ impl Record for Receipt {
     }
 }
 
-/// A user's draft state in a room: the unsent text, and the seq from which the room is marked unread. The stamp is the receiving node's
-/// clock in milliseconds, so the last writer wins.
+/// A user's unsent text and unread flag in a room. The stamp is the receiving node's clock in milliseconds, so the last writer wins.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DraftRow {
     pub user: UserId,

@@ -202,10 +202,10 @@ impl<'de, A: MapAccess<'de>> MapAccess<'de> for StructAccess<A> {
         self.map.next_key_seed(NameSeed { seed, names: self.names, current_field: &mut self.current_field })
     }
     fn next_value_seed<S: DeserializeSeed<'de>>(&mut self, seed: S) -> Result<S::Value, A::Error> {
-        let current_field = self.current_field;
+        let field = self.current_field;
         self.map
             .next_value_seed(Nested(seed))
-            .map_err(|error| current_field.map_or_else(|| A::Error::custom(&error), |current_field| with_field_path(current_field, &error)))
+            .map_err(|error| field.map_or_else(|| A::Error::custom(&error), |name| with_field_path(name, &error)))
     }
     fn size_hint(&self) -> Option<usize> {
         self.map.size_hint()

@@ -1,5 +1,4 @@
-//! Pure. Lets a history page be encoded once for many readers. The WebSocket response is the encoded REST page with the request ID inserted
-//! before its fields.
+//! Pure. Encodes a history page once for many readers: the WebSocket response is the REST page with the request ID before its fields.
 
 use super::Format;
 

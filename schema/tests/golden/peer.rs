@@ -17,16 +17,8 @@ use super::{files, samples};
 const CONNECTION: ConnectionId = ConnectionId { lot: 3, generation: 2, index: 70_000 };
 
 fn session_room() -> SessionRoom {
-    let marker = ReadMarker { seq: 12, ordinal: 9, delivered: 14 };
-    SessionRoom {
-        room: room(),
-        role: Role::Moderator,
-        since: 0,
-        mark: marker,
-        unread_from: Some(3),
-        mentions: vec![13],
-        draft: "unsent".into(),
-    }
+    let mark = ReadMarker { seq: 12, ordinal: 9, delivered: 14 };
+    SessionRoom { room: room(), role: Role::Moderator, since: 0, mark, unread_from: Some(3), mentions: vec![13], draft: "unsent".into() }
 }
 
 fn view() -> RoomView {

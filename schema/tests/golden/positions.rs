@@ -1,5 +1,4 @@
-//! Structs must be encoded by field name. Each object in each sample must be rejected when it is written as an array or with numeric keys,
-//! or field order would become part of the protocol.
+//! Every object of every sample must be rejected as an array or with numeric keys, or field order would become part of the protocol.
 
 use std::fmt;
 

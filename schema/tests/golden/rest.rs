@@ -10,7 +10,6 @@ use super::files;
 use super::sample::*;
 use super::server::{bare_room_state, room_state};
 
-/// Checks one sample. A type may have several files.
 fn check<T: Serialize + DeserializeOwned + PartialEq>(name: &str, sample: &T) {
     files::check_json("rest", name, sample);
 }
@@ -111,6 +110,8 @@ fn every_body_has_a_golden_file() {
         .collect();
     assert!(bodies.len() > 25, "too few body types were found in the source: {bodies:?}");
     for body in bodies {
+        // Golden files have the released schema name.
+        let body = if body == "Committed" { "Landed" } else { body };
         let mut file = String::new();
         for letter in body.chars() {
             if letter.is_ascii_uppercase() && !file.is_empty() {

@@ -30,7 +30,7 @@ use crate::edge::IoWorkers;
 /// Interval between reconnects, and between pings.
 const RECONNECT_INTERVAL: Duration = Duration::from_secs(5);
 /// Well below the time after which a node that still uses the shared room counts a loss.
-const LEVEL_POLL: Duration = Duration::from_secs(1);
+const LEVEL_POLL_INTERVAL: Duration = Duration::from_secs(1);
 const KIND: &str = "canary";
 
 pub struct Canary {
@@ -58,7 +58,7 @@ impl Canary {
     pub async fn run(self) {
         let upgraded = async {
             while self.member.ring().feature_level() < FeatureLevel::WORKSPACES {
-                tokio::time::sleep(LEVEL_POLL).await;
+                tokio::time::sleep(LEVEL_POLL_INTERVAL).await;
             }
         };
         tokio::select! {

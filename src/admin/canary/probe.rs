@@ -14,7 +14,7 @@ use super::responder::room_name;
 use super::schedule::{Outcome, Peer, Schedule};
 use super::{Canary, KIND, RECONNECT_INTERVAL, post, series};
 
-const RECONNECT_AFTER: Duration = Duration::from_secs(1);
+const RETRY_DELAY: Duration = Duration::from_secs(1);
 
 impl Canary {
     pub(super) async fn probe_peers(&self) {
@@ -43,7 +43,7 @@ impl Canary {
         let attempts = async {
             while let Err(error) = self.attempt(peer, &mut outcome).await {
                 tracing::debug!(%error, node = peer.node, "canary probe reconnecting");
-                sleep(RECONNECT_AFTER).await;
+                sleep(RETRY_DELAY).await;
             }
         };
         // After a timeout, `outcome` says how far the probe got.

@@ -1,7 +1,7 @@
-//! *Pure.* Chooses the nodes to probe in each round, and decides which probes count as lost.
+//! Pure. Chooses the nodes to probe in each round, and decides which probes count as lost.
 //!
-//! A node probes its successor in ID order and one other node, which rotates. Every node therefore sends and receives two probes per
-//! round, whatever the cluster's size, and all pairs are covered in `nodes - 2` rounds.
+//! A node probes its successor in ID order and one other node, which rotates. Every node therefore sends and receives two probes per round,
+//! whatever the cluster's size, and all pairs are covered in `nodes - 2` rounds.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -116,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn messages_per_node_do_not_depend_on_the_cluster_size_and_all_pairs_are_covered() {
+    fn probes_per_node_are_constant_and_cover_all_pairs() {
         for nodes in 3..=100 {
             let mut pairs = BTreeSet::new();
             for probes in simulate(nodes, nodes - 2, |_, _| ANSWERED) {
@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failing_pair_is_probed_in_consecutive_rounds_so_that_the_alert_fires() {
+    fn failing_pair_is_probed_in_consecutive_rounds() {
         let rounds = simulate(100, 98, |from, to| if (from, to) == (0, 50) { Outcome::Unanswered } else { ANSWERED });
         let lost: Vec<usize> = (0..rounds.len()).filter(|round| rounds[*round].contains(&(0, 50, true))).collect();
         assert_eq!(lost, (48..=48 + usize::from(RETRIES_MAX)).collect::<Vec<_>>());

@@ -42,6 +42,7 @@ pub enum ClusterResponse {
     Token {
         token: String,
     },
+    /// The node has started draining.
     Drains {
         node: u64,
     },

@@ -92,15 +92,15 @@ mod tests {
         };
         assert_eq!(referenced_users(&page), BTreeSet::from([UserId::default(), ada, bob]));
         let names = HashMap::from([(ada, "Ada".to_owned()), (bob, "bob".to_owned())]);
-        let written = |ts: &str, user: &str, text: &str, thread: Option<&str>| RawLine {
+        let raw = |ts: &str, user: &str, text: &str, thread: Option<&str>| RawLine {
             ts: ts.into(),
             user: user.into(),
             text: text.into(),
             thread: thread.map(str::to_owned),
         };
         let expected = [
-            written("1970-01-01T00:00:01.001Z", "Ada", "third <@", None),
-            written("1970-01-01T00:00:00.005Z", "bob", &format!("hi <@Ada>, <@nobody> and <@{}>", UserId::default()), Some("7")),
+            raw("1970-01-01T00:00:01.001Z", "Ada", "third <@", None),
+            raw("1970-01-01T00:00:00.005Z", "bob", &format!("hi <@Ada>, <@nobody> and <@{}>", UserId::default()), Some("7")),
         ];
         assert_eq!(lines(&page, &names), expected);
     }

@@ -1,7 +1,8 @@
 //! The released batch import API, as an adapter over `features::transfer`, which `hubbub import` uses directly.
 //!
-//! A line's cmid follows from the import's name and the line number, and a stored cursor records the last imported line. Repeating a
-//! batch, even after a crash, therefore adds nothing twice.
+//! Lines are posted through the normal request path: the room assigns seqs and times, and keeps the original time as data. A line's cmid is
+//! derived from the import's name and the line number, and a stored cursor records the last imported line. Repeating a batch, even after a
+//! crash, therefore adds no duplicates.
 
 pub mod export;
 pub mod line;
@@ -69,7 +70,7 @@ pub enum Error {
 }
 
 impl Importer<'_> {
-    /// Posts the lines that the room does not have yet. Authors get accounts without a password. A batch may be repeated.
+    /// Posts the lines that the room lacks; if there are none, nothing is created. New authors get accounts without a password.
     pub async fn import(&self, batch: Batch) -> Result<Progress, Error> {
         let (mut cursor, mut expect) = match self.records.fetch::<ImportCursor>(ImportCursor::key_of(&batch.import)).await? {
             Some((cursor, version)) => (cursor, Expect::Version(version)),

@@ -56,6 +56,7 @@ pub struct NodeRow {
     /// Cores in use.
     pub cores: f64,
     pub memory_bytes: u64,
+    /// The number of active rooms.
     pub rooms_awake: u64,
     /// Messages per second accepted by this node's rooms.
     pub messages: f64,
@@ -142,10 +143,10 @@ impl NodeRow {
     }
 
     fn all_cells(&self, leader: Option<u64>) -> [String; 13] {
-        let leads = if leader == Some(self.node) { "*" } else { "" };
+        let marker = if leader == Some(self.node) { "*" } else { "" };
         let state = if self.failing > 0 { format!("{} !", self.state) } else { self.state.clone() };
         [
-            format!("{}{leads}", self.node),
+            format!("{}{marker}", self.node),
             state,
             self.slots.to_string(),
             self.connections.to_string(),

@@ -27,6 +27,7 @@ pub struct PlanRequest {
     pub room: Option<f64>,
     /// Mean text size. `None` uses the mean of the stored messages.
     pub text_bytes: Option<f64>,
+    /// The retention period.
     pub kept_days: f64,
     pub replicas: f64,
     pub bounds: NodeLimits,
@@ -63,10 +64,9 @@ pub fn plan(request: PlanRequest, measured: &Measurements) -> Result<Estimate, P
     let reach = request.room.map_or(coverage.reach, |members| members * request.online_percent / 100.0);
     let load = Load { connections, messages: request.messages_per_second, reach };
     let needs = model.required_resources(load, request.bounds).ok_or(PlanError::Nodes)?;
-    let stored_messages = request.messages_per_day * request.kept_days * request.replicas;
-    let has_enough_messages = measured.stored.is_some_and(|stored| stored.messages >= STORED_MESSAGES_MIN);
-    let store_bytes =
-        measured.message_bytes(request.text_bytes).filter(|_| has_enough_messages).map(|each| each.map(|bytes| bytes * stored_messages));
+    let retained = request.messages_per_day * request.kept_days * request.replicas;
+    let is_enough = measured.stored.is_some_and(|stored| stored.messages >= STORED_MESSAGES_MIN);
+    let store_bytes = measured.message_bytes(request.text_bytes).filter(|_| is_enough).map(|each| each.map(|bytes| bytes * retained));
     let remarks = remarks(load, &needs, measured, &coverage);
     Ok(Estimate { asked: request, reach, needs, store_bytes, measured: coverage, remarks })
 }
@@ -84,11 +84,9 @@ fn remarks(load: Load, needs: &Resources, measured: &Measurements, coverage: &Co
         remarks.push(format!("extrapolated from {most} to {planned} connections per node; measure with `{MEASURE_COMMAND} --users N`"));
     }
     if (load.reach / coverage.reach).max(coverage.reach / load.reach) > EXTRAPOLATION_FACTOR {
-        let (measured_reach, planned) = (number(coverage.reach), number(load.reach));
+        let (reach, planned) = (number(coverage.reach), number(load.reach));
         let command = "hubbub-bench run SCENARIO --start --json run.json";
-        remarks.push(format!(
-            "extrapolated from {measured_reach} to {planned} recipients per message; measure rooms like yours with `{command}`"
-        ));
+        remarks.push(format!("extrapolated from {reach} to {planned} recipients per message; measure rooms like yours with `{command}`"));
     }
     if measured.nodes == 1 && needs.nodes.likely > 1.0 {
         let command = "hubbub-bench run capacity --start --cluster --nodes 3 --duration 60s --json run.json";

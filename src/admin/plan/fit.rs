@@ -9,7 +9,7 @@
 use serde::{Deserialize, Serialize};
 
 const FOLDS: usize = 10;
-/// A few unknowns need some hundred iterations.
+/// A few unknowns typically need a few hundred iterations.
 const ITERATIONS_MAX: usize = 20_000;
 const CONVERGENCE_THRESHOLD: f64 = 1e-12;
 /// A model is accepted if its noise is at most the lowest noise times the first value, plus the second.
@@ -83,9 +83,9 @@ impl<const N: usize> Model<N> {
         for left_out in 0..FOLDS.min(points.len()) {
             let others = points.iter().enumerate().filter(|(index, _)| fold_of(*index) != left_out);
             jackknife.push(solve(others.map(|(_, point)| point), enabled, mean));
-            let own = points.iter().enumerate().filter(|(index, _)| fold_of(*index) == left_out);
-            let (actual, predicted) =
-                own.fold((0.0, 0.0), |(actual, predicted), (_, point)| (actual + point.cost, predicted + dot(&coefficients, &point.work)));
+            let held_out = points.iter().enumerate().filter(|(index, _)| fold_of(*index) == left_out);
+            let (actual, predicted) = held_out
+                .fold((0.0, 0.0), |(actual, predicted), (_, point)| (actual + point.cost, predicted + dot(&coefficients, &point.work)));
             squared_error += (actual - predicted).powi(2);
             squared_total += actual.powi(2);
         }
@@ -108,23 +108,23 @@ fn dot<const N: usize>(one: &[f64; N], other: &[f64; N]) -> f64 {
 
 /// Weights each point by its cost plus `mean`, because expensive intervals have larger absolute errors than cheap ones.
 fn solve<'a, const N: usize>(points: impl Iterator<Item = &'a Point<N>>, enabled: [bool; N], mean: f64) -> [f64; N] {
-    let (mut squares, mut goals) = ([[0.0; N]; N], [0.0; N]);
+    let (mut squares, mut targets) = ([[0.0; N]; N], [0.0; N]);
     for Point { work, cost } in points {
         let weight = (cost + mean).max(f64::MIN_POSITIVE);
         let (work, cost) = (work.map(|work| work / weight), cost / weight);
         for (one, row) in squares.iter_mut().enumerate() {
-            row.iter_mut().zip(work).for_each(|(variance, other)| *variance += work[one] * other);
-            goals[one] += work[one] * cost;
+            row.iter_mut().zip(work).for_each(|(sum, other)| *sum += work[one] * other);
+            targets[one] += work[one] * cost;
         }
     }
     let mut costs = [0.0; N];
     for _ in 0..ITERATIONS_MAX {
         let mut moved = 0.0f64;
         for one in (0..N).filter(|one| enabled[*one] && squares[*one][*one] > 0.0) {
-            let own = squares[one][one];
-            let next = (costs[one] + (goals[one] - dot(&squares[one], &costs)) / own).max(0.0);
+            let diagonal = squares[one][one];
+            let next = (costs[one] + (targets[one] - dot(&squares[one], &costs)) / diagonal).max(0.0);
             // Measures the step in the unit of the fitted value, independent of the unit of work.
-            moved = moved.max((next - costs[one]).abs() * own.sqrt());
+            moved = moved.max((next - costs[one]).abs() * diagonal.sqrt());
             costs[one] = next;
         }
         if moved < CONVERGENCE_THRESHOLD {

@@ -1,5 +1,4 @@
-//! Pure. A node's usage since it started, in at most 256 intervals. At the limit, adjacent intervals are merged in pairs and new ones last
-//! twice as long.
+//! Pure. A node's usage since it started, in at most 256 intervals. At the limit, adjacent pairs merge and new intervals double in length.
 
 use super::core::Interval;
 

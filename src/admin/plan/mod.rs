@@ -7,7 +7,7 @@
 //! stored.rs    measures the store's content
 //! fit.rs       pure: fits the cost of each kind of work, with its uncertainty
 //! core.rs      pure: intervals to a cost model, and the model to a node count
-//! answer.rs    pure: the request, and the estimate as text
+//! estimate.rs  pure: the request, and the estimate as text
 //! ```
 
 mod core;

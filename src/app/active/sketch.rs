@@ -1,5 +1,5 @@
-//! Pure. Counts distinct users in a fixed 16 KiB with HyperLogLog (Flajolet, Fusy, Gandouet and Meunier, 2007). The standard error is 0.8
-//! %, and close to zero below a few thousand users.
+//! Pure. Counts distinct users in a fixed 16 KiB with HyperLogLog (Flajolet, Fusy, Gandouet and Meunier, 2007). The standard error is 0.8%,
+//! and close to zero below a few thousand users.
 //!
 //! The implementation is local because its bytes are stored and must stay readable: one byte per register. Inputs must already be hashed.
 

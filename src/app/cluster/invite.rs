@@ -140,7 +140,7 @@ impl Invites {
 
     /// Keeps an unused join token in the store while this node is the leader. Runs until it is dropped.
     pub async fn publish_tokens(self, member: Arc<Member>) {
-        let (membership, mut current_token, mut is_published) = (member.membership(), None::<Token>, false);
+        let (membership, mut current, mut is_published) = (member.membership(), None::<Token>, false);
         let mut ticks = tokio::time::interval(PUBLISH_INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
         loop {
@@ -148,17 +148,17 @@ impl Invites {
             let status = membership.status();
             if status.leader != Some(status.node) {
                 // Another leader replaces the stored token.
-                current_token = None;
+                current = None;
                 continue;
             }
             // A failed write is retried with the same token, because the cluster remembers only a few, including the operator's.
-            if !current_token.as_ref().is_some_and(|token| status.state.invites.contains(&Token::hash_secret(&token.secret))) {
+            if !current.as_ref().is_some_and(|token| status.state.invites.contains(&Token::hash_secret(&token.secret))) {
                 match member.create_token().await {
-                    Ok(token) => (current_token, is_published) = (Some(token), false),
+                    Ok(token) => (current, is_published) = (Some(token), false),
                     Err(error) => tracing::warn!(%error, "failed to publish a join token in the store; will retry"),
                 }
             }
-            if let Some(token) = current_token.as_ref().filter(|_| !is_published) {
+            if let Some(token) = current.as_ref().filter(|_| !is_published) {
                 let published = self.put(&token.address, token.to_string(), Expect::Any).await;
                 is_published = published
                     .inspect_err(|error| tracing::warn!(%error, "failed to publish a join token in the store; will retry"))

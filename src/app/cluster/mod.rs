@@ -40,34 +40,34 @@ pub async fn start(
     invites: &Invites,
     chat: Arc<dyn LinkHandler>,
 ) -> anyhow::Result<Member> {
-    let wanted = &config.cluster;
+    let options = &config.cluster;
     let folder = folder(&config.node.data_dir);
-    let token = (!wanted.token.is_empty()).then(|| wanted.token.parse::<Token>().context("cluster.token")).transpose()?;
+    let token = (!options.token.is_empty()).then(|| options.token.parse::<Token>().context("cluster.token")).transpose()?;
     if let Some(reason) = standalone
-        && (token.is_some() || !wanted.join.is_empty() && !folder.exists())
+        && (token.is_some() || !options.join.is_empty() && !folder.exists())
     {
         bail!(reason);
     }
     // Checked before joining, because a node that the others cannot reach would wait for them forever.
-    if token.is_some() && wanted.listen.is_empty() && !folder.exists() {
+    if token.is_some() && options.listen.is_empty() && !folder.exists() {
         bail!("a joining node must be reachable; set cluster.listen to an address and port of this machine, such as \"10.0.0.1:7000\"")
     }
     let settings = cluster::member::Config {
         folder,
-        listen: wanted.listen().map_err(|problem| anyhow::anyhow!("cluster.listen: {problem}"))?,
-        advertise: wanted.advertise.clone(),
-        zone: wanted.zone.clone(),
-        weight: wanted.weight,
+        listen: options.listen().map_err(|problem| anyhow::anyhow!("cluster.listen: {problem}"))?,
+        advertise: options.advertise.clone(),
+        zone: options.zone.clone(),
+        weight: options.weight,
         release: schema::level::FeatureLevel::CURRENT.advertise(VERSION),
         slots,
         above,
         join: None,
-        seeds: wanted.join.clone(),
+        seeds: options.join.clone(),
         certificates_last: NODE_CERTIFICATE_LIFETIME,
     };
     let start_member = |join| Member::start(cluster::member::Config { join, ..settings.clone() }, chat.clone());
     let member = if standalone.is_none() && token.is_none() {
-        let own_address = if wanted.advertise.is_empty() { &wanted.listen } else { &wanted.advertise };
+        let own_address = if options.advertise.is_empty() { &options.listen } else { &options.advertise };
         invites.start_member(&settings.folder, settings.listen.map(|_| own_address.as_str()), start_member).await?
     } else {
         start_member(token).await?

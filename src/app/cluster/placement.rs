@@ -47,8 +47,8 @@ pub fn watch_tables(member: Arc<Member>, node: Node, before: Arc<Table>) {
             let table = state.borrow_and_update().table();
             member.ring().update(table.clone());
             node.apply_table(&before);
-            let local_id = member.membership().node();
-            for (slot, placement) in (0..).map(SlotId).zip(&table.slots).filter(|(_, placement)| placement.owner == local_id) {
+            let local = member.membership().node();
+            for (slot, placement) in (0..).map(SlotId).zip(&table.slots).filter(|(_, placement)| placement.owner == local) {
                 if let Some(to) = placement.moving
                     && moving.lock().insert(slot)
                 {
@@ -139,15 +139,15 @@ async fn raise_stale_grants(member: Arc<Member>) {
 
 /// Moves this node's slots to other nodes, if there are any, before shutdown. Returns whether all slots have moved.
 pub async fn drain_slots(member: &Member) -> bool {
-    let (membership, local_id) = (member.membership(), member.membership().node());
+    let (membership, local) = (member.membership(), member.membership().node());
     // Another draining node takes no slots, but must learn that this node takes none either.
-    if !has_other_node(&membership.state(), local_id, &[Status::Active, Status::Draining]) {
+    if !has_other_node(&membership.state(), local, &[Status::Active, Status::Draining]) {
         return false;
     }
     let drained = async {
-        membership.drain(local_id).await?;
+        membership.drain(local).await?;
         let mut state = membership.watch();
-        let _ = state.wait_for(|state| state.slot_count_of(local_id) == 0 || !has_other_node(state, local_id, &[Status::Active])).await;
+        let _ = state.wait_for(|state| state.slot_count_of(local) == 0 || !has_other_node(state, local, &[Status::Active])).await;
         Ok::<_, cluster::membership::Error>(())
     };
     // Without a quorum, as when all nodes stop at once, no slot can move.
@@ -165,12 +165,10 @@ pub async fn drain_slots(member: &Member) -> bool {
 
 /// Returns whether this node has handed all of its slots to nodes that remain active.
 pub fn is_drained(member: &Member) -> bool {
-    let (state, local_id) = (member.membership().state(), member.membership().node());
-    has_other_node(&state, local_id, &[Status::Active])
-        && state.has_status(local_id, Status::Draining)
-        && state.slot_count_of(local_id) == 0
+    let (state, local) = (member.membership().state(), member.membership().node());
+    has_other_node(&state, local, &[Status::Active]) && state.has_status(local, Status::Draining) && state.slot_count_of(local) == 0
 }
 
-fn has_other_node(state: &State, local_id: NodeId, statuses: &[Status]) -> bool {
-    state.nodes.iter().any(|(id, node)| *id != local_id && statuses.contains(&node.status))
+fn has_other_node(state: &State, local: NodeId, statuses: &[Status]) -> bool {
+    state.nodes.iter().any(|(id, node)| *id != local && statuses.contains(&node.status))
 }

@@ -1,9 +1,7 @@
-//! Pure. Maps memory usage to load-shedding measures. Measures start immediately and end with hysteresis, so that they do not flap around a
-//! threshold.
+//! Pure. Maps memory usage to load-shedding measures, which start immediately and end with hysteresis so that they do not flap.
 
 #[derive(Clone, Copy, Debug)]
 pub struct Thresholds {
-    /// The process's memory limit.
     pub limit_bytes: u64,
     /// From this usage, new sockets are rejected.
     pub soft_percent: u8,

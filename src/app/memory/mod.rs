@@ -1,5 +1,4 @@
-//! Samples the node's memory usage once a second, against the limit of the container or machine. `core` decides on the response, and the
-//! caller applies it.
+//! Samples the node's memory usage against the container's or machine's limit. `core` decides on measures, which the caller applies.
 
 mod core;
 
@@ -21,7 +20,6 @@ pub fn limit_bytes(limits: &Limits) -> u64 {
     }
 }
 
-/// Returns the process's resident memory.
 pub fn used_bytes() -> Option<u64> {
     system::used_bytes()
 }

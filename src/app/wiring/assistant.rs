@@ -15,7 +15,7 @@ use schema::{RoomId, UserId};
 use super::context::Wiring;
 use crate::auth::Auth;
 
-const ACCOUNT_RETRY: Duration = Duration::from_secs(1);
+const RETRY_DELAY: Duration = Duration::from_secs(1);
 
 pub fn start(cx: &mut Wiring<'_>) -> anyhow::Result<()> {
     register_metrics();
@@ -52,7 +52,7 @@ async fn ensure_account(host: Host, auth: Auth, bots: Bots) {
             Ok(false) => {}
             Err(error) => tracing::warn!(error = format!("{error:#}"), "cannot create the assistant's account; retrying"),
         }
-        tokio::time::sleep(ACCOUNT_RETRY).await;
+        tokio::time::sleep(RETRY_DELAY).await;
     }
 }
 

@@ -1,4 +1,4 @@
-//! What features are built from, and what they hand back to the node.
+//! The dependencies that features are built from, and the tasks and services that they register.
 
 use std::sync::Arc;
 

@@ -14,8 +14,8 @@ use schema::rest::ErasureStage;
 use super::context::Wiring;
 use crate::auth::{DeviceData, ProfileData};
 
-const POLL: Duration = Duration::from_millis(500);
-const PROGRESS_EVERY: u64 = 20;
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+const POLLS_PER_LOG: u64 = 20;
 /// The last stage can depend on external services, so start-up waits for it only this long.
 const LAST_STAGE_WAIT: Duration = Duration::from_secs(60);
 
@@ -55,10 +55,10 @@ async fn reapply(ledger: &Ledger, erasures: &Erasures) {
         let awaited = if started.elapsed() < LAST_STAGE_WAIT { ErasureStage::Done } else { ErasureStage::Data };
         match ledger.reconcile(erasures).await {
             Ok(running) if running.iter().all(|erasure| erasure.stage >= awaited) => return,
-            _ if poll % PROGRESS_EVERY > 0 => {}
+            _ if poll % POLLS_PER_LOG > 0 => {}
             Ok(running) => tracing::info!(remaining = running.len(), "reapplying erasures from the ledger before serving"),
             Err(error) => tracing::warn!(error = format!("{error:#}"), "cannot apply the erasure ledger; retrying"),
         }
-        tokio::time::sleep(POLL).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }

@@ -72,22 +72,22 @@ impl FrameBatch {
     }
 
     /// Splits events into batches of about `bytes_max`.
-    pub fn chunks(events: Vec<EncodedEvent>, bytes_max: usize, kind: impl Fn(&[EncodedEvent]) -> Kind) -> Vec<Rc<Self>> {
-        let mut chunks = Vec::new();
+    pub fn split(events: Vec<EncodedEvent>, bytes_max: usize, kind: impl Fn(&[EncodedEvent]) -> Kind) -> Vec<Rc<Self>> {
+        let mut batches = Vec::new();
         let (mut open, mut bytes) = (Vec::new(), 0);
         for event in events {
             let event_bytes = estimated_bytes(event.event());
             if bytes + event_bytes > bytes_max && !open.is_empty() {
                 let kind = kind(&open);
-                chunks.push(Self::many(std::mem::take(&mut open), kind));
+                batches.push(Self::many(std::mem::take(&mut open), kind));
                 bytes = 0;
             }
             bytes += event_bytes;
             open.push(event);
         }
         let kind = kind(&open);
-        chunks.push(Self::many(open, kind));
-        chunks
+        batches.push(Self::many(open, kind));
+        batches
     }
 
     fn must_split(&self, level: u8) -> bool {

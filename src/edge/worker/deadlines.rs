@@ -51,7 +51,7 @@ impl IoWorker {
     fn next_deadline(&mut self, index: u32) -> Option<(Tick, Expiry)> {
         let (now, draining) = (self.now, self.draining);
         let limits = &self.shared.limits;
-        let two_heartbeats_ms = limits.heartbeat_ms.saturating_mul(2);
+        let silence_ms = limits.heartbeat_ms.saturating_mul(2);
         let entry = self.slab.at(index);
         let write_deadline = stuck_since(entry).map(|since| (since.after_ms(limits.slow_ms), Expiry::Close(CloseCode::Slow)));
         let message_deadline = entry.parser.since().map(|since| (since.after_ms(limits.message_ms), Expiry::Close(CloseCode::Policy)));
@@ -60,18 +60,15 @@ impl IoWorker {
             Phase::Closing => return Some((entry.last_activity.after_ms(limits.linger_ms), Expiry::DropSocket)),
             Phase::AwaitingHello => (entry.last_activity.after_ms(limits.hello_ms), Expiry::Close(CloseCode::HelloTimeout)),
             Phase::Syncing => {
-                return Some((
-                    entry.last_activity.after_ms(two_heartbeats_ms.saturating_add(limits.hello_ms)),
-                    Expiry::Close(CloseCode::Busy),
-                ));
+                return Some((entry.last_activity.after_ms(silence_ms.saturating_add(limits.hello_ms)), Expiry::Close(CloseCode::Busy)));
             }
             Phase::Live if entry.draining => (draining.unwrap_or(now), Expiry::Close(CloseCode::Drain)),
             // Read timeouts are suspended while the worker does not read. `resume_reading` restarts them.
             Phase::Live if !may_read(entry, limits) => {
-                return Some(write_deadline.unwrap_or((now.after_ms(two_heartbeats_ms), Expiry::Close(CloseCode::Silent))));
+                return Some(write_deadline.unwrap_or((now.after_ms(silence_ms), Expiry::Close(CloseCode::Silent))));
             }
             Phase::Live if self.shared.mode == WorkerMode::Echo => return write_deadline.or(message_deadline),
-            Phase::Live => (entry.last_activity.after_ms(two_heartbeats_ms), Expiry::Close(CloseCode::Silent)),
+            Phase::Live => (entry.last_activity.after_ms(silence_ms), Expiry::Close(CloseCode::Silent)),
         };
         [Some(read_deadline), write_deadline, message_deadline].into_iter().flatten().min_by_key(|(at, _)| *at)
     }

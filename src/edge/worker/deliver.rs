@@ -1,4 +1,4 @@
-//! Writes to sockets. An iteration's output is collected as (connection, chunk) pairs and written together per connection. Bytes that the
+//! Writes to sockets. An iteration's output is collected as (connection, batch) pairs and written together per connection. Bytes that the
 //! kernel does not accept wait in the connection's outbox.
 
 use std::collections::VecDeque;
@@ -23,12 +23,12 @@ const SLICES_MAX: usize = 32;
 impl IoWorker {
     /// Queues a frame that the worker itself produced for one connection.
     pub(super) fn send_frame(&mut self, index: u32, frame: Bytes) {
-        let chunk = self.delivery.add(FrameBatch::frame(frame, Kind::Chunk(Class::Direct)));
-        self.delivery.add_recipient(index, chunk);
+        let batch = self.delivery.add(FrameBatch::frame(frame, Kind::Chunk(Class::Direct)));
+        self.delivery.add_recipient(index, batch);
     }
     pub(super) fn send_close_frame(&mut self, index: u32, frame: Bytes, keep_queued: bool) {
-        let chunk = self.delivery.add(FrameBatch::frame(frame, Kind::Close { keep_queued }));
-        self.delivery.add_recipient(index, chunk);
+        let batch = self.delivery.add(FrameBatch::frame(frame, Kind::Close { keep_queued }));
+        self.delivery.add_recipient(index, batch);
     }
 
     /// Writes the collected output, preserving each connection's order.
@@ -40,7 +40,7 @@ impl IoWorker {
             }
             for pairs in delivery.pairs.chunk_by(|a, b| a.0 == b.0) {
                 for part in pairs.chunks(SLICES_MAX) {
-                    self.deliver(pairs[0].0, part.iter().map(|(_, chunk)| &*delivery.batches[*chunk as usize]));
+                    self.deliver(pairs[0].0, part.iter().map(|(_, batch)| &*delivery.batches[*batch as usize]));
                 }
             }
             if self.delivery.pairs.is_empty() {
@@ -51,7 +51,7 @@ impl IoWorker {
         self.delivery.clear();
     }
 
-    /// Writes one write's worth of chunks directly to the socket, unless earlier output is still queued.
+    /// Writes the batches directly to the socket in one call, unless earlier output is still queued.
     fn deliver<'a>(&mut self, index: u32, batches: impl Iterator<Item = &'a FrameBatch> + Clone) {
         let Some(entry) = self.slab.get(index) else { return };
         if entry.outbox.is_some() || batches.clone().any(|batch| matches!(batch.kind, Kind::Pull(_))) {

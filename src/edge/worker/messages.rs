@@ -106,7 +106,6 @@ impl IoWorker {
     }
 }
 
-/// Encodes an event as one frame.
 pub(super) fn encode_frame(format: Format, event: &ServerEvent) -> Vec<u8> {
     let payload = format.encode(event);
     let mut frame = Vec::with_capacity(frame_bytes(payload.len()));

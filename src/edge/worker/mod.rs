@@ -153,7 +153,7 @@ impl IoWorker {
         self.drop_all();
     }
 
-    /// Returns when there is work. During a read window that is only what actors send, and `events` is empty.
+    /// Returns when there is work. During a read window, only the actors' commands count as work, and `events` is empty.
     fn wait(&mut self, events: &mut Events) -> std::io::Result<()> {
         let timeout = self.sleep_timeout();
         if let Some(next_read) = self.next_read.filter(|at| Instant::now() < *at)

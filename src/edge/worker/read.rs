@@ -106,8 +106,8 @@ impl IoWorker {
         }
     }
 
-    fn handle_item(&mut self, index: u32, handle_item: Item<'_>) {
-        match handle_item {
+    fn handle_item(&mut self, index: u32, item: Item<'_>) {
+        match item {
             Item::Message { text, bytes } => self.handle_message(index, text, bytes),
             Item::Ping(body) => {
                 let mut frame = Vec::with_capacity(2 + body.len());

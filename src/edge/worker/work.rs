@@ -122,8 +122,7 @@ impl IoWorker {
                 Work::Room { .. } => self.room_slice(&mut work, &mut budget),
                 Work::Ephemeral { room, batch, except, next } => {
                     // Another worker's connection may have the same slab index.
-                    let except =
-                        except.filter(|connection| connection.lot == self.number).and_then(|connection| self.slab.find(connection));
+                    let except = except.filter(|id| id.lot == self.number).and_then(|id| self.slab.find(id));
                     self.ephemeral_slice(*room, batch, except, next, &mut budget)
                 }
                 Work::Overflowed { next } => self.overflow_slice(next, &mut budget),
@@ -148,12 +147,12 @@ impl IoWorker {
             *at_ms = events.iter().find_map(|event| event.events().first()).map(|event| event.at);
             *batches = self.join_frames(number, std::mem::take(events));
         }
-        let chunks: Vec<u32> = batches.iter().map(|chunk| self.delivery.add(chunk.clone())).collect();
+        let added: Vec<u32> = batches.iter().map(|batch| self.delivery.add(batch.clone())).collect();
         let members = &self.rooms.at(number).members;
         for &index in members.iter().skip(*next).take(*budget) {
             let entry = self.slab.at(index);
             if entry.is_member() {
-                chunks.iter().for_each(|chunk| self.delivery.add_recipient(index, *chunk));
+                added.iter().for_each(|batch| self.delivery.add_recipient(index, *batch));
                 if removed.is_some() && self.slab.client(index).map(|client| client.user) == *removed {
                     removed_connections.push(index);
                 }
@@ -188,7 +187,7 @@ impl IoWorker {
             return vec![FrameBatch::pull(pull)];
         }
         let bytes_max = self.shared.limits.joined_bytes_max;
-        FrameBatch::chunks(events, bytes_max, |events| {
+        FrameBatch::split(events, bytes_max, |events| {
             let head = last_of(events).unwrap_or(previous_head);
             Kind::Chunk(Class::Durable { room: number, head })
         })
@@ -196,11 +195,11 @@ impl IoWorker {
 
     fn ephemeral_slice(&mut self, room: RoomId, batch: &Rc<FrameBatch>, except: Option<u32>, next: &mut usize, budget: &mut usize) -> bool {
         let Some(number) = self.rooms.number(room) else { return true };
-        let chunk = self.delivery.add(batch.clone());
+        let added = self.delivery.add(batch.clone());
         let members = &self.rooms.at(number).members;
         for &index in members.iter().skip(*next).take(*budget) {
             if Some(index) != except && self.slab.at(index).is_member() {
-                self.delivery.add_recipient(index, chunk);
+                self.delivery.add_recipient(index, added);
             }
         }
         let from = std::mem::replace(next, members.len().min(*next + *budget));
@@ -214,8 +213,8 @@ impl IoWorker {
             if entry.is_member() {
                 for subscription in entry.subscriptions.as_slice() {
                     let pull = Pull { room: subscription.room, head: self.rooms.at(subscription.room).head, open: true };
-                    let chunk = self.delivery.add(FrameBatch::pull(pull));
-                    self.delivery.add_recipient(*next, chunk);
+                    let batch = self.delivery.add(FrameBatch::pull(pull));
+                    self.delivery.add_recipient(*next, batch);
                     *budget = budget.saturating_sub(1);
                 }
             }
@@ -301,8 +300,8 @@ impl IoWorker {
         entry.subscriptions.shrink_to_fit();
         entry.phase = Phase::Live;
         self.release_unauthenticated(index);
-        let chunk = self.delivery.add(FrameBatch::many(events, Kind::InitialSync));
-        self.delivery.add_recipient(index, chunk);
+        let batch = self.delivery.add(FrameBatch::many(events, Kind::InitialSync));
+        self.delivery.add_recipient(index, batch);
         if let Some(replaced) = self.shared.users.add_connection(user, connection, self.now_ms) {
             self.shared.queues[usize::from(replaced.lot)].push(WorkerCommand::Close { connection: replaced, code: CloseCode::Replaced });
         }
@@ -321,8 +320,8 @@ impl IoWorker {
             }
             _ => (false, Kind::Chunk(Class::Direct)),
         };
-        let chunk = self.delivery.add(FrameBatch::one(event, kind));
-        self.delivery.add_recipient(index, chunk);
+        let batch = self.delivery.add(FrameBatch::one(event, kind));
+        self.delivery.add_recipient(index, batch);
         if is_response {
             self.on_response(index);
         }
@@ -332,8 +331,8 @@ impl IoWorker {
         let kind =
             self.rooms.number(page.room).map_or(Kind::Chunk(Class::Direct), |room| Kind::Page { room, to: page.to, head: page.head });
         let frame = page_frame(id, page, self.slab.at(index).level);
-        let chunk = self.delivery.add(FrameBatch::frame(frame, kind));
-        self.delivery.add_recipient(index, chunk);
+        let batch = self.delivery.add(FrameBatch::frame(frame, kind));
+        self.delivery.add_recipient(index, batch);
         self.on_response(index);
     }
 

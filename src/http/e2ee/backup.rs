@@ -7,7 +7,7 @@ use schema::rest::{AppendKeyBackup, CreateKeyBackup, CurrentKeyBackup, KeyBackup
 use serde::Deserialize;
 
 use crate::http::Problem;
-use crate::http::request::{Body, Caller, PathParams, QueryParams};
+use crate::http::request::{Body, Caller, Params, QueryParams};
 use crate::http::service::Service;
 
 #[derive(Default, Deserialize)]
@@ -36,7 +36,7 @@ pub async fn delete(Caller(who): Caller, Service(keys): Service<KeyServer>) -> R
 pub async fn append(
     Caller(who): Caller,
     Service(keys): Service<KeyServer>,
-    PathParams(version): PathParams<u64>,
+    Params(version): Params<u64>,
     Body(body): Body<AppendKeyBackup>,
 ) -> Result<StatusCode, Problem> {
     keys.append_backup(who.user, version, body).await?;
@@ -46,7 +46,7 @@ pub async fn append(
 pub async fn read(
     Caller(who): Caller,
     Service(keys): Service<KeyServer>,
-    PathParams(version): PathParams<u64>,
+    Params(version): Params<u64>,
     QueryParams(position): QueryParams<Position>,
 ) -> Result<Json<KeyBackupPage>, Problem> {
     Ok(Json(keys.read_backup(who.user, version, position.after).await?))

@@ -8,7 +8,7 @@ use schema::rest::{AcknowledgeInbox, DeviceInbox, PreKeyCounts, RegisterKeyDevic
 
 use crate::auth::Identity;
 use crate::http::Problem;
-use crate::http::request::{Body, Caller, PathParams};
+use crate::http::request::{Body, Caller, Params};
 use crate::http::service::Service;
 
 fn own(who: Identity, device: DeviceId) -> OwnDevice {
@@ -18,7 +18,7 @@ fn own(who: Identity, device: DeviceId) -> OwnDevice {
 pub async fn register(
     Caller(who): Caller,
     Service(keys): Service<KeyServer>,
-    PathParams(device): PathParams<DeviceId>,
+    Params(device): Params<DeviceId>,
     Body(body): Body<RegisterKeyDevice>,
 ) -> Result<StatusCode, Problem> {
     keys.register(own(who, device), body).await?;
@@ -28,7 +28,7 @@ pub async fn register(
 pub async fn remove(
     Caller(who): Caller,
     Service(keys): Service<KeyServer>,
-    PathParams(device): PathParams<DeviceId>,
+    Params(device): Params<DeviceId>,
 ) -> Result<StatusCode, Problem> {
     keys.remove_device(who.user, device).await?;
     Ok(StatusCode::NO_CONTENT)
@@ -37,7 +37,7 @@ pub async fn remove(
 pub async fn upload(
     Caller(who): Caller,
     Service(keys): Service<KeyServer>,
-    PathParams(device): PathParams<DeviceId>,
+    Params(device): Params<DeviceId>,
     Body(body): Body<UploadPreKeys>,
 ) -> Result<Json<PreKeyCounts>, Problem> {
     Ok(Json(keys.upload_pre_keys(own(who, device), body).await?))
@@ -46,7 +46,7 @@ pub async fn upload(
 pub async fn inbox(
     Caller(who): Caller,
     Service(keys): Service<KeyServer>,
-    PathParams(device): PathParams<DeviceId>,
+    Params(device): Params<DeviceId>,
 ) -> Result<Json<DeviceInbox>, Problem> {
     Ok(Json(keys.inbox(own(who, device)).await?))
 }
@@ -54,7 +54,7 @@ pub async fn inbox(
 pub async fn acknowledge(
     Caller(who): Caller,
     Service(keys): Service<KeyServer>,
-    PathParams(device): PathParams<DeviceId>,
+    Params(device): Params<DeviceId>,
     Body(body): Body<AcknowledgeInbox>,
 ) -> Result<StatusCode, Problem> {
     keys.acknowledge(own(who, device), body.seq).await?;

@@ -7,23 +7,18 @@ use schema::RoomId;
 use schema::client::RoomCommand;
 use schema::rest::RoomRecipients;
 
-use crate::http::request::{Caller, Key, PathParams};
+use crate::http::request::{Caller, Key, Params};
 use crate::http::service::Service;
-use crate::http::{CommitResponse, Http, Problem};
+use crate::http::{Ack, Http, Problem};
 
-pub async fn enable(
-    State(http): State<Http>,
-    Caller(who): Caller,
-    PathParams(room): PathParams<RoomId>,
-    key: Key,
-) -> Result<CommitResponse, Problem> {
+pub async fn enable(State(http): State<Http>, Caller(who): Caller, Params(room): Params<RoomId>, key: Key) -> Result<Ack, Problem> {
     http.commit(who, room, key, None, RoomCommand::EnableEncryption).await
 }
 
 pub async fn recipients(
     Caller(who): Caller,
     Service(keys): Service<KeyServer>,
-    PathParams(room): PathParams<RoomId>,
+    Params(room): Params<RoomId>,
 ) -> Result<Json<RoomRecipients>, Problem> {
     Ok(Json(keys.recipients(who.user, room).await?))
 }

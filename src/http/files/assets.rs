@@ -14,7 +14,7 @@ use schema::{ErrorCode, FileId, RoomId, RoomKind, UserId};
 use serde::Deserialize;
 
 use super::transfer::FileBody;
-use crate::http::request::{Caller, PathParams, QueryParams};
+use crate::http::request::{Caller, Params, QueryParams};
 use crate::http::service::Service;
 use crate::http::{Http, Problem};
 
@@ -76,7 +76,7 @@ pub async fn set_room(
     State(http): State<Http>,
     Caller(who): Caller,
     Service(files): Service<Files>,
-    PathParams(room): PathParams<RoomId>,
+    Params(room): Params<RoomId>,
     body: FileBody,
 ) -> Result<StatusCode, Problem> {
     http.permit(who.user, room, Action::SetPicture).await?;
@@ -88,7 +88,7 @@ pub async fn remove_room(
     State(http): State<Http>,
     Caller(who): Caller,
     Service(files): Service<Files>,
-    PathParams(room): PathParams<RoomId>,
+    Params(room): Params<RoomId>,
 ) -> Result<StatusCode, Problem> {
     http.permit(who.user, room, Action::SetPicture).await?;
     files.remove_picture(AssetScope::RoomPicture(room)).await?;
@@ -99,7 +99,7 @@ pub async fn emoji(
     State(http): State<Http>,
     Caller(who): Caller,
     Service(files): Service<Files>,
-    PathParams(workspace): PathParams<RoomId>,
+    Params(workspace): Params<RoomId>,
 ) -> Result<Json<CustomEmojiList>, Problem> {
     http.0.node.authorize(who.user, workspace, Action::Read).await?;
     Ok(Json(CustomEmojiList { emoji: files.emoji(workspace).await? }))
@@ -116,7 +116,7 @@ pub async fn add_emoji(
     State(http): State<Http>,
     Caller(who): Caller,
     Service(files): Service<Files>,
-    PathParams(workspace): PathParams<RoomId>,
+    Params(workspace): Params<RoomId>,
     QueryParams(query): QueryParams<EmojiQuery>,
     body: FileBody,
 ) -> Result<Json<CustomEmoji>, Problem> {
@@ -131,7 +131,7 @@ pub async fn remove_emoji(
     State(http): State<Http>,
     Caller(who): Caller,
     Service(files): Service<Files>,
-    PathParams((workspace, file)): PathParams<(RoomId, FileId)>,
+    Params((workspace, file)): Params<(RoomId, FileId)>,
 ) -> Result<StatusCode, Problem> {
     http.permit(who.user, workspace, Action::ManageEmoji).await?;
     files.remove_asset(AssetScope::Emoji(workspace), file).await?;

@@ -12,7 +12,7 @@ use serde::Deserialize;
 
 use super::transfer::text;
 use crate::http::Problem;
-use crate::http::request::{PathParams, QueryParams};
+use crate::http::request::{Params, QueryParams};
 use crate::http::service::Service;
 
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'.').remove(b'-').remove(b'_');
@@ -30,7 +30,7 @@ pub struct Link {
 
 pub async fn serve(
     Service(files): Service<Files>,
-    PathParams((file, variant)): PathParams<(FileId, Variant)>,
+    Params((file, variant)): Params<(FileId, Variant)>,
     QueryParams(link): QueryParams<Link>,
     method: Method,
     headers: HeaderMap,

@@ -10,7 +10,7 @@ use schema::{RoomId, UserId};
 use serde::Deserialize;
 use store::ephemeral::Budget;
 
-use crate::http::request::{Body, Caller, PathParams, QueryParams};
+use crate::http::request::{Body, Caller, Params, QueryParams};
 use crate::http::service::Service;
 use crate::http::{Http, Problem};
 
@@ -46,7 +46,7 @@ pub async fn list(
     State(http): State<Http>,
     Caller(who): Caller,
     Service(files): Service<Files>,
-    PathParams(room): PathParams<RoomId>,
+    Params(room): Params<RoomId>,
     QueryParams(query): QueryParams<PageQuery>,
 ) -> Result<Json<FolderPage>, Problem> {
     http.0.node.authorize(who.user, room, Action::Read).await?;
@@ -57,7 +57,7 @@ pub async fn status(
     State(http): State<Http>,
     Caller(who): Caller,
     Service(files): Service<Files>,
-    PathParams(room): PathParams<RoomId>,
+    Params(room): Params<RoomId>,
 ) -> Result<Json<FolderStatus>, Problem> {
     http.0.node.authorize(who.user, room, Action::Read).await?;
     Ok(Json(files.folder_status(room).await?))
@@ -67,7 +67,7 @@ pub async fn versions(
     State(http): State<Http>,
     Caller(who): Caller,
     Service(files): Service<Files>,
-    PathParams(room): PathParams<RoomId>,
+    Params(room): Params<RoomId>,
     QueryParams(query): QueryParams<PathQuery>,
 ) -> Result<Json<FileVersions>, Problem> {
     http.0.node.authorize(who.user, room, Action::Read).await?;
@@ -78,7 +78,7 @@ pub async fn add_version(
     State(http): State<Http>,
     Caller(who): Caller,
     Service(files): Service<Files>,
-    PathParams(room): PathParams<RoomId>,
+    Params(room): Params<RoomId>,
     Body(request): Body<AddFileVersion>,
 ) -> Result<Json<FileVersion>, Problem> {
     match request.file {
@@ -92,7 +92,7 @@ pub async fn purge(
     State(http): State<Http>,
     Caller(who): Caller,
     Service(files): Service<Files>,
-    PathParams(room): PathParams<RoomId>,
+    Params(room): Params<RoomId>,
     QueryParams(query): QueryParams<PurgeQuery>,
 ) -> Result<StatusCode, Problem> {
     http.permit(who.user, room, Action::Read).await?;

@@ -15,7 +15,7 @@ use schema::rest::{FileInfo, SharedFiles, StorageUsage};
 use schema::{FileId, RoomId, UserId};
 use serde::Deserialize;
 
-use super::request::{Caller, PathParams, QueryParams, page_limit};
+use super::request::{Caller, Params, QueryParams, page_limit};
 use super::service::Service;
 use super::{Http, Problem};
 use transfer::FileBody;
@@ -44,7 +44,7 @@ pub async fn upload(
     State(http): State<Http>,
     Caller(who): Caller,
     Service(files): Service<Files>,
-    PathParams(room): PathParams<RoomId>,
+    Params(room): Params<RoomId>,
     QueryParams(query): QueryParams<UploadQuery>,
     body: FileBody,
 ) -> Result<Json<FileInfo>, Problem> {
@@ -65,18 +65,14 @@ pub async fn list(
     State(http): State<Http>,
     Caller(who): Caller,
     Service(files): Service<Files>,
-    PathParams(room): PathParams<RoomId>,
+    Params(room): Params<RoomId>,
     QueryParams(query): QueryParams<ListQuery>,
 ) -> Result<Json<SharedFiles>, Problem> {
     http.0.node.authorize(who.user, room, Action::Read).await?;
     Ok(Json(files.list(room, query.before.unwrap_or(u64::MAX), page_limit(query.limit)?).await?))
 }
 
-pub async fn info(
-    Caller(who): Caller,
-    Service(files): Service<Files>,
-    PathParams(file): PathParams<FileId>,
-) -> Result<Json<FileInfo>, Problem> {
+pub async fn info(Caller(who): Caller, Service(files): Service<Files>, Params(file): Params<FileId>) -> Result<Json<FileInfo>, Problem> {
     Ok(Json(files.info(who.user, file).await?))
 }
 

@@ -15,7 +15,7 @@ use schema::record::FileRecord;
 use schema::{ErrorCode, FileId, RoomId};
 
 use super::transfer::{stream, text};
-use crate::http::request::{Caller, PathParams};
+use crate::http::request::{Caller, Params};
 use crate::http::service::Service;
 use crate::http::{Http, Problem};
 
@@ -81,12 +81,7 @@ pub async fn create(
     Ok((StatusCode::CREATED, [("location", format!("uploads/{id}"))], progress(&started?)).into_response())
 }
 
-pub async fn offset(
-    Caller(who): Caller,
-    Service(files): Service<Files>,
-    PathParams(id): PathParams<FileId>,
-    _: Tus,
-) -> Result<Response, Problem> {
+pub async fn offset(Caller(who): Caller, Service(files): Service<Files>, Params(id): Params<FileId>, _: Tus) -> Result<Response, Problem> {
     let file = files.finish(files.own_upload(who.user, id).await?).await?;
     let pairs =
         [("room", file.room.unwrap_or_default().to_string()), ("filename", file.name.clone()), ("filetype", file.content_type.clone())];
@@ -98,7 +93,7 @@ pub async fn append(
     State(http): State<Http>,
     Caller(who): Caller,
     Service(files): Service<Files>,
-    PathParams(id): PathParams<FileId>,
+    Params(id): Params<FileId>,
     tus: Tus,
     body: Body,
 ) -> Result<Response, Problem> {
@@ -110,11 +105,7 @@ pub async fn append(
     Ok(progress(&files.append(file, offset, stream(body)).await?))
 }
 
-pub async fn cancel(
-    Caller(who): Caller,
-    Service(files): Service<Files>,
-    PathParams(id): PathParams<FileId>,
-) -> Result<StatusCode, Problem> {
+pub async fn cancel(Caller(who): Caller, Service(files): Service<Files>, Params(id): Params<FileId>) -> Result<StatusCode, Problem> {
     files.cancel(who.user, id).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -6,7 +6,7 @@ use axum::http::StatusCode;
 use schema::rest::{ConfirmTotp, Reauthentication, RecoveryCodes, TotpEnrollment};
 use schema::{ErrorCode, UserId};
 
-use crate::http::request::{Admin, Body, Caller, PathParams};
+use crate::http::request::{Admin, Body, Caller, Params};
 use crate::http::{Http, Problem};
 
 pub async fn begin(
@@ -35,7 +35,7 @@ pub async fn disable(State(http): State<Http>, Caller(who): Caller, Body(proof):
     Ok(StatusCode::NO_CONTENT)
 }
 
-pub async fn reset(State(http): State<Http>, Admin(admin): Admin, PathParams(user): PathParams<UserId>) -> Result<StatusCode, Problem> {
+pub async fn reset(State(http): State<Http>, Admin(admin): Admin, Params(user): Params<UserId>) -> Result<StatusCode, Problem> {
     if admin == user {
         return Err(Problem::new(ErrorCode::Forbidden, "use `POST /v1/me/totp/disable` for your own account"));
     }

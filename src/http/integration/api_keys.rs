@@ -8,7 +8,7 @@ use schema::rest::{ApiKeys, CreateApiKey, CreatedApiKey};
 
 use super::Api;
 use crate::http::moderation::audit;
-use crate::http::request::{Admin, Body, PathParams};
+use crate::http::request::{Admin, Body, Params};
 use crate::http::service::Service;
 use crate::http::{Http, Problem};
 
@@ -28,7 +28,7 @@ pub async fn create(
     Ok(Json(created))
 }
 
-pub async fn revoke(_: Admin, Service(api): Api, PathParams(id): PathParams<IntegrationId>) -> Result<StatusCode, Problem> {
+pub async fn revoke(_: Admin, Service(api): Api, Params(id): Params<IntegrationId>) -> Result<StatusCode, Problem> {
     api.keys.revoke(id).await?;
     Ok(StatusCode::NO_CONTENT)
 }

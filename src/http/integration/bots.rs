@@ -11,7 +11,7 @@ use schema::rest::{self, ApiScope, Bot, CreateBot, IssueToken, Tokens};
 use super::access::api_key;
 use super::{Operator, ServerKey, users};
 use crate::http::moderation::audit;
-use crate::http::request::{Body, Caller, PathParams};
+use crate::http::request::{Body, Caller, Params};
 use crate::http::service::Service;
 use crate::http::{Http, Problem};
 
@@ -42,7 +42,7 @@ pub async fn delete(
     State(http): State<Http>,
     operator: Operator,
     Service(bots): Service<Bots>,
-    PathParams(bot): PathParams<UserId>,
+    Params(bot): Params<UserId>,
 ) -> Result<StatusCode, Problem> {
     operator.require(ApiScope::Bots)?;
     bots.require(bot).await?;
@@ -55,7 +55,7 @@ pub async fn issue_token(
     State(http): State<Http>,
     operator: Operator,
     Service(bots): Service<Bots>,
-    PathParams(bot): PathParams<UserId>,
+    Params(bot): Params<UserId>,
     Body(body): Body<IssueToken>,
 ) -> Result<Json<Tokens>, Problem> {
     operator.require(ApiScope::Bots)?;

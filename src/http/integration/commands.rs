@@ -11,7 +11,7 @@ use schema::rest::{ApiScope, RemoteCommands, RunSlashCommand, SetSlashCommand, S
 use schema::{ErrorCode, RoomId, UserId};
 
 use super::Operator;
-use crate::http::request::{Body, Caller, Key, PathParams};
+use crate::http::request::{Body, Caller, Key, Params};
 use crate::http::service::Service;
 use crate::http::{Http, Problem};
 
@@ -23,7 +23,7 @@ pub async fn run(
     State(http): State<Http>,
     Caller(who): Caller,
     Service(commands): Service<Commands>,
-    PathParams(room): PathParams<RoomId>,
+    Params(room): Params<RoomId>,
     key: Key,
     Body(body): Body<RunSlashCommand>,
 ) -> Result<Json<SlashCommandResult>, Problem> {
@@ -63,18 +63,14 @@ pub async fn list_remote(operator: Operator, Service(commands): Service<Commands
 pub async fn set(
     operator: Operator,
     Service(commands): Service<Commands>,
-    PathParams(name): PathParams<String>,
+    Params(name): Params<String>,
     Body(body): Body<SetSlashCommand>,
 ) -> Result<Json<SigningSecret>, Problem> {
     operator.require(ApiScope::Bots)?;
     Ok(Json(commands.set(&name, body).await?))
 }
 
-pub async fn delete(
-    operator: Operator,
-    Service(commands): Service<Commands>,
-    PathParams(name): PathParams<String>,
-) -> Result<StatusCode, Problem> {
+pub async fn delete(operator: Operator, Service(commands): Service<Commands>, Params(name): Params<String>) -> Result<StatusCode, Problem> {
     operator.require(ApiScope::Bots)?;
     commands.delete(&name).await?;
     Ok(StatusCode::NO_CONTENT)

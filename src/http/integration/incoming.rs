@@ -10,7 +10,7 @@ use schema::{ErrorCode, IntegrationId};
 
 use super::Operator;
 use crate::http::moderation::audit;
-use crate::http::request::{Body, Key, PathParams};
+use crate::http::request::{Body, Key, Params};
 use crate::http::service::Service;
 use crate::http::{Http, Problem};
 
@@ -35,11 +35,7 @@ pub async fn create(
     Ok(Json(created))
 }
 
-pub async fn delete(
-    operator: Operator,
-    Service(bots): Service<Bots>,
-    PathParams(id): PathParams<IntegrationId>,
-) -> Result<StatusCode, Problem> {
+pub async fn delete(operator: Operator, Service(bots): Service<Bots>, Params(id): Params<IntegrationId>) -> Result<StatusCode, Problem> {
     operator.require(ApiScope::Bots)?;
     bots.delete_incoming(id).await?;
     Ok(StatusCode::NO_CONTENT)
@@ -49,7 +45,7 @@ pub async fn delete(
 pub async fn receive(
     State(http): State<Http>,
     Service(bots): Service<Bots>,
-    PathParams(secret): PathParams<String>,
+    Params(secret): Params<String>,
     key: Key,
     body: axum::body::Body,
 ) -> Result<&'static str, Problem> {

@@ -15,9 +15,9 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
 use super::{Api, ServerKey};
-use crate::http::request::{Body, Key, PathParams, QueryParams, page_limit};
+use crate::http::request::{Body, Key, Params, QueryParams, page_limit};
 use crate::http::service::Service;
-use crate::http::{CommitResponse, Http, Problem, json};
+use crate::http::{Ack, Http, Problem, json};
 
 const BATCH_BYTES_MAX: usize = 4 << 20;
 const ACCOUNT_READS_IN_FLIGHT: usize = 64;
@@ -81,7 +81,7 @@ pub struct Range {
 pub async fn history(
     State(http): State<Http>,
     key: ServerKey,
-    PathParams(room): PathParams<RoomId>,
+    Params(room): Params<RoomId>,
     QueryParams(range): QueryParams<Range>,
 ) -> Result<Json<Page>, Problem> {
     key.require(ApiScope::Messages)?;
@@ -92,9 +92,9 @@ pub async fn history(
 pub async fn delete(
     State(http): State<Http>,
     key: ServerKey,
-    PathParams((room, target)): PathParams<(RoomId, u64)>,
+    Params((room, target)): Params<(RoomId, u64)>,
     header: Key,
-) -> Result<CommitResponse, Problem> {
+) -> Result<Ack, Problem> {
     key.require(ApiScope::Messages)?;
     http.submit(UserId::SYSTEM, room, header, None, RoomCommand::Delete { target, reason: None }).await
 }

@@ -8,7 +8,7 @@ use schema::rest::{ApiScope, BatchResults, ChangeMembers, CustomData, EnsureRoom
 use schema::{RoomId, UserId};
 
 use super::{Api, ServerKey, users};
-use crate::http::request::{Body, Caller, List, PathParams, QueryParams, cursor};
+use crate::http::request::{Body, Caller, List, Params, QueryParams, cursor};
 use crate::http::service::Service;
 use crate::http::{Http, Problem};
 
@@ -25,12 +25,12 @@ pub async fn ensure(
     Ok(Json(api.rooms.ensure(body).await?))
 }
 
-pub async fn show(key: ServerKey, Service(api): Api, PathParams(room): PathParams<RoomId>) -> Result<Json<ServerRoom>, Problem> {
+pub async fn show(key: ServerKey, Service(api): Api, Params(room): Params<RoomId>) -> Result<Json<ServerRoom>, Problem> {
     key.require(ApiScope::Rooms)?;
     Ok(Json(api.rooms.get(room).await?))
 }
 
-pub async fn custom(Caller(who): Caller, Service(api): Api, PathParams(room): PathParams<RoomId>) -> Result<Json<CustomData>, Problem> {
+pub async fn custom(Caller(who): Caller, Service(api): Api, Params(room): Params<RoomId>) -> Result<Json<CustomData>, Problem> {
     api.host.authorize(who.user, room, Action::Read).await?;
     Ok(Json(CustomData { custom: api.data.room(room).await?.custom.unwrap_or_default() }))
 }
@@ -38,7 +38,7 @@ pub async fn custom(Caller(who): Caller, Service(api): Api, PathParams(room): Pa
 pub async fn set_custom(
     key: ServerKey,
     Service(api): Api,
-    PathParams(room): PathParams<RoomId>,
+    Params(room): Params<RoomId>,
     Body(body): Body<CustomData>,
 ) -> Result<StatusCode, Problem> {
     key.require(ApiScope::Rooms)?;
@@ -50,7 +50,7 @@ pub async fn set_custom(
 pub async fn members(
     key: ServerKey,
     Service(api): Api,
-    PathParams(room): PathParams<RoomId>,
+    Params(room): Params<RoomId>,
     QueryParams(list): QueryParams<List>,
 ) -> Result<Json<Members>, Problem> {
     key.require(ApiScope::Rooms)?;
@@ -64,7 +64,7 @@ pub async fn members(
 pub async fn change_members(
     key: ServerKey,
     Service(api): Api,
-    PathParams(room): PathParams<RoomId>,
+    Params(room): Params<RoomId>,
     body: axum::body::Body,
 ) -> Result<Json<BatchResults>, Problem> {
     key.require(ApiScope::Rooms)?;

@@ -12,7 +12,7 @@ use uuid::Uuid;
 
 use super::{Api, ServerApi, ServerKey, refuse_admin};
 use crate::auth::{ACCESS_S, Delegation, ExternalUser, Origin, SERVER_API_LABEL, check_password_hash};
-use crate::http::request::{Body, Caller, PathParams};
+use crate::http::request::{Body, Caller, Params};
 use crate::http::service::Service;
 use crate::http::{Http, Problem};
 
@@ -57,7 +57,7 @@ pub async fn show(
     State(http): State<Http>,
     key: ServerKey,
     Service(api): Api,
-    PathParams(id): PathParams<UserId>,
+    Params(id): Params<UserId>,
 ) -> Result<Json<ServerUser>, Problem> {
     key.require(ApiScope::Users)?;
     let user = find(&http, id).await?;
@@ -69,7 +69,7 @@ pub async fn custom(
     State(http): State<Http>,
     _: Caller,
     Service(api): Api,
-    PathParams(user): PathParams<UserId>,
+    Params(user): Params<UserId>,
 ) -> Result<Json<CustomData>, Problem> {
     find(&http, user).await?;
     Ok(Json(CustomData { custom: api.data.user(user).await? }))
@@ -79,7 +79,7 @@ pub async fn set_custom(
     State(http): State<Http>,
     key: ServerKey,
     Service(api): Api,
-    PathParams(user): PathParams<UserId>,
+    Params(user): Params<UserId>,
     Body(body): Body<CustomData>,
 ) -> Result<StatusCode, Problem> {
     key.require(ApiScope::Users)?;
@@ -92,14 +92,14 @@ pub async fn set_custom(
 pub async fn issue_token(
     State(http): State<Http>,
     key: ServerKey,
-    PathParams(user): PathParams<UserId>,
+    Params(user): Params<UserId>,
     Body(body): Body<IssueToken>,
 ) -> Result<Json<Tokens>, Problem> {
     key.require(ApiScope::Tokens)?;
     tokens(&http, key.delegation(), user, body).await.map(Json)
 }
 
-pub async fn disconnect(State(http): State<Http>, key: ServerKey, PathParams(user): PathParams<UserId>) -> Result<StatusCode, Problem> {
+pub async fn disconnect(State(http): State<Http>, key: ServerKey, Params(user): Params<UserId>) -> Result<StatusCode, Problem> {
     key.require(ApiScope::Users)?;
     refuse_admin(find(&http, user).await?.admin)?;
     http.0.auth.log_out_all(user, None).await?;

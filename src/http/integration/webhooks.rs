@@ -12,7 +12,7 @@ use schema::rest::{
 use super::Operator;
 use crate::http::Problem;
 use crate::http::moderation::audit;
-use crate::http::request::{Body, PathParams};
+use crate::http::request::{Body, Params};
 use crate::http::service::Service;
 
 pub async fn list(operator: Operator, Service(webhooks): Service<Webhooks>) -> Result<Json<rest::Webhooks>, Problem> {
@@ -34,7 +34,7 @@ pub async fn create(
 pub async fn update(
     operator: Operator,
     Service(webhooks): Service<Webhooks>,
-    PathParams(id): PathParams<IntegrationId>,
+    Params(id): Params<IntegrationId>,
     Body(body): Body<UpdateWebhook>,
 ) -> Result<Json<Webhook>, Problem> {
     operator.require(ApiScope::Webhooks)?;
@@ -44,7 +44,7 @@ pub async fn update(
 pub async fn delete(
     operator: Operator,
     Service(webhooks): Service<Webhooks>,
-    PathParams(id): PathParams<IntegrationId>,
+    Params(id): Params<IntegrationId>,
 ) -> Result<StatusCode, Problem> {
     operator.require(ApiScope::Webhooks)?;
     webhooks.delete(id).await?;
@@ -54,7 +54,7 @@ pub async fn delete(
 pub async fn rotate(
     operator: Operator,
     Service(webhooks): Service<Webhooks>,
-    PathParams(id): PathParams<IntegrationId>,
+    Params(id): Params<IntegrationId>,
 ) -> Result<Json<SigningSecret>, Problem> {
     operator.require(ApiScope::Webhooks)?;
     Ok(Json(webhooks.rotate_secret(id).await?))
@@ -63,7 +63,7 @@ pub async fn rotate(
 pub async fn deliveries(
     operator: Operator,
     Service(webhooks): Service<Webhooks>,
-    PathParams(id): PathParams<IntegrationId>,
+    Params(id): Params<IntegrationId>,
 ) -> Result<Json<WebhookDeliveries>, Problem> {
     operator.require(ApiScope::Webhooks)?;
     Ok(Json(WebhookDeliveries { deliveries: webhooks.deliveries(id).await? }))
@@ -72,7 +72,7 @@ pub async fn deliveries(
 pub async fn replay(
     operator: Operator,
     Service(webhooks): Service<Webhooks>,
-    PathParams(id): PathParams<IntegrationId>,
+    Params(id): Params<IntegrationId>,
     Body(body): Body<ReplayWebhook>,
 ) -> Result<StatusCode, Problem> {
     operator.require(ApiScope::Webhooks)?;

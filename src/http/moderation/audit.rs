@@ -16,7 +16,7 @@ use serde::Deserialize;
 use super::access::Moderator;
 use crate::auth::Identity;
 use crate::http::limits::route_of;
-use crate::http::request::{PathParams, QueryParams, page_limit};
+use crate::http::request::{Params, QueryParams, page_limit};
 use crate::http::service::Service;
 use crate::http::{Http, Problem};
 
@@ -102,7 +102,7 @@ pub async fn list(
     State(http): State<Http>,
     who: Moderator,
     Service(audit): Service<Audit>,
-    PathParams(scope): PathParams<String>,
+    Params(scope): Params<String>,
     QueryParams(filter): QueryParams<Filter>,
 ) -> Result<Json<AuditEntries>, Problem> {
     let scope = who.scope(&http, &scope, Action::ReviewModeration).await?;

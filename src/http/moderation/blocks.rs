@@ -7,7 +7,7 @@ use features::moderation::Blocks;
 use schema::UserId;
 use schema::rest::BlockedUsers;
 
-use crate::http::request::{Caller, PathParams};
+use crate::http::request::{Caller, Params};
 use crate::http::service::Service;
 use crate::http::{Http, Problem};
 
@@ -15,11 +15,11 @@ pub async fn list(Caller(who): Caller, Service(blocks): Service<Blocks>) -> Resu
     Ok(Json(BlockedUsers { users: blocks.list(who.user).await? }))
 }
 
-pub async fn block(State(http): State<Http>, Caller(who): Caller, PathParams(other): PathParams<UserId>) -> Result<StatusCode, Problem> {
+pub async fn block(State(http): State<Http>, Caller(who): Caller, Params(other): Params<UserId>) -> Result<StatusCode, Problem> {
     set(&http, who.user, other, true).await
 }
 
-pub async fn unblock(State(http): State<Http>, Caller(who): Caller, PathParams(other): PathParams<UserId>) -> Result<StatusCode, Problem> {
+pub async fn unblock(State(http): State<Http>, Caller(who): Caller, Params(other): Params<UserId>) -> Result<StatusCode, Problem> {
     set(&http, who.user, other, false).await
 }
 

@@ -11,7 +11,7 @@ use serde::Deserialize;
 
 use super::access::Moderator;
 use super::audit;
-use crate::http::request::{Body, Caller, PathParams, QueryParams, page_limit};
+use crate::http::request::{Body, Caller, Params, QueryParams, page_limit};
 use crate::http::service::Service;
 use crate::http::{Http, Problem};
 
@@ -57,7 +57,7 @@ pub async fn context(
     State(http): State<Http>,
     who: Moderator,
     Service(moderation): Service<Moderation>,
-    PathParams(id): PathParams<ReportId>,
+    Params(id): Params<ReportId>,
 ) -> Result<Json<ReportDetails>, Problem> {
     let report = authorized(&http, who, &moderation, id).await?;
     let reported = moderation.reports.evidence(&report).await?;
@@ -68,7 +68,7 @@ pub async fn resolve(
     State(http): State<Http>,
     who: Moderator,
     Service(moderation): Service<Moderation>,
-    PathParams(id): PathParams<ReportId>,
+    Params(id): Params<ReportId>,
     Body(body): Body<ResolveReport>,
 ) -> Result<Json<MessageReport>, Problem> {
     let report = authorized(&http, who, &moderation, id).await?;

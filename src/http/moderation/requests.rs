@@ -7,27 +7,19 @@ use schema::RoomId;
 use schema::rest::RoomRequests;
 
 use crate::http::Problem;
-use crate::http::request::{Caller, PathParams};
+use crate::http::request::{Caller, Params};
 use crate::http::service::Service;
 
 pub async fn list(Caller(who): Caller, Service(blocks): Service<Blocks>) -> Result<Json<RoomRequests>, Problem> {
     Ok(Json(RoomRequests { requests: blocks.requests(who.user).await? }))
 }
 
-pub async fn accept(
-    Caller(who): Caller,
-    Service(blocks): Service<Blocks>,
-    PathParams(room): PathParams<RoomId>,
-) -> Result<StatusCode, Problem> {
+pub async fn accept(Caller(who): Caller, Service(blocks): Service<Blocks>, Params(room): Params<RoomId>) -> Result<StatusCode, Problem> {
     blocks.accept(who.user, room).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
-pub async fn decline(
-    Caller(who): Caller,
-    Service(blocks): Service<Blocks>,
-    PathParams(room): PathParams<RoomId>,
-) -> Result<StatusCode, Problem> {
+pub async fn decline(Caller(who): Caller, Service(blocks): Service<Blocks>, Params(room): Params<RoomId>) -> Result<StatusCode, Problem> {
     blocks.decline(who.user, room).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -10,7 +10,7 @@ use schema::rest::{BulkDelete, BulkDeleted, PostingLimits, PostingStatus};
 
 use super::access::Moderator;
 use super::audit;
-use crate::http::request::{Body, PathParams};
+use crate::http::request::{Body, Params};
 use crate::http::service::Service;
 use crate::http::{Http, Problem};
 
@@ -18,7 +18,7 @@ pub async fn posting(
     State(http): State<Http>,
     who: Moderator,
     Service(moderation): Service<Moderation>,
-    PathParams(room): PathParams<RoomId>,
+    Params(room): Params<RoomId>,
 ) -> Result<Json<PostingStatus>, Problem> {
     if http.0.node.authorize(who.user, room, Action::Read).await.is_err() {
         http.0.node.authorize(who.user, room, Action::ReviewModeration).await?;
@@ -30,7 +30,7 @@ pub async fn set_posting(
     State(http): State<Http>,
     who: Moderator,
     Service(moderation): Service<Moderation>,
-    PathParams(room): PathParams<RoomId>,
+    Params(room): Params<RoomId>,
     Body(limits): Body<PostingLimits>,
 ) -> Result<StatusCode, Problem> {
     who.check(&http, room, Action::Moderate).await?;
@@ -44,7 +44,7 @@ pub async fn bulk_delete(
     State(http): State<Http>,
     who: Moderator,
     Service(moderation): Service<Moderation>,
-    PathParams(room): PathParams<RoomId>,
+    Params(room): Params<RoomId>,
     Body(body): Body<BulkDelete>,
 ) -> Result<Json<BulkDeleted>, Problem> {
     who.check(&http, room, Action::BulkDelete).await?;

@@ -10,7 +10,7 @@ use schema::rest::{DryRunResult, DryRunRules, ModerationRules};
 
 use super::access::Moderator;
 use super::audit;
-use crate::http::request::{Body, Caller, PathParams};
+use crate::http::request::{Body, Caller, Params};
 use crate::http::service::Service;
 use crate::http::{Http, Problem};
 
@@ -22,7 +22,7 @@ pub async fn list(
     State(http): State<Http>,
     who: Moderator,
     Service(moderation): Service<Moderation>,
-    PathParams(scope): PathParams<String>,
+    Params(scope): Params<String>,
 ) -> Result<Json<ModerationRules>, Problem> {
     let scope = who.scope(&http, &scope, Action::ReviewModeration).await?;
     Ok(Json(ModerationRules { rules: moderation.settings.rules(scope).await? }))
@@ -32,7 +32,7 @@ pub async fn save(
     State(http): State<Http>,
     who: Moderator,
     Service(moderation): Service<Moderation>,
-    PathParams(scope): PathParams<String>,
+    Params(scope): Params<String>,
     Body(body): Body<ModerationRules>,
 ) -> Result<Json<ModerationRules>, Problem> {
     let scope = who.scope(&http, &scope, Action::Moderate).await?;
@@ -45,7 +45,7 @@ pub async fn delete(
     State(http): State<Http>,
     who: Moderator,
     Service(moderation): Service<Moderation>,
-    PathParams((scope, rule)): PathParams<(String, RuleId)>,
+    Params((scope, rule)): Params<(String, RuleId)>,
 ) -> Result<StatusCode, Problem> {
     let scope = who.scope(&http, &scope, Action::Moderate).await?;
     moderation.settings.delete_rule(scope, rule).await?;
@@ -57,7 +57,7 @@ pub async fn dry_run(
     State(http): State<Http>,
     Caller(who): Caller,
     Service(moderation): Service<Moderation>,
-    PathParams(scope): PathParams<String>,
+    Params(scope): Params<String>,
     Body(body): Body<DryRunRules>,
 ) -> Result<Json<DryRunResult>, Problem> {
     let scope = Moderator::from(who).scope(&http, &scope, Action::ReviewModeration).await?;

@@ -12,7 +12,7 @@ use uuid::Uuid;
 
 use super::access::Moderator;
 use super::audit;
-use crate::http::request::{Body, Key, PathParams};
+use crate::http::request::{Body, Key, Params};
 use crate::http::service::Service;
 use crate::http::{Http, Problem};
 
@@ -20,7 +20,7 @@ pub async fn list(
     State(http): State<Http>,
     who: Moderator,
     Service(moderation): Service<Moderation>,
-    PathParams(scope): PathParams<String>,
+    Params(scope): Params<String>,
 ) -> Result<Json<Sanctions>, Problem> {
     let (scope, channel) = who.scope_or_channel(&http, &scope, Action::ReviewModeration).await?;
     let mut sanctions = moderation.settings.sanctions(scope).await?;
@@ -33,7 +33,7 @@ pub async fn put(
     State(http): State<Http>,
     who: Moderator,
     Service(moderation): Service<Moderation>,
-    PathParams((scope, user)): PathParams<(String, UserId)>,
+    Params((scope, user)): Params<(String, UserId)>,
     Body(body): Body<PutSanction>,
 ) -> Result<Json<Sanction>, Problem> {
     let (scope, channel) = who.scope_or_channel(&http, &scope, Action::ReviewModeration).await?;
@@ -62,11 +62,11 @@ pub async fn lift(
     State(http): State<Http>,
     who: Moderator,
     Service(moderation): Service<Moderation>,
-    PathParams((scope, user)): PathParams<(String, UserId)>,
+    Params((scope, user)): Params<(String, UserId)>,
 ) -> Result<StatusCode, Problem> {
     let (scope, channel) = who.scope_or_channel(&http, &scope, Action::ReviewModeration).await?;
     let sanction = moderation.settings.sanction(scope, channel, user).await?.ok_or(ErrorCode::NotFound)?;
-    // A rule can time out an owner or an administrator, and no other user outranks them.
+    // A moderator may lift a rule's sanction on themselves: a rule can time out an owner or administrator, whom no user outranks.
     if user == who.user && sanction.by != UserId::SYSTEM {
         return Err(Problem::new(ErrorCode::Forbidden, "you cannot lift your own sanction"));
     }

@@ -7,7 +7,7 @@ use schema::authz::Action;
 use schema::rest::{NotifyPreferences, SetThreadLevel, UpdateNotifyPreferences, UpdateRoomPreference};
 
 use super::Notifications;
-use crate::http::request::{Body, Caller, PathParams};
+use crate::http::request::{Body, Caller, Params};
 use crate::http::service::Service;
 use crate::http::{Http, Problem};
 
@@ -27,7 +27,7 @@ pub async fn update_room(
     State(http): State<Http>,
     Caller(who): Caller,
     Service(notifier): Notifications,
-    PathParams(room): PathParams<RoomId>,
+    Params(room): Params<RoomId>,
     Body(update): Body<UpdateRoomPreference>,
 ) -> Result<Json<NotifyPreferences>, Problem> {
     http.0.node.authorize(who.user, room, Action::Read).await?;
@@ -38,7 +38,7 @@ pub async fn set_thread(
     State(http): State<Http>,
     Caller(who): Caller,
     Service(notifier): Notifications,
-    PathParams((room, root)): PathParams<(RoomId, u64)>,
+    Params((room, root)): Params<(RoomId, u64)>,
     Body(request): Body<SetThreadLevel>,
 ) -> Result<Json<NotifyPreferences>, Problem> {
     http.0.node.authorize(who.user, room, Action::Read).await?;

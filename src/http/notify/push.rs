@@ -12,7 +12,7 @@ use serde::Deserialize;
 use store::ephemeral::Budget;
 
 use super::Notifications;
-use crate::http::request::{Body, Caller, PathParams, QueryParams};
+use crate::http::request::{Body, Caller, Params, QueryParams};
 use crate::http::service::Service;
 use crate::http::{Http, Problem};
 
@@ -34,11 +34,7 @@ pub async fn subscribe(
     Ok(Json(notifier.subscribe(who.user, who.login, request).await?))
 }
 
-pub async fn unsubscribe(
-    Caller(who): Caller,
-    Service(notifier): Notifications,
-    PathParams(id): PathParams<String>,
-) -> Result<StatusCode, Problem> {
+pub async fn unsubscribe(Caller(who): Caller, Service(notifier): Notifications, Params(id): Params<String>) -> Result<StatusCode, Problem> {
     notifier.unsubscribe(who.user, &id).await?;
     Ok(StatusCode::NO_CONTENT)
 }
@@ -71,7 +67,7 @@ pub async fn explain(
     State(http): State<Http>,
     Caller(who): Caller,
     Service(notifier): Notifications,
-    PathParams((room, seq)): PathParams<(RoomId, u64)>,
+    Params((room, seq)): Params<(RoomId, u64)>,
     QueryParams(recipient): QueryParams<Recipient>,
 ) -> Result<Json<NotifyExplanation>, Problem> {
     let user = recipient.user.unwrap_or(who.user);

@@ -8,7 +8,7 @@ use schema::rest::{ApiScope, ErasureReceipt, ErasureReceipts, ErasureRequester, 
 use schema::{ErrorCode, UserId};
 
 use crate::http::integration::{ServerKey, refuse_admin};
-use crate::http::request::{Admin, Body, Caller, List, PathParams, QueryParams, cursor};
+use crate::http::request::{Admin, Body, Caller, List, Params, QueryParams, cursor};
 use crate::http::service::Service;
 use crate::http::{Http, Problem};
 
@@ -32,7 +32,7 @@ pub async fn erase_as_admin(
     State(http): State<Http>,
     Admin(admin): Admin,
     Service(erasures): Service<Erasures>,
-    PathParams(user): PathParams<UserId>,
+    Params(user): Params<UserId>,
 ) -> Response {
     if user == admin {
         return Err(Problem::new(ErrorCode::Forbidden, "use `DELETE /v1/me` to delete your own account"));
@@ -44,14 +44,14 @@ pub async fn erase_with_key(
     State(http): State<Http>,
     key: ServerKey,
     Service(erasures): Service<Erasures>,
-    PathParams(user): PathParams<UserId>,
+    Params(user): Params<UserId>,
 ) -> Response {
     key.require(ApiScope::Privacy)?;
     refuse_admin(http.0.auth.profile(user).await?.admin)?;
     Ok(Json(http.0.auth.request_erasure(&erasures, user, ErasureRequester::ApiKey).await?))
 }
 
-pub async fn show(Service(erasures): Service<Erasures>, PathParams(receipt): PathParams<String>) -> Response {
+pub async fn show(Service(erasures): Service<Erasures>, Params(receipt): Params<String>) -> Response {
     Ok(Json(erasures.receipt(&receipt).await?))
 }
 

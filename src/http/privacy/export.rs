@@ -7,7 +7,7 @@ use schema::UserId;
 use schema::rest::{ApiScope, DataExport};
 
 use crate::http::integration::ServerKey;
-use crate::http::request::{Caller, PathParams};
+use crate::http::request::{Caller, Params};
 use crate::http::service::Service;
 use crate::http::{Http, Problem};
 
@@ -25,7 +25,7 @@ pub async fn start_for_user(
     State(http): State<Http>,
     key: ServerKey,
     Service(exports): Service<Exports>,
-    PathParams(user): PathParams<UserId>,
+    Params(user): Params<UserId>,
 ) -> Response {
     key.require(ApiScope::Privacy)?;
     http.0.auth.profile(user).await?;
@@ -36,7 +36,7 @@ pub async fn show_for_user(
     State(http): State<Http>,
     key: ServerKey,
     Service(exports): Service<Exports>,
-    PathParams(user): PathParams<UserId>,
+    Params(user): Params<UserId>,
 ) -> Response {
     key.require(ApiScope::Privacy)?;
     http.0.auth.profile(user).await?;

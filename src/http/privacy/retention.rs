@@ -7,13 +7,13 @@ use schema::rest::{RetentionPolicy, UpdateRetention};
 
 use crate::http::Problem;
 use crate::http::moderation::audit;
-use crate::http::request::{Body, Caller, PathParams};
+use crate::http::request::{Body, Caller, Params};
 use crate::http::service::Service;
 
 pub async fn show(
     Caller(who): Caller,
     Service(retention): Service<Retention>,
-    PathParams(room): PathParams<RoomId>,
+    Params(room): Params<RoomId>,
 ) -> Result<Json<RetentionPolicy>, Problem> {
     Ok(Json(retention.policy(who.user, room).await?))
 }
@@ -21,7 +21,7 @@ pub async fn show(
 pub async fn update(
     Caller(who): Caller,
     Service(retention): Service<Retention>,
-    PathParams(room): PathParams<RoomId>,
+    Params(room): Params<RoomId>,
     Body(update): Body<UpdateRetention>,
 ) -> Result<Json<RetentionPolicy>, Problem> {
     for (name, seconds) in [("max_age_s", update.max_age_s), ("disappear_after_s", update.disappear_after_s)] {

@@ -8,7 +8,7 @@ use schema::rest::{SavedInRoom, SavedMessages};
 
 use super::numeric_cursor;
 use crate::http::Problem;
-use crate::http::request::{Caller, List, PathParams, QueryParams};
+use crate::http::request::{Caller, List, Params, QueryParams};
 use crate::http::service::Service;
 
 pub async fn list(
@@ -22,7 +22,7 @@ pub async fn list(
 pub async fn in_room(
     Caller(who): Caller,
     Service(threads): Service<Threads>,
-    PathParams(room): PathParams<RoomId>,
+    Params(room): Params<RoomId>,
 ) -> Result<Json<SavedInRoom>, Problem> {
     Ok(Json(SavedInRoom { seqs: threads.saved_in(who.user, room).await? }))
 }
@@ -30,7 +30,7 @@ pub async fn in_room(
 pub async fn save(
     Caller(who): Caller,
     Service(threads): Service<Threads>,
-    PathParams((room, seq)): PathParams<(RoomId, u64)>,
+    Params((room, seq)): Params<(RoomId, u64)>,
 ) -> Result<StatusCode, Problem> {
     threads.save(who.user, room, seq).await?;
     Ok(StatusCode::NO_CONTENT)
@@ -39,7 +39,7 @@ pub async fn save(
 pub async fn remove(
     Caller(who): Caller,
     Service(threads): Service<Threads>,
-    PathParams((room, seq)): PathParams<(RoomId, u64)>,
+    Params((room, seq)): Params<(RoomId, u64)>,
 ) -> Result<StatusCode, Problem> {
     threads.unsave(who.user, room, seq).await?;
     Ok(StatusCode::NO_CONTENT)

@@ -9,7 +9,7 @@ use serde::Deserialize;
 
 use super::numeric_cursor;
 use crate::http::Problem;
-use crate::http::request::{Body, Caller, List, PathParams, QueryParams, page_limit};
+use crate::http::request::{Body, Caller, List, Params, QueryParams, page_limit};
 use crate::http::service::Service;
 
 #[derive(Deserialize)]
@@ -22,7 +22,7 @@ pub struct Roots {
 pub async fn summaries(
     Caller(who): Caller,
     Service(threads): Service<Threads>,
-    PathParams(room): PathParams<RoomId>,
+    Params(room): Params<RoomId>,
     QueryParams(roots): QueryParams<Roots>,
 ) -> Result<Json<ThreadSummaries>, Problem> {
     Ok(Json(ThreadSummaries { threads: threads.summaries(who.user, room, roots.from, roots.to).await? }))
@@ -31,7 +31,7 @@ pub async fn summaries(
 pub async fn page(
     Caller(who): Caller,
     Service(threads): Service<Threads>,
-    PathParams((room, root)): PathParams<(RoomId, u64)>,
+    Params((room, root)): Params<(RoomId, u64)>,
     QueryParams(list): QueryParams<List>,
 ) -> Result<Json<ThreadPage>, Problem> {
     Ok(Json(threads.page(who.user, room, root, numeric_cursor(&list.cursor)?, list.limit()? as u64).await?))
@@ -40,7 +40,7 @@ pub async fn page(
 pub async fn follow(
     Caller(who): Caller,
     Service(threads): Service<Threads>,
-    PathParams((room, root)): PathParams<(RoomId, u64)>,
+    Params((room, root)): Params<(RoomId, u64)>,
 ) -> Result<StatusCode, Problem> {
     threads.follow(who.user, room, root).await?;
     Ok(StatusCode::NO_CONTENT)
@@ -49,7 +49,7 @@ pub async fn follow(
 pub async fn unfollow(
     Caller(who): Caller,
     Service(threads): Service<Threads>,
-    PathParams((room, root)): PathParams<(RoomId, u64)>,
+    Params((room, root)): Params<(RoomId, u64)>,
 ) -> Result<StatusCode, Problem> {
     threads.unfollow(who.user, room, root).await?;
     Ok(StatusCode::NO_CONTENT)
@@ -59,7 +59,7 @@ pub async fn unfollow(
 pub async fn read(
     Caller(who): Caller,
     Service(threads): Service<Threads>,
-    PathParams((room, root)): PathParams<(RoomId, u64)>,
+    Params((room, root)): Params<(RoomId, u64)>,
     Body(body): Body<ReadThread>,
 ) -> Result<StatusCode, Problem> {
     threads.mark_read(who.user, room, root, body.seq).await?;

@@ -12,7 +12,7 @@ const HEADER: HeaderName = HeaderName::from_static("x-request-id");
 const BYTES_MAX: usize = 128;
 
 tokio::task_local! {
-    static SERVED: LogContext;
+    static CONTEXT: LogContext;
 }
 
 /// An HTTP request's ID, which appears in both its response and the log.
@@ -56,7 +56,7 @@ pub enum LogContext {
 impl LogContext {
     /// Runs `work` with this context attached to everything that its task logs.
     pub fn scope<F: Future>(self, work: F) -> TaskLocalFuture<Self, F> {
-        SERVED.scope(self, work)
+        CONTEXT.scope(self, work)
     }
 
     fn fields(&self) -> Vec<(&'static str, String)> {
@@ -71,7 +71,7 @@ impl LogContext {
 
 /// Returns the current task's context fields, which are empty outside a context.
 pub(super) fn fields() -> Vec<(&'static str, String)> {
-    SERVED.try_with(LogContext::fields).unwrap_or_default()
+    CONTEXT.try_with(LogContext::fields).unwrap_or_default()
 }
 
 #[cfg(test)]

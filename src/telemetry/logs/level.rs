@@ -44,15 +44,11 @@ pub(super) fn filter(level: &str) -> Result<EnvFilter, Error> {
     if level.trim().is_empty() || level.len() > 1024 {
         return Err(refused());
     }
-    let unnamed = TARGET_DEFAULTS
-        .iter()
-        .filter(|(target, _)| !level.contains(target))
-        .map(|(target, default_level)| format!(",{target}={default_level}"));
+    let unnamed = TARGET_DEFAULTS.iter().filter(|(target, _)| !level.contains(target)).map(|(target, level)| format!(",{target}={level}"));
     let text: String = std::iter::once(level.to_owned()).chain(unnamed).collect();
     // `EnvFilter` would treat any bare word as a target name, so only levels are accepted as bare words.
-    let words_are_levels =
-        level.split(',').all(|word| word.contains('=') || word.trim().parse::<tracing::Level>().is_ok() || word == "off");
-    if !words_are_levels {
+    let is_valid = level.split(',').all(|word| word.contains('=') || word.trim().parse::<tracing::Level>().is_ok() || word == "off");
+    if !is_valid {
         return Err(refused());
     }
     EnvFilter::builder().parse(text).map_err(|_| refused())

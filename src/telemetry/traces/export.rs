@@ -1,5 +1,4 @@
-//! Exports message traces to a collector (OTLP over HTTP) while the node runs. Nothing waits for the export: traces that cannot be sent are
-//! dropped and counted.
+//! Exports message traces to a collector (OTLP over HTTP) in the background. Traces that cannot be sent are dropped and counted.
 
 use std::time::Duration;
 
@@ -19,7 +18,7 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// A trace is exported at this age, when all nodes have recorded their steps, except for slow readers.
 const AGE_US: u64 = 5_000_000;
 /// Maximum traces per request.
-const MESSAGES_MAX: usize = 256;
+const TRACES_MAX: usize = 256;
 
 /// An OTLP endpoint and its client.
 pub struct Collector {
@@ -29,8 +28,7 @@ pub struct Collector {
 }
 
 impl Collector {
-    /// `url` is a base URL as in `OTEL_EXPORTER_OTLP_ENDPOINT`, without the signal's path. `headers` has comma-separated `name=value`
-    /// pairs.
+    /// `url` is like `OTEL_EXPORTER_OTLP_ENDPOINT`, without the signal's path. `headers` has comma-separated `name=value` pairs.
     pub fn new(url: &str, headers: &str) -> anyhow::Result<Self> {
         let invalid_url = || anyhow::anyhow!("trace.otlp: \"{url}\" is not a collector URL such as \"http://127.0.0.1:4318\"");
         let traces: Uri = format!("{}/v1/traces", url.trim_end_matches('/')).parse().map_err(|_| invalid_url())?;
@@ -75,7 +73,7 @@ pub async fn export(node: Node, collector: Collector) {
     loop {
         ticks.tick().await;
         loop {
-            let traces = node.take_traces(now_us().saturating_sub(AGE_US), MESSAGES_MAX);
+            let traces = node.take_traces(now_us().saturating_sub(AGE_US), TRACES_MAX);
             if traces.is_empty() {
                 break;
             }

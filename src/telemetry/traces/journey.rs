@@ -11,25 +11,25 @@ pub const NOT_TRACED: &str = "no trace found: the message was not sampled or its
  messages with `hubbub trace --room ROOM-ID`";
 
 /// Returns the identifier that `hubbub trace` accepts: `ROOM/SEQ`, or the cmid if there is no seq.
-pub fn message_ref(journey: &MergedTrace) -> String {
-    journey.seq.map_or_else(|| journey.cmid.to_string(), |seq| format!("{}/{seq}", journey.room))
+pub fn message_ref(trace: &MergedTrace) -> String {
+    trace.seq.map_or_else(|| trace.cmid.to_string(), |seq| format!("{}/{seq}", trace.room))
 }
 
 /// Renders a table with one row per step, followed by a summary.
-pub fn as_text(journey: &MergedTrace) -> String {
+pub fn as_text(trace: &MergedTrace) -> String {
     let mut text = String::new();
-    let number = journey.seq.map_or_else(|| "a request".to_owned(), |seq| format!("event {seq}"));
-    let _ = writeln!(text, "{number} of room {}, by {}, id {}", journey.room, journey.user, journey.cmid);
-    let _ = writeln!(text, "started {} UTC\n", date_time(journey.at_us / 1000).replace('T', " ").trim_end_matches('Z'));
+    let number = trace.seq.map_or_else(|| "a request".to_owned(), |seq| format!("event {seq}"));
+    let _ = writeln!(text, "{number} of room {}, by {}, id {}", trace.room, trace.user, trace.cmid);
+    let _ = writeln!(text, "started {} UTC\n", date_time(trace.at_us / 1000).replace('T', " ").trim_end_matches('Z'));
     let _ = writeln!(text, "{:>12}  {:>10}  {:>5}", "after", "duration", "node");
     let mut before = 0;
-    for leg in &journey.legs {
-        let (after, took) = (ms(leg.after_us), ms(leg.after_us - before));
-        before = leg.after_us;
-        let _ = writeln!(text, "{after:>9} ms  {took:>7} ms  {:>5}  {}", leg.node, describe_step(&leg.step));
+    for entry in &trace.legs {
+        let (after, took) = (ms(entry.after_us), ms(entry.after_us - before));
+        before = entry.after_us;
+        let _ = writeln!(text, "{after:>9} ms  {took:>7} ms  {:>5}  {}", entry.node, describe_step(&entry.step));
     }
-    let _ = writeln!(text, "\n{}", summary(journey));
-    for (node, by_us) in &journey.clocks {
+    let _ = writeln!(text, "\n{}", summary(trace));
+    for (node, by_us) in &trace.clocks {
         let direction = if *by_us > 0 { "behind" } else { "ahead" };
         let _ = writeln!(text, "the clock of node {node} is at least {} ms {direction}; its times are adjusted", ms(by_us.unsigned_abs()));
     }
@@ -37,22 +37,22 @@ pub fn as_text(journey: &MergedTrace) -> String {
 }
 
 /// Renders one line for a list of traces.
-pub fn as_line(journey: &MergedTrace) -> String {
-    format!("{}  {}  {}", date_time(journey.at_us / 1000), message_ref(journey), summary(journey))
+pub fn as_line(trace: &MergedTrace) -> String {
+    format!("{}  {}  {}", date_time(trace.at_us / 1000), message_ref(trace), summary(trace))
 }
 
 /// Summarises the outcome, as far as it is known.
-pub fn summary(journey: &MergedTrace) -> String {
-    let answered = journey.legs.iter().rev().find_map(|leg| match &leg.step {
-        Step::Answered { refused: None } => Some(format!("acknowledged after {} ms", ms(leg.after_us))),
-        Step::Answered { refused: Some(code) } => Some(format!("refused after {} ms: {}", ms(leg.after_us), code.sentence())),
+pub fn summary(trace: &MergedTrace) -> String {
+    let answered = trace.legs.iter().rev().find_map(|entry| match &entry.step {
+        Step::Answered { refused: None } => Some(format!("acknowledged after {} ms", ms(entry.after_us))),
+        Step::Answered { refused: Some(code) } => Some(format!("refused after {} ms: {}", ms(entry.after_us), code.sentence())),
         _ => None,
     });
     let mut parts = vec![answered.unwrap_or_else(|| "not answered yet".into())];
     let (mut connections, mut waiting, mut last_us) = (0, 0, None);
-    for leg in &journey.legs {
-        if let Step::Written { connections: written, waiting: queued, .. } = leg.step {
-            (connections, waiting, last_us) = (connections + written, waiting + queued, Some(leg.after_us));
+    for entry in &trace.legs {
+        if let Step::Written { connections: written, waiting: queued, .. } = entry.step {
+            (connections, waiting, last_us) = (connections + written, waiting + queued, Some(entry.after_us));
         }
     }
     if let Some(last_us) = last_us {
@@ -61,7 +61,7 @@ pub fn summary(journey: &MergedTrace) -> String {
     if waiting > 0 {
         parts.push(format!("still queued for {waiting} slow connections"));
     }
-    let readers = journey.legs.iter().filter(|leg| matches!(leg.step, Step::Read { .. })).count();
+    let readers = trace.legs.iter().filter(|entry| matches!(entry.step, Step::Read { .. })).count();
     if readers > 0 {
         parts.push(format!("read by {readers}"));
     }
@@ -106,7 +106,7 @@ mod tests {
 
     use super::*;
 
-    fn journey(steps: Vec<(u64, Step)>) -> MergedTrace {
+    fn trace(steps: Vec<(u64, Step)>) -> MergedTrace {
         let legs = steps.into_iter().map(|(after_us, step)| MergedStep { after_us, node: 1, step }).collect();
         let (cmid, room, user) = (Cmid::default(), RoomId::default(), UserId::default());
         MergedTrace { cmid, room, user, seq: Some(7), at_us: 0, legs, clocks: vec![(3, -2_500)] }
@@ -118,7 +118,7 @@ mod tests {
     #[test]
     fn summary_matches_the_steps() {
         let steps = vec![(0, Step::Received {}), (1_250, Step::Answered { refused: None }), (1_300, written(3, 0)), (2_000, written(4, 1))];
-        let text = as_text(&journey(steps));
+        let text = as_text(&trace(steps));
         assert!(text.contains("    1.250 ms    1.250 ms      1  acknowledged to its sender"), "{text}");
         assert!(text.contains("    2.000 ms    0.700 ms"), "{text}");
         let end = "acknowledged after 1.250 ms; written to 7 connections after 2.000 ms; still queued for 1 slow connections";
@@ -128,8 +128,8 @@ mod tests {
 
     #[test]
     fn summary_reports_unanswered_and_refused_messages() {
-        assert_eq!(summary(&journey(vec![(0, Step::Received {})])), "not answered yet");
-        let refused = summary(&journey(vec![(5, Step::Answered { refused: Some(ErrorCode::Busy) })]));
+        assert_eq!(summary(&trace(vec![(0, Step::Received {})])), "not answered yet");
+        let refused = summary(&trace(vec![(5, Step::Answered { refused: Some(ErrorCode::Busy) })]));
         assert!(refused.starts_with("refused after 0.005 ms: "), "{refused}");
     }
 }

@@ -162,7 +162,6 @@ pub async fn a_refused_append_leaves_nothing(mut subject: impl Subject) {
     assert_eq!(texts(&read_all(&*subject.store(), SLOT).await), [(1, "batch 1".into())]);
 }
 
-/// The outcomes that one owner observed.
 #[derive(Default)]
 struct Outcomes {
     acked: Vec<(u64, u128)>,
@@ -178,7 +177,7 @@ async fn compete(store: impl AsRef<dyn Journal>, owner: u64) -> Outcomes {
         let mut head = match store.fence(SLOT, epoch).await {
             Ok(Fenced::Ok { head }) => head,
             Ok(Fenced::Stale { .. }) | Err(Error::Unknown(_)) => continue,
-            Err(error) => panic!("a fence fails: {error}"),
+            Err(error) => panic!("the fence failed: {error}"),
         };
         for step in 0..5 {
             let id = u128::from(epoch) << 32 | step;
@@ -191,7 +190,7 @@ async fn compete(store: impl AsRef<dyn Journal>, owner: u64) -> Outcomes {
                     outcomes.unknown.push(id);
                     break;
                 }
-                Err(error) => panic!("an append fails: {error}"),
+                Err(error) => panic!("the append failed: {error}"),
                 Ok(Appended::Moved { epoch: current, .. }) => {
                     assert!(current > epoch, "rejected in its own epoch {epoch}, which has no other writer");
                     break;

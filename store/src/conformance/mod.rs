@@ -100,13 +100,13 @@ macro_rules! conformance {
             reopening_keeps_conditional_rows_without_a_sync
         );
     };
-    (@run $runner:expr; $kind:ident: $($promise:ident),+) => {
-        $($runner.run(stringify!($promise), $crate::conformance::$kind::$promise);)+
+    (@run $runner:expr; $kind:ident: $($check:ident),+) => {
+        $($runner.run(stringify!($check), $crate::conformance::$kind::$check);)+
     };
-    (@each $subject:expr; $kind:ident: $($promise:ident),+) => {
+    (@each $subject:expr; $kind:ident: $($check:ident),+) => {
         $(#[test]
-        fn $promise() {
-            $crate::conformance::run($crate::conformance::$kind::$promise($subject));
+        fn $check() {
+            $crate::conformance::run($crate::conformance::$kind::$check($subject));
         })+
     };
 }

@@ -167,7 +167,7 @@ pub async fn one_of_many_at_once_wins_a_name(subject: impl Subject) {
             Ok(Put::Conflict { .. }) => {}
             // Under this much contention a database may time out some calls with an unknown outcome.
             Err(Error::Unknown(_)) => unknown.push(number.to_string()),
-            Err(error) => panic!("a claim fails: {error}"),
+            Err(error) => panic!("the claim failed: {error}"),
         }
     }
     let holder = text(&*subject.store(), &conditional("name")).await.expect("one claim wins the name");

@@ -33,7 +33,6 @@ const CHUNKS_MAX: usize = 2;
 /// Blocks per read of one slot.
 const PAGE_BLOCKS: usize = 64;
 const SLOTS_IN_FLIGHT_MAX: usize = 16;
-/// The interval between polls of the journals.
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
 /// How long each poll suspends journal trimming.
 const HOLD_MS: u64 = 120_000;
@@ -44,8 +43,7 @@ fn is_read_first(table: Table) -> bool {
 }
 
 impl Cql {
-    /// Writes an online backup into `to`, a directory that is absent or empty. `slots` is the installation's slot count. On an error, the
-    /// partial backup is removed.
+    /// Writes an online backup into `to`, an absent or empty directory. `slots` is the installation's slot count. An error leaves no files.
     pub async fn backup(&self, to: PathBuf, slots: u16) -> Result<BackupSummary, Error> {
         let Ok(_running) = self.backup_lock.try_lock() else {
             return Err(Error::Unusable("a backup is already running; wait for it to finish".into()));
@@ -85,8 +83,7 @@ impl Cql {
         send(chunks, Chunk::End(heads)).await
     }
 
-    /// Suspends journal trimming on all nodes. The hold expires rather than being released, because another node may also be running a
-    /// backup, and this one may crash.
+    /// Suspends trimming on all nodes. The hold expires instead of being released: another node may be backing up, and this one may crash.
     async fn hold_trims(&self) -> Result<(), Error> {
         let hold = BackupHold { until: now_ms() + HOLD_MS };
         retry_unknown(|| self.store(&hold, Expect::Any)).await.map(drop)

@@ -1,5 +1,5 @@
 //! An adaptive concurrency limit for conditional statements. Beyond some concurrency a database only gets slower, and then collapses.
-//! Appends that queue here lead to larger blocks instead.
+//! Appends that queue here form larger blocks instead.
 
 use std::future::Future;
 use std::time::Duration;

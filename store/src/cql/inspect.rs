@@ -1,5 +1,4 @@
-//! Inspects the database's configuration at node start-up, and reports settings that could lose an acknowledged message or reject one. A
-//! database node that does not respond is skipped.
+//! Reports database settings that could lose or reject a message. It runs at start-up and skips database nodes that do not respond.
 
 use std::collections::HashMap;
 use std::sync::Arc;

@@ -21,9 +21,7 @@ use crate::{Barrier, Error, Expect, Put, Range, Records, Row, StoreFuture, Write
 const BATCH_BYTES_MAX: usize = 512 * 1024;
 /// Request keys have a partition each and still share batches. Cassandra warns about batches over more partitions than this.
 const REQUEST_KEYS_PER_BATCH: usize = 10;
-/// Concurrent batches per call.
 const BATCHES_IN_FLIGHT_MAX: usize = 16;
-/// Concurrent range reads per call.
 const SCANS_IN_FLIGHT_MAX: usize = 32;
 /// Attempts of a put with `Expect::Any` while other writers keep changing the row.
 const ATTEMPTS_MAX: usize = 16;
@@ -131,8 +129,7 @@ impl Cql {
     }
 }
 
-/// Pure. Groups writes into batches of either puts or deletes for one partition. If a row appears twice, both writes are sent and the
-/// stamps decide.
+/// Pure. Groups writes into batches of puts or deletes for one partition. If a row appears twice, both are sent and the stamps decide.
 fn batches(writes: Vec<Write>) -> Vec<Vec<Write>> {
     let mut partitions: HashMap<(Key, bool), Vec<Write>> = HashMap::new();
     for write in writes {

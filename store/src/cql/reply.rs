@@ -8,8 +8,7 @@ use uuid::Uuid;
 
 use crate::Error;
 
-/// The current column values that a rejected conditional statement returned. An absent or null column is `None`, as is every column of an
-/// absent partition.
+/// The current column values that a rejected conditional statement returned. A column is `None` if it or its partition is absent or null.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Refusal(Vec<(String, Option<CqlValue>)>);
 

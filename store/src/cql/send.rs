@@ -68,9 +68,9 @@ impl Cql {
         // ScyllaDB limits the memory of unpaged reads, and may return short or empty pages.
         let (mut found, mut state) = (Vec::new(), PagingState::start());
         loop {
-            let (result, next) =
+            let (page, next) =
                 self.session.execute_single_page(statement, &values, state).await.map_err(|error| self.record_error(error))?;
-            found.extend(rows::<R>(result)?);
+            found.extend(rows::<R>(page)?);
             match next.into_paging_control_flow() {
                 ControlFlow::Continue(next) => state = next,
                 ControlFlow::Break(()) => return Ok(found),

@@ -97,8 +97,7 @@ impl JournalStatements {
                 ))
                 .await?,
             fence: preparer.conditional(&format!("UPDATE {journal} SET epoch = ? {SEGMENT} IF epoch <= ?")).await?,
-            // A rejection returns only the columns in the IF clause, so `last_batch` must be there. A null `last_batch` differs from every
-            // batch.
+            // A rejection returns only the IF clause's columns, so `last_batch` must be there. A null one differs from every batch.
             append: preparer
                 .conditional(&format!(
                     "UPDATE {journal} SET head = ?, last_batch = ?, sealed = ?, block = ? {SEGMENT} AND number = ? \

@@ -1,6 +1,5 @@
-//! Online backup into a directory, and restore into a new data directory. A backup reads a snapshot and verifies every row's checksum. The
-//! manifest is written last, so an unfinished backup cannot be restored. Incremental, encrypted and off-site backups are left to
-//! file-copying tools.
+//! Online backup from a snapshot, verifying every row's checksum, and restore into a new data directory. The manifest is written last, so
+//! an unfinished backup cannot be restored. Incremental, encrypted and off-site backups are left to file-copying tools.
 
 use std::fs::File;
 use std::io::{BufReader, BufWriter, Read, Write};

@@ -9,7 +9,7 @@ use super::disk::{self, FreeBytes};
 pub type OnFatal = Box<dyn FnOnce(String) + Send>;
 
 pub struct EmbeddedConfig {
-    /// The block cache size. The default is a quarter of the memory.
+    /// The block cache size. The default is a quarter of the memory, between 32 MiB and 4 GiB.
     pub cache_bytes: u64,
     /// The memtable size of each of the two keyspaces. It is small so that crash recovery has little to replay.
     pub memtable_bytes: u64,

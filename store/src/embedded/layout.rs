@@ -55,7 +55,7 @@ fn numbered(prefix: [u8; 3], number: u64) -> [u8; 11] {
     key
 }
 
-/// The slot and number in a slot's, a segment's or a block's key.
+/// The slot in the key of a head, a segment or a block.
 pub fn slot_of(key: &[u8]) -> Option<SlotId> {
     Some(SlotId(u16::from_be_bytes(key.get(1..3)?.try_into().ok()?)))
 }
@@ -122,7 +122,7 @@ pub fn decode_cell(key: &[u8], value: &[u8]) -> Result<Cell, Error> {
     Ok(Cell { stamp, value })
 }
 
-/// `Ok(None)`: a deleted row.
+/// Returns `Ok(None)` for a deleted row.
 pub fn decode_row(partition: &Key, key: &[u8], value: &[u8]) -> Result<Option<Row>, Error> {
     let cell = decode_cell(key, value)?;
     let sort = Bytes::copy_from_slice(&key[3 + partition.partition.len()..]);

@@ -55,7 +55,6 @@ pub struct Embedded {
     reads: ReadCounters,
     tables: Tables,
     space: Arc<disk::Space>,
-    /// Has one permit, so only one backup runs at a time.
     backup_permit: Arc<Semaphore>,
     /// The thread of the current or most recent backup.
     backup: Mutex<Option<JoinHandle<()>>>,
@@ -121,8 +120,7 @@ impl Embedded {
         self.scrubber.wake();
     }
 
-    /// Writes a consistent online backup into `to`, a directory that is absent or empty. Only one backup runs at a time, and closing the
-    /// store cancels it.
+    /// Writes a consistent online backup into `to`, an absent or empty directory. One backup runs at a time; closing the store cancels it.
     pub async fn backup(&self, to: impl Into<PathBuf>) -> Result<BackupSummary, Error> {
         let running = self.backup_permit.clone().try_acquire_owned();
         let running = running.map_err(|_| unusable("a backup is already running; wait for it to finish".into()))?;

@@ -1,5 +1,5 @@
-//! Opens the data: opens the database, counts the start, loads every slot's ledger, and verifies all blocks above the watermarks, so that
-//! corruption is reported before any request is served. It never guesses at a repair.
+//! Opens the database, counts the start, loads every slot's ledger, and verifies all blocks above the watermarks, so that corruption is
+//! reported before any request is served. It never attempts a repair.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::fs::DirBuilder;
@@ -117,8 +117,7 @@ impl Tables {
     }
 }
 
-/// Lowers this thread, and the threads it spawns, to about a third of a normal thread's share of a busy CPU. No request waits for
-/// background work until it is far behind.
+/// Limits this thread and those it spawns to about a third of a normal CPU share. No request waits for them until they are far behind.
 pub fn lower_priority() {
     const NICE: i32 = 5;
     if let Err(error) = rustix::process::nice(NICE) {
@@ -211,19 +210,18 @@ fn verify(tables: &Tables, slot: SlotId, ledger: &Ledger) -> Result<(), Error> {
     let key = layout::record_key(&Watermark::key_of(slot));
     let row = tables.records.get(&key).map_err(|error| storage_error("reading a watermark", error))?;
     let watermark = row.map_or(Ok(0), |row| layout::decode_cell(&key, &row).map(|cell| cell.stamp))?;
-    let mut expected = ledger.first_retained().max(watermark + 1);
-    let rows = tables.journal.range(layout::block_key(slot, expected)..=layout::block_key(slot, ledger.head()));
-    for row in (expected <= ledger.head()).then_some(rows).into_iter().flatten() {
-        let (key, value) =
-            row.into_inner().map_err(|error| storage_error(&format!("reading block {expected} of slot {}", slot.0), error))?;
-        if layout::number_of(&key) != Some(expected) {
+    let mut next = ledger.first_retained().max(watermark + 1);
+    let rows = tables.journal.range(layout::block_key(slot, next)..=layout::block_key(slot, ledger.head()));
+    for row in (next <= ledger.head()).then_some(rows).into_iter().flatten() {
+        let (key, value) = row.into_inner().map_err(|error| storage_error(&format!("reading block {next} of slot {}", slot.0), error))?;
+        if layout::number_of(&key) != Some(next) {
             break;
         }
         layout::decode_block(&key, &value)?;
-        expected += 1;
+        next += 1;
     }
-    if expected <= ledger.head() {
-        return Err(Error::MissingBlock { slot: slot.0, block: expected });
+    if next <= ledger.head() {
+        return Err(Error::MissingBlock { slot: slot.0, block: next });
     }
     Ok(())
 }

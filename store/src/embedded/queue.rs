@@ -1,5 +1,4 @@
-//! The writer thread's queue. It is limited in bytes, and the writer drains it all at once. When it is full, callers wait in order and
-//! nothing is dropped. A closed queue accepts nothing.
+//! The writer's queue, limited in bytes and drained all at once. When it is full, callers wait in order. A closed queue accepts nothing.
 
 use std::sync::Arc;
 
@@ -32,7 +31,7 @@ struct State {
     is_closed: bool,
 }
 
-/// Also notifies when the caller is cancelled.
+/// Wakes the writer even if the caller is cancelled.
 struct NotifyOnDrop<'a>(&'a Condvar);
 
 impl Drop for NotifyOnDrop<'_> {
@@ -55,13 +54,13 @@ impl Queue {
         op.check()?;
         let units = u32::try_from(op.bytes().div_ceil(UNIT_BYTES)).unwrap_or(u32::MAX).clamp(1, self.units_max);
         let semaphore = if op.is_plain() { &self.plain } else { &self.urgent };
-        let permit = semaphore.clone().acquire_many_owned(units).await.map_err(|_| stopped())?;
+        let permit = semaphore.clone().acquire_many_owned(units).await.map_err(|_| closed())?;
         let (sender, result) = oneshot::channel();
         let (reply, is_append) = (Reply { sender, runtime: Handle::try_current().ok() }, matches!(op, Op::Append(_)));
         {
             let mut state = self.state.lock();
             if state.is_closed {
-                return Err(stopped());
+                return Err(closed());
             }
             state.jobs.push(Job { op, reply, _permit: permit });
         }
@@ -105,6 +104,6 @@ impl Queue {
     }
 }
 
-fn stopped() -> Error {
+fn closed() -> Error {
     Error::Unusable("the store is closed".into())
 }

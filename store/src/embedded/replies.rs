@@ -14,7 +14,7 @@ pub struct Reply {
 
 pub type Completion = (Reply, Result<Done, Error>);
 
-/// Callers on one runtime are woken by one task. From the writer's thread, each would cost a thread switch.
+/// One task wakes all callers on a runtime. Waking each from the writer's thread would cost a thread switch.
 pub fn send(completions: Vec<Completion>) {
     match shared_runtime(&completions) {
         Some(runtime) => drop(runtime.spawn(async move { send_each(completions) })),

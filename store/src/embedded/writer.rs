@@ -1,6 +1,5 @@
-//! The single writer thread. It takes the queued operations, decides each in order, commits them as one batch with one fsync, and then
-//! responds. Operations that arrive meanwhile form the next group. Plain writes join in small shares, so that a flood of projections delays
-//! no message.
+//! The single writer thread. It decides the queued operations in order, commits them as one batch with one fsync, and then responds. Later
+//! arrivals form the next group. Plain writes join in small shares, so that a flood of projections delays no message.
 //!
 //! A failed commit is never retried, because the disk's state is unknown. The process stops, and the next start recovers what is there.
 

@@ -13,8 +13,7 @@ use bytes::Bytes;
 
 use super::{CACHED_BYTES_MAX, Digest, Ephemeral};
 
-/// Long enough for many users who open the same rooms or reconnect after a node restart. Short, because each message in a busy room creates
-/// a new page.
+/// Long enough for users who open the same rooms or reconnect after a restart. Short, as each message in a busy room makes a new page.
 const TTL: Duration = Duration::from_secs(120);
 
 pub struct Cache {
@@ -29,7 +28,6 @@ impl Cache {
         Self { ephemeral, key }
     }
 
-    /// Returns `None` on a cache miss.
     pub async fn get(&self, name: &[u8]) -> Option<Bytes> {
         let key = name_digest(name);
         let mut sealed = Vec::from(self.ephemeral.recall(key).await.ok()??);

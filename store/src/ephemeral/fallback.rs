@@ -44,8 +44,7 @@ impl FallbackEphemeral {
         }
     }
 
-    /// Probes the shared store periodically until all other references are dropped. Without this task, a store that failed is never tried
-    /// again.
+    /// Probes the shared store until all other references are dropped. Without this task, a store that failed is never tried again.
     pub async fn watch(self: Arc<Self>) {
         let this = Arc::downgrade(&self);
         drop(self);
@@ -137,8 +136,7 @@ impl Ephemeral for FallbackEphemeral {
         })
     }
 
-    /// An attempt that the local count rejects would also be rejected globally, so it is not forwarded. This shields the shared store from
-    /// an attack.
+    /// An attempt that the local count rejects would be rejected globally too. Not forwarding it shields the shared store from an attack.
     fn count(&self, budget: Budget, key: Digest) -> StoreFuture<'_, Result<Result<(), u32>, Error>> {
         Box::pin(async move {
             if let Err(wait_ms) = self.local.count(budget, key).await? {

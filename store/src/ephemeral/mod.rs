@@ -39,8 +39,7 @@ pub trait Ephemeral: Send + Sync + 'static {
     /// Consumes a value that `leave` stored.
     fn take(&self, key: Digest) -> StoreFuture<'_, Result<Taken, Error>>;
 
-    /// Counts an attempt by `key`. `Ok(Err(_))` rejects the attempt without counting it, and holds the milliseconds until the next one is
-    /// allowed.
+    /// Counts an attempt by `key`. `Ok(Err(ms))` rejects it without counting it: the next attempt is allowed in `ms` milliseconds.
     fn count(&self, budget: Budget, key: Digest) -> StoreFuture<'_, Result<Result<(), u32>, Error>>;
 
     /// Refunds one attempt that turned out to be legitimate.

@@ -21,7 +21,7 @@ impl Throttle {
         Self { free_at: vec![0; SLOTS].into(), seed, interval_ms, burst: u64::from(burst.max(1)) }
     }
 
-    /// Counts an attempt. Err: milliseconds until the next one is allowed; that attempt is not counted.
+    /// Counts an attempt. `Err(ms)` rejects it without counting it: the next attempt is allowed in `ms` milliseconds.
     pub fn take(&mut self, key: &[u8], now: u64) -> Result<(), u32> {
         let (interval, debt_max) = (self.interval_ms, self.burst * self.interval_ms);
         let slot = self.slot(key);

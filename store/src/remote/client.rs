@@ -1,5 +1,4 @@
-//! `Journal` and `Records` over a connection to the store process. Calls become frames, long results are paged, and a missing response is
-//! `Unknown`.
+//! `Journal` and `Records` over a connection to the store process. Long results are paged, and a missing response is `Unknown`.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -65,7 +64,7 @@ impl Remote {
     /// Waits for the store process and allocates a grant. Errors: it is unreachable, or rejects the handshake.
     pub async fn open(config: RemoteConfig) -> Result<Self, Error> {
         let RemoteConfig { address, secret, authority, within, plain_within, open_within, limits } = config;
-        let dial = Dialer::new(&address, authority.as_deref())?;
+        let dialer = Dialer::new(&address, authority.as_deref())?;
         let status = watch::Sender::new(Status::Unreachable(String::new()));
         let connection = Arc::new(Connection {
             core: Core::new(limits).into(),
@@ -74,7 +73,7 @@ impl Remote {
             status,
             started: Instant::now(),
         });
-        let task = tokio::spawn(connection.clone().run(dial, secret));
+        let task = tokio::spawn(connection.clone().run(dialer, secret));
         let mut remote = Self { connection, task, urgent_timeout: within, plain_timeout: plain_within, grant: 0 };
         let opened = tokio::time::timeout(open_within, async {
             let above = remote.wait_for_handshake().await?;
@@ -136,7 +135,7 @@ impl Remote {
         response.await.unwrap_or(Err(RequestError::ConnectionLost))
     }
 
-    async fn request_read(&self, call: Call, deadline: Instant) -> Result<Response, Error> {
+    async fn query(&self, call: Call, deadline: Instant) -> Result<Response, Error> {
         match self.request(call, deadline).await {
             Ok(Response::Failed(failure)) => Err(failure.into()),
             Ok(response) => Ok(response),
@@ -185,7 +184,7 @@ impl Journal for Remote {
                 return Ok(Vec::new());
             }
             let limit = u32::try_from(limit).unwrap_or(u32::MAX);
-            match self.request_read(Call::Read { slot, from, limit }, Instant::now() + self.urgent_timeout).await? {
+            match self.query(Call::Read { slot, from, limit }, Instant::now() + self.urgent_timeout).await? {
                 Response::Blocks { blocks } => {
                     Ok(blocks.into_iter().map(|NumberedBlock { number, block }| StoredBlock { number, block }).collect())
                 }
@@ -207,7 +206,7 @@ impl Records for Remote {
             if !fits(&key) {
                 return Ok(None);
             }
-            match self.request_read(Call::Get { key: key.clone().into() }, Instant::now() + self.urgent_timeout).await? {
+            match self.query(Call::Get { key: key.clone().into() }, Instant::now() + self.urgent_timeout).await? {
                 Response::Row { row } => Ok(row.map(|row| Row { key, value: row.value, stamp: row.stamp })),
                 _ => Err(unexpected_response()),
             }
@@ -225,8 +224,7 @@ impl Records for Remote {
             while found.len() < range.limit {
                 let Range { partition, from, to, limit, newest_first } = range.clone();
                 let limit = u32::try_from(limit - found.len()).unwrap_or(u32::MAX);
-                let page =
-                    self.request_read(Call::Scan { partition: partition.clone().into(), from, to, limit, newest_first }, deadline).await?;
+                let page = self.query(Call::Scan { partition: partition.clone().into(), from, to, limit, newest_first }, deadline).await?;
                 let Response::Rows { rows, more } = page else { return Err(unexpected_response()) };
                 let Some(last) = rows.last().map(|row| row.sort.clone()) else { break };
                 found.extend(rows.into_iter().map(|row| row.into_row(&partition)));

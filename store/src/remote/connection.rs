@@ -23,12 +23,9 @@ pub type Waiter = oneshot::Sender<Result<Response, RequestError>>;
 pub const CHUNK_BYTES: usize = 64 << 10;
 /// Covers dialling and the handshake together.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(3);
-/// The interval at which call deadlines are checked.
 const EXPIRY_INTERVAL: Duration = Duration::from_millis(50);
-/// The interval at which the connection's liveness is checked.
 const LIVENESS_INTERVAL: Duration = Duration::from_millis(250);
-/// The reconnect delay doubles with each attempt, up to the maximum. It is jittered so that the nodes do not all dial a restarted store
-/// process at once.
+/// The delay doubles with each attempt. It is jittered so that the nodes do not all dial a restarted store process at once.
 const RECONNECT_DELAY_MIN: Duration = Duration::from_millis(20);
 const RECONNECT_DELAY_MAX: Duration = Duration::from_millis(1_000);
 
@@ -56,17 +53,17 @@ impl Connection {
     }
 
     /// Runs until the future is dropped.
-    pub async fn run(self: Arc<Self>, dial: Dialer, secret: Secret) {
+    pub async fn run(self: Arc<Self>, dialer: Dialer, secret: Secret) {
         tokio::select! {
-            () = self.stay_connected(&dial, &secret) => {}
+            () = self.stay_connected(&dialer, &secret) => {}
             () = self.expiry_loop() => {}
         }
     }
 
-    async fn stay_connected(&self, dial: &Dialer, secret: &Secret) {
+    async fn stay_connected(&self, dialer: &Dialer, secret: &Secret) {
         let mut delay = RECONNECT_DELAY_MIN;
         loop {
-            let status = match tokio::time::timeout(HANDSHAKE_TIMEOUT, connect(dial, secret)).await {
+            let status = match tokio::time::timeout(HANDSHAKE_TIMEOUT, connect(dialer, secret)).await {
                 Ok(Ok((welcome, decoder, stream))) => {
                     delay = RECONNECT_DELAY_MIN;
                     let why = self.drive(welcome, decoder, stream).await;
@@ -96,7 +93,7 @@ impl Connection {
     async fn drive(&self, welcome: Welcome, decoder: Decoder, stream: Box<dyn Stream>) -> io::Error {
         self.core.lock().on_connected(welcome, self.now_ms());
         metrics().connected.increment(1);
-        metrics().unreachable.set(0.0);
+        metrics().down.set(0.0);
         self.status.send_replace(Status::Connected(welcome));
         let (read, write) = tokio::io::split(stream);
         tokio::select! {
@@ -183,13 +180,13 @@ impl Connection {
     fn on_disconnected(&self) {
         let (completions, resent) = self.core.lock().on_disconnected();
         metrics().repeated.increment(resent as u64);
-        metrics().unreachable.set(1.0);
+        metrics().down.set(1.0);
         complete(completions);
     }
 }
 
-async fn connect(dial: &Dialer, secret: &Secret) -> Result<(Welcome, Decoder, Box<dyn Stream>), HandshakeError> {
-    let mut stream = dial.dial().await?;
+async fn connect(dialer: &Dialer, secret: &Secret) -> Result<(Welcome, Decoder, Box<dyn Stream>), HandshakeError> {
+    let mut stream = dialer.dial().await?;
     let (welcome, decoder) = client_handshake(&mut stream, secret).await?;
     Ok((welcome, decoder, stream))
 }

@@ -176,8 +176,7 @@ impl<T> Core<T> {
                 if is_wanted(&queued.waiter) && !window.has_capacity(&welcome, queued.bytes) {
                     break;
                 }
-                let Queued { id, call, bytes: call_bytes, deadline_ms, waiter } =
-                    window.waiting.pop_front().expect("the queue has a front entry");
+                let Queued { id, call, bytes: call_bytes, deadline_ms, waiter } = window.waiting.pop_front().expect("a call is queued");
                 window.waiting_bytes -= call_bytes;
                 if !is_wanted(&waiter) {
                     continue;
@@ -234,7 +233,6 @@ impl<T> Core<T> {
         std::mem::take(&mut self.is_timer_idle)
     }
 
-    /// Returns whether the next `take_frames` will send a ping.
     pub fn wants_ping(&self) -> bool {
         self.wants_ping
     }

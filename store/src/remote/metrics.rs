@@ -14,7 +14,7 @@ pub struct Metrics {
     pub waiting_bytes: Gauge,
     pub sent_calls: Gauge,
     pub sent_bytes: Gauge,
-    pub unreachable: Gauge,
+    pub down: Gauge,
     pub nodes: Gauge,
     pub rejected_connections: Counter,
     pub served: Counter,
@@ -45,7 +45,7 @@ pub fn metrics() -> &'static Metrics {
         waiting_bytes: gauge!(description: "Bytes of calls queued for the store process.", "hubbub_store_remote_waiting_bytes"),
         sent_calls: gauge!(description: "Calls in flight to the store process.", "hubbub_store_remote_sent_calls"),
         sent_bytes: gauge!(description: "Bytes of calls in flight to the store process.", "hubbub_store_remote_sent_bytes"),
-        unreachable: gauge!(description: "1 while the store process is unreachable. Posts and uncached reads fail.", "hubbub_store_remote_away"),
+        down: gauge!(description: "1 while the store process is unreachable. Posts and uncached reads fail.", "hubbub_store_remote_away"),
         nodes: gauge!(description: "Nodes connected to this store process.", "hubbub_store_remote_nodes"),
         rejected_connections: counter!(
             description: "Connections rejected by this store process. Usually a wrong secret.",

@@ -190,7 +190,7 @@ impl<S: Journal + Records> Service<S> {
                         let window = if is_plain { &mut plain } else { &mut urgent };
                         let work = match window.acquire(&self.config, call_bytes).and_then(|()| call.work()) {
                             Ok(work) => work,
-                            Err(error) => return record_overflow(error),
+                            Err(error) => return record_violation(error),
                         };
                         let response = self.respond(work, Duration::from_millis(within_ms.into()));
                         in_flight.push(async move { (id, is_plain, call_bytes, response.await) });
@@ -216,7 +216,7 @@ impl<S: Journal + Records> Service<S> {
                     metrics().served.increment(1);
                     connection.send(&Frame::Answer { id, answered });
                     if connection.out.lock().len() > self.config.answer_bytes_max {
-                        return record_overflow(FrameError::OverWindow);
+                        return record_violation(FrameError::OverWindow);
                     }
                 }
             }
@@ -258,7 +258,7 @@ impl<S: Journal + Records> Service<S> {
     }
 }
 
-fn record_overflow(error: FrameError) -> io::Error {
+fn record_violation(error: FrameError) -> io::Error {
     metrics().overflowed.increment(1);
     io::Error::other(error)
 }

@@ -27,7 +27,6 @@ fn host(address: &str) -> &str {
     host.trim_start_matches('[').trim_end_matches(']')
 }
 
-/// Opens a node's connections to the store process.
 #[derive(Clone)]
 pub struct Dialer {
     address: String,

@@ -48,7 +48,7 @@ pub struct SimCore {
     /// Plain writes since the last sync, in order: any part of them may survive.
     unsynced: Vec<(Key, Cell)>,
     held: BTreeMap<Ticket, Op>,
-    tickets: Ticket,
+    last_ticket: Ticket,
     grant: u64,
     now_ms: u64,
 }
@@ -67,7 +67,7 @@ impl Default for SimCore {
             synced: BTreeMap::new(),
             unsynced: Vec::new(),
             held: BTreeMap::new(),
-            tickets: 0,
+            last_ticket: 0,
             grant: 1,
             now_ms: 0,
         }
@@ -162,9 +162,9 @@ impl SimCore {
     }
 
     fn hold(&mut self, op: Op) -> Ticket {
-        self.tickets += 1;
-        self.held.insert(self.tickets, op);
-        self.tickets
+        self.last_ticket += 1;
+        self.held.insert(self.last_ticket, op);
+        self.last_ticket
     }
 
     fn execute(&mut self, op: Op) -> Done {

@@ -1,5 +1,4 @@
-//! A deterministic in-memory store for tests: `SimCore` behind `Journal` and `Records`. The test supplies the faults. Clones share one
-//! store.
+//! A deterministic in-memory store for tests: `SimCore` behind `Journal` and `Records`, with injected faults. Clones share one store.
 
 mod core;
 #[cfg(test)]

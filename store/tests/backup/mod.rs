@@ -134,9 +134,7 @@ async fn incomplete_backups_and_non_empty_targets_are_rejected() {
     let Err(Error::Unusable(message)) = store::restore(&copy, &data) else { panic!("the data was overwritten") };
     assert!(message.contains("is not empty; restore into a new directory"), "{message}");
     std::fs::remove_file(copy.join("manifest")).unwrap();
-    let Err(Error::Unusable(message)) = store::restore(&copy, folder.path().join("new")) else {
-        panic!("an incomplete backup was restored")
-    };
+    let Err(Error::Unusable(message)) = store::restore(&copy, folder.path().join("new")) else { panic!("a partial backup was restored") };
     assert!(message.contains("is not a complete backup"), "{message}");
 }
 

@@ -23,7 +23,7 @@ fn open(folder: &TempDir) -> Arc<Embedded> {
 
 impl OnDisk {
     fn new() -> Self {
-        let folder = tempfile::tempdir().expect("a folder is made");
+        let folder = tempfile::tempdir().expect("a directory is created");
         let store = Some(open(&folder));
         Self { folder, store }
     }

@@ -36,7 +36,7 @@ async fn alter(config: CqlConfig) {
 fn nodes_keep_working_while_columns_are_added() {
     let config = CqlConfig { keyspace: format!("altered_{}", std::process::id()), ..KEYSPACE.clone() };
     run(async {
-        migrate(&config, config.contact_points.len() as u16).await.expect("the schema is made");
+        migrate(&config, config.contact_points.len() as u16).await.expect("the schema is created");
         let (store, mut acked) = (Cql::open(&config).await.expect("a node starts"), Acked::new());
         let key = Installation::key_of();
         let Ok(Put::Done { version }) = store.put(key.clone(), Bytes::from("before"), Expect::Absent).await else {

@@ -18,13 +18,13 @@ const BLOCKS: u64 = 6;
 
 /// Takes over the slot repeatedly. `appended` counts acknowledged blocks across all slots.
 async fn compete(store: Arc<ScopedStore>, slot: SlotId, owner: u64, appended: watch::Sender<usize>) -> Acked {
-    let mut all = Acked::new();
+    let mut acked = Acked::new();
     for round in 0..ROUNDS {
-        let before = all.len();
-        fence_and_append(&*store, slot, round * 2 + owner + 1, BLOCKS, |_| Duration::from_secs(30), &mut all).await;
-        appended.send_modify(|blocks| *blocks += all.len() - before);
+        let before = acked.len();
+        fence_and_append(&*store, slot, round * 2 + owner + 1, BLOCKS, |_| Duration::from_secs(30), &mut acked).await;
+        appended.send_modify(|blocks| *blocks += acked.len() - before);
     }
-    all
+    acked
 }
 
 #[test]
@@ -43,9 +43,9 @@ fn database_node_crash_during_takeovers_loses_and_duplicates_nothing() {
         assert!(killed.is_ok_and(|status| status.success()), "process {victim} could not be killed");
         let mut acked = vec![Acked::new(); usize::from(SLOTS)];
         for (slot, task) in tasks {
-            for (number, batch) in task.await.expect("an owner ends") {
+            for (number, batch) in task.await.expect("the owner task finishes") {
                 let previous = acked[usize::from(slot.0)].insert(number, batch);
-                assert_eq!(previous, None, "block {number} of slot {} was acknowledged to both", slot.0);
+                assert_eq!(previous, None, "block {number} of slot {} was acknowledged to both owners", slot.0);
             }
         }
         println!("{} blocks were acknowledged", acked.iter().map(Acked::len).sum::<usize>());

@@ -1,5 +1,4 @@
-//! A backup's hold keeps journal blocks, however much is projected meanwhile. The test has its own keyspace, because a hold affects all
-//! slots.
+//! A backup's hold keeps projected journal blocks. The test has its own keyspace, because a hold affects all slots.
 
 use std::time::Duration;
 
@@ -26,7 +25,7 @@ async fn first_after_trim(store: &Cql, hold: BackupHold) -> u64 {
 fn journals_are_not_trimmed_during_a_backup() {
     let config = CqlConfig { keyspace: format!("held_{}", std::process::id()), ..KEYSPACE.clone() };
     run(async {
-        migrate(&config, config.contact_points.len() as u16).await.expect("the schema is made");
+        migrate(&config, config.contact_points.len() as u16).await.expect("the schema is created");
         let store = Cql::open(&config).await.expect("a node starts");
         fence_and_append(&store, SLOT, 1, BLOCKS, |_| Duration::from_secs(60), &mut Acked::new()).await;
         assert_eq!(first_after_trim(&store, BackupHold { until: u64::MAX }).await, 1);

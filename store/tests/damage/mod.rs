@@ -1,5 +1,4 @@
-//! Corrupts or truncates every file of the store at several positions. The store must report an error or be unaffected. It must never
-//! return wrong data or panic in the caller.
+//! Corrupts or truncates every file at several positions. The store may report an error, but must never return wrong data or panic.
 
 use std::path::{Path, PathBuf};
 

@@ -1,5 +1,4 @@
-//! Guarantees specific to the embedded store: how it reports corruption, a second process and a full disk. Kills and failing disks are in
-//! `process.rs`.
+//! How the embedded store handles corruption, a second process and a full disk. Kills and failing disks are in `process.rs`.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

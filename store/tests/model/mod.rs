@@ -269,10 +269,10 @@ impl LedgerModel {
             self.first_retained = trimmed.blocks.end() + 1;
         } else {
             // Trimmable blocks may remain only in a segment that is incomplete or still open.
-            let trimmable_end = upto.min(self.head()) + 1;
+            let end = upto.min(self.head()) + 1;
             assert!(
-                trimmable_end.saturating_sub(self.first_retained) <= SEGMENT_BLOCKS_MAX,
-                "kept from {} with {trimmable_end} trimmable",
+                end.saturating_sub(self.first_retained) <= SEGMENT_BLOCKS_MAX,
+                "blocks {}..{end} were not trimmed",
                 self.first_retained
             );
         }
@@ -284,14 +284,14 @@ impl LedgerModel {
 /// The server holds the stores as trait objects.
 #[test]
 fn both_backends_work_as_trait_objects() {
-    fn as_trait_objects<S: store::Journal + Records>(store: S) -> (Arc<dyn store::Journal>, Arc<dyn Records>) {
+    fn as_dyn<S: store::Journal + Records>(store: S) -> (Arc<dyn store::Journal>, Arc<dyn Records>) {
         let store = Arc::new(store);
         (store.clone(), store)
     }
-    let (journal, _records) = as_trait_objects(SimStore::default());
+    let (journal, _records) = as_dyn(SimStore::default());
     assert_eq!(journal.grant(), 1);
     let folder = tempfile::tempdir().unwrap();
     let (journal, _records) =
-        as_trait_objects(Embedded::open(folder.path(), EmbeddedConfig { ballast_bytes: 0, ..EmbeddedConfig::default() }).unwrap());
+        as_dyn(Embedded::open(folder.path(), EmbeddedConfig { ballast_bytes: 0, ..EmbeddedConfig::default() }).unwrap());
     assert_eq!(journal.grant(), 1);
 }

@@ -40,8 +40,8 @@ async fn retry_reveals_the_outcome_of_an_interrupted_append() {
     assert_eq!(node.fence(SLOT, 5).await, Ok(Fenced::Ok { head: 0 }));
     let own_batch = Some(Uuid::from_u128(2));
     for (cut, head, id, retried) in [
-        (Cut::BeforeTheCall, 0, 1, Appended::Applied),
-        (Cut::BeforeTheAnswer, 1, 2, Appended::Moved { epoch: 5, head: 2, last_batch: own_batch }),
+        (Cut::BeforeRequest, 0, 1, Appended::Applied),
+        (Cut::BeforeResponse, 1, 2, Appended::Moved { epoch: 5, head: 2, last_batch: own_batch }),
     ] {
         proxy.cut(cut, is_append);
         assert_unknown(node.append(append(5, head, id)).await);
@@ -55,7 +55,7 @@ async fn retry_reveals_the_outcome_of_an_interrupted_append() {
 async fn an_unsent_append_uses_the_next_connection() {
     let Fixture { process: _process, proxy, node } = fixture().await;
     assert_eq!(node.fence(SLOT, 5).await, Ok(Fenced::Ok { head: 0 }));
-    proxy.cut(Cut::BeforeTheCall, |call| matches!(call, Call::Trim { .. }));
+    proxy.cut(Cut::BeforeRequest, |call| matches!(call, Call::Trim { .. }));
     assert_unknown(node.trim(SLOT, 0).await);
     assert_eq!(node.append(append(5, 0, 1)).await, Ok(Appended::Applied));
 }
@@ -65,7 +65,7 @@ async fn append_committed_before_a_takeover_is_reported_after_it() {
     let Fixture { process, proxy, node } = fixture().await;
     let other = process.node().await;
     node.fence(SLOT, 5).await.unwrap();
-    proxy.cut(Cut::BeforeTheAnswer, is_append);
+    proxy.cut(Cut::BeforeResponse, is_append);
     assert_unknown(node.append(append(5, 0, 1)).await);
     assert_eq!(other.fence(SLOT, 6).await, Ok(Fenced::Ok { head: 1 }));
     let committed = Appended::Moved { epoch: 6, head: 1, last_batch: Some(Uuid::from_u128(1)) };
@@ -77,7 +77,7 @@ async fn append_not_committed_before_a_takeover_never_commits() {
     let Fixture { process, proxy, node } = fixture().await;
     let other = process.node().await;
     node.fence(SLOT, 5).await.unwrap();
-    proxy.cut(Cut::BeforeTheCall, is_append);
+    proxy.cut(Cut::BeforeRequest, is_append);
     assert_unknown(node.append(append(5, 0, 1)).await);
     assert_eq!(other.fence(SLOT, 6).await, Ok(Fenced::Ok { head: 0 }));
     assert_eq!(node.append(append(5, 0, 1)).await, Ok(Appended::Moved { epoch: 6, head: 0, last_batch: None }));
@@ -87,7 +87,7 @@ async fn append_not_committed_before_a_takeover_never_commits() {
 #[tokio::test]
 async fn an_interrupted_fence_is_unknown_and_can_be_retried() {
     let Fixture { process: _process, proxy, node } = fixture().await;
-    for (cut, epoch) in [(Cut::BeforeTheCall, 5), (Cut::BeforeTheAnswer, 6)] {
+    for (cut, epoch) in [(Cut::BeforeRequest, 5), (Cut::BeforeResponse, 6)] {
         proxy.cut(cut, |call| matches!(call, Call::Fence { .. }));
         assert_unknown(node.fence(SLOT, epoch).await);
         assert_eq!(node.fence(SLOT, epoch).await, Ok(Fenced::Ok { head: 0 }), "{cut:?}");
@@ -98,7 +98,7 @@ async fn an_interrupted_fence_is_unknown_and_can_be_retried() {
 async fn conditional_write_with_a_lost_response_is_not_resent() {
     let Fixture { process: _process, proxy, node } = fixture().await;
     let key = Key::new(Table::Usernames, &[b"ann"], &[]);
-    proxy.cut(Cut::BeforeTheAnswer, |call| matches!(call, Call::Put { .. }));
+    proxy.cut(Cut::BeforeResponse, |call| matches!(call, Call::Put { .. }));
     assert_unknown(node.put(key.clone(), Bytes::new(), Expect::Any).await);
     assert_eq!(node.put(key, Bytes::new(), Expect::Absent).await, Ok(Put::Conflict { version: 1 }));
 }
@@ -108,7 +108,7 @@ async fn an_interrupted_read_is_resent_transparently() {
     let Fixture { process: _process, proxy, node } = fixture().await;
     let key = Key::new(Table::Members, &[b"room"], &[b"ann"]);
     node.put_many(vec![Write { key: key.clone(), stamp: 1, value: Some(Bytes::from_static(b"row")) }]).await.unwrap();
-    for cut in [Cut::BeforeTheCall, Cut::BeforeTheAnswer] {
+    for cut in [Cut::BeforeRequest, Cut::BeforeResponse] {
         proxy.cut(cut, |call| matches!(call, Call::Get { .. }));
         assert_eq!(node.get(key.clone()).await.unwrap().unwrap().stamp, 1, "{cut:?}");
         assert!(proxy.has_cut());

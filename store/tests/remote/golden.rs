@@ -46,7 +46,7 @@ fn frames() -> Vec<(String, Frame)> {
     frames.extend(calls.map(|(name, call)| (name, Frame::Ask { id: 5, within_ms: 5_000, call })));
     let row = || FoundRow { sort: bytes("ann"), value: bytes("row"), stamp: 5 };
     let failed = Response::Failed;
-    let answers = [
+    let responses = [
         ("answer_fenced", Response::Fenced { head: 41 }),
         ("answer_stale", Response::Stale { epoch: 10 << 16 }),
         ("answer_applied", Response::Applied {}),
@@ -64,7 +64,7 @@ fn frames() -> Vec<(String, Frame)> {
         ("answer_corrupt", failed(Failure::Corrupt { why: "why".into() })),
         ("answer_missing_block", failed(Failure::MissingBlock { slot: 255, block: 42 })),
     ];
-    frames.extend(answers.map(|(name, answered)| (name, Frame::Answer { id: 5, answered })));
+    frames.extend(responses.map(|(name, answered)| (name, Frame::Answer { id: 5, answered })));
     frames.into_iter().map(|(name, frame)| (name.to_owned(), frame)).collect()
 }
 

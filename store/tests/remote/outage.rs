@@ -23,11 +23,8 @@ async fn open_reports_an_unreachable_store_process() {
     let process = Process::start().await;
     let config = RemoteConfig { open_within: Duration::from_millis(200), ..short_timeouts(&process) };
     process.server.stop().await;
-    let Err(Error::Unusable(message)) = Remote::open(config).await else { panic!("the store opened") };
-    assert!(
-        message.contains("cannot connect") && message.ends_with("start it with `hubbub store serve` or correct store.address"),
-        "{message}"
-    );
+    let Err(Error::Unusable(text)) = Remote::open(config).await else { panic!("the store opened") };
+    assert!(text.contains("cannot connect") && text.ends_with("start it with `hubbub store serve` or correct store.address"), "{text}");
 }
 
 #[tokio::test]

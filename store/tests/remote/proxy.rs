@@ -13,9 +13,9 @@ use tokio::net::{TcpListener, TcpStream};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Cut {
     /// The store process never gets the call.
-    BeforeTheCall,
+    BeforeRequest,
     /// The store process executes the call, but the node never gets the response.
-    BeforeTheAnswer,
+    BeforeResponse,
 }
 
 type Plan = Arc<Mutex<Option<(Cut, fn(&Call) -> bool)>>>;
@@ -57,11 +57,11 @@ async fn relay(node: TcpStream, process: SocketAddr, plan: Plan) {
         let Frame::Ask { id, call, .. } = frame else { return true };
         let mut plan = plan.lock();
         match *plan {
-            Some((Cut::BeforeTheCall, is_target)) if is_target(call) => {
+            Some((Cut::BeforeRequest, is_target)) if is_target(call) => {
                 *plan = None;
                 false
             }
-            Some((Cut::BeforeTheAnswer, is_target)) if is_target(call) => {
+            Some((Cut::BeforeResponse, is_target)) if is_target(call) => {
                 *target_id.lock() = Some(*id);
                 true
             }

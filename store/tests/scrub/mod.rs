@@ -1,4 +1,4 @@
-//! Deleted data leaves the embedded store's files with a scrub, and a scan finds it until then. Kills are in `process.rs`.
+//! A scrub removes deleted data from the embedded store's files, and a scan finds it until then. Kills are in `process.rs`.
 
 mod removal;
 mod scan;

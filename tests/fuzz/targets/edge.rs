@@ -104,7 +104,7 @@ fn frames(input: &[u8]) {
             }
             Parsed::Ping(body) => assert!(body.len() <= 125),
             Parsed::Close(code) => {
-                assert!(code.is_none_or(|code| (1000..5000).contains(&code)), "{code:?} must not be used (RFC 6455, 7.4)")
+                assert!(code.is_none_or(|code| (1000..5000).contains(&code)), "{code:?} is invalid (RFC 6455, 7.4)")
             }
             Parsed::Pong => {}
             Parsed::Violation(code) => assert!([1002, 1007, 1008, 1009].contains(&code)),
@@ -168,15 +168,11 @@ fn handshake(input: &[u8]) {
             let headers = handshake.headers();
             let accept = headers.iter().find(|(name, _)| name == "sec-websocket-accept").expect("an accept header");
             assert_eq!(accept.1.len(), 28, "20 bytes in base64");
-            let sent_origin =
-                parts.headers.get(ORIGIN).map(|origin| origin.to_str().expect("an accepted origin is text").to_ascii_lowercase());
+            let origin = parts.headers.get(ORIGIN).map(|origin| origin.to_str().expect("an accepted origin is text").to_ascii_lowercase());
             let host = parts.headers.get("host").and_then(|host| host.to_str().ok()).unwrap_or_default().trim().to_ascii_lowercase();
             let bare = |text: &str| text.trim_end_matches(":443").trim_end_matches(":80").to_owned();
             let own = |origin: &str| origin.split_once("://").is_some_and(|(_, page)| bare(page) == bare(&host));
-            assert!(
-                sent_origin.is_none_or(|sent_origin| bare(&sent_origin) == "https://pages.example" || own(&sent_origin)),
-                "accepted an origin that is not allowed"
-            );
+            assert!(origin.is_none_or(|origin| bare(&origin) == "https://pages.example" || own(&origin)), "accepted a disallowed origin");
         }
     }
 }

@@ -40,7 +40,7 @@ fn import_line(input: &[u8]) {
             assert!(line.number == 7 && line.text.len() <= TEXT_BYTES_MAX && line.user.len() <= 32);
             assert!(line.at < 253_402_300_800_000 + 86_400_000, "after the year 9999");
             let text = serde_json::to_vec(&line).expect("a line can be written");
-            assert_eq!(serde_json::from_slice::<Line>(&text).expect("and read"), line);
+            assert_eq!(serde_json::from_slice::<Line>(&text).expect("the line decodes"), line);
         }
         Err(bad) => {
             assert_readable(&bad.to_string());
@@ -123,13 +123,13 @@ fn admin_command_seeds() -> Vec<Vec<u8>> {
 fn admin_command(input: &[u8]) {
     if let Ok(command) = serde_json::from_slice::<AdminCommand>(input) {
         let text = serde_json::to_string(&command).expect("a command can be written");
-        let again: AdminCommand = serde_json::from_str(&text).expect("and read");
-        assert_eq!(serde_json::to_string(&again).expect("and written"), text);
+        let again: AdminCommand = serde_json::from_str(&text).expect("the command decodes");
+        assert_eq!(serde_json::to_string(&again).expect("the command encodes again"), text);
     }
     if let Ok(response) = serde_json::from_slice::<AdminResponse>(input) {
         let text = serde_json::to_string(&response).expect("a response can be written");
-        let again: AdminResponse = serde_json::from_str(&text).expect("and read");
-        assert_eq!(serde_json::to_string(&again).expect("and written"), text);
+        let again: AdminResponse = serde_json::from_str(&text).expect("the response decodes");
+        assert_eq!(serde_json::to_string(&again).expect("the response encodes again"), text);
     }
 }
 

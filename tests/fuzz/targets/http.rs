@@ -90,11 +90,11 @@ fn seeds() -> Vec<Vec<u8>> {
         "GET /v1/me",
         "GET /v1/rooms?limit=2&cursor=AZN7LE5femuMfZ6vsMHSEA",
         "GET /v1/users?q=so",
-        "GET /v1/auth/devices",
+        "GET /v1/devices",
         "POST /v1/auth/logout",
         "POST /v1/auth/refresh\ncookie: hubbub_refresh=hr_a.b.1.c",
         "GET /docs",
-        "GET /v1/openapi.json",
+        "GET /openapi.json",
         "OPTIONS /v1/rooms\norigin: https://pages.example",
     ];
     let rooms = [

@@ -1,5 +1,4 @@
-//! Peer link frames: input either decodes to a frame or closes the connection, and no frame corrupts the accounting of the inbound or
-//! outbound core.
+//! Peer link frames: input decodes to a frame or closes the connection, and no frame corrupts the accounting of either side's core.
 
 use cluster::NodeId;
 use cluster::link::{Decoder, Frame, Hello, Inbound, Lane, Limits, Outbound, VersionRange, encode};

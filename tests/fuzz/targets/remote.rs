@@ -1,5 +1,4 @@
-//! Frames between a node and a store process: input either decodes to a frame or closes the connection, and no accepted call panics in a
-//! store.
+//! Store process frames, in both directions: input decodes to a frame or closes the connection, and no accepted call panics in a store.
 
 use store::SimStore;
 use store::remote::{Decoder, Frame, check, encode};

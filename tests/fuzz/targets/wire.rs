@@ -1,5 +1,4 @@
-//! The decoders in `schema`: the client protocol in both formats, blocks, events, records, peer messages and REST bodies. Every accepted
-//! value must round-trip.
+//! The `schema` decoders: both client formats, blocks, events, records, peer messages and REST bodies. Accepted values must round-trip.
 
 use hubbub::edge::decode;
 use schema::block::Block;
@@ -128,7 +127,6 @@ fn peer_seeds() -> Vec<Vec<u8>> {
     ["peer_question", "peer_answer", "peer_word"].into_iter().flat_map(|kind| golden(kind, ".hex")).collect()
 }
 
-/// Peer requests, responses and messages.
 fn peer(bytes: &[u8]) {
     fn read<T: Serialize + DeserializeOwned + PartialEq>(bytes: &[u8]) {
         if let Ok(message) = from_msgpack::<T>(bytes) {

@@ -10,7 +10,6 @@ use anyhow::{Context, Result, ensure};
 
 use crate::{client, doctor, run};
 
-/// A comparison server and the function that fetches it.
 struct Peer {
     name: &'static str,
     fetch: fn(&Path) -> Result<PathBuf>,
@@ -70,7 +69,7 @@ fn bun(cache: &Path) -> Result<PathBuf> {
     let builds = npm(cache)?.join("@oven");
     let built = fs::read_dir(&builds).into_iter().flatten().flatten().map(|entry| entry.path().join("bin/bun"));
     let mut found: Vec<_> = built.filter(|program| run::capture(Command::new(program).arg("--version")).is_ok()).collect();
-    found.pop().context("the package `bun` has no program for this machine")
+    found.pop().context("the package `bun` has no binary for this platform")
 }
 
 fn nats(cache: &Path) -> Result<PathBuf> {

@@ -30,7 +30,7 @@ pub fn fetch() -> Result<PathBuf> {
     let mut maven = Command::new("mvn");
     maven.args(["--batch-mode", "--quiet", "-Dstyle.color=never", "-DincludeScope=runtime"]).args(TIMEOUT_OPTIONS).arg("--file").arg(&pom);
     maven.arg(format!("-Dcassandra={VERSION}")).arg(format!("-DoutputDirectory={}", partial.display())).arg(COPY_GOAL);
-    let maven = maven.stdin(Stdio::null()).output().context("Maven is missing: `cargo xtask doctor` tells how to get it")?;
+    let maven = maven.stdin(Stdio::null()).output().context("Maven is missing; run `cargo xtask doctor` for install hints")?;
     if !maven.status.success() || std::fs::rename(&partial, &folder).is_err() {
         std::fs::remove_dir_all(&partial)?;
     }

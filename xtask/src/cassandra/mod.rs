@@ -1,4 +1,4 @@
-//! `cargo xtask cassandra`: runs one or three Cassandra nodes on loopback addresses, for the store's tests and for trying failover. The
+//! `cargo xtask cassandra`: runs up to three Cassandra nodes on loopback addresses, for the store's tests and for trying failover. The
 //! settings favour speed on a small machine and are not safe for real data.
 
 mod jars;

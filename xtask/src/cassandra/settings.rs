@@ -1,11 +1,9 @@
-//! Builds a Cassandra node's command and configuration, and parses its log. The settings are for tests on a small machine, not for real
-//! data.
+//! Builds a Cassandra node's command and configuration, and parses its log. The settings suit tests on a small machine, not real data.
 
 use std::net::Ipv4Addr;
 use std::path::Path;
 use std::process::Command;
 
-/// The settings that all nodes of a cluster share.
 #[derive(Clone, Copy, Debug)]
 pub struct ClusterSettings {
     pub nodes: u16,
@@ -136,8 +134,7 @@ cas_contention_timeout: 10s
         (i128::from(i64::MIN) + range * i128::from(number)).min(i128::from(i64::MAX)) as i64
     }
 
-    /// Whether a node's log shows that it serves, and that every other node is up and owns its token range. `nodetool` reports the same but
-    /// takes seconds to start.
+    /// Whether a node's log shows that it serves and that all others are up with their token ranges. `nodetool` takes seconds to start.
     pub fn is_ready(&self, number: u16, log: &str) -> bool {
         let others = (1..=self.nodes).filter(|other| *other != number);
         log.contains("Starting listening for CQL clients") && others.into_iter().all(|other| self.sees(log, other))

@@ -88,7 +88,7 @@ impl Cassandra {
                     bail!("{} did not start ({status}); {}", node.name(), node.describe_log_tail());
                 }
             }
-            ensure!(Instant::now() < deadline, "the Cassandra nodes do not see each other after {} s", READY_TIMEOUT.as_secs());
+            ensure!(Instant::now() < deadline, "the Cassandra cluster did not form within {} s", READY_TIMEOUT.as_secs());
             if stop.recv_timeout(POLL_INTERVAL).is_ok() {
                 return Ok(false);
             }
@@ -158,10 +158,10 @@ pub fn ensure_idle(home: &Path) -> Result<()> {
 
 /// The node count cannot change, because the existing data is not rebalanced.
 fn ensure_node_count(home: &Path, nodes: u16) -> Result<()> {
-    let before = stored_node_count(home);
+    let stored = stored_node_count(home);
     ensure!(
-        before == 0 || before == nodes,
-        "the data in {} belongs to a {before}-node Cassandra: start that many nodes, or delete the data with `--fresh`",
+        stored == 0 || stored == nodes,
+        "the data in {} belongs to a {stored}-node Cassandra: start that many nodes, or delete the data with `--fresh`",
         home.display()
     );
     Ok(())
@@ -178,10 +178,10 @@ fn ensure_free(number: u16, port: u16) -> Result<()> {
     let address = settings::address(number);
     match std::net::TcpListener::bind((address, port)) {
         Err(error) if error.kind() == std::io::ErrorKind::AddrInUse => {
-            bail!("port {port} of {address} is taken, perhaps by a Cassandra of your own: stop it, or choose another with `--port N`")
+            bail!("port {port} of {address} is taken, perhaps by another Cassandra: stop it, or choose another with `--port N`")
         }
         // Some systems configure only the first loopback address.
-        Err(error) => bail!("cannot listen on {address} ({error}): on a Mac, `sudo ifconfig lo0 alias {address}` allows it"),
+        Err(error) => bail!("cannot listen on {address} ({error}): on macOS, run `sudo ifconfig lo0 alias {address}`"),
         Ok(_) => Ok(()),
     }
 }
@@ -190,7 +190,7 @@ fn folder(home: &Path, number: u16) -> PathBuf {
     home.join(format!("cassandra-{number}"))
 }
 
-/// Returns the number of nodes of earlier starts.
+/// Returns the number of nodes that have data from earlier starts.
 pub fn stored_node_count(home: &Path) -> u16 {
     (1..).take_while(|number| folder(home, *number).exists()).last().unwrap_or(0)
 }

@@ -18,10 +18,10 @@ pub fn run(root: &Path, check: bool) -> Result<()> {
             continue;
         }
         if check {
-            bail!("{TO}/{name} is not what {FROM}/{name} says: run `cargo xtask gen` and commit what it writes");
+            bail!("{TO}/{name} differs from {FROM}/{name}; run `cargo xtask gen` and commit the result");
         }
-        fs::create_dir_all(root.join(TO)).with_context(|| format!("could not make {TO}"))?;
-        fs::write(&copy, rules).with_context(|| format!("could not write {TO}/{name}"))?;
+        fs::create_dir_all(root.join(TO)).with_context(|| format!("cannot create {TO}"))?;
+        fs::write(&copy, rules).with_context(|| format!("cannot write {TO}/{name}"))?;
         println!("wrote {TO}/{name}");
     }
     Ok(())

@@ -57,7 +57,7 @@ pub fn apply(schemas: &mut BTreeMap<String, Value>) {
         let required = schema["required"].as_array().cloned().unwrap_or_default();
         for (name, property) in schema.get_mut("properties").and_then(Value::as_object_mut).into_iter().flatten() {
             bound_integer(property);
-            if !required.iter().any(|required| required == name) {
+            if !required.iter().any(|field| field == name) {
                 allow_null(property);
             }
         }

@@ -68,8 +68,8 @@ fn write_golden() -> Result<()> {
         .env("GOLDEN_WRITE", "1")
         .current_dir(root()?)
         .status()
-        .context("cargo could not be started")?;
-    if status.success() { Ok(()) } else { bail!("the golden files could not be written: see above") }
+        .context("cannot start cargo")?;
+    if status.success() { Ok(()) } else { bail!("cannot write the golden files; see the output above") }
 }
 
 /// Writes every generated file. With `check`, writes nothing and fails on the first outdated file.
@@ -82,12 +82,12 @@ pub fn run(check: bool) -> Result<()> {
             continue;
         }
         if check {
-            bail!("{path} is not what its source says: run `cargo xtask gen` and commit what it writes");
+            bail!("{path} is out of date; run `cargo xtask gen` and commit the result");
         }
         if let Some(folder) = file.parent() {
-            fs::create_dir_all(folder).with_context(|| format!("could not make the folder of {path}"))?;
+            fs::create_dir_all(folder).with_context(|| format!("cannot create the directory of {path}"))?;
         }
-        fs::write(&file, content).with_context(|| format!("could not write {path}"))?;
+        fs::write(&file, content).with_context(|| format!("cannot write {path}"))?;
         println!("wrote {path}");
     }
     chart::run(&root, check)
@@ -95,7 +95,7 @@ pub fn run(check: bool) -> Result<()> {
 
 fn outputs(root: &Path) -> Result<Vec<(String, String)>> {
     let types = types::Types::collect();
-    let protocol_page = fs::read_to_string(root.join(PROTOCOL)).with_context(|| format!("could not read {PROTOCOL}"))?;
+    let protocol_page = fs::read_to_string(root.join(PROTOCOL)).with_context(|| format!("cannot read {PROTOCOL}"))?;
     let mut outputs = vec![
         ("web/sdk/src/generated/types.ts".to_owned(), typescript::render(&types)),
         ("docs/api/openapi.json".to_owned(), pretty(openapi::render(&types))?),

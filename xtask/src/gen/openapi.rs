@@ -91,11 +91,10 @@ fn response_name(types: &Types, route: &Route) -> Option<String> {
 
 /// `None` for the document's default, the access token.
 fn security(route: &Route) -> Option<Value> {
-    let is_for_members = matches!((route.method, route.path), ("get", "/v1/bots") | (_, "/v1/commands" | "/v1/rooms/{room}/commands"));
-    let is_for_members =
-        is_for_members || route.path.starts_with("/v1/me/") || matches!(route.name, "createReport" | "dryRunModerationRules");
+    let user_only = matches!((route.method, route.path), ("get", "/v1/bots") | (_, "/v1/commands" | "/v1/rooms/{room}/commands"));
+    let user_only = user_only || route.path.starts_with("/v1/me/") || matches!(route.name, "createReport" | "dryRunModerationRules");
     let accepts_key =
-        route.tag == "webhooks" || (matches!(route.tag, "bots" | "moderation") && !is_for_members) || route.description.contains("` scope");
+        route.tag == "webhooks" || (matches!(route.tag, "bots" | "moderation") && !user_only) || route.description.contains("` scope");
     match () {
         () if !route.authenticated => Some(json!([])),
         () if route.path.starts_with("/v1/server/") => Some(json!([{ "apiKey": [] }])),
@@ -125,8 +124,8 @@ fn operation(types: &Types, route: &Route) -> Value {
         operation["security"] = security;
     }
     if let Some(body) = &route.request.map(|body| types.name(Direction::ToServer, &body_name(body))) {
-        let needed = types.all[body].get("required").is_some();
-        operation["requestBody"] = json!({ "required": needed, "content": { "application/json": { "schema": reference(body) } } });
+        let required = types.all[body].get("required").is_some();
+        operation["requestBody"] = json!({ "required": required, "content": { "application/json": { "schema": reference(body) } } });
         if route.merge_patch {
             operation["requestBody"]["content"]["application/merge-patch+json"] = json!({ "schema": reference(body) });
         }

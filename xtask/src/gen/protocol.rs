@@ -20,8 +20,9 @@ pub fn fill(document: &str, types: &Types) -> Result<String> {
     let mut filled = String::new();
     let mut rest = document;
     while let Some((before, after)) = rest.split_once("<!-- generated: ") {
-        let (name, after) = after.split_once(" -->").context("a marker in PROTOCOL does not end")?;
-        let (_, after) = after.split_once("<!-- end -->").with_context(|| format!("the part {name} of PROTOCOL has no end"))?;
+        let (name, after) = after.split_once(" -->").context("unterminated marker in the protocol reference")?;
+        let (_, after) =
+            after.split_once("<!-- end -->").with_context(|| format!("section {name} of the protocol reference has no end marker"))?;
         write!(filled, "{before}<!-- generated: {name} -->\n{}<!-- end -->", section(name, types)?)?;
         rest = after;
     }
@@ -39,7 +40,7 @@ fn section(name: &str, types: &Types) -> Result<String> {
         "closes" => closes(),
         "limits" => limits(),
         "hash" => hash(),
-        other => bail!("PROTOCOL asks for the part {other:?}, which nobody makes"),
+        other => bail!("unknown section {other:?} in the protocol reference"),
     })
 }
 
@@ -98,7 +99,7 @@ fn fields(schema: &Value) -> String {
     if fields.is_empty() {
         return "none".into();
     }
-    let one = |(name, field, needed): &(&str, &Value, bool)| format!("`{name}`{} {}", if *needed { "" } else { "?" }, kind(field));
+    let one = |(name, field, required): &(&str, &Value, bool)| format!("`{name}`{} {}", if *required { "" } else { "?" }, kind(field));
     fields.iter().map(one).collect::<Vec<_>>().join(", ")
 }
 

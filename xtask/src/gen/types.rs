@@ -151,7 +151,7 @@ fn definitions(settings: SchemaSettings, collect: impl FnOnce(&mut SchemaGenerat
     collect(&mut generator);
     let found: BTreeMap<String, Value> = generator.take_definitions(true).into_iter().collect();
     for name in found.keys() {
-        assert!(!name.ends_with(|last: char| last.is_ascii_digit()), "two types of one direction are called {name}");
+        assert!(!name.ends_with(|last: char| last.is_ascii_digit()), "two types of one direction are named {name}");
     }
     found
 }
@@ -195,7 +195,7 @@ pub fn with_dependencies(all: &BTreeMap<String, Value>, wanted: BTreeSet<String>
         if found.contains_key(&name) {
             continue;
         }
-        let schema = all.get(&name).unwrap_or_else(|| panic!("no type is called {name}"));
+        let schema = all.get(&name).unwrap_or_else(|| panic!("unknown type {name}"));
         pending.extend(references(schema));
         found.insert(name, schema.clone());
     }

@@ -158,7 +158,7 @@ fn type_of(schema: &Value, indent: &str) -> String {
         Some("boolean") => "boolean".to_owned(),
         Some("null") => "null".to_owned(),
         None => "unknown".to_owned(),
-        _ => panic!("no TypeScript is known for {schema}"),
+        _ => panic!("no TypeScript mapping for {schema}"),
     }
 }
 
@@ -171,9 +171,9 @@ fn object(schema: &Value, indent: &str) -> String {
     }
     let inner = format!("{indent}  ");
     let mut out = "{\n".to_owned();
-    for (name, field, needed) in fields {
+    for (name, field, required) in fields {
         comment(&mut out, &inner, field);
-        let optional = if needed { "" } else { "?" };
+        let optional = if required { "" } else { "?" };
         writeln!(out, "{inner}{name}{optional}: {};", type_of(field, &inner)).expect("writing to a String cannot fail");
     }
     write!(out, "{indent}}}").expect("writing to a String cannot fail");

@@ -120,7 +120,7 @@ mod tests {
     fn golden(kind: &str) -> Vec<(String, Value)> {
         let folder = super::super::root().unwrap().join("schema/golden").join(kind);
         let mut files: Vec<_> = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()).collect();
-        files.retain(|file| file.extension().is_some_and(|ending| ending == "json"));
+        files.retain(|file| file.extension().is_some_and(|extension| extension == "json"));
         files.sort();
         let read = |file: &std::path::PathBuf| serde_json::from_str(&fs::read_to_string(file).unwrap()).unwrap();
         files.iter().map(|file| (file.file_stem().unwrap().to_str().unwrap().to_owned(), read(file))).collect()

@@ -118,9 +118,9 @@ fn render_panel(panel: &Panel, id: usize, grid_position: Value) -> Value {
         rendered["fieldConfig"]["defaults"]["custom"] = json!({ "fillOpacity": 8, "lineWidth": 1, "showPoints": "never" });
     }
     if let Some(see) = &panel.see {
-        let address = format!("/d/{}?${{__url_time_range}}&${{node:queryparam}}", uid(see));
+        let url = format!("/d/{}?${{__url_time_range}}&${{node:queryparam}}", uid(see));
         rendered["links"] = json!([{
-            "type": "link", "title": "More", "url": address, "icon": "", "tooltip": "", "tags": [],
+            "type": "link", "title": "More", "url": url, "icon": "", "tooltip": "", "tags": [],
             "asDropdown": false, "includeVars": false, "keepTime": false, "targetBlank": false,
         }]);
     }

@@ -9,7 +9,7 @@ use anyhow::Result;
 
 use crate::{client, doctor, run};
 
-/// In the order in which they run. `Tests` is first because it includes `Server`, which Cargo can then link while it compiles tests.
+/// Builds run in declaration order. `Tests` is first because it includes `Server`, which Cargo can then link while it compiles tests.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Build {
     Tests,

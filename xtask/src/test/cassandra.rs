@@ -33,14 +33,14 @@ pub fn e2e(directory: &str) -> Result<Tally> {
 
 /// Runs a test against a new Cassandra cluster, named in `HUBBUB_CQL`. `test` receives the cluster's start-up output.
 pub fn with_cluster(nodes: u16, extra_args: &[&str], test: impl FnOnce(&[String]) -> Command) -> Result<Tally> {
-    // Each stage has its own directory. Its thread has its name.
+    // The thread is named after its stage, so each stage gets its own directory.
     let home = run::target_folder()?.join(format!("cassandra-{}", std::thread::current().name().unwrap_or_default()));
     let port = cassandra::free_port(nodes)?.to_string();
     let count = nodes.to_string();
     let arguments = ["cassandra", "--fresh", "--nodes", &count, "--port", &port].into_iter().chain(extra_args.iter().copied());
     let mut cassandra = TaskProcess::start(arguments.chain(["--home"]).map(OsStr::new).chain([home.as_os_str()]))?;
-    let output = cassandra.read_until(READY_LINE).context("no Cassandra for the tests")?;
-    let addresses = output.iter().find_map(|line| line.strip_prefix("Cassandra is up: ")).context("it does not say where it is")?;
+    let output = cassandra.read_until(READY_LINE).context("cannot start Cassandra")?;
+    let addresses = output.iter().find_map(|line| line.strip_prefix("Cassandra is up: ")).context("Cassandra printed no address")?;
     let tally = run_and_tally(test(&output).env("HUBBUB_CQL", addresses))?;
     cassandra.ctrl_c()?;
     Ok(tally)

@@ -13,6 +13,6 @@ use crate::run;
 pub fn run_stage() -> Result<Tally> {
     // No stop signal is needed, because Ctrl-C ends the whole test run.
     let (_sender, stop) = mpsc::channel();
-    let redis = Redis::start(&run::target_folder()?.join("redis.log"), &stop)?.context("Redis does not start")?;
+    let redis = Redis::start(&run::target_folder()?.join("redis.log"), &stop)?.context("cannot start Redis")?;
     run_and_tally(service_tests(&["redis::"]).env("HUBBUB_REDIS", redis.url()))
 }

@@ -70,9 +70,9 @@ pub fn run_stage(directory: &str, steps: &[Step]) -> Result<Tally> {
 
 /// Returns the first of three consecutive free ports.
 pub fn free_ports() -> Result<u16> {
-    let runs = (30_000..32_000).step_by(3);
+    let candidates = (30_000..32_000).step_by(3);
     let start = usize::from(ports::free()? % 600);
-    runs.skip(start).find(|port| (*port..port + 3).all(ports::is_free)).context("no three ports in a row are free")
+    candidates.skip(start).find(|port| (*port..port + 3).all(ports::is_free)).context("cannot find three consecutive free ports")
 }
 
 /// A running `cargo xtask up` and an API client for its first node.
@@ -184,7 +184,7 @@ fn three_nodes(fixture: &Fixture) -> Result<()> {
             output.iter().any(|line| line.contains(&fixture.address_of(node))),
             "the address of node {node} is not printed: {output:?}"
         );
-        ensure!(node::is_serving(fixture.port + (node - 1)), "node {node} has no page");
+        ensure!(node::is_serving(fixture.port + (node - 1)), "node {node} does not serve the web client");
         up.api = Api::new(fixture.address_of(node));
         rooms.push(up.post("guest", &format!("made by node {node}"), None)?);
     }
@@ -230,8 +230,8 @@ fn node_replacement(fixture: &Fixture) -> Result<()> {
     let mut up = Up::spawn(fixture, &["--nodes", "3"])?;
     let output = up.read_until(READY_LINE)?;
     ensure!(output.iter().any(|line| line.contains("a new one takes its place")), "the replacement is not reported: {output:?}");
-    let now = member_ids(&output);
-    ensure!(now.len() == 3 && !now.contains(&second), "the members are {now:?}, and {second} was removed");
+    let members = member_ids(&output);
+    ensure!(members.len() == 3 && !members.contains(&second), "the members are {members:?}, and {second} was removed");
     for node in 1..=3 {
         up.api = Api::new(fixture.address_of(node));
         up.log_in("guest").with_context(|| format!("the node at {}", fixture.address_of(node)))?;

@@ -7,11 +7,11 @@ use crate::repo::Source;
 struct Row {
     folder: &'static str,
     /// The workspace crates that it may depend on.
-    may_depend_on: &'static [&'static str],
+    internal: &'static [&'static str],
     /// Names that must not appear in it.
     forbidden: &'static [&'static str],
     /// If not empty, the only external crates that it may depend on.
-    external_allowlist: &'static [&'static str],
+    external: &'static [&'static str],
 }
 
 const WORKSPACE_CRATES: &[&str] = &["schema", "store", "cluster", "actors", "features", "media", "search", "loadtest", "hubbub"];
@@ -20,20 +20,15 @@ const DRIVERS: &[&str] = &["fjall", "scylla", "redis"];
 const TABLE: &[Row] = &[
     Row {
         folder: "schema/",
-        may_depend_on: &[],
+        internal: &[],
         forbidden: &["tokio", "ractor", "futures_util", "std::fs", "std::net"],
-        external_allowlist: &["bytes", "memchr", "rmp-serde", "schemars", "serde", "serde_json", "sha2", "thiserror", "utoipa", "uuid"],
+        external: &["bytes", "memchr", "rmp-serde", "schemars", "serde", "serde_json", "sha2", "thiserror", "utoipa", "uuid"],
     },
-    Row { folder: "store/", may_depend_on: &["schema"], forbidden: &["ractor", "hyper", "axum", "openraft"], external_allowlist: &[] },
-    Row {
-        folder: "cluster/",
-        may_depend_on: &["schema"],
-        forbidden: &["ractor", "fjall", "scylla", "RoomKind", "EventBody"],
-        external_allowlist: &[],
-    },
+    Row { folder: "store/", internal: &["schema"], forbidden: &["ractor", "hyper", "axum", "openraft"], external: &[] },
+    Row { folder: "cluster/", internal: &["schema"], forbidden: &["ractor", "fjall", "scylla", "RoomKind", "EventBody"], external: &[] },
     Row {
         folder: "actors/",
-        may_depend_on: &["schema", "store", "cluster"],
+        internal: &["schema", "store", "cluster"],
         forbidden: &[
             "hyper",
             "hyper_util",
@@ -47,25 +42,20 @@ const TABLE: &[Row] = &[
             "openraft",
             "TcpStream",
         ],
-        external_allowlist: &[],
+        external: &[],
     },
     // The first matching row applies: only `host/` may reach into the core.
-    Row { folder: "features/src/platform/host/", may_depend_on: &[], forbidden: &["ractor"], external_allowlist: &[] },
-    Row { folder: "features/src/", may_depend_on: &[], forbidden: &["actors", "ractor"], external_allowlist: &[] },
-    Row {
-        folder: "features/",
-        may_depend_on: &["schema", "store", "actors", "media", "search"],
-        forbidden: DRIVERS,
-        external_allowlist: &[],
-    },
-    Row { folder: "media/", may_depend_on: &[], forbidden: DRIVERS, external_allowlist: &[] },
-    Row { folder: "search/", may_depend_on: &[], forbidden: DRIVERS, external_allowlist: &[] },
-    Row { folder: "loadtest/", may_depend_on: &["schema"], forbidden: &["ractor", "fjall"], external_allowlist: &[] },
+    Row { folder: "features/src/platform/host/", internal: &[], forbidden: &["ractor"], external: &[] },
+    Row { folder: "features/src/", internal: &[], forbidden: &["actors", "ractor"], external: &[] },
+    Row { folder: "features/", internal: &["schema", "store", "actors", "media", "search"], forbidden: DRIVERS, external: &[] },
+    Row { folder: "media/", internal: &[], forbidden: DRIVERS, external: &[] },
+    Row { folder: "search/", internal: &[], forbidden: DRIVERS, external: &[] },
+    Row { folder: "loadtest/", internal: &["schema"], forbidden: &["ractor", "fjall"], external: &[] },
     Row {
         folder: "src/",
-        may_depend_on: &["schema", "store", "cluster", "actors", "features"],
+        internal: &["schema", "store", "cluster", "actors", "features"],
         forbidden: &["scylla", "openraft"],
-        external_allowlist: &[],
+        external: &[],
     },
 ];
 
@@ -117,13 +107,10 @@ fn manifest(source: &Source) -> Vec<Finding> {
     for name in names.unwrap_or_default() {
         let crate_name = name.trim_start_matches("hubbub-");
         let line = source.text.lines().position(|line| line.contains(name.as_str())).map_or(1, |index| index + 1);
-        if WORKSPACE_CRATES.contains(&crate_name) && !row.may_depend_on.contains(&crate_name) {
+        if WORKSPACE_CRATES.contains(&crate_name) && !row.internal.contains(&crate_name) {
             findings.push(Finding::new(source, line, format!("must not depend on the workspace crate `{crate_name}`")));
-        } else if !row.external_allowlist.is_empty()
-            && !WORKSPACE_CRATES.contains(&crate_name)
-            && !row.external_allowlist.contains(&name.as_str())
-        {
-            findings.push(Finding::new(source, line, format!("may depend only on {}, not `{name}`", row.external_allowlist.join(", "))));
+        } else if !row.external.is_empty() && !WORKSPACE_CRATES.contains(&crate_name) && !row.external.contains(&name.as_str()) {
+            findings.push(Finding::new(source, line, format!("may depend only on {}, not `{name}`", row.external.join(", "))));
         } else if row.forbidden.contains(&name.replace('-', "_").as_str()) {
             findings.push(Finding::new(source, line, format!("must not depend on `{name}`")));
         }

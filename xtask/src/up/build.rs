@@ -47,6 +47,6 @@ fn build_server(options: &Options) -> Result<()> {
     } else {
         build.args(TEST_FEATURES);
     }
-    ensure!(run::inherit(&mut build)?, "the server does not build");
+    ensure!(run::inherit(&mut build)?, "cannot build the server");
     Ok(())
 }

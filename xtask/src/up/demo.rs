@@ -24,7 +24,7 @@ struct Accounts {
 
 struct Seeder<'a> {
     api: &'a Api,
-    users: Accounts,
+    accounts: Accounts,
     bar: ProgressBar,
 }
 
@@ -34,8 +34,8 @@ pub fn seed(api: &Api, stop: &mpsc::Receiver<()>) -> Result<()> {
     let lines = rooms.iter().map(|room| room.say.len()).sum::<usize>() + roster.people.len();
     let bar = ProgressBar::new(lines as u64);
     bar.set_style(ProgressStyle::with_template("      creating demo users and rooms {bar:32} {pos}/{len}")?);
-    let users = sign_up(api, &roster, &bar)?;
-    let seeder = Seeder { api, users, bar };
+    let accounts = sign_up(api, &roster, &bar)?;
+    let seeder = Seeder { api, accounts, bar };
     let workspace = seeder.create_workspace(&roster)?;
     for room in &rooms {
         seeder.seed_room(room, workspace, stop)?;
@@ -45,7 +45,7 @@ pub fn seed(api: &Api, stop: &mpsc::Receiver<()>) -> Result<()> {
 }
 
 fn sign_up(api: &Api, roster: &talk::Roster, bar: &ProgressBar) -> Result<Accounts> {
-    let mut users = Accounts { ids: HashMap::new(), tokens: HashMap::new() };
+    let mut accounts = Accounts { ids: HashMap::new(), tokens: HashMap::new() };
     for user in &roster.people {
         let body = rest::SignUp {
             name: user.name.clone(),
@@ -57,16 +57,16 @@ fn sign_up(api: &Api, roster: &talk::Roster, bar: &ProgressBar) -> Result<Accoun
         };
         let request = Request { method: "POST", path: "/v1/auth/signup".to_owned(), token: "", key: None };
         let tokens: rest::Tokens = api.call(&request, &body)?;
-        users.ids.insert(user.name.clone(), tokens.user);
-        users.tokens.insert(user.name.clone(), tokens.access);
+        accounts.ids.insert(user.name.clone(), tokens.user);
+        accounts.tokens.insert(user.name.clone(), tokens.access);
         bar.inc(1);
     }
-    Ok(users)
+    Ok(accounts)
 }
 
 impl Seeder<'_> {
     fn id(&self, name: &str) -> Result<UserId> {
-        self.users.ids.get(name).copied().with_context(|| format!("{name} is not in talk/people.toml"))
+        self.accounts.ids.get(name).copied().with_context(|| format!("{name} is not in talk/people.toml"))
     }
 
     fn ids(&self, names: &[String]) -> Result<Vec<UserId>> {
@@ -74,13 +74,13 @@ impl Seeder<'_> {
     }
 
     fn call<T: DeserializeOwned>(&self, author: &str, method: &str, path: String, body: &impl Serialize) -> Result<T> {
-        let token = self.users.tokens.get(author).with_context(|| format!("{author} is not signed in"))?;
+        let token = self.accounts.tokens.get(author).with_context(|| format!("{author} is not signed in"))?;
         self.api.call(&Request { method, path, token, key: Some(Uuid::now_v7()) }, body)
     }
 
     fn create_workspace(&self, roster: &talk::Roster) -> Result<RoomId> {
         let names: Vec<String> = roster.people.iter().map(|user| user.name.clone()).collect();
-        let owner = names.first().context("nobody is in talk/people.toml")?;
+        let owner = names.first().context("talk/people.toml lists no users")?;
         let settings = RoomSettings { name: roster.workspace.clone(), ..RoomSettings::default() };
         self.create_room(owner, RoomKind::Workspace, settings, self.ids(&names[1..])?)
     }
@@ -124,14 +124,14 @@ impl Seeder<'_> {
     }
 
     fn upload_poster(&self, author: &str, room: RoomId) -> Result<Attachment> {
-        let token = self.users.tokens.get(author).with_context(|| format!("{author} is not signed in"))?;
+        let token = self.accounts.tokens.get(author).with_context(|| format!("{author} is not signed in"))?;
         let request = Request { method: "POST", path: format!("/v1/rooms/{room}/files?name=poster.png"), token, key: None };
         Ok(self.api.send::<rest::FileInfo>(&request, "image/png", talk::POSTER)?.attachment)
     }
 
     fn post_line(&self, room: RoomId, line: &Line, labels: &HashMap<&str, u64>) -> Result<rest::Committed> {
         let reply = line.to.as_deref().and_then(|label| labels.get(label).copied());
-        let text = talk::with_mentions(&line.text, &self.users.ids);
+        let text = talk::with_mentions(&line.text, &self.accounts.ids);
         let attachments = if line.poster { vec![self.upload_poster(&line.by, room)?] } else { Vec::new() };
         let thread = reply.filter(|_| line.thread).map(|root| Thread { root, broadcast: false });
         let post = rest::PostMessage { text, reply, after: None, attachments, thread, custom: None };
@@ -142,7 +142,7 @@ impl Seeder<'_> {
                 &line.by,
                 "PATCH",
                 message.clone(),
-                &rest::EditMessage { text: talk::with_mentions(text, &self.users.ids) },
+                &rest::EditMessage { text: talk::with_mentions(text, &self.accounts.ids) },
             )?;
         }
         if line.delete {
@@ -154,13 +154,13 @@ impl Seeder<'_> {
         for reaction in &line.react {
             let (emoji, names) = reaction.split_first().context("a reaction without an emoji")?;
             for name in names {
-                self.call::<IgnoredAny>(name, "PUT", format!("{message}/reactions/{}", percent_encode(emoji)), &())?;
+                self.call::<IgnoredAny>(name, "PUT", format!("{message}/reactions/{}", urlencode(emoji)), &())?;
             }
         }
         Ok(committed)
     }
 }
 
-fn percent_encode(text: &str) -> String {
+fn urlencode(text: &str) -> String {
     text.bytes().map(|byte| format!("%{byte:02X}")).collect()
 }

@@ -69,17 +69,19 @@ pub enum StoreKind {
 pub fn run(options: &Options) -> Result<()> {
     doctor::require(doctor::REQUIRED)?;
     let store = options.store.unwrap_or(if options.nodes > 1 { StoreKind::Remote } else { StoreKind::Embedded });
-    ensure!(
-        store != StoreKind::Embedded || options.nodes == 1,
-        "several nodes need a store process that they share: leave out `--store embedded`"
-    );
+    ensure!(store != StoreKind::Embedded || options.nodes == 1, "multiple nodes need a shared store; omit `--store embedded`");
     if options.redis {
         doctor::require(doctor::FOR_REDIS)?;
     }
     if options.observe {
         doctor::require(doctor::FOR_OBSERVE)?;
     }
-    ensure!(options.port.checked_add(options.nodes - 1).is_some(), "there are no {} ports from {} on", options.nodes, options.port);
+    ensure!(
+        options.port.checked_add(options.nodes - 1).is_some(),
+        "{} ports starting at {} exceed the port range",
+        options.nodes,
+        options.port
+    );
     let home = home(options, store)?;
     let ensure_free = || {
         cassandra::ensure_idle(home.path())?;
@@ -170,6 +172,6 @@ fn print_welcome(supervisor: &Supervisor, plan: &Plan) -> Result<()> {
     if let Some(redis) = &supervisor.redis {
         println!("kill -9 {}   # Redis, to see that chat continues without it", redis.id());
     }
-    println!("Ctrl-C stops it. Data and log stay in {}/ for the next start; `--fresh` deletes them.", home.path().display());
+    println!("Ctrl-C stops it. Data and logs stay in {}/ for the next start; `--fresh` deletes them.", home.path().display());
     Ok(())
 }

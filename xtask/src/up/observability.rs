@@ -28,8 +28,7 @@ pub struct Observability {
 }
 
 impl Observability {
-    /// `program` is the server binary, and the load harness is beside it. Returns `None` if a stop was requested before Prometheus was
-    /// ready.
+    /// `program` is the server binary, with the load harness beside it. Returns `None` if a stop is requested before Prometheus is ready.
     pub fn start(home: &Path, program: &Path, supervisor: &Supervisor, stop: &mpsc::Receiver<()>) -> Result<Option<Self>> {
         let folder = home.join("prometheus");
         std::fs::create_dir_all(&folder)?;
@@ -79,10 +78,10 @@ fn targets(supervisor: &Supervisor, load: u16) -> String {
 }
 
 fn start_load(program: &Path, supervisor: &Supervisor, port: u16, log: &Path) -> Result<Child> {
-    let node = supervisor.nodes.first().context("a node runs")?.address();
+    let node = supervisor.nodes.first().context("no node is running")?.address();
     let mut load = Command::new(program.with_file_name("hubbub-bench"));
     load.args(["run", LOAD_SCENARIO, "--node", &node, "--metrics", &format!("127.0.0.1:{port}")]);
-    Child::start("the load", load, log)
+    Child::start("the load generator", load, log)
 }
 
 /// Returns `None` if Grafana is not installed.

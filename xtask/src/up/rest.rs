@@ -42,9 +42,9 @@ impl Api {
     }
 
     /// Sends a JSON request, retries temporary failures and decodes the response. A refusal is an error with the node's message.
-    pub fn call<T: DeserializeOwned>(&self, call: &Request, body: &impl Serialize) -> Result<T> {
+    pub fn call<T: DeserializeOwned>(&self, request: &Request, body: &impl Serialize) -> Result<T> {
         let body = Some(serde_json::to_string(body)?).filter(|body| body != "null").unwrap_or_default();
-        self.send(call, "application/json", body.as_bytes())
+        self.send(request, "application/json", body.as_bytes())
     }
 
     /// Like `call`, for a body of any content type.
@@ -54,7 +54,8 @@ impl Api {
             match response.status {
                 200..=299 => {
                     let text = if response.body.is_empty() { "null" } else { &response.body };
-                    return serde_json::from_str(text).with_context(|| format!("{} {} answered: {text}", request.method, request.path));
+                    return serde_json::from_str(text)
+                        .with_context(|| format!("{} {} returned an invalid body: {text}", request.method, request.path));
                 }
                 429 | 503 => std::thread::sleep(response.retry_after.unwrap_or(Duration::from_secs(1))),
                 status => bail!("{} {} was refused ({status}): {}", request.method, request.path, response.body),
@@ -90,7 +91,7 @@ impl Api {
 fn read_response(mut stream: impl BufRead) -> Result<Response> {
     let mut line = String::new();
     stream.read_line(&mut line)?;
-    let status = line.split(' ').nth(1).and_then(|status| status.parse().ok()).context("not an HTTP answer")?;
+    let status = line.split(' ').nth(1).and_then(|status| status.parse().ok()).context("invalid HTTP response")?;
     let (mut length, mut retry_after) = (None, None);
     loop {
         line.clear();
@@ -99,7 +100,7 @@ fn read_response(mut stream: impl BufRead) -> Result<Response> {
         match name.to_ascii_lowercase().as_str() {
             "content-length" => length = value.trim().parse::<u64>().ok(),
             "retry-after" => retry_after = value.trim().parse().ok().map(Duration::from_secs),
-            "transfer-encoding" => bail!("a chunked answer"),
+            "transfer-encoding" => bail!("chunked responses are not supported"),
             _ => {}
         }
     }

@@ -51,7 +51,7 @@ impl Store {
         let nodes = match cassandra::stored_node_count(home) {
             0 if nodes < 3 => 1,
             0 => 3,
-            before => before,
+            stored => stored,
         };
         let plan = cassandra::Plan { nodes, home: home.to_owned(), port: cassandra::free_port(nodes)?, quick_tables: false };
         let Some(cassandra) = Cassandra::start(&plan, stop)? else { return Ok(None) };

@@ -9,7 +9,6 @@ pub struct Attachment {
     pub login: LoginId,
 }
 
-/// A counter that rises whenever this node may have missed a notification from a room. A cached room list is valid only in the generation
-/// in which it was read.
+/// Rises whenever this node may have missed a room's notification. A cached room list is valid only in the generation it was read in.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct CacheGeneration(pub(crate) u32);

@@ -6,10 +6,10 @@ use schema::{ConnectionId, UserId};
 use super::{Inner, Presence};
 use crate::delivery::room_sets::intersects;
 use crate::delivery::subscribers::Subscribers;
-use crate::restrictions::{Concealed, SourceSlot};
+use crate::restrictions::{Concealed, SharedSource};
 
 impl Presence {
-    pub(crate) fn set_source(&self, source: SourceSlot) {
+    pub(crate) fn set_source(&self, source: SharedSource) {
         self.0.lock().source = source;
     }
 

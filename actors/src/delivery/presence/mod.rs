@@ -13,7 +13,7 @@ use schema::{ConnectionId, RoomId, UserId};
 
 use crate::delivery::room_sets::{RoomInterner, RoomSet, intersects};
 use crate::delivery::subscribers::Subscribers;
-use crate::restrictions::SourceSlot;
+use crate::restrictions::SharedSource;
 use crate::routing::directory::shrink_if_sparse;
 pub use attachment::{Attachment, CacheGeneration};
 use disconnected::DisconnectedUsers;
@@ -35,7 +35,7 @@ struct Inner {
     interner: RoomInterner,
     /// Covers only locally owned sessions.
     disconnected: DisconnectedUsers,
-    source: SourceSlot,
+    source: SharedSource,
 }
 
 /// Rooms whose online count rises (`true`) or falls (`false`) by one.
@@ -165,13 +165,12 @@ impl Presence {
         self.0.lock().status(user)
     }
 
-    /// Replaces the user's rooms.
-    pub fn set_rooms(&self, subscribers: &Subscribers, user: UserId, set_rooms: impl IntoIterator<Item = RoomId>) -> OnlineDeltas {
+    pub fn set_rooms(&self, subscribers: &Subscribers, user: UserId, rooms: impl IntoIterator<Item = RoomId>) -> OnlineDeltas {
         let mut inner = self.0.lock();
         if !inner.users.contains_key(&user) {
             return Vec::new();
         }
-        let rooms = inner.interner.acquire(set_rooms);
+        let rooms = inner.interner.acquire(rooms);
         inner.replace_rooms(subscribers, user, rooms)
     }
     pub fn add_room(&self, subscribers: &Subscribers, user: UserId, room: RoomId) -> OnlineDeltas {
@@ -203,8 +202,7 @@ impl Presence {
         if is_session_owner() { inner.set_owned_status(subscribers, user, status, last_seen) } else { Vec::new() }
     }
 
-    /// Sets the status of a newly connected user whose session is passive, unless the connection has closed again. `is_session_owner` is as
-    /// in `set_status`.
+    /// Like `set_status`, for a newly connected user whose session is passive. Does nothing if the connection has closed again.
     pub fn set_initial_status(
         &self,
         subscribers: &Subscribers,
@@ -236,8 +234,7 @@ impl Inner {
         let is_online = status != Status::Offline;
         let entry = self.users.entry(user).or_default();
         let was_counted = std::mem::replace(&mut entry.is_counted, is_online);
-        // The user's connections may not have reattached to this owner yet. Watchers are notified only after a grace period
-        // (`report_offline`).
+        // The user's connections may not have reattached to this owner yet, so watchers are notified only later, by `report_offline`.
         let may_connect = !is_online && entry.attachments.is_empty() && self.unreported.remove(&user);
         let rooms = if was_counted == is_online { Vec::new() } else { self.rooms_of(user) };
         self.store_status(subscribers, user, status, last_seen);

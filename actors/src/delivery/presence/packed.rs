@@ -1,5 +1,4 @@
-//! Pure. Packs a passive session's snapshot into one or two bytes for most rooms. With many idle users, a larger encoding would dominate
-//! their memory use.
+//! Pure. Packs a passive session's snapshot into one or two bytes for most rooms, because it would otherwise dominate idle users' memory.
 
 use std::collections::HashMap;
 
@@ -14,8 +13,7 @@ const STATUSES: [Status; 5] = [Status::Online, Status::Idle, Status::Busy, Statu
 const SINCE_MAX: u64 = 15;
 const IS_READ: u64 = 1 << 2;
 
-/// Packs the snapshot in the order of `rooms`, which must be all the user's rooms. Returns `None` if it has draft state or mentions, which
-/// the format cannot hold.
+/// Packs the snapshot in the order of `rooms`, which must be all the user's rooms. `None` if it has draft state or mentions.
 pub fn pack(snapshot: &SessionSnapshot, rooms: impl Iterator<Item = RoomId>) -> Option<Vec<u8>> {
     let SessionSnapshot { personal, told: Some(told) } = snapshot else { return None };
     if !personal.left.is_empty() || told.mentions.iter().any(|(_, seqs)| !seqs.is_empty()) {

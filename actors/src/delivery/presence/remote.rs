@@ -47,7 +47,6 @@ impl Presence {
         });
     }
 
-    /// Returns the attachments whose connection matches `filter`, each with its user.
     pub fn attachments_matching(&self, filter: impl Fn(ConnectionId) -> bool) -> Vec<(UserId, Attachment)> {
         let inner = self.0.lock();
         let attachments = inner.users.iter().flat_map(|(user, entry)| entry.attachments.clone().take().into_iter().map(|a| (*user, a)));

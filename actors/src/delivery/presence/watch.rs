@@ -26,8 +26,7 @@ pub(super) struct Watcher {
 
 impl Presence {
     /// Replaces the connection's watches with `users` and returns their current statuses. The status of a user who `may_connect` soon, or
-    /// whose remote session owner has not responded, is sent when it is known. If `is_deferred`, all users appear offline until `reveal` is
-    /// called.
+    /// whose remote session owner has not responded, is sent when known. If `is_deferred`, all users appear offline until `reveal`.
     pub fn watch(
         &self,
         connection: ConnectionId,
@@ -56,12 +55,7 @@ impl Presence {
         inner.clear_unreported(&ended);
         let (unreported, reported): (Vec<UserId>, Vec<UserId>) = users.iter().partition(|watched| inner.unreported.contains(*watched));
         for user in &unreported {
-            inner
-                .watchers
-                .get_mut(user)
-                .and_then(|watchers| watchers.last_mut())
-                .into_iter()
-                .for_each(|watcher| watcher.is_notified = false);
+            inner.watchers.get_mut(user).and_then(|all| all.last_mut()).into_iter().for_each(|watcher| watcher.is_notified = false);
         }
         let statuses =
             reported.iter().map(|watched| inner.visible_status(*watched, !is_deferred && inner.can_see(user, watched, false))).collect();

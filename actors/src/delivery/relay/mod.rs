@@ -136,7 +136,6 @@ impl Relay {
         }
     }
 
-    /// Returns the events to send now.
     fn tick(&self, now_ms: u64, table: u64, is_local: &impl Fn(RoomId) -> bool) -> TickEvents {
         let Inner { typing, receipts, online, tick } = &mut *self.0.lock();
         *tick += 1;

@@ -9,8 +9,7 @@ use schema::{RoomId, ServerEvent};
 
 use super::TickEvents;
 
-/// A room's count is sent at most once in this many ticks, staggered by room. While it keeps changing, the wait doubles up to `WAIT_MAX`
-/// ticks.
+/// Minimum ticks between a room's counts, staggered by room. While the count keeps changing, the wait doubles up to `WAIT_MAX` ticks.
 pub const TICKS_PER_COUNT: usize = 4;
 const WAIT_MAX: usize = 8 * TICKS_PER_COUNT;
 /// Ticks after the last session move until all nodes have reported their counts, and the longest that members wait for that.
@@ -28,7 +27,7 @@ pub struct Online {
     /// The range of ticks during which sessions are moving.
     settling: (usize, usize),
     /// Whether `remote` may contain rooms that this node does not own.
-    has_moved: bool,
+    needs_pruning: bool,
 }
 
 struct RemoteCount {
@@ -40,7 +39,6 @@ struct RemoteCount {
 
 #[derive(Default)]
 struct Schedule {
-    /// Whether the count changed since it was last sent.
     has_changed: bool,
     /// The first tick at which the count may be sent again, and the current backoff in ticks.
     next: usize,
@@ -87,7 +85,7 @@ impl Online {
         let (since, until) = self.settling;
         let since = if tick < until + TICKS_PER_COUNT { since } else { tick };
         self.settling = (since, (tick + SETTLE_TICKS).min(since + SETTLE_TICKS_MAX));
-        self.has_moved = true;
+        self.needs_pruning = true;
     }
     /// Resends the counts of rooms whose owner has changed or has lost its counts.
     pub fn resend_counts(&mut self, has_moved: &impl Fn(RoomId) -> bool) {
@@ -114,7 +112,7 @@ impl Online {
     /// `table` is the newest table version that this node knows.
     pub fn collect_due(&mut self, tick: usize, table: u64, is_local: &impl Fn(RoomId) -> bool, events: &mut TickEvents) {
         let are_moving = tick < self.settling.1;
-        if !are_moving && std::mem::take(&mut self.has_moved) {
+        if !are_moving && std::mem::take(&mut self.needs_pruning) {
             self.release_rooms(table, &|room| !is_local(room));
         }
         let mut schedules = std::mem::take(&mut self.schedules);

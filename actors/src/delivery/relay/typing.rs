@@ -31,8 +31,8 @@ impl Typists {
     fn is_due(&self, now_ms: u64) -> bool {
         self.changed || (!self.until.is_empty() && now_ms.saturating_sub(self.sent_ms) >= REPEAT_INTERVAL_MS)
     }
-    /// Returns the earliest typists, in start order.
-    fn first(&self) -> Vec<UserId> {
+    /// Returns up to `NAMES_MAX` typists, in start order.
+    fn earliest(&self) -> Vec<UserId> {
         let mut first: Vec<(u64, UserId)> = Vec::with_capacity(NAMES_MAX + 1);
         for (user, (order, _)) in &self.until {
             let index = first.partition_point(|(other, _)| other < order);
@@ -71,7 +71,7 @@ impl Typing {
         for (room, typists) in &mut self.0 {
             if typists.is_due(now_ms) && !events.contains_key(room) {
                 (typists.changed, typists.sent_ms) = (false, now_ms);
-                let (users, count) = (typists.first(), typists.until.len() as u32);
+                let (users, count) = (typists.earliest(), typists.until.len() as u32);
                 events.insert(*room, ServerEvent::Typing(TypingEvent { room: *room, users, count }));
             }
         }

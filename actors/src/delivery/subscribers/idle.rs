@@ -49,7 +49,7 @@ impl Subscribers {
     /// Evicts the entry if it has no subscribers, now or after `IDLE_RETENTION`.
     pub(super) fn release_if_idle(&self, shard: &mut HashMap<RoomId, Entry>, room: RoomId) {
         let Some(entry) = shard.get_mut(&room).filter(|entry| entry.is_idle()) else { return };
-        let is_retained = entry.is_worth_retaining() && (entry.is_retained || self.idle_rooms.push(room));
+        let is_retained = entry.is_worth_retaining() && (entry.is_retained || self.idle.push(room));
         entry.is_retained = is_retained;
         if !is_retained {
             self.evict(shard, room);
@@ -58,7 +58,7 @@ impl Subscribers {
 
     /// Evicts the rooms whose retention has expired and that are still idle.
     pub fn evict_idle(&self, now: Instant) {
-        while let Some(room) = self.idle_rooms.pop_expired(now) {
+        while let Some(room) = self.idle.pop_expired(now) {
             let mut shard = self.shard(room).lock();
             let Some(entry) = shard.get_mut(&room) else { continue };
             entry.is_retained = false;

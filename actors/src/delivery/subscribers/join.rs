@@ -19,9 +19,8 @@ impl Subscribers {
     /// Subscribes the connection to the events after the returned view. Returns `None` if the room does not exist or the user is no longer
     /// a member. Fails with `Unknown` if this node does not catch up in time or the owner is unreachable.
     ///
-    /// A non-member never receives an event: a removal during the membership check repeats the check, and a later removal ends the
-    /// subscription at that event. A subscription never starts before the owner's broadcast head, because this node may have been
-    /// partitioned from the owner.
+    /// A non-member never receives an event: a removal during the membership check repeats the check, and a later one ends the subscription
+    /// at that event. A subscription never starts before the owner's broadcast head, because this node may have been partitioned.
     ///
     /// `since` is the seq of the user's join event according to the session owner, or 0 if unknown. If no member has been removed since,
     /// the membership is not read from the store.
@@ -116,8 +115,7 @@ impl PendingJoin<'_> {
         self.with(|entry| EntryState { has_view: entry.view.is_some(), broadcasts: entry.broadcasts, removals: entry.removals })
     }
 
-    /// Returns true if a user who joined at seq `since` is certainly still a member; false is inconclusive. Call it after `state`, so that
-    /// a later removal repeats the check.
+    /// See [`View::is_still_member`]. Call this after `state`, so that a later removal repeats the check.
     fn is_member(&self, since: u64) -> bool {
         self.with(|entry| entry.view.as_deref().is_some_and(|view| view.is_still_member(since)))
     }

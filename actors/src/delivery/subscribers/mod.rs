@@ -3,8 +3,7 @@
 //! A room's entry and the worker queues are updated under one lock, so a connection that joins at head h receives exactly the events after
 //! h. For a remote room, this node subscribes at the owner (`remote.rs`) and rebroadcasts what it receives.
 //!
-//! There is one entry per room, whatever its size. It lives while the room has a local connection or a remote subscriber, and for a while
-//! afterwards (`idle.rs`).
+//! A room has one entry, whatever its size. It lives while the room has local or remote subscribers, and a while longer (`idle.rs`).
 
 pub mod idle;
 mod join;
@@ -36,14 +35,14 @@ pub use remote::SubscribeRequest;
 const SHARDS: usize = 64;
 
 pub struct Subscribers {
-    worker_queues: Vec<WorkerQueue>,
+    queues: Vec<WorkerQueue>,
     peers: Arc<Peers>,
     /// Numbers the subscription requests to room owners.
     last_request_id: AtomicU64,
     pub tracer: Arc<Tracer>,
     shards: Vec<Mutex<HashMap<RoomId, Entry>>>,
     buffered: Arc<BufferTotals>,
-    idle_rooms: IdleRooms,
+    idle: IdleRooms,
 }
 
 /// A response, addressed to a local connection or to the node that forwarded the request.
@@ -90,12 +89,12 @@ struct Entry {
     broadcasts: u64,
     /// Counts member removals. A membership check that was made while this changed must be repeated.
     removals: u64,
-    /// Connections per I/O worker: the `Join`s pushed, minus those that the worker has reported as closed.
+    /// Connections per I/O worker: the `Join`s pushed, minus the departures that the worker has reported.
     workers: Vec<(u16, u32)>,
     pending_joins: u32,
     /// Whether the last typing event sent to local connections listed any typists.
     is_typing: bool,
-    /// Whether the entry is queued in `idle_rooms`.
+    /// Whether the entry is queued in `Subscribers::idle`.
     is_retained: bool,
     /// Reactions that are applied to the view but not sent to local connections yet.
     reactions: Option<Box<TrackedBuffer>>,
@@ -121,17 +120,9 @@ impl Entry {
 }
 
 impl Subscribers {
-    pub fn new(worker_queues: Vec<WorkerQueue>, peers: Arc<Peers>) -> Self {
+    pub fn new(queues: Vec<WorkerQueue>, peers: Arc<Peers>) -> Self {
         let (tracer, shards) = (Arc::default(), (0..SHARDS).map(|_| Mutex::default()).collect());
-        Self {
-            worker_queues,
-            peers,
-            last_request_id: AtomicU64::new(0),
-            tracer,
-            shards,
-            buffered: Arc::default(),
-            idle_rooms: IdleRooms::default(),
-        }
+        Self { queues, peers, last_request_id: AtomicU64::new(0), tracer, shards, buffered: Arc::default(), idle: IdleRooms::default() }
     }
     pub fn with_tracer(self, tracer: Tracer) -> Self {
         Self { tracer: Arc::new(tracer), ..self }
@@ -143,7 +134,7 @@ impl Subscribers {
     }
 
     pub fn worker_queue(&self, connection: ConnectionId) -> &WorkerQueue {
-        &self.worker_queues[usize::from(connection.lot)]
+        &self.queues[usize::from(connection.lot)]
     }
     /// Sends an event to a local or remote connection.
     pub fn send(&self, connection: ConnectionId, event: ServerEvent) {
@@ -159,7 +150,7 @@ impl Subscribers {
         self.peers.send(node, message)
     }
     pub fn worker_queues(&self) -> &[WorkerQueue] {
-        &self.worker_queues
+        &self.queues
     }
 
     /// Returns the room as of its broadcast head, or `None` if it is not cached. A remote room's view may lag slightly.
@@ -195,8 +186,7 @@ impl Subscribers {
         self.broadcast_with_responses(room, events, Vec::new());
     }
 
-    /// Like `broadcast`, with the responses queued before the events. A worker is woken only after it has both, so the requester gets them
-    /// in one write.
+    /// Like `broadcast`, but queues the responses first. A worker is woken only when it has both, so the requester gets one write.
     pub fn broadcast_with_responses(&self, room: RoomId, events: &[Arc<Event>], responses: Vec<AddressedResponse>) {
         let mut outgoing = Outgoing::from_responses(responses);
         self.respond_to_nodes(&mut outgoing);
@@ -246,7 +236,7 @@ impl Subscribers {
         }
     }
     fn push(&self, outgoing: Outgoing) {
-        outgoing.workers.into_iter().for_each(|(worker, commands)| self.worker_queues[usize::from(worker)].push_all(commands));
+        outgoing.workers.into_iter().for_each(|(worker, commands)| self.queues[usize::from(worker)].push_all(commands));
     }
 
     /// Sends an ephemeral event to the room's local and remote subscribers.
@@ -274,7 +264,7 @@ impl Subscribers {
         }
         let event = EncodedEvent::new(event);
         for (worker, _) in &entry.workers {
-            self.worker_queues[usize::from(*worker)].push(WorkerCommand::Ephemeral { room, event: event.clone(), except });
+            self.queues[usize::from(*worker)].push(WorkerCommand::Ephemeral { room, event: event.clone(), except });
         }
     }
 }

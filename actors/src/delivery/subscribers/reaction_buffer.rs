@@ -32,8 +32,7 @@ pub struct BufferSize {
 }
 
 impl ReactionBuffer {
-    /// Adds the next events and returns those to broadcast now: everything up to the last non-reaction, or everything if `may_buffer` is
-    /// false or the buffer is full.
+    /// Adds events and returns those to broadcast now: up to the last non-reaction, or all if `may_buffer` is false or the buffer is full.
     pub fn push(&mut self, fresh: &[&Arc<Event>], may_buffer: bool) -> Vec<Arc<Event>> {
         let others = fresh.iter().rposition(|event| !is_reaction(event)).map_or(0, |index| index + 1);
         let (now, later) = fresh.split_at(if may_buffer { others } else { fresh.len() });

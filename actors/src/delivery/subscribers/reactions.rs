@@ -81,7 +81,6 @@ impl Entry {
         add_batches(room, &self.workers, &ready.iter().collect::<Vec<_>>(), outgoing);
     }
 
-    /// Records that the room was sent an ephemeral event.
     pub(super) fn on_ephemeral(&mut self) {
         if let Some(reactions) = &mut self.reactions {
             reactions.buffer.on_ephemeral();

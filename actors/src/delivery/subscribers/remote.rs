@@ -89,8 +89,7 @@ impl Subscribers {
             let state = pending.state();
             if !state.has_view {
                 let view = match &remote_view {
-                    // A room's content at a given head never changes, so the subscriber's view saves a read. Only its online count may be
-                    // stale.
+                    // A room's content at a head never changes, so the subscriber's view saves a read. Only its online count may be stale.
                     Some(view) if reader.head(room, Confirmation::Lately).await? == view.head => Some(View { online: 0, ..view.clone() }),
                     _ => reader.view(room).await?,
                 };
@@ -143,12 +142,8 @@ impl PendingJoin<'_> {
         let (peers, room) = (&self.subscribers.peers, self.room);
         self.with(|entry| {
             let Some(view) = entry.view.as_deref() else { return false };
-            let since: Vec<Arc<Event>> = reader
-                .local_tail(room)
-                .unwrap_or_default()
-                .into_iter()
-                .filter(|event| event.seq > head && event.seq <= view.head)
-                .collect();
+            let since: Vec<Arc<Event>> =
+                reader.local_tail(room).unwrap_or_default().into_iter().filter(|e| e.seq > head && e.seq <= view.head).collect();
             if since.len() as u64 != view.head - head {
                 return false;
             }
@@ -163,8 +158,7 @@ impl PendingJoin<'_> {
         })
     }
 
-    /// Subscribes at `owner` and waits until it confirms or the room moves. Returns false if the room does not exist. Fails with `Unknown`
-    /// if the owner is unreachable.
+    /// Subscribes at `owner` and waits until it confirms or the room moves. False if the room does not exist; `Unknown` after a timeout.
     pub(super) async fn subscribe(&self, reader: &Reader, owner: NodeId) -> Result<bool, store::Error> {
         let (peers, room) = (&self.subscribers.peers, self.room);
         let request = || async {
@@ -189,8 +183,8 @@ impl PendingJoin<'_> {
                 }
             }
         };
-        let unreachable_error = || store::Error::Unknown("the node that owns the room is unreachable".into());
-        tokio::time::timeout(SUBSCRIBE_TIMEOUT, request()).await.map_err(|_| unreachable_error())
+        let timed_out = || store::Error::Unknown("the node that owns the room is unreachable".into());
+        tokio::time::timeout(SUBSCRIBE_TIMEOUT, request()).await.map_err(|_| timed_out())
     }
 }
 
@@ -200,8 +194,7 @@ impl Subscribers {
         self.last_request_id.fetch_add(1, Ordering::Relaxed) + 1
     }
 
-    /// Handles the owner's confirmation of `request_id`. A former owner's confirmation is ignored, because its successor may have broadcast
-    /// more.
+    /// Handles the owner's confirmation of `request_id`. A former owner's is ignored, because its successor may have broadcast more.
     pub fn handle_subscribed(&self, reader: &Reader, room: RoomId, owner: NodeId, view: View, request_id: u64) {
         let mut shard = self.shard(room).lock();
         // Checked under the lock: when the room becomes local, the catch-up covers only views that are already stored.
@@ -342,13 +335,13 @@ impl Entry {
     fn head(&self) -> Option<u64> {
         self.view.as_deref().map(|view| view.head)
     }
-    fn on_subscribed(&mut self, subscriber: NodeId, owner_head: u64, request_id: u64) -> Option<ViewAction> {
+    fn on_subscribed(&mut self, sender: NodeId, owner_head: u64, request_id: u64) -> Option<ViewAction> {
         let local_head = self.head();
-        Some(self.remote.as_mut()?.subscriptions.on_subscribed(subscriber, local_head, owner_head, request_id))
+        Some(self.remote.as_mut()?.subscriptions.on_subscribed(sender, local_head, owner_head, request_id))
     }
-    fn on_events(&mut self, subscriber: NodeId, first: Option<u64>, request_id: u64) -> Option<EventsAction> {
+    fn on_events(&mut self, sender: NodeId, first: Option<u64>, request_id: u64) -> Option<EventsAction> {
         let local_head = self.head();
-        Some(self.remote.as_mut()?.subscriptions.on_events(subscriber, local_head, first, request_id))
+        Some(self.remote.as_mut()?.subscriptions.on_events(sender, local_head, first, request_id))
     }
     fn wake_joins(&self) {
         self.remote.as_ref().inspect(|remote| remote.responded.notify_waiters());

@@ -12,8 +12,7 @@ pub struct RemoteSubscriptions {
     pub followers: Vec<NodeId>,
     /// The remote owner that this node subscribes to.
     owner: Option<NodeId>,
-    /// The ID of the unconfirmed subscription request. A response to an older request does not confirm it, because the owner may have
-    /// dropped the subscription since.
+    /// The ID of the unconfirmed request. A response to an older one does not count: the owner may have dropped the subscription since.
     pending_request: Option<u64>,
     /// The owner reported that the room does not exist.
     is_missing: bool,
@@ -71,8 +70,7 @@ impl RemoteSubscriptions {
         owner
     }
 
-    /// Returns the owner and ID of an unconfirmed request. It must be resent, because the owner may have released the room or failed to
-    /// read it.
+    /// The owner and ID of an unconfirmed request. It must be resent, because the owner may have released the room or failed to read it.
     pub fn pending_subscription(&self) -> Option<(NodeId, u64)> {
         self.owner.zip(self.pending_request)
     }
@@ -96,7 +94,7 @@ impl RemoteSubscriptions {
         if !self.is_subscribed_to(sender) {
             return ViewAction::Unwanted;
         }
-        self.pending_request = self.pending_request.filter(|pending_request| request_id != 0 && request_id != *pending_request);
+        self.pending_request = self.pending_request.filter(|pending| request_id != 0 && request_id != *pending);
         match local_head {
             Some(local_head) if local_head > owner_head => ViewAction::Keep,
             Some(local_head) if local_head < owner_head => ViewAction::Lose,

@@ -1,7 +1,6 @@
 //! Projects the journalled events of all the node's slots in shared rounds, and raises their watermarks.
 //!
-//! Invariant: rows are written, then synced, and only then is the watermark raised. After a crash in between, the rows are written again,
-//! which is harmless.
+//! Invariant: rows are written, then synced, and only then is the watermark raised. A crash in between only repeats harmless writes.
 
 use std::cmp::Reverse;
 use std::collections::HashMap;
@@ -103,8 +102,7 @@ impl Projector {
         self.project_up_to(ends, Pacing::default()).await
     }
 
-    /// Flushes one slot, so that its next owner has little to replay. A handover cannot wait for a write barrier, so on such a store the
-    /// next owner replays the journal instead.
+    /// Flushes one slot, so that its next owner has little to replay. Does nothing with a write barrier, which a handover cannot wait for.
     pub async fn flush_slot(&self, slot: SlotId) -> Result<(), Error> {
         let ends = self.last_blocks([slot]);
         if ends.is_empty() || self.has_barrier().await? {

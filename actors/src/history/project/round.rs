@@ -1,6 +1,6 @@
 //! One round of projection: write the rows, wait until they are durable, then raise the watermarks.
 //!
-//! Invariant: events stay in the tail until their rows are durable, so rows that a power cut takes are never missed by a reader.
+//! Invariant: events stay in the tail until their rows are durable, so a reader never misses rows that were lost in a power cut.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -107,8 +107,7 @@ impl Projector {
         batches.iter().for_each(|(slot, ..)| self.record(*slot, &Err(error.clone())));
     }
 
-    /// Writes in many small calls, so that the store can add as many to each group commit as appends leave room for. The calls are
-    /// concurrent, or sequential while pacing.
+    /// Makes many small calls, so that the store can fill each group commit around appends. They are concurrent, except while pacing.
     async fn write(&self, writes: Vec<Write>, pacing: Pacing) -> Result<(), Error> {
         let mut writes = writes.into_iter().peekable();
         let mut calls = Vec::new();

@@ -12,7 +12,7 @@ use super::Projector;
 
 const SWEEPS_PER_SEGMENT: u64 = 10;
 /// Trims are spread over this fraction of the interval, so that they do not delay appends with a burst of conditional writes.
-const STAGGER_PART: u32 = 2;
+const STAGGER_DIVISOR: u32 = 2;
 
 impl Projector {
     pub(super) async fn run_sweeps(&self) {
@@ -22,7 +22,7 @@ impl Projector {
             tokio::time::sleep(interval).await;
             let served: Vec<SlotId> = self.slots().filter(|slot| self.reader.is_serving(*slot)).collect();
             let ready = self.secure_watermarks(served, &mut durable).await;
-            let gap = interval / STAGGER_PART / ready.len().max(1) as u32;
+            let gap = interval / STAGGER_DIVISOR / ready.len().max(1) as u32;
             let mut trims = Vec::new();
             for (index, Watermark { slot, block }) in (0_u32..).zip(ready) {
                 trims.push(async move {
@@ -54,7 +54,7 @@ impl Projector {
         ready
     }
 
-    /// A watermark is a plain write too. If a power cut took it after a trim, the next owner would look for dropped blocks.
+    /// Makes the watermarks durable, as they are plain writes. If one were lost after a trim, the next owner would look for dropped blocks.
     async fn rewrite(&self, watermarks: &[Watermark]) -> Result<Vec<Result<(), Error>>, Error> {
         let Some(barrier) = self.reader.records.write_barrier().await? else { return Ok(vec![Ok(()); watermarks.len()]) };
         let writes: Vec<_> = watermarks.iter().map(|watermark| self.reader.records.raise(watermark, watermark.block)).collect();

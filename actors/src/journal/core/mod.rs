@@ -1,8 +1,5 @@
 //! Pure. The state machine of a slot's owner. It takes the slot over, batches the rooms' events into blocks with one append in flight, and
-//! reports the outcomes. It does not interpret events.
-//!
-//! The owner fences, replays the tail, and only then serves. It repeats an append with an unknown outcome unchanged. A conflict with
-//! another batch ends the activation and discards all unapplied events.
+//! reports the outcomes. It does not interpret events. The `journal` and `slot` modules describe the protocol.
 
 mod append;
 mod takeover;
@@ -116,7 +113,7 @@ pub struct Core {
     limits: TailLimits,
     mode: Mode,
     epoch: u64,
-    /// Invariant: blocks up to `head` are known to be in the journal.
+    /// Invariant: blocks up to `head` are known to be in the journal. The next append writes `head + 1`.
     head: u64,
     watermark: u64,
     open: OpenBlock,

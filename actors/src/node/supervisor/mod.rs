@@ -53,8 +53,7 @@ impl Actor for Supervisor {
 }
 
 impl State {
-    /// The slot's rooms and sessions stopped with it. Dropping their queued requests responds to them, and the new slot activates them on
-    /// demand.
+    /// The slot's rooms and sessions stopped with it and reactivate on demand. Dropping their queued requests responds to them.
     async fn replace(&mut self, myself: &ActorRef<()>, cell: &ActorCell) -> Result<(), ActorProcessingErr> {
         let Some(slot) = self.slots.remove(&cell.get_id()) else { return Ok(()) };
         let actor = Actor::spawn_linked(None, SlotActor, (self.services.slot_context.clone(), slot), myself.get_cell()).await?.0;

@@ -1,5 +1,4 @@
-//! The slot actor. It executes the core's effects against the journal and the rooms, and feeds the results back. It also supervises the
-//! slot's rooms and sessions.
+//! The slot actor: executes the core's effects, feeds their results back, and supervises the slot's rooms and sessions.
 
 mod append;
 mod rooms;
@@ -31,7 +30,7 @@ pub struct State {
     activation: u16,
     /// The grant of this activation. `None` if another node owns the slot.
     grant: Option<u64>,
-    /// Set until the handover state has been requested from that node.
+    /// The node that owned the slot before, until its handover state has been requested.
     previous_owner: Option<NodeId>,
     retries: usize,
     /// Held while the result of an append is processed.

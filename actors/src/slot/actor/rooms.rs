@@ -83,16 +83,14 @@ impl State {
         if let Some(room) = self.rooms_by_actor.get(&actor).copied() {
             // Read now, because the tail may be projected during the catch-up.
             let tail = self.ctx.reader.local_tail(room).unwrap_or_default();
-            // Session owners may have missed their notifications too, even if the room has no subscribers. If the slot has moved, its next
-            // owner sends them.
+            // Session owners may have missed notifications too, even without subscribers. If the slot has moved, its next owner sends them.
             if self.catch_up_room(room).await {
                 self.ctx.sessions.notify_members(&tail, |_| true);
             }
         }
     }
 
-    /// Returns false if the slot has a new grant. The read would then wait for that grant to be served, possibly by this actor, which would
-    /// deadlock.
+    /// Returns false if the slot has a new grant. The read would wait for it to be served, possibly by this actor, and deadlock.
     async fn catch_up_room(&self, room: RoomId) -> bool {
         let missed = tokio::select! {
             biased;

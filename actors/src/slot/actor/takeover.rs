@@ -21,7 +21,7 @@ impl State {
     pub(super) async fn restart(&mut self, myself: &ActorRef<SlotMessage>) {
         let limits = TailLimits { tail_events_max: self.ctx.config.tail_events_max, tail_bytes_max: self.ctx.config.tail_bytes_max };
         // A new activation number makes the previous activation's pending results stale.
-        self.activation = self.ctx.activate(self.slot);
+        self.activation = self.ctx.next_activation(self.slot);
         self.core = Core::new(self.slot, limits);
         let placement = self.ctx.ring.placement(self.slot);
         let previous_grant = std::mem::replace(&mut self.grant, (placement.owner == self.ctx.ring.node()).then_some(placement.grant));
@@ -151,7 +151,7 @@ impl State {
                 BACKOFF_MS[BACKOFF_MS.len() - 1]
             }
         };
-        // The timer is detached, and ends with the actor.
+        // The timer is detached. If the actor stops first, the message is dropped.
         let activation = self.activation;
         drop(myself.send_after(Duration::from_millis(delay_ms), move || SlotMessage::Restart { activation }));
     }

@@ -39,8 +39,7 @@ pub fn merge(traces: &[(u64, Trace)]) -> Option<MergedTrace> {
         }
         legs.extend(trace.steps.iter().map(|recorded| (recorded.at_us as i64 + offset, *node, recorded.step.clone())));
     }
-    // The sort is stable, so one node's simultaneous steps keep their order. On a tie, the forwarding node precedes the receiving one,
-    // whatever the input order.
+    // Stable, so one node's simultaneous steps keep their order. On a tie the forwarder precedes the receiver, whatever the input order.
     legs.sort_by_key(|(at, _, step)| (*at, !matches!(step, Step::Received {} | Step::Passed { .. })));
     let started = legs.first()?.0;
     let legs = legs.into_iter().map(|(at, node, step)| MergedStep { after_us: (at - started) as u64, node, step }).collect();

@@ -56,7 +56,7 @@ pub struct WriteTrace {
 pub const TRACED_USERS_MAX: usize = 32;
 
 impl WriteTrace {
-    /// `users` are the users of the first connections.
+    /// The batch was written to `connections` connections and is still in the outbox of `waiting`. `users` lists the first recipients.
     pub fn record_write(&self, worker: u16, connections: u32, waiting: u32, users: Vec<UserId>) {
         for cmid in &*self.cmids {
             self.tracer.record_step(*cmid, Step::Written { lot: worker, connections, waiting, users: users.clone() });
@@ -76,8 +76,7 @@ impl Tracer {
         Self { threshold, has_forced: AtomicBool::new(false), traces: Mutex::new(Traces::new(config.messages_max)) }
     }
 
-    /// Hashes the ID, because clients may use a counter in a UUID's random bits (multiplicative hashing: Knuth, The Art of Computer
-    /// Programming 3, 6.4).
+    /// Hashes the ID, because clients may put a counter in a UUID's random bits (multiplicative hashing: Knuth, TAOCP vol. 3, 6.4).
     fn is_in_sample(&self, cmid: Cmid) -> bool {
         const GOLDEN: u64 = 0x9e37_79b9_7f4a_7c15;
         let (high, low) = cmid.0.as_u64_pair();
@@ -136,9 +135,9 @@ impl Tracer {
         }
     }
 
-    pub fn record_event(&self, record_event: &Event, step: impl FnOnce() -> Step) {
-        if self.is_traced(record_event.cmid) {
-            self.update(|traces| traces.record(subject(record_event), Some(record_event.seq), TraceStep { at_us: now_us(), step: step() }));
+    pub fn record_event(&self, event: &Event, step: impl FnOnce() -> Step) {
+        if self.is_traced(event.cmid) {
+            self.update(|traces| traces.record(subject(event), Some(event.seq), TraceStep { at_us: now_us(), step: step() }));
         }
     }
     /// Adds a step to a message that already has a trace on this node.
@@ -185,7 +184,6 @@ fn subject(event: &Event) -> Subject {
     Subject { cmid: event.cmid, room: event.room, user: event.user }
 }
 
-/// Returns the microseconds since the Unix epoch.
 pub fn now_us() -> u64 {
     SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |elapsed| elapsed.as_micros() as u64)
 }

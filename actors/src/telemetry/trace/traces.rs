@@ -27,7 +27,6 @@ pub struct Traces {
     by_room: HashMap<RoomId, VecDeque<Cmid>>,
     /// The length of the prefix of `order` that has been exported.
     exported: usize,
-    /// The number of forced entries.
     forced: usize,
     targets: VecDeque<(TraceTarget, u64)>,
     pub steps_dropped: u64,
@@ -99,11 +98,10 @@ impl Traces {
     /// Records that a user has read a room up to `upto`. Only the first readers of the room's newest messages are recorded.
     pub fn record_read(&mut self, room: RoomId, user: UserId, upto: u64, at_us: u64) {
         const READERS_MAX: usize = 16;
-        const READ_MAX: usize = 64;
-        for cmid in self.by_room.get(&room).into_iter().flatten().rev().take(READ_MAX) {
+        const NEWEST_MAX: usize = 64;
+        for cmid in self.by_room.get(&room).into_iter().flatten().rev().take(NEWEST_MAX) {
             let Some(Entry { trace, .. }) = self.by_cmid.get_mut(cmid) else { continue };
-            let readers =
-                || trace.steps.iter().filter_map(|recorded| if let Step::Read { user } = recorded.step { Some(user) } else { None });
+            let readers = || trace.steps.iter().filter_map(|entry| if let Step::Read { user } = entry.step { Some(user) } else { None });
             let is_read = trace.user != user && trace.seq.is_some_and(|seq| seq <= upto);
             if is_read && readers().count() < READERS_MAX && readers().all(|reader| reader != user) && trace.steps.len() < STEPS_MAX {
                 trace.steps.push(TraceStep { at_us, step: Step::Read { user } });
@@ -118,7 +116,6 @@ impl Traces {
             TraceQuery::Place { room, seq } => self.by_room.get(&room)?.iter().filter_map(trace_of).find(|trace| trace.seq == Some(seq)),
         }
     }
-    /// Iterates over the traces, newest first.
     pub fn newest(&self) -> impl Iterator<Item = &Trace> {
         self.order.iter().rev().filter_map(|cmid| self.by_cmid.get(cmid)).map(|entry| &entry.trace)
     }

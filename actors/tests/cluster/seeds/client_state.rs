@@ -58,10 +58,10 @@ impl ClientState {
         Ok(())
     }
 
-    fn apply_room_state(&mut self, apply_room_state: &RoomState) {
-        let room = self.rooms.entry(apply_room_state.room).or_insert_with(|| Room { head: apply_room_state.head, ..Room::default() });
+    fn apply_room_state(&mut self, state: &RoomState) {
+        let room = self.rooms.entry(state.room).or_insert_with(|| Room { head: state.head, ..Room::default() });
         // The marker only rises, because this state may predate a later read.
-        (room.read, room.online) = (apply_room_state.read_seq.max(room.read), apply_room_state.online);
+        (room.read, room.online) = (state.read_seq.max(room.read), state.online);
     }
     fn room(&mut self, room: RoomId) -> Result<&mut Room, String> {
         self.rooms.get_mut(&room).ok_or_else(|| format!("event for {room}, which the client does not have"))
@@ -79,12 +79,12 @@ impl ClientState {
 }
 
 impl Room {
-    fn apply_marker(&mut self, own_user: UserId, apply_marker: &ReadMark) {
-        if apply_marker.user == own_user && (apply_marker.ordinal > 0 || apply_marker.unread_from.is_some()) {
-            self.read = apply_marker.seq;
-        } else if apply_marker.user != own_user {
-            let receipt = self.receipts.entry(apply_marker.user).or_default();
-            *receipt = apply_marker.seq.max(*receipt);
+    fn apply_marker(&mut self, own_user: UserId, mark: &ReadMark) {
+        if mark.user == own_user && (mark.ordinal > 0 || mark.unread_from.is_some()) {
+            self.read = mark.seq;
+        } else if mark.user != own_user {
+            let receipt = self.receipts.entry(mark.user).or_default();
+            *receipt = mark.seq.max(*receipt);
         }
     }
 }

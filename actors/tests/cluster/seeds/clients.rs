@@ -22,12 +22,12 @@ impl Run {
                 self.close(node, index);
             }
         }
-        let mut events = Vec::new();
+        let mut signals = Vec::new();
         for (node, edge) in &mut self.edges {
-            events.extend(edge.poll(self.cluster.node(node.0))?.into_iter().map(|event| (*node, event)));
+            signals.extend(edge.poll(self.cluster.node(node.0))?.into_iter().map(|signal| (*node, signal)));
         }
-        for (node, event) in events {
-            match event {
+        for (node, signal) in signals {
+            match signal {
                 ClientSignal::Synced(index) => self.on_synced(node, index),
                 ClientSignal::Response { id, refused } => {
                     if let (Some((user_index, _, update)), Some(refusal)) = (self.pending.remove(&id), refused) {
@@ -47,10 +47,9 @@ impl Run {
         for user_index in 0..self.users.len() {
             if let Some((node, index, client)) = self.synced_client(user_index) {
                 // A device does not mark as read an event that it has not received.
-                let heads: BTreeMap<RoomId, u64> = client.rooms.iter().map(|(room, room_state)| (*room, room_state.head)).collect();
-                let has_seen =
-                    |update: &Update| !matches!(update, Update::Read(room, seq) if heads.get(room).is_none_or(|upto| upto < seq));
-                let is_due = |(due, update): &mut (Instant, Update)| *due <= Instant::now() && has_seen(update);
+                let heads: BTreeMap<RoomId, u64> = client.rooms.iter().map(|(room, state)| (*room, state.head)).collect();
+                let is_seen = |update: &Update| !matches!(update, Update::Read(room, seq) if heads.get(room).is_none_or(|upto| upto < seq));
+                let is_due = |(due, update): &mut (Instant, Update)| *due <= Instant::now() && is_seen(update);
                 let due: Vec<_> = self.users[user_index].unsent.extract_if(.., is_due).collect();
                 due.into_iter().for_each(|(_, update)| self.send_update(user_index, (node, index), update));
             }
@@ -65,7 +64,7 @@ impl Run {
         self.send_event(user_index, (node, index), |id| ClientEvent::Watch(Watch { id, users }));
         let rooms = self.edges[&node].connections[&index].client.rooms.clone();
         for (room, upto) in self.users[user_index].read.clone() {
-            if rooms.get(&room).is_some_and(|room_state| room_state.read < upto && room_state.head >= upto) {
+            if rooms.get(&room).is_some_and(|state| state.read < upto && state.head >= upto) {
                 self.record(format!("{user_index} resends the marker of {room} up to {upto}"));
                 self.send_update(user_index, (node, index), Update::Read(room, upto));
             }
@@ -111,7 +110,7 @@ impl Run {
         for sim_user in &mut self.users {
             sim_user.devices.retain(|device| *device != (node, index));
             if let Some(client) = client.as_ref().filter(|client| client.user == sim_user.user) {
-                sim_user.resume_heads = client.rooms.iter().map(|(room, room_state)| (*room, room_state.head)).collect();
+                sim_user.resume_heads = client.rooms.iter().map(|(room, state)| (*room, state.head)).collect();
             }
         }
     }

@@ -20,7 +20,7 @@ impl Run {
         self.run_clients_for(SETTLE_TIME).await?;
         for user_index in 0..self.users.len() {
             if self.users[user_index].devices.len() == 1 {
-                let node = self.rng.clone().pick(&self.cluster.nodes.iter().map(|member| member.id.0).collect::<Vec<_>>());
+                let node = self.rng.clone().pick(&self.cluster.nodes.iter().map(|node| node.id.0).collect::<Vec<_>>());
                 self.connect(user_index, node.expect("a node is left"));
             }
         }

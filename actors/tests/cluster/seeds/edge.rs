@@ -81,42 +81,42 @@ impl Edge {
     fn handle_command(&mut self, node: &ClusterNode, command: WorkerCommand, signals: &mut Vec<ClientSignal>) -> Result<(), String> {
         match command {
             WorkerCommand::Join { connection, user, room } => {
-                let client = self.connections.get_mut(&connection.index).filter(|client| client.client.user == user);
-                if !client.is_some_and(|client| client.rooms.insert(room)) {
+                let socket = self.connections.get_mut(&connection.index).filter(|socket| socket.client.user == user);
+                if !socket.is_some_and(|socket| socket.rooms.insert(room)) {
                     node.node.unsubscribe(room, 0, 1);
                 }
             }
             WorkerCommand::Part { connection, room } => {
-                if self.connections.get_mut(&connection.index).is_some_and(|client| client.rooms.remove(&room)) {
+                if self.connections.get_mut(&connection.index).is_some_and(|socket| socket.rooms.remove(&room)) {
                     node.node.unsubscribe(room, 0, 1);
                 }
             }
             WorkerCommand::Greet { connection, user, events } => return self.handle_sync(node, (connection, user), &events, signals),
             WorkerCommand::Send { connection, event } => {
-                if let Some(client) = self.connections.get_mut(&connection.index) {
+                if let Some(socket) = self.connections.get_mut(&connection.index) {
                     match event.event() {
                         ServerEvent::Ok(done) => signals.push(ClientSignal::Response { id: done.id, refused: None }),
                         ServerEvent::Error(refusal) => {
                             signals.push(ClientSignal::Response { id: refusal.id, refused: Some(refusal.clone()) })
                         }
-                        event => client.deliver([event].into_iter())?,
+                        event => socket.deliver([event].into_iter())?,
                     }
                 }
             }
             WorkerCommand::Batch { room, events, removed: _ } => {
-                for (index, client) in self.connections.iter_mut().filter(|(_, client)| client.rooms.contains(&room)) {
-                    client.deliver(events.iter().map(EncodedEvent::event)).map_err(|error| format!("connection {index}: {error}"))?;
+                for (index, socket) in self.connections.iter_mut().filter(|(_, socket)| socket.rooms.contains(&room)) {
+                    socket.deliver(events.iter().map(EncodedEvent::event)).map_err(|error| format!("connection {index}: {error}"))?;
                 }
             }
             WorkerCommand::Ephemeral { room, event, except } => {
-                let is_recipient = |index: u32, client: &Connection| client.rooms.contains(&room) && except != Some(connection_id(index));
-                for (_, client) in self.connections.iter_mut().filter(|(index, client)| is_recipient(**index, client)) {
-                    client.deliver([event.event()].into_iter())?;
+                let is_recipient = |index: u32, socket: &Connection| socket.rooms.contains(&room) && except != Some(connection_id(index));
+                for (_, socket) in self.connections.iter_mut().filter(|(index, socket)| is_recipient(**index, socket)) {
+                    socket.deliver([event.event()].into_iter())?;
                 }
             }
             WorkerCommand::Close { connection, .. } => signals.push(ClientSignal::Closed(connection.index)),
             WorkerCommand::Lose { room, .. } => {
-                let lost = self.connections.iter().filter(|(_, client)| client.rooms.contains(&room));
+                let lost = self.connections.iter().filter(|(_, socket)| socket.rooms.contains(&room));
                 signals.extend(lost.map(|(index, _)| ClientSignal::Closed(*index)));
             }
             WorkerCommand::Page { .. } | WorkerCommand::Traced { .. } | WorkerCommand::Slowest { .. } | WorkerCommand::Drain(_) => {}
@@ -131,12 +131,12 @@ impl Edge {
         events: &[EncodedEvent],
         signals: &mut Vec<ClientSignal>,
     ) -> Result<(), String> {
-        let Some(client) = self.connections.get_mut(&connection.index) else {
+        let Some(socket) = self.connections.get_mut(&connection.index) else {
             node.node.detach(user, connection);
             return Ok(());
         };
         signals.push(ClientSignal::Synced(connection.index));
-        client.sync(events.iter().map(EncodedEvent::event)).map_err(|error| format!("connection {}: {error}", connection.index))
+        socket.sync(events.iter().map(EncodedEvent::event)).map_err(|error| format!("connection {}: {error}", connection.index))
     }
 
     /// Closes a connection, from either side.

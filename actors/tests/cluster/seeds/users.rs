@@ -66,7 +66,7 @@ impl Run {
         let resume = heads.iter().map(|(room, seq)| Resume { room: *room, seq: *seq }).collect();
         let connection = Connection::new(ClientState::new(sim_user.user, &heads));
         self.edges.get_mut(&node).expect("a running node").connections.insert(index, connection);
-        let attach = ConnectRequest {
+        let request = ConnectRequest {
             user: sim_user.user,
             device: DeviceId::default(),
             login: LoginId::default(),
@@ -74,7 +74,7 @@ impl Run {
             resume,
         };
         let entry_node = self.cluster.node(to).node.clone();
-        self.connects.push((node, index, tokio::spawn(async move { entry_node.attach(attach).await })));
+        self.connects.push((node, index, tokio::spawn(async move { entry_node.request(request).await })));
         self.record(format!("{user_index} connects to {to} as {index}"));
     }
 

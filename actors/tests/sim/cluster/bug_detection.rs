@@ -2,7 +2,7 @@
 
 use crate::sim::bug_detection::caught;
 use crate::sim::bugs::Bug;
-use crate::sim::invariants::{acked, agreement, cmid_once, fences, healed, listeners, owners, phantoms, seqs, watermark};
+use crate::sim::invariants::{acked, agreement, cmid_once, fences, healed, owners, phantoms, seqs, subscribers, watermark};
 
 /// Some bugs appear only when a partition, a pause and a move coincide.
 const SEEDS: u64 = 400;
@@ -11,8 +11,8 @@ caught! {
     within SEEDS of super::run:
     detects_an_unchecked_epoch_after_a_handover: EpochUnchecked by fences::NAME, owners::NAME;
     detects_a_subscription_lost_in_a_move: SubscriberLost by healed::NAME;
-    detects_resubscribing_without_filling_the_gap: NoGapFill by listeners::NAME, healed::NAME;
-    detects_a_subscriber_that_broadcasts_across_gaps: GapBroadcast by listeners::NAME, healed::NAME;
+    detects_resubscribing_without_filling_the_gap: NoGapFill by subscribers::NAME, healed::NAME;
+    detects_a_subscriber_that_broadcasts_across_gaps: GapBroadcast by subscribers::NAME, healed::NAME;
     detects_two_owners_after_a_partition_heals: TwoOwners by owners::NAME, agreement::NAME;
     detects_a_forward_resent_with_a_new_cmid: NewCmid by phantoms::NAME;
     detects_an_ignored_begin_message: BeginIgnored by healed::NAME;

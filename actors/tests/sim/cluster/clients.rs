@@ -1,5 +1,4 @@
-//! The cluster's clients and subscribers: their requests and retries, the messages in transit to and from nodes, and the events that they
-//! receive.
+//! The cluster's clients and subscribers: their requests, retries and messages in transit, and the events that they receive.
 
 use actors::PageQuery;
 use cluster::NodeId;
@@ -29,11 +28,7 @@ impl ClusterSimulation {
         use actors::worker_queue::WorkerCommand;
         for command in commands {
             let mut is_joined = false;
-            for subscriber in self
-                .subscribers
-                .iter_mut()
-                .filter(|subscriber| subscriber.attachment.as_ref().is_some_and(|attachment| NodeId(attachment.node as u64) == id))
-            {
+            for subscriber in self.subscribers.iter_mut().filter(|s| s.attachment.as_ref().is_some_and(|a| NodeId(a.node as u64) == id)) {
                 subscriber.handle_command(command);
                 match command {
                     WorkerCommand::Join { connection, .. } => is_joined |= *connection == subscriber.connection(),
@@ -126,8 +121,7 @@ impl ClusterSimulation {
     /// A subscriber receives its frames, resumes at some node or disconnects.
     pub fn step_subscriber(&mut self) -> Result<(), Violation> {
         let index = self.rng.below(SUBSCRIBERS);
-        let Some((at, was_joined)) = self.subscribers[index].attachment.as_ref().map(|attachment| (attachment.node, attachment.joined))
-        else {
+        let Some((at, was_joined)) = self.subscribers[index].attachment.as_ref().map(|a| (a.node, a.joined)) else {
             let Some(id) = self.pick_running() else { return Ok(()) };
             let node = self.processes[&id].node.as_ref().expect("the node is running");
             let (subscribers, reader) = (node.subscribers.clone(), node.reader.clone());
@@ -154,7 +148,7 @@ impl ClusterSimulation {
             && let Some(event) = attachment.frames.pop_front()
         {
             if event.seq > subscriber.last {
-                invariants::listeners::check(&self.net.lock().oracle, subscriber.last, &event)?;
+                invariants::subscribers::check(&self.net.lock().oracle, subscriber.last, &event)?;
                 subscriber.last = event.seq;
             }
         }
@@ -168,8 +162,7 @@ impl ClusterSimulation {
         let head = self.net.lock().oracle.head(room);
         let before = 2 + self.rng.next() % (head + 1);
         let query = PageQuery { room, before: Some(before), limit: Some(20), ..PageQuery::default() };
-        let (reader, user) =
-            (self.processes[&id].node.as_ref().expect("the node is running").reader.clone(), user(self.rng.below(CLIENTS)));
+        let (reader, user) = (self.processes[&id].node.as_ref().expect("it is running").reader.clone(), user(self.rng.below(CLIENTS)));
         self.start_task(id, Box::pin(async move { TaskResult::Page(reader.page(user, query).await.map_err(|refused| refused.code)) }));
     }
 }

@@ -1,5 +1,4 @@
-//! External events in the cluster (crashes, pauses, partitions, late writes, clock jumps, joins and departures) and the final convergence
-//! checks.
+//! The cluster's external events (crashes, pauses, partitions, late writes, clock jumps, joins, departures) and convergence checks.
 
 use actors::PageQuery;
 use cluster::{Command, NodeId, Status};
@@ -159,11 +158,8 @@ impl ClusterSimulation {
 
     /// Stops a drained node that has no slots left, and then removes it.
     fn remove_drained(&mut self) {
-        let drained = self
-            .processes
-            .iter()
-            .find(|(id, process)| process.is_leaving && self.control_plane.state.slot_count_of(**id) == 0)
-            .map(|(id, _)| *id);
+        let drained =
+            self.processes.iter().find(|(id, p)| p.is_leaving && self.control_plane.state.slot_count_of(**id) == 0).map(|(id, _)| *id);
         let Some(id) = drained else { return };
         let others: Vec<NodeId> = self.running_nodes().into_iter().filter(|other| *other != id).collect();
         let Some(by) = self.rng.pick(&others).filter(|by| self.has_quorum(*by)) else { return };
@@ -172,7 +168,7 @@ impl ClusterSimulation {
         }
         if by != id && self.commit(Command::Remove { node: id }) == cluster::Outcome::Done {
             self.processes.remove(&id);
-            self.links.lock().lanes.retain(|(from, to), _| *from != id && *to != id);
+            self.links.lock().pairs.retain(|(from, to), _| *from != id && *to != id);
         }
     }
 
@@ -225,10 +221,10 @@ impl ClusterSimulation {
         let Self { links, rng, .. } = self;
         let mut links = links.lock();
         links.cut.clear();
-        let lanes: Vec<(NodeId, NodeId)> = links.lanes.keys().copied().collect();
-        for (from, to) in lanes {
+        let pairs: Vec<(NodeId, NodeId)> = links.pairs.keys().copied().collect();
+        for (from, to) in pairs {
             if rng.chance(400) {
-                let arrive = rng.below(links.lane(from, to).frames.len() + 1);
+                let arrive = rng.below(links.link(from, to).frames.len() + 1);
                 links.end(from, to, arrive);
             }
         }
@@ -241,15 +237,9 @@ impl ClusterSimulation {
             problems.extend(client.outbox.first().map(|request| format!("{} waits for {:?}", client.user, request.order)));
         }
         let net = self.net.lock();
-        for subscriber in &self.subscribers {
-            let (head, at) = (
-                net.oracle.head(subscriber.room),
-                subscriber.attachment.as_ref().map(|attachment| (attachment.node, attachment.joined, attachment.is_synced)),
-            );
-            problems.extend(
-                (subscriber.last < head)
-                    .then(|| format!("a subscriber of {} has {} of {head}, at {at:?}", subscriber.room, subscriber.last)),
-            );
+        for sub in &self.subscribers {
+            let (head, at) = (net.oracle.head(sub.room), sub.attachment.as_ref().map(|a| (a.node, a.joined, a.is_synced)));
+            problems.extend((sub.last < head).then(|| format!("a subscriber of {} has {} of {head}, at {at:?}", sub.room, sub.last)));
         }
         problems.extend(net.core.held().next().map(|(_, op)| format!("held: {op:?}")));
         for (slot, journaled) in &net.oracle.slots {
@@ -261,11 +251,7 @@ impl ClusterSimulation {
             problems.extend(process.is_leaving.then(|| format!("node {} has not left", id.0)));
             problems.extend((applied < all).then(|| format!("node {} knows {applied} entries of {all}", id.0)));
             problems.extend(
-                process
-                    .node
-                    .as_ref()
-                    .map_or(Some("it has not started".into()), Node::unconverged)
-                    .map(|problem| format!("node {}: {problem}", id.0)),
+                process.node.as_ref().map_or(Some("not started".into()), Node::unconverged).map(|why| format!("node {}: {why}", id.0)),
             );
             problems.extend((!self.control_plane.state.has_status(*id, Status::Active)).then(|| format!("node {} is not active", id.0)));
         }

@@ -26,7 +26,7 @@ pub struct Frame {
 
 /// The link from one node to another. Each end has its own view of whether it is up.
 #[derive(Default)]
-pub struct Lane {
+pub struct Link {
     pub session: u64,
     /// The sender considers the link up.
     pub is_sending: bool,
@@ -41,7 +41,7 @@ pub struct Lane {
 
 #[derive(Default)]
 pub struct Links {
-    pub lanes: BTreeMap<(NodeId, NodeId), Lane>,
+    pub pairs: BTreeMap<(NodeId, NodeId), Link>,
     /// The directions in which nothing gets through.
     pub cut: BTreeSet<(NodeId, NodeId)>,
     last_id: u64,
@@ -60,18 +60,18 @@ impl Links {
     pub fn is_open(&self, a: NodeId, b: NodeId) -> bool {
         !self.cut.contains(&(a, b)) && !self.cut.contains(&(b, a))
     }
-    pub fn lane(&mut self, from: NodeId, to: NodeId) -> &mut Lane {
-        self.lanes.entry((from, to)).or_default()
+    pub fn link(&mut self, from: NodeId, to: NodeId) -> &mut Link {
+        self.pairs.entry((from, to)).or_default()
     }
 
     fn send(&mut self, from: NodeId, to: NodeId, frame: Frame) -> bool {
-        let lane = self.lane(from, to);
-        if !lane.is_sending || (!lane.has_ended && lane.frames.len() >= FRAMES_MAX) {
-            lane.has_ended |= lane.is_sending;
+        let link = self.link(from, to);
+        if !link.is_sending || (!link.has_ended && link.frames.len() >= FRAMES_MAX) {
+            link.has_ended |= link.is_sending;
             return false;
         }
-        if !lane.has_ended {
-            lane.frames.push_back(frame);
+        if !link.has_ended {
+            link.frames.push_back(frame);
         }
         true
     }
@@ -80,40 +80,40 @@ impl Links {
     pub fn connect(&mut self, from: NodeId, to: NodeId) {
         self.last_id += 1;
         let session = self.last_id;
-        *self.lane(from, to) = Lane { session, is_sending: true, is_receiving: true, ..Lane::default() };
+        *self.link(from, to) = Link { session, is_sending: true, is_receiving: true, ..Link::default() };
     }
     /// Ends the link session. The first `arrive` frames in transit still arrive.
     pub fn end(&mut self, from: NodeId, to: NodeId, arrive: usize) {
-        let lane = self.lane(from, to);
-        lane.has_ended = true;
-        lane.frames.truncate(arrive);
-        lane.responses.clear();
+        let link = self.link(from, to);
+        link.has_ended = true;
+        link.frames.truncate(arrive);
+        link.responses.clear();
     }
     /// Tells the sender that the link is down, and returns its RPCs that will get no response.
     pub fn disconnect_sender(&mut self, from: NodeId, to: NodeId) -> Vec<oneshot::Sender<Bytes>> {
-        self.lane(from, to).is_sending = false;
+        self.link(from, to).is_sending = false;
         let lost = self.pending_calls.extract_if(.., |(caller, callee, _), _| (*caller, *callee) == (from, to));
         lost.map(|(_, responder)| responder).collect()
     }
     /// Ends all links of a crashed process. Some of its outgoing frames still arrive.
     pub fn crash(&mut self, node: NodeId, mut arrive: impl FnMut(usize) -> usize) {
-        let lanes: Vec<(NodeId, NodeId)> = self.lanes.keys().copied().filter(|(a, b)| *a == node || *b == node).collect();
-        for (from, to) in lanes {
-            let frames = self.lane(from, to).frames.len();
+        let pairs: Vec<(NodeId, NodeId)> = self.pairs.keys().copied().filter(|(a, b)| *a == node || *b == node).collect();
+        for (from, to) in pairs {
+            let frames = self.link(from, to).frames.len();
             self.end(from, to, if from == node { arrive(frames) } else { 0 });
             if from == node {
                 drop(self.disconnect_sender(from, to));
             } else {
-                self.lane(from, to).is_receiving = false;
+                self.link(from, to).is_receiving = false;
             }
         }
     }
 
     /// Queues an RPC response, unless the request's link session has ended.
     pub fn respond(&mut self, from: NodeId, to: NodeId, session: u64, id: u64, body: Bytes) {
-        let lane = self.lane(to, from);
-        if lane.session == session && !lane.has_ended {
-            lane.responses.push_back((id, body));
+        let link = self.link(to, from);
+        if link.session == session && !link.has_ended {
+            link.responses.push_back((id, body));
         }
     }
     pub fn take_pending_call(&mut self, from: NodeId, to: NodeId, id: u64) -> Option<oneshot::Sender<Bytes>> {
@@ -137,7 +137,7 @@ impl PeerTransport for SimTransport {
     }
     fn up(&self) -> Vec<NodeId> {
         let links = self.links.lock();
-        links.lanes.iter().filter(|((from, _), lane)| *from == self.ring.node() && lane.is_sending).map(|((_, to), _)| *to).collect()
+        links.pairs.iter().filter(|((from, _), link)| *from == self.ring.node() && link.is_sending).map(|((_, to), _)| *to).collect()
     }
     fn knows_table(&self, _: u64) {}
 }

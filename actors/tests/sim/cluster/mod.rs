@@ -70,10 +70,7 @@ fn cluster_invariants_hold_for_every_seed() {
         }
     }
     println!("{runs} seeds: {total:?}");
-    assert!(
-        runs < SEEDS || (total.acks > 50 * runs && total.rarest() > runs / 10),
-        "too few events or faults for a meaningful run: {total:?}"
-    );
+    assert!(runs < SEEDS || (total.acks > 50 * runs && total.rarest() > runs / 10), "too few events or faults: {total:?}");
 }
 
 #[test]

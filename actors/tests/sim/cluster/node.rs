@@ -34,7 +34,7 @@ pub struct Node {
     pub reader: Reader,
     pub subscribers: Arc<Subscribers>,
     worker_queue: WorkerQueue,
-    links: SimTransport,
+    transport: SimTransport,
     pub pending: Pending<Request>,
     pub slots: Vec<Slot>,
     projector: ProjectorDriver,
@@ -68,7 +68,7 @@ impl Node {
             reader,
             subscribers,
             worker_queue,
-            links: SimTransport { links: links.clone(), ring },
+            transport: SimTransport { links: links.clone(), ring },
             pending: Pending::new(last_token),
             slots,
             projector,
@@ -87,17 +87,17 @@ impl Node {
         commands
     }
     pub fn send(&self, to: NodeId, message: &PeerMessage) -> bool {
-        self.links.say(to, to_msgpack(message))
+        self.transport.say(to, to_msgpack(message))
     }
 
     /// Sends a local client's request to the room, wherever it is owned.
-    pub fn route_request(&mut self, route_request: Request, now_ms: u64, out: &mut StepOutput) {
-        let room = route_request.order.room;
+    pub fn route_request(&mut self, request: Request, now_ms: u64, out: &mut StepOutput) {
+        let room = request.order.room;
         match self.reader.owner(room) {
-            None => self.slot(self.reader.slot(room)).handle_request(route_request, out),
+            None => self.slot(self.reader.slot(room)).handle_request(request, out),
             Some(_) => {
-                let (slot, fields) = (self.reader.slot(room), (route_request.user, route_request.order, route_request.act.clone()));
-                self.pending.add(slot, fields, route_request, now_ms + FORWARD_TIMEOUT_MS);
+                let (slot, fields) = (self.reader.slot(room), (request.user, request.order, request.act.clone()));
+                self.pending.add(slot, fields, request, now_ms + FORWARD_TIMEOUT_MS);
                 self.send_due(now_ms, out);
             }
         }
@@ -128,7 +128,7 @@ impl Node {
     fn inject_cmid_bug(&self, mut request: Forwarded) -> Forwarded {
         if self.env.has(Bug::NewCmid) {
             let mut bytes = *request.order.cmid.as_bytes();
-            bytes[1] = self.links.links.lock().lanes.values().map(|lane| lane.session).max().unwrap_or(0) as u8;
+            bytes[1] = self.transport.links.lock().pairs.values().map(|link| link.session).max().unwrap_or(0) as u8;
             request.order.cmid = Cmid::from_bytes(bytes);
         }
         request
@@ -140,8 +140,8 @@ impl Node {
     }
 
     /// Sends a local room's response to the entry node.
-    pub fn respond_to_peer(&self, node: NodeId, token: u64, respond_to_peer: Response) {
-        let Response { room, cmid, outcome, .. } = respond_to_peer;
+    pub fn respond_to_peer(&self, node: NodeId, token: u64, response: Response) {
+        let Response { room, cmid, outcome, .. } = response;
         let outcome = match outcome {
             Outcome::Landed { seq, ordinal, at } => peer::Outcome::Landed(rest::Committed { room, cmid, seq, ordinal, at }),
             // The entry node still holds the request and resends it.
@@ -228,13 +228,13 @@ impl Node {
         out.responses.push(Response { outcome, ..Response::refusal(&request, ErrorCode::Unavailable) });
     }
 
-    fn handle_subscribe(&self, (from, table): (NodeId, u64), room: RoomId, subscriber: SubscribeRequest) -> Task {
+    fn handle_subscribe(&self, (from, table): (NodeId, u64), room: RoomId, request: SubscribeRequest) -> Task {
         let (reader, subscribers) = (self.reader.clone(), self.subscribers.clone());
-        let known = subscriber.known.filter(|_| !self.env.has(Bug::NoGapFill));
-        let subscriber = SubscribeRequest { known, ..subscriber };
+        let known = request.known.filter(|_| !self.env.has(Bug::NoGapFill));
+        let request = SubscribeRequest { known, ..request };
         Box::pin(async move {
             if reader.wait_until_served(reader.slot(room), table, SERVING_TIMEOUT).await {
-                let _ = subscribers.add_remote_subscriber(&reader, room, from, subscriber).await;
+                let _ = subscribers.add_remote_subscriber(&reader, room, from, request).await;
             }
             TaskResult::Nothing
         })
@@ -319,8 +319,8 @@ impl Node {
         }
     }
 
-    pub fn on_task_finished(&mut self, on_task_finished: TaskResult, out: &mut StepOutput) {
-        match on_task_finished {
+    pub fn on_task_finished(&mut self, result: TaskResult, out: &mut StepOutput) {
+        match result {
             TaskResult::Slot { slot, activation, input } => self.slot(slot).inbox.push_back(SlotMail::Step { activation, input }),
             TaskResult::Loaded { slot, room, incarnation, state } => self.slot(slot).on_room_loaded(room, incarnation, *state, out),
             TaskResult::FactFetched { slot, room, incarnation, token, fact } => {
@@ -330,7 +330,7 @@ impl Node {
             }
             TaskResult::CaughtUp { slot, lost } => self.slot(slot).on_caught_up(lost, out),
             TaskResult::RpcHandled { to, session, id, response } => {
-                self.links.links.lock().respond(self.id, to, session, id, to_msgpack(&response))
+                self.transport.links.lock().respond(self.id, to, session, id, to_msgpack(&response))
             }
             TaskResult::Projected => self.projector.finish_round(),
             TaskResult::HandoverReady { .. } | TaskResult::Page(_) | TaskResult::Joined { .. } | TaskResult::Nothing => {}

@@ -194,9 +194,7 @@ impl ClusterSimulation {
             }
             match response.requester {
                 Requester::Client(_) => self.push(ClientMessage::Response(response)),
-                Requester::Node(by, token) => {
-                    self.processes[&id].node.as_ref().expect("the node is running").respond_to_peer(by, token, response)
-                }
+                Requester::Node(by, token) => self.processes[&id].node.as_ref().expect("a live node").respond_to_peer(by, token, response),
             }
         }
         self.deliver_worker_commands(id, &commands);
@@ -209,8 +207,8 @@ impl ClusterSimulation {
         let result = self.tasks.start(&self.net, id.0 as usize, task);
         self.on_task_finished(result);
     }
-    fn on_task_finished(&mut self, on_task_finished: Option<(usize, TaskResult)>) {
-        let Some((node, result)) = on_task_finished else { return };
+    fn on_task_finished(&mut self, finished: Option<(usize, TaskResult)>) {
+        let Some((node, result)) = finished else { return };
         let id = NodeId(node as u64);
         match result {
             TaskResult::Page(Ok(page)) => {

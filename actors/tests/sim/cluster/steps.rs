@@ -169,8 +169,8 @@ impl ClusterSimulation {
         };
         let (up, is_receiving, has_ended, frames, responses, session) = {
             let mut links = self.links.lock();
-            let lane = links.lane(from, to);
-            (lane.is_sending, lane.is_receiving, lane.has_ended, lane.frames.len(), lane.responses.len(), lane.session)
+            let link = links.link(from, to);
+            (link.is_sending, link.is_receiving, link.has_ended, link.frames.len(), link.responses.len(), link.session)
         };
         let mut enabled: Vec<u8> = Vec::new();
         enabled.extend((!up && is_sender_running && is_receiver_running && is_forward_open && is_reverse_open).then_some(0));
@@ -198,18 +198,18 @@ impl ClusterSimulation {
             2 => {
                 let count = 1 + self.rng.below(frames.min(4));
                 for _ in 0..count {
-                    let frame = self.links.lock().lane(from, to).frames.pop_front().expect("counted");
+                    let frame = self.links.lock().link(from, to).frames.pop_front().expect("counted");
                     self.with_node(to, |node, now_ms, out| node.handle_frame(from, session, frame, now_ms, out));
                 }
             }
             3 => {
-                self.links.lock().lane(from, to).is_receiving = false;
+                self.links.lock().link(from, to).is_receiving = false;
                 self.with_node(to, |node, _, _| node.on_link_session_ended(from));
             }
             4 => {
                 let pending_call = {
                     let mut links = self.links.lock();
-                    let (id, body) = links.lane(from, to).responses.pop_front().expect("counted");
+                    let (id, body) = links.link(from, to).responses.pop_front().expect("counted");
                     links.take_pending_call(from, to, id).map(|responder| (responder, body))
                 };
                 if let Some((responder, body)) = pending_call {

@@ -13,13 +13,13 @@ pub mod cmid_once;
 pub mod erased;
 pub mod fences;
 pub mod healed;
-pub mod listeners;
 pub mod lists;
 pub mod order;
 pub mod owners;
 pub mod pages;
 pub mod phantoms;
 pub mod seqs;
+pub mod subscribers;
 pub mod trimmed;
 pub mod watermark;
 

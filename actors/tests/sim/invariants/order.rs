@@ -12,7 +12,7 @@ pub fn check(oracle: &Oracle, order: &RequestHeader) -> Check {
     let seq = |cmid| oracle.cmids.get(&(order.room, cmid));
     match (order.prev.and_then(seq), seq(order.cmid)) {
         (Some(before), Some(seq)) if before >= seq => {
-            violation(NAME, format!("{:?} is at {seq} and what it follows at {before}", order.cmid))
+            violation(NAME, format!("{:?} is at {seq} and its predecessor at {before}", order.cmid))
         }
         _ => Ok(()),
     }

@@ -13,14 +13,14 @@ pub const NAME: &str = "pages";
 pub fn check(oracle: &Oracle, page: &rest::Page) -> Check {
     let journal = &oracle.rooms[&page.room];
     if page.head > journal.len() as u64 {
-        return violation(NAME, format!("a page of {} names head {} of {}", page.room, page.head, journal.len()));
+        return violation(NAME, format!("a page of {} has head {} of {}", page.room, page.head, journal.len()));
     }
     let expected = messages(page, journal[..page.head as usize].iter().map(|event| &**event));
     let got = messages(page, page.events.iter().chain(&page.marks));
     match expected.iter().find(|(seq, message)| got.get(seq) != Some(message)) {
         Some((seq, message)) => {
             let got = got.get(seq);
-            violation(NAME, format!("{seq} of {} is {message:?} and a page of {}..={} says {got:?}", page.room, page.from, page.to))
+            violation(NAME, format!("{seq} of {} is {message:?} and a page of {}..={} has {got:?}", page.room, page.from, page.to))
         }
         None if got.len() > expected.len() => violation(NAME, format!("a page of {} has messages that the journal lacks", page.room)),
         None => Ok(()),
@@ -30,7 +30,7 @@ pub fn check(oracle: &Oracle, page: &rest::Page) -> Check {
 /// Checks a page that was read while the simulation ran. Each event must match the journal or have been erased since.
 pub fn check_concurrent(oracle: &Oracle, page: &rest::Page) -> Check {
     if page.head > oracle.head(page.room) {
-        return violation(NAME, format!("a page of {} names head {} of {}", page.room, page.head, oracle.head(page.room)));
+        return violation(NAME, format!("a page of {} has head {} of {}", page.room, page.head, oracle.head(page.room)));
     }
     for event in page.events.iter().chain(&page.marks) {
         match oracle.event(page.room, event.seq) {

@@ -39,18 +39,13 @@ impl SimDisk {
     /// Returns the disk's contents once power is restored. Every second unsynced write survives.
     fn after_power_cut(&self) -> Self {
         let contents = self.0.lock();
-        let mut surviving = contents.synced.clone();
+        let mut bytes = contents.synced.clone();
         for (at, data) in contents.unsynced.iter().skip(1).step_by(2) {
-            if at + data.len() <= surviving.len() {
-                surviving[*at..at + data.len()].copy_from_slice(data);
+            if at + data.len() <= bytes.len() {
+                bytes[*at..at + data.len()].copy_from_slice(data);
             }
         }
-        Self(Arc::new(Mutex::new(DiskContents {
-            synced: surviving.clone(),
-            cached: surviving,
-            unsynced: Vec::new(),
-            writes_left: usize::MAX,
-        })))
+        Self(Arc::new(Mutex::new(DiskContents { synced: bytes.clone(), cached: bytes, unsynced: Vec::new(), writes_left: usize::MAX })))
     }
     fn has_power(&self) -> bool {
         self.0.lock().writes_left > 0
@@ -170,10 +165,7 @@ async fn durable_data_survives_a_power_cut_at_any_write() {
         let (last, purged) = (state.last_log_id.map_or(0, |id| id.index), state.last_purged_log_id.map_or(0, |id| id.index));
         assert!(last >= durable.last, "cut {writes}: entry {} was lost, the last is {last}", durable.last);
         let snapshot = machine.applied_state().await.expect("in memory").0.map_or(0, |id| id.index);
-        assert!(
-            snapshot >= durable.snapshot && snapshot >= purged,
-            "cut {writes}: the log is purged up to {purged}, but the snapshot is at {snapshot}"
-        );
+        assert!(snapshot >= durable.snapshot && snapshot >= purged, "cut {writes}: purged to {purged}, snapshot at {snapshot}");
         let entries = log.try_get_log_entries(..).await.expect("in memory");
         let indexes: Vec<_> = entries.iter().map(|entry| entry.log_id.index).collect();
         assert_eq!(indexes, (purged + 1..=last).collect::<Vec<_>>(), "cut {writes}: the log has a gap");

@@ -57,7 +57,7 @@ async fn compare(launcher: &Launcher<'_>, shape: (usize, usize)) -> Result<Vec<M
             }
         }
         let ratios_to = |setup: &Setup| {
-            let mut ratios: Vec<f64> = setup.rounds.iter().zip(&many.rounds).map(|(setup, many)| many.nodes / setup.nodes).collect();
+            let mut ratios: Vec<f64> = setup.rounds.iter().zip(&many.rounds).map(|(base, many)| many.nodes / base.nodes).collect();
             ratios.sort_by(f64::total_cmp);
             ratios
         };

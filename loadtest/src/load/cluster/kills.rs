@@ -1,5 +1,5 @@
 //! Measures failover time. Each node in turn, including the leader, gets SIGKILL. At that moment one post goes to every room through the
-//! other two nodes, on top of the steady traffic. The result is the time to the acknowledgement in rooms that had to move.
+//! other two nodes, on top of the steady traffic. The result is the time from the kill to the ack in rooms that had to move.
 //!
 //! A room counts as moved if its post waited longer than any post to a live owner does. No node is declared dead sooner than that.
 
@@ -25,10 +25,9 @@ const MOVED_THRESHOLD_US: u64 = 200_000;
 
 pub async fn measure(launcher: &Launcher<'_>) -> Result<Vec<Measurement>, Error> {
     let cluster = launcher.start("group-kills", &[100; NODES], 0, launcher.all_cpus()).await?;
-    let is_on_database = launcher.options.database.is_configured();
-    let (rooms, per_second) = if is_on_database { ON_DATABASE } else { (ROOMS, PER_SECOND) };
-    let outcome =
-        measure_failovers(&cluster, launcher.options.kills, (rooms, if is_on_database { IDLE_ROOMS } else { 0 }), per_second).await;
+    let on_cql = launcher.options.database.is_configured();
+    let (rooms, per_second) = if on_cql { ON_DATABASE } else { (ROOMS, PER_SECOND) };
+    let outcome = measure_failovers(&cluster, launcher.options.kills, (rooms, if on_cql { IDLE_ROOMS } else { 0 }), per_second).await;
     with_log_tail(&cluster, outcome).await
 }
 

@@ -33,7 +33,7 @@ async fn measure_moves(cluster: &LocalCluster) -> Result<Vec<Measurement>, Error
     tokio::time::sleep(std::time::Duration::from_secs(2)).await;
     traffic.take_stats().await?;
     tokio::time::sleep(std::time::Duration::from_secs(5)).await;
-    let quiet = traffic.take_stats().await?;
+    let baseline = traffic.take_stats().await?;
     for _ in 0..JOINING_NODES {
         cluster.add_node().await?;
     }
@@ -45,7 +45,7 @@ async fn measure_moves(cluster: &LocalCluster) -> Result<Vec<Measurement>, Error
     cluster.wait_until_settled().await?;
     let shrunk = traffic.take_stats().await?;
     traffic.end().await?;
-    let phases = [("nothing moves", quiet), ("3 to 5 nodes", grown), ("5 to 3 nodes", shrunk)];
+    let phases = [("nothing moves", baseline), ("3 to 5 nodes", grown), ("5 to 3 nodes", shrunk)];
     Ok(phases.into_iter().flat_map(|(name, phase)| phase_results(name, phase)).collect())
 }
 
@@ -53,7 +53,7 @@ fn phase_results(name: &str, phase: TrafficStats) -> [Measurement; 2] {
     let TrafficStats { acked, refused, wait_us, mut longest_us } = phase;
     longest_us.sort_unstable();
     let ms = |us: u64| us as f64 / 1_000.0;
-    let room = |share: f64| ms(longest_us.get((longest_us.len() as f64 * share) as usize).or(longest_us.last()).copied().unwrap_or(0));
+    let room_ms = |share: f64| ms(longest_us.get((longest_us.len() as f64 * share) as usize).or(longest_us.last()).copied().unwrap_or(0));
     let detail = format!(
         "{acked} posts acknowledged at {PER_SECOND}/s over {ROOMS} rooms: p50 {:.1} p99 {:.1} max {:.1} ms; longest wait per \
          room ({} rooms, one post every {:.1} s): p50 {:.1} ms, p99 {:.1} ms",
@@ -62,11 +62,11 @@ fn phase_results(name: &str, phase: TrafficStats) -> [Measurement; 2] {
         ms(wait_us.max()),
         longest_us.len(),
         BUSY_ROOMS as f64 / (PER_SECOND * 0.8),
-        room(0.5),
-        room(0.99),
+        room_ms(0.5),
+        room_ms(0.99),
     );
     [
-        Measurement::new(format!("{name}: longest wait in a room"), room(0.99), "ms p99", detail),
+        Measurement::new(format!("{name}: longest wait in a room"), room_ms(0.99), "ms p99", detail),
         Measurement::new(format!("{name}: requests refused"), refused as f64, "refusals", String::new()),
     ]
 }

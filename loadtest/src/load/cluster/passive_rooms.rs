@@ -20,16 +20,15 @@ use crate::users::TestUser;
 const USERS: usize = 2_000;
 /// Enough rooms to fill the bounded page and membership caches, so that further growth is due to the rooms themselves.
 const BASELINE_ROOMS: usize = 100_000;
-const PASSIVATION_TIMEOUT: Duration = Duration::from_secs(90);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(90);
 /// The number of rooms that are activated at the end.
 const ACTIVE_ROOMS: usize = 1_000;
 const CONCURRENCY: usize = 16;
 
 pub async fn measure(launcher: &Launcher<'_>) -> Result<Vec<Measurement>, Error> {
     let overrides = idle::keys();
-    let is_not_overridden =
-        |(section, key, _): &&crate::process::Key<'_>| !overrides.iter().any(|(of, other, _)| (of, other) == (section, key));
-    let keys: Vec<_> = launcher.keys.iter().filter(is_not_overridden).chain(&overrides).cloned().collect();
+    let inherited = |(section, key, _): &&crate::process::Key<'_>| !overrides.iter().any(|(s, k, _)| (s, k) == (section, key));
+    let keys: Vec<_> = launcher.keys.iter().filter(inherited).chain(&overrides).cloned().collect();
     let launcher = Launcher { keys: &keys, ..*launcher };
     let cluster = launcher.start("sleeping-rooms", &[100], 0, launcher.all_cpus()).await?;
     let nodes = lock_nodes(&cluster).await?;
@@ -40,14 +39,14 @@ pub async fn measure(launcher: &Launcher<'_>) -> Result<Vec<Measurement>, Error>
     let before = passive_memory(node).await?;
     create_groups(node.target(), &users, rooms(total - BASELINE_ROOMS)).await?;
     let after = passive_memory(node).await?;
-    let (active, used) = activate_rooms(node, &users, &first[..ACTIVE_ROOMS]).await?;
+    let (active, active_bytes) = activate_rooms(node, &users, &first[..ACTIVE_ROOMS]).await?;
     let per_room = |of: fn(&(u64, u64)) -> u64| of(&after).saturating_sub(of(&before)) as f64 / (total - BASELINE_ROOMS) as f64;
     let detail = format!(
         "allocated: {} KiB with {BASELINE_ROOMS} rooms, {} KiB with {total} (all inactive, members offline), {} KiB with {active} of them \
          active; private memory {:.0} bytes per room",
         before.1 / 1024,
         after.1 / 1024,
-        used / 1024,
+        active_bytes / 1024,
         per_room(|memory| memory.0)
     );
     Ok(vec![Measurement::new("a sleeping room at its owner", per_room(|memory| memory.1), "bytes", detail)])
@@ -80,11 +79,7 @@ async fn passive_memory(node: &Process) -> Result<(u64, u64), Error> {
         if active == 0.0 {
             break;
         }
-        ensure!(
-            started.elapsed() < PASSIVATION_TIMEOUT,
-            "{active} rooms and sessions are still active after {} s",
-            PASSIVATION_TIMEOUT.as_secs()
-        );
+        ensure!(started.elapsed() < IDLE_TIMEOUT, "{active} rooms and sessions are still active after {} s", IDLE_TIMEOUT.as_secs());
         tokio::time::sleep(Duration::from_millis(500)).await;
     }
     tokio::time::sleep(Duration::from_secs(8)).await;

@@ -43,10 +43,10 @@ pub async fn rolling_restart(launcher: &Launcher<'_>) -> Result<Vec<Measurement>
 
 /// Lists the tables whose reads per client grew most.
 fn top_extra_reads(before: &BTreeMap<String, f64>, after: &BTreeMap<String, f64>, users: f64) -> String {
-    let more = |(table, reads): (&String, &f64)| ((reads - before.get(table).unwrap_or(&0.0)) / users, table.clone());
-    let mut more: Vec<(f64, String)> = after.iter().map(more).collect();
-    more.sort_by(|(one, _), (other, _)| other.total_cmp(one));
-    let entries = more.iter().take(TABLES_SHOWN).map(|(reads, table)| format!("{} {reads:+.1}", table.trim_matches(|c| "{}".contains(c))));
+    let extra = |(table, reads): (&String, &f64)| ((reads - before.get(table).unwrap_or(&0.0)) / users, table.clone());
+    let mut extra: Vec<(f64, String)> = after.iter().map(extra).collect();
+    extra.sort_by(|(one, _), (other, _)| other.total_cmp(one));
+    let entries = extra.iter().take(TABLES_SHOWN).map(|(reads, table)| format!("{} {reads:+.1}", table.trim_matches(|c| "{}".contains(c))));
     entries.collect::<Vec<_>>().join(", ")
 }
 
@@ -91,9 +91,8 @@ fn refusal_result(label: &str, report: &RunReport) -> Measurement {
 }
 
 fn latency_result(label: &str, report: &RunReport) -> Measurement {
-    let posted = report.action("post").and_then(|action| action.from_intended.as_ref());
-    let [p50, p99, max] =
-        posted.map_or([0; 3], |integrity| [integrity.p50_us, integrity.p99_us, integrity.max_us]).map(|us| us as f64 / 1e3);
+    let latency = report.action("post").and_then(|action| action.from_intended.as_ref());
+    let [p50, p99, max] = latency.map_or([0; 3], |it| [it.p50_us, it.p99_us, it.max_us]).map(|us| us as f64 / 1e3);
     let certified = if report.generator.certified { "" } else { "; NOT CERTIFIED: the harness was too slow to measure latency" };
     Measurement::new(
         format!("{label}: wait for an ack"),

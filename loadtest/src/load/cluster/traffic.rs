@@ -30,7 +30,7 @@ pub struct Plan {
     pub connect_to_all: bool,
     /// User `n % users.len()` posts in room `n`.
     pub rooms: Vec<RoomId>,
-    /// Four of five posts go to this many first rooms, in round-robin order, and the rest to the other rooms.
+    /// Four of five posts go to the first `busy_rooms` rooms, in round-robin order, and the rest to the other rooms.
     pub busy_rooms: usize,
     pub per_second: f64,
 }
@@ -118,7 +118,7 @@ struct PendingPost {
 
 struct Ledger {
     heads: HashMap<RoomId, u64>,
-    sent: HashMap<u32, PendingPost>,
+    pending: HashMap<u32, PendingPost>,
     next_id: u32,
     acked: u64,
     refused: u64,
@@ -141,9 +141,9 @@ impl Ledger {
             }
             _ => return,
         };
-        let Some(sent) = self.sent.remove(&id) else { return };
-        let us = sent.intended.elapsed().as_micros() as u64;
-        if sent.in_burst {
+        let Some(post) = self.pending.remove(&id) else { return };
+        let us = post.intended.elapsed().as_micros() as u64;
+        if post.in_burst {
             self.burst_us.push(us);
         }
         if !is_acked {
@@ -152,7 +152,7 @@ impl Ledger {
         }
         self.acked += 1;
         self.wait_us.saturating_record(us);
-        if let Some(longest) = self.longest_us.get_mut(sent.room) {
+        if let Some(longest) = self.longest_us.get_mut(post.room) {
             *longest = us.max(*longest);
         }
     }
@@ -180,7 +180,7 @@ impl Generator {
         ensure!(plan.busy_rooms > 0 && plan.busy_rooms < plan.rooms.len(), "both busy and quiet rooms are required");
         let ledger = Ledger {
             heads: HashMap::new(),
-            sent: HashMap::new(),
+            pending: HashMap::new(),
             next_id: 1,
             acked: 0,
             refused: 0,
@@ -234,7 +234,7 @@ impl Generator {
                     Some(Command::TakeStats(reply)) => drop(reply.send(self.ledger.lock().take_stats())),
                     Some(Command::Close(node, reply)) => {
                         let connections = self.connections[node].take();
-                        self.wait_for_responses(|sent| sent.node == node).await.ok();
+                        self.wait_for_responses(|post| post.node == node).await.ok();
                         drop(connections);
                         reply.send(()).ok();
                     }
@@ -276,7 +276,7 @@ impl Generator {
         let written = connection.writer.try_write(&out).with_context(reason)?;
         ensure!(written == out.len(), "partial write of a post");
         ledger.next_id += 1;
-        ledger.sent.insert(id, PendingPost { room, node, intended, in_burst });
+        ledger.pending.insert(id, PendingPost { room, node, intended, in_burst });
         Ok(())
     }
 
@@ -286,7 +286,7 @@ impl Generator {
         for room in 0..self.plan.rooms.len() {
             self.post(room, now, true)?;
         }
-        self.wait_for_responses(|sent| sent.in_burst).await?;
+        self.wait_for_responses(|post| post.in_burst).await?;
         Ok(std::mem::take(&mut self.ledger.lock().burst_us))
     }
 
@@ -294,7 +294,7 @@ impl Generator {
     async fn wait_for_responses(&self, filter: impl Fn(&PendingPost) -> bool) -> Result<(), Error> {
         let started = Instant::now();
         loop {
-            let pending = self.ledger.lock().sent.values().filter(|sent| filter(sent)).count();
+            let pending = self.ledger.lock().pending.values().filter(|post| filter(post)).count();
             if pending == 0 {
                 return Ok(());
             }

@@ -1,4 +1,4 @@
-//! The baseline of the bare driver: the minimum that a fenced log needs on this database, without any chat logic.
+//! The bare driver baseline: the minimum that a fenced log needs on this database, without any chat logic.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
@@ -20,7 +20,7 @@ const EVENT_BYTES: usize = 220;
 /// Concurrent statements when there are many partitions.
 const CONCURRENCY: u64 = 64;
 const BULK_COLUMNS: &str = "room bigint, number bigint, event blob, PRIMARY KEY (room, number)";
-/// Rows per single-partition batch, which is about the size at which the database starts to warn.
+/// Rows per single-partition batch. The database starts to warn at about this size.
 const BULK_ROWS: i64 = 64;
 
 pub struct Bare {
@@ -110,14 +110,14 @@ impl Bare {
 
     /// Returns the median latency of single statements in one partition at the given rate.
     pub async fn latency_ms(&self, seconds: u64, per_second: u64) -> Result<f64, Error> {
-        let (partition, mut took_us) = (self.new_partition(), Histogram::<u64>::new(3)?);
+        let (partition, mut latency_us) = (self.new_partition(), Histogram::<u64>::new(3)?);
         let mut ticks = tokio::time::interval(Duration::from_secs(1).div_f64(per_second as f64));
         for number in 1..=(seconds * per_second).cast_signed() {
             ticks.tick().await;
             let started = Instant::now();
             self.append(partition, number, &[7; EVENT_BYTES]).await?;
-            took_us.record(started.elapsed().as_micros() as u64)?;
+            latency_us.record(started.elapsed().as_micros() as u64)?;
         }
-        Ok(took_us.value_at_quantile(0.5) as f64 / 1000.0)
+        Ok(latency_us.value_at_quantile(0.5) as f64 / 1000.0)
     }
 }

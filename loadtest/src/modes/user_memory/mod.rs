@@ -1,5 +1,4 @@
-//! `hubbub-bench user-memory`: connects many users to independent nodes and measures private memory per user once all actors are passive.
-//! It then checks that the users still receive messages.
+//! `hubbub-bench user-memory`: measures private memory per user on independent nodes once all actors are passive, then checks delivery.
 
 mod monitor;
 

@@ -1,5 +1,4 @@
-//! Tracks how far a `user-memory` run gets, and detects when it has to stop: the machine is nearly out of memory, or connecting takes too
-//! long.
+//! Tracks how far a `user-memory` run gets, and detects when it must stop: memory is nearly exhausted, or connecting takes too long.
 
 use std::cell::Cell;
 use std::fmt;
@@ -11,8 +10,8 @@ use tokio::time::{Instant, sleep, timeout};
 
 use crate::run::MonitoredNode;
 
-const COUNT_EVERY: Duration = Duration::from_secs(5);
-const MEMORY_EVERY: Duration = Duration::from_millis(250);
+const COUNT_INTERVAL: Duration = Duration::from_secs(5);
+const MEMORY_POLL_INTERVAL: Duration = Duration::from_millis(250);
 const GIB: f64 = (1u64 << 30) as f64;
 
 pub struct Monitor {
@@ -31,7 +30,7 @@ impl Monitor {
     /// Returns when the nodes hold a connection for every user. Counting then stops, so it does not disturb the idle measurement.
     pub async fn all_connected<'a>(&self, nodes: impl Fn() -> &'a [MonitoredNode]) {
         while self.peak.get().0 < self.users {
-            sleep(COUNT_EVERY).await;
+            sleep(COUNT_INTERVAL).await;
             self.count(nodes()).await;
             // On a terminal, the live view owns the screen.
             if self.peak.get().0 > 0 && !std::io::stderr().is_terminal() {
@@ -43,7 +42,7 @@ impl Monitor {
     /// Updates the peak from the nodes' own metrics. A node that does not respond in time counts as having no connections.
     pub async fn count(&self, nodes: &[MonitoredNode]) {
         let connections = async |node: &MonitoredNode| node.process().await.ok()?.metric("hubbub_edge_connections").await.ok();
-        let counts = join_all(nodes.iter().map(|node| timeout(COUNT_EVERY, connections(node)))).await;
+        let counts = join_all(nodes.iter().map(|node| timeout(COUNT_INTERVAL, connections(node)))).await;
         let total = counts.into_iter().flatten().flatten().sum::<f64>() as u64;
         if total > self.peak.get().0 {
             self.peak.set((total, self.start.elapsed()));
@@ -60,7 +59,7 @@ impl Monitor {
                     return format!("only {available:.1} of the machine's {total:.1} GiB of memory are still available");
                 }
             }
-            sleep(MEMORY_EVERY).await;
+            sleep(MEMORY_POLL_INTERVAL).await;
         }
     }
 }

@@ -106,10 +106,18 @@ fn distinct<'a>(names: impl Iterator<Item = &'a str>) -> Vec<&'a str> {
     seen
 }
 
+/// The description does not affect a run, so it may differ.
+fn is_same_scenario(first: &[RunReport], second: &[RunReport]) -> bool {
+    fn settings(run: &RunReport) -> impl Iterator<Item = &str> {
+        run.scenario.toml.lines().filter(|line| !line.starts_with("about = "))
+    }
+    first.iter().chain(second).all(|run| settings(run).eq(settings(&first[0])))
+}
+
 fn caveats(first: &[RunReport], second: &[RunReport]) -> Vec<String> {
     let mut caveats = Vec::new();
     let all = || first.iter().chain(second);
-    if all().any(|run| run.scenario.toml != first[0].scenario.toml) {
+    if !is_same_scenario(first, second) {
         caveats.push("the scenarios differ".to_owned());
     }
     if all().any(|run| run.machine != first[0].machine) {
@@ -139,8 +147,8 @@ fn action_rows(name: &str, first: &[RunReport], second: &[RunReport]) -> Vec<Row
     let rates = (rate(first), rate(second));
     // The rate gets no interval if the scenarios differ, or if the slices omit most occurrences, as they do for `connect`.
     let change = (rates.1 / rates.0 - 1.0) * 100.0;
-    let is_same_scenario = first.iter().chain(second).all(|run| run.scenario.toml == first[0].scenario.toml);
-    let interval = bootstrap::change(&a, &b, ActionSamples::rate).filter(|it| is_same_scenario && (it.low..=it.high).contains(&change));
+    let is_comparable = is_same_scenario(first, second);
+    let interval = bootstrap::change(&a, &b, ActionSamples::rate).filter(|it| is_comparable && (it.low..=it.high).contains(&change));
     let mut rows = vec![row(name.to_owned(), "per second", rates, false, interval)];
     let has_enough_samples = |quantile: f64| {
         let count = |runs: &[RunReport]| runs.iter().filter_map(|run| run.action(name)).map(|action| action.done).sum::<u64>();

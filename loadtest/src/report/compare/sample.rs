@@ -33,8 +33,7 @@ impl ActionSamples {
         // A slice without this action counts as an empty slice.
         let read = |slice: &Slice| read(slice).unwrap_or((slice.to_s - slice.from_s, 0.0, Vec::new()));
         let decoded: Vec<Vec<_>> = runs.iter().map(|run| run.slices.iter().map(read).collect()).collect();
-        let mut values: Vec<u64> =
-            decoded.iter().flatten().flat_map(|(_, _, latencies)| latencies.iter().map(|(value, _)| *value)).collect();
+        let mut values: Vec<u64> = decoded.iter().flatten().flat_map(|(_, _, latencies)| latencies.iter().map(|(us, _)| *us)).collect();
         values.sort_unstable();
         values.dedup();
         let index_of = |value: u64| values.partition_point(|candidate| *candidate < value) as u32;

@@ -1,5 +1,4 @@
-//! Pure. A chart as inline SVG that stretches with the page. The labels are HTML text, so they keep their size on a phone. It uses no
-//! scripts or external resources.
+//! Pure. A chart as inline SVG, without scripts. It stretches with the page; its labels are HTML text and keep their size on a phone.
 
 use std::fmt::Write;
 
@@ -78,8 +77,7 @@ impl Chart<'_> {
             out.raw("<span><i class=\"key kb\"></i>threshold</span>");
         }
         for (key, has_duration, label) in [("kf", false, "instantaneous"), ("ku", true, "until recovery")] {
-            let mut names: Vec<_> =
-                self.faults.iter().filter(|fault| fault.until.is_some() == has_duration).map(|fault| fault.name).collect();
+            let mut names: Vec<_> = self.faults.iter().filter(|it| it.until.is_some() == has_duration).map(|it| it.name).collect();
             names.sort_unstable();
             names.dedup();
             if !names.is_empty() {

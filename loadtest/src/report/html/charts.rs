@@ -32,8 +32,7 @@ fn spectrum(report: &RunReport, out: &mut Markup) {
     if series.is_empty() {
         return;
     }
-    let values =
-        |coordinate: fn(&(f64, f64)) -> f64| series.iter().flat_map(move |line| line.points.iter().map(coordinate)).collect::<Vec<_>>();
+    let values = |axis: fn(&(f64, f64)) -> f64| series.iter().flat_map(move |line| line.points.iter().map(axis)).collect::<Vec<_>>();
     let (x, y) = (values(|point| point.0), values(|point| point.1));
     let chart = Chart {
         title: "Latency by percentile",
@@ -84,19 +83,11 @@ pub fn throughput(report: &RunReport, out: &mut Markup) {
     for (action, title) in [("deliver", "Deliveries"), ("post", "Posts acknowledged")] {
         if report.action(action).is_some() {
             let count = |moment: &Moment| moment.actions.get(action).map_or(0.0, |stats| stats.count as f64);
-            single_series_chart(report, title, "per second", action, count, None, out);
+            plot(report, title, "per second", action, count, None, out);
         }
     }
-    single_series_chart(report, "Connections", "at the end of each second", "connections", |moment| moment.connections as f64, None, out);
-    single_series_chart(
-        report,
-        "Requests in flight",
-        "at the end of each second",
-        "in flight",
-        |moment| moment.unanswered as f64,
-        None,
-        out,
-    );
+    plot(report, "Connections", "at the end of each second", "connections", |moment| moment.connections as f64, None, out);
+    plot(report, "Requests in flight", "at the end of each second", "in flight", |moment| moment.unanswered as f64, None, out);
     out.close("div");
 }
 
@@ -123,9 +114,9 @@ pub fn nodes(report: &RunReport, out: &mut Markup) {
 pub fn generator(report: &RunReport, out: &mut Markup) {
     out.open("div", "charts");
     let lag = |moment: &Moment| moment.lag_p99_us as f64 / 1000.0;
-    single_series_chart(report, "Harness lag, p99", "ms late", "lag", lag, Some(judge::LAG_US_MAX as f64 / 1000.0), out);
+    plot(report, "Harness lag, p99", "ms late", "lag", lag, Some(judge::LAG_US_MAX as f64 / 1000.0), out);
     let busy = |moment: &Moment| moment.generator_cpu_percent;
-    single_series_chart(report, "Harness CPU, busiest worker", "% of one core", "worker", busy, Some(judge::CPU_PERCENT_MAX), out);
+    plot(report, "Harness CPU, busiest worker", "% of one core", "worker", busy, Some(judge::CPU_PERCENT_MAX), out);
     out.close("div");
 }
 
@@ -134,16 +125,9 @@ fn samples_during_phases(report: &RunReport) -> impl Iterator<Item = &Moment> {
     report.timeline.iter().take_while(|moment| moment.at_s <= report.duration_s())
 }
 
-fn single_series_chart(
-    report: &RunReport,
-    title: &str,
-    unit: &str,
-    name: &str,
-    value_of: impl Fn(&Moment) -> f64,
-    threshold: Option<f64>,
-    out: &mut Markup,
-) {
-    let points = downsample(samples_during_phases(report).map(|moment| (moment.at_s, value_of(moment))).collect(), mean);
+/// Draws a time chart with one series.
+fn plot(report: &RunReport, title: &str, unit: &str, name: &str, value: impl Fn(&Moment) -> f64, threshold: Option<f64>, out: &mut Markup) {
+    let points = downsample(samples_during_phases(report).map(|moment| (moment.at_s, value(moment))).collect(), mean);
     let y = Axis::from_zero(points.iter().map(|point| point.1).chain(threshold));
     time_chart(report, title, unit, y, vec![Series { name: name.to_owned(), points }], threshold, out);
 }
@@ -153,8 +137,7 @@ fn time_chart(report: &RunReport, title: &str, unit: &str, y: Axis, series: Vec<
         return;
     }
     // The axis extends past the last phase to show the latencies of late completions.
-    let late_s =
-        report.timeline.iter().rfind(|moment| moment.actions.values().any(|stats| has_latency(&stats))).map_or(1.0, |moment| moment.at_s);
+    let late_s = report.timeline.iter().rfind(|it| it.actions.values().any(|stats| has_latency(&stats))).map_or(1.0, |it| it.at_s);
     let x = Axis::linear(0.0, late_s.max(report.duration_s()));
     let bands = report.phases.iter().filter(|phase| !phase.measured).map(|phase| (phase.from_s, phase.to_s)).collect();
     let faults = report.faults.iter().map(|fault| FaultMarker { name: &fault.name, at: fault.at_s, until: fault.until_s }).collect();

@@ -96,8 +96,7 @@ fn banner(report: &RunReport, out: &mut Markup) {
     out.raw("</div></header>\n");
 }
 
-/// Formats Unix milliseconds as a UTC date and time, using the civil-from-days algorithm (H. Hinnant, "chrono-Compatible Low-Level Date
-/// Algorithms").
+/// Formats Unix milliseconds as UTC, using civil-from-days (H. Hinnant, "chrono-Compatible Low-Level Date Algorithms").
 fn format_utc(ms: u64) -> String {
     let (days, seconds) = ((ms / 86_400_000) as i64, ms / 1000 % 86_400);
     let shifted = days + 719_468;

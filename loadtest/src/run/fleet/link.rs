@@ -37,7 +37,6 @@ enum HandshakeResponse {
     Unwelcome(String),
 }
 
-/// A connection between a coordinator and a worker.
 pub struct Link {
     pub reader: OwnedReadHalf,
     pub writer: OwnedWriteHalf,
@@ -97,8 +96,7 @@ impl Link {
     }
 }
 
-/// Estimates the offset from one round trip. An offset within the round-trip time counts as zero, so workers on the coordinator's machine
-/// share its clock.
+/// Estimates the offset from one round trip. An offset within the round-trip time counts as zero, so local workers share one clock.
 fn clock_offset_us(sent_us: u64, remote_us: u64, received_us: u64) -> i64 {
     let (round_trip_us, midpoint_us) = (received_us.saturating_sub(sent_us), sent_us.midpoint(received_us));
     let offset_us = remote_us.cast_signed() - midpoint_us.cast_signed();

@@ -58,13 +58,14 @@ pub struct Fleet {
 /// The number and kind of a run's workers.
 #[derive(Clone, Copy, Debug)]
 pub struct WorkerOptions {
+    /// The number of local workers.
     pub workers: u32,
     pub kind: WorkerKind,
+    /// Additional remote workers.
     pub guests: Option<RemoteWorkers>,
 }
 
 impl WorkerOptions {
-    /// The number of local and remote workers.
     pub fn total(&self) -> u32 {
         self.workers + self.guests.map_or(0, |remote| remote.count)
     }
@@ -72,32 +73,31 @@ impl WorkerOptions {
 
 impl Fleet {
     /// `job` builds the job for a worker number. `on_instruction` receives the instruction for starting remote workers.
-    pub async fn start(worker_options: WorkerOptions, job: impl Fn(u32) -> Job, on_instruction: impl FnOnce(String)) -> Result<Self> {
-        if worker_options.total() == 1 && worker_options.guests.is_none() {
+    pub async fn start(options: WorkerOptions, job: impl Fn(u32) -> Job, on_instruction: impl FnOnce(String)) -> Result<Self> {
+        if options.total() == 1 && options.guests.is_none() {
             return Ok(Self::in_thread(job(0)));
         }
-        let mut listener = WorkerListener::open(worker_options.guests.map(|remote| remote.listen)).await?;
+        let mut listener = WorkerListener::open(options.guests.map(|remote| remote.listen)).await?;
         let (sender, messages) = mpsc::channel(QUEUE_MAX);
         let mut fleet = Self { commands: Vec::new(), messages, children: Vec::new() };
-        for worker in 0..worker_options.workers {
-            fleet.children.push(match worker_options.kind {
+        for worker in 0..options.workers {
+            fleet.children.push(match options.kind {
                 WorkerKind::Process => Some(listener.start_process()?),
                 WorkerKind::Thread => listener.start_thread(),
             });
             let link = listener.accept(LOCAL_START_TIMEOUT).await.context("a worker did not connect within 30 s")?;
             fleet.add_worker(worker, link, &job, &sender).await?;
         }
-        if let Some(RemoteWorkers { count, .. }) = worker_options.guests {
+        if let Some(RemoteWorkers { count, .. }) = options.guests {
             let WorkerListener { address, key, .. } = &listener;
             on_instruction(format!(
                 "waiting for {count} workers: start each with `hubbub-bench worker --coordinator {address} --key {key}`"
             ));
             for joined in 0..count {
-                let timeout_message =
-                    || format!("only {joined} of {count} remote workers connected within {} s", REMOTE_JOIN_TIMEOUT.as_secs());
-                let link = listener.accept(REMOTE_JOIN_TIMEOUT).await.with_context(timeout_message)?;
+                let timed_out = || format!("only {joined} of {count} remote workers connected within {} s", REMOTE_JOIN_TIMEOUT.as_secs());
+                let link = listener.accept(REMOTE_JOIN_TIMEOUT).await.with_context(timed_out)?;
                 fleet.children.push(None);
-                fleet.add_worker(worker_options.workers + joined, link, &job, &sender).await?;
+                fleet.add_worker(options.workers + joined, link, &job, &sender).await?;
             }
         }
         Ok(fleet)
@@ -163,9 +163,9 @@ impl Fleet {
         let child = self.children.get_mut(worker as usize).and_then(Option::as_mut);
         let cause = match child {
             Some(child) => {
-                let number = child.id().map_or_else(String::new, |id| format!(" (process {id})"));
+                let process = child.id().map_or_else(String::new, |id| format!(" (process {id})"));
                 let status = timeout(Duration::from_secs(1), child.wait()).await.ok().and_then(Result::ok);
-                format!("{number} {}", status.map_or_else(|| "disconnected".to_owned(), |status: ExitStatus| format!("exited: {status}")))
+                format!("{process} {}", status.map_or_else(|| "disconnected".to_owned(), |status: ExitStatus| format!("exited: {status}")))
             }
             None => " lost its connection to the coordinator".to_owned(),
         };
@@ -175,7 +175,6 @@ impl Fleet {
 
 type Sender = mpsc::Sender<(u32, Option<WorkerMessage>)>;
 
-/// Accepts worker connections.
 struct WorkerListener {
     listener: TcpListener,
     address: SocketAddr,

@@ -188,14 +188,14 @@ impl User {
             if wake.deadline() != due {
                 wake.as_mut().reset(due);
             }
-            let has_more = !self.connection.borrow().out.is_empty() || stream.has_pending_writes();
+            let has_output = !self.connection.borrow().out.is_empty() || stream.has_pending_writes();
             tokio::select! {
                 ready = stream.readable() => {
                     if ready.is_err() || read(stream, &mut incoming).is_err() {
                         return DisconnectReason::Lost;
                     }
                 }
-                ready = stream.writable(), if has_more => {
+                ready = stream.writable(), if has_output => {
                     if ready.is_err() || self.flush().is_err() {
                         return DisconnectReason::Lost;
                     }

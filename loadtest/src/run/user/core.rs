@@ -63,8 +63,8 @@ pub(super) struct Room {
     pub id: RoomId,
     pub cursor: RoomCursor,
     pub is_started: bool,
-    /// The number of the last marked message that this user queued in the outbox.
-    last_number: u32,
+    /// The number of marked messages that this user has queued in the outbox.
+    queued: u32,
     /// The seq of this user's last committed message.
     pub last_own_seq: Option<u64>,
     /// The room's ordinal when this device first saw it.
@@ -102,7 +102,7 @@ impl Core {
             id: *id,
             cursor: RoomCursor::default(),
             is_started: false,
-            last_number: 0,
+            queued: 0,
             last_own_seq: None,
             ordinal: 0,
         });
@@ -202,20 +202,19 @@ impl Core {
         };
         let mut number = None;
         let mut text = || {
-            room.last_number += 1;
-            number = Some(room.last_number);
+            room.queued += 1;
+            number = Some(room.queued);
             let lag_us = timing.actual_us.saturating_sub(timing.intended_us);
-            let marker =
-                Marker { room: room.number, sender: self.number, number: room.last_number, intended_us: timing.intended_us, lag_us };
+            let marker = Marker { room: room.number, sender: self.number, number: room.queued, intended_us: timing.intended_us, lag_us };
             if accounting.prose { marker.prose(bytes as usize) } else { marker.text(bytes as usize) }
         };
-        let act = match (kind, target) {
+        let command = match (kind, target) {
             (ActionKind::Edit, Some(target)) => RoomCommand::Edit { target, text: text() },
             (ActionKind::React, Some(target)) => RoomCommand::React { target, emoji: "👍".to_owned(), on: true },
             _ => RoomCommand::Post { text: text(), reply: None, origin: None },
         };
         let cmid = self.cmid(timing.actual_us);
-        self.outbox.push(self.rooms[room_index].id, cmid, act);
+        self.outbox.push(self.rooms[room_index].id, cmid, command);
         self.pending.insert(cmid, PendingRequest { kind, room: room_index, message_number: number, timing });
         accounting.counts.asked += 1;
         self.pump(timing.actual_us, fx);
@@ -272,9 +271,9 @@ impl Core {
         }
         let rooms = &self.rooms;
         let received = |id: RoomId| rooms.iter().find(|room| room.id == id).map_or(0, |room| room.cursor.received());
-        let mut frames = Vec::new();
-        self.outbox.send_due(now_us, received, &mut frames);
-        for request in frames {
+        let mut requests = Vec::new();
+        self.outbox.send_due(now_us, received, &mut requests);
+        for request in requests {
             self.record(fx, || Entry::Sent { request: request.clone() });
             fx.send.push(request);
         }

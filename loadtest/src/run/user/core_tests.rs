@@ -63,8 +63,8 @@ impl Fixture {
 
     /// Commits a request as the node would, and returns its event.
     fn commit(&mut self, request: &ClientEvent) -> Event {
-        let (header, act) = request::parts(request).expect("an ordered request");
-        let body = match act {
+        let (header, command) = request::parts(request).expect("an ordered request");
+        let body = match command {
             RoomCommand::Post { text, .. } => EventBody::Message(Message { text, reply: None, origin: None, ..Default::default() }),
             RoomCommand::Edit { target, text } => EventBody::Edit { target, text },
             RoomCommand::React { target, emoji, on } => EventBody::React { target, emoji, on },

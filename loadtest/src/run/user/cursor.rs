@@ -1,7 +1,6 @@
 //! Pure. A device's position in one room: which seq must come next, which have arrived, and which were out of order. The node may omit only
 //! events that it announced with `gap` or `behind`.
 
-/// The classification of a delivered event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Delivery {
     /// The event is new to this device and in order.

@@ -254,7 +254,7 @@ impl Core {
             accounting.tally.of_mut(kind).refused += 1;
             accounting.counts.refused += 1;
             if let Some(PendingRequest { room: room_index, message_number: Some(number), .. }) = self.pending.remove(&cmid) {
-                accounting.ledger.record_rejection(self.rooms[room_index].number, self.number, number);
+                accounting.ledger.record_refusal(self.rooms[room_index].number, self.number, number);
             }
             self.record(fx, || Entry::Refused { room, cmid, code: refusal.code });
             self.pump(now_us, fx);

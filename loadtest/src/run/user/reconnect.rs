@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-/// The delay between connection attempts doubles from the minimum to the maximum, before jitter.
+/// The delay before jitter is `BACKOFF_MIN` doubled for each consecutive failure, up to `BACKOFF_MAX`.
 const BACKOFF_MIN: Duration = Duration::from_millis(100);
 const BACKOFF_MAX: Duration = Duration::from_secs(1);
 

@@ -1,6 +1,5 @@
-//! Reports errors and panics to a Sentry-compatible service, with the release, node, stack and any request ID. The logging thread only
-//! queues a report; a dedicated thread resolves the stack and sends it. Callers never wait, so a slow or unavailable service costs only
-//! reports, which are counted.
+//! Reports errors and panics to a Sentry-compatible service, with the release, node, stack and any request ID. Callers only queue a report;
+//! a dedicated thread resolves the stack and sends it. A slow or unavailable service therefore costs only reports, which are counted.
 //!
 //! Only the fields in `FIELDS`, which describe the machine, are sent: no user, address, room or message text.
 

@@ -20,7 +20,7 @@ impl Cql {
             return Ok(Fenced::Stale { epoch });
         }
         let mut missing = None;
-        'anew: for _ in 0..ATTEMPTS_MAX {
+        'retry: for _ in 0..ATTEMPTS_MAX {
             let segment = match self.segments(slot).await?.last() {
                 // The last segment is never dropped.
                 Some(last) if missing == Some(last.first) => return Err(Error::MissingBlock { slot: slot.0, block: last.first }),
@@ -33,7 +33,7 @@ impl Cql {
                     Step::Done(fenced) => {
                         if let Fenced::Ok { .. } = fenced {
                             if !self.is_last(slot, segment.first).await? {
-                                continue 'anew;
+                                continue 'retry;
                             }
                             self.cache_position(slot, Some(Position::new(segment)));
                         }
@@ -41,11 +41,11 @@ impl Cql {
                     }
                     Step::Sealed => match self.next_segment(slot, segment.first, epoch).await? {
                         Some(next) => segment = next,
-                        None => continue 'anew,
+                        None => continue 'retry,
                     },
                     Step::Missing => {
                         missing = Some(segment.first);
-                        continue 'anew;
+                        continue 'retry;
                     }
                 }
             }
@@ -64,7 +64,7 @@ impl Cql {
         let segment = if position.is_sealed { self.segments(slot).await?.last() } else { Some(position.segment) };
         let Some(segment) = segment else { return Ok(None) };
         let state = self.settled_segment_state(slot, segment.first).await?;
-        // Another process sealed or dropped it, so a newer owner may have fenced only a later segment.
+        // Another process sealed or dropped the segment, so a newer owner may have fenced only a later one.
         if state.is_none_or(|state| state.is_sealed && !position.is_sealed) {
             self.cache_position(slot, None);
             return Ok(None);

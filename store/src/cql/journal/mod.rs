@@ -22,7 +22,7 @@ pub use self::position::{Position, Segment};
 use super::Cql;
 use crate::{Append, Appended, Error, Fenced, Journal, StoreFuture, StoredBlock};
 
-/// How often a call restarts when the slot's segments change concurrently.
+/// The limit on a call's attempts while the slot's segments change concurrently.
 const ATTEMPTS_MAX: usize = 8;
 
 impl Journal for Cql {

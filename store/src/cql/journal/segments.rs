@@ -60,7 +60,6 @@ impl Cql {
         Ok(self.segments(slot).await?.last().is_some_and(|last| last.first == segment))
     }
 
-    /// Returns `None` if the segment does not exist.
     pub(super) async fn segment_state(&self, slot: SlotId, segment: u64) -> Result<Option<SegmentState>, Error> {
         Ok(parse_state(self.select_serial(&self.statements.journal.state, (column(slot), signed(segment))).await?))
     }

@@ -1,5 +1,4 @@
-//! Drops old segments in three steps: mark the list row, delete the partition, delete the list row. The next trim completes a removal that
-//! a crash interrupted.
+//! Drops old segments: marks the list row, deletes the partition, then deletes the row. The next trim completes an interrupted removal.
 
 use schema::SlotId;
 use schema::record::BackupHold;

@@ -48,8 +48,7 @@ pub struct FileMatches {
     pub decrypted: Option<u64>,
 }
 
-/// Returns the matches of each word, ignoring ASCII case. `backup` is a fresh backup, and `store` the directory of an embedded
-/// store. Blocks.
+/// Returns each word's matches, ignoring ASCII case. `backup` is a fresh backup, and `store` an embedded store's directory. Blocks.
 pub fn scan_words(words: &[String], backup: &Path, store: Option<&Path>, master: Option<&MasterKey>) -> Result<Vec<Matches>, Error> {
     let words = Words::new(words)?;
     let mut matches = vec![Matches::default(); words.len()];

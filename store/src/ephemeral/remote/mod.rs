@@ -91,9 +91,9 @@ impl Redis {
         self.client.run(script.key(key).arg(values)).await
     }
 
-    async fn add_attempts(&self, budget: Budget, key: Digest, add_attempts: i64) -> Result<Result<(), u32>, Error> {
+    async fn add_attempts(&self, budget: Budget, key: Digest, attempts: i64) -> Result<Result<(), u32>, Error> {
         let (interval, burst) = (budget.interval_ms, u64::from(budget.burst.max(1)));
-        let values = [interval.to_string(), (interval * burst).to_string(), add_attempts.to_string()];
+        let values = [interval.to_string(), (interval * burst).to_string(), attempts.to_string()];
         match self.run(&self.count_attempts, self.key(budget.name, key), &values).await? {
             Value::Int(0) => Ok(Ok(())),
             Value::Int(wait_ms) => Ok(Err(u32::try_from(wait_ms).unwrap_or(u32::MAX))),
@@ -112,8 +112,8 @@ impl Ephemeral for Redis {
             if value.len() > VALUE_BYTES_MAX {
                 return Err(too_large(VALUE_BYTES_MAX));
             }
-            let life_ms = ttl.as_millis().to_string();
-            self.run(&self.store_ticket, self.key("left", key), &[&value[..], life_ms.as_bytes()]).await.map(drop)
+            let ttl_ms = ttl.as_millis().to_string();
+            self.run(&self.store_ticket, self.key("left", key), &[&value[..], ttl_ms.as_bytes()]).await.map(drop)
         })
     }
 
@@ -141,8 +141,8 @@ impl Ephemeral for Redis {
             if value.len() > CACHED_BYTES_MAX {
                 return Err(too_large(CACHED_BYTES_MAX));
             }
-            let life_ms = ttl.as_millis().to_string();
-            self.run(&self.cache_put, self.key("kept", key), &[&value[..], life_ms.as_bytes()]).await.map(drop)
+            let ttl_ms = ttl.as_millis().to_string();
+            self.run(&self.cache_put, self.key("kept", key), &[&value[..], ttl_ms.as_bytes()]).await.map(drop)
         })
     }
 

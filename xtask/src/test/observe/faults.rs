@@ -37,7 +37,7 @@ pub fn stall(prometheus: &Prometheus, home: &Path) -> Result<()> {
         sleep(POLL_INTERVAL);
         fires = fired()?;
     }
-    println!("{} fired {:.0} s after the store went on", fires.join(", "), resumed.elapsed().as_secs_f64());
+    println!("{} fired {:.0} s after the store resumed", fires.join(", "), resumed.elapsed().as_secs_f64());
     sleep(OTHER_ALERTS_WAIT);
     let fires = fired()?;
     ensure!(fires == [STALL_ALERT], "{STALL_ALERT} should have fired alone, but these fired: {}", fires.join(", "));
@@ -55,22 +55,22 @@ pub fn outages(program: &Path, prometheus: &Prometheus, home: &Path) -> Result<(
     let expect_alert = |fault: &str, alert: &str| wait_for_alert(prometheus, fault, alert);
 
     let store = Paused::new(&[store_lock(home)])?;
-    expect_alert("the store stands still", "HubbubStoreAway")?;
+    expect_alert("the store is paused", "HubbubStoreAway")?;
     drop(store);
     wait_for_recovery(prometheus)?;
 
     set_concurrent_moves("0")?;
     let third = Paused::new(&[lock(3)])?;
-    expect_alert("one of three nodes stands still", "HubbubNodeAway")?;
+    expect_alert("one of three nodes is paused", "HubbubNodeAway")?;
     drop(third);
-    expect_alert("it is back, and no slot may move to it", "HubbubRingUnbalanced")?;
+    expect_alert("the node resumed while slot moves are disabled", "HubbubRingUnbalanced")?;
     set_concurrent_moves("64")?;
     wait_for_recovery(prometheus)?;
 
     let two = Paused::new(&[lock(2), lock(3)])?;
-    expect_alert("two of three nodes stand still", "HubbubNoQuorum")?;
+    expect_alert("two of three nodes are paused", "HubbubNoQuorum")?;
     let last = Paused::new(&[lock(1)])?;
-    expect_alert("all three do", "HubbubNoNodes")?;
+    expect_alert("all three nodes are paused", "HubbubNoNodes")?;
     drop((two, last));
     wait_for_recovery(prometheus)
 }
@@ -80,7 +80,7 @@ fn wait_for_alert(prometheus: &Prometheus, fault: &str, alert: &str) -> Result<(
     loop {
         let active = prometheus.labels(ACTIVE, "alertname")?;
         if active.iter().any(|name| name == alert) {
-            println!("{fault}: {alert} sees it after {:.0} s", started.elapsed().as_secs_f64());
+            println!("{fault}: {alert} is active after {:.0} s", started.elapsed().as_secs_f64());
             return Ok(());
         }
         ensure!(started.elapsed() < DETECTION_TIMEOUT, "{fault}, but {alert} is not active; active alerts: {}", active.join(", "));
@@ -114,7 +114,7 @@ impl Paused {
     fn new(locks: &[PathBuf]) -> Result<Self> {
         let mut paused = Self(Vec::new());
         for lock in locks {
-            let process = std::fs::read_to_string(lock).with_context(|| format!("{} cannot be read", lock.display()))?;
+            let process = std::fs::read_to_string(lock).with_context(|| format!("cannot read {}", lock.display()))?;
             let process = process.trim().parse().context("the lock file contains no PID")?;
             signal(process, Signal::STOP)?;
             paused.0.push(process);

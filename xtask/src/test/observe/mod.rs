@@ -37,28 +37,24 @@ pub fn run_stage(node: &Path) -> Result<Tally> {
     let monitoring = Monitoring::read(Path::new("."))?;
     let mut tally = Tally::default();
     let mut check = |behaviour: &str, outcome: Result<()>| {
-        outcome.with_context(|| format!("broken: {behaviour}"))?;
+        outcome.with_context(|| format!("failed: {behaviour}"))?;
         println!("ok: {behaviour}");
         tally.add(Tally::success());
         anyhow::Ok(())
     };
     check("each alert fires when it should, and only then", test_rules())?;
-    let (database_queries, general_queries): (Vec<_>, Vec<_>) =
-        queries::all(&monitoring).into_iter().partition(|query| query.needs_database);
+    let (cql_queries, general_queries): (Vec<_>, Vec<_>) = queries::all(&monitoring).into_iter().partition(|query| query.needs_database);
     let folder = std::path::absolute(run::target_folder()?)?;
     let home = folder.join("observe");
     let cluster = start(node, &home, &["--nodes", "3"])?;
     let prometheus = &cluster.prometheus;
-    check("every query of every panel and rule has an answer", check_queries(&cluster, &general_queries))?;
+    check("every panel and rule query returns data", check_queries(&cluster, &general_queries))?;
     check("every metric has help text, and panels use only metrics that exist", check_metrics(prometheus, &monitoring))?;
-    check(
-        "nothing fires while all is well, and a store that stands still for 2 s fires its alert alone",
-        faults::stall(prometheus, &home),
-    )?;
-    check("what is away or held back is seen by its alert at once", faults::outages(node, prometheus, &home))?;
+    check("no alert fires on a healthy cluster, and a 2 s store stall fires only its own", faults::stall(prometheus, &home))?;
+    check("each outage activates its alert at once", faults::outages(node, prometheus, &home))?;
     cluster.up.ctrl_c()?;
     let on_database = start(node, &folder.join("observe-database"), &["--store", "cassandra"])?;
-    check("so has every query about a database, on a Cassandra", check_queries(&on_database, &database_queries))?;
+    check("every database query returns data on Cassandra", check_queries(&on_database, &cql_queries))?;
     on_database.up.ctrl_c()?;
     Ok(tally)
 }
@@ -109,12 +105,12 @@ fn check_queries(cluster: &Cluster, queries: &[Query]) -> Result<()> {
             }
         }
         if empty.is_empty() {
-            println!("{} queries, all of them answered", queries.len());
+            println!("{} queries, all with data", queries.len());
             return Ok(());
         }
         if Instant::now() > deadline {
             let lines: Vec<_> = empty.iter().map(|query| format!("{}: {}", query.origin, query.query)).collect();
-            bail!("{} of {} queries have no answer:\n{}", empty.len(), queries.len(), lines.join("\n"));
+            bail!("{} of {} queries returned no data:\n{}", empty.len(), queries.len(), lines.join("\n"));
         }
         pending = empty;
         sleep(POLL_INTERVAL);

@@ -34,7 +34,7 @@ impl Prometheus {
         if response["status"] != "success" {
             return Ok(QueryResult::Error(response["error"].as_str().unwrap_or("no reason given").to_owned()));
         }
-        let result = response["data"]["result"].as_array().context("a result")?;
+        let result = response["data"]["result"].as_array().context("the response has no result")?;
         if result.is_empty() {
             return Ok(QueryResult::Empty);
         }
@@ -46,7 +46,7 @@ impl Prometheus {
     pub fn labels(&self, query: &str, label: &str) -> Result<Vec<String>> {
         let response = self.get("query", &[("query", query)])?;
         ensure!(response["status"] == "success", "{query}: {response}");
-        let result = response["data"]["result"].as_array().context("a result")?;
+        let result = response["data"]["result"].as_array().context("the response has no result")?;
         Ok(result.iter().filter_map(|series| series["metric"][label].as_str().map(str::to_owned)).collect())
     }
 
@@ -64,18 +64,17 @@ impl Prometheus {
     }
 
     fn get(&self, path: &str, fields: &[(&str, &str)]) -> Result<Value> {
-        let fields: Vec<String> =
-            fields.iter().map(|(name, value)| format!("{}={}", percent_encode(name), percent_encode(value))).collect();
+        let fields: Vec<String> = fields.iter().map(|(name, value)| format!("{}={}", urlencode(name), urlencode(value))).collect();
         let mut stream = TcpStream::connect(&self.host)?;
         stream.set_read_timeout(Some(READ_TIMEOUT))?;
         write!(stream, "GET /api/v1/{path}?{} HTTP/1.0\r\nhost: {}\r\n\r\n", fields.join("&"), self.host)?;
         let mut response = String::new();
         stream.read_to_string(&mut response)?;
-        let (_, body) = response.split_once("\r\n\r\n").context("Prometheus hung up")?;
-        serde_json::from_str(body).with_context(|| format!("Prometheus answered: {body}"))
+        let (_, body) = response.split_once("\r\n\r\n").context("incomplete response from Prometheus")?;
+        serde_json::from_str(body).with_context(|| format!("invalid response from Prometheus: {body}"))
     }
 }
 
-fn percent_encode(text: &str) -> String {
+fn urlencode(text: &str) -> String {
     text.bytes().map(|byte| if byte.is_ascii_alphanumeric() { char::from(byte).to_string() } else { format!("%{byte:02X}") }).collect()
 }

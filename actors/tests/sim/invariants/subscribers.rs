@@ -5,7 +5,7 @@ use schema::{Event, EventBody};
 use super::{Check, violation};
 use crate::sim::oracle::Oracle;
 
-pub const NAME: &str = "listeners";
+pub const NAME: &str = "subscribers";
 
 /// `last` is the subscriber's highest seq. The caller skips events that the subscriber already has.
 pub fn check(oracle: &Oracle, last: u64, event: &Event) -> Check {
