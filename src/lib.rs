@@ -8,12 +8,10 @@ pub mod auth;
 mod before_send;
 pub mod cli;
 pub mod config;
+#[rustfmt::skip]
+mod deprecated;
 pub mod edge;
 pub mod http;
 pub mod telemetry;
 
-// Released paths, kept for programs that use them. Code in this crate uses the full paths.
-pub use self::admin::{import, observe, plan};
-pub use self::app::{self as wiring, cluster, data, memory, store_process};
-pub use self::config::limits;
-pub use self::telemetry::{health, logs};
+pub use crate::deprecated::root::*;

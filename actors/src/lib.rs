@@ -8,6 +8,8 @@ mod clock;
 pub mod config;
 mod connect;
 mod delivery;
+#[rustfmt::skip]
+mod deprecated;
 pub mod error;
 pub mod history;
 mod journal;
@@ -22,11 +24,11 @@ pub mod session;
 pub mod slot;
 mod telemetry;
 
+pub use crate::deprecated::root::*;
 pub use clock::now_ms;
 pub use config::Config;
 pub use delivery::{subscribers, worker_queue};
 pub use error::Error;
-pub use history as read;
 pub use history::{PageQuery, Pinned, View, project};
 pub use journal::{CommitListener, Commits};
 pub use limits::shed::Class;

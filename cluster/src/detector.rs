@@ -8,6 +8,8 @@ use std::collections::BTreeMap;
 use crate::ring::NodeId;
 use crate::state::{State, Status};
 
+pub use crate::deprecated::detector::*;
+
 /// How often each node sends a heartbeat to the leader.
 pub const HEARTBEAT_MS: u64 = 50;
 /// How often the leader checks for suspects.

@@ -1,5 +1,10 @@
 //! Cluster membership and slot ownership: the replicated state, its planner and the ring. Keys are opaque; rooms are unknown here.
+//!
+//! [`Member`] is the server's entry point: it manages keys, joining and the listener. It wraps [`Membership`], which runs Raft and failure
+//! detection.
 
+#[rustfmt::skip]
+mod deprecated;
 pub mod detector;
 pub mod link;
 pub mod member;
@@ -9,6 +14,7 @@ mod raft;
 pub mod ring;
 pub mod state;
 
+pub use crate::deprecated::root::*;
 pub use member::Member;
 pub use membership::Membership;
 pub use ring::{Kind, NodeId, Placement, Ring, Table, slot_of};

@@ -7,6 +7,8 @@ use schema::{Event, RoomId};
 use crate::client::{Api, Error, is_temporary};
 use crate::history::{Clock, Entry, Recorder};
 
+pub use crate::deprecated::audit::*;
+
 const PAGE_SIZE: usize = 200;
 
 /// A room and an API client of one of its members.

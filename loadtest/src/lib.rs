@@ -7,6 +7,8 @@ pub mod canary;
 pub mod check;
 pub mod client;
 pub mod cluster;
+#[rustfmt::skip]
+mod deprecated;
 pub mod history;
 pub mod load;
 pub mod measure;
@@ -22,3 +24,5 @@ pub mod scenario;
 mod spelling;
 pub mod users;
 pub mod view;
+
+pub use crate::deprecated::root::*;

@@ -9,6 +9,8 @@ use crate::content::{Attachment, Custom, Thread};
 use crate::event::{Message, Origin, RequestedSettings, Role, RoomKind, RoomSettings};
 use crate::id::{Cmid, DeviceId, RoomId, UserId};
 
+pub use crate::deprecated::client::*;
+
 /// Fields that make an ordered request exactly-once. Retry it unchanged, on any node, until it is answered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RequestHeader {

@@ -8,6 +8,8 @@ use crate::ciphertext::Ciphertext;
 use crate::content::{Attachment, Custom, Thread};
 use crate::id::{Cmid, RoomId, UserId};
 
+pub use crate::deprecated::event::*;
+
 /// An entry in a room's ordered history.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "generate", derive(schemars::JsonSchema))]

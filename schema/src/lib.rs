@@ -7,6 +7,8 @@ pub mod client;
 pub mod code;
 pub mod content;
 pub mod cql;
+#[rustfmt::skip]
+mod deprecated;
 pub mod emoji;
 pub mod event;
 pub mod fate;

@@ -48,6 +48,7 @@ mod rules;
 mod search;
 mod workspaces;
 
+pub use crate::deprecated::rest::*;
 pub use accounts::*;
 pub use assistant::*;
 pub use calls::*;

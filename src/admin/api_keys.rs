@@ -11,6 +11,8 @@ use serde::{Deserialize, Serialize};
 use super::{AdminResponse, Refused};
 use crate::auth::Auth;
 
+pub use crate::deprecated::admin_api_keys::*;
+
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ApiKeyAdminCommand {

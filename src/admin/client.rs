@@ -14,6 +14,8 @@ use tokio::task::JoinHandle;
 
 use super::{AdminCommand, AdminResponse, Refused, socket};
 
+pub use crate::deprecated::admin_client::*;
+
 const RESPONSE_BYTES_MAX: usize = 64 * 1024 * 1024;
 
 /// How long a node has to show that it is responsive, before any command is sent.

@@ -16,6 +16,8 @@ use crate::admin::import::{Batch, Progress};
 use crate::admin::observe::Board;
 use crate::admin::plan::Measurements;
 
+pub use crate::deprecated::admin_command::*;
+
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum AdminCommand {

@@ -26,6 +26,8 @@ use crate::admin::plan::{self, Measurements, StoreUsage, UsageSampler};
 use crate::auth::{self, Auth, NewUser, Origin};
 use crate::telemetry::logs;
 
+pub use crate::deprecated::admin_handler::*;
+
 const USERS_PAGE_MAX: usize = 1000;
 const ROOMS_PAGE: usize = 1000;
 /// Events per response, which limits its text to 64 × 16 KiB.

@@ -15,6 +15,7 @@ pub mod socket;
 pub mod transfer;
 mod users;
 
+pub use crate::deprecated::admin::*;
 pub use crate::telemetry::metrics;
 pub use command::{AdminCommand, AdminResponse, Refused};
 pub use handler::{AdminHandler, ExecuteCommand};

@@ -14,6 +14,8 @@ use schema::{ErrorCode, RoomId};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
+pub use crate::deprecated::admin_transfer::*;
+
 /// Beyond this limit, the oldest output is dropped, because its CLI command must have been interrupted.
 const OUTPUTS_MAX: usize = 8;
 

@@ -23,6 +23,8 @@ use crate::app::memory;
 use crate::config::{self, Backend, Config};
 use crate::telemetry::health::{Check, Health};
 
+pub use crate::deprecated::app_data::*;
+
 pub struct Opened {
     pub journal: Arc<dyn Journal>,
     pub records: Arc<dyn Records>,

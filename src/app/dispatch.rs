@@ -1,7 +1,7 @@
 //! Dispatches events from the I/O workers: authenticates connections and routes each request to the component that handles it.
 //!
-//! Runs on an I/O worker thread or under its queue's lock, and must not block; slow work is spawned. Every request with an ID gets exactly
-//! one response.
+//! Dispatch runs on an I/O worker thread or in a runtime task, in both cases under the lock on that worker's pending events. It must not
+//! block; slow work is spawned. Every request with an ID gets exactly one response.
 
 use std::collections::{HashSet, VecDeque};
 use std::future::Future;
@@ -39,8 +39,8 @@ const READ_RETRY_MS: u32 = 1_000;
 /// Per user. Keystrokes and ICE candidates are far more frequent than posts.
 const RPCS_PER_MINUTE: u32 = 3_000;
 const RPC_BURST: u32 = 200;
-/// Batches of these sizes are dispatched from inside the runtime, which is then woken once instead of once per request. Larger ones stay
-/// on the I/O worker, so that admission control sees them even when the runtime is overloaded.
+/// Batches of these sizes are dispatched from inside the runtime, which is then woken once instead of once per request. A single event is
+/// dispatched on the I/O worker. So is a larger batch, so that admission control sees it even when the runtime is overloaded.
 const DEFERRED_BATCH: Range<usize> = 2..64;
 
 struct Dispatcher {
@@ -120,6 +120,7 @@ impl Dispatcher {
         self.submit(&mut commands);
     }
 
+    /// Passes room requests through the before-send hook to `Node::commands`. The responses arrive through the worker's `WorkerQueue`.
     fn submit(&self, commands: &mut Vec<Command>) {
         self.active.record(commands.iter().map(|command| command.user));
         self.gate.commands(commands.drain(..));
@@ -263,6 +264,7 @@ impl Dispatcher {
 }
 
 enum Classified {
+    /// A room request: one that produces at most one event in the room's sequence.
     Ordered(Command),
     Other(WorkerEvent),
 }

@@ -35,6 +35,7 @@ use crate::config::Config;
 use crate::edge::{IoWorkers, Listener};
 use crate::telemetry::health::Health;
 
+pub use crate::deprecated::app::*;
 pub use address::bind;
 pub use configured::check;
 pub use serve::serve;

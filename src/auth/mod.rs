@@ -74,6 +74,8 @@ use revoked::{Revoked, TokenStatus};
 use token::Keyring;
 use verified::VerifiedTokens;
 
+pub use crate::deprecated::auth::*;
+
 /// Concurrent store reads for one request.
 const READS_IN_FLIGHT: usize = 16;
 

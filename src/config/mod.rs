@@ -273,6 +273,9 @@ impl Loaded {
                 let path = format!("{section}.{key}");
                 let shown = redacted(key, value.clone());
                 let source = self.sources.get(&path).map(|source| format!("  # {source}")).unwrap_or_default();
+                if standard_key(&section, key) != key {
+                    text.push_str(&format!("# Also spelled {}.\n", standard_key(&section, key)));
+                }
                 text.push_str(&format!("{key} = {shown}{source}\n"));
             }
             text.push('\n');

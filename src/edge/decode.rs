@@ -11,6 +11,8 @@ use schema::wire::Format;
 use schema::{ErrorCode, RoomSettings};
 use serde::Deserialize;
 
+pub use crate::deprecated::edge_decode::*;
+
 /// How an I/O worker accounts for an event before passing it on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct EventPolicy {

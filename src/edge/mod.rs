@@ -4,7 +4,7 @@
 //! `WorkerEventSink`, and output arrives through each worker's `WorkerQueue`.
 
 mod accept;
-mod addresses;
+pub(crate) mod addresses;
 mod certificates;
 pub mod decode;
 pub mod frame;
@@ -35,6 +35,7 @@ use schema::client::{ClientEvent, Hello};
 use schema::wire::Format;
 use schema::{ConnectionId, RoomId, UserId};
 
+pub use crate::deprecated::edge::*;
 pub use accept::{Listener, Secure};
 pub use addresses::Addresses;
 pub use certificates::{Certificates, Error as CertificateError};
@@ -82,5 +83,6 @@ impl WorkerEvent {
     }
 }
 
-/// Drains a worker's pending events, in order. Runs on an I/O worker thread and must not block.
+/// Drains a worker's pending events, in order. Runs on an I/O worker thread and must not block. `app::dispatch::event_sink` creates the
+/// server's sink.
 pub type WorkerEventSink = Arc<dyn Fn(&mut VecDeque<WorkerEvent>) + Send + Sync>;

@@ -11,6 +11,8 @@ use bytes::Bytes;
 
 use super::heartbeat::Tick;
 
+pub use crate::deprecated::edge_outbox::*;
+
 #[derive(Clone, Copy, Debug)]
 pub struct OutboxLimits {
     pub bytes_max: usize,

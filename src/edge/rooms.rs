@@ -73,7 +73,7 @@ impl Subscriptions {
 #[derive(Debug)]
 pub struct Room {
     pub id: RoomId,
-    /// Slab indices.
+    /// The slab indices of this worker's connections that subscribe to the room.
     pub members: Vec<u32>,
     /// The last seq delivered, or 0 if there was none.
     pub head: u64,

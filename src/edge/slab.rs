@@ -34,6 +34,7 @@ pub struct Entry {
     pub socket: Option<TcpStream>,
     pub generation: u16,
     pub phase: Phase,
+    /// The number of requests that have no response yet. Reading pauses at `requests_in_flight_max`.
     pub in_flight: u8,
     pub format: Format,
     /// The client's protocol level.
@@ -84,8 +85,8 @@ impl Entry {
             tls: None,
         }
     }
-    /// Returns whether the connection may receive room events.
-    pub fn is_member(&self) -> bool {
+    /// Returns whether the connection's phase allows it to receive room events. This does not check room membership.
+    pub fn accepts_events(&self) -> bool {
         matches!(self.phase, Phase::Syncing | Phase::Live)
     }
 }
@@ -153,9 +154,6 @@ impl Slab {
     }
     pub fn index_count(&self) -> u32 {
         self.entries.len() as u32
-    }
-    pub fn count(&self) -> usize {
-        self.entries.len() - self.free.len()
     }
 }
 

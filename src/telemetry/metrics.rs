@@ -11,6 +11,8 @@ use tokio::time::Instant;
 
 use super::{VERSION, sums};
 
+pub use crate::deprecated::telemetry_metrics::*;
+
 static HANDLE: Mutex<Option<PrometheusHandle>> = Mutex::new(None);
 
 /// Without upkeep, histograms grow without limit.

@@ -8,6 +8,8 @@ mod clock;
 pub mod conformance;
 pub mod copy;
 pub mod cql;
+#[rustfmt::skip]
+mod deprecated;
 pub mod embedded;
 pub mod encryption;
 pub mod ephemeral;
@@ -28,6 +30,7 @@ pub mod sim;
 use std::future::Future;
 use std::pin::Pin;
 
+pub use crate::deprecated::root::*;
 pub use cql::{Cql, CqlConfig};
 pub use embedded::{BackupSummary, Embedded, EmbeddedConfig, restore};
 pub use ephemeral::Ephemeral;

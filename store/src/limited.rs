@@ -19,6 +19,8 @@ use tokio::time::Instant;
 use crate::breaker::Breaker;
 use crate::{Barrier, Error, Expect, Put, Range, Records, Row, StoreFuture, Write};
 
+pub use crate::deprecated::limited::*;
+
 pub struct LimitedRecords {
     records: Arc<dyn Records>,
     permits: Semaphore,

@@ -127,7 +127,7 @@ pub async fn attach(ctx: &Arc<Connector>, user: UserId, attachment: Attachment, 
                 response => return response,
             },
             Some(owner) => {
-                if let Some(PeerResponse::Rooms { rooms }) = ctx.peers.call(owner, &request).await {
+                if let Some(PeerResponse::Rooms { rooms }) = ctx.peers.rpc(owner, &request).await {
                     // The connection may have closed, and its detach may have reached the session owner before this attach.
                     if !ctx.presence.has(user, attachment.connection) {
                         ctx.peers.send(owner, &PeerMessage::Detached { user, connection: attachment.connection });

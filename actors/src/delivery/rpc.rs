@@ -44,7 +44,7 @@ impl Delivery {
             let response = match self.reader.owner(request.room) {
                 None => self.serve_rpc(request.clone(), self.ring.version()).await,
                 Some(owner) if !self.peers.reachable_nodes().contains(&owner) => PeerResponse::Elsewhere,
-                Some(owner) => self.peers.call_with_timeout(owner, &PeerRequest::Rpc { request: request.clone() }, TIMEOUT).await?,
+                Some(owner) => self.peers.rpc_with_timeout(owner, &PeerRequest::Rpc { request: request.clone() }, TIMEOUT).await?,
             };
             if !matches!(response, PeerResponse::Elsewhere) {
                 return Some(response);

@@ -15,7 +15,7 @@ use crate::limits::RETRY_MS;
 use crate::routing::{FORWARD_TIMEOUT_MS, Peers, PendingSessionRequests, Router};
 use crate::telemetry::metrics::metrics;
 
-/// Sends events to this node's connections.
+/// Manages the subscriptions and ephemeral events of this node's connections. Durable events go through `Subscribers::broadcast` instead.
 pub struct Delivery {
     pub ring: Arc<Ring>,
     pub peers: Arc<Peers>,

@@ -15,6 +15,8 @@ use schema::{CloseCode, ConnectionId, Event, RoomId, ServerEvent, UserId};
 pub use crate::history::EncodedPage;
 use crate::telemetry::trace::WriteTrace;
 
+pub use crate::deprecated::worker_queue::*;
+
 /// A server event shared by many connections and encoded at most once per wire format.
 #[derive(Clone, Debug)]
 pub struct EncodedEvent(Arc<Encodings>);

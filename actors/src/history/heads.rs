@@ -43,7 +43,7 @@ impl Reader {
         Ok(head)
     }
 
-    /// Stores a room snapshot from an owner that is about to hand the room over.
+    /// Stores a room snapshot from the previous owner, which sends it after its table has changed.
     pub fn store_handover(&self, room: RoomId, state: RoomSnapshot) {
         self.peers.handovers.lock().put(room, state, Instant::now());
     }
@@ -62,7 +62,7 @@ impl Reader {
 
     async fn request_handover(&self, previous_owner: Option<NodeId>, slot: SlotId) -> Option<PeerResponse> {
         let request = PeerRequest::HandOver { slot };
-        tokio::time::timeout(HANDOVER_TIMEOUT, self.peers.call(previous_owner?, &request)).await.ok()?
+        tokio::time::timeout(HANDOVER_TIMEOUT, self.peers.rpc(previous_owner?, &request)).await.ok()?
     }
 
     /// Returns the watermark of a slot that this node is taking over, from `previous_owner` or else from the store. Room heads from the

@@ -55,7 +55,7 @@ impl Reader {
         if owner == self.ring.node() {
             return self.memberships_as_session_owner(user).await;
         }
-        match self.peers.call(owner, &PeerRequest::RecentMemberships { user }).await? {
+        match self.peers.rpc(owner, &PeerRequest::RecentMemberships { user }).await? {
             PeerResponse::Memberships { changes, .. } => Some(changes),
             _ => None,
         }

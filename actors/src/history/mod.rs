@@ -36,6 +36,7 @@ use crate::restrictions::SharedSource;
 use crate::routing::Peers;
 use cache::PageCache;
 
+pub use crate::deprecated::history::*;
 pub use owner::Confirmation;
 use owner::{FetchedTail, TailSource};
 pub use page::{EncodedPage, PageQuery};

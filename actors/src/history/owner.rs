@@ -115,6 +115,7 @@ impl Reader {
         }
     }
 
+    /// Waits at most `RETRY_DELAY` for the slot to be served under its current grant, and returns whether it is.
     async fn wait_until_open(&self, slot: SlotId) -> bool {
         let grant = self.ring.placement(slot).grant;
         tokio::time::timeout(RETRY_DELAY, self.slot_tail(slot).wait_until_open(grant)).await.is_ok()
@@ -194,7 +195,7 @@ impl Reader {
         loop {
             let after = tail.last().map_or(0, |event| event.seq);
             let request = PeerRequest::Tail { room, after, sure: confirmation == Confirmation::Now };
-            let PeerResponse::Tail { events, more, head } = self.peers.call(owner, &request).await? else { return None };
+            let PeerResponse::Tail { events, more, head } = self.peers.rpc(owner, &request).await? else { return None };
             tail.extend(events.into_iter().map(Arc::new));
             if !more {
                 return Some(FetchedTail { tail, source: TailSource::Remote { broadcast_head: head } });

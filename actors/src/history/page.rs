@@ -30,7 +30,7 @@ pub struct EncodedPage {
     pub to: u64,
     pub head: u64,
     pub format: Format,
-    /// The REST body. On a WebSocket, the request ID is inserted before its fields (`schema::wire::around_page`).
+    /// The REST body. On a WebSocket, the request ID is inserted before its fields (`schema::wire::page_envelope`).
     pub bytes: Bytes,
 }
 

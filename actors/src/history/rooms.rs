@@ -104,7 +104,7 @@ impl Reader {
             let (user, first) = waiting.remove(0);
             let others = waiting.iter().map(|(user, _)| *user).collect();
             self.peers.tail_users.lock().on_request(node);
-            let response = self.peers.call(node, &PeerRequest::Memberships { user, others }).await;
+            let response = self.peers.rpc(node, &PeerRequest::Memberships { user, others }).await;
             let Some(PeerResponse::Memberships { changes, served, others, named }) = response else { continue };
             if let Some((table, users)) = named.filter(|_| self.peers.notifications.lock().is_receiving_from(node)) {
                 self.peers.tail_users.lock().on_response(node, table, users);

@@ -116,7 +116,7 @@ impl Reader {
     }
 
     async fn fetch_remote_view(&self, room: RoomId) -> Option<View> {
-        match self.peers.call(self.owner(room)?, &PeerRequest::View { room }).await? {
+        match self.peers.rpc(self.owner(room)?, &PeerRequest::View { room }).await? {
             // The view is cached for longer than its online count stays valid.
             PeerResponse::View { view } => Some(View { online: 0, ..view.into() }),
             _ => None,

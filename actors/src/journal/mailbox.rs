@@ -12,19 +12,14 @@ use super::budget::Reservation;
 use super::core::Input;
 
 pub enum SlotMessage {
-    Step {
-        activation: u16,
-        input: Box<Input>,
-    },
+    /// The result of a takeover step: a watermark read, a fence or a journal read.
+    Step { activation: u16, input: Box<Input> },
     /// The result of the append in flight, with its reservation in the tail budget.
-    Appended {
-        activation: u16,
-        answer: Result<Appended, Error>,
-        reserved: Reservation,
-    },
+    Appended { activation: u16, answer: Result<Appended, Error>, reserved: Reservation },
+    /// A room's admitted events, to be appended to the journal.
     Submit {
         activation: u16,
-        /// The room's actor. Its failure is reported before its queued messages, whose events must then not be journalled.
+        /// The sending room actor. The slot actor may learn of its failure before handling this message, and then discards the events.
         from: ActorId,
         room: RoomId,
         events: Vec<Arc<Event>>,
@@ -36,18 +31,12 @@ pub enum SlotMessage {
     /// The watermark has risen to this block.
     Projected(u64),
     /// Starts the next activation, unless a table change has already replaced `activation`.
-    Restart {
-        activation: u16,
-    },
-    /// The table may have a new owner or grant for the slot. `before` is the previous owner.
-    Placed {
-        before: NodeId,
-    },
-    /// Responds once the slot is served, or with the reason why it cannot be.
+    Restart { activation: u16 },
+    /// From `remote::apply_table`: the table may have a new owner or grant for the slot. `before` is the previous owner.
+    Placed { before: NodeId },
+    /// Responds once the slot is served, or with the reason why it cannot be. Responds `Ok` at once if another node owns the slot, and
+    /// drops the sender if the slot moves away meanwhile.
     WhenServing(oneshot::Sender<Result<(), String>>),
     /// Responds with a channel that closes when all sessions of this grant have stopped.
-    WhenLeft {
-        grant: u64,
-        answer: oneshot::Sender<watch::Receiver<()>>,
-    },
+    WhenLeft { grant: u64, answer: oneshot::Sender<watch::Receiver<()>> },
 }

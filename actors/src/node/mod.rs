@@ -40,6 +40,7 @@ use crate::session::SessionMessage;
 use crate::telemetry::metrics::metrics;
 
 pub use crate::connect::ConnectRequest;
+pub use crate::deprecated::node::*;
 pub use load::Load;
 pub use observe::NodeMetrics;
 
@@ -50,7 +51,9 @@ pub const NEW_ROOM: &str = "field `room`: must be a new client-generated UUIDv7"
 #[derive(Debug)]
 pub struct Command {
     pub user: UserId,
+    /// The request's header: its ID, its room and its deduplication fields.
     pub order: RequestHeader,
+    /// The action to perform.
     pub act: RoomCommand,
     pub reply: Reply,
 }
@@ -138,7 +141,7 @@ impl Node {
     pub fn commands(&self, commands: impl IntoIterator<Item = Command>) {
         let mut rooms: Vec<(RoomId, Vec<Request>)> = Vec::new();
         let mut room_indices: HashMap<RoomId, usize> = HashMap::new();
-        for request in commands.into_iter().filter_map(|command| self.admit(command)) {
+        for request in commands.into_iter().filter_map(|command| self.acquire_permit(command)) {
             let room = request.order.room;
             match rooms.last_mut() {
                 Some((last, requests)) if *last == room => requests.push(request),
@@ -154,8 +157,8 @@ impl Node {
         rooms.into_iter().for_each(|(room, requests)| self.services.rooms.route_requests(room, requests));
     }
 
-    /// Takes the command's permits, or rejects the command and returns `None`.
-    fn admit(&self, command: Command) -> Option<Request> {
+    /// Admission control: takes the command's permits, or rejects the command and returns `None`. The room authorises it later.
+    fn acquire_permit(&self, command: Command) -> Option<Request> {
         let Command { user, mut order, mut act, reply } = command;
         if let RoomCommand::React { emoji, .. } = &mut act
             && let Some(canonical) = canonical_emoji(emoji)
@@ -239,7 +242,7 @@ impl Node {
         self.services.delivery.send_notice_to_owners(slots, kind, data);
     }
 
-    /// Receives the data of this kind's notices to all nodes.
+    /// Subscribes to the notices of this `kind` that are sent to all nodes. It is not the counterpart of [`Self::unsubscribe`].
     pub fn subscribe(&self, kind: &'static str) -> tokio::sync::broadcast::Receiver<String> {
         self.services.delivery.topics.subscribe(kind)
     }

@@ -103,7 +103,7 @@ impl Node {
 
     async fn call_all(&self, request: &PeerRequest) -> Vec<(u64, PeerResponse)> {
         let peers = &self.services.peers;
-        let calls = peers.reachable_nodes().into_iter().map(async |node| Some((node.0, peers.call(node, request).await?)));
+        let calls = peers.reachable_nodes().into_iter().map(async |node| Some((node.0, peers.rpc(node, request).await?)));
         join_all(calls).await.into_iter().flatten().collect()
     }
 }

@@ -98,7 +98,7 @@ impl Node {
     async fn rooms_matching(&self, user: UserId, filter: impl Fn(RoomId) -> bool) -> Result<Vec<RoomState>, ErrorCode> {
         let listed = match self.services.router.session_owner(user) {
             None => self.services.sessions.session_rooms(user).await?,
-            Some(owner) => match self.services.peers.call(owner, &PeerRequest::Rooms { user }).await {
+            Some(owner) => match self.services.peers.rpc(owner, &PeerRequest::Rooms { user }).await {
                 Some(PeerResponse::Rooms { rooms }) => rooms,
                 _ => return Err(ErrorCode::Unavailable),
             },
@@ -199,7 +199,7 @@ impl Node {
     /// If the owner is unreachable, returns nothing; the receipts reach the store a few seconds later.
     async fn recent_receipts(&self, room: RoomId) -> Vec<(UserId, u64, u64)> {
         let Some(owner) = self.services.reader.owner(room) else { return self.services.relay.recent_receipts(room) };
-        match self.services.peers.call(owner, &PeerRequest::Receipts { room }).await {
+        match self.services.peers.rpc(owner, &PeerRequest::Receipts { room }).await {
             Some(PeerResponse::Receipts { receipts }) => receipts,
             _ => Vec::new(),
         }
@@ -254,7 +254,7 @@ impl Node {
         }
         let calls = users_by_owner.into_iter().map(async |(owner, users)| {
             let request = PeerRequest::Presence { user, rooms: rooms.clone(), users };
-            self.services.peers.call(owner, &request).await
+            self.services.peers.rpc(owner, &request).await
         });
         for response in join_all(calls).await {
             // Users whose session owner is unreachable are reported as offline.

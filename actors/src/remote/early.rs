@@ -14,9 +14,10 @@ use tokio::time::Instant;
 use super::messages::handle_message;
 use crate::remote::Inbound;
 
-/// Above this many, messages are handled under the current table, and their senders resend them.
+/// Above this many, messages are handled under the current table, and their senders resend them. A message whose slot already has held
+/// messages is still held, to preserve their order.
 const HELD_MAX: usize = 1_024;
-/// How long a message waits for the table before it is handled under the current one.
+/// The minimum wait for the table before a message is handled under the current one. It is checked once a second and on each new table.
 const HOLD_TIMEOUT: Duration = Duration::from_millis(500);
 
 struct HeldMessage {

@@ -103,13 +103,13 @@ fn handle_requests(ctx: &Arc<Inbound>, from: NodeId, room: RoomId, requests: Vec
         ctx.peers.send(from, &PeerMessage::Answered { outcomes });
         return;
     }
-    let mut admitted = Vec::with_capacity(requests.len());
+    let mut permitted = Vec::with_capacity(requests.len());
     for Forwarded { token, user, order, act } in requests {
         let mut responder = Responder::new(Reply::Node { node: from, token }, room, order.cmid, ctx.subscribers.clone());
         match ctx.rooms.admission.try_acquire(room, slot, weight(&act)) {
             Ok(permit) => {
                 responder.hold(permit);
-                admitted.push(Request { user, order, act, answering: responder });
+                permitted.push(Request { user, order, act, answering: responder });
             }
             Err(full) => {
                 metrics().busy(full as usize).increment(1);
@@ -117,7 +117,7 @@ fn handle_requests(ctx: &Arc<Inbound>, from: NodeId, room: RoomId, requests: Vec
             }
         }
     }
-    ctx.rooms.submit_local(room, admitted);
+    ctx.rooms.submit_local(room, permitted);
 }
 
 /// Responses to connections are sent as one batch.

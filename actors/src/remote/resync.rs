@@ -143,7 +143,8 @@ pub(super) fn on_link_session_ended(ctx: &Arc<Inbound>, node: NodeId) {
     }
 }
 
-/// Acts on the differences between `previous` and the ring's current table.
+/// Acts on the differences between `previous` and the ring's current table. It notifies the actors of slots that this node gained or lost.
+/// For every changed slot, it also resends forwarded requests, resubscribes to rooms and reattaches connections at the current owner.
 pub fn apply_table(ctx: &Arc<Inbound>, previous: &Table) {
     ctx.peers.set_table_version(ctx.ring.version());
     let TableDiff { changed, lost, placed } = TableDiff::between(previous, &ctx.ring.table(), ctx.ring.node());

@@ -11,7 +11,7 @@ use schema::{ErrorCode, Event, RoomId, UserId};
 use tokio::time::Instant;
 
 use super::core::{Core, Effect, Fact, Input, Need, RoomRequest};
-use super::policy::{Gate, Review};
+use super::policy::{Review, ReviewContext};
 use super::{facts, load};
 use crate::clock::now_ms;
 use crate::error::code_of;
@@ -23,20 +23,20 @@ use crate::routing::HANDOVER_TTL;
 use crate::telemetry::metrics::metrics;
 
 pub enum RoomMessage {
-    /// In arrival order.
+    /// New requests, in arrival order.
     Requests(Vec<Request>),
+    /// From the slot actor: the room's oldest admitted events are now in the journal.
     Applied(Vec<Arc<Event>>),
     /// The result of a fact lookup for the request with this token.
-    Learned {
-        token: u64,
-        fact: Result<Fact, ErrorCode>,
-    },
-    /// The slot stopped, so admitted events will not be applied.
+    Learned { token: u64, fact: Result<Fact, ErrorCode> },
+    /// The slot stopped: the room rejects its pending requests with this code and stops. In a cluster the slot sends `Moved` instead,
+    /// unless the store is read-only.
     Dropped(ErrorCode),
     /// The room moved to another node or activation, which takes over the uncommitted requests.
     Moved,
     /// Stops the actor. The last message after `Moved`.
     End,
+    /// Periodic. Starts passivation if the room has been idle for `room_idle`.
     Tick,
     /// Passivates the actor if it is still idle.
     Park,
@@ -63,8 +63,11 @@ impl RoomMessage {
 /// A user's room request, with its responder.
 pub struct Request {
     pub user: UserId,
+    /// The request's header: its ID, its room and its deduplication fields.
     pub order: RequestHeader,
+    /// The action to perform.
     pub act: RoomCommand,
+    /// Sends the response, and holds the admission permit until then.
     pub answering: Responder,
 }
 
@@ -213,8 +216,8 @@ impl State {
         let (policy, source) = (self.ctx.policy.get().and_then(Weak::upgrade), self.ctx.reader.restrictions.get());
         let pending = &mut self.pending;
         let mut apply = |review: Review, token: u64, retries: &[u64]| apply_review(review, token, retries, pending, myself);
-        let mut gate = Gate { source: source.as_deref(), policy: policy.as_deref(), apply: &mut apply };
-        inputs.into_iter().for_each(|input| core.handle_gated(input, now_ms, &mut gate, &mut effects));
+        let mut context = ReviewContext { source: source.as_deref(), policy: policy.as_deref(), apply: &mut apply };
+        inputs.into_iter().for_each(|input| core.handle_gated(input, now_ms, &mut context, &mut effects));
         for effect in effects {
             match effect {
                 Effect::Learn { token, need } => self.fetch_fact(myself, token, need),

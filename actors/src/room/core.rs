@@ -11,18 +11,22 @@ use schema::peer::RoomSnapshot;
 use schema::{Cmid, ErrorCode, Event, EventBody, RoomId, RoomKind, UserId};
 
 use super::exactly_once::{self, Lookup};
-use super::policy::{Candidate, DENIED, Gate, Policy, Review};
+use super::policy::{Candidate, DENIED, Policy, Review, ReviewContext};
 use super::rules::{self, Rules, Verdict};
 use super::state::State;
 use crate::error::Refused;
 use crate::restrictions::LOADS_MAX;
+
+pub use crate::deprecated::room_core::*;
 
 /// A request, with the token that the actor assigned to it.
 #[derive(Clone, Debug)]
 pub struct RoomRequest {
     pub token: u64,
     pub user: UserId,
+    /// The request's header: its ID, its room and its deduplication fields.
     pub order: RequestHeader,
+    /// The action to perform.
     pub act: RoomCommand,
 }
 
@@ -109,29 +113,26 @@ pub enum Outcome {
 #[derive(Debug, PartialEq, Eq)]
 pub enum Effect {
     /// Fetch a fact for the request with this token.
-    Learn {
-        token: u64,
-        need: Need,
-    },
+    Learn { token: u64, need: Need },
+    /// Pass this admitted event to the slot actor. It returns as [`Input::Applied`] once the journal has it.
     Submit(Arc<Event>),
-    Answer {
-        token: u64,
-        outcome: Outcome,
-    },
+    /// Respond to the request with this token.
+    Answer { token: u64, outcome: Outcome },
     /// Broadcast these events to the room's subscribers.
     Show(Vec<Arc<Event>>),
 }
 
-/// A request that waits for facts. The same user's later requests wait behind it, to preserve their order.
+/// A request that is being decided, with the facts fetched for it so far. It is undecided only if it must wait, and the same user's later
+/// requests then wait behind it, to preserve their order.
 #[derive(Debug)]
-struct Parked {
+struct UndecidedRequest {
     request: RoomRequest,
     facts: Facts,
     /// The tokens of retries that arrived meanwhile. Each gets the same response.
     retries: Vec<u64>,
 }
 
-impl Parked {
+impl UndecidedRequest {
     fn new(request: RoomRequest) -> Self {
         Self { request, facts: Facts::new(), retries: Vec::new() }
     }
@@ -152,8 +153,8 @@ pub struct Core {
     applied: u64,
     /// Deferred responses as (seq that must be applied first, token, outcome), sorted by seq.
     waiting: VecDeque<(u64, u64, Outcome)>,
-    parked: HashMap<UserId, VecDeque<Parked>>,
-    parked_by_token: HashMap<u64, UserId>,
+    undecided: HashMap<UserId, VecDeque<UndecidedRequest>>,
+    undecided_by_token: HashMap<u64, UserId>,
     /// Another node may have taken over the room unnoticed, so a permanent rejection needs an ownership confirmation.
     is_clustered: bool,
 }
@@ -161,15 +162,15 @@ pub struct Core {
 impl Core {
     /// `state` must be durable up to its head.
     pub fn new(room: RoomId, state: State) -> Self {
-        let (waiting, parked, parked_by_token) = (VecDeque::new(), HashMap::new(), HashMap::new());
-        Self { room, applied: state.head, state, waiting, parked, parked_by_token, is_clustered: false }
+        let (waiting, undecided, undecided_by_token) = (VecDeque::new(), HashMap::new(), HashMap::new());
+        Self { room, applied: state.head, state, waiting, undecided, undecided_by_token, is_clustered: false }
     }
     /// Makes the core [confirm its ownership](Need::Ours) before each permanent rejection.
     pub fn clustered(self) -> Self {
         Self { is_clustered: true, ..self }
     }
     pub fn is_idle(&self) -> bool {
-        self.waiting.is_empty() && self.parked.is_empty() && self.applied == self.state.head
+        self.waiting.is_empty() && self.undecided.is_empty() && self.applied == self.state.head
     }
     pub fn state(&self) -> &State {
         &self.state
@@ -180,69 +181,69 @@ impl Core {
     }
 
     pub fn handle(&mut self, input: Input, now_ms: u64, effects: &mut Vec<Effect>) {
-        self.handle_gated(input, now_ms, &mut Gate { source: None, policy: None, apply: &mut |_, _, _| {} }, effects);
+        self.handle_gated(input, now_ms, &mut ReviewContext { source: None, policy: None, apply: &mut |_, _, _| {} }, effects);
     }
 
-    /// Like `handle`, but admits only the events that `gate` allows.
-    pub(super) fn handle_gated(&mut self, input: Input, now_ms: u64, gate: &mut Gate<'_>, effects: &mut Vec<Effect>) {
+    /// Like `handle`, but admits only the events that `context` allows.
+    pub(super) fn handle_gated(&mut self, input: Input, now_ms: u64, context: &mut ReviewContext<'_>, effects: &mut Vec<Effect>) {
         match input {
             Input::Ask(request) => {
-                let Some(queue) = self.parked.get_mut(&request.user) else {
-                    return self.try_admit(Parked::new(request), now_ms, gate, effects);
+                let Some(queue) = self.undecided.get_mut(&request.user) else {
+                    return self.try_admit(UndecidedRequest::new(request), now_ms, context, effects);
                 };
                 // A retry queued behind the original would wait again and cause further retries, without end.
-                match queue.iter_mut().find(|parked| parked.is_same_request(&request)) {
-                    Some(parked) => parked.retries.push(request.token),
-                    None => queue.push_back(Parked::new(request)),
+                match queue.iter_mut().find(|undecided| undecided.is_same_request(&request)) {
+                    Some(undecided) => undecided.retries.push(request.token),
+                    None => queue.push_back(UndecidedRequest::new(request)),
                 }
             }
             Input::Learned { token, fact } => {
-                if let Some(mut parked) = self.unpark(token) {
-                    parked.facts.push(fact);
-                    let user = parked.request.user;
-                    self.try_admit(parked, now_ms, gate, effects);
-                    self.resume_parked(user, now_ms, gate, effects);
+                if let Some(mut undecided) = self.take_undecided(token) {
+                    undecided.facts.push(fact);
+                    let user = undecided.request.user;
+                    self.try_admit(undecided, now_ms, context, effects);
+                    self.resume_undecided(user, now_ms, context, effects);
                 }
             }
             Input::NotLearned { token, code } => {
-                if let Some(parked) = self.unpark(token) {
-                    self.respond(&parked, Outcome::Refused(code.into()), effects);
-                    self.resume_parked(parked.request.user, now_ms, gate, effects);
+                if let Some(undecided) = self.take_undecided(token) {
+                    self.respond(&undecided, Outcome::Refused(code.into()), effects);
+                    self.resume_undecided(undecided.request.user, now_ms, context, effects);
                 }
             }
             Input::Applied(events) => self.apply(events, effects),
         }
     }
 
-    fn unpark(&mut self, token: u64) -> Option<Parked> {
-        let user = self.parked_by_token.remove(&token)?;
-        let queue = self.parked.get_mut(&user)?;
+    fn take_undecided(&mut self, token: u64) -> Option<UndecidedRequest> {
+        let user = self.undecided_by_token.remove(&token)?;
+        let queue = self.undecided.get_mut(&user)?;
         queue.pop_front()
     }
 
-    /// Decides the user's parked requests in order, until one has to wait.
-    fn resume_parked(&mut self, user: UserId, now_ms: u64, gate: &mut Gate<'_>, effects: &mut Vec<Effect>) {
+    /// Decides the user's undecided requests in order, until one has to wait.
+    fn resume_undecided(&mut self, user: UserId, now_ms: u64, context: &mut ReviewContext<'_>, effects: &mut Vec<Effect>) {
         loop {
-            let Some(queue) = self.parked.get_mut(&user) else { return };
+            let Some(queue) = self.undecided.get_mut(&user) else { return };
             match queue.front() {
                 None => {
-                    self.parked.remove(&user);
+                    self.undecided.remove(&user);
                     return;
                 }
-                Some(parked) if self.parked_by_token.contains_key(&parked.request.token) => return,
+                Some(undecided) if self.undecided_by_token.contains_key(&undecided.request.token) => return,
                 Some(_) => {
                     let next = queue.pop_front().expect("the queue is not empty");
-                    self.try_admit(next, now_ms, gate, effects);
+                    self.try_admit(next, now_ms, context, effects);
                 }
             }
         }
     }
 
-    fn try_admit(&mut self, parked: Parked, now_ms: u64, gate: &mut Gate<'_>, effects: &mut Vec<Effect>) {
-        let Parked { request, facts, .. } = &parked;
+    fn try_admit(&mut self, undecided: UndecidedRequest, now_ms: u64, context: &mut ReviewContext<'_>, effects: &mut Vec<Effect>) {
+        let UndecidedRequest { request, facts, .. } = &undecided;
         let is_confirmed = !self.is_clustered || facts.contains(&Fact::Ours);
-        let decision = match self.decide(request, facts, now_ms, Rules { source: gate.source, is_final: is_confirmed }) {
-            Decision::Admit(event) => self.review(&parked, event, !is_confirmed, gate.policy),
+        let decision = match self.decide(request, facts, now_ms, Rules { source: context.source, is_final: is_confirmed }) {
+            Decision::Admit(event) => self.review(&undecided, event, !is_confirmed, context.policy),
             decision => decision,
         };
         let decision = match decision {
@@ -250,7 +251,7 @@ impl Core {
                 Decision::Done(Outcome::Refused(ErrorCode::Busy.into()))
             }
             Decision::Review(denial @ Review::Deny(_)) => {
-                (gate.apply)(denial, request.token, &parked.retries);
+                (context.apply)(denial, request.token, &undecided.retries);
                 Decision::Done(Outcome::Refused(DENIED))
             }
             decision => decision,
@@ -260,40 +261,42 @@ impl Core {
             decision => decision,
         };
         match decision {
-            Decision::Done(outcome) => self.respond(&parked, outcome, effects),
-            Decision::DoneAt(seq, outcome) => self.respond_at(seq, &parked, outcome, effects),
+            Decision::Done(outcome) => self.respond(&undecided, outcome, effects),
+            Decision::DoneAt(seq, outcome) => self.respond_at(seq, &undecided, outcome, effects),
             Decision::Need(need) => {
                 effects.push(Effect::Learn { token: request.token, need });
-                self.park(parked);
+                self.defer(undecided);
             }
             Decision::Review(wait) => {
-                (gate.apply)(wait, request.token, &parked.retries);
-                self.park(parked);
+                (context.apply)(wait, request.token, &undecided.retries);
+                self.defer(undecided);
             }
             Decision::Admit(event) => {
                 let (seq, outcome) = (event.seq, committed_outcome(&event));
                 self.state.push_event(event.clone(), self.applied);
                 effects.push(Effect::Submit(event));
-                self.respond_at(seq, &parked, outcome, effects);
+                self.respond_at(seq, &undecided, outcome, effects);
             }
         }
     }
 
-    fn park(&mut self, parked: Parked) {
-        self.parked_by_token.insert(parked.request.token, parked.request.user);
-        self.parked.entry(parked.request.user).or_default().push_front(parked);
+    fn defer(&mut self, undecided: UndecidedRequest) {
+        self.undecided_by_token.insert(undecided.request.token, undecided.request.user);
+        self.undecided.entry(undecided.request.user).or_default().push_front(undecided);
     }
 
-    fn review(&self, parked: &Parked, event: Arc<Event>, is_provisional: bool, policy: Option<&dyn Policy>) -> Decision {
+    fn review(&self, undecided: &UndecidedRequest, event: Arc<Event>, is_provisional: bool, policy: Option<&dyn Policy>) -> Decision {
         let Some(policy) = policy else { return Decision::Admit(event) };
         let mut is_moderator = None;
         loop {
             match policy.review(&Candidate { event: &event, room: &self.state, is_moderator, is_provisional }) {
                 Review::Allow => return Decision::Admit(event),
-                Review::NeedRole if is_moderator.is_none() => match rules::is_moderator(&self.state, &parked.request, &parked.facts) {
-                    Ok(value) => is_moderator = Some(value),
-                    Err(need) => return Decision::Need(need),
-                },
+                Review::NeedRole if is_moderator.is_none() => {
+                    match rules::is_moderator(&self.state, &undecided.request, &undecided.facts) {
+                        Ok(value) => is_moderator = Some(value),
+                        Err(need) => return Decision::Need(need),
+                    }
+                }
                 Review::NeedRole => return Decision::Done(Outcome::Refused(DENIED)),
                 review => return Decision::Review(review),
             }
@@ -364,12 +367,14 @@ impl Core {
         Decision::DoneAt(1, Outcome::Landed { seq: 1, ordinal: 0, at: self.state.recent(1).map_or(self.state.at, |e| e.at) })
     }
 
-    fn respond(&mut self, parked: &Parked, outcome: Outcome, effects: &mut Vec<Effect>) {
-        self.respond_at(self.state.head, parked, outcome, effects);
+    /// Responds once all events that are admitted so far are applied.
+    fn respond(&mut self, undecided: &UndecidedRequest, outcome: Outcome, effects: &mut Vec<Effect>) {
+        self.respond_at(self.state.head, undecided, outcome, effects);
     }
 
-    fn respond_at(&mut self, seq: u64, parked: &Parked, outcome: Outcome, effects: &mut Vec<Effect>) {
-        for token in parked.tokens() {
+    /// Responds to the request and its retries now if `seq` is applied. Otherwise `apply` sends the responses later.
+    fn respond_at(&mut self, seq: u64, undecided: &UndecidedRequest, outcome: Outcome, effects: &mut Vec<Effect>) {
+        for token in undecided.tokens() {
             let outcome = outcome.clone();
             if seq <= self.applied {
                 effects.push(Effect::Answer { token, outcome });
@@ -395,14 +400,14 @@ impl Core {
 
     /// The tokens of all requests that have no response yet.
     pub fn unanswered(&self) -> HashSet<u64> {
-        let parked = self.parked.values().flatten().flat_map(Parked::tokens);
-        self.waiting.iter().map(|(_, token, _)| *token).chain(parked).collect()
+        let undecided = self.undecided.values().flatten().flat_map(UndecidedRequest::tokens);
+        self.waiting.iter().map(|(_, token, _)| *token).chain(undecided).collect()
     }
 }
 
 enum Decision {
     Admit(Arc<Event>),
-    /// A denial, or a wait after which the gate supplies [`Fact::PolicyReady`].
+    /// A denial, or a wait after which the context supplies [`Fact::PolicyReady`].
     Review(Review),
     /// The outcome holds once all admitted events are applied.
     Done(Outcome),

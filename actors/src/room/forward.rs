@@ -1,5 +1,8 @@
 //! Forwards local users' requests to remote room owners. A request is held, with its permits, until it gets a response or times out with
 //! `unavailable`. Resends are unchanged and in order, go to the current owner, and are deduplicated by `cmid`.
+//!
+//! The forwarding node is the request's *entry node*. In `remote/messages.rs`, the owner receives requests in `handle_requests`, and the
+//! entry node receives their outcomes in `handle_outcomes`. The task in `remote/maintenance.rs` performs resends and timeouts.
 
 use cluster::NodeId;
 use parking_lot::Mutex;
@@ -64,7 +67,7 @@ impl Forwards {
     pub fn complete(&self, token: u64) -> Option<Responder> {
         self.pending.lock().complete(token)
     }
-    /// Node `from` no longer owns the room. The request is resent to the owner in the latest table.
+    /// Node `from` does not own the room or could not resolve the request. The request is resent to the owner in the latest table.
     pub fn handle_moved(&self, token: u64, from: NodeId) {
         self.pending.lock().handle_moved(token, from);
         self.resend_soon.notify_one();
@@ -75,7 +78,7 @@ impl Forwards {
         self.resend_now.notify_one();
     }
 
-    /// Returns whether any request is still unsent.
+    /// Rejects the expired requests and sends the unsent ones. Returns whether any request is still unsent.
     pub(crate) fn resend(&self, ctx: &Rooms) -> bool {
         self.expire();
         let mut pending = self.pending.lock();

@@ -4,7 +4,9 @@
 //! needs no clean-up when the slot stops, because everything it has broadcast is durable. A room that moves sends a snapshot to its new
 //! owner, which then need not read the store.
 //!
-//! Invariant: nothing is visible before the journal has it. *Admitted is not applied.*
+//! An event is *admitted* when the room has assigned its seq, and *applied* (committed) when the journal has it.
+//!
+//! Invariant: no event is acknowledged or broadcast before it is applied.
 
 pub mod actor;
 pub mod core;
@@ -20,10 +22,11 @@ pub(crate) mod reactions;
 mod recent;
 pub(crate) mod reply;
 mod rules;
-mod service;
+pub(crate) mod service;
 mod state;
 mod validate;
 
+pub use crate::deprecated::room::*;
 pub use actor::{Request, RoomActor, RoomMessage};
 pub use core::{Core, Effect, Fact, Input, Need, Outcome, RoomRequest};
 pub use members::Members;

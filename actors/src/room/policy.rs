@@ -39,7 +39,7 @@ pub enum Review {
 }
 
 /// What the core consults, and how it hands back what only the actor can do.
-pub(super) struct Gate<'a> {
+pub(super) struct ReviewContext<'a> {
     pub source: Option<&'a dyn RestrictionSource>,
     pub policy: Option<&'a dyn Policy>,
     /// Attaches a denial to the responses of a request and of the retries that wait with it, or runs a future for the request.

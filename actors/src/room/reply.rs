@@ -21,19 +21,16 @@ use crate::telemetry::metrics::metrics;
 /// Where the response goes.
 #[derive(Debug)]
 pub enum Reply {
-    Connection {
-        connection: ConnectionId,
-        id: u32,
-    },
+    /// A WebSocket connection on this node, and the client's request ID.
+    Connection { connection: ConnectionId, id: u32 },
+    /// A caller in this process, such as a REST handler.
     Once(oneshot::Sender<Result<rest::Committed, Refusal>>),
     /// The entry node that forwarded the request, and its token for it.
-    Node {
-        node: NodeId,
-        token: u64,
-    },
+    Node { node: NodeId, token: u64 },
 }
 
-/// Sends a request's response. Dropping it responds `unavailable`: the outcome is unknown, and the client must retry unchanged.
+/// Sends a request's response. Dropping it responds `unavailable`: the outcome is unknown, and the client must retry unchanged. For a
+/// forwarded request, `unavailable` is sent as `Moved`, and the entry node retries.
 pub struct Responder {
     reply: Option<Reply>,
     room: RoomId,

@@ -34,6 +34,7 @@ pub struct Rooms {
 }
 
 impl Rooms {
+    /// Sends a message to the room's local actor. For a passive room, the directory queues the message and the slot actor starts the room.
     pub fn send_to_room(&self, room: RoomId, message: RoomMessage) {
         if self.directory.send(room, message) == SendOutcome::Wake {
             let _ = self.router.slot(self.reader.slot(room)).cast(SlotMessage::WakeRoom(room));

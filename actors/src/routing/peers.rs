@@ -57,7 +57,7 @@ pub struct Peers {
 /// A user's membership changes in one node's tails, and the slots that were consulted. `None`: all of that node's slots.
 pub type RecentMemberships = (Vec<journal::MembershipChange>, Option<journal::SlotSet>);
 
-/// Receives what arrives over the link.
+/// Receives what arrives over the link. `remote::Inbound` implements it, in `remote/dispatch.rs`.
 pub(crate) trait PeerReceiver: Send + Sync {
     /// Called in link order. Must not block.
     fn handle(self: Arc<Self>, event: LinkEvent);
@@ -115,11 +115,11 @@ impl Peers {
         }
     }
 
-    /// Returns `None` if no valid response arrives in time.
-    pub(crate) async fn call(&self, to: NodeId, request: &PeerRequest) -> Option<PeerResponse> {
-        self.call_with_timeout(to, request, RPC_TIMEOUT).await
+    /// Sends an RPC. Returns `None` if no valid response arrives in time.
+    pub(crate) async fn rpc(&self, to: NodeId, request: &PeerRequest) -> Option<PeerResponse> {
+        self.rpc_with_timeout(to, request, RPC_TIMEOUT).await
     }
-    pub(crate) async fn call_with_timeout(&self, to: NodeId, request: &PeerRequest, timeout: Duration) -> Option<PeerResponse> {
+    pub(crate) async fn rpc_with_timeout(&self, to: NodeId, request: &PeerRequest, timeout: Duration) -> Option<PeerResponse> {
         let response = self.transport.get()?.ask(to, to_msgpack(request), timeout).await?;
         PeerResponse::from_msgpack(&response)
             .inspect_err(|error| tracing::warn!(node = to.0, %error, "failed to decode peer RPC response"))

@@ -27,6 +27,7 @@ struct Waiting<A> {
     slot: SlotId,
     request: Forwarded,
     responder: A,
+    /// The last destination, or `NodeId(0)` until `due` has chosen one.
     to: NodeId,
     deadline_ms: u64,
 }

@@ -10,7 +10,7 @@ use schema::{SlotId, UserId};
 use crate::journal::SlotMessage;
 use crate::routing::Peers;
 
-/// Locates slots and sessions.
+/// Locates slot actors and sessions. A room's slot and owner come from `Reader::slot` and `Reader::owner` instead.
 pub struct Router {
     pub ring: Arc<Ring>,
     pub peers: Arc<Peers>,

@@ -17,7 +17,7 @@ pub trait PeerTransport: Send + Sync {
     fn up(&self) -> Vec<NodeId>;
     /// Sets this node's table version, which outgoing frames carry.
     fn knows_table(&self, version: u64);
-    /// Reports that the node is up, so that it is dialled without waiting for the backoff.
+    /// Redials a node that is known to be up, without waiting for the backoff. It sends no RPC; [`Self::ask`] does.
     fn call(&self, _node: NodeId) {}
 }
 

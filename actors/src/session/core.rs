@@ -16,6 +16,8 @@ pub use super::rooms::{DraftState, SessionRoom, UserState};
 use super::rooms::{JoinOutcome, LeaveOutcome, ReadChange, Rooms};
 use crate::error::Refused;
 
+pub use crate::deprecated::session_core::*;
+
 pub const BEYOND_HEAD: Refused = Refused { code: ErrorCode::BadRequest, why: "fields `seq`, `ordinal`: must not exceed the room's head" };
 
 /// The state that a session starts with, from the store and the node.

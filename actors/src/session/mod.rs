@@ -18,6 +18,7 @@ mod rooms;
 mod service;
 pub(crate) mod unsaved;
 
+pub use crate::deprecated::session::*;
 pub use actor::{SessionActor, SessionMessage};
 pub use cache::{CacheGeneration, SessionCache};
 pub use core::Attachment;

@@ -104,7 +104,7 @@ impl SessionOwnership {
         tokio::spawn(async move {
             let _done = done;
             let request = PeerRequest::Sessions { slot, grant };
-            let response = tokio::time::timeout(HANDOVER_TIMEOUT, ctx.peers.call(previous_owner, &request)).await;
+            let response = tokio::time::timeout(HANDOVER_TIMEOUT, ctx.peers.rpc(previous_owner, &request)).await;
             if let Ok(Some(PeerResponse::Sessions { sessions, awaited_ms })) = response {
                 ctx.asleep.put_handed_over(sessions, placement.grant, generation, Instant::now());
                 if let Some(awaited_ms) = awaited_ms {

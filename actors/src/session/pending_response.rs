@@ -6,6 +6,7 @@ use schema::ConnectionId;
 
 use crate::delivery::subscribers::Subscribers;
 pub use crate::delivery::unavailable;
+pub use crate::deprecated::session_pending_response::*;
 
 /// Responds `unavailable` if dropped before completion, as when the session moves. The request is safe to retry.
 pub struct PendingResponse(Option<(ConnectionId, u32, Arc<Subscribers>)>);

@@ -14,6 +14,9 @@
 //! 7. **Handover.** Before a planned move, the old owner saves its sessions and projects what it can. Once the table has changed, it sends
 //!    snapshots of recently used rooms, and the new owner asks it for the watermark and the room heads. These only save reads: anything
 //!    missing comes from the store.
+//!
+//! A new table reaches the slot actor through `remote::apply_table`. `actor/takeover.rs` performs a takeover's I/O, and `journal::core`
+//! makes its decisions.
 
 pub mod actor;
 mod context;
@@ -23,3 +26,5 @@ pub use crate::journal::{
 };
 pub use actor::SlotActor;
 pub(crate) use context::SlotContext;
+
+pub use crate::deprecated::slot::*;

@@ -43,7 +43,7 @@ pub enum Frame {
     Refused {
         why: Refusal,
     },
-    /// A one-way message.
+    /// A one-way message. Here and in `Ask` and `Answer`, `table` is the newest slot table version known to the sender.
     Say {
         table: u64,
         body: Bytes,

@@ -26,7 +26,7 @@ pub trait Transport: Send + Sync + 'static {
     /// Returns the next incoming connection without waiting for it to authenticate.
     fn accept(&self) -> impl Future<Output = io::Result<Self::Incoming>> + Send;
 
-    /// Sets this node's identity and trust check. Until then the transport can neither dial nor accept.
+    /// Sets this node's identity and trust check. Until then the transport can neither dial nor accept, but `knock` works.
     fn appear(&self, node: NodeId, credentials: &Credentials, trust: Arc<Trust>) -> io::Result<()>;
 
     /// Uses these credentials for new connections. Open connections are unaffected.

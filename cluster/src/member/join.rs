@@ -2,13 +2,16 @@
 //!
 //! 1. A member creates a [`Token`] with its address, the CA fingerprint and a random secret. It commits the secret's hash (`Invite`).
 //! 2. The new node generates a key and tries the seeds, or the token's address if there are none, until any member responds. It sends its
-//!    [`JoinRequest`] only after TLS has shown that the peer is certified by the token's CA. A rejection is final.
+//!    [`JoinRequest`] only after TLS has shown that the peer is certified by the token's CA. After a rejection it tries no other member.
 //! 3. That member checks the secret against its local state, so that an uninvited peer cannot write to the Raft log.
 //! 4. It commits `Admit`, which uses up the invitation. The entry's log index is the new node's ID, and the leader adds it as a learner.
 //! 5. It responds with the node and cluster IDs, a signed certificate, and the CA's certificate and key. The response may be lost, so until
 //!    step 7 the secret stays valid from the same address. A repeated request gets a new ID, which replaces the previous one.
 //! 6. The new node saves the keys, checks the CA against its token, persists its identity and starts Raft.
 //! 7. It commits `Activate`, which records its certificate fingerprint. The planner can now give it slots and a vote.
+//!
+//! Step 1 is `Member::create_token`, step 2 is `join` and steps 3 to 5 are `admit`. Step 6 continues from `join` in `start_membership`, and
+//! step 7 is `Membership::wait_until_active`.
 
 use std::io;
 use std::sync::Arc;

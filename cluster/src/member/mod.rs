@@ -5,7 +5,7 @@
 
 mod files;
 mod join;
-mod probe;
+pub(crate) mod probe;
 mod renew;
 mod token;
 
@@ -30,6 +30,7 @@ use join::ClusterLaneHandler;
 use probe::MembershipProber;
 use renew::CertificateRenewer;
 
+pub use crate::deprecated::member::*;
 pub use crate::link::NODE_CERTIFICATE_LIFETIME;
 pub use join::JoinRequest;
 pub use probe::MembershipQuery;
@@ -287,7 +288,7 @@ async fn wait_until_set(flag: &mut watch::Receiver<bool>) {
     }
 }
 
-/// Runs on the membership thread.
+/// Loads the node's identity, or obtains one by joining or founding a cluster, and starts Raft. Runs on the membership thread.
 async fn start_membership<T: Transport>(transport: Arc<T>, config: Config, files: KeyFiles) -> Result<(Membership, Spec), Error> {
     let mut storage = RaftStorage::open(&config.folder)?;
     let mut spec = Spec { address: config.advertise, zone: config.zone, weight: config.weight, release: config.release, ..Spec::default() };

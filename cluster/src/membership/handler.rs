@@ -89,8 +89,9 @@ impl Membership {
         if self.is_leader() && self.no_quorum_since().is_some() {
             return Response::Elsewhere(None);
         }
-        // The store refuses an outdated node with a clear error. This catches one that opened the store just before the level rose.
-        // It is no rule of the state machine, which older nodes must compute identically, and they can decode no new refusal.
+        // The store normally rejects an outdated node with a clear error. This check catches a node that opened the store just before the
+        // feature level rose. The check cannot be in the state machine, because older releases must compute the same state. It responds
+        // `Stale`, because they cannot decode a new `Refusal` variant.
         if let Command::Join { spec } | Command::Admit { spec, .. } | Command::Activate { spec, .. } = &command
             && self.is_leader()
             && spec.feature_level() < self.state().feature_level()

@@ -21,6 +21,8 @@ const ENTRY_TIMEOUT: Duration = Duration::from_millis(500);
 const LEARNER_LAG_MAX: u64 = 100;
 
 impl Membership {
+    /// Runs on every node, but proposes only on the leader. A tick commits `Down` for the suspects or, if there are none, the slot plan.
+    /// A dead node's slots are therefore reassigned on a later tick than its `Down`.
     pub(super) async fn run_leader_loop(self) {
         let mut ticks = self.aligned_interval(Duration::from_millis(CHECK_INTERVAL_MS));
         // `balanced_version` is the state version whose plan was empty. A plan depends only on the state, so it need not be recomputed.

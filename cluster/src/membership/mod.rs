@@ -53,6 +53,7 @@ use heartbeat::HeartbeatTarget;
 use peers::DiscoveredAddress;
 use quorum::Quorum;
 
+pub use crate::deprecated::membership::*;
 pub use crate::raft::Identity;
 pub use start::{Config, FOUNDER, RaftStorage};
 pub use status::ClusterStatus;
@@ -119,7 +120,8 @@ impl Membership {
         self.inner.state.clone()
     }
 
-    /// Waits until the cluster has registered this process. Errors: this node was removed, or membership has stopped on it.
+    /// Commits `Activate` unless this process is already registered, and waits until the local state has applied it. Retries while the
+    /// cluster is unavailable. Errors: the activation was rejected, as for a removed node, or membership has stopped on this node.
     pub async fn wait_until_active(&self) -> Result<(), Error> {
         let mut state = self.watch();
         loop {
@@ -141,7 +143,8 @@ impl Membership {
         }
     }
 
-    /// Returns a ring that tracks the state while membership runs. Call it in a Tokio runtime, after [`Self::wait_until_active`].
+    /// Returns a ring that tracks the state while membership runs. Call it in a Tokio runtime, after [`Self::wait_until_active`]. The ring
+    /// reports no table changes; use [`Self::watch`] to act on them.
     pub fn ring(&self) -> Arc<Ring> {
         let mut state = self.watch();
         let ring = Arc::new(Ring::new(self.node(), state.borrow_and_update().table()));

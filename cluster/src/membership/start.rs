@@ -157,8 +157,9 @@ impl Membership {
     }
 }
 
-/// A follower stands for election 260 to 320 ms after its last contact with the leader. openraft checks that every 90 ms, so a new leader
-/// is elected within 450 ms. openraft's defaults take about twice as long.
+/// A follower stands for election 260 to 320 ms after its last contact with the leader: the election timeout plus openraft's leader lease,
+/// which equals `election_timeout_max`. openraft checks that every 90 ms, so a new leader is elected within 450 ms. openraft's defaults
+/// take about twice as long.
 fn raft_config() -> openraft::Config {
     let config = openraft::Config {
         cluster_name: "hubbub".into(),

@@ -12,6 +12,7 @@ use schema::SlotId;
 use crate::ring::NodeId;
 use crate::state::{State, Status};
 
+pub use crate::deprecated::plan::*;
 pub use voters::{VOTERS_MAX, voters};
 
 /// The default limit on concurrent slot moves in a cluster.

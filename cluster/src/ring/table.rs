@@ -19,6 +19,7 @@ pub struct NodeId(pub u64);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Placement {
     pub owner: NodeId,
+    /// The owner's fencing token. It rises with each change of owner and each time the owner's process registers with the cluster.
     pub grant: u64,
     /// The destination of a move in flight. The current owner serves the slot until the move ends.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -29,7 +30,7 @@ pub struct Placement {
 }
 
 impl Placement {
-    /// A placement without a handover: the slot had no owner, or its owner is down.
+    /// A placement with no move in flight and no record of a handover.
     pub fn new(owner: NodeId, grant: u64) -> Self {
         Self { owner, grant, moving: None, from: None }
     }
@@ -78,7 +79,7 @@ impl Ring {
     pub fn table(&self) -> Arc<Table> {
         self.table.load_full()
     }
-    /// The current table's version, which a wrong-owner response carries.
+    /// The current table's version. Peer messages and RPCs carry the sender's, so that the receiver can tell whose table is newer.
     pub fn version(&self) -> u64 {
         self.table.load().version
     }

@@ -34,79 +34,38 @@ impl Spec {
 #[serde(rename_all = "snake_case")]
 pub enum Command {
     /// Creates the cluster. The founding node gets every slot, under a grant higher than `above`.
-    Found {
-        cluster: u128,
-        node: NodeId,
-        spec: Spec,
-        slots: u16,
-        above: u64,
-    },
-    /// Adds a node, whose ID is the index of this entry.
-    Join {
-        spec: Spec,
-    },
+    Found { cluster: u128, node: NodeId, spec: Spec, slots: u16, above: u64 },
+    /// Adds a node, whose ID is the index of this entry, without an invitation. The server proposes `Admit` instead.
+    Join { spec: Spec },
     /// Allows one join with the secret that has this SHA-256. Beyond [`INVITES_MAX`](super::INVITES_MAX), the oldest invitation is dropped.
-    Invite {
-        invite: [u8; 32],
-    },
+    Invite { invite: [u8; 32] },
     /// Like `Join`, but requires and uses up an invitation. The node may reuse it until it activates, because the response may be lost.
-    Admit {
-        invite: [u8; 32],
-        spec: Spec,
-    },
-    /// Registers a new process of the node. Its slots get a new grant higher than `above`, the highest grant that it saw in the store.
-    Activate {
-        node: NodeId,
-        spec: Spec,
-        above: u64,
-    },
+    Admit { invite: [u8; 32], spec: Spec },
+    /// Registers a new incarnation of the node and makes it `Active`, whatever its status. Its slots get a new grant higher than `above`,
+    /// the highest grant that it saw in the store.
+    Activate { node: NodeId, spec: Spec, above: u64 },
     /// Records the node's new certificate (SHA-256). The previous one stays trusted until the next change.
-    Renew {
-        node: NodeId,
-        fingerprint: [u8; 32],
-    },
-    Drain {
-        node: NodeId,
-    },
+    Renew { node: NodeId, fingerprint: [u8; 32] },
+    /// Marks the node as `Draining` and cancels moves to it. The planner then moves its slots away.
+    Drain { node: NodeId },
     /// Marks one incarnation as down. A process that has activated since then stays up.
-    Down {
-        node: NodeId,
-        incarnation: u64,
-    },
+    Down { node: NodeId, incarnation: u64 },
     /// Removes a node that is not active and owns no slots.
-    Remove {
-        node: NodeId,
-    },
-    BeginMove {
-        slot: SlotId,
-        to: NodeId,
-    },
-    EndMove {
-        slot: SlotId,
-        to: NodeId,
-    },
+    Remove { node: NodeId },
+    /// The single-slot form of `BeginMoves`. The server does not propose it.
+    BeginMove { slot: SlotId, to: NodeId },
+    /// The single-slot form of `EndMoves`. The server does not propose it.
+    EndMove { slot: SlotId, to: NodeId },
     /// Starts several moves in one entry, skipping those that are stale.
-    BeginMoves {
-        moves: Vec<(SlotId, NodeId)>,
-    },
-    EndMoves {
-        moves: Vec<(SlotId, NodeId)>,
-    },
+    BeginMoves { moves: Vec<(SlotId, NodeId)> },
+    /// Completes moves, skipping those that are stale: each slot passes to its destination under a new grant. The old owner proposes it.
+    EndMoves { moves: Vec<(SlotId, NodeId)> },
     /// Sets the maximum number of moves in flight; 0 pauses moves. Slots of down nodes are reassigned regardless.
-    Pace {
-        moves_in_flight: u16,
-    },
-    /// Reassigns slots from a node that is down and cannot hand them over.
-    Assign {
-        from: NodeId,
-        slots: Vec<(SlotId, NodeId)>,
-    },
+    Pace { moves_in_flight: u16 },
+    /// Reassigns slots, under a new grant, from a node that is down and cannot hand them over.
+    Assign { from: NodeId, slots: Vec<(SlotId, NodeId)> },
     /// Raises a slot's grant because the store holds a higher epoch, as after restoring or copying a store or rebuilding the cluster.
-    Raise {
-        slot: SlotId,
-        owner: NodeId,
-        above: u64,
-    },
+    Raise { slot: SlotId, owner: NodeId, above: u64 },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::ring::{NodeId, Placement, Table};
 
+pub use crate::deprecated::state::*;
 pub use command::{Command, Outcome, Refusal, Spec};
 
 /// The maximum cluster size, including nodes that are down but not removed.
@@ -32,6 +33,7 @@ pub enum Status {
     Active,
     /// Serves its slots while handing them over.
     Draining,
+    /// Missed its heartbeats, so its slots are reassigned. It remains a member, and returns by committing `Activate`.
     Down,
 }
 

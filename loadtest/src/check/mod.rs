@@ -13,7 +13,7 @@ mod c09_heads;
 mod c10_unknown;
 mod c11_removal;
 mod c12_erasure;
-mod index;
+pub(crate) mod index;
 #[cfg(test)]
 mod random;
 #[cfg(test)]
@@ -25,6 +25,8 @@ use std::fmt;
 pub use index::Index;
 
 use crate::history::Run;
+
+pub use crate::deprecated::check::*;
 
 macro_rules! rules {
     ($($name:ident = $file:ident, $guarantee:literal;)*) => {

@@ -3,6 +3,8 @@
 
 use bytes::{Buf, Bytes, BytesMut};
 
+pub use crate::deprecated::client_frame::*;
+
 /// Larger than any message that a node sends. A greater length means that the parser has lost the frame boundary.
 const MESSAGE_BYTES_MAX: usize = 32 << 20;
 

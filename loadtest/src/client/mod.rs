@@ -3,7 +3,7 @@
 //!
 //! `Client` is a handle to a task, which stops when the handle is dropped or ended. The decisions are in `core`.
 
-mod core;
+pub(crate) mod core;
 mod driver;
 pub mod frame;
 mod http;
@@ -35,6 +35,8 @@ pub use trust::{Tls, Trust};
 
 use crate::history::{Clock, Recorder};
 use driver::{Command, Driver};
+
+pub use crate::deprecated::client::*;
 
 const COMMANDS_MAX: usize = 256;
 

@@ -3,6 +3,8 @@
 use schema::client::{self, RequestHeader, RoomCommand};
 use schema::{ClientEvent, EventBody, UserId};
 
+pub use crate::deprecated::client_request::*;
+
 /// Builds the frame for a request. The `origin` of imported messages is dropped, because clients cannot send it.
 pub fn frame(header: RequestHeader, act: RoomCommand) -> ClientEvent {
     let RequestHeader { id, room, cmid, after, prev } = header;

@@ -23,6 +23,8 @@ use crate::process::{self, Key, LaunchOptions, Process};
 use crate::run::MonitoredNode;
 use store::Store;
 
+pub use crate::deprecated::cluster::*;
+
 /// How long a cluster may take to become healthy.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(90);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);

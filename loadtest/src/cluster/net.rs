@@ -14,6 +14,8 @@ use std::sync::atomic::{AtomicU32, Ordering};
 
 use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
 
+pub use crate::deprecated::cluster_net::*;
+
 /// Describes a missing prerequisite or a failed command.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]

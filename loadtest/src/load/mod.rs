@@ -35,6 +35,8 @@ use crate::cluster::Database;
 use crate::process::{self, Process};
 use crate::users::{self, TestUser};
 
+pub use crate::deprecated::load::*;
+
 /// The 128-byte text of every post.
 const TEXT: &str =
     "The quick brown fox jumps over the lazy dog, and the dog, who has seen this all before, goes back to sleep in the warm sun again";

@@ -16,6 +16,8 @@ use crate::client::frame::{self, Incoming, Message};
 use crate::client::{Error, Received, Socket, Target};
 use crate::users::TestUser;
 
+pub use crate::deprecated::load_raw::*;
+
 const READ_BYTES: usize = 32 * 1024;
 
 /// Counters that all connections of a run share.

@@ -4,5 +4,6 @@ mod latencies;
 pub mod own;
 mod tally;
 
+pub use crate::deprecated::measure::*;
 pub use latencies::Latencies;
 pub use tally::{ActionKind, ActionStats, Tally};

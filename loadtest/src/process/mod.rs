@@ -21,6 +21,7 @@ use tokio::net::TcpStream;
 use crate::canary::Log;
 use crate::client::{Api, Target};
 
+pub use crate::deprecated::process::*;
 pub use ports::free_address;
 pub use system::{Paused, cpu_us, is_alive, private_bytes, signal};
 

@@ -18,6 +18,8 @@ use crate::process;
 use crate::run::{self, MonitoredNode};
 use crate::scenario::Scenario;
 
+pub use crate::deprecated::regression::*;
+
 #[derive(Clone, Debug)]
 pub struct Options {
     /// The server's binary.

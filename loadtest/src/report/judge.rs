@@ -4,6 +4,8 @@ use super::{Action, Integrity, Latency, Phase, RunReport, Threshold, Verdict};
 use crate::measure::ActionKind;
 use crate::scenario;
 
+pub use crate::deprecated::report_judge::*;
+
 /// The exit code of a run that passed.
 pub const GREEN: u8 = 0;
 /// The exit code of a run that had a violation or could not be completed.

@@ -9,4 +9,5 @@ mod run;
 pub mod screen;
 pub mod summary;
 
+pub use crate::deprecated::report::*;
 pub use run::*;

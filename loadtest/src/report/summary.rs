@@ -6,6 +6,8 @@ use super::limit::Limit;
 use super::screen::{grouped, ms};
 use super::{Integrity, Latency, RunReport, Verdict};
 
+pub use crate::deprecated::report_summary::*;
+
 const LINE_WIDTH: usize = 80;
 /// The number of violations that the summary lists.
 const VIOLATIONS_MAX: usize = 3;

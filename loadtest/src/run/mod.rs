@@ -53,6 +53,8 @@ use job::{CoordinatorMessage, Outcome, WorkerMessage};
 use nodes::ResourceMonitor;
 use prepare::prepare;
 
+pub use crate::deprecated::run::*;
+
 #[derive(Clone)]
 pub struct Options {
     /// The subcommand name that the report shows.

@@ -8,6 +8,8 @@ use serde_json::Value;
 
 use crate::measure::ActionKind;
 
+pub use crate::deprecated::scenario_access_log::*;
+
 #[derive(Debug, Default)]
 pub struct AccessLogStats {
     pub lines: u64,

@@ -19,6 +19,8 @@ pub use validate::ScenarioError;
 
 use crate::measure::ActionKind;
 
+pub use crate::deprecated::scenario::*;
+
 /// A scenario file.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]

@@ -20,6 +20,8 @@ pub use source::source;
 
 use crate::client::{Api, Error, Settings, Target};
 
+pub use crate::deprecated::users::*;
+
 /// The password of every user who signs up. Users created through the CLI have none.
 pub const PASSWORD: &str = "a load test's password canary-q7x";
 /// Set-up fails after this long without progress.

@@ -33,7 +33,8 @@ pub enum PeerMessage {
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         followed: Vec<TracedMessage>,
     },
-    /// From a room's owner to an entry node: the outcomes of forwarded requests, by [`Forwarded::token`]. Follows all earlier broadcasts.
+    /// From a room's owner to an entry node: the outcomes of forwarded requests, by [`Forwarded::token`]. It follows all earlier
+    /// broadcasts, and precedes the `Shown` with the requests' own events unless they are retries.
     Answered { outcomes: Vec<(u64, Outcome)> },
 
     /// To a room's owner: subscribes the sender to the room's events. The owner replies with `Following` or `NoRoom`.
@@ -162,7 +163,9 @@ pub struct Forwarded {
     /// Identifies the request in [`PeerMessage::Answered`].
     pub token: u64,
     pub user: UserId,
+    /// The request's header: its ID, its room and its deduplication fields.
     pub order: RequestHeader,
+    /// The action to perform.
     pub act: RoomCommand,
 }
 
@@ -173,8 +176,8 @@ pub enum Outcome {
     /// The request's event is committed.
     Landed(Committed),
     Refused(Refusal),
-    /// This node did not resolve the request, because the room has another owner or moved while the request was in flight. The entry node
-    /// must resend it unchanged to the current owner.
+    /// This node did not resolve the request: the room has another owner, moved while the request was in flight, or is temporarily
+    /// unavailable. The entry node must resend the request unchanged to the current owner, which may be the same node.
     Moved,
 }
 

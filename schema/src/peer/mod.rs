@@ -16,6 +16,8 @@ use crate::client::Status;
 use crate::event::{Event, Role, RoomKind, RoomSettings};
 use crate::id::{RoomId, UserId};
 
+pub use crate::deprecated::peer::*;
+
 /// A room's summary, without its member list or events.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RoomView {

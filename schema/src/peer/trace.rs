@@ -5,6 +5,8 @@ use uuid::Uuid;
 
 use crate::id::{Cmid, RoomId, UserId};
 
+pub use crate::deprecated::peer_trace::*;
+
 /// Identifies the message whose trace is wanted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]

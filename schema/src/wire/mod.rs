@@ -9,6 +9,7 @@ mod page;
 use bytes::Bytes;
 use serde::{Serialize, de::DeserializeOwned};
 
+pub use crate::deprecated::wire::*;
 pub use json::{from_json, to_json};
 pub use msgpack::{from_msgpack, to_msgpack};
 pub use page::page_envelope;

@@ -8,6 +8,8 @@ use serde::{Deserialize, Serialize};
 use super::{ClusterHandle, Overview, overview};
 use crate::admin::Refused;
 
+pub use crate::deprecated::admin_cluster_command::*;
+
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum ClusterAdminCommand {

@@ -1,7 +1,7 @@
 //! Cluster status, membership history and cluster commands for operators.
 
 pub mod command;
-mod history;
+pub(crate) mod history;
 mod overview;
 
 use std::sync::Arc;
@@ -11,6 +11,7 @@ use cluster::Member;
 
 use crate::telemetry::date_time;
 
+pub use crate::deprecated::admin_cluster::*;
 pub use history::{MembershipHistory, record_history};
 pub use overview::{NodeEntry, Overview, of as overview_of};
 

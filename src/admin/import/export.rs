@@ -7,6 +7,8 @@ use schema::{EventBody, UserId, rest};
 
 use super::line::{RawLine, date_time};
 
+pub use crate::deprecated::admin_import_export::*;
+
 /// Returns the authors and mentioned users of a page.
 pub fn referenced_users(page: &rest::Page) -> BTreeSet<UserId> {
     let texts = page.events.iter().chain(&page.marks).filter_map(|event| match &event.body {

@@ -4,6 +4,7 @@ use features::transfer::read::time;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
+pub use crate::deprecated::admin_import_line::*;
 pub use crate::telemetry::date_time;
 
 /// One imported message.

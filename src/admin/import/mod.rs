@@ -21,6 +21,7 @@ use serde::{Deserialize, Serialize};
 use store::{Expect, Put, Records, RecordsExt};
 
 use crate::auth::{Auth, check_username};
+pub use crate::deprecated::admin_import::*;
 pub use line::Line;
 
 /// Lines posted between two updates of the cursor.

@@ -9,6 +9,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::admin::cluster::Overview;
 
+pub use crate::deprecated::admin_observe_board::*;
+
 /// The metrics requested from each node.
 pub const NAMES: [&str; 12] =
     [CONNECTIONS, CPU, MEMORY, MESSAGES, FRAMES, DELIVERY_SUM, DELIVERY_COUNT, OUTBOX, BEHIND, BUSY, ACTIVE_ROOMS, HEALTH_FAILING];

@@ -18,6 +18,8 @@ pub use console::{ObserverCell, router};
 use crate::admin::canary;
 use board::{NAMES, Sample, between};
 
+pub use crate::deprecated::admin_observe::*;
+
 /// Rates are computed since the previous sample. An older sample says nothing about the current load.
 const SAMPLE_AGE_MS_MAX: u64 = 10_000;
 const FIRST_SAMPLE_INTERVAL: Duration = Duration::from_millis(500);

@@ -10,15 +10,16 @@
 //! estimate.rs  pure: the request, and the estimate as text
 //! ```
 
-mod core;
-mod estimate;
-mod fit;
+pub(crate) mod core;
+pub(crate) mod estimate;
+pub(crate) mod fit;
 mod history;
 mod run;
 mod sampler;
 mod stored;
 
 pub use self::core::{Machine, Measurements, NodeLimits, StoreUsage};
+pub use crate::deprecated::admin_plan::*;
 pub use estimate::{MEASURE_COMMAND, PlanRequest, check, plan};
 pub use run::read;
 pub use sampler::UsageSampler;

@@ -14,8 +14,10 @@ use tokio::time::Instant;
 
 use super::StandaloneReason;
 
+pub use crate::deprecated::app_cluster_placement::*;
+
 /// How long a slot's owner prepares for a handover. The new owner recovers unfinished work from the journal.
-const SETTLE_TIMEOUT: Duration = Duration::from_secs(2);
+const HANDOVER_TIMEOUT: Duration = Duration::from_secs(2);
 /// The minimum delay between raises of one slot's grant. It doubles each time, up to `RAISE_BACKOFF_MAX`.
 const RAISE_BACKOFF: Duration = Duration::from_secs(15);
 const RAISE_BACKOFF_MAX: Duration = Duration::from_secs(600);
@@ -36,15 +38,16 @@ pub fn cluster_context(member: &Member, peers: Arc<Peers>, standalone: Standalon
 pub fn watch_tables(member: Arc<Member>, node: Node, before: Arc<Table>) {
     features::task::spawn(raise_stale_grants(member.clone()));
     // Each slot is in the channel at most once.
-    let (settled, settled_rx) = mpsc::channel(usize::from(member.ring().slots()));
+    let (prepared, prepared_rx) = mpsc::channel(usize::from(member.ring().slots()));
     let moving = Arc::new(Mutex::new(HashSet::new()));
     // Notified when the table has changed the target of a moving slot.
     let retargeted = Arc::new(Notify::new());
-    features::task::spawn(end_moves(member.clone(), settled_rx, moving.clone(), retargeted.clone()));
+    features::task::spawn(end_moves(member.clone(), prepared_rx, moving.clone(), retargeted.clone()));
     features::task::spawn(async move {
         let (mut state, mut before) = (member.membership().watch(), before);
         loop {
             let table = state.borrow_and_update().table();
+            // The task of `Membership::ring` also updates the ring, but may not have run yet. `apply_table` reads the ring.
             member.ring().update(table.clone());
             node.apply_table(&before);
             let local = member.membership().node();
@@ -52,10 +55,10 @@ pub fn watch_tables(member: Arc<Member>, node: Node, before: Arc<Table>) {
                 if let Some(to) = placement.moving
                     && moving.lock().insert(slot)
                 {
-                    let (node, settled) = (node.clone(), settled.clone());
+                    let (node, prepared) = (node.clone(), prepared.clone());
                     features::task::spawn(async move {
-                        settle(&node, slot).await;
-                        let _ = settled.send((slot, to)).await;
+                        prepare_handover(&node, slot).await;
+                        let _ = prepared.send((slot, to)).await;
                     });
                 }
             }
@@ -68,25 +71,27 @@ pub fn watch_tables(member: Arc<Member>, node: Node, before: Arc<Table>) {
     });
 }
 
-async fn settle(node: &Node, slot: SlotId) {
-    match tokio::time::timeout(SETTLE_TIMEOUT, node.prepare_handover(slot)).await {
+/// Prepares the slot's handover, for at most `HANDOVER_TIMEOUT`. The move proceeds even if that fails.
+async fn prepare_handover(node: &Node, slot: SlotId) {
+    match tokio::time::timeout(HANDOVER_TIMEOUT, node.prepare_handover(slot)).await {
         Ok(Ok(())) => {}
         Ok(Err(error)) => tracing::warn!(slot = slot.0, %error, "handing over a slot before its journal is fully projected"),
         Err(_) => tracing::warn!(slot = slot.0, "handing over a slot before its journal is fully projected"),
     }
 }
 
-/// Commits the slots that settled during the previous write as one entry. A slot stays in `moving` until then, so it appears once.
+/// Commits `EndMoves`, which changes the owner, for the slots that are prepared for handover. Slots that became ready during the previous
+/// commit share one entry. A slot stays in `moving` until its commit ends, so it is queued only once.
 async fn end_moves(
     member: Arc<Member>,
-    mut settled: mpsc::Receiver<(SlotId, NodeId)>,
+    mut prepared: mpsc::Receiver<(SlotId, NodeId)>,
     moving: Arc<Mutex<HashSet<SlotId>>>,
     retargeted: Arc<Notify>,
 ) {
     let membership = member.membership();
-    while let Some(first) = settled.recv().await {
+    while let Some(first) = prepared.recv().await {
         let mut moves = vec![first];
-        while let Ok(next) = settled.try_recv() {
+        while let Ok(next) = prepared.try_recv() {
             moves.push(next);
         }
         let requested = moves.clone();

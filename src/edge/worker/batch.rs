@@ -19,7 +19,7 @@ pub(super) enum Kind {
     Chunk(Class),
     /// Sent before the output that was held for it.
     InitialSync,
-    /// A page of a room that may be withheld.
+    /// A history page. It can end the room's pull mode; see `Outbox::page`.
     Page {
         room: u32,
         to: u64,
@@ -44,11 +44,12 @@ pub(super) struct FrameBatch {
 }
 
 #[derive(Default)]
-pub(super) struct Delivery {
+pub(super) struct PendingWrites {
     pub batches: Vec<Rc<FrameBatch>>,
     /// Connection index and batch index.
     pub pairs: Vec<(u32, u32)>,
-    /// The number of runs of pairs, each of which follows new batches. Within one run, a connection's pairs are adjacent.
+    /// Counts the runs in `pairs`. A run starts with the first `add_recipient` after an `add`. A connection's pairs are adjacent within a
+    /// run, so `flush_writes` sorts only if there are several.
     pub runs: u32,
     in_run: bool,
 }
@@ -149,7 +150,7 @@ fn estimated_bytes(event: &ServerEvent) -> usize {
     256 + text
 }
 
-impl Delivery {
+impl PendingWrites {
     pub fn add(&mut self, batch: Rc<FrameBatch>) -> u32 {
         self.in_run = false;
         self.batches.push(batch);

@@ -32,7 +32,7 @@ impl IoWorker {
     }
 
     /// Writes the collected output, preserving each connection's order.
-    pub(super) fn flush(&mut self) {
+    pub(super) fn flush_writes(&mut self) {
         while !self.delivery.pairs.is_empty() {
             let mut delivery = std::mem::take(&mut self.delivery);
             if delivery.runs > 1 {

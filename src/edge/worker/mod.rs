@@ -38,7 +38,7 @@ use super::slab::{ClientInfo, Phase, Slab};
 use super::wake::WAKE;
 use super::workers::{NewConnection, Shared, WorkerHandle, WorkerMode};
 use super::{WorkerEvent, outbox};
-use batch::Delivery;
+use batch::PendingWrites;
 use drain::StaggeredDrain;
 use work::Work;
 
@@ -47,9 +47,10 @@ const SCRATCH_BYTES: usize = 32 * 1024;
 const EVENTS_MAX: usize = 1024;
 
 pub(super) struct IoWorker {
-    number: u16,
+    worker_index: u16,
     shared: Arc<Shared>,
     handle: Arc<WorkerHandle>,
+    /// The inbox: the queue to which the actors push commands for this worker.
     commands: WorkerQueue,
     poll: Poll,
     read_window: ReadWindow,
@@ -65,11 +66,14 @@ pub(super) struct IoWorker {
     /// Set until every connection has been told to reconnect.
     staggered_drain: Option<StaggeredDrain>,
     scratch: Vec<u8>,
+    /// A spare buffer that `take_inbox` swaps with the contents of `commands`. It is empty between calls.
     inbox: Vec<WorkerCommand>,
     /// Pushing to a non-empty inbox does not wake the worker, so the inbox must be checked before sleeping.
     inbox_unchecked: bool,
+    /// Commands that were taken from the inbox and are not fully processed yet.
     work_queue: VecDeque<Work>,
-    delivery: Delivery,
+    /// The output that `flush_writes` writes to the sockets.
+    delivery: PendingWrites,
     /// Events that have not been passed to the sink yet.
     pending_events: VecDeque<WorkerEvent>,
     /// Connections that may have unread bytes and are allowed to be read.
@@ -100,12 +104,12 @@ struct Tally {
 }
 
 impl IoWorker {
-    pub fn new(number: u16, shared: Arc<Shared>, handle: Arc<WorkerHandle>, poll: Poll) -> Self {
-        let commands = shared.queues[usize::from(number)].clone();
+    pub fn new(worker_index: u16, shared: Arc<Shared>, handle: Arc<WorkerHandle>, poll: Poll) -> Self {
+        let commands = shared.queues[usize::from(worker_index)].clone();
         Self {
             read_window: ReadWindow::new(shared.limits.read_window_us),
             next_read: None,
-            number,
+            worker_index,
             shared,
             handle,
             commands,
@@ -121,7 +125,7 @@ impl IoWorker {
             inbox: Vec::new(),
             inbox_unchecked: false,
             work_queue: VecDeque::new(),
-            delivery: Delivery::default(),
+            delivery: PendingWrites::default(),
             pending_events: VecDeque::new(),
             ready: Vec::new(),
             leaving: Vec::new(),
@@ -129,7 +133,7 @@ impl IoWorker {
             due: Vec::new(),
             tally: Tally::default(),
             delivered_event_times: Vec::new(),
-            metrics: WorkerMetrics::new(number),
+            metrics: WorkerMetrics::new(worker_index),
         }
     }
 
@@ -139,12 +143,12 @@ impl IoWorker {
         while !self.shared.stopping.load(Ordering::Acquire) {
             match self.wait(&mut events) {
                 Err(error) if error.kind() != std::io::ErrorKind::Interrupted => {
-                    tracing::error!(lot = self.number, %error, "I/O worker failed to poll; closing its connections");
+                    tracing::error!(lot = self.worker_index, %error, "I/O worker failed to poll; closing its connections");
                     break;
                 }
                 _ => {
                     if catch_unwind(AssertUnwindSafe(|| self.run_iteration(&events))).is_err() {
-                        tracing::error!(lot = self.number, "I/O worker panicked; closing its connections and continuing");
+                        tracing::error!(lot = self.worker_index, "I/O worker panicked; closing its connections and continuing");
                         self.drop_all();
                     }
                 }
@@ -196,7 +200,7 @@ impl IoWorker {
         self.process_work();
         self.check_deadlines();
         self.drain_due();
-        self.flush();
+        self.flush_writes();
         self.record_delivery_latency();
         self.reap();
         self.flush_events();
@@ -249,7 +253,7 @@ impl IoWorker {
     }
 
     fn id(&mut self, index: u32) -> ConnectionId {
-        ConnectionId { lot: self.number, generation: self.slab.at(index).generation, index }
+        ConnectionId { lot: self.worker_index, generation: self.slab.at(index).generation, index }
     }
 
     fn outbox_limits(&self) -> outbox::OutboxLimits {
@@ -281,7 +285,7 @@ impl IoWorker {
         add(&self.metrics.writes, &mut tally.writes);
         add(&self.metrics.ephemerals_dropped, &mut tally.ephemerals_dropped);
         add(&self.metrics.behind, &mut tally.behind);
-        self.metrics.connections.set(self.slab.count() as f64);
+        self.metrics.connections.set(self.slab.occupied());
         self.metrics.rooms.set(self.rooms.count() as f64);
         self.metrics.outbox_bytes.set(tally.outbox_bytes as f64);
         self.metrics.outbox_frames.set(tally.outbox_frames as f64);

@@ -8,12 +8,12 @@ use super::IoWorker;
 impl IoWorker {
     /// Flushes first, to learn which connections got the message and for which it is still queued.
     pub(super) fn record_trace(&mut self, room: RoomId, writing: &WriteTrace) {
-        self.flush();
+        self.flush_writes();
         let Some(number) = self.rooms.number(room) else { return };
         let (mut connections, mut waiting, mut users) = (0, 0, Vec::new());
         for &index in self.rooms.at(number).members.iter() {
             let entry = self.slab.at(index);
-            if !entry.is_member() {
+            if !entry.accepts_events() {
                 continue;
             }
             connections += 1;
@@ -22,6 +22,6 @@ impl IoWorker {
                 users.extend(self.slab.client(index).map(|client| client.user));
             }
         }
-        writing.record_write(self.number, connections, waiting, users);
+        writing.record_write(self.worker_index, connections, waiting, users);
     }
 }

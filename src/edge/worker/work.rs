@@ -122,7 +122,7 @@ impl IoWorker {
                 Work::Room { .. } => self.room_slice(&mut work, &mut budget),
                 Work::Ephemeral { room, batch, except, next } => {
                     // Another worker's connection may have the same slab index.
-                    let except = except.filter(|id| id.lot == self.number).and_then(|id| self.slab.find(id));
+                    let except = except.filter(|id| id.lot == self.worker_index).and_then(|id| self.slab.find(id));
                     self.ephemeral_slice(*room, batch, except, next, &mut budget)
                 }
                 Work::Overflowed { next } => self.overflow_slice(next, &mut budget),
@@ -140,18 +140,19 @@ impl IoWorker {
         }
     }
 
+    /// Queues the room's events for up to `budget` more of its connections; `flush_writes` writes them. Returns whether the fan-out is complete.
     fn room_slice(&mut self, work: &mut Work, budget: &mut usize) -> bool {
         let Work::Room { room, events, removed, at_ms, batches, removed_connections, next } = work else { return true };
         let Some(number) = self.rooms.number(*room) else { return true };
         if !events.is_empty() {
             *at_ms = events.iter().find_map(|event| event.events().first()).map(|event| event.at);
-            *batches = self.join_frames(number, std::mem::take(events));
+            *batches = self.build_batches(number, std::mem::take(events));
         }
         let added: Vec<u32> = batches.iter().map(|batch| self.delivery.add(batch.clone())).collect();
         let members = &self.rooms.at(number).members;
         for &index in members.iter().skip(*next).take(*budget) {
             let entry = self.slab.at(index);
-            if entry.is_member() {
+            if entry.accepts_events() {
                 added.iter().for_each(|batch| self.delivery.add_recipient(index, *batch));
                 if removed.is_some() && self.slab.client(index).map(|client| client.user) == *removed {
                     removed_connections.push(index);
@@ -166,7 +167,7 @@ impl IoWorker {
         }
         self.delivered_event_times.extend(at_ms.take());
         if !removed_connections.is_empty() {
-            self.flush();
+            self.flush_writes();
             for index in removed_connections {
                 self.leave(*index, number);
             }
@@ -174,8 +175,9 @@ impl IoWorker {
         true
     }
 
-    /// Joins the room's frames into batches of one write each. After a gap in the seqs, the members switch to pull mode instead.
-    fn join_frames(&mut self, number: u32, events: Vec<EncodedEvent>) -> Vec<Rc<FrameBatch>> {
+    /// Groups the room's events into batches of one write each. After a gap in the seqs, its connections switch to pull mode instead
+    /// (see `outbox`). `number` is the room's worker-local number.
+    fn build_batches(&mut self, number: u32, events: Vec<EncodedEvent>) -> Vec<Rc<FrameBatch>> {
         let last_of = |events: &[EncodedEvent]| events.iter().rev().find_map(|event| event.events().last()).map(|event| event.seq);
         let room = self.rooms.at(number);
         let first = events.iter().find_map(|event| event.events().first()).map(|event| event.seq);
@@ -198,7 +200,7 @@ impl IoWorker {
         let added = self.delivery.add(batch.clone());
         let members = &self.rooms.at(number).members;
         for &index in members.iter().skip(*next).take(*budget) {
-            if Some(index) != except && self.slab.at(index).is_member() {
+            if Some(index) != except && self.slab.at(index).accepts_events() {
                 self.delivery.add_recipient(index, added);
             }
         }
@@ -210,7 +212,7 @@ impl IoWorker {
     fn overflow_slice(&mut self, next: &mut u32, budget: &mut usize) -> bool {
         while *budget > 0 && *next < self.slab.index_count() {
             let entry = self.slab.at(*next);
-            if entry.is_member() {
+            if entry.accepts_events() {
                 for subscription in entry.subscriptions.as_slice() {
                     let pull = Pull { room: subscription.room, head: self.rooms.at(subscription.room).head, open: true };
                     let batch = self.delivery.add(FrameBatch::pull(pull));
@@ -232,7 +234,7 @@ impl IoWorker {
             WorkerCommand::Join { connection, user, room } => self.join(connection, user, room),
             WorkerCommand::Part { connection, room } => {
                 if let (Some(index), Some(number)) = (self.slab.find(connection), self.rooms.number(room)) {
-                    self.flush();
+                    self.flush_writes();
                     self.leave(index, number);
                 }
             }
@@ -287,7 +289,7 @@ impl IoWorker {
 
     /// Reports the end of a subscription. Every `Join` must be matched by exactly one report, even if it was never applied.
     pub(super) fn report_left(&mut self, room: RoomId) {
-        self.emit(WorkerEvent::Left { room, lot: self.number, count: 1 });
+        self.emit(WorkerEvent::Left { room, lot: self.worker_index, count: 1 });
     }
 
     fn complete_initial_sync(&mut self, connection: ConnectionId, user: UserId, events: Vec<EncodedEvent>) {

@@ -23,6 +23,7 @@ use self::line::Line;
 use self::repeats::Repeats;
 use self::reports::Reports;
 
+pub use crate::deprecated::telemetry_logs::*;
 pub use config::{Log, LogFormat};
 pub use context::{LogContext, RequestId};
 pub use level::{check, level, set_level};

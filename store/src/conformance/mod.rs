@@ -16,6 +16,8 @@ use std::task::{Context, Poll, Waker};
 pub use self::isolated::Isolated;
 use crate::{Journal, Records};
 
+pub use crate::deprecated::conformance::*;
+
 /// A store under test, together with its data.
 pub trait Subject: Send + 'static {
     type Store: Journal + Records;

@@ -51,6 +51,8 @@ use journal::{Position, Segment};
 use metrics::Metrics;
 use statements::Statements;
 
+pub use crate::deprecated::cql::*;
+
 /// The driver's log target, and the lowest level at which its output is useful.
 pub const DRIVER_LOG_FILTER: (&str, &str) = ("scylla", "warn");
 

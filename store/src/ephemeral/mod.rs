@@ -24,6 +24,8 @@ pub use self::memory::{Clock, Memory};
 pub use self::remote::{Redis, RedisConfig};
 use crate::{Error, StoreFuture};
 
+pub use crate::deprecated::ephemeral::*;
+
 pub type Digest = [u8; 32];
 
 /// Larger values are refused as `Unusable`.

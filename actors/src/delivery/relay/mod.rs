@@ -80,8 +80,8 @@ impl Relay {
         inner.online.on_sessions_moved(inner.tick);
     }
     /// Resends the counts of rooms whose owner has changed or has lost its counts.
-    pub fn resend_counts(&self, has_moved: &impl Fn(RoomId) -> bool) {
-        self.0.lock().online.resend_counts(has_moved);
+    pub fn resend_counts(&self, is_affected: &impl Fn(RoomId) -> bool) {
+        self.0.lock().online.resend_counts(is_affected);
     }
     /// Drops the state of rooms that this node no longer owns. Their pending receipts go to the new owner on the next tick.
     pub fn release_rooms(&self, table: u64, is_released: &impl Fn(RoomId) -> bool) {

@@ -88,10 +88,10 @@ impl Online {
         self.needs_pruning = true;
     }
     /// Resends the counts of rooms whose owner has changed or has lost its counts.
-    pub fn resend_counts(&mut self, has_moved: &impl Fn(RoomId) -> bool) {
+    pub fn resend_counts(&mut self, is_affected: &impl Fn(RoomId) -> bool) {
         let due_now = || Schedule { has_changed: true, ..Schedule::default() };
         let rooms = self.local.keys().chain(self.remote.keys());
-        self.schedules.extend(rooms.filter(|room| has_moved(**room)).map(|room| (*room, due_now())));
+        self.schedules.extend(rooms.filter(|room| is_affected(**room)).map(|room| (*room, due_now())));
     }
     /// Drops the remote counts of the released rooms that were reported under table version `table` or an older one.
     pub fn release_rooms(&mut self, table: u64, is_released: &impl Fn(RoomId) -> bool) {

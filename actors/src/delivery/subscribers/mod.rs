@@ -23,6 +23,7 @@ use schema::peer::{Outcome, PeerMessage};
 use schema::{CloseCode, ConnectionId, Event, RoomId, ServerEvent};
 
 use crate::delivery::worker_queue::{EncodedEvent, WorkerCommand, WorkerQueue};
+pub use crate::deprecated::subscribers::*;
 use crate::history::View;
 use crate::routing::Peers;
 use crate::telemetry::metrics::metrics;
@@ -181,7 +182,8 @@ impl Subscribers {
         self.release_if_idle(&mut shard, room);
     }
 
-    /// Broadcasts a room's applied events, in order, to every subscribed I/O worker and node.
+    /// Broadcasts a room's applied events, in order, to every subscribed I/O worker and node. Events up to the broadcast head are skipped,
+    /// so repeating them is harmless. After a gap, the room's local connections are closed, so that they reconnect and resume.
     pub fn broadcast(&self, room: RoomId, events: &[Arc<Event>]) {
         self.broadcast_with_responses(room, events, Vec::new());
     }
@@ -204,6 +206,7 @@ impl Subscribers {
                 let is_contiguous = fresh.first().is_none_or(|event| event.seq == head + 1);
                 fresh.iter().for_each(|event| view.apply(event));
                 if is_contiguous {
+                    // Defined in `reactions.rs`, but used for all events. It calls `add_batches`.
                     entry.broadcast(room, &fresh, &self.buffered, &mut outgoing);
                     self.trace(room, entry, &fresh, &mut outgoing);
                 } else {
@@ -269,6 +272,7 @@ impl Subscribers {
     }
 }
 
+/// Adds the events to `outgoing` as `WorkerCommand::Batch` for each subscribed I/O worker, which writes them to its sockets.
 fn add_batches(room: RoomId, workers: &[(u16, u32)], fresh: &[&Arc<Event>], outgoing: &mut Outgoing) {
     for batch in cut_at_removals(fresh) {
         let encoded: Vec<EncodedEvent> = reaction_buffer::frames(room, batch).into_iter().map(EncodedEvent::new).collect();

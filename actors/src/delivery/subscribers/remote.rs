@@ -163,6 +163,7 @@ impl PendingJoin<'_> {
         let (peers, room) = (&self.subscribers.peers, self.room);
         let request = || async {
             loop {
+                // `Err` is not a failure: it ends the loop with this function's result. `Ok` holds the notification to wait for.
                 let wait = self.with(|entry| {
                     // Checked under the lock, so that this node never subscribes to a former owner.
                     if entry.view.is_some() || reader.owner(room) != Some(owner) {
@@ -248,12 +249,14 @@ impl Subscribers {
         }
     }
 
-    /// Subscribes the matching rooms at their current owners, from the local heads. Rooms without subscribers are dropped.
-    pub fn resubscribe(&self, reader: &Reader, has_moved: &impl Fn(RoomId) -> bool) {
+    /// Subscribes the matching rooms at their current owners, from the local heads. Rooms without subscribers are dropped. For a room that
+    /// is now local, the slot actor broadcasts the missed events instead (`catch_up_subscribers`).
+    pub fn resubscribe(&self, reader: &Reader, is_affected: &impl Fn(RoomId) -> bool) {
         for shard in &self.shards {
-            shard.lock().retain(|room, entry| !has_moved(*room) || self.resubscribe_room(reader, *room, entry));
+            shard.lock().retain(|room, entry| !is_affected(*room) || self.resubscribe_room(reader, *room, entry));
         }
     }
+    /// Returns whether the room's entry is still needed.
     fn resubscribe_room(&self, reader: &Reader, room: RoomId, entry: &mut Entry) -> bool {
         if entry.is_typing {
             // The previous owner may never send the stop event. Users who are still typing send a new notice.

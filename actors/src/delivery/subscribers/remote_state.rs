@@ -6,6 +6,8 @@
 
 use cluster::NodeId;
 
+pub use crate::deprecated::subscribers_remote_state::*;
+
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct RemoteSubscriptions {
     /// The nodes that subscribe to this room, which this node owns.

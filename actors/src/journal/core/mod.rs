@@ -13,6 +13,8 @@ use store::{Append, Appended, Error, Fenced};
 
 use super::block::OpenBlock;
 
+pub use crate::deprecated::slot_core::*;
+
 /// Blocks per read during a takeover.
 pub const READ_BLOCKS: usize = 64;
 
@@ -116,6 +118,7 @@ pub struct Core {
     /// Invariant: blocks up to `head` are known to be in the journal. The next append writes `head + 1`.
     head: u64,
     watermark: u64,
+    /// The submitted events that wait for the next append.
     open: OpenBlock,
     in_flight: Option<InFlight>,
     replayed: Vec<(u64, Vec<Arc<Event>>)>,

@@ -27,10 +27,11 @@ pub struct State {
     ctx: Arc<SlotContext>,
     slot: SlotId,
     core: Core,
+    /// The number of the current activation, and the low 16 bits of its epoch. Results and submissions from other activations are ignored.
     activation: u16,
     /// The grant of this activation. `None` if another node owns the slot.
     grant: Option<u64>,
-    /// The node that owned the slot before, until its handover state has been requested.
+    /// The node that owned the slot before, until its handover state has been requested. It is asked even if it is down.
     previous_owner: Option<NodeId>,
     retries: usize,
     /// Held while the result of an append is processed.
@@ -103,7 +104,7 @@ impl Actor for SlotActor {
             SlotMessage::WakeSession(user) if state.grant.is_none() => drop(state.ctx.sessions.directory.remove(user)),
             SlotMessage::WakeSession(user) => Box::pin(state.activate_session(&myself, user)).await,
             SlotMessage::Projected(block) => state.step(&myself, Input::Projected { block }).await,
-            SlotMessage::Restart { activation } if activation == state.activation => Box::pin(state.restart(&myself)).await,
+            SlotMessage::Restart { activation } if activation == state.activation => Box::pin(state.take_over_or_release(&myself)).await,
             SlotMessage::Restart { .. } => {}
             SlotMessage::Placed { before } => Box::pin(state.on_table_change(&myself, before)).await,
             // Another node owns the slot now.

@@ -18,7 +18,8 @@ use crate::session::SessionMessage;
 use crate::telemetry::metrics::metrics;
 
 impl State {
-    pub(super) async fn restart(&mut self, myself: &ActorRef<SlotMessage>) {
+    /// Starts a takeover with a new epoch if the current table assigns the slot to this node. Otherwise releases the slot.
+    pub(super) async fn take_over_or_release(&mut self, myself: &ActorRef<SlotMessage>) {
         let limits = TailLimits { tail_events_max: self.ctx.config.tail_events_max, tail_bytes_max: self.ctx.config.tail_bytes_max };
         // A new activation number makes the previous activation's pending results stale.
         self.activation = self.ctx.next_activation(self.slot);
@@ -33,7 +34,7 @@ impl State {
         self.step(myself, Input::Start { epoch: grant << 16 | u64::from(self.activation) }).await;
     }
 
-    /// Also called when the slot's placement is unchanged.
+    /// Takes the slot over or releases it. Does nothing if the grant is unchanged, as when `take_over_or_release` has already read the new table.
     pub(super) async fn on_table_change(&mut self, myself: &ActorRef<SlotMessage>, previous_owner: NodeId) {
         let placement = self.ctx.ring.placement(self.slot);
         let grant = (placement.owner == self.ctx.ring.node()).then_some(placement.grant);
@@ -42,10 +43,10 @@ impl State {
         }
         self.ctx.reader.slot_tail(self.slot).close();
         if grant.is_some() {
-            self.drop_rooms();
+            self.stop_rooms();
         }
         self.previous_owner = Some(previous_owner).filter(|previous| grant.is_some() && *previous != self.ctx.ring.node());
-        self.restart(myself).await;
+        self.take_over_or_release(myself).await;
     }
 
     /// Gives the slot up. Unapplied requests go to its new owner.
@@ -79,7 +80,9 @@ impl State {
         std::mem::take(&mut self.pending_rooms).into_iter().for_each(|room| ctx.rooms.reroute_queued(room));
     }
 
-    fn drop_rooms(&mut self) {
+    /// Stops the rooms when an activation ends. A cluster node reroutes their requests, unless the store is read-only. Otherwise the
+    /// requests are rejected with `refusal`.
+    fn stop_rooms(&mut self) {
         if self.ctx.peers.is_clustered() && self.refusal == ErrorCode::Unavailable {
             return self.reroute_rooms();
         }
@@ -91,6 +94,7 @@ impl State {
         std::mem::take(&mut self.pending_rooms).into_iter().for_each(|room| self.refuse(room));
     }
 
+    /// Runs one takeover step in a task, after `delay_ms`. Its result returns to this actor as `SlotMessage::Step`.
     pub(super) fn run_takeover_step(&mut self, myself: &ActorRef<SlotMessage>, step: Effect, delay_ms: u64) {
         let (ctx, slot, activation, myself) = (self.ctx.clone(), self.slot, self.activation, myself.clone());
         // The previous owner is asked only once, because a retry means that its state was not sufficient.
@@ -113,6 +117,7 @@ impl State {
         });
     }
 
+    /// Completes a takeover: opens the tail to readers and broadcasts what subscribers missed. The caller then activates the pending rooms.
     pub(super) async fn on_serving(&mut self, watermark: u64, tail: Vec<(u64, Vec<Arc<Event>>)>) {
         self.retries = 0;
         self.refusal = ErrorCode::Unavailable;
@@ -133,7 +138,7 @@ impl State {
     pub(super) fn on_stopped(&mut self, myself: &ActorRef<SlotMessage>, stop: Stop) {
         metrics().slot_stops.increment(1);
         self.refusal = if stop == Stop::ReadOnly { ErrorCode::ReadOnly } else { ErrorCode::Unavailable };
-        self.drop_rooms();
+        self.stop_rooms();
         let delay_ms = match stop {
             Stop::Moved => 0,
             Stop::ReadOnly => BACKOFF_MS[BACKOFF_MS.len() - 1],

@@ -22,6 +22,8 @@ pub use traces::{Subject, Traces};
 
 use crate::telemetry::metrics::metrics;
 
+pub use crate::deprecated::trace::*;
+
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Config {
     /// The fraction of messages that is sampled, from 0 to 1.
