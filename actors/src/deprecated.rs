@@ -10,13 +10,12 @@ use schema::{ClientEvent, Cmid, ConnectionId, Event, RoomId, ServerEvent, SlotId
 use schema::client::{RequestHeader, RoomCommand};
 use schema::peer::{Forwarded, PeerMessage, PeerResponse, RoomSnapshot, SessionRoom, SessionSnapshot};
 use schema::peer::trace::{Parent, Step, Trace, TraceStep, TraceTarget, TracedMessage};
-use schema::server::Refusal;
 use schema::wire::Format;
 use store::{Journal, Records};
 use store::ephemeral::Cache;
 use tokio::sync::MutexGuard;
 use tokio::time::Instant;
-use crate::{ClusterContext, Config, ConnectRequest, Error, Node, NodeMetrics, PageQuery, View};
+use crate::{ClusterContext, Config, Error, Node, NodeMetrics, PageQuery, View};
 use crate::history::{EncodedPage, Reader};
 use crate::history::project::Projector;
 use crate::peer::{Forwards, PeerTransport, Peers, Pending};
@@ -163,8 +162,6 @@ pub mod worker_queue {
 }
 
 impl Node {
-    #[deprecated(note = "use `request`")]
-    pub async fn attach(&self, request: ConnectRequest) -> Result<(), Refusal> { self.request(request).await }
     #[deprecated(note = "use `spawn_in_cluster`")]
     pub async fn begin_among(
         argument_0: ClusterContext,

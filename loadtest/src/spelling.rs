@@ -22,7 +22,7 @@ pub const SCENARIOS: Spellings =
 /// The keys and values of a scenario file. Each standard spelling is also a `serde` alias.
 pub const SCENARIO_KEYS: Spellings =
     Spellings(&[("about", "description"), ("people", "population"), ("lasts", "duration"), ("away", "duration")]);
-const SCENARIO_VALUES: Spellings = Spellings(&[
+pub const SCENARIO_VALUES: Spellings = Spellings(&[
     ("cut", "disconnect"),
     ("roll", "rolling_restart"),
     ("split", "partition"),
@@ -45,6 +45,20 @@ impl Spellings {
     }
 }
 
+/// Makes a parser's message name standard spellings only. It lists both spellings of an expected name, but only the released one of a
+/// missing key.
+pub fn in_parse_error(message: &str) -> String {
+    let mut message = message.to_owned();
+    for (released, standard) in SCENARIO_KEYS.0.iter().chain(SCENARIO_VALUES.0) {
+        message = message.replace(&format!("missing field `{released}`"), &format!("missing field `{standard}`"));
+        if let Some((problem, expected)) = message.split_once(", expected ") {
+            let expected = expected.replace(&format!("`{released}`, "), "").replace(&format!(", `{released}`"), "");
+            message = format!("{problem}, expected {expected}");
+        }
+    }
+    message
+}
+
 /// Adds the standard spellings to the JSON Schema of scenarios, and marks the released ones as deprecated.
 pub fn add_to_schema(schema: &mut Value) {
     schema.get_mut("$defs").and_then(Value::as_object_mut).into_iter().flat_map(|types| types.values_mut()).for_each(add_to_schema);
@@ -60,6 +74,9 @@ pub fn add_to_schema(schema: &mut Value) {
             required.retain(|key| key != released);
             schema["oneOf"] = json!([{ "required": [standard] }, { "required": [released] }]);
         }
+    }
+    if let Some(Value::String(default)) = schema.pointer_mut("/properties/node/default") {
+        *default = SCENARIO_VALUES.standard(default).to_owned();
     }
     let Some(variants) = schema.get_mut("oneOf").and_then(Value::as_array_mut) else { return };
     for (released, standard) in SCENARIO_VALUES.0 {
@@ -91,6 +108,17 @@ mod tests {
             let as_fault = serde_json::from_value::<FaultKind>(json!(standard)).map(|kind| json!(kind));
             assert_eq!(as_fault.or_else(|_| serde_json::from_value::<Which>(json!(standard)).map(|node| json!(node))).unwrap(), *released);
         }
+    }
+
+    #[test]
+    fn parse_errors_suggest_only_standard_spellings() {
+        let (_, text) = BUILT_IN.iter().find(|(name, _)| *name == "chaos").unwrap();
+        let error = |from: &str, to: &str| Scenario::read(&text.replace(from, to)).unwrap_err().remove(0).what;
+        assert_eq!(error("\nduration = ", "\n# "), "missing field `duration`");
+        let misspelt = error("\nduration = ", "\nduraton = ");
+        assert!(misspelt.contains("`duration`") && !misspelt.contains("`lasts`"), "{misspelt}");
+        let unknown = error("do = \"kill\"", "do = \"disconect\"");
+        assert!(unknown.contains("`disconnect`") && !unknown.contains("`cut`") && !unknown.contains("`deaf`"), "{unknown}");
     }
 
     #[test]

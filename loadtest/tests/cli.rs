@@ -60,7 +60,7 @@ fn scenario_errors_name_the_file_line_and_key() {
     std::fs::write(&file, good.replace("users = 500", "users = 0")).unwrap();
     let (code, stderr) = code_and_stderr(&["run", path_str(&file)]);
     assert_eq!(code, Some(1));
-    assert!(stderr.contains("mine.toml, line 6, `people.users`: a run needs at least one user"), "{stderr}");
+    assert!(stderr.contains("mine.toml, line 6, `population.users`: a run needs at least one user"), "{stderr}");
     std::fs::write(&file, good.replace("think", "thing")).unwrap();
     let (code, stderr) = code_and_stderr(&["run", path_str(&file)]);
     assert!(code == Some(1) && stderr.contains("unknown field `thing`"), "{stderr}");

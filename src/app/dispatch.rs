@@ -161,7 +161,7 @@ impl Dispatcher {
                 Err(code) => return this.reject_hello(connection, Refusal::new(0, code)),
             };
             // Boxed, because spawning copies the task's future several times.
-            match Box::pin(this.node.request(ConnectRequest { user, device, login, connection, resume })).await {
+            match Box::pin(this.node.attach(ConnectRequest { user, device, login, connection, resume })).await {
                 Ok(()) => {
                     tracing::debug!(%user, "client authenticated");
                     this.active.record([user]);

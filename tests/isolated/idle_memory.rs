@@ -245,7 +245,7 @@ fn dispatch(node: &Node, runtime: &tokio::runtime::Handle, event: WorkerEvent) {
             let (node, login) = (node.clone(), LoginId(Uuid::now_v7()));
             runtime.spawn(async move {
                 let attach = ConnectRequest { user, device: hello.device, login, connection, resume: Vec::new() };
-                node.request(attach).await.unwrap();
+                node.attach(attach).await.unwrap();
             });
         }
         WorkerEvent::Left { room, lot: worker, count } => node.unsubscribe(room, worker, count),

@@ -88,7 +88,7 @@ mod tests {
 
     async fn connect(node: &Node, index: u32) {
         let (device, login) = (DeviceId::default(), LoginId::default());
-        node.request(ConnectRequest { user: USER, device, login, connection: connection(index), resume: Vec::new() }).await.unwrap();
+        node.attach(ConnectRequest { user: USER, device, login, connection: connection(index), resume: Vec::new() }).await.unwrap();
     }
 
     /// Starts a node with one connected user whose session is passive.

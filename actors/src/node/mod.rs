@@ -200,7 +200,7 @@ impl Node {
     }
 
     /// Sends a new connection its initial sync. On error, the caller must send the refusal and close the connection.
-    pub async fn request(&self, request: ConnectRequest) -> Result<(), Refusal> {
+    pub async fn attach(&self, request: ConnectRequest) -> Result<(), Refusal> {
         crate::connect::initial_sync::sync_connection(&self.services.connector, request).await
     }
 

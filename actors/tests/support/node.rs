@@ -100,7 +100,7 @@ impl TestNode {
     pub async fn connect(&self, user: UserId, connection: u32, resume: Vec<Resume>) -> Result<(), Refusal> {
         let request =
             ConnectRequest { user, device: DeviceId::default(), login: LoginId::default(), connection: connection_id(connection), resume };
-        self.node.request(request).await
+        self.node.attach(request).await
     }
 
     /// Connects and waits for the initial sync.

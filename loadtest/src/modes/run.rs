@@ -98,10 +98,11 @@ impl ScenarioOverrides {
 }
 
 pub fn load(name: &str) -> Result<Scenario> {
-    if let Some(scenario) = built_in(name) {
+    let path = Path::new(name);
+    // A standard spelling must not hide a file that earlier releases would have read.
+    if let Some(scenario) = built_in(name).filter(|scenario| scenario.name == name || !path.is_file()) {
         return Ok(scenario);
     }
-    let path = Path::new(name);
     if !path.exists() {
         let names: Vec<_> = BUILT_IN.iter().map(|(name, _)| crate::spelling::SCENARIOS.standard(name)).collect();
         bail!("{name} is neither a file nor a built-in scenario; available: {}", names.join(", "));

@@ -74,7 +74,7 @@ impl Run {
             resume,
         };
         let entry_node = self.cluster.node(to).node.clone();
-        self.connects.push((node, index, tokio::spawn(async move { entry_node.request(request).await })));
+        self.connects.push((node, index, tokio::spawn(async move { entry_node.attach(request).await })));
         self.record(format!("{user_index} connects to {to} as {index}"));
     }
 

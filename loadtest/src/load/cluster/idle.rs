@@ -30,7 +30,7 @@ pub async fn measure(launcher: &Launcher<'_>) -> Result<Vec<Measurement>, Error>
     for size in SIZES {
         let at_size = with_log_tail(&cluster, measure_at(&cluster, size).await).await?;
         for Measurement { name, value, unit, detail } in &at_size {
-            eprintln!("group-idle: {name}: {value:.2} {unit} ({detail})");
+            eprintln!("cluster-idle: {name}: {value:.2} {unit} ({detail})");
         }
         results.extend(at_size);
     }

@@ -56,7 +56,7 @@ struct Launcher<'a> {
 impl Launcher<'_> {
     /// Starts one node per weight and a store process, pinned to `cpus`.
     async fn start(&self, name: &str, weights: &[u16], spare: usize, cpus: Vec<usize>) -> Result<LocalCluster, Error> {
-        eprintln!("{name}: starting {} nodes", weights.len());
+        eprintln!("{}: starting {} nodes", crate::spelling::BENCHMARKS.standard(name), weights.len());
         let to_owned = |(section, key, value): &Key<'_>| (section.to_string(), key.to_string(), value.clone());
         let spec = ClusterSpec {
             nodes: weights.len(),
