@@ -2,13 +2,13 @@
 //! `cargo test --test services redis::`, because they need `redis-server` (or the program that `REDIS_SERVER` names).
 
 use std::io::{BufRead, BufReader, Write};
-use std::net::{IpAddr, Ipv4Addr, TcpStream};
+use std::net::TcpStream;
 use std::process::{Child, Command, Stdio};
 use std::sync::Arc;
 
-use hubbub::auth::{Auth, Config, Error, Identity, Origin, SignedIn};
+use hubbub::auth::{Auth, Config, Error, Identity, SignedIn};
 use rustix::process::{Pid, Signal, kill_process};
-use schema::{DeviceId, ErrorCode, InstallationId};
+use schema::{ErrorCode, InstallationId};
 use store::ephemeral::{FallbackEphemeral, Memory, Redis, RedisConfig};
 use store::{Records, SimStore};
 use uuid::Uuid;

@@ -56,6 +56,8 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// driver's defaults, 30 s each for interval and timeout, would block posting for a minute.
 const KEEPALIVE_TIMEOUT: Duration = Duration::from_secs(4);
 const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(2);
+/// A Cassandra node that misses a schema change pulls it up to a minute later, just after the driver's default timeout.
+const SCHEMA_AGREEMENT_TIMEOUT: Duration = Duration::from_secs(150);
 
 pub async fn connect(config: &CqlConfig) -> Result<Session, Error> {
     let mut builder = SessionBuilder::new()
@@ -63,6 +65,7 @@ pub async fn connect(config: &CqlConfig) -> Result<Session, Error> {
         .connection_timeout(CONNECT_TIMEOUT)
         .keepalive_interval(KEEPALIVE_INTERVAL)
         .keepalive_timeout(KEEPALIVE_TIMEOUT)
+        .schema_agreement_timeout(SCHEMA_AGREEMENT_TIMEOUT)
         .keyspaces_to_fetch([&config.keyspace])
         // Only migrations change the schema, and they do not use its metadata.
         .refresh_metadata_on_auto_schema_agreement(false)

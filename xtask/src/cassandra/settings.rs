@@ -66,6 +66,8 @@ const OPTIONS: &[&str] = &[
     "-Dcassandra.ring_delay_ms=1000",
     "-Dcassandra.skip_wait_for_gossip_to_settle=0",
     "-Dcassandra.shutdown_announce_in_ms=0",
+    // A busy node can miss a schema change, and by default pulls it only a minute later.
+    "-Dcassandra.schema_pull_interval_ms=5000",
 ];
 
 /// Nodes are numbered from 1.
