@@ -1,6 +1,7 @@
 //! The peer traffic of a post: one message to each node with connected members, whatever their number.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicU32, Ordering};
 
 use schema::peer::{Outcome, PeerMessage};
 use schema::{RoomId, ServerEvent, UserId};
@@ -45,9 +46,8 @@ async fn unknown_message_is_skipped_and_later_ones_are_handled() {
 /// Creates a room on node 1 and connects its users round-robin to `nodes`. Every connection is subscribed on return.
 async fn room_with_connections(cluster: &TestCluster, users: &[UserId], nodes: &[u64]) -> RoomId {
     let room = cluster.create_group(1, 1, users[0], &users[1..]).await;
-    for (index, user) in (0..).zip(users) {
-        let node = nodes[index as usize % nodes.len()];
-        let connection = connection_index(room, index);
+    for (user, &node) in users.iter().zip(nodes.iter().cycle()) {
+        let connection = unused_connection_index();
         let ready = cluster.node(node).attach(*user, connection, Vec::new()).await;
         // The session owner may be receiving the join just now.
         if ready.rooms.iter().all(|state| state.room != room) {
@@ -58,9 +58,9 @@ async fn room_with_connections(cluster: &TestCluster, users: &[UserId], nodes: &
     room
 }
 
-/// A connection index that differs between rooms unless their IDs end in the same byte.
-fn connection_index(room: RoomId, index: u32) -> u32 {
-    u32::from(room.as_bytes()[15]) << 10 | index
+fn unused_connection_index() -> u32 {
+    static NEXT: AtomicU32 = AtomicU32::new(0);
+    NEXT.fetch_add(1, Ordering::Relaxed)
 }
 
 /// Sends `POSTS` posts, waiting for each broadcast, and counts the peer messages by kind and destination. Online counts have their own
