@@ -60,7 +60,7 @@ fn join_for_another_user_does_not_subscribe_the_connection() {
     let edge = TestEdge::new();
     let (mut client, connection) = edge.member(user(1), &[room(1)]);
     edge.send_command(WorkerCommand::Join { connection, user: user(2), room: room(2) });
-    edge.broadcast(room(2), vec![message(room(2), 5, "of somebody else")]);
+    edge.broadcast(room(2), vec![message(room(2), 5, "in another room")]);
     edge.broadcast(room(1), vec![message(room(1), 1, "ours")]);
     assert_eq!(seqs(&mut client, 1), [1]);
 }
