@@ -5,13 +5,13 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Api } from '../src/api';
 import { openBrowser, Tab } from '../src/browser';
 import { HubbubNode } from '../src/node';
-import { Proxy } from './proxy';
+import { Proxy, TRUST_PROXY } from './proxy';
 
 let node: HubbubNode, browser: Browser, proxy: Proxy;
 
 beforeAll(async () => {
   process.env.HUBBUB_EDGE_TRUSTED_PROXIES = '127.0.0.1';
-  [node, browser] = await Promise.all([HubbubNode.start(), openBrowser()]);
+  [node, browser] = await Promise.all([HubbubNode.start(), openBrowser(TRUST_PROXY)]);
   proxy = await Proxy.start('nginx', node, (config) =>
     config
       .replace('location / {', 'location /chat/ { proxy_set_header X-Forwarded-Prefix /chat;')
@@ -28,7 +28,7 @@ test('a user chats and reloads a room without any request outside the prefix', a
   const api = new Api(node.url);
   const [ann, ben] = [await api.person('Ann'), await api.person('Ben')];
   const room = await api.room(ann, 'group', { name: 'Prefixed' }, [ben]);
-  const tab = await Tab.signedIn(browser, `${proxy.url}/chat`, ann, { ignoreHTTPSErrors: true });
+  const tab = await Tab.signedIn(browser, `${proxy.url}/chat`, ann);
   await tab.enter(room);
   await tab.page.reload();
   await tab.say('sent under the prefix');
@@ -36,12 +36,17 @@ test('a user chats and reloads a room without any request outside the prefix', a
   await tab.message('received under the prefix').waitFor();
   await expect.poll(() => api.texts(ben, room), { timeout: 15_000 }).toContain('sent under the prefix');
   expect(tab.strangers).toEqual([]);
+  await tab.close();
 });
 
 test('the API reference loads', async () => {
-  const tab = await Tab.open(browser, `${proxy.url}/chat`, { ignoreHTTPSErrors: true });
+  const tab = await Tab.open(browser, `${proxy.url}/chat`);
+  tab.reportOnFailure();
   await tab.page.goto(`${tab.url}/docs`);
   await tab.page.locator('.servers').getByText(tab.url).waitFor({ state: 'attached' });
+  await tab.page.getByRole('button', { name: 'Authorize' }).click();
+  await tab.page.locator('.auth-container').getByText('hubbub apikey create').waitFor();
+  await tab.page.locator('.close-modal').click();
   await tab.page.getByRole('link', { name: 'WebSocket protocol' }).click();
   await tab.page.locator('article').first().waitFor();
   expect(tab.strangers).toEqual([]);

@@ -10,14 +10,14 @@ import { Api } from '../src/api';
 import { openBrowser, Tab } from '../src/browser';
 import { picture } from '../src/look';
 import { HubbubNode } from '../src/node';
-import { Proxy, type Kind } from './proxy';
+import { Proxy, TRUST_PROXY, type Kind } from './proxy';
 
 let node: HubbubNode, browser: Browser;
 
 beforeAll(async () => {
   // The node's program gets it from here.
   process.env.HUBBUB_EDGE_TRUSTED_PROXIES = '127.0.0.1';
-  [node, browser] = await Promise.all([HubbubNode.start(), openBrowser()]);
+  [node, browser] = await Promise.all([HubbubNode.start(), openBrowser(TRUST_PROXY)]);
 });
 afterAll(async () => { await browser?.close(); await node?.stop(); });
 
@@ -28,7 +28,7 @@ describe.each<Kind>(['nginx', 'HAProxy'])('%s', (kind) => {
       const api = new Api(node.url);
       const [ann, ben] = [await api.person('Ann Lee'), await api.person('Ben Okafor')];
       const room = await api.room(ann, 'group', { name: `Behind ${kind}` }, [ben]);
-      const [a, b] = await Promise.all([ann, ben].map((person) => Tab.signedIn(browser, proxy.url, person, { ignoreHTTPSErrors: true }))) as [Tab, Tab];
+      const [a, b] = await Promise.all([ann, ben].map((person) => Tab.signedIn(browser, proxy.url, person))) as [Tab, Tab];
       await Promise.all([a.enter(room), b.enter(room)]);
       await a.say(`Do you hear me through ${kind}?`);
       await b.message(`Do you hear me through ${kind}?`).waitFor();

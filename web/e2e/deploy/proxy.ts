@@ -1,6 +1,7 @@
 // nginx and HAProxy with the configurations that deploy/proxy has for people, as they are but for ports and places of files.
 
 import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
+import { createHash, generateKeyPairSync } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
@@ -9,6 +10,14 @@ import { join, resolve } from 'node:path';
 import { freePort } from '../src/node';
 
 const START_MS = 10_000;
+const KEYS = generateKeyPairSync('ec', { namedCurve: 'P-256' });
+const PUBLIC_KEY_HASH = createHash('sha256').update(KEYS.publicKey.export({ type: 'spki', format: 'der' })).digest('base64');
+
+/**
+ * Chromium arguments that make it trust these proxies. With `ignoreHTTPSErrors` instead, every new connection first fails
+ * its handshake and restarts a request, and Chromium fails a request that restarts too often.
+ */
+export const TRUST_PROXY = [`--ignore-certificate-errors-spki-list=${PUBLIC_KEY_HASH}`];
 
 /** What is before it: the ports of a node, for people and for probes. */
 interface Node { http: string; admin: string }
@@ -81,7 +90,8 @@ export class Proxy {
 /** As both programs want it: chain and key apart, and both in one file. */
 function certificate(folder: string): void {
   const [chain, key] = [join(folder, 'fullchain.pem'), join(folder, 'privkey.pem')];
-  execFileSync('openssl', ['req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes', '-days', '2', '-subj', '/CN=127.0.0.1', '-addext', 'subjectAltName=IP:127.0.0.1', '-keyout', key, '-out', chain], { stdio: 'pipe' });
+  writeFileSync(key, KEYS.privateKey.export({ type: 'pkcs8', format: 'pem' }));
+  execFileSync('openssl', ['req', '-x509', '-key', key, '-days', '2', '-subj', '/CN=127.0.0.1', '-addext', 'subjectAltName=IP:127.0.0.1', '-out', chain], { stdio: 'pipe' });
   writeFileSync(join(folder, 'both.pem'), readFileSync(chain, 'utf8') + readFileSync(key, 'utf8'));
 }
 

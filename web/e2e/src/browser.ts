@@ -1,7 +1,7 @@
 // Chromium, and a person in it: a context of their own, signed in through the form, every complaint of the page kept.
 
-import type { Browser, BrowserContext, BrowserContextOptions, Locator, Page } from 'playwright-core';
-import { expect } from 'vitest';
+import type { Browser, BrowserContext, BrowserContextOptions, Locator, Page, Request } from 'playwright-core';
+import { expect, onTestFailed } from 'vitest';
 import type { Person } from './api';
 
 const PROGRAMS = ['/usr/bin/chromium', '/usr/bin/chromium-browser', '/usr/bin/google-chrome'];
@@ -38,6 +38,19 @@ export class Tab {
   static async open(browser: Browser, url: string, options: BrowserContextOptions = {}): Promise<Tab> {
     const context = await browser.newContext({ viewport: { width: 1280, height: 800 }, locale: 'en-GB', ...options });
     return new Tab(context, await context.newPage(), url);
+  }
+
+  /** If the running test fails, prints the page's complaints and the outcome of each request made after this call. */
+  reportOnFailure(): void {
+    const outcomes = new Map<Request, string>();
+    this.page.on('request', (request) => outcomes.set(request, 'no response'));
+    this.page.on('response', (response) => outcomes.set(response.request(), `${response.status()}, body incomplete`));
+    this.page.on('requestfinished', (request) => outcomes.set(request, outcomes.get(request)?.split(',')[0] ?? 'finished'));
+    this.page.on('requestfailed', (request) => outcomes.set(request, request.failure()?.errorText ?? 'failed'));
+    onTestFailed(() => {
+      const requests = [...outcomes].map(([request, outcome]) => `${request.method()} ${request.url()}: ${outcome}`);
+      console.error([`Page: ${this.page.url()}`, 'Complaints:', ...this.complaints, 'Requests:', ...requests].join('\n'));
+    });
   }
 
   /** Another page of the same browser. */
