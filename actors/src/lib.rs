@@ -27,7 +27,7 @@ mod telemetry;
 pub use crate::deprecated::root::*;
 pub use clock::now_ms;
 pub use config::Config;
-pub use delivery::{subscribers, worker_queue};
+pub use delivery::{ViewerRequest, subscribers, worker_queue};
 pub use error::Error;
 pub use history::{PageQuery, Pinned, View, project};
 pub use journal::{CommitListener, Commits};

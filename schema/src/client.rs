@@ -4,6 +4,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::access::RoomAccess;
 use crate::ciphertext::{Ciphertext, EncryptedFile};
 use crate::content::{Attachment, Custom, Thread};
 use crate::event::{Message, Origin, RequestedSettings, Role, RoomKind, RoomSettings};
@@ -46,6 +47,7 @@ pub enum RoomCommand {
     EnableEncryption,
     AnnounceDevices { user: UserId },
     EditEncrypted { target: u64, encrypted: Ciphertext },
+    SetAccess(RoomAccess),
 }
 
 impl RoomCommand {
@@ -244,6 +246,36 @@ plain! {
     Ping { id: u32 }
     /// Send a request to one of the room's services, such as `documents`. `data` is JSON text. Requires level 3.
     Rpc { id: u32, room: RoomId, service: String, data: String }
+    /// View an open room without joining it. Give either `room` or `name`. As the first message, in place of `hello`, it opens an anonymous
+    /// connection. Requires level 4.
+    Subscribe {
+        id: u32,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        room: Option<RoomId>,
+        /// The room's `external_id` in the server API.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        name: Option<String>,
+        /// A viewer token for this room.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        token: Option<String>,
+        /// Resume position: the client has every event up to this seq.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        after: Option<u64>,
+    }
+    /// Stop viewing a room. Requires level 4.
+    Unsubscribe { id: u32, room: RoomId }
+    /// Replace the list of rooms on this connection's screen (at most 32). From now on it receives typing and counts only for these rooms,
+    /// and receipts only for its user's messages. No response. Requires level 4.
+    Show { rooms: Vec<RoomId> }
+    /// Fetch the messages before a seq, or the latest ones, with their authors' names. Requires level 4.
+    Messages {
+        id: u32,
+        room: RoomId,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        before: Option<u64>,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        limit: Option<u16>,
+    }
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -293,4 +325,8 @@ pub enum ClientEvent {
     PostEncrypted(PostEncrypted),
     EditEncrypted(EditEncrypted),
     Rpc(Rpc),
+    Subscribe(Subscribe),
+    Unsubscribe(Unsubscribe),
+    Show(Show),
+    Messages(Messages),
 }

@@ -4,6 +4,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::access::RoomAccess;
 use crate::ciphertext::Ciphertext;
 use crate::content::{Attachment, Custom, Thread};
 use crate::id::{Cmid, RoomId, UserId};
@@ -69,6 +70,8 @@ pub enum EventBody {
     DevicesChanged { user: UserId },
     /// The text of the message at `target` was replaced, in an encrypted room. Requires level 3.
     EncryptedEdit { target: u64, encrypted: Ciphertext },
+    /// The room's policy for viewers was replaced. Requires level 4.
+    AccessChanged(RoomAccess),
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

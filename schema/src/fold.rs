@@ -88,7 +88,8 @@ impl RoomFold {
             | EventBody::RoomDeleted { .. }
             | EventBody::EncryptionEnabled {}
             | EventBody::DevicesChanged { .. }
-            | EventBody::EncryptedEdit { .. } => {}
+            | EventBody::EncryptedEdit { .. }
+            | EventBody::AccessChanged(_) => {}
         }
     }
 

@@ -8,7 +8,7 @@ use crate::{Event, EventBody, RoomSettings, UserId};
 
 /// The wire name and protocol level of each event kind above level 1. The golden tests compare it with `protocol_level`.
 pub(crate) const NEWER_KINDS: &[(&str, u16)] =
-    &[("room_deleted", 3), ("encryption_enabled", 3), ("devices_changed", 3), ("encrypted_edit", 3)];
+    &[("room_deleted", 3), ("encryption_enabled", 3), ("devices_changed", 3), ("encrypted_edit", 3), ("access_changed", 4)];
 
 impl EventBody {
     /// The lowest protocol level that can decode this kind. Older clients receive a placeholder.
@@ -24,6 +24,7 @@ impl EventBody {
             | Self::Settings(_)
             | Self::Erased => 1,
             Self::RoomDeleted { .. } | Self::EncryptionEnabled {} | Self::DevicesChanged { .. } | Self::EncryptedEdit { .. } => 3,
+            Self::AccessChanged(_) => 4,
         }
     }
 
@@ -42,14 +43,20 @@ impl EventBody {
             | Self::Erased
             | Self::RoomDeleted { .. }
             | Self::EncryptionEnabled {}
-            | Self::DevicesChanged { .. } => None,
+            | Self::DevicesChanged { .. }
+            | Self::AccessChanged(_) => None,
         }
     }
 
     /// Whether the event changes the room itself (members, settings, existence) and not just its messages.
     pub fn changes_room(&self) -> bool {
         match self {
-            Self::Created { .. } | Self::Member { .. } | Self::Settings(_) | Self::RoomDeleted { .. } | Self::EncryptionEnabled {} => true,
+            Self::Created { .. }
+            | Self::Member { .. }
+            | Self::Settings(_)
+            | Self::RoomDeleted { .. }
+            | Self::EncryptionEnabled {}
+            | Self::AccessChanged(_) => true,
             Self::Message(_)
             | Self::Edit { .. }
             | Self::Delete { .. }
@@ -80,7 +87,8 @@ impl Event {
                 | EventBody::Erased
                 | EventBody::RoomDeleted { .. }
                 | EventBody::EncryptionEnabled {}
-                | EventBody::DevicesChanged { .. } => 64,
+                | EventBody::DevicesChanged { .. }
+                | EventBody::AccessChanged(_) => 64,
             }
     }
 
@@ -98,7 +106,8 @@ impl Event {
             | EventBody::Erased
             | EventBody::RoomDeleted { .. }
             | EventBody::EncryptionEnabled {}
-            | EventBody::DevicesChanged { .. } => None,
+            | EventBody::DevicesChanged { .. }
+            | EventBody::AccessChanged(_) => None,
         }
     }
 }
@@ -124,6 +133,7 @@ impl RoomCommand {
             | Self::EnableEncryption
             | Self::AnnounceDevices { user: _ }
             | Self::EditEncrypted { target: _, encrypted: _ } => FeatureLevel::WORKSPACES,
+            Self::SetAccess(_) => FeatureLevel::OPEN_ROOMS,
         }
     }
 
@@ -148,6 +158,7 @@ impl RoomCommand {
                 | Self::Role { .. }
                 | Self::EnableEncryption
                 | Self::AnnounceDevices { .. }
+                | Self::SetAccess(_)
                 | Self::DeleteRoom => 0,
             }
     }
@@ -180,6 +191,7 @@ impl RoomCommand {
             Self::Role { user, role } => matches!(body, EventBody::Member { user: u, role: Some(r), .. } if u == user && r == role),
             Self::Settings { settings } => matches!(body, EventBody::Settings(s) if s == settings),
             Self::Create { kind, .. } => matches!(body, EventBody::Created { kind: k, .. } if k == kind),
+            Self::SetAccess(access) => *body == EventBody::AccessChanged(*access),
             Self::DeleteRoom => matches!(body, EventBody::RoomDeleted { .. }),
         }
     }

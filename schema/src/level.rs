@@ -16,8 +16,10 @@ impl FeatureLevel {
     pub const BASE: Self = Self(0);
     /// Workspace-wide authorisation, the system principal, channel deletion, the change feed and durable jobs.
     pub const WORKSPACES: Self = Self(1);
+    /// Open rooms, and receipts that go only to the authors they concern.
+    pub const OPEN_ROOMS: Self = Self(2);
     /// The highest level that this build supports.
-    pub const CURRENT: Self = Self::WORKSPACES;
+    pub const CURRENT: Self = Self::OPEN_ROOMS;
 
     /// The release name that a node advertises, such as `0.1.0+level.1`.
     ///

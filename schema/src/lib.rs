@@ -1,5 +1,6 @@
 //! The one definition of every wire and storage format: client and peer messages, journal blocks and records. No async, I/O or clock.
 
+pub mod access;
 pub mod authz;
 pub mod block;
 pub mod ciphertext;
@@ -24,6 +25,7 @@ pub mod record;
 pub mod rest;
 pub mod routes;
 pub mod server;
+pub mod viewer;
 pub mod wire;
 
 pub use client::ClientEvent;

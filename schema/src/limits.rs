@@ -24,6 +24,12 @@ pub const SIGNAL_BYTES_MAX: usize = 4 * 1024;
 /// The initial members that a create request may list.
 pub const CREATE_MEMBERS_MAX: usize = 200;
 pub const WATCH_MAX: usize = 200;
+/// The rooms that one `show` may list.
+pub const SHOWN_ROOMS_MAX: usize = 32;
+/// The rooms that one connection may view without being a member.
+pub const SUBSCRIPTIONS_MAX: usize = 100;
+/// Above this many members, a room's receipts go only to the authors they concern.
+pub const RECEIPT_MEMBERS_MAX: u32 = 100;
 pub const PAGE_MAX: usize = 200;
 pub const PAGE_DEFAULT: usize = 50;
 /// Limits on the replay after `hello`: events per room, events in total and bytes in total.
@@ -41,7 +47,7 @@ pub const CMID_SCAN_MAX: u64 = 50_000;
 /// The number of history rows per partition.
 pub const HISTORY_BUCKET: u64 = 4096;
 /// The protocol level within `hubbub.v1`. It rises with each addition.
-pub const LEVEL: u16 = 3;
+pub const LEVEL: u16 = 4;
 /// Clients from this level on receive `events` batches. Older clients receive one `event` at a time.
 pub const EVENTS_LEVEL: u16 = 2;
 /// Limits on one `events` batch. The byte limit is approximate.

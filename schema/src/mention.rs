@@ -34,6 +34,7 @@ impl Mentions {
             | EventBody::EncryptionEnabled {}
             | EventBody::DevicesChanged { .. }
             | EventBody::EncryptedEdit { .. }
+            | EventBody::AccessChanged(_)
             | EventBody::Erased => return None,
         };
         let (users, channel) = (mentions(text, USERS_MAX), !is_imported && mentions_channel(text));

@@ -33,6 +33,7 @@ macro_rules! response_bodies {
 // Declared after the macros, which they use.
 mod accounts;
 mod assistant;
+mod audience;
 mod calls;
 mod documents;
 mod e2ee;
@@ -51,6 +52,7 @@ mod workspaces;
 pub use crate::deprecated::rest::*;
 pub use accounts::*;
 pub use assistant::*;
+pub use audience::*;
 pub use calls::*;
 pub use documents::*;
 pub use e2ee::*;

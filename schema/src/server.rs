@@ -6,6 +6,7 @@ use crate::client::Status;
 use crate::code::ErrorCode;
 use crate::event::{Event, Role, RoomKind, RoomSettings};
 use crate::id::{DeviceId, InstallationId, LoginId, RoomId, UserId};
+use crate::viewer::{Authors, MessagePage, ReadCounts, Subscribed, Unsubscribed, Viewers};
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "generate", derive(schemars::JsonSchema))]
@@ -35,6 +36,12 @@ pub enum ServerEvent {
     Reconnect(Reconnect),
     Pong(Pong),
     Rpc(RpcResponse),
+    Subscribed(Box<Subscribed>),
+    Unsubscribed(Unsubscribed),
+    Authors(Authors),
+    Viewers(Viewers),
+    Messages(MessagePage),
+    ReadCounts(ReadCounts),
 }
 
 macro_rules! server_events {
@@ -47,6 +54,7 @@ macro_rules! server_events {
         )*
     };
 }
+pub(crate) use server_events;
 
 server_events! {
     /// The response to `hello`. Missed events of resumed rooms follow as `event`s or a `gap`, before any new event.

@@ -3,6 +3,8 @@
 //! Dispatch runs on an I/O worker thread or in a runtime task, in both cases under the lock on that worker's pending events. It must not
 //! block; slow work is spawned. Every request with an ID gets exactly one response.
 
+mod viewers;
+
 use std::collections::{HashSet, VecDeque};
 use std::future::Future;
 use std::ops::Range;
@@ -133,11 +135,13 @@ impl Dispatcher {
                 ClientEvent::History(e) => self.handle_history(connection, user, format, e),
                 ClientEvent::StateHash(e) => self.handle_state_hash(connection, user, e),
                 ClientEvent::Rpc(e) => self.handle_rpc(connection, user, e),
+                ClientEvent::Messages(e) => self.handle_messages(connection, user, e),
                 other => self.node.handle_client_event(user, connection, other),
             },
             WorkerEvent::Left { room, lot: worker, count } => self.node.unsubscribe(room, worker, count),
             WorkerEvent::Closed { connection, user: Some(user) } => self.node.detach(user, connection),
             WorkerEvent::Closed { connection, user: None } => _ = self.remove_waiting(connection),
+            WorkerEvent::Viewer(event) => self.dispatch_viewer_event(event),
         }
     }
 

@@ -23,6 +23,10 @@ pub struct Limits {
     pub unauthenticated_per_address_max: u32,
     /// WebSockets per address, and as many HTTP connections. Beyond it: 429 (`why="address"`).
     pub connections_per_address_max: u32,
+    /// WebSockets per address that view open rooms without a login. Beyond it: `too_many_connections`, then close 4005 (`why="anonymous"`).
+    pub anonymous_per_address_max: u32,
+    /// History requests and further subscriptions of those WebSockets, per address, with bursts of a quarter. Beyond it: `rate_limited`.
+    pub anonymous_requests_per_minute: u32,
     /// WebSockets per user. Beyond it, the longest idle closes with 4003.
     pub connections_per_user_max: u32,
     /// HTTP connections and handshakes per node. Beyond it: 503 (`why="http"`).
@@ -69,6 +73,8 @@ pub struct Limits {
     pub joined_bytes_max: usize,
     /// Deliveries in a large room before the I/O worker reads again.
     pub slice_members: usize,
+    /// Longest time between two writes to the connections of a busy room. Smaller rooms use shorter ticks. 0 turns ticks off.
+    pub tick_ms: u32,
 
     /// Memory limit of the process. 0: that of the container or machine.
     pub memory_bytes: u64,
@@ -93,6 +99,8 @@ impl Default for Limits {
             tls_accepts_per_core_per_second_max: 400,
             unauthenticated_per_address_max: 200,
             connections_per_address_max: 200,
+            anonymous_per_address_max: 100,
+            anonymous_requests_per_minute: 240,
             connections_per_user_max: 20,
             http_connections_max: 16_384,
             head_bytes_max: 16 * 1024,
@@ -113,6 +121,7 @@ impl Default for Limits {
             lot_inbox_bytes_max: 4 * 1024 * 1024,
             joined_bytes_max: 16 * 1024,
             slice_members: 512,
+            tick_ms: 250,
             memory_bytes: 0,
             memory_soft_percent: 70,
             memory_hard_percent: 85,

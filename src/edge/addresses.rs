@@ -12,8 +12,8 @@ use crate::config::limits::Limits;
 
 #[derive(Debug)]
 pub struct Addresses {
-    counts: Mutex<HashMap<Ipv6Addr, [u32; 3]>>,
-    maximums: [u32; 3],
+    counts: Mutex<HashMap<Ipv6Addr, [u32; 4]>>,
+    maximums: [u32; 4],
 }
 
 /// The limit that a socket counts against.
@@ -24,6 +24,8 @@ pub enum SocketKind {
     /// An HTTP connection that has sent a complete request.
     Http,
     WebSocket,
+    /// A WebSocket that views open rooms without a login.
+    Anonymous,
 }
 
 /// Counts one socket until it is dropped.
@@ -36,7 +38,8 @@ pub struct AddressPermit {
 
 impl Addresses {
     pub fn new(limits: &Limits) -> Arc<Self> {
-        let maximums = [limits.unauthenticated_per_address_max, limits.connections_per_address_max, limits.connections_per_address_max];
+        let connections_max = limits.connections_per_address_max;
+        let maximums = [limits.unauthenticated_per_address_max, connections_max, connections_max, limits.anonymous_per_address_max];
         Arc::new(Self { counts: Mutex::default(), maximums })
     }
 
@@ -56,7 +59,7 @@ impl Addresses {
         let mut counts = self.counts.lock();
         let Some(count) = counts.get_mut(&network_key(address)) else { return };
         count[kind as usize] = count[kind as usize].saturating_sub(1);
-        if *count == [0; 3] {
+        if *count == [0; 4] {
             counts.remove(&network_key(address));
         }
     }
@@ -77,7 +80,7 @@ impl Drop for AddressPermit {
     }
 }
 
-fn network_key(address: IpAddr) -> Ipv6Addr {
+pub(super) fn network_key(address: IpAddr) -> Ipv6Addr {
     match address.to_canonical() {
         IpAddr::V4(address) => address.to_ipv6_mapped(),
         IpAddr::V6(address) => Ipv6Addr::from_bits(address.to_bits() >> 64 << 64),

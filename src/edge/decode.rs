@@ -81,6 +81,12 @@ pub fn event_policy(event: &ClientEvent) -> EventPolicy {
         // The dispatcher applies a separate rate limit.
         ClientEvent::Rpc(e) => (Some(e.id), false),
         ClientEvent::Ping(e) => (Some(e.id), false),
+        ClientEvent::Subscribe(e) => (Some(e.id), true),
+        ClientEvent::Unsubscribe(e) => (Some(e.id), false),
+        // A dropped `show` would leave the client without typing and counts, and it would not know.
+        ClientEvent::Show(_) => (None, false),
+        // Unlike history pages, these are not cached.
+        ClientEvent::Messages(e) => (Some(e.id), true),
     };
     EventPolicy { id, is_rated }
 }
@@ -96,6 +102,7 @@ fn overlong_field(event: &ClientEvent) -> Option<&'static str> {
         ClientEvent::React(e) if over(&e.emoji, limits::EMOJI_BYTES_MAX) => Some("`emoji`"),
         ClientEvent::Signal(e) if over(&e.data, limits::SIGNAL_BYTES_MAX) => Some("`data`"),
         ClientEvent::Signal(e) if over(&e.kind, limits::NAME_BYTES_MAX) => Some("`kind`"),
+        ClientEvent::Show(e) if e.rooms.len() > limits::SHOWN_ROOMS_MAX => Some("`rooms`"),
         ClientEvent::Watch(e) if e.users.len() > limits::WATCH_MAX => Some("`users`"),
         ClientEvent::Create(Create { members, .. }) if members.len() > limits::CREATE_MEMBERS_MAX => Some("`members`"),
         ClientEvent::Create(Create { settings, .. }) | ClientEvent::Settings(Settings { settings, .. }) => overlong_settings(settings),

@@ -21,6 +21,9 @@ pub struct WorkerMetrics {
     pub bad_requests: Counter,
     pub reading_paused: Counter,
     pub rooms: Gauge,
+    pub viewers: Gauge,
+    pub ticks: Counter,
+    pub refused_anonymous: Counter,
     pub iteration_seconds: Histogram,
     pub delivery_seconds: Histogram,
     closes: Vec<(u16, Counter)>,
@@ -77,6 +80,12 @@ impl WorkerMetrics {
                 "hubbub_edge_reading_paused_total", "lot" => worker.clone()
             ),
             rooms: gauge!(description: "Rooms with subscribers per I/O worker.", "hubbub_edge_rooms", "lot" => worker.clone()),
+            viewers: gauge!(description: "Subscriptions of viewers to open rooms per I/O worker.", "hubbub_edge_viewers", "lot" => worker.clone()),
+            ticks: counter!(
+                description: "Times the events of a busy room were written together after a tick.",
+                "hubbub_edge_ticks_total", "lot" => worker.clone()
+            ),
+            refused_anonymous: counter!("hubbub_edge_refused_total", "why" => "anonymous"),
             iteration_seconds: histogram!(
                 description: "Duration of one I/O worker loop iteration. High when the worker is overloaded.",
                 "hubbub_edge_turn_seconds"

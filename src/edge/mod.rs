@@ -20,6 +20,7 @@ mod read_window;
 mod refuse;
 mod rooms;
 mod slab;
+mod tick;
 pub mod tls;
 mod tls_stream;
 mod users;
@@ -31,7 +32,7 @@ use std::collections::VecDeque;
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use schema::client::{ClientEvent, Hello};
+use schema::client::{ClientEvent, Hello, Subscribe};
 use schema::wire::Format;
 use schema::{ConnectionId, RoomId, UserId};
 
@@ -71,6 +72,18 @@ pub enum WorkerEvent {
         connection: ConnectionId,
         user: Option<UserId>,
     },
+    Viewer(ViewerEvent),
+}
+
+/// An event about the viewers of open rooms.
+#[derive(Debug)]
+pub enum ViewerEvent {
+    /// `user` is `None` on an anonymous connection. If this is its first message, a refusal must be followed by `WorkerCommand::Close`.
+    Subscribe { connection: ConnectionId, user: Option<UserId>, is_first: bool, request: Subscribe },
+    /// A `history` or `messages` request for a room that the connection views, which authorises it.
+    Read { connection: ConnectionId, format: Format, event: ClientEvent },
+    /// The number of the room's viewers on the worker has changed.
+    Count { room: RoomId, worker: u16, change: i32 },
 }
 
 impl WorkerEvent {
@@ -78,7 +91,8 @@ impl WorkerEvent {
     pub(crate) fn worker(&self) -> u16 {
         match self {
             Self::Hello { connection, .. } | Self::Event { connection, .. } | Self::Closed { connection, .. } => connection.lot,
-            Self::Left { lot: worker, .. } => *worker,
+            Self::Viewer(ViewerEvent::Subscribe { connection, .. } | ViewerEvent::Read { connection, .. }) => connection.lot,
+            Self::Left { lot: worker, .. } | Self::Viewer(ViewerEvent::Count { worker, .. }) => *worker,
         }
     }
 }

@@ -168,9 +168,14 @@ impl Outbox {
         }
     }
 
+    /// Resumes delivery for a room whose subscription has restarted.
+    pub fn end_pull(&mut self, room: u32) {
+        self.pulls.retain(|pull| pull.room != room);
+    }
+
     /// Forgets a room that the connection has left, because its number may soon be reused.
     pub fn leave_room(&mut self, room: u32) {
-        self.pulls.retain(|pull| pull.room != room);
+        self.end_pull(room);
         for chunk in &mut self.chunks {
             if matches!(chunk.class, Class::Durable { room: of, .. } if of == room) {
                 chunk.class = Class::Direct;

@@ -70,11 +70,38 @@ impl Subscriptions {
     }
 }
 
+/// A connection in a room's list: its slab index, and flags in the top bits, so that a fan-out needs no further lookup.
+#[derive(Clone, Copy, Debug)]
+pub struct Subscriber(u32);
+
+impl Subscriber {
+    /// Invariant: at least one of `MEMBER` and `VIEWER` is set.
+    pub const MEMBER: u32 = 1 << 31;
+    pub const VIEWER: u32 = 1 << 30;
+    /// The viewer presented a viewer token.
+    pub const TOKEN: u32 = 1 << 29;
+    /// The connection has sent `show`.
+    pub const FOCUSED: u32 = 1 << 28;
+    /// Its last `show` listed this room.
+    pub const SHOWN: u32 = 1 << 27;
+
+    pub fn index(self) -> u32 {
+        self.0 & (Self::SHOWN - 1)
+    }
+    /// Whether any of the flags is set.
+    pub fn has(self, flags: u32) -> bool {
+        self.0 & flags != 0
+    }
+    pub fn set(&mut self, flags: u32, is_set: bool) {
+        self.0 = if is_set { self.0 | flags } else { self.0 & !flags };
+    }
+}
+
 #[derive(Debug)]
 pub struct Room {
     pub id: RoomId,
-    /// The slab indices of this worker's connections that subscribe to the room.
-    pub members: Vec<u32>,
+    /// This worker's connections that subscribe to the room.
+    pub members: Vec<Subscriber>,
     /// The last seq delivered, or 0 if there was none.
     pub head: u64,
 }
@@ -100,18 +127,23 @@ impl Rooms {
         self.numbers.len()
     }
 
-    /// Returns false if the connection was already in the room.
-    pub fn join(&mut self, slab: &mut Slab, index: u32, id: RoomId) -> bool {
+    /// Adds the connection to the room, without flags, and returns the room's number. The connection must not be in the room.
+    pub fn join(&mut self, slab: &mut Slab, index: u32, id: RoomId) -> u32 {
         let room = self.number(id).unwrap_or_else(|| self.add(id));
-        let subscriptions = &mut slab.at(index).subscriptions;
-        if subscriptions.as_slice().iter().any(|subscription| subscription.room == room) {
-            return false;
-        }
         let members = &mut self.rooms[room as usize].members;
-        subscriptions.push(Subscription { room, position: members.len() as u32 });
+        slab.at(index).subscriptions.push(Subscription { room, position: members.len() as u32 });
         grow(members);
-        members.push(index);
-        true
+        members.push(Subscriber(index));
+        room
+    }
+
+    /// The connection's entry in the room, if it subscribes to it.
+    pub fn find(&mut self, slab: &mut Slab, index: u32, room: u32) -> Option<&mut Subscriber> {
+        let subscription = slab.at(index).subscriptions.as_slice().iter().find(|subscription| subscription.room == room)?;
+        Some(self.subscriber(*subscription))
+    }
+    pub fn subscriber(&mut self, subscription: Subscription) -> &mut Subscriber {
+        &mut self.rooms[subscription.room as usize].members[subscription.position as usize]
     }
 
     /// Returns the room's ID, or `None` if the connection was not in it.
@@ -127,7 +159,7 @@ impl Rooms {
         let members = &mut self.rooms[room as usize].members;
         members.swap_remove(subscription.position as usize);
         if let Some(&moved) = members.get(subscription.position as usize) {
-            let subscriptions = slab.at(moved).subscriptions.as_mut_slice();
+            let subscriptions = slab.at(moved.index()).subscriptions.as_mut_slice();
             let swapped = subscriptions.iter_mut().find(|it| it.room == room).expect("every member has a subscription");
             swapped.position = subscription.position;
         }
@@ -142,12 +174,6 @@ impl Rooms {
     /// Called after an unknown number of events were dropped, so that each room's next event is not checked for a gap.
     pub fn reset_heads(&mut self) {
         self.rooms.iter_mut().for_each(|room| room.head = 0);
-    }
-
-    /// Removes the connection from one of its rooms. Returns `None` when none is left.
-    pub fn leave_next(&mut self, slab: &mut Slab, index: u32) -> Option<RoomId> {
-        let subscription = slab.at(index).subscriptions.as_slice().last().copied()?;
-        self.leave(slab, index, subscription.room)
     }
 
     fn add(&mut self, id: RoomId) -> u32 {
@@ -175,7 +201,7 @@ impl Rooms {
 }
 
 /// A room that was once large must not keep its capacity.
-fn should_shrink(members: &Vec<u32>) -> bool {
+fn should_shrink(members: &Vec<Subscriber>) -> bool {
     members.capacity() > 64 && members.len() * 4 < members.capacity()
 }
 
@@ -185,7 +211,7 @@ mod tests {
 
     #[test]
     fn a_subscription_takes_twelve_bytes() {
-        assert_eq!(size_of::<Subscription>() + size_of::<u32>(), 12);
+        assert_eq!(size_of::<Subscription>() + size_of::<Subscriber>(), 12);
         assert_eq!(size_of::<Subscriptions>(), 16);
     }
 }

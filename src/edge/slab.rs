@@ -19,7 +19,7 @@ use super::tls::Session;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Phase {
     AwaitingHello,
-    /// `hello` has arrived and the initial sync is pending. The socket is not read meanwhile.
+    /// The first message has arrived and its response is pending. The socket is not read meanwhile.
     Syncing,
     Live,
     /// A close frame is queued or sent. Further input is discarded.
@@ -59,9 +59,13 @@ pub struct Entry {
 
 #[derive(Debug)]
 pub struct ClientInfo {
-    /// Nil until the first subscription or the initial sync.
+    /// Nil until the first subscription or the initial sync, and on an anonymous connection.
     pub user: UserId,
     pub address: IpAddr,
+    /// The connection began with `subscribe` instead of `hello`. It counts as `SocketKind::Anonymous`.
+    pub is_anonymous: bool,
+    /// The connection has sent `show`.
+    pub is_focused: bool,
 }
 
 impl Entry {

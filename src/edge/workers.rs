@@ -55,6 +55,8 @@ pub(super) struct Shared {
     pub limits: Limits,
     pub mode: WorkerMode,
     pub users: Arc<Users>,
+    /// Limits the request rate of anonymous connections. Its keys are addresses.
+    pub anonymous: Users,
     pub addresses: Arc<Addresses>,
     pub queues: Vec<WorkerQueue>,
     pub sink: WorkerEventSink,
@@ -168,6 +170,11 @@ impl Prepared {
         let Self { limits, polls, handles, queues } = self;
         let shared = Arc::new(Shared {
             users: Arc::new(Users::new(&limits)),
+            anonymous: Users::new(&Limits {
+                user_events_per_minute: limits.anonymous_requests_per_minute,
+                user_events_burst: limits.anonymous_requests_per_minute.div_ceil(4),
+                ..Limits::default()
+            }),
             addresses: Addresses::new(&limits),
             limits,
             mode,

@@ -1,5 +1,6 @@
 //! Tests the listener and I/O workers over loopback sockets, with the test standing in for the actors.
 
+mod attention;
 mod frames;
 mod hello;
 mod limits;
@@ -9,4 +10,6 @@ mod properties;
 mod read_window;
 mod rooms;
 mod slow;
+mod ticks;
 mod tls;
+mod viewers;

@@ -250,7 +250,7 @@ fn dispatch(node: &Node, runtime: &tokio::runtime::Handle, event: WorkerEvent) {
         }
         WorkerEvent::Left { room, lot: worker, count } => node.unsubscribe(room, worker, count),
         WorkerEvent::Closed { connection, user: Some(user) } => node.detach(user, connection),
-        WorkerEvent::Event { .. } | WorkerEvent::Closed { .. } => {}
+        WorkerEvent::Event { .. } | WorkerEvent::Closed { .. } | WorkerEvent::Viewer(_) => {}
     }
 }
 

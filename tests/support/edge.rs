@@ -8,7 +8,7 @@ use actors::worker_queue::{EncodedEvent, WorkerCommand, WorkerQueue};
 use axum::Router;
 use axum::routing::get;
 use hubbub::config::limits::Limits;
-use hubbub::edge::{Certificates, IoWorkers, Listener, Origins, WorkerEvent, WorkerMode};
+use hubbub::edge::{Certificates, IoWorkers, Listener, Origins, ViewerEvent, WorkerEvent, WorkerMode};
 use schema::client::ClientEvent;
 use schema::event::Message;
 use schema::server::{ClientLimits, Ready, RoomState};
@@ -92,6 +92,10 @@ fn state(room: RoomId, head: u64) -> RoomState {
     }
 }
 
+fn is_bookkeeping(event: &WorkerEvent) -> bool {
+    matches!(event, WorkerEvent::Left { .. } | WorkerEvent::Viewer(ViewerEvent::Count { .. }))
+}
+
 impl TestEdge {
     pub fn new() -> Self {
         Self::with(Limits::default())
@@ -131,17 +135,17 @@ impl TestEdge {
     pub fn send_command(&self, command: WorkerCommand) {
         self.queues[0].push(command);
     }
-    /// Returns the worker's next event, skipping `Left`.
+    /// Returns the worker's next event, skipping `Left` and viewer counts.
     pub fn next_worker_event(&self) -> WorkerEvent {
         loop {
             let event = self.events.recv_timeout(TIMEOUT).expect("the worker emits an event");
-            if !matches!(event, WorkerEvent::Left { .. }) {
+            if !is_bookkeeping(&event) {
                 return event;
             }
         }
     }
     pub fn has_no_events(&self) -> bool {
-        self.events.try_iter().all(|event| matches!(event, WorkerEvent::Left { .. }))
+        self.events.try_iter().all(|event| is_bookkeeping(&event))
     }
 
     /// Returns the next client event and its connection.

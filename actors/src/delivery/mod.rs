@@ -3,12 +3,16 @@
 mod last_seen;
 mod notices;
 pub mod presence;
+mod receipts;
 pub mod relay;
 mod room_sets;
+mod routed_receipts;
 pub mod rpc;
 mod service;
 pub mod subscribers;
 mod topics;
+mod viewers;
 pub mod worker_queue;
 
 pub use service::{Delivery, room_state, unavailable};
+pub use viewers::ViewerRequest;

@@ -9,9 +9,11 @@ use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
 use parking_lot::Mutex;
+use schema::access::ViewerPolicy;
 use schema::wire::Format;
 use schema::{CloseCode, ConnectionId, Event, RoomId, ServerEvent, UserId};
 
+pub use super::routed_receipts::RoutedReceipts;
 pub use crate::history::EncodedPage;
 use crate::telemetry::trace::WriteTrace;
 
@@ -116,7 +118,8 @@ pub enum WorkerCommand {
         room: RoomId,
         writing: WriteTrace,
     },
-    /// An ephemeral event for all the room's local connections but `except`. It is dropped first when a client is slow.
+    /// An ephemeral event for the room's local connections but `except`; its type decides which of them. It is dropped first when a client
+    /// is slow.
     Ephemeral {
         room: RoomId,
         event: EncodedEvent,
@@ -136,6 +139,36 @@ pub enum WorkerCommand {
         bytes: u64,
     },
     Drain(Drain),
+    /// Receipts for the connections of the authors they concern. They are dropped like `Ephemeral`.
+    Receipts(Arc<RoutedReceipts>),
+    Viewer(ViewerCommand),
+}
+
+/// Starts or ends the subscriptions of viewers.
+#[derive(Clone, Debug)]
+pub enum ViewerCommand {
+    /// Responds to the request `id` with `subscribed`, and subscribes the connection to the batches after it. It counts as a `Join`.
+    Start {
+        connection: ConnectionId,
+        id: u32,
+        has_token: bool,
+        subscribed: EncodedEvent,
+    },
+    /// Responds to the connection's `unsubscribe` request `id`.
+    Stop {
+        connection: ConnectionId,
+        id: u32,
+        room: RoomId,
+    },
+    /// Ends the subscriptions that the room's new policy does not admit.
+    Restrict {
+        room: RoomId,
+        policy: ViewerPolicy,
+    },
+    Ban {
+        room: RoomId,
+        user: UserId,
+    },
 }
 
 /// The node is shutting down. Each connection is notified, asked to `reconnect`, and closed once its requests have responses.
@@ -157,7 +190,7 @@ impl WorkerCommand {
             Self::Greet { events, .. } | Self::Batch { events, .. } => {
                 ENTRY + events.iter().map(|event| event.events().len().max(1) * 256).sum::<usize>()
             }
-            Self::Send { .. } | Self::Page { .. } | Self::Ephemeral { .. } => ENTRY + 256,
+            Self::Send { .. } | Self::Page { .. } | Self::Ephemeral { .. } | Self::Receipts(_) => ENTRY + 256,
             _ => ENTRY,
         }
     }
@@ -203,7 +236,7 @@ impl WorkerQueue {
         let was_empty = queue.items.is_empty();
         for command in commands {
             let weight = command.weight();
-            let droppable = matches!(command, WorkerCommand::Batch { .. } | WorkerCommand::Ephemeral { .. });
+            let droppable = matches!(command, WorkerCommand::Batch { .. } | WorkerCommand::Ephemeral { .. } | WorkerCommand::Receipts(_));
             if droppable && queue.bytes + weight > self.inbox.bytes_max {
                 queue.overflowed |= matches!(command, WorkerCommand::Batch { .. });
                 continue;

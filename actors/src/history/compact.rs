@@ -1,4 +1,4 @@
-//! Finds messages among any number of edits and reactions: compact pages, and the first message at a given time.
+//! Finds messages among any number of edits, reactions and joins: compact pages, and the first message at a given time.
 //!
 //! Ordinals count messages and rise with seqs, so a binary search skips a long run of other events.
 
@@ -24,8 +24,19 @@ enum Direction {
     Newer,
 }
 
+/// How a scan treats an event.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Relevance {
+    /// It counts towards the limit.
+    Counted,
+    /// It is included until the scan has as many of these as its limit, and omitted after that.
+    Optional,
+    Omitted,
+}
+
 impl Reader {
-    /// Up to `limit` timeline events with their latest annotations. `from..=to` is the range covered, and contains no other messages.
+    /// Up to `limit` timeline events with their latest annotations, and up to as many membership changes. `from..=to` is the range covered,
+    /// and contains no other messages.
     pub(crate) async fn compact_page(&self, view: &View, user: UserId, query: PageQuery) -> Result<rest::Page, Refused> {
         let span = self.span_for(view, user, query).await?;
         let limit = query.limit.map_or(limits::PAGE_DEFAULT, usize::from);
@@ -38,10 +49,17 @@ impl Reader {
     }
 
     /// `older` events up to and including `pivot`, and `newer` events after it.
-    async fn read_compact(&self, room: RoomId, view: &View, pivot: u64, older: usize, newer: usize) -> Result<rest::Page, Error> {
+    pub(crate) async fn read_compact(
+        &self,
+        room: RoomId,
+        view: &View,
+        pivot: u64,
+        older: usize,
+        newer: usize,
+    ) -> Result<rest::Page, Error> {
         let (tail, expired) = (self.tail(room).await?, self.expired_ranges(room).await?);
-        let (mut events, below) = self.scan(room, &expired, 1..=pivot, Direction::Older, older, is_in_timeline).await?;
-        let (later, above) = self.scan(room, &expired, pivot + 1..=view.head, Direction::Newer, newer, is_in_timeline).await?;
+        let (mut events, below) = self.scan(room, &expired, 1..=pivot, Direction::Older, older, in_timeline).await?;
+        let (later, above) = self.scan(room, &expired, pivot + 1..=view.head, Direction::Newer, newer, in_timeline).await?;
         events.reverse();
         events.extend(later);
         let (from, to) = (below.end() + 1, above.start() - 1);
@@ -55,13 +73,21 @@ impl Reader {
         Ok(rest::Page { room, from, to, head: view.head, ordinal: view.ordinal, events, marks })
     }
 
+    /// Up to `limit` of the latest messages up to `head`, oldest first, without their annotations.
+    pub(crate) async fn latest_messages(&self, room: RoomId, head: u64, limit: usize) -> Result<Vec<Event>, Error> {
+        let expired = self.expired_ranges(room).await?;
+        let (mut messages, _) = self.scan(room, &expired, 1..=head, Direction::Older, limit, only_messages).await?;
+        messages.reverse();
+        Ok(messages)
+    }
+
     /// The seq of the first message at or after `at`, or `head`. Only messages are compared: other events carry the time of the import.
     pub(super) async fn first_at(&self, room: RoomId, head: u64, at: u64) -> Result<u64, Error> {
         let expired = self.expired_ranges(room).await?;
         let (mut low, mut high, mut first) = (1, head, head);
         while low <= high {
             let middle = low.midpoint(high);
-            match self.scan(room, &expired, middle..=high, Direction::Newer, 1, EventBody::is_message).await?.0.first() {
+            match self.scan(room, &expired, middle..=high, Direction::Newer, 1, only_messages).await?.0.first() {
                 Some(message) if sent_at(message) < at => low = message.seq + 1,
                 Some(message) => (first, high) = (message.seq, middle - 1),
                 None => high = middle - 1,
@@ -78,10 +104,11 @@ impl Reader {
         range: RangeInclusive<u64>,
         direction: Direction,
         limit: usize,
-        is_wanted: fn(&EventBody) -> bool,
+        relevance: fn(&EventBody) -> Relevance,
     ) -> Result<(Vec<Event>, RangeInclusive<u64>), Error> {
         let (mut low, mut high) = range.into_inner();
         let (mut found, mut bytes, mut size) = (Vec::new(), 0, limit as u64);
+        let (mut counted, mut optional) = (0, 0);
         for _ in 0..CHUNKS_MAX {
             if low > high || limit == 0 {
                 break;
@@ -98,22 +125,25 @@ impl Reader {
                 Direction::Older => self.events(room, low.max(high.saturating_sub(size - 1)), high).await?.into_iter().rev().collect(),
                 Direction::Newer => self.events(room, low, high.min(low + size - 1)).await?,
             };
-            let found_before = found.len();
+            let counted_before = counted;
             for event in &chunk {
                 match direction {
                     Direction::Older => high -= 1,
                     Direction::Newer => low += 1,
                 }
-                if is_wanted(&event.body) {
-                    bytes += weight(event);
-                    found.push(Event::clone(event));
+                match relevance(&event.body) {
+                    Relevance::Counted => counted += 1,
+                    Relevance::Optional if optional < limit => optional += 1,
+                    Relevance::Optional | Relevance::Omitted => continue,
                 }
+                bytes += weight(event);
+                found.push(Event::clone(event));
                 // A page has up to two scans.
-                if found.len() == limit || bytes > PAGE_BYTES_MAX / 2 {
+                if counted == limit || bytes > PAGE_BYTES_MAX / 2 {
                     return Ok((found, low..=high));
                 }
             }
-            if let Some(last) = chunk.last().filter(|_| size == CHUNK_MAX && found.len() == found_before && low < high) {
+            if let Some(last) = chunk.last().filter(|_| size == CHUNK_MAX && counted == counted_before && low < high) {
                 match direction {
                     Direction::Older => high = self.seq_of_ordinal(room, low, high, last.ordinal).await?,
                     Direction::Newer => low = self.seq_of_ordinal(room, low, high, last.ordinal + 1).await?,
@@ -137,8 +167,16 @@ impl Reader {
     }
 }
 
-fn is_in_timeline(body: &EventBody) -> bool {
-    body.target().is_none() && *body != EventBody::Erased
+fn in_timeline(body: &EventBody) -> Relevance {
+    match body {
+        EventBody::Member { .. } | EventBody::DevicesChanged { .. } => Relevance::Optional,
+        _ if body.target().is_some() || *body == EventBody::Erased => Relevance::Omitted,
+        _ => Relevance::Counted,
+    }
+}
+
+fn only_messages(body: &EventBody) -> Relevance {
+    if body.is_message() { Relevance::Counted } else { Relevance::Omitted }
 }
 
 /// Returns the event's time, or the original time of an imported message.

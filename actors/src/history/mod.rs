@@ -20,6 +20,7 @@ mod redact;
 mod rooms;
 mod selected;
 mod view;
+mod viewers;
 
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
@@ -43,6 +44,7 @@ pub use page::{EncodedPage, PageQuery};
 pub use pins::Pinned;
 pub(crate) use rooms::{ROOMS_MAX, room_list, rooms_in};
 pub use view::View;
+pub(crate) use viewers::{access_after, read_authors};
 
 /// Attempts to close a gap between history and the tail. A gap that remains means that the store has lost data.
 const READS_MAX: usize = 8;

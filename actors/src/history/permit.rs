@@ -1,6 +1,7 @@
 //! Collects the facts for actions that append no event, and decides them.
 
-use schema::authz::{self, Action, Context, Facts, Impact, Principal, Restrictions, decide};
+use schema::access::RoomAccess;
+use schema::authz::{self, Action, Context, Denial, Facts, Impact, Principal, Restrictions, decide};
 use schema::server::Refusal;
 use schema::{ErrorCode, RoomId, RoomKind, UserId};
 
@@ -34,6 +35,17 @@ impl Reader {
         self.decide(user, room, view, Context::room(view.kind, &view.settings, role), Action::Signal).await.is_ok()
     }
 
+    /// Decides whether a signed-in user may view an open room. It reads nothing but cached sanctions.
+    pub(crate) async fn permit_viewer(&self, user: UserId, room: RoomId, view: &View, access: RoomAccess) -> Result<(), Refusal> {
+        let action = Action::View;
+        let subject = Subject { user, room, workspace: view.settings.workspace, action, peer: None, added: &[], cmid: None };
+        let Some(source) = self.restrictions.get() else { return Ok(()) };
+        let restrictions = load(&*source, &subject).await.map_err(refusal)?;
+        let facts = Facts { restrictions, ..Facts::of(Context::room(view.kind, &view.settings, None)) };
+        let decision = authz::decide_for_viewer(action, access, &facts).unwrap_or(Err(Denial::NotFound));
+        decision.map_err(|denial| explain(Some(&*source), &subject, denial))
+    }
+
     /// Whether the user has not accepted the room, so that it must neither notify them nor see their receipts. True after a failure.
     pub(crate) async fn is_concealed_in(&self, user: UserId, room: RoomId) -> bool {
         let Some(source) = self.restrictions.get().filter(|source| source.conceals_rooms()) else { return false };
@@ -63,13 +75,17 @@ impl Reader {
         if let Some(workspace) = view.settings.workspace.filter(|_| facts.needs_workspace(action)) {
             facts.room.workspace = Some(self.workspace(workspace, user).await.map_err(failure)?.0);
         }
-        decide(principal, action, &facts).map_err(|denial| match source.filter(|_| denial.is_restriction()) {
-            Some(source) => {
-                let Explanation { message, retry_after_ms } = source.explain(&subject, denial, true);
-                Refusal { message, retry_after_ms, ..refusal(denial.code()) }
-            }
-            None => refusal(denial.code()),
-        })
+        decide(principal, action, &facts).map_err(|denial| explain(source.as_deref(), &subject, denial))
+    }
+}
+
+fn explain(source: Option<&dyn RestrictionSource>, subject: &Subject<'_>, denial: Denial) -> Refusal {
+    match source.filter(|_| denial.is_restriction()) {
+        Some(source) => {
+            let Explanation { message, retry_after_ms } = source.explain(subject, denial, true);
+            Refusal { message, retry_after_ms, ..refusal(denial.code()) }
+        }
+        None => refusal(denial.code()),
     }
 }
 

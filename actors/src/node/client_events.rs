@@ -49,6 +49,8 @@ impl Node {
             ClientEvent::Typing(_) | ClientEvent::Signal(_) if shed.check(Class::Presence).is_err() => return,
             ClientEvent::Typing(e) => return self.typing(user, e.room, e.on),
             ClientEvent::Signal(e) => return self.signal(user, connection, e),
+            // The I/O worker has applied it, and lists only the newly shown rooms that the user is a member of.
+            ClientEvent::Show(e) => return e.rooms.into_iter().for_each(|room| self.services.delivery.send_counts(connection, room)),
             event => event,
         };
         match self.services.router.session_owner(user) {

@@ -8,6 +8,7 @@ mod observe;
 mod queries;
 mod services;
 mod supervisor;
+mod viewers;
 
 use std::collections::HashMap;
 use std::sync::Arc;

@@ -1,7 +1,7 @@
 //! Loads a room on activation: from the previous owner's snapshot if there is one, otherwise from the tail and then from history. A gap
 //! fails the load so that it is retried; a room with a gap is never served.
 
-use schema::record::{MemberRow, RoomEncryption, RoomHead, RoomRow, RoomTombstone, SettingsRow};
+use schema::record::{MemberRow, RoomAccessRow, RoomEncryption, RoomHead, RoomRow, RoomTombstone, SettingsRow};
 use schema::{RoomId, UserId};
 use store::records::decode;
 use store::{Range, RecordsExt, Row};
@@ -27,8 +27,8 @@ pub async fn load_room(reader: &Reader, room: RoomId) -> Result<Option<State>, s
     metrics().rooms_activated.increment(1);
     // These rows can be read in any order, because the events replayed below repeat every change since the tail was read.
     let rows = [SettingsRow::key_of(room), RoomHead::key_of(reader.slot(room), room)].map(Range::one);
-    // The room's row is followed by a channel's tombstone or a private room's encryption marker.
-    let rows = [Range::all(RoomRow::key_of(room), 2)].into_iter().chain(rows).chain([members_range(room)]).collect();
+    // The room's row is followed by its tombstone, encryption marker and viewer policy, where it has them.
+    let rows = [Range::all(RoomRow::key_of(room), 4)].into_iter().chain(rows).chain([members_range(room)]).collect();
     let found = reader.records.scan_all(rows).await?;
     let [row, settings, head, page] = &found[..] else {
         return Err(store::Error::Unknown("store returned an unexpected number of results".into()));
@@ -36,6 +36,8 @@ pub async fn load_room(reader: &Reader, room: RoomId) -> Result<Option<State>, s
     state.room_deleted = row.iter().any(|row| row.key == RoomTombstone::key_of(room));
     let marker = row.iter().find(|row| row.key == RoomEncryption::key_of(room));
     state.encrypted_since = marker.map(decode::<RoomEncryption>).transpose()?.map(|marker| marker.since);
+    let access = row.iter().find(|row| row.key == RoomAccessRow::key_of(room));
+    state.access = access.map(decode::<RoomAccessRow>).transpose()?.map(|row| row.access).unwrap_or_default();
     state.kind = row.iter().find(|row| row.key.sort.is_empty()).map(decode::<RoomRow>).transpose()?.map(|row| row.kind);
     state.settings = settings.first().map(decode::<SettingsRow>).transpose()?.map(|row| row.settings).unwrap_or_default();
     load_members(reader, room, page, &mut state).await?;

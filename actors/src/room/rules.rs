@@ -97,6 +97,7 @@ impl Evaluation<'_> {
                 // A user has only one direct room with the assistant, and would lose its use for good.
                 let is_assistant_chat = state.kind == Some(RoomKind::Direct) && state.members.role(UserId::ASSISTANT).is_some();
                 require(!is_assistant_chat, "direct messages to the assistant cannot be end-to-end encrypted")?;
+                require(!state.access.is_open(), "an open room cannot be end-to-end encrypted; close it to viewers first")?;
                 Ok(encryption::enable(state, sender))
             }
             RoomCommand::AnnounceDevices { user } => {
@@ -104,7 +105,7 @@ impl Evaluation<'_> {
                 Ok(encryption::announce(state, sender, *user)?)
             }
             RoomCommand::Delete { target, reason } => {
-                self.allow(Action::DeleteMessage { own: state.members.role(sender).is_some() })?;
+                self.allow(Action::DeleteMessage { own: state.members.role(sender).is_some() || self.is_viewer() })?;
                 limit(reason.as_ref().map_or(0, String::len), limits::REASON_BYTES_MAX, "field `reason`: exceeds `reason_bytes_max`")?;
                 if message_author(state, facts, *target)? != sender {
                     self.allow(Action::DeleteMessage { own: false })?;
@@ -138,6 +139,11 @@ impl Evaluation<'_> {
             }
             RoomCommand::Role { user, role } => self.set_role(*user, *role),
             RoomCommand::Settings { settings } => self.change_settings(settings),
+            RoomCommand::SetAccess(access) => {
+                self.allow(Action::SetAccess)?;
+                validate::access(*access, state.encrypted_since.is_some())?;
+                Ok(EventBody::AccessChanged(*access))
+            }
             RoomCommand::DeleteRoom => {
                 self.allow(Action::DeleteRoom)?;
                 Ok(EventBody::RoomDeleted { workspace: state.settings.workspace.unwrap_or(request.order.room) })
@@ -147,6 +153,11 @@ impl Evaluation<'_> {
 
     fn allow(&self, action: Action) -> Check<()> {
         self.require(action, self.context()?, &[])
+    }
+
+    /// Whether the sender is a non-member whom the room admits as a signed-in viewer.
+    fn is_viewer(&self) -> bool {
+        self.state.access.admits_signed_in() && self.user != UserId::SYSTEM && self.state.members.role(self.user).is_none()
     }
 
     /// Errors: what must be fetched first.
@@ -190,10 +201,18 @@ impl Evaluation<'_> {
             None => Restrictions::default(),
         };
         let mut facts = authz::Facts { room, has_peer: subject.peer.is_some(), restrictions };
+        let is_viewer = self.is_viewer();
+        if is_viewer && let Some(decision) = authz::decide_for_viewer(action, self.state.access, &facts) {
+            return Ok(decision);
+        }
         if let Some(id) = self.state.settings.workspace.filter(|_| facts.needs_workspace(action) && principal.is_user()) {
             facts.room.workspace = Some(workspace(self.facts, id, self.user)?.0);
         }
-        Ok(authz::decide(principal, action, &facts))
+        Ok(match authz::decide(principal, action, &facts) {
+            // A viewer knows that the room exists.
+            Err(Denial::NotFound) if is_viewer && !room.deleted => Err(Denial::Role),
+            decision => decision,
+        })
     }
 
     fn kind(&self) -> Check<RoomKind> {
@@ -219,6 +238,9 @@ impl Evaluation<'_> {
         }
         if message.thread.is_some_and(|thread| thread.root == 0 || thread.root > self.state.head) {
             return refuse(ErrorCode::NotFound);
+        }
+        if !message.attachments.is_empty() && message.origin.is_none() && self.is_viewer() {
+            return refuse(Refused { code: ErrorCode::Forbidden, why: "field `attachments`: only members can attach files" });
         }
         validate::attachments(&message.attachments)?;
         Ok(EventBody::Message(message))

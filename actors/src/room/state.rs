@@ -3,6 +3,7 @@
 use std::collections::{HashSet, VecDeque};
 use std::sync::Arc;
 
+use schema::access::RoomAccess;
 use schema::peer::RoomSnapshot;
 use schema::{Cmid, Event, EventBody, RoomKind, RoomSettings};
 
@@ -30,6 +31,8 @@ pub struct State {
     pub encrypted_since: Option<u64>,
     /// No member or device has changed after this seq. After activation it may be later than the last change.
     pub recipients_changed: u64,
+    /// What non-members may do.
+    pub access: RoomAccess,
     recent: Recent,
     /// Invariant: holds (seq, target) of each deletion in `recent`. History records the older ones.
     deletions: VecDeque<(u64, u64)>,
@@ -61,6 +64,7 @@ impl State {
             EventBody::Delete { target, .. } if self.deleted.insert(*target) => self.deletions.push_back((event.seq, *target)),
             EventBody::RoomDeleted { .. } => self.room_deleted = true,
             EventBody::EncryptionEnabled {} => (self.encrypted_since, self.recipients_changed) = (Some(event.seq), event.seq),
+            EventBody::AccessChanged(access) => self.access = *access,
             EventBody::Member { .. } | EventBody::DevicesChanged { .. } => self.recipients_changed = event.seq,
             EventBody::Message(_)
             | EventBody::Edit { .. }
@@ -81,10 +85,11 @@ impl State {
             self.deleted.remove(&target);
         }
     }
-    /// The state at `applied`. `None` if a later event changed more than messages, or if the room is deleted, encrypted or too large.
+    /// The state at `applied`. `None` if a later event changed more than messages, or the room is deleted, encrypted, open or large.
     pub fn snapshot_at(&self, applied: u64) -> Option<RoomSnapshot> {
         let has_changed = (applied + 1..=self.head).any(|seq| self.recent(seq).is_none_or(|event| event.body.changes_room()));
-        if has_changed || self.room_deleted || self.encrypted_since.is_some() || self.members.count() > SNAPSHOT_MEMBERS_MAX {
+        let has_marker = self.room_deleted || self.encrypted_since.is_some() || self.access.is_open();
+        if has_changed || has_marker || self.members.count() > SNAPSHOT_MEMBERS_MAX {
             return None;
         }
         let mut bytes = 0;

@@ -1,5 +1,6 @@
 //! Pure. Validates the fields of a command. Each error names the field and the rule it breaks.
 
+use schema::access::RoomAccess;
 use schema::content::Attachment;
 use schema::{ErrorCode, RoomKind, RoomSettings, limits};
 
@@ -21,6 +22,11 @@ pub fn emoji(emoji: &str) -> Result<(), Refused> {
     require(!emoji.is_empty(), "field `emoji`: must not be empty")?;
     require(!emoji.chars().any(|c| c.is_control() || c.is_whitespace()), "field `emoji`: must not contain spaces or control characters")?;
     limit(emoji.len(), limits::EMOJI_BYTES_MAX, "field `emoji`: exceeds `emoji_bytes_max`")
+}
+
+pub fn access(access: RoomAccess, is_encrypted: bool) -> Result<(), Refused> {
+    require(!(is_encrypted && access.is_open()), "field `viewers`: an end-to-end encrypted room cannot have viewers")?;
+    require(access.admits_signed_in() || !(access.post || access.react), "fields `post`, `react`: require `signed_in` or `anyone`")
 }
 
 pub fn settings(kind: RoomKind, settings: &RoomSettings) -> Result<(), Refused> {

@@ -31,6 +31,7 @@ pub fn affected_users(sender: UserId, act: &RoomCommand) -> Vec<UserId> {
         | RoomCommand::React { .. }
         | RoomCommand::Pin { .. }
         | RoomCommand::Settings { .. }
+        | RoomCommand::SetAccess(_)
         | RoomCommand::DeleteRoom
         | RoomCommand::EnableEncryption
         | RoomCommand::AnnounceDevices { .. } => Vec::new(),

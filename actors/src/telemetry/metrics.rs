@@ -6,6 +6,7 @@ use std::time::Duration;
 use ::metrics::{Counter, Gauge, Histogram, counter, gauge, histogram};
 
 use schema::ErrorCode;
+use schema::viewer::SubscriptionStart;
 
 pub struct Metrics {
     pub admitted: Counter,
@@ -51,6 +52,7 @@ pub struct Metrics {
     pub markers_evicted: Counter,
     pub initial_sync_seconds: Histogram,
     resumed: [Counter; 3],
+    viewer_subscriptions: [Counter; 4],
     pub traces_stored: Gauge,
     pub trace_steps_dropped: Counter,
     request_seconds: [Histogram; 3],
@@ -68,6 +70,10 @@ pub enum Resumed {
 }
 
 impl Metrics {
+    /// `None` counts refusals.
+    pub fn viewer_subscriptions(&self, start: Option<SubscriptionStart>) -> &Counter {
+        &self.viewer_subscriptions[start.map_or(3, |start| start as usize)]
+    }
     /// `full` is the discriminant of the admission limit that was reached.
     pub fn busy(&self, full: usize) -> &Counter {
         &self.busy[full]
@@ -219,6 +225,12 @@ pub fn metrics() -> &'static Metrics {
             counter!(
                 description: "Rooms resumed on reconnect. `how` is `current`, `events` or `gap`.",
                 "hubbub_actors_resumed_rooms_total", "how" => how
+            )
+        }),
+        viewer_subscriptions: ["recent", "resumed", "skipped", "refused"].map(|outcome| {
+            counter!(
+                description: "Subscriptions to open rooms. `outcome` is `recent`, `resumed`, `skipped` or `refused`.",
+                "hubbub_viewer_subscriptions_total", "outcome" => outcome
             )
         }),
         traces_stored: gauge!(description: "Message traces held in memory.", "hubbub_trace_messages_kept"),

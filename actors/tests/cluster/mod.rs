@@ -12,4 +12,5 @@ mod reconnects;
 mod rooms;
 mod seeds;
 mod sessions;
+mod viewers;
 mod zombie;

@@ -79,3 +79,23 @@ async fn a_date_in_imported_history_is_found_among_joins_and_deletions() {
         }
     }
 }
+
+#[tokio::test]
+async fn compact_page_holds_messages_however_many_joins_lie_between_them() {
+    let fixture = TestNode::new().await;
+    let room = fixture.create_group(user(1), &[]).await;
+    let mut messages = Vec::new();
+    for joins in [1_200, 30] {
+        let seq = edited(&fixture, room, 0).await;
+        messages.push(seq);
+        for n in 0..joins {
+            fixture.execute(user(1), header(room, seq + n), RoomCommand::Invite { user: user(2) }).await.unwrap();
+        }
+    }
+    for after in [None, Some(0)] {
+        let page = fixture.node.compact_page(user(1), PageQuery { room, after, limit: Some(10), ..PageQuery::default() }).await.unwrap();
+        let (joins, others): (Vec<_>, Vec<_>) = page.events.into_iter().partition(|event| matches!(event.body, EventBody::Member { .. }));
+        assert_eq!((seqs(&others), joins.len()), ([&[1], &messages[..]].concat(), 10));
+        assert_eq!((page.from, page.to), (1, page.head));
+    }
+}

@@ -24,6 +24,9 @@ impl CountingStore {
     fn count(&self, table: Table) {
         *self.reads.lock().entry(table).or_default() += 1;
     }
+    pub fn total_reads(&self) -> usize {
+        self.reads.lock().values().sum()
+    }
     pub fn reads(&self, table: Table) -> usize {
         self.reads.lock().get(&table).copied().unwrap_or(0)
     }

@@ -3,6 +3,7 @@
 mod cluster;
 mod cluster_node;
 mod node;
+mod viewers;
 
 use schema::client::{RequestHeader, RoomCommand};
 use schema::{Cmid, ConnectionId, RoomId, UserId};
@@ -11,6 +12,7 @@ use uuid::Uuid;
 pub use self::cluster::{SLOTS, TestCluster};
 pub use cluster_node::ClusterNode;
 pub use node::TestNode;
+pub use viewers::{ANYONE, anonymous};
 
 /// Every fixture has an account for each `n`.
 pub fn user(n: u8) -> UserId {

@@ -116,6 +116,10 @@ pub enum Action {
     ListAllChannels,
     /// In a workspace.
     CreateChannel,
+    /// Open the room to viewers, or close it.
+    SetAccess,
+    /// Subscribe to an open room.
+    View,
 }
 
 /// What an action does to other users. Each class is subject to the restrictions of the previous one.
@@ -146,10 +150,10 @@ impl Action {
                     Impact::Visible
                 }
             }
-            Join => Impact::Entry,
+            Join | View => Impact::Entry,
             Signal | AnnounceDevices | React | UseAssistant | MentionAll | EnableEncryption => Impact::Visible,
             CreateRoom | CreateChannel | Invite { .. } | Remove { .. } | ChangeRole { .. } | Recover | DeleteRoom => Impact::Visible,
-            ChangeSettings | Archive | SetPicture | ManageEmoji | ManageAssistant | SetRetention | SetTimer => Impact::Visible,
+            ChangeSettings | Archive | SetPicture | ManageEmoji | ManageAssistant | SetRetention | SetTimer | SetAccess => Impact::Visible,
             GiveReason | BulkDelete | EndCall | Moderate | Sanction { .. } | LiftSanction { .. } | ResolveReport { .. } => Impact::Visible,
             Post | EditMessage { .. } | Pin | Upload | RunCommand | EditDocument | WriteFolder | JoinCall | PresentStream => {
                 Impact::Publishes
@@ -162,7 +166,7 @@ impl Action {
     /// Frequent actions depend on the channel alone. The workspace cascade keeps its members and archive state up to date.
     pub fn needs_workspace(self) -> bool {
         use Action::*;
-        let reads = matches!(self, Read | Export | Report | UseAssistant);
+        let reads = matches!(self, Read | View | Export | Report | UseAssistant);
         let deletes = matches!(self, DeleteMessage { own: true } | DeleteDocument { own: true } | PurgeVersions { own: true });
         let posts = matches!(self, Signal | AnnounceDevices | Post | React | RemoveReaction | EditMessage { .. } | Upload | RunCommand);
         !(reads || deletes || posts || matches!(self, Leave | EditDocument | WriteFolder | DeleteFile { .. } | JoinCall))
@@ -171,8 +175,9 @@ impl Action {
     /// An archived room can be read, moderated, restored and deleted, and access to it can be revoked.
     pub(super) fn allowed_when_archived(self) -> bool {
         use Action::*;
-        let reads = matches!(self, Read | Export | Report | Signal | AnnounceDevices | UseAssistant | BrowseChannels | ListAllChannels);
-        let controls_access = matches!(self, Leave | Remove { .. } | ChangeRole { .. } | Recover | ManageInvites);
+        let reads =
+            matches!(self, Read | View | Export | Report | Signal | AnnounceDevices | UseAssistant | BrowseChannels | ListAllChannels);
+        let controls_access = matches!(self, Leave | Remove { .. } | ChangeRole { .. } | Recover | ManageInvites | SetAccess);
         let moderates =
             matches!(self, ReviewModeration | Moderate | Sanction { .. } | LiftSanction { .. } | ResolveReport { .. } | EndCall);
         reads || controls_access || moderates || matches!(self, Archive | DeleteRoom | SetRetention)

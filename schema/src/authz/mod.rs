@@ -6,6 +6,7 @@ mod facts;
 pub use action::{Action, Impact};
 pub use facts::{Block, Context, Facts, PostingMode, Principal, Restrictions, Workspace, peer};
 
+use crate::access::RoomAccess;
 use crate::rest::SanctionKind;
 use crate::{ErrorCode, Role, RoomKind};
 
@@ -92,6 +93,22 @@ pub fn decide(principal: Principal, action: Action, facts: &Facts) -> Result<(),
     }
 }
 
+/// Decides an action of a signed-in user who is not a member. `None` if the room's policy for viewers does not cover the action.
+///
+/// A viewer is subject to a guest's restrictions, and need not belong to the room's workspace.
+pub fn decide_for_viewer(action: Action, access: RoomAccess, facts: &Facts) -> Option<Result<(), Denial>> {
+    let is_allowed = match action {
+        Action::View => access.is_open(),
+        _ if !access.admits_signed_in() => return None,
+        Action::Post | Action::EditMessage { own: true } => access.post,
+        Action::React => access.react,
+        Action::RemoveReaction | Action::DeleteMessage { own: true } => true,
+        _ => return None,
+    };
+    let facts = Facts { room: Context { role: Some(Role::Guest), workspace: None, ..facts.room }, ..*facts };
+    Some(require(is_allowed || facts.room.deleted).and_then(|()| decide(Principal::User, action, &facts)))
+}
+
 /// Decides by roles alone.
 #[deprecated(since = "0.3.0", note = "it ignores sanctions, blocks and posting limits; use `decide`, or `permit` on `Node` or `Host`")]
 pub fn authorize(principal: Principal, action: Action, context: &Context) -> Result<(), ErrorCode> {
@@ -107,7 +124,7 @@ fn role_allows(action: Action, role: Role, is_manager: bool, has_peer: bool, kin
         (role >= Role::Member, role >= Role::Moderator && !has_peer, role == Role::Owner && !has_peer);
     let outranks = |other| is_owner || is_moderator && role > other;
     match action {
-        Read | Export | Report | Signal | AnnounceDevices | React | RemoveReaction | UseAssistant | Join | CreateRoom => true,
+        Read | View | Export | Report | Signal | AnnounceDevices | React | RemoveReaction | UseAssistant | Join | CreateRoom => true,
         Post | Upload | RunCommand | EditDocument | WriteFolder | JoinCall => !is(RoomKind::Workspace),
         MentionAll | PresentStream if is(RoomKind::Channel) => is_moderator,
         MentionAll | PresentStream | Pin | BrowseChannels | CreateChannel => is_member,
@@ -117,6 +134,7 @@ fn role_allows(action: Action, role: Role, is_manager: bool, has_peer: bool, kin
         DeleteFile { own } => own || !has_peer,
         GiveReason | ManageAssistant => is_moderator,
         SetRetention => is_owner,
+        SetAccess => is_owner && !is(RoomKind::Workspace),
         SetTimer => role >= Role::Moderator,
         EnableEncryption => role >= Role::Moderator && (is(RoomKind::Direct) || is(RoomKind::Group)),
         // The two members of a direct room and its settings never change.

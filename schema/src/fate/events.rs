@@ -1,6 +1,7 @@
 //! The fate of each text field of an event. An export has the user's messages, edits and reactions.
 
 use super::Removal;
+use crate::access::RoomAccess;
 use crate::event::Message;
 use crate::record::EXPIRED_REASON;
 use crate::{Event, EventBody, RoomSettings, emoji};
@@ -39,7 +40,8 @@ impl Event {
             | EventBody::Erased
             | EventBody::RoomDeleted { workspace: _ }
             | EventBody::EncryptionEnabled {}
-            | EventBody::DevicesChanged { user: _ } => return None,
+            | EventBody::DevicesChanged { user: _ }
+            | EventBody::AccessChanged(RoomAccess { viewers: _, post: _, react: _ }) => return None,
         };
         Some(Self { body, ..*self })
     }

@@ -4,7 +4,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::trace::TracedMessage;
-use super::{RoomSnapshot, RoomView, SessionRoom};
+use super::{ReceiptBatch, RoomSnapshot, RoomView, SessionRoom};
 use crate::client::{ClientEvent, RequestHeader, Status};
 use crate::event::{Event, Role};
 use crate::id::{ConnectionId, LoginId, RoomId, UserId};
@@ -143,6 +143,13 @@ pub enum PeerMessage {
     Revoked { user: UserId, login: LoginId },
     /// A best-effort notice from a feature, sent to the node that is responsible for its audience.
     Notice { to: Audience, kind: String, data: String },
+
+    /// From a room's owner to a subscriber, from feature level 2: read receipts and the authors they concern. Ephemeral.
+    Receipts { room: RoomId, batch: ReceiptBatch },
+    /// To a room's owner, from feature level 2: the number of the room's viewers on the sending node.
+    Viewers { room: RoomId, count: u32 },
+    /// To every peer, from feature level 2: the user is banned from viewing the room `scope`, or the channels of that workspace.
+    EndViewing { user: UserId, scope: RoomId },
 }
 
 /// Who receives a notice.

@@ -4,10 +4,12 @@
 //! reader ignores unknown fields. The link identifies the sender.
 
 mod message;
+mod receipts;
 mod rpc;
 pub mod trace;
 
 pub use message::{Audience, Forwarded, Outcome, PeerMessage, RoomCommand, UserChange};
+pub use receipts::{MessageReceipts, ReceiptAdvance, ReceiptBatch};
 pub use rpc::{PeerRequest, PeerResponse, RoomRpc};
 
 use serde::{Deserialize, Serialize};

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::{Key, Record, Table};
+use crate::access::RoomAccess;
 use crate::event::{Role, RoomKind, RoomSettings};
 use crate::id::{RoomId, SlotId, UserId};
 
@@ -203,6 +204,28 @@ impl SettingsRow {
 
 impl Record for SettingsRow {
     const TABLE: Table = Table::RoomSettings;
+    codec!();
+    fn key(&self) -> Key {
+        Self::key_of(self.room)
+    }
+}
+
+/// A room's policy for viewers. It shares the partition of the `RoomRow`, so that one read finds both. A room without it is closed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RoomAccessRow {
+    pub room: RoomId,
+    pub access: RoomAccess,
+}
+
+impl RoomAccessRow {
+    /// Sorts after the partition's other rows.
+    pub fn key_of(room: RoomId) -> Key {
+        Key::new(Table::Rooms, &[room.as_bytes()], &[b"viewers"])
+    }
+}
+
+impl Record for RoomAccessRow {
+    const TABLE: Table = Table::Rooms;
     codec!();
     fn key(&self) -> Key {
         Self::key_of(self.room)

@@ -66,7 +66,9 @@ pub use import::MappedAuthor;
 pub use integration::*;
 pub use invite_link::InviteLink;
 pub use keyring::Keyring;
-pub use member::{Channel, ChannelName, LastRemoval, MemberRow, RoomHead, RoomListEntry, RoomRow, RoomSize, RoomTombstone, SettingsRow};
+pub use member::{
+    Channel, ChannelName, LastRemoval, MemberRow, RoomAccessRow, RoomHead, RoomListEntry, RoomRow, RoomSize, RoomTombstone, SettingsRow,
+};
 pub use moderation::*;
 pub use node::{ActiveDay, BackupHold, ClusterInvite, ImportCursor, Installation, LastGrant, SLOTS, Watermark};
 pub use notify::*;

@@ -109,7 +109,7 @@ request_bodies! {
 }
 
 response_bodies! {
-    /// A channel's posting limits. Moderators are exempt.
+    /// The posting limits of a channel or group. Moderators are exempt.
     PostingLimits {
         /// Minimum time between one user's messages, up to 6 hours. 0 turns slow mode off.
         #[serde(default)]
@@ -225,7 +225,7 @@ response_bodies! {
     Sanction {
         user: UserId,
         kind: SanctionKind,
-        /// Set if the sanction applies to one channel only.
+        /// Set if the sanction applies to one channel or group only.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         channel: Option<RoomId>,
         reason: String,

@@ -8,6 +8,7 @@ macro_rules! describe {
 }
 
 mod assistant;
+mod audience;
 mod body;
 mod calls;
 mod documents;
@@ -50,6 +51,7 @@ pub static ROUTES: LazyLock<Vec<Route>> = LazyLock::new(|| {
         privacy::ROUTES,
         e2ee::ROUTES,
         transfer::ROUTES,
+        audience::ROUTES,
     ]
     .concat()
 });

@@ -52,21 +52,26 @@ macro_rules! with_moderation_routes {
         get "/v1/moderation/{scope}/sanctions" => moderation::sanctions::list,
             operation("sanctions", "moderation", Rate::Read, "List timeouts and bans")
             .response::<Sanctions>().errors(&[Forbidden, NotFound])
-            .description("`scope` may also be a channel id. A workspace's list includes those of its channels.");
+            .description("`scope` may also be a channel or group id. A workspace's list includes those of its channels.");
         put "/v1/moderation/{scope}/sanctions/{user}" => moderation::sanctions::put,
             operation("putSanction", "moderation", Rate::Event, "Time out or ban a user")
             .audited().request::<PutSanction>().response::<Sanction>().errors(&[Forbidden, NotFound, ReadOnly])
-            .description("`scope` may also be a channel id. A ban removes the user from the room; a server ban disables the account.");
+            .description("`scope` may also be a channel or group id, and the user need not be a member. A ban removes the user from \
+                the room and ends their subscriptions to it; a server ban disables the account. In a group that is not open to viewers, \
+                only an API key can add a sanction.");
         delete "/v1/moderation/{scope}/sanctions/{user}" => moderation::sanctions::lift,
             operation("liftSanction", "moderation", Rate::Event, "Lift a timeout or ban")
             .audited().errors(&[Forbidden, NotFound, ReadOnly]);
 
         get "/v1/rooms/{room}/posting" => moderation::rooms::posting,
             operation("postingStatus", "moderation", Rate::Read, "Get your posting limits")
-            .response::<PostingStatus>().errors(&[NotFound]);
+            .response::<PostingStatus>().errors(&[NotFound])
+            .description("For members, moderators, and signed-in viewers of an open room.");
         put "/v1/rooms/{room}/posting" => moderation::rooms::set_posting,
-            operation("setPostingLimits", "moderation", Rate::Event, "Set a channel's slow mode and announcement-only mode")
-            .audited().request::<PostingLimits>().errors(&[Forbidden, NotFound, ReadOnly]);
+            operation("setPostingLimits", "moderation", Rate::Event, "Set slow mode and announcement-only mode")
+            .audited().request::<PostingLimits>().errors(&[Forbidden, NotFound, ReadOnly])
+            .description("For channels and groups. The limits also apply to viewers. In a group that is not open to viewers, only an API \
+                key can turn them on.");
         post "/v1/rooms/{room}/bulk-delete" => moderation::rooms::bulk_delete,
             operation("bulkDelete", "moderation", Rate::Event, "Delete many messages")
             .audited().request::<BulkDelete>().response::<BulkDeleted>().errors(&[Forbidden, NotFound, Archived, ReadOnly])

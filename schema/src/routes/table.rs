@@ -183,7 +183,8 @@ macro_rules! with_routes {
                 optional("after", "integer", "Return the oldest events after this seq."),
                 optional("around", "integer", "Return events on both sides of this seq."),
                 optional("at", "integer", "Return events from this time on, in Unix milliseconds."),
-                optional("compact", "boolean", "Omit edits, reactions, pins and deletions from `events`; `marks` has the latest of each."),
+                optional("compact", "boolean", "Omit edits, reactions, pins and deletions from `events`; `marks` has the latest of each. \
+                    `limit` then counts messages. A page also holds up to `limit` other events, such as joins, and omits further ones."),
                 optional("level", "integer", "Your protocol level, 1 by default. Newer event kinds are returned as `erased`."),
                 LIMIT,
             ])

@@ -135,7 +135,7 @@ pub(super) fn page_frame(id: u32, page: &EncodedPage, level: u8) -> Bytes {
 }
 
 /// Accurate enough to split writes. The exact size is known only after encoding.
-fn estimated_bytes(event: &ServerEvent) -> usize {
+pub(super) fn estimated_bytes(event: &ServerEvent) -> usize {
     let text = match event {
         ServerEvent::Events(many) => return many.events.len() * 256,
         ServerEvent::Event(event) => match &event.body {
@@ -159,6 +159,11 @@ impl PendingWrites {
     pub fn add_recipient(&mut self, index: u32, batch: u32) {
         self.runs += u32::from(!std::mem::replace(&mut self.in_run, true));
         self.pairs.push((index, batch));
+    }
+    /// Adds a batch for one connection.
+    pub fn send(&mut self, index: u32, batch: Rc<FrameBatch>) {
+        let batch = self.add(batch);
+        self.add_recipient(index, batch);
     }
     pub fn clear(&mut self) {
         self.batches.clear();

@@ -110,7 +110,11 @@ impl IoWorker {
         if self.shared.mode == WorkerMode::Echo {
             return;
         }
+        let anonymous = self.slab.client(index).filter(|client| client.is_anonymous).map(|client| client.address);
+        anonymous.into_iter().for_each(|address| self.shared.addresses.release(address, SocketKind::Anonymous));
         match phase {
+            Phase::Syncing if anonymous.is_some() => self.release_unauthenticated(index),
+            Phase::Live if anonymous.is_some() => {}
             Phase::AwaitingHello => self.release_unauthenticated(index),
             Phase::Syncing => {
                 self.release_unauthenticated(index);
@@ -138,9 +142,10 @@ impl IoWorker {
             return;
         }
         for index in std::mem::take(&mut self.leaving) {
-            while let Some(room) = self.rooms.leave_next(&mut self.slab, index) {
-                self.report_left(room);
+            while let Some(subscription) = self.slab.at(index).subscriptions.as_slice().last().copied() {
+                self.leave(index, subscription.room);
             }
+            self.attention.remove_connection(index);
             if self.slab.at(index).phase == Phase::Closed
                 && let Some(client) = self.slab.free(index)
             {
@@ -161,6 +166,7 @@ impl IoWorker {
         }
         self.leaving = (0..self.slab.index_count()).collect();
         self.reap();
+        self.report_viewers();
         self.flush_events();
         (self.tally.outbox_bytes, self.tally.outbox_frames) = (0, 0);
         self.publish_metrics();

@@ -35,6 +35,10 @@ impl IoWorker {
             if self.slab.get_for_timer(timer).is_none_or(|entry| entry.check_at > now) {
                 continue;
             }
+            if self.is_unused(timer.index) {
+                self.close(timer.index, CloseCode::Normal);
+                continue;
+            }
             match self.next_deadline(timer.index) {
                 Some((at, expiry)) if at <= now => match expiry {
                     Expiry::Close(code) => self.close(timer.index, code),

@@ -23,12 +23,10 @@ const SLICES_MAX: usize = 32;
 impl IoWorker {
     /// Queues a frame that the worker itself produced for one connection.
     pub(super) fn send_frame(&mut self, index: u32, frame: Bytes) {
-        let batch = self.delivery.add(FrameBatch::frame(frame, Kind::Chunk(Class::Direct)));
-        self.delivery.add_recipient(index, batch);
+        self.delivery.send(index, FrameBatch::frame(frame, Kind::Chunk(Class::Direct)));
     }
     pub(super) fn send_close_frame(&mut self, index: u32, frame: Bytes, keep_queued: bool) {
-        let batch = self.delivery.add(FrameBatch::frame(frame, Kind::Close { keep_queued }));
-        self.delivery.add_recipient(index, batch);
+        self.delivery.send(index, FrameBatch::frame(frame, Kind::Close { keep_queued }));
     }
 
     /// Writes the collected output, preserving each connection's order.

@@ -1,4 +1,4 @@
-//! Handles complete client messages: first `hello`, then requests, each of which counts as in flight until it is answered.
+//! Handles complete client messages: first `hello` or `subscribe`, then requests, each of which is in flight until it is answered.
 
 use schema::client::ClientEvent;
 use schema::server::{Pong, Refusal};
@@ -38,6 +38,7 @@ impl IoWorker {
                 let connection = self.id(index);
                 self.emit(WorkerEvent::Hello { connection, format, address, hello });
             }
+            Ok(ClientEvent::Subscribe(request)) if phase == Phase::AwaitingHello => self.open_anonymous(index, request),
             Err(refusal) if phase == Phase::AwaitingHello => self.close_with(index, CloseCode::BadHello.number(), &refusal.message),
             Ok(_) if phase == Phase::AwaitingHello => self.close(index, CloseCode::BadHello),
             Ok(event) => self.handle_event(index, event),
@@ -62,22 +63,30 @@ impl IoWorker {
             _ => {}
         }
         let connection = self.id(index);
-        let Some(user) = self.slab.client(index).map(|client| client.user) else { return };
-        if policy.is_rated
-            && let Err(retry_after_ms) = self.shared.users.admit(user, Some(connection), self.now_ms)
-        {
-            self.metrics.rate_limited.increment(1);
+        let Some(user) = self.slab.client(index).map(|client| (!client.is_anonymous).then_some(client.user)) else { return };
+        let admitted = match user {
+            None => self.admit_anonymous(index, &event),
+            Some(_) if !policy.is_rated => Ok(()),
+            Some(user) => self.shared.users.admit(user, Some(connection), self.now_ms).map_err(|ms| (ErrorCode::RateLimited, Some(ms))),
+        };
+        if let Err((code, retry_after_ms)) = admitted {
+            self.metrics.rate_limited.increment(u64::from(code == ErrorCode::RateLimited));
             if policy.id.is_none() && self.was_just_refused(index) {
                 return self.metrics.unanswered_dropped.increment(1);
             }
-            let refusal = Refusal { retry_after_ms: Some(retry_after_ms), ..Refusal::new(id, ErrorCode::RateLimited) };
-            return self.send_event(index, &ServerEvent::Error(refusal));
+            return self.send_event(index, &ServerEvent::Error(Refusal { retry_after_ms, ..Refusal::new(id, code) }));
         }
         if policy.id.is_some() {
             self.slab.at(index).in_flight += 1;
         }
-        let format = self.slab.at(index).format;
-        self.emit(WorkerEvent::Event { connection, user, format, event });
+        match (self.handle_viewer_request(index, user, event), user) {
+            (Some(ClientEvent::Show(show)), _) => self.show(index, show.rooms),
+            (Some(event), Some(user)) => {
+                let format = self.slab.at(index).format;
+                self.emit(WorkerEvent::Event { connection, user, format, event });
+            }
+            _ => {}
+        }
     }
 
     /// Returns whether an event without an ID was already rejected in this second. One error per second is enough for those.

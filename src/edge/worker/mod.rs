@@ -7,18 +7,23 @@
 //! Every socket is registered once, edge-triggered, for reading and writing, and is never re-registered. To apply backpressure, the worker
 //! simply stops reading a socket, and TCP slows the client down.
 
+mod attention;
 mod batch;
 mod close;
 mod deadlines;
 mod deliver;
 mod drain;
+mod fan_out;
 mod large_hello;
 mod messages;
 mod read;
+mod subscriptions;
+mod ticks;
 mod traced;
+mod viewers;
 mod work;
 
-use std::collections::VecDeque;
+use std::collections::{HashMap, VecDeque};
 use std::os::fd::AsRawFd;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
@@ -28,7 +33,7 @@ use std::time::{Duration, Instant, SystemTime};
 use actors::worker_queue::{WorkerCommand, WorkerQueue};
 use mio::unix::SourceFd;
 use mio::{Events, Interest, Poll, Token};
-use schema::{CloseCode, ConnectionId};
+use schema::{CloseCode, ConnectionId, RoomId};
 
 use super::heartbeat::{Tick, Timer, Wheel};
 use super::metrics::WorkerMetrics;
@@ -38,8 +43,10 @@ use super::slab::{ClientInfo, Phase, Slab};
 use super::wake::WAKE;
 use super::workers::{NewConnection, Shared, WorkerHandle, WorkerMode};
 use super::{WorkerEvent, outbox};
+use attention::Attention;
 use batch::PendingWrites;
 use drain::StaggeredDrain;
+use ticks::Ticks;
 use work::Work;
 
 /// The size of the worker's shared read buffer. Each connection buffers only its incomplete input.
@@ -58,6 +65,10 @@ pub(super) struct IoWorker {
     next_read: Option<Instant>,
     slab: Slab,
     rooms: Rooms,
+    ticks: Ticks,
+    attention: Attention,
+    /// Changes in the numbers of viewers that `report_viewers` has not reported yet.
+    viewer_changes: HashMap<RoomId, i32>,
     wheel: Wheel,
     now: Tick,
     now_ms: u64,
@@ -116,6 +127,9 @@ impl IoWorker {
             poll,
             slab: Slab::new(rand::random()),
             rooms: Rooms::default(),
+            ticks: Ticks::default(),
+            attention: Attention::default(),
+            viewer_changes: HashMap::new(),
             wheel: Wheel::new(Tick(0)),
             now: Tick(0),
             now_ms: 0,
@@ -196,6 +210,7 @@ impl IoWorker {
         self.inbox_unchecked = !self.work_queue.is_empty();
         if !self.inbox_unchecked {
             self.take_inbox();
+            self.queue_due_ticks();
         }
         self.process_work();
         self.check_deadlines();
@@ -203,6 +218,7 @@ impl IoWorker {
         self.flush_writes();
         self.record_delivery_latency();
         self.reap();
+        self.report_viewers();
         self.flush_events();
         self.publish_metrics();
         self.metrics.iteration_seconds.record(started.elapsed());
@@ -214,7 +230,8 @@ impl IoWorker {
         }
         let now_ms = self.shared.started.elapsed().as_millis() as u64;
         let due_ms = self.wheel.next().map(|at| (u64::from(at.0) * u64::from(Tick::MS)).saturating_sub(now_ms).max(1));
-        due_ms.into_iter().chain(self.next_drain_ms(now_ms)).min().map(Duration::from_millis)
+        let tick_ms = self.ticks.next_due_ms().map(|at_ms| at_ms.saturating_sub(now_ms));
+        due_ms.into_iter().chain(tick_ms).chain(self.next_drain_ms(now_ms)).min().map(Duration::from_millis)
     }
 
     fn accept_new_connections(&mut self) {
@@ -227,7 +244,7 @@ impl IoWorker {
     fn register(&mut self, connection: NewConnection) {
         let NewConnection { socket, tls, format, level, address, buffered, request } = connection;
         let fd = socket.as_raw_fd();
-        let client = ClientInfo { user: Default::default(), address };
+        let client = ClientInfo { user: Default::default(), address, is_anonymous: false, is_focused: false };
         let index = self.slab.insert(socket, format, client, self.now);
         let entry = self.slab.at(index);
         (entry.tls, entry.level) = (tls, level);

@@ -11,7 +11,7 @@ impl IoWorker {
         self.flush_writes();
         let Some(number) = self.rooms.number(room) else { return };
         let (mut connections, mut waiting, mut users) = (0, 0, Vec::new());
-        for &index in self.rooms.at(number).members.iter() {
+        for index in self.rooms.at(number).members.iter().map(|subscriber| subscriber.index()) {
             let entry = self.slab.at(index);
             if !entry.accepts_events() {
                 continue;
@@ -19,7 +19,7 @@ impl IoWorker {
             connections += 1;
             waiting += u32::from(entry.outbox.as_ref().is_some_and(|outbox| outbox.has_bytes()));
             if users.len() < TRACED_USERS_MAX {
-                users.extend(self.slab.client(index).map(|client| client.user));
+                users.extend(self.slab.client(index).filter(|client| !client.is_anonymous).map(|client| client.user));
             }
         }
         writing.record_write(self.worker_index, connections, waiting, users);

@@ -1,4 +1,4 @@
-//! Coalesces a room's ephemeral state: typing, receipts and online counts.
+//! Coalesces a room's ephemeral state: typing, receipts, and the counts of online members and viewers.
 //!
 //! A room of any size costs its members one frame per tick; the rest waits for the next tick and is coalesced further. A count is current
 //! when it is sent. A receipt may be late but is never lost. Durable events do not pass through the relay, but reactions in large rooms
@@ -16,10 +16,12 @@ use std::time::Duration;
 use cluster::NodeId;
 use parking_lot::Mutex;
 use schema::peer::PeerMessage;
+use schema::viewer::Viewers;
 use schema::{RoomId, ServerEvent, UserId};
 
 use crate::delivery::Delivery;
 use online::Online;
+pub(super) use receipts::MARKERS_MAX;
 use receipts::Receipts;
 use typing::Typing;
 
@@ -38,7 +40,10 @@ struct Inner {
     typing: Typing,
     receipts: Receipts,
     online: Online,
+    viewers: Online,
     tick: usize,
+    /// Whether receipts go only to the authors they concern, so that their cost does not grow with the room.
+    routes_receipts: bool,
 }
 
 /// At most one event per room.
@@ -67,26 +72,42 @@ impl Relay {
     }
     /// Schedules a broadcast of the room's count for a subscriber that has not received it.
     pub fn schedule_count(&self, room: RoomId) {
-        self.0.lock().online.schedule(room);
+        let inner = &mut *self.0.lock();
+        inner.online.schedule(room);
+        if inner.viewers.total(&room) > 0 {
+            inner.viewers.schedule(room);
+        }
+    }
+    pub fn add_viewers(&self, room: RoomId, change: i32) {
+        self.0.lock().viewers.add(room, change);
+    }
+    /// `table` is the newest table version that `node` knew.
+    pub fn set_remote_viewers(&self, room: RoomId, (node, table): (NodeId, u64), count: u32) {
+        self.0.lock().viewers.set_remote_count(room, (node, table), count);
     }
     /// Discards the counts that the node reported.
     pub fn remove_node(&self, node: NodeId) {
         let inner = &mut *self.0.lock();
         inner.online.remove_node(node, inner.tick);
+        inner.viewers.remove_node(node, inner.tick);
     }
     /// Holds back counts while sessions change owner.
     pub fn on_sessions_moved(&self) {
         let inner = &mut *self.0.lock();
         inner.online.on_sessions_moved(inner.tick);
+        inner.viewers.on_sessions_moved(inner.tick);
     }
     /// Resends the counts of rooms whose owner has changed or has lost its counts.
     pub fn resend_counts(&self, is_affected: &impl Fn(RoomId) -> bool) {
-        self.0.lock().online.resend_counts(is_affected);
+        let inner = &mut *self.0.lock();
+        inner.online.resend_counts(is_affected);
+        inner.viewers.resend_counts(is_affected);
     }
     /// Drops the state of rooms that this node no longer owns. Their pending receipts go to the new owner on the next tick.
     pub fn release_rooms(&self, table: u64, is_released: &impl Fn(RoomId) -> bool) {
         let inner = &mut *self.0.lock();
         inner.online.release_rooms(table, is_released);
+        inner.viewers.release_rooms(table, is_released);
         inner.typing.release_rooms(is_released);
     }
 
@@ -97,7 +118,10 @@ impl Relay {
             ticks.tick().await;
             let Some(delivery) = ctx.upgrade() else { return };
             let table = delivery.ring.version();
-            let events = self.tick(delivery.router.elapsed_ms(), table, &|room| delivery.reader.owner(room).is_none());
+            let is_local = |room| delivery.reader.owner(room).is_none();
+            self.0.lock().routes_receipts = delivery.routes_receipts();
+            let events = self.tick(delivery.router.elapsed_ms(), table, &is_local);
+            self.viewer_counts(table, &is_local).for_each(|viewers| self.send_viewers(&delivery, table, viewers));
             // A count is only valid for the current routing table, so it is not delayed.
             let (counts, others): (Vec<_>, Vec<_>) = events.into_iter().partition(|(_, event)| matches!(event, ServerEvent::Online(_)));
             counts.into_iter().for_each(|(room, event)| self.send(&delivery, table, room, event));
@@ -113,7 +137,7 @@ impl Relay {
     }
 
     /// `table` is the version of the routing table when the event was made.
-    fn send(&self, ctx: &Delivery, table: u64, room: RoomId, event: ServerEvent) {
+    fn send(&self, ctx: &Arc<Delivery>, table: u64, room: RoomId, event: ServerEvent) {
         match (ctx.reader.owner(room), event) {
             (None, ServerEvent::Online(online)) if online.count < ANONYMOUS_COUNT => {
                 match ctx.reader.restrictions.get().map_or(Some(false), |source| source.hides_online_count(room)) {
@@ -124,6 +148,7 @@ impl Relay {
                     None => self.schedule_count(room),
                 }
             }
+            (None, ServerEvent::Read(read)) => ctx.broadcast_receipts(read),
             (None, event) => ctx.subscribers.broadcast_ephemeral(room, event, None),
             // The count may have been taken while this node owned the room, and then includes other nodes' users.
             (Some(_), ServerEvent::Online(_)) if ctx.ring.version() != table => self.schedule_count(room),
@@ -136,8 +161,26 @@ impl Relay {
         }
     }
 
+    fn viewer_counts(&self, table: u64, is_local: &impl Fn(RoomId) -> bool) -> impl Iterator<Item = Viewers> {
+        let (inner, mut events) = (&mut *self.0.lock(), TickEvents::new());
+        inner.viewers.collect_due(inner.tick, table, is_local, &mut events);
+        events.into_values().filter_map(|event| match event {
+            ServerEvent::Online(online) => Some(Viewers { room: online.room, count: online.count }),
+            _ => None,
+        })
+    }
+
+    fn send_viewers(&self, ctx: &Delivery, table: u64, Viewers { room, count }: Viewers) {
+        match ctx.reader.owner(room) {
+            // The count is a total or a share, depending on who owned the room when it was taken.
+            _ if ctx.ring.version() != table => self.0.lock().viewers.schedule(room),
+            None => ctx.subscribers.broadcast_ephemeral(room, ServerEvent::Viewers(Viewers { room, count }), None),
+            Some(owner) => _ = ctx.peers.send(owner, &PeerMessage::Viewers { room, count }),
+        }
+    }
+
     fn tick(&self, now_ms: u64, table: u64, is_local: &impl Fn(RoomId) -> bool) -> TickEvents {
-        let Inner { typing, receipts, online, tick } = &mut *self.0.lock();
+        let Inner { typing, receipts, online, tick, routes_receipts, .. } = &mut *self.0.lock();
         *tick += 1;
         typing.expire(now_ms);
         if tick.is_multiple_of(PRUNE_INTERVAL_TICKS) {
@@ -146,11 +189,12 @@ impl Relay {
         let mut events = TickEvents::new();
         // No topic can starve another: counts have their own ticks, and typing and receipts alternate in priority.
         online.collect_due(*tick, table, is_local, &mut events);
+        let recipients = |room: &RoomId| if *routes_receipts { 1 } else { online.total(room) };
         if (*tick + *tick / online::TICKS_PER_COUNT).is_multiple_of(2) {
             typing.collect_due(now_ms, &mut events);
-            receipts.collect_due(|room| online.total(room), &mut events);
+            receipts.collect_due(recipients, &mut events);
         } else {
-            receipts.collect_due(|room| online.total(room), &mut events);
+            receipts.collect_due(recipients, &mut events);
             typing.collect_due(now_ms, &mut events);
         }
         events

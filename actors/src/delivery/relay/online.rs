@@ -1,5 +1,6 @@
 //! Pure. Online counts per room. Each session owner reports its share to the room's owner, which broadcasts the sum. While sessions move,
-//! users may be counted twice or not at all, so members keep the last count that they received.
+//! users may be counted twice or not at all, so members keep the last count that they received. Viewers are counted the same
+//! way, by the node that they are connected to.
 
 use std::collections::HashMap;
 
@@ -47,8 +48,11 @@ struct Schedule {
 
 impl Online {
     pub fn update(&mut self, room: RoomId, is_online: bool) {
+        self.add(room, if is_online { 1 } else { -1 });
+    }
+    pub fn add(&mut self, room: RoomId, change: i32) {
         let count = self.local.entry(room).or_default();
-        *count += if is_online { 1 } else { -1 };
+        *count += change;
         if *count == 0 {
             self.local.remove(&room);
         }

@@ -7,9 +7,9 @@ use schema::{RoomId, ServerEvent, UserId};
 
 use super::TickEvents;
 
-/// Maximum read markers per frame. The rest wait for the next tick.
-const MARKERS_MAX: usize = 200;
-/// Limit on markers per frame times recipients: a room of 10,000 gets twenty markers per tick.
+/// Maximum read markers per room and tick. The rest wait for the next tick.
+pub const MARKERS_MAX: usize = 2_000;
+/// Limit on markers per frame times recipients, for a cluster in which every member still gets all receipts.
 pub const MARKER_DELIVERIES_MAX: usize = 200_000;
 const MARKERS_MIN: usize = 10;
 

@@ -36,13 +36,7 @@ impl Subscribers {
             // Taken before the role is read, so that any removal that the read misses is detected or broadcast after the join.
             let state = pending.state();
             if !state.has_view {
-                if let Some(owner) = reader.owner(room) {
-                    if !pending.subscribe(reader, owner).await? {
-                        return Ok(None);
-                    }
-                } else if let Some(view) = reader.view(room).await? {
-                    pending.store_view(view, state.broadcasts);
-                } else {
+                if !pending.load_view(reader).await? {
                     return Ok(None);
                 }
                 continue;
@@ -52,11 +46,7 @@ impl Subscribers {
             let is_owner_unchanged = || join_point.is_local == reader.owner(room).is_none();
             while is_owner_unchanged() && (join_point.is_local && !reader.is_room_caught_up(room) || !pending.has_reached(join_point.since))
             {
-                // The missing events are in flight, unless the owner is unreachable.
-                if Instant::now() >= deadline {
-                    return Err(store::Error::Unknown("this node has not caught up with the room yet".into()));
-                }
-                tokio::time::sleep(CATCH_UP_POLL_INTERVAL).await;
+                wait_for_events(deadline).await?;
             }
             if is_owner_unchanged()
                 && let Some(view) = pending.join(user, connection, state.removals)
@@ -78,20 +68,18 @@ impl Subscribers {
 
     pub(super) fn start_join(&self, room: RoomId) -> PendingJoin<'_> {
         let mut shard = self.shard(room).lock();
-        let entry = shard.entry(room).or_insert_with(|| Entry {
-            view: None,
-            broadcasts: 0,
-            removals: 0,
-            workers: Vec::new(),
-            pending_joins: 0,
-            is_typing: false,
-            is_retained: false,
-            reactions: None,
-            remote: None,
-        });
-        entry.pending_joins += 1;
+        shard.entry(room).or_default().pending_joins += 1;
         PendingJoin { subscribers: self, room }
     }
+}
+
+/// The missing events are in flight, unless the owner is unreachable.
+async fn wait_for_events(deadline: Instant) -> Result<(), store::Error> {
+    if Instant::now() >= deadline {
+        return Err(store::Error::Unknown("this node has not caught up with the room yet".into()));
+    }
+    tokio::time::sleep(CATCH_UP_POLL_INTERVAL).await;
+    Ok(())
 }
 
 /// Keeps a room's entry alive during a join. Dropping it releases the entry, even if the join is cancelled.
@@ -125,6 +113,34 @@ impl PendingJoin<'_> {
         self.with(|entry| entry.view.as_deref().is_none_or(|view| view.head >= head))
     }
 
+    /// Gives the room a view, from its owner or the store, unless it has one. Returns false if the room does not exist.
+    pub(super) async fn load_view(&self, reader: &Reader) -> Result<bool, store::Error> {
+        loop {
+            let state = self.state();
+            if state.has_view {
+                return Ok(true);
+            }
+            if let Some(owner) = reader.owner(self.room) {
+                if !self.subscribe(reader, owner).await? {
+                    return Ok(false);
+                }
+            } else if let Some(view) = reader.view(self.room).await? {
+                self.store_view(view, state.broadcasts);
+            } else {
+                return Ok(false);
+            }
+        }
+    }
+
+    /// Waits until this node has broadcast the room up to `head`. Fails with `Unknown` if that takes too long.
+    pub(super) async fn catch_up(&self, reader: &Reader, head: u64) -> Result<(), store::Error> {
+        let deadline = Instant::now() + CATCH_UP_TIMEOUT;
+        while reader.owner(self.room).is_none() && !reader.is_room_caught_up(self.room) || !self.has_reached(head) {
+            wait_for_events(deadline).await?;
+        }
+        Ok(())
+    }
+
     /// Stores a loaded view, unless the room has one or has been broadcast to since `broadcasts` was read.
     pub(super) fn store_view(&self, view: View, broadcasts: u64) {
         self.with(|entry| {
@@ -139,15 +155,20 @@ impl PendingJoin<'_> {
         let room = self.room;
         self.with(|entry| {
             let view = entry.view.as_deref().filter(|_| entry.removals == removals)?.clone();
-            self.subscribers.flush_reactions(room, entry);
-            match entry.workers.iter_mut().find(|(worker, _)| *worker == connection.lot) {
-                Some((_, count)) => *count += 1,
-                None => entry.workers.push((connection.lot, 1)),
-            }
-            // Pushed under the lock, so that it follows the events in the view and precedes the next broadcast.
-            self.subscribers.worker_queue(connection).push(WorkerCommand::Join { connection, user, room });
+            self.add(entry, connection, WorkerCommand::Join { connection, user, room });
             Some(view)
         })
+    }
+
+    /// Counts the connection and queues the command that subscribes it. The lock on `entry` puts that command after the events in the view
+    /// and before the next broadcast.
+    pub(super) fn add(&self, entry: &mut Entry, connection: ConnectionId, command: WorkerCommand) {
+        self.subscribers.flush_reactions(self.room, entry);
+        match entry.workers.iter_mut().find(|(worker, _)| *worker == connection.lot) {
+            Some((_, count)) => *count += 1,
+            None => entry.workers.push((connection.lot, 1)),
+        }
+        self.subscribers.worker_queue(connection).push(command);
     }
 }
 

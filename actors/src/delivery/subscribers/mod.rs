@@ -5,12 +5,17 @@
 //!
 //! A room has one entry, whatever its size. It lives while the room has local or remote subscribers, and a while longer (`idle.rs`).
 
+mod audience;
 pub mod idle;
 mod join;
 mod reaction_buffer;
 mod reactions;
+mod receipt_log;
+mod receipts;
 mod remote;
 pub mod remote_state;
+mod subscribe;
+mod window;
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -24,14 +29,19 @@ use schema::{CloseCode, ConnectionId, Event, RoomId, ServerEvent};
 
 use crate::delivery::worker_queue::{EncodedEvent, WorkerCommand, WorkerQueue};
 pub use crate::deprecated::subscribers::*;
-use crate::history::View;
+use crate::history::{View, access_after};
 use crate::routing::Peers;
 use crate::telemetry::metrics::metrics;
 use crate::telemetry::trace::Tracer;
+use audience::Audience;
+pub(super) use audience::NodeInfo;
 use idle::IdleRooms;
 use reactions::{BufferTotals, TrackedBuffer};
+pub(super) use receipt_log::LARGE_MESSAGES_MAX;
+use receipts::Receipts;
 use remote::RemoteEntry;
 pub use remote::SubscribeRequest;
+pub use subscribe::ViewerRequest;
 
 const SHARDS: usize = 64;
 
@@ -84,6 +94,7 @@ impl Outgoing {
     }
 }
 
+#[derive(Default)]
 struct Entry {
     view: Option<Box<View>>,
     /// Counts broadcasts. A view that was loaded while this changed must be reloaded.
@@ -100,6 +111,12 @@ struct Entry {
     /// Reactions that are applied to the view but not sent to local connections yet.
     reactions: Option<Box<TrackedBuffer>>,
     remote: Option<Box<RemoteEntry>>,
+    /// Set in a room that viewers subscribe to on this node.
+    audience: Option<Box<Audience>>,
+    /// The number of viewers that was last broadcast.
+    viewers: u32,
+    /// Set only on the room's owner.
+    receipts: Option<Box<Receipts>>,
 }
 
 impl Entry {
@@ -111,7 +128,8 @@ impl Entry {
             outgoing.add(*worker, WorkerCommand::Lose { room, code: CloseCode::Drain });
         }
         self.removals += 1;
-        self.view = None;
+        (self.view, self.receipts) = (None, None);
+        self.audience.iter_mut().for_each(|audience| audience.reset());
     }
     fn is_idle(&self) -> bool {
         self.workers.is_empty()
@@ -202,12 +220,17 @@ impl Subscribers {
                 // A remote subscriber that detects a gap requests the missing events itself.
                 remote::send_events((&self.peers, &self.tracer), room, &remote.subscriptions.followers, &fresh);
             }
+            entry.log_for_receipts(&fresh);
             if let Some(view) = entry.view.as_deref_mut() {
                 let is_contiguous = fresh.first().is_none_or(|event| event.seq == head + 1);
                 fresh.iter().for_each(|event| view.apply(event));
                 if is_contiguous {
-                    // Defined in `reactions.rs`, but used for all events. It calls `add_batches`.
-                    entry.broadcast(room, &fresh, &self.buffered, &mut outgoing);
+                    // A viewer must not receive any event after the one that closes the room.
+                    for events in fresh.split_inclusive(|event| access_after(event).is_some()) {
+                        // Defined in `reactions.rs`, but used for all events. It calls `add_batches`.
+                        entry.broadcast(room, events, &self.buffered, &mut outgoing);
+                        entry.update_audience(room, events, &mut outgoing);
+                    }
                     self.trace(room, entry, &fresh, &mut outgoing);
                 } else {
                     entry.disconnect_all(room, &mut outgoing);
@@ -258,13 +281,23 @@ impl Subscribers {
         }
     }
     fn push_ephemeral(&self, entry: &mut Entry, room: RoomId, event: ServerEvent, except: Option<ConnectionId>) {
+        if let ServerEvent::Read(read) = event {
+            return self.push_receipts(entry, room, receipts::for_everyone(read.marks));
+        }
         entry.on_ephemeral();
         match (&event, &mut entry.view) {
             // Stored for later subscribers.
             (ServerEvent::Online(online), Some(view)) => view.online = online.count,
             (ServerEvent::Typing(typing), _) => entry.is_typing = typing.count > 0,
+            (ServerEvent::Viewers(viewers), _) => {
+                entry.viewers = viewers.count;
+                entry.audience.iter_mut().for_each(|audience| audience.clear_frames());
+            }
             _ => {}
         }
+        self.push_to_workers(entry, room, event, except);
+    }
+    fn push_to_workers(&self, entry: &Entry, room: RoomId, event: ServerEvent, except: Option<ConnectionId>) {
         let event = EncodedEvent::new(event);
         for (worker, _) in &entry.workers {
             self.queues[usize::from(*worker)].push(WorkerCommand::Ephemeral { room, event: event.clone(), except });

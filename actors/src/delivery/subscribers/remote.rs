@@ -263,6 +263,8 @@ impl Subscribers {
             let ended = Typing { room, users: Vec::new(), count: 0 };
             self.push_ephemeral(entry, room, ServerEvent::Typing(ended), None);
         }
+        // Another owner may have received receipts meanwhile.
+        entry.receipts = None;
         let request_id = self.next_request_id();
         let subscriptions = &mut entry.remote.get_or_insert_default().subscriptions;
         let before = subscriptions.owner();

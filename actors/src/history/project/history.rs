@@ -35,7 +35,8 @@ pub fn rows(event: &Event, writes: &mut Vec<Write>) {
         | EventBody::Erased
         | EventBody::RoomDeleted { .. }
         | EventBody::EncryptionEnabled {}
-        | EventBody::DevicesChanged { .. } => {}
+        | EventBody::DevicesChanged { .. }
+        | EventBody::AccessChanged(_) => {}
     }
 }
 

@@ -119,6 +119,8 @@ impl Edge {
                 let lost = self.connections.iter().filter(|(_, socket)| socket.rooms.contains(&room));
                 signals.extend(lost.map(|(index, _)| ClientSignal::Closed(*index)));
             }
+            // These clients never send `show` or `subscribe`, and their rooms are small.
+            WorkerCommand::Receipts(_) | WorkerCommand::Viewer(_) => {}
             WorkerCommand::Page { .. } | WorkerCommand::Traced { .. } | WorkerCommand::Slowest { .. } | WorkerCommand::Drain(_) => {}
         }
         Ok(())

@@ -109,7 +109,7 @@ request_bodies! {
         #[serde(default)]
         remove: Vec<UserId>,
     }
-    /// A message to post as a user or bot, who must be a member of the room.
+    /// A message to post as a user or bot, who must be a member of the room unless its viewers may post.
     ServerMessage {
         room: RoomId,
         user: UserId,

@@ -42,6 +42,7 @@ impl WebhookEventType {
             EventBody::Member { .. } => Self::MemberChanged,
             EventBody::Created { .. } => Self::RoomCreated,
             EventBody::Settings(_) | EventBody::EncryptionEnabled {} | EventBody::DevicesChanged { .. } => Self::RoomUpdated,
+            EventBody::AccessChanged(_) => Self::RoomUpdated,
             EventBody::RoomDeleted { .. } => Self::RoomDeleted,
         }
     }

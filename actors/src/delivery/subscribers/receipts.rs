@@ -1,0 +1,134 @@
+//! Sends a room's receipts to the authors they concern. The room's owner decides who those are (`receipt_log.rs`).
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use schema::limits::RECEIPT_MEMBERS_MAX;
+use schema::peer::{PeerMessage, ReceiptAdvance, ReceiptBatch};
+use schema::server::{Read, ReadMark};
+use schema::{Event, RoomId};
+
+use super::receipt_log::ReceiptLog;
+use super::{Entry, Subscribers};
+use crate::delivery::worker_queue::{RoutedReceipts, WorkerCommand};
+use crate::history::View;
+
+/// A load is abandoned once this many events or receipts wait for it. The next receipt starts another.
+const WAITING_MAX: usize = 65_536;
+
+pub(super) enum Receipts {
+    Ready(ReceiptLog),
+    /// A large room's stored receipts are being read, with its messages up to `head`.
+    Loading {
+        head: u64,
+        events: Vec<Arc<Event>>,
+        marks: Vec<ReadMark>,
+    },
+}
+
+impl Receipts {
+    fn starting_at(view: &View) -> Box<Self> {
+        Box::new(Self::Ready(ReceiptLog::starting_after(if view.ordinal == 0 { 0 } else { view.head })))
+    }
+}
+
+impl Entry {
+    /// Must be called before the events are applied to the view. A room of two needs no log: a receipt concerns the other member.
+    pub(super) fn log_for_receipts(&mut self, fresh: &[&Arc<Event>]) {
+        let is_owner = self.remote.as_ref().is_none_or(|remote| remote.subscriptions.owner().is_none());
+        if let Some(view) = self.view.as_deref().filter(|view| self.receipts.is_none() && is_owner && view.members > 2) {
+            self.receipts = Some(Receipts::starting_at(view));
+        }
+        match self.receipts.as_deref_mut() {
+            Some(Receipts::Ready(log)) => fresh.iter().for_each(|event| log.apply(event)),
+            Some(Receipts::Loading { events, marks, .. }) if events.len() + marks.len() < WAITING_MAX => {
+                events.extend(fresh.iter().map(|event| Arc::clone(event)));
+            }
+            Some(Receipts::Loading { .. }) | None => self.receipts = None,
+        }
+    }
+}
+
+impl Subscribers {
+    /// Sends the receipts of a room that this node owns. If it returns a head, they wait until the caller has read the room's messages up
+    /// to that head and called `finish_receipt_load`.
+    pub(in crate::delivery) fn route_receipts(&self, Read { room, marks }: Read) -> Option<u64> {
+        let mut shard = self.shard(room).lock();
+        let entry = shard.get_mut(&room)?;
+        let view = entry.view.as_deref()?;
+        let (head, is_large) = (view.head, view.members > RECEIPT_MEMBERS_MAX);
+        if entry.receipts.is_none() && view.members > 2 {
+            entry.receipts = Some(Receipts::starting_at(view));
+        }
+        let batch = match entry.receipts.as_deref_mut() {
+            None => for_everyone(marks),
+            Some(Receipts::Ready(log)) if log.is_loaded() || !is_large => log.record(marks, is_large),
+            Some(Receipts::Loading { marks: waiting, .. }) => {
+                waiting.extend(marks.into_iter().take(WAITING_MAX.saturating_sub(waiting.len())));
+                return None;
+            }
+            Some(receipts) => {
+                *receipts = Receipts::Loading { head, events: Vec::new(), marks };
+                return Some(head);
+            }
+        };
+        self.send_receipts(entry, room, batch);
+        None
+    }
+
+    /// `loaded` has the latest messages up to `loaded_head` and all stored receipts, or is `None` if they could not be read.
+    pub(in crate::delivery) fn finish_receipt_load(&self, room: RoomId, loaded_head: u64, loaded: Option<(Vec<Event>, Vec<ReadMark>)>) {
+        let take = |entry: &mut Entry| {
+            entry.receipts.take_if(|receipts| matches!(**receipts, Receipts::Loading { head, .. } if head == loaded_head))
+        };
+        let mut shard = self.shard(room).lock();
+        let Some(entry) = shard.get_mut(&room) else { return };
+        let (Some(Receipts::Loading { events, marks, .. }), Some((messages, mut stored))) = (take(entry).map(|it| *it), loaded) else {
+            return;
+        };
+        // A waiting receipt that is already stored would not count as an advance, and its authors would never get it.
+        let waiting: HashMap<_, _> = marks.iter().map(|mark| (mark.user, (mark.seq, mark.delivered))).collect();
+        stored.retain(|mark| waiting.get(&mark.user) != Some(&(mark.seq, mark.delivered)));
+        let mut log = ReceiptLog::loaded(messages.iter().chain(events.iter().map(|event| &**event)), stored);
+        for marks in marks.chunks(crate::delivery::relay::MARKERS_MAX) {
+            self.send_receipts(entry, room, log.record(marks.iter().cloned(), true));
+        }
+        entry.receipts = Some(Box::new(Receipts::Ready(log)));
+    }
+
+    /// Handles receipts from the room's owner.
+    pub(crate) fn handle_remote_receipts(&self, room: RoomId, batch: ReceiptBatch) {
+        if let Some(entry) = self.shard(room).lock().get_mut(&room) {
+            self.push_receipts(entry, room, batch);
+        }
+    }
+
+    fn send_receipts(&self, entry: &mut Entry, room: RoomId, batch: ReceiptBatch) {
+        if batch.is_large && batch.messages.as_ref().is_some_and(Vec::is_empty) {
+            return;
+        }
+        if let Some(nodes) = entry.remote.as_ref().map(|remote| &remote.subscriptions.followers).filter(|nodes| !nodes.is_empty()) {
+            let message = schema::wire::to_msgpack(&PeerMessage::Receipts { room, batch: batch.clone() });
+            nodes.iter().for_each(|node| _ = self.peers.send_bytes(*node, message.clone()));
+        }
+        self.push_receipts(entry, room, batch);
+    }
+
+    pub(super) fn push_receipts(&self, entry: &mut Entry, room: RoomId, batch: ReceiptBatch) {
+        if !batch.is_large {
+            entry.on_ephemeral();
+        }
+        let routed = Arc::new(RoutedReceipts::new(room, batch));
+        for (worker, _) in &entry.workers {
+            let all = routed.all().map(|event| WorkerCommand::Ephemeral { room, event: event.clone(), except: None });
+            let own = routed.concerns_anyone().then(|| WorkerCommand::Receipts(routed.clone()));
+            self.queues[usize::from(*worker)].push_all(all.into_iter().chain(own));
+        }
+    }
+}
+
+/// Receipts that go to all of the room's members.
+pub(super) fn for_everyone(marks: Vec<ReadMark>) -> ReceiptBatch {
+    let receipts = marks.into_iter().map(|mark| ReceiptAdvance { user: mark.user, from: (0, 0), to: (mark.seq, mark.delivered) });
+    ReceiptBatch { receipts: receipts.collect(), messages: None, is_large: false }
+}

@@ -1,0 +1,56 @@
+//! Subscribes viewers to open rooms, and keeps the counts that connections see.
+
+use std::time::Duration;
+
+use schema::level::FeatureLevel;
+use schema::peer::PeerMessage;
+use schema::server::{Online, Refusal};
+use schema::viewer::Viewers;
+use schema::{ConnectionId, ErrorCode, RoomId, ServerEvent, UserId};
+
+use super::Delivery;
+use super::subscribers::NodeInfo;
+pub use super::subscribers::ViewerRequest;
+use crate::config::Config;
+use crate::limits::RETRY_NODE_MS;
+use crate::telemetry::metrics::metrics;
+
+/// Includes the wait for other subscriptions to the same room.
+const SUBSCRIBE_TIMEOUT: Duration = Duration::from_secs(8);
+
+impl Delivery {
+    /// On success the response is queued. Otherwise the caller must send the refusal.
+    pub async fn subscribe_viewer(&self, config: &Config, request: ViewerRequest) -> Result<(), Refusal> {
+        let node = NodeInfo { installation: config.installation, heartbeat_ms: config.heartbeat.as_millis() as u32 };
+        let subscribed = tokio::time::timeout(SUBSCRIBE_TIMEOUT, self.subscribers.subscribe_viewer(&self.reader, request, node)).await;
+        let result = subscribed.unwrap_or_else(|_| Err(Refusal::new(0, ErrorCode::Unavailable)));
+        metrics().viewer_subscriptions(result.as_ref().ok().copied()).increment(1);
+        result.map(drop).map_err(|refusal| {
+            let retry_after_ms = refusal.retry_after_ms.or(refusal.code.is_temporary().then_some(RETRY_NODE_MS));
+            Refusal { id: request.id, retry_after_ms, ..refusal }
+        })
+    }
+
+    pub fn add_viewers(&self, room: RoomId, change: i32) {
+        self.subscribers.add_viewers(room, change);
+        self.relay.add_viewers(room, change);
+    }
+
+    /// Ends the user's subscriptions to the room `scope` or to that workspace's channels, on all nodes. It is best effort.
+    pub fn end_viewing(&self, user: UserId, scope: RoomId) {
+        self.subscribers.end_viewing(user, scope);
+        if self.ring.feature_level() >= FeatureLevel::OPEN_ROOMS {
+            self.peers.reachable_nodes().into_iter().for_each(|node| _ = self.peers.send(node, &PeerMessage::EndViewing { user, scope }));
+        }
+    }
+
+    /// Sends the current counts of a room to a member's connection that has begun to show it.
+    pub fn send_counts(&self, connection: ConnectionId, room: RoomId) {
+        if let Some(count @ 1..) = self.subscribers.view(room).map(|view| view.online) {
+            self.subscribers.send(connection, ServerEvent::Online(Online { room, count }));
+        }
+        if let count @ 1.. = self.subscribers.viewer_count(room) {
+            self.subscribers.send(connection, ServerEvent::Viewers(Viewers { room, count }));
+        }
+    }
+}

@@ -1,0 +1,67 @@
+//! The operations on open rooms and large audiences.
+
+use schema::client::{Messages, Status};
+use schema::server::{Refusal, UserStatus};
+use schema::viewer::MessagePage;
+use schema::{ErrorCode, RoomId, UserId, limits, rest};
+
+use super::Node;
+use crate::delivery::ViewerRequest;
+use crate::error::{Refused, code_of};
+use crate::history::PageQuery;
+use crate::limits::RETRY_NODE_MS;
+use crate::limits::shed::Class;
+
+/// The members that one request for online members examines.
+const MEMBERS_SCANNED_MAX: usize = 2_000;
+
+impl Node {
+    /// Subscribes a connection to an open room, and responds to its request. On error, the caller must send the refusal.
+    pub async fn subscribe_viewer(&self, request: ViewerRequest) -> Result<(), Refusal> {
+        let shed = self.services.shed.check(Class::History);
+        shed.map_err(|refused| Refusal { retry_after_ms: Some(RETRY_NODE_MS), ..refused.refusal(request.id) })?;
+        self.services.delivery.subscribe_viewer(&self.services.config, request).await
+    }
+
+    /// Reports a change in the number of the room's viewers on an I/O worker.
+    pub fn add_viewers(&self, room: RoomId, change: i32) {
+        self.services.delivery.add_viewers(room, change);
+    }
+
+    /// Ends the user's subscriptions as a viewer to the room `scope`, or to the channels of that workspace, on all nodes.
+    pub fn end_viewing(&self, user: UserId, scope: RoomId) {
+        self.services.delivery.end_viewing(user, scope);
+    }
+
+    /// A compact page with the names of its authors. Errors: as [`Self::compact_page`].
+    pub async fn message_page(&self, user: UserId, Messages { id, room, before, limit }: Messages) -> Result<MessagePage, Refused> {
+        let page = self.compact_page(user, PageQuery { room, before, limit, ..PageQuery::default() }).await?;
+        let rest::Page { from, to, head, events, marks, .. } = page;
+        let authors = self.reader().authors_of(&events).await.map_err(code_of)?;
+        Ok(MessagePage { id, room, from, to, head, events, marks, authors })
+    }
+
+    /// Up to `limit` members after `after` who are not offline, and the member to continue after. A short page may not be the last.
+    pub async fn online_members(
+        &self,
+        user: UserId,
+        room: RoomId,
+        mut after: Option<UserId>,
+        limit: usize,
+    ) -> Result<(Vec<UserStatus>, Option<UserId>), ErrorCode> {
+        let mut online = Vec::new();
+        for _ in 0..MEMBERS_SCANNED_MAX / limits::PAGE_MAX {
+            let members: Vec<UserId> = self.members(user, room, after, limits::PAGE_MAX).await?.iter().map(|member| member.user).collect();
+            online.extend(self.presence_of(user, &members).await?.into_iter().filter(|presence| presence.status != Status::Offline));
+            after = members.get(limits::PAGE_MAX - 1).copied();
+            if online.len() > limit {
+                online.truncate(limit);
+                after = online.last().map(|presence| presence.user);
+            }
+            if after.is_none() || online.len() == limit {
+                break;
+            }
+        }
+        Ok((online, after))
+    }
+}

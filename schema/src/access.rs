@@ -1,0 +1,62 @@
+//! Who may view a room without being a member, and what viewers may do.
+
+use serde::{Deserialize, Serialize};
+
+/// Who may view the room without joining it. Each level includes the previous ones.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(feature = "generate", derive(schemars::JsonSchema))]
+#[serde(rename_all = "snake_case")]
+pub enum ViewerPolicy {
+    #[default]
+    Closed,
+    /// Holders of a viewer token for this room.
+    Token,
+    SignedIn,
+    Anyone,
+}
+
+/// A room's policy for viewers. Viewers can read the room's whole history.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "generate", derive(schemars::JsonSchema), schemars(deny_unknown_fields))]
+pub struct RoomAccess {
+    #[serde(default)]
+    pub viewers: ViewerPolicy,
+    /// Whether signed-in viewers may post, and edit their messages. Requires `signed_in` or `anyone`.
+    #[serde(default)]
+    pub post: bool,
+    /// Whether signed-in viewers may react. Requires `signed_in` or `anyone`.
+    #[serde(default)]
+    pub react: bool,
+}
+
+/// Decodes [`RoomAccess`] from a client and rejects unknown fields by name. Stored rooms and peers may have newer fields.
+#[derive(Deserialize)]
+#[serde(remote = "RoomAccess", deny_unknown_fields)]
+pub struct RequestedAccess {
+    #[serde(default)]
+    viewers: ViewerPolicy,
+    #[serde(default)]
+    post: bool,
+    #[serde(default)]
+    react: bool,
+}
+
+impl ViewerPolicy {
+    /// The lowest policy that admits a viewer with these credentials.
+    pub fn required(has_token: bool, is_signed_in: bool) -> Self {
+        match (has_token, is_signed_in) {
+            (true, _) => Self::Token,
+            (false, true) => Self::SignedIn,
+            (false, false) => Self::Anyone,
+        }
+    }
+}
+
+impl RoomAccess {
+    pub fn is_open(self) -> bool {
+        self.viewers != ViewerPolicy::Closed
+    }
+    pub fn admits_signed_in(self) -> bool {
+        self.viewers >= ViewerPolicy::SignedIn
+    }
+}

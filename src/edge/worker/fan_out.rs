@@ -1,0 +1,99 @@
+//! Writes a room's events to its connections. A large room is processed in slices, and the worker reads its sockets between slices.
+//!
+//! Invariant: no connection joins or leaves a room while a fan-out is unfinished.
+
+use std::collections::HashMap;
+use std::rc::Rc;
+
+use actors::worker_queue::EncodedEvent;
+use schema::{RoomId, UserId};
+
+use super::IoWorker;
+use super::attention::Ephemeral;
+use super::batch::{FrameBatch, Kind};
+use crate::edge::outbox::{Class, Pull};
+
+#[derive(Default)]
+pub(super) struct FanOut {
+    pub room: RoomId,
+    pub batches: Vec<Rc<FrameBatch>>,
+    /// What replaces `batches` for the connections that need only the later events.
+    pub late: HashMap<u32, Rc<[Rc<FrameBatch>]>>,
+    pub ephemerals: Vec<Ephemeral>,
+    /// The member who leaves the room after these events.
+    pub removed: Option<UserId>,
+    /// When the room accepted the oldest event, in Unix milliseconds.
+    pub at_ms: Option<u64>,
+    /// The position in the room's list at which the next slice starts.
+    pub next: usize,
+}
+
+impl IoWorker {
+    /// Returns the fan-out for a room's next events, or `None` if they wait for the room's tick. After a gap in the seqs, the room's
+    /// connections switch to pull mode instead (see `outbox`).
+    pub(super) fn accept_events(&mut self, room: RoomId, events: Vec<EncodedEvent>, removed: Option<UserId>) -> Option<FanOut> {
+        let number = self.rooms.number(room)?;
+        let first = events.iter().find_map(|event| event.events().first()).map(|event| (event.seq, event.at));
+        let head = &mut self.rooms.at(number).head;
+        let previous_head = std::mem::replace(head, last_seq(&events).unwrap_or(0).max(*head));
+        let pull = Pull { room: number, head: *head, open: false };
+        if previous_head > 0 && first.is_some_and(|(seq, _)| seq > previous_head + 1) {
+            self.discard_held_events(room);
+            return Some(FanOut { room, batches: vec![FrameBatch::pull(pull)], removed, ..FanOut::default() });
+        }
+        if self.must_wait(room, number) {
+            self.hold_events(room, events);
+            removed.into_iter().for_each(|user| self.remove_member(room, user));
+            return self.take_tick_if_full(room);
+        }
+        self.record_write(room, number);
+        let (batches, at_ms) = (self.build_batches(number, events), first.map(|(_, at)| at));
+        Some(FanOut { room, batches, removed, at_ms, ..FanOut::default() })
+    }
+
+    /// Groups the room's events into batches of one buffer each. `number` is the room's worker-local number.
+    pub(super) fn build_batches(&mut self, number: u32, events: Vec<EncodedEvent>) -> Vec<Rc<FrameBatch>> {
+        if events.is_empty() {
+            return Vec::new();
+        }
+        let head = self.rooms.at(number).head;
+        let kind = |events: &[EncodedEvent]| Kind::Chunk(Class::Durable { room: number, head: last_seq(events).unwrap_or(head) });
+        FrameBatch::split(events, self.shared.limits.joined_bytes_max, kind)
+    }
+
+    /// Queues the output for up to `budget` more connections; `flush_writes` writes it. Returns whether the fan-out is complete.
+    pub(super) fn fan_out_slice(&mut self, fan_out: &mut FanOut, budget: &mut usize) -> bool {
+        let Some(number) = self.rooms.number(fan_out.room) else { return true };
+        let durable: Vec<u32> = fan_out.batches.iter().map(|batch| self.delivery.add(batch.clone())).collect();
+        let ephemeral: Vec<u32> = fan_out.ephemerals.iter().map(|ephemeral| self.delivery.add(ephemeral.batch.clone())).collect();
+        let members = &self.rooms.at(number).members;
+        for &subscriber in members.iter().skip(fan_out.next).take(*budget) {
+            let index = subscriber.index();
+            if !self.slab.at(index).accepts_events() {
+                continue;
+            }
+            match fan_out.late.get(&index) {
+                None => durable.iter().for_each(|batch| self.delivery.add_recipient(index, *batch)),
+                Some(batches) => batches.iter().for_each(|batch| self.delivery.send(index, batch.clone())),
+            }
+            for (event, batch) in fan_out.ephemerals.iter().zip(&ephemeral) {
+                if event.recipients.include(subscriber, &mut self.slab) {
+                    self.delivery.add_recipient(index, *batch);
+                }
+            }
+        }
+        let (from, count) = (fan_out.next, members.len());
+        fan_out.next = count.min(from + *budget);
+        *budget -= fan_out.next - from;
+        if fan_out.next < count {
+            return false;
+        }
+        self.delivered_event_times.extend(fan_out.at_ms);
+        fan_out.removed.into_iter().for_each(|user| self.remove_member(fan_out.room, user));
+        true
+    }
+}
+
+fn last_seq(events: &[EncodedEvent]) -> Option<u64> {
+    events.iter().rev().find_map(|event| event.events().last()).map(|event| event.seq)
+}

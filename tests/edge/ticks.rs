@@ -1,0 +1,75 @@
+//! Busy rooms are written in ticks, and each connection still gets exactly the events of its subscription.
+
+use actors::worker_queue::{EncodedEvent, WorkerCommand};
+use hubbub::config::limits::Limits;
+use schema::server::Pong;
+use schema::{ConnectionId, ServerEvent};
+
+use crate::support::edge::{TestEdge, message, room, user};
+use crate::support::ws_client::Client;
+
+const MEMBERS: u8 = 40;
+
+fn large_room(limits: Limits) -> (TestEdge, Vec<(Client, ConnectionId)>) {
+    let edge = TestEdge::with(limits);
+    let members = (0..MEMBERS).map(|n| edge.member(user(n), &[room(1)])).collect();
+    (edge, members)
+}
+
+/// The `Part` keeps the worker from merging the batch with the next one.
+fn separate_batch(seq: u64, connection: ConnectionId) -> [WorkerCommand; 2] {
+    let batch = WorkerCommand::Batch { room: room(1), events: vec![message(room(1), seq, "text")], removed: None };
+    [batch, WorkerCommand::Part { connection, room: room(2) }]
+}
+
+fn marker(connection: ConnectionId) -> WorkerCommand {
+    WorkerCommand::Send { connection, event: EncodedEvent::new(ServerEvent::Pong(Pong { id: 1 })) }
+}
+
+/// The seqs of the next frames, with 0 for a marker.
+fn received(client: &mut Client, count: usize) -> Vec<u64> {
+    let seq = |event| if let ServerEvent::Event(event) = event { event.seq } else { 0 };
+    (0..count).map(|_| seq(client.event())).collect()
+}
+
+/// All commands are processed in one iteration, so no time passes between them.
+#[test]
+fn only_a_burst_is_written_at_once_unless_ticks_are_off() {
+    for (tick_ms, immediate) in [(250, 4), (0, 10)] {
+        let (edge, mut members) = large_room(Limits { tick_ms, ..Limits::default() });
+        let connection = members[0].1;
+        edge.queues[0].push_all((1..=10).flat_map(|seq| separate_batch(seq, connection)).chain([marker(connection)]));
+        let expected: Vec<u64> = (1..=immediate).chain([0]).chain(immediate + 1..=10).collect();
+        assert_eq!(received(&mut members[0].0, 11), expected);
+        assert!(received(&mut members[1].0, 10).into_iter().eq(1..=10));
+    }
+}
+
+#[test]
+fn subscriptions_start_and_end_at_their_seq_during_a_tick() {
+    let (edge, mut members) = large_room(Limits::default());
+    let (mut joiner, joining) = edge.member(user(100), &[]);
+    let [bystander, parting, removed, rejoining, repeated] = [0, 1, 2, 3, 4].map(|n| members[n].1);
+    let mut commands = Vec::new();
+    for seq in 1..=12 {
+        commands.extend(separate_batch(seq, bystander));
+        match seq {
+            6 => commands.extend([parting, rejoining].map(|connection| WorkerCommand::Part { connection, room: room(1) })),
+            7 => commands.push(WorkerCommand::Batch { room: room(1), events: Vec::new(), removed: Some(user(2)) }),
+            8 => commands.extend([(joining, 100), (rejoining, 3), (repeated, 4)].map(|(connection, n)| WorkerCommand::Join {
+                connection,
+                user: user(n),
+                room: room(1),
+            })),
+            _ => {}
+        }
+    }
+    edge.queues[0].push_all(commands.into_iter().chain([marker(bystander)]));
+    assert_eq!(received(&mut members[0].0, 13), [1, 2, 3, 4, 0, 5, 6, 7, 8, 9, 10, 11, 12], "the changes do not end the tick");
+    edge.queues[0].push_all([joining, parting, removed, rejoining, repeated].map(marker));
+    assert_eq!(received(&mut joiner, 5), [9, 10, 11, 12, 0]);
+    assert_eq!(received(&mut members[1].0, 7), [1, 2, 3, 4, 5, 6, 0]);
+    assert_eq!(received(&mut members[2].0, 8), [1, 2, 3, 4, 5, 6, 7, 0]);
+    assert_eq!(received(&mut members[3].0, 11), [1, 2, 3, 4, 5, 6, 9, 10, 11, 12, 0]);
+    assert!(received(&mut members[4].0, 13).into_iter().eq((1..=12).chain([0])));
+}

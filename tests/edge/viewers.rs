@@ -1,0 +1,132 @@
+//! Viewers on an I/O worker: anonymous connections, their limits, and the end of subscriptions.
+
+use actors::worker_queue::{EncodedEvent, ViewerCommand, WorkerCommand};
+use hubbub::config::limits::Limits;
+use hubbub::edge::{ViewerEvent, WorkerEvent};
+use schema::access::ViewerPolicy;
+use schema::server::Signal;
+use schema::viewer::{Subscribed, SubscriptionStart, UnsubscribeReason, Unsubscribed};
+use schema::wire::Format;
+use schema::{CloseCode, ErrorCode, ServerEvent};
+use serde_json::json;
+
+use crate::support::edge::{TestEdge, message, room, user};
+use crate::support::ws_client::Client;
+
+/// Grants the next `subscribe` request, for room 1.
+fn grant(edge: &TestEdge, has_token: bool) {
+    let WorkerEvent::Viewer(ViewerEvent::Subscribe { connection, request, .. }) = edge.next_worker_event() else { panic!("no request") };
+    let subscribed = EncodedEvent::new(ServerEvent::Subscribed(Box::new(Subscribed {
+        room: room(1),
+        installation: Default::default(),
+        heartbeat_ms: 30_000,
+        settings: Default::default(),
+        access: Default::default(),
+        viewers: 0,
+        head: 0,
+        ordinal: 0,
+        start: SubscriptionStart::Recent,
+        from: 1,
+        events: Vec::new(),
+        marks: Vec::new(),
+        authors: Vec::new(),
+    })));
+    edge.send_command(WorkerCommand::Viewer(ViewerCommand::Start { connection, id: request.id, has_token, subscribed }));
+}
+
+fn subscribe(edge: &TestEdge, mut client: Client, has_token: bool) -> Client {
+    client.send_text(&json!({ "subscribe": { "id": 7, "room": room(1) } }).to_string());
+    grant(edge, has_token);
+    assert!(matches!(client.event(), ServerEvent::Ok(done) if done.id == 7));
+    assert!(matches!(client.event(), ServerEvent::Subscribed(_)));
+    client
+}
+
+fn anonymous(edge: &TestEdge, has_token: bool) -> Client {
+    subscribe(edge, Client::connect(edge.address, Format::Json), has_token)
+}
+
+fn refusal(client: &mut Client, request: serde_json::Value) -> ErrorCode {
+    client.send_text(&request.to_string());
+    match client.event() {
+        ServerEvent::Error(refusal) => refusal.code,
+        other => panic!("expected an error, got {other:?}"),
+    }
+}
+
+/// The seqs that have arrived, and the reason if the subscription has ended. The caller must know that the worker has written them.
+fn received(client: &mut Client) -> (Vec<u64>, Option<UnsubscribeReason>) {
+    client.send_text(r#"{"ping":{"id":1}}"#);
+    let (mut seqs, mut ended) = (Vec::new(), None);
+    loop {
+        match client.event() {
+            ServerEvent::Event(event) => seqs.push(event.seq),
+            ServerEvent::Unsubscribed(Unsubscribed { reason, .. }) => ended = Some(reason),
+            ServerEvent::Pong(_) => return (seqs, ended),
+            other => panic!("unexpected {other:?}"),
+        }
+    }
+}
+
+#[test]
+fn each_viewer_stays_until_the_policy_or_a_ban_excludes_it_and_gets_no_signals() {
+    let edge = TestEdge::new();
+    let [banned, signed_in] = [1, 2].map(|n| subscribe(&edge, edge.member(user(n), &[]).0, false));
+    let mut viewers = [anonymous(&edge, false), banned, signed_in, anonymous(&edge, true)];
+    let mut member = subscribe(&edge, edge.member(user(3), &[room(1)]).0, false);
+    let restrict = |policy| ViewerCommand::Restrict { room: room(1), policy };
+    let ban = ViewerCommand::Ban { room: room(1), user: user(1) };
+    let signal = ServerEvent::Signal(Signal { room: room(1), user: user(3), kind: "members".into(), data: String::new() });
+    edge.send_command(WorkerCommand::Ephemeral { room: room(1), event: EncodedEvent::new(signal.clone()), except: None });
+    for (seq, command) in (1..).zip([restrict(ViewerPolicy::SignedIn), ban, restrict(ViewerPolicy::Token), restrict(ViewerPolicy::Closed)])
+    {
+        edge.broadcast(room(1), vec![message(room(1), seq, "text")]);
+        edge.send_command(WorkerCommand::Viewer(command));
+    }
+    edge.broadcast(room(1), vec![message(room(1), 5, "for members")]);
+    assert_eq!(member.event(), signal);
+    let members_frames: Vec<ServerEvent> = (0..6).map(|_| member.event()).collect();
+    let seqs = members_frames.iter().filter_map(|frame| if let ServerEvent::Event(event) = frame { Some(event.seq) } else { None });
+    assert!(seqs.eq(1..=5), "a member who also views gets each event once: {members_frames:?}");
+    let (closed, banned) = (Some(UnsubscribeReason::Closed), Some(UnsubscribeReason::Banned));
+    let expected = [(vec![1], closed), (vec![1, 2], banned), (vec![1, 2, 3], closed), (vec![1, 2, 3, 4], closed)];
+    assert_eq!(viewers.each_mut().map(received), expected);
+}
+
+#[test]
+fn anonymous_connection_only_reads_the_rooms_it_views_within_its_address_limits() {
+    let edge = TestEdge::with(Limits { anonymous_per_address_max: 2, anonymous_requests_per_minute: 1, ..Limits::default() });
+    let [mut first, mut second] = [(); 2].map(|()| anonymous(&edge, false));
+    let history = |n| json!({ "history": { "id": 1, "room": room(n) } });
+    assert_eq!(refusal(&mut first, history(2)), ErrorCode::NotFound);
+    assert_eq!(
+        refusal(&mut first, json!({ "post": { "id": 1, "room": room(1), "cmid": room(1), "text": "hi" } })),
+        ErrorCode::Unauthenticated
+    );
+    first.send_text(&history(1).to_string());
+    assert!(matches!(edge.next_worker_event(), WorkerEvent::Viewer(ViewerEvent::Read { .. })));
+    assert_eq!(refusal(&mut second, history(1)), ErrorCode::RateLimited);
+
+    let mut third = Client::connect(edge.address, Format::Json);
+    assert_eq!(refusal(&mut third, json!({ "subscribe": { "id": 1, "room": room(1) } })), ErrorCode::TooManyConnections);
+    assert_eq!(third.close_code(), CloseCode::Busy.number());
+    second.send_text(&json!({ "unsubscribe": { "id": 2, "room": room(1) } }).to_string());
+    assert!(matches!(second.event(), ServerEvent::Ok(done) if done.id == 2));
+    assert_eq!(refusal(&mut second, history(1)), ErrorCode::NotFound);
+    second.write(&crate::support::ws_client::frame(0x88, &1000u16.to_be_bytes()));
+    second.close_code();
+    anonymous(&edge, false);
+}
+
+#[test]
+fn viewer_that_is_behind_skips_ahead_by_subscribing_again() {
+    let edge = TestEdge::new();
+    let mut viewer = anonymous(&edge, false);
+    edge.broadcast(room(1), vec![message(room(1), 1, "one")]);
+    assert!(matches!(viewer.event(), ServerEvent::Event(_)));
+    edge.broadcast(room(1), vec![message(room(1), 900, "after a gap")]);
+    assert!(matches!(viewer.event(), ServerEvent::Behind(behind) if behind.head == 900));
+    let mut viewer = subscribe(&edge, viewer, false);
+    edge.broadcast(room(1), vec![message(room(1), 901, "live again")]);
+    assert!(matches!(viewer.event(), ServerEvent::Event(event) if event.seq == 901));
+}
