@@ -20,8 +20,8 @@ use super::open::{Tables, create_folder, storage_error, unusable};
 use crate::Error;
 use crate::clock::now_ms;
 
-/// Format 2 has the layout of format 1, with the tables and events of feature level 1.
-const FORMAT: u64 = 2;
+/// All formats have the same layout. Format 2 adds the tables and events of feature level 1, and format 3 those of level 2.
+const FORMAT: u64 = 3;
 const MANIFEST: &str = "manifest";
 pub const PARTS: [&str; 2] = ["journal", "records"];
 /// A marker file that exists during a restore and is removed last. The store refuses to open while it exists.

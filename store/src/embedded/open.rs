@@ -18,7 +18,7 @@ use crate::Error;
 use crate::ledger::{Ledger, Segment};
 
 /// Rises when bytes written by this code cannot be read by older code.
-const FORMAT: u64 = 2;
+const FORMAT: u64 = 3;
 
 #[derive(Clone)]
 pub struct Tables {

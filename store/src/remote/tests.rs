@@ -86,14 +86,17 @@ async fn a_client_without_the_secret_is_rejected() {
 async fn an_older_node_connects_until_the_feature_level_rises() {
     let store = Arc::<crate::SimStore>::default();
     let server = serve(store.clone(), |_| {}).await;
-    let hello = async || {
+    let hello = async |newest| {
         let mut raw = RawClient::connect(&server).await;
-        raw.send(Frame::Hello { speaks: VersionRange { oldest: 1, newest: 1 }, nonce: nonce().unwrap() }).await;
+        raw.send(Frame::Hello { speaks: VersionRange { oldest: 1, newest }, nonce: nonce().unwrap() }).await;
         raw.receive().await
     };
-    assert!(matches!(hello().await, Some(Frame::Challenge { version: 1, .. })));
+    assert!(matches!(hello(1).await, Some(Frame::Challenge { version: 1, .. })));
     crate::level::raise(&*store, schema::level::FeatureLevel::WORKSPACES).await.unwrap();
-    assert_eq!(hello().await, Some(Frame::Refused { why: Refusal::Version }));
+    assert_eq!(hello(1).await, Some(Frame::Refused { why: Refusal::Version }));
+    assert!(matches!(hello(2).await, Some(Frame::Challenge { version: 2, .. })));
+    crate::level::raise(&*store, schema::level::FeatureLevel::OPEN_ROOMS).await.unwrap();
+    assert_eq!(hello(2).await, Some(Frame::Refused { why: Refusal::Version }));
 }
 
 #[tokio::test]

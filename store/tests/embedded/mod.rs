@@ -195,16 +195,46 @@ async fn an_unacknowledged_torn_tail_is_truncated() {
     assert_eq!(open(folder.path()).unwrap().read(SLOT, 1, 10).await.unwrap().len(), 4);
 }
 
+const FORMAT_KEY: &[u8] = b"\0format";
+/// The format of stores and backups. Each feature level raises it, so that the previous release refuses the data.
+const FORMAT: u64 = 1 + schema::level::FeatureLevel::CURRENT.0 as u64;
+
+fn format_value(format: u64) -> Vec<u8> {
+    let crc = crc32c::crc32c_append(crc32c::crc32c(FORMAT_KEY), &format.to_be_bytes());
+    [&crc.to_be_bytes()[..], &format.to_be_bytes()].concat()
+}
+
+#[tokio::test]
+async fn data_of_an_older_format_opens_and_is_marked_as_current() {
+    let folder = tempfile::tempdir().unwrap();
+    fill(&open(folder.path()).unwrap(), 2).await;
+    for older in 1..FORMAT {
+        tamper(folder.path(), "journal", |journal| journal.insert(FORMAT_KEY, format_value(older)).unwrap());
+        assert_eq!(open(folder.path()).unwrap().read(SLOT, 1, 10).await.unwrap().len(), 2);
+        tamper(folder.path(), "journal", |journal| assert_eq!(journal.get(FORMAT_KEY).unwrap().unwrap().to_vec(), format_value(FORMAT)));
+    }
+}
+
+#[tokio::test]
+async fn a_backup_restores_unless_its_format_is_newer() {
+    let folder = tempfile::tempdir().unwrap();
+    let (store, backup) = (open(&folder.path().join("store")).unwrap(), folder.path().join("backup"));
+    fill(&store, 2).await;
+    store.backup(&backup).await.unwrap();
+    let (manifest, current) = (std::fs::read_to_string(backup.join("manifest")).unwrap(), format!("format {FORMAT}\n"));
+    assert!(manifest.contains(&current), "{manifest}");
+    for format in 1..=FORMAT + 1 {
+        std::fs::write(backup.join("manifest"), manifest.replace(&current, &format!("format {format}\n"))).unwrap();
+        let restored = store::restore(&backup, folder.path().join(format.to_string()));
+        assert_eq!(restored.is_ok(), format <= FORMAT, "format {format}: {restored:?}");
+    }
+}
+
 #[tokio::test]
 async fn data_from_a_newer_version_is_rejected() {
     let folder = tempfile::tempdir().unwrap();
     drop(open(folder.path()).unwrap());
-    tamper(folder.path(), "journal", |journal| {
-        let key = [&[0][..], b"format"].concat();
-        let number = 99u64.to_be_bytes();
-        let crc = crc32c::crc32c_append(crc32c::crc32c(&key), &number).to_be_bytes();
-        journal.insert(&key, [&crc[..], &number].concat()).unwrap();
-    });
+    tamper(folder.path(), "journal", |journal| journal.insert(FORMAT_KEY, format_value(99)).unwrap());
     let Err(Error::Unusable(message)) = open(folder.path()) else { panic!("the store opened") };
     assert!(message.contains("written by a newer version (format 99"), "{message}");
 }
