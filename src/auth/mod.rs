@@ -41,6 +41,7 @@ mod totp;
 mod unicode;
 mod users;
 mod verified;
+mod viewer_token;
 
 use std::net::IpAddr;
 use std::sync::{Arc, OnceLock};

@@ -85,22 +85,32 @@ impl Keyring {
     }
 
     pub(super) fn encode(&self, claims: &impl Serialize) -> Result<String, Error> {
-        let header = Header { typ: Some(TYPE.into()), kid: Some(self.kid.clone()), ..Header::new(Algorithm::EdDSA) };
+        self.encode_as(TYPE, claims)
+    }
+
+    pub(super) fn encode_as(&self, token_type: &str, claims: &impl Serialize) -> Result<String, Error> {
+        let header = Header { typ: Some(token_type.into()), kid: Some(self.kid.clone()), ..Header::new(Algorithm::EdDSA) };
         jsonwebtoken::encode(&header, claims, &self.signing).map_err(|_| Error::Broken("a token could not be signed"))
+    }
+
+    /// The key that the token's header names. Errors: `Unauthenticated`, also if the token has another type.
+    pub(super) fn verifying_key(&self, token: &str, token_type: &str) -> Result<&DecodingKey, ErrorCode> {
+        let refused = ErrorCode::Unauthenticated;
+        if token.len() > BYTES_MAX {
+            return Err(refused);
+        }
+        let header = jsonwebtoken::decode_header(token).map_err(|_| refused)?;
+        if header.typ.as_deref() != Some(token_type) {
+            return Err(refused);
+        }
+        header.kid.and_then(|kid| self.verifying.get(&kid)).ok_or(refused)
     }
 
     /// Validates a token and returns its claims. For a token in `verified`, the signature and claims are known to be good, so only its
     /// validity period and key are checked. `now` is in milliseconds. Errors: `TokenExpired`, `Unauthenticated`.
     pub fn verify(&self, token: &str, verified: &VerifiedTokens, now: u64) -> Result<Claims, ErrorCode> {
         let refused = ErrorCode::Unauthenticated;
-        if token.len() > BYTES_MAX {
-            return Err(refused);
-        }
-        let header = jsonwebtoken::decode_header(token).map_err(|_| refused)?;
-        if header.typ.as_deref() != Some(TYPE) {
-            return Err(refused);
-        }
-        let key = header.kid.and_then(|kid| self.verifying.get(&kid)).ok_or(refused)?;
+        let key = self.verifying_key(token, TYPE)?;
         if verified.contains(token) {
             let claims: Claims = jsonwebtoken::dangerous::insecure_decode_claims(token).map_err(|_| refused)?;
             let now_s = now / 1000;

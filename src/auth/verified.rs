@@ -1,7 +1,7 @@
-//! A cache of the access tokens that this node has signed or verified. A client sends the same token with every request and reconnect, and
+//! A cache of the tokens that this node has signed or verified. A client sends the same token with every request and reconnect, and
 //! the signature is nearly the whole cost of a check.
 //!
-//! Only a salted digest of each token is cached. Its validity period, key and revocation are checked every time. The cache is
+//! Only a salted digest of each token is cached. Its type, validity period, key and revocation are checked every time. The cache is
 //! set-associative: a full bucket evicts its oldest token, which is then verified again.
 
 use aws_lc_rs::digest::{Context, SHA256};

@@ -6,6 +6,7 @@
 mod ack;
 mod admin;
 mod assistant;
+mod audience;
 mod auth;
 mod body;
 mod calls;
@@ -166,7 +167,8 @@ impl Http {
             .merge(schema::with_calls_routes!(mount))
             .merge(schema::with_privacy_routes!(mount))
             .merge(schema::with_e2ee_routes!(mount))
-            .merge(schema::with_transfer_routes!(mount));
+            .merge(schema::with_transfer_routes!(mount))
+            .merge(schema::with_audience_routes!(mount));
         let guarded = axum::middleware::from_fn_with_state(self.clone(), middleware::handle);
         let audited = axum::middleware::from_fn_with_state(self.clone(), moderation::audit::record);
         let limited = axum::middleware::from_fn_with_state(self.clone(), limits::enforce);

@@ -169,5 +169,10 @@ pub fn page_limit(limit: Option<usize>) -> Result<usize, Problem> {
 
 /// Returns the next page's cursor if this page is full. Clients must treat it as opaque, because its format may change.
 pub fn cursor(last: Option<Uuid>, entries: usize, limit: usize) -> Option<String> {
-    last.filter(|_| entries == limit).map(|id| URL_SAFE_NO_PAD.encode(id.as_bytes()))
+    last.filter(|_| entries == limit).map(cursor_after)
+}
+
+/// The cursor of the page that follows the entry with this id.
+pub fn cursor_after(id: Uuid) -> String {
+    URL_SAFE_NO_PAD.encode(id.as_bytes())
 }

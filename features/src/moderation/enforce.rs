@@ -32,7 +32,7 @@ pub struct Enforcer {
     admission: Arc<Admission>,
     audit: Audit,
     flags: Flags,
-    /// The time and id of each user's last post in a channel with slow mode.
+    /// The time and id of each user's last post in a room with slow mode.
     pub(super) last_posts: Cache<(RoomId, UserId), (u64, Cmid)>,
     /// By scope and sender, where the scope has flood rules.
     histories: Cache<(RoomId, UserId), Arc<Mutex<History>>>,

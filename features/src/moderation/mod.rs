@@ -2,6 +2,8 @@
 //!
 //! Settings belong to a *scope*: a workspace, or [`SERVER`]. Each node caches them. `restrictions` supplies them to the permission decision,
 //! and `enforce` applies content rules and consent inside the room. Callers check permissions.
+//!
+//! A sanction or posting limit for a single room is stored in the room's workspace, or in the server scope if the room is a group.
 
 mod admission;
 mod alerts;

@@ -11,7 +11,7 @@ use schema::{RoomId, UserId};
 use super::SERVER;
 use super::blocks::Lists;
 use super::enforce::{Enforcer, Scopes, load};
-use super::scope::ends_at;
+use super::scope::{Scope, ends_at};
 use crate::now_ms;
 use crate::platform::host::access::{Concealed, Explanation, Load, RestrictionSource, Subject};
 
@@ -25,11 +25,14 @@ impl RestrictionSource for Enforcer {
         }
         let now = now_ms();
         let scopes = self.scopes(subject.workspace, now)?;
-        // A server ban disables the account, so a backend that lists it as a member gives it no access.
-        let mut banning = scopes.iter().flatten().filter(|(id, _)| !is_system || *id != SERVER);
-        let is_ban = |sanction: &Sanction| sanction.kind == SanctionKind::Ban;
-        let target_banned =
-            banning.any(|(_, scope)| subject.added.iter().any(|user| scope.sanction(*user, subject.room, now).is_some_and(is_ban)));
+        let is_banned = |id: RoomId, scope: &Scope, user: UserId| {
+            // A server ban disables the account, so a backend that lists it as a member gives it no access.
+            if is_system && id == SERVER {
+                return scope.bans_from_room(user, subject.room);
+            }
+            scope.sanction(user, subject.room, now).is_some_and(|sanction| sanction.kind == SanctionKind::Ban)
+        };
+        let target_banned = scopes.iter().flatten().any(|(id, scope)| subject.added.iter().any(|user| is_banned(*id, scope, *user)));
         if is_system {
             return Ok(Restrictions { target_banned, ..Restrictions::default() });
         }
@@ -130,7 +133,7 @@ impl Enforcer {
 
 /// The assistant only answers posts that have passed the limits themselves.
 pub(super) fn limits(scopes: &Scopes, room: RoomId, user: UserId) -> Option<&PostingLimits> {
-    scopes[0].as_ref()?.1.limits.get(&room).filter(|_| user != UserId::ASSISTANT)
+    scopes.iter().flatten().next()?.1.limits.get(&room).filter(|_| user != UserId::ASSISTANT)
 }
 
 fn sanction<'a>(scopes: &'a Scopes, subject: &Subject<'_>, now: u64) -> Option<&'a Sanction> {

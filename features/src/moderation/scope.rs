@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use schema::record::{ModerationItem, ModerationRow, Record};
-use schema::rest::{PostingLimits, Sanction, ServerSettings};
+use schema::rest::{PostingLimits, Sanction, SanctionKind, ServerSettings};
 use schema::{RoomId, UserId};
 use store::{Range, RecordsExt};
 use uuid::Uuid;
@@ -22,13 +22,18 @@ pub struct Scope {
     /// `None` if no rule is enabled.
     pub rules: Option<Arc<RuleSet>>,
     pub limits: HashMap<RoomId, PostingLimits>,
-    /// By user and channel.
+    /// By user and by channel or group.
     pub sanctions: HashMap<(UserId, Option<RoomId>), Sanction>,
     /// Set only in the server scope.
     pub message_requests: bool,
 }
 
 impl Scope {
+    /// Whether the user is banned from this room in particular, rather than from the whole scope.
+    pub fn bans_from_room(&self, user: UserId, room: RoomId) -> bool {
+        self.sanctions.get(&(user, Some(room))).is_some_and(|sanction| sanction.kind == SanctionKind::Ban)
+    }
+
     /// The longest of the sanctions that apply to the user in the room.
     pub fn sanction(&self, user: UserId, room: RoomId, now: u64) -> Option<&Sanction> {
         let applicable = [None, Some(room)].into_iter().filter_map(|channel| self.sanctions.get(&(user, channel)));

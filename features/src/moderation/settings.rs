@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use schema::authz::Action;
 use schema::id::RuleId;
+use schema::level::FeatureLevel;
 use schema::limits::REASON_BYTES_MAX;
 use schema::record::{ModerationItem, ModerationRow};
 use schema::rest::{
@@ -101,7 +102,24 @@ impl Settings {
         Ok(active_sanction(row.map(|(row, _)| row)))
     }
 
-    /// Replaces the user's current sanction, except that a timeout never replaces a ban.
+    /// Checks that the moderator may add a sanction or a posting limit to the room. Only a group can be refused.
+    ///
+    /// Any user can create a group, and each change makes all nodes reload the server scope. Users can therefore restrict only the groups
+    /// that an administrator or an API key has opened.
+    pub async fn check_restrictable(&self, room: RoomId, moderator: UserId) -> Result<(), Error> {
+        if self.host.room(room).await?.ok_or(ErrorCode::NotFound)?.kind != RoomKind::Group {
+            return Ok(());
+        }
+        if moderator != UserId::SYSTEM && !self.host.room_access(room).await?.is_open() {
+            return Err(invalid("a group must be open to viewers before it can have posting limits, timeouts or bans"));
+        }
+        if !self.host.has_level(FeatureLevel::OPEN_ROOMS) {
+            return Err(Error::new(ErrorCode::Unavailable, "groups can be moderated once every node of the cluster is upgraded"));
+        }
+        Ok(())
+    }
+
+    /// Replaces the user's current sanction, except that a timeout never replaces a ban. A ban also ends the user's subscriptions.
     pub async fn impose(
         &self,
         scope: RoomId,
@@ -128,6 +146,11 @@ impl Settings {
         rows::update(&self.host, ModerationRow::sanction_key(scope, user, channel), change).await?;
         self.cache.invalidate(scope.0);
         self.host.signal_user(user, SIGNAL, "");
+        // A server ban closes the user's connections instead.
+        let room = channel.unwrap_or(scope);
+        if kind == SanctionKind::Ban && room != SERVER {
+            self.host.end_viewing(user, room);
+        }
         Ok(sanction)
     }
 
@@ -139,11 +162,17 @@ impl Settings {
     }
 
     pub async fn set_limits(&self, channel: RoomId, limits: PostingLimits) -> Result<(), Error> {
-        let workspace = self.workspace_of(channel).await?.ok_or_else(|| invalid("only channels have posting limits"))?;
+        let scope = self.scope_of(channel).await?.ok_or_else(|| invalid("only channels and groups have posting limits"))?;
         if limits.slow_mode_seconds > SLOW_MODE_SECONDS_MAX {
             return Err(invalid(format!("`slow_mode_seconds` must be at most {SLOW_MODE_SECONDS_MAX}")));
         }
-        self.store(workspace, ModerationItem::Posting { channel, limits }).await?;
+        // Any group's moderator may turn limits off, which must not write to the server scope unless there are some.
+        let is_off = limits.slow_mode_seconds == 0 && !limits.announcement_only;
+        let row = ModerationRow { scope, item: ModerationItem::Posting { channel, limits } };
+        if is_off && scope == SERVER && rows::load(&self.host, row.clone()).await? == row {
+            return Ok(());
+        }
+        self.store(scope, row.item).await?;
         self.host.signal_room(channel, SIGNAL, "");
         Ok(())
     }
@@ -162,9 +191,9 @@ impl Settings {
         Ok(PostingStatus { limits, exempt, sanction: sanctions.into_iter().max_by_key(ends_at) })
     }
 
-    /// Removes all settings of a deleted workspace, or the sanctions and limits of a deleted channel.
+    /// Removes all settings of a deleted workspace, or the sanctions and limits of a deleted channel or group.
     pub(super) async fn remove_room(&self, room: RoomId) -> Result<(), Error> {
-        let scope = self.host.room(room).await?.and_then(|view| view.settings.workspace).unwrap_or(room);
+        let scope = self.scope_of(room).await?.unwrap_or(room);
         let is_about_room = |row: &ModerationRow| match &row.item {
             _ if scope == room => true,
             ModerationItem::Rules(_) => false,
@@ -172,12 +201,17 @@ impl Settings {
             ModerationItem::Sanction(sanction) => sanction.channel == Some(room),
         };
         rows::delete_where(self.host.records(), ModerationRow::rules_key(scope), is_about_room).await?;
-        self.cache.invalidate(scope.0);
+        // The cached entries of a deleted group have no effect, and disappear with the next reload.
+        if scope != SERVER {
+            self.cache.invalidate(scope.0);
+        }
         Ok(())
     }
 
-    async fn workspace_of(&self, room: RoomId) -> Result<Option<RoomId>, Error> {
-        Ok(self.host.room(room).await?.ok_or(ErrorCode::NotFound)?.settings.workspace)
+    /// The scope that holds the settings of a channel or group. `None` for any other room.
+    async fn scope_of(&self, room: RoomId) -> Result<Option<RoomId>, Error> {
+        let view = self.host.room(room).await?.ok_or(ErrorCode::NotFound)?;
+        Ok(if view.kind == RoomKind::Group { Some(SERVER) } else { view.settings.workspace })
     }
 
     async fn store(&self, scope: RoomId, item: ModerationItem) -> Result<(), Error> {

@@ -120,7 +120,7 @@ pub async fn spans(host: &Host, user: UserId, after: Option<(RoomId, u64)>, limi
     Ok(rows.into_iter().map(|(span, _)| span).collect())
 }
 
-/// Every room that the user has been in.
+/// Every room that the user has been in, or has written to as a viewer.
 pub async fn rooms(host: &Host, user: UserId) -> Result<Vec<RoomId>, store::Error> {
     let (mut rooms, mut after) = (Vec::new(), None);
     while let Some(span) = spans(host, user, after, 1).await?.pop() {

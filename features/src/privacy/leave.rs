@@ -33,6 +33,9 @@ pub async fn leave(host: &Host, room: RoomId, erasure: &mut ErasureRow) -> anyho
         }
         submit(RoomCommand::Kick { user }).await?;
         erasure.rooms_left += 1;
+    } else if host.room_access(room).await?.is_open() {
+        // The user was only a viewer, and the others still read the room.
+        return Ok(());
     }
     // Nobody could ever read or delete such a room. A channel belongs to its workspace, and a room with a derived id to its backend.
     let is_abandoned = !is_deleted && view.kind != RoomKind::Channel && room.is_client_generated();

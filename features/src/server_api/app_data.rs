@@ -23,8 +23,8 @@ pub struct AppData {
     external_ids: Arc<Cache<RoomId, String>>,
 }
 
-/// Concurrent requests for one external id reach the same room, which is created once.
-pub(super) fn room_id(external_id: &str) -> RoomId {
+/// The id of the room with this external id, whether or not it exists. Concurrent requests therefore create one room.
+pub fn room_id(external_id: &str) -> RoomId {
     let hash = derive_cmid(&[b"external room", external_id.as_bytes()]);
     RoomId(Builder::from_bytes(*hash.as_bytes()).with_version(EXTERNAL_VERSION).into_uuid())
 }

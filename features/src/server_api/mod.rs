@@ -5,6 +5,6 @@ pub mod batch;
 mod keys;
 mod rooms;
 
-pub use app_data::AppData;
+pub use app_data::{AppData, room_id};
 pub use keys::{ApiKeys, KEY_PREFIX};
 pub use rooms::ServerRooms;

@@ -1,7 +1,8 @@
-//! Creates rooms and changes their members as the system principal.
+//! Creates rooms and changes their members and access policy as the system principal.
 
 use std::collections::HashSet;
 
+use schema::access::RoomAccess;
 use schema::client::RoomCommand;
 use schema::rest::{AddMember, BatchResults, ChangeMembers, EnsureRoom, ServerRoom};
 use schema::{ErrorCode, Role, RoomId, RoomKind, UserId};
@@ -63,6 +64,20 @@ impl ServerRooms {
         // Also for an existing room, so that a retry completes an interrupted request.
         self.data.initialize_room(&external_id, Some(custom.unwrap_or_default())).await?;
         Ok(ServerRoom { created, ..self.get(room).await? })
+    }
+
+    pub async fn access(&self, room: RoomId) -> Result<RoomAccess, Error> {
+        self.get(room).await?;
+        Ok(self.host.room_access(room).await?)
+    }
+
+    /// Adds no event if the room already has this policy, so a backend can call it at every start.
+    pub async fn set_access(&self, room: RoomId, access: RoomAccess) -> Result<(), Error> {
+        self.host.read_barrier(room).await?;
+        if self.access(room).await? != access {
+            self.host.submit_new(UserId::SYSTEM, room, RoomCommand::SetAccess(access)).await?;
+        }
+        Ok(())
     }
 
     /// Skips changes that are already in effect, so a repeated request adds no events.

@@ -1,5 +1,6 @@
 //! Who follows a thread, and how far each follower has read it.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -62,9 +63,12 @@ impl Threads {
             involved.extend(events.iter().filter(|event| event.body.is_message()).map(|event| event.user));
         }
         let involved = members_among(&self.host, room, &involved).await?;
+        // Viewers can reply but cannot follow. Listing them would fill the row, and erasure would not find them there.
+        let authors: BTreeSet<UserId> = replies.iter().map(|reply| reply.user).collect();
+        let authors = members_among(&self.host, room, &Vec::from_iter(authors)).await?;
         let row = rows::update(&self.host, rows::followers(room, root), |row| {
             involved.iter().for_each(|user| add_follower(row, *user, 0));
-            replies.iter().for_each(|reply| add_follower(row, reply.user, reply.seq));
+            replies.iter().filter(|reply| authors.contains(&reply.user)).for_each(|reply| add_follower(row, reply.user, reply.seq));
         })
         .await?;
         let followers = members_among(&self.host, room, &row.following).await?;

@@ -8,6 +8,7 @@ pub mod incoming;
 pub mod messages;
 pub mod rooms;
 pub mod users;
+pub mod viewers;
 pub mod webhooks;
 
 use std::sync::Arc;

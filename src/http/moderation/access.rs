@@ -62,7 +62,9 @@ impl Moderator {
         }
     }
 
-    /// Like `scope`, but also accepts a channel and returns it with its workspace.
+    /// Like `scope`, but also accepts a channel or group, and returns it with the scope that holds its sanctions.
+    ///
+    /// A group yields the server scope, although the caller has rights over that group alone.
     pub async fn scope_or_channel(self, http: &Http, name: &str, action: Action) -> Result<(RoomId, Option<RoomId>), Problem> {
         let target = if name == "server" { SERVER } else { name.parse::<RoomId>().map_err(|_| invalid_scope())? };
         self.check(http, target, action).await?;
@@ -72,6 +74,7 @@ impl Moderator {
         let view = http.view(target).await?;
         match (view.kind, view.settings.workspace) {
             (RoomKind::Workspace, _) => Ok((target, None)),
+            (RoomKind::Group, _) => Ok((SERVER, Some(target))),
             (_, Some(workspace)) => Ok((workspace, Some(target))),
             _ => Err(invalid_scope()),
         }

@@ -1,5 +1,6 @@
 //! A room's posting limits, and bulk deletion.
 
+use actors::error::code_of;
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
@@ -20,8 +21,11 @@ pub async fn posting(
     Service(moderation): Service<Moderation>,
     Params(room): Params<RoomId>,
 ) -> Result<Json<PostingStatus>, Problem> {
-    if http.0.node.authorize(who.user, room, Action::Read).await.is_err() {
-        http.0.node.authorize(who.user, room, Action::ReviewModeration).await?;
+    let node = &http.0.node;
+    // The policy decides for viewers, rather than `Action::View`, so that a banned viewer can read the reason.
+    if node.authorize(who.user, room, Action::Read).await.is_err() && !node.reader().access(room).await.map_err(code_of)?.admits_signed_in()
+    {
+        node.authorize(who.user, room, Action::ReviewModeration).await?;
     }
     Ok(Json(moderation.settings.posting_status(room, who.user).await?))
 }
@@ -34,6 +38,9 @@ pub async fn set_posting(
     Body(limits): Body<PostingLimits>,
 ) -> Result<StatusCode, Problem> {
     who.check(&http, room, Action::Moderate).await?;
+    if limits.slow_mode_seconds > 0 || limits.announcement_only {
+        moderation.settings.check_restrictable(room, who.user).await?;
+    }
     audit::target("slow_mode_seconds", limits.slow_mode_seconds);
     audit::target("announcement_only", limits.announcement_only);
     moderation.settings.set_limits(room, limits).await?;

@@ -24,7 +24,10 @@ pub async fn list(
 ) -> Result<Json<Sanctions>, Problem> {
     let (scope, channel) = who.scope_or_channel(&http, &scope, Action::ReviewModeration).await?;
     let mut sanctions = moderation.settings.sanctions(scope).await?;
-    sanctions.retain(|sanction| channel.is_none() || sanction.channel == channel);
+    // A workspace's list includes its channels. The server's omits groups, which only their own moderators manage.
+    if channel.is_some() || scope == SERVER {
+        sanctions.retain(|sanction| sanction.channel == channel);
+    }
     Ok(Json(Sanctions { sanctions }))
 }
 
@@ -37,7 +40,11 @@ pub async fn put(
     Body(body): Body<PutSanction>,
 ) -> Result<Json<Sanction>, Problem> {
     let (scope, channel) = who.scope_or_channel(&http, &scope, Action::ReviewModeration).await?;
-    check_rank(&http, who, scope, channel, user).await?;
+    let room = channel.unwrap_or(scope);
+    if channel.is_some() {
+        moderation.settings.check_restrictable(room, who.user).await?;
+    }
+    check_rank(&http, who, scope, room, user).await?;
     audit::target("kind", format!("{:?}", body.kind).to_lowercase());
     if let Some(seconds) = body.seconds {
         audit::target("seconds", seconds);
@@ -45,10 +52,10 @@ pub async fn put(
     let sanction = moderation.settings.impose(scope, channel, user, who.user, body).await?;
     match sanction.kind {
         SanctionKind::Timeout => {}
-        SanctionKind::Ban if scope == SERVER => http.0.auth.set_banned(user, true).await?,
+        SanctionKind::Ban if room == SERVER => http.0.auth.set_banned(user, true).await?,
         SanctionKind::Ban => {
             let key = Key::internal(Uuid::now_v7().to_string());
-            if let Err(problem) = http.submit(who.user, channel.unwrap_or(scope), key, None, RoomCommand::Kick { user }).await
+            if let Err(problem) = http.submit(who.user, room, key, None, RoomCommand::Kick { user }).await
                 && problem.code != ErrorCode::NotFound
             {
                 return Err(problem);
@@ -70,27 +77,28 @@ pub async fn lift(
     if user == who.user && sanction.by != UserId::SYSTEM {
         return Err(Problem::new(ErrorCode::Forbidden, "you cannot lift your own sanction"));
     }
+    let room = channel.unwrap_or(scope);
     if user != who.user {
-        let room = channel.unwrap_or(scope);
-        let target = if scope == SERVER { None } else { http.0.node.role(room, user).await? };
+        let target = if room == SERVER { None } else { http.0.node.role(room, user).await? };
         who.check(&http, room, Action::LiftSanction { target: target.unwrap_or(Role::Guest) }).await?;
     }
-    if scope == SERVER && sanction.kind == SanctionKind::Ban {
+    if room == SERVER && sanction.kind == SanctionKind::Ban {
         http.0.auth.set_banned(user, false).await?;
     }
     moderation.settings.lift(scope, sanction).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
-async fn check_rank(http: &Http, who: Moderator, scope: RoomId, channel: Option<RoomId>, user: UserId) -> Result<(), Problem> {
-    let (node, room) = (&http.0.node, channel.unwrap_or(scope));
+/// `room` is what the sanction applies to: the scope itself, or one of its rooms. A viewer ranks as a guest.
+async fn check_rank(http: &Http, who: Moderator, scope: RoomId, room: RoomId, user: UserId) -> Result<(), Problem> {
+    let node = &http.0.node;
     let protected = || Problem::new(ErrorCode::Forbidden, "this user's role protects them from timeouts and bans; change the role first");
     let account = http.0.auth.user(user).await?.ok_or_else(|| Problem::new(ErrorCode::NotFound, "no such user"))?;
-    if scope == SERVER {
+    if room == SERVER {
         return if account.admin { Err(protected()) } else { Ok(()) };
     }
-    let (target, in_workspace) =
-        (node.role(room, user).await?.unwrap_or(Role::Guest), node.role(scope, user).await?.unwrap_or(Role::Guest));
+    let in_workspace = if scope == SERVER { None } else { node.role(scope, user).await? };
+    let (target, in_workspace) = (node.role(room, user).await?.unwrap_or(Role::Guest), in_workspace.unwrap_or(Role::Guest));
     match who.check(http, room, Action::Sanction { target, in_workspace }).await {
         Err(problem) if problem.detail == Denial::Role.message() => Err(protected()),
         decision => decision,

@@ -29,6 +29,11 @@ impl Host {
         self.node.set_restriction_source(source);
     }
 
+    /// On every node, ends the user's subscriptions to the room, or to its channels if it is a workspace.
+    pub(crate) fn end_viewing(&self, user: UserId, room: RoomId) {
+        self.node.end_viewing(user, room);
+    }
+
     pub(crate) fn refresh_presence(&self, user: UserId) {
         self.node.refresh_presence(user);
     }

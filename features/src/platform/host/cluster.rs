@@ -13,14 +13,19 @@ use super::{CommitListener, Host};
 const LEVEL_POLL: Duration = Duration::from_millis(100);
 
 impl Host {
-    /// Whether every node of the cluster supports this build's features.
+    /// Whether every node of the cluster supports features at all. One that was added at a later level must also ask [`Self::has_level`].
     pub fn is_upgraded(&self) -> bool {
-        self.node.feature_level() >= FeatureLevel::CURRENT
+        self.has_level(FeatureLevel::WORKSPACES)
+    }
+
+    /// Whether every node of the cluster supports the level.
+    pub fn has_level(&self, level: FeatureLevel) -> bool {
+        self.node.feature_level() >= level
     }
 
     /// Waits until every node of the cluster supports the level.
     pub async fn until_level(&self, level: FeatureLevel) {
-        while self.node.feature_level() < level {
+        while !self.has_level(level) {
             tokio::time::sleep(LEVEL_POLL).await;
         }
     }

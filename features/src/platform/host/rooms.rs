@@ -1,5 +1,6 @@
 //! Reads rooms and their members.
 
+use schema::access::RoomAccess;
 use schema::{ErrorCode, Role, RoomId, UserId};
 use store::Error;
 
@@ -30,6 +31,11 @@ impl Host {
     /// `false` for a room that does not exist. Once `true`, it stays so.
     pub async fn is_encrypted(&self, room: RoomId) -> Result<bool, store::Error> {
         Ok(self.room(room).await?.is_some_and(|view| view.encrypted_since.is_some()))
+    }
+
+    /// Who may view the room without joining it. A missing or deleted room is closed.
+    pub async fn room_access(&self, room: RoomId) -> Result<RoomAccess, Error> {
+        self.node.reader().access(room).await
     }
 
     /// The author of the room's current settings.

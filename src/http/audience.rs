@@ -1,0 +1,63 @@
+//! `/v1/rooms/{room}/access` and `/online`: who may view a room, and which of its members are online.
+
+use actors::error::code_of;
+use axum::Json;
+use axum::extract::State;
+use schema::access::{RequestedAccess, RoomAccess, ViewerPolicy};
+use schema::authz::Action;
+use schema::client::RoomCommand;
+use schema::rest::OnlineMembers;
+use schema::{ErrorCode, RoomId, UserId};
+use serde::Deserialize;
+
+use super::moderation::audit;
+use super::request::{Body, Caller, Key, List, Params, QueryParams, cursor_after};
+use super::{Ack, Http, Problem};
+
+#[derive(Deserialize)]
+pub struct AccessBody(#[serde(deserialize_with = "RequestedAccess::deserialize")] pub RoomAccess);
+
+pub async fn access(State(http): State<Http>, Caller(who): Caller, Params(room): Params<RoomId>) -> Result<Json<RoomAccess>, Problem> {
+    http.permit(who.user, room, Action::Read).await?;
+    Ok(Json(http.0.node.reader().access(room).await.map_err(code_of)?))
+}
+
+/// An open room publishes its history and admits connections without an account, so an owner alone can only close one.
+pub async fn set_access(
+    State(http): State<Http>,
+    Caller(who): Caller,
+    Params(room): Params<RoomId>,
+    key: Key,
+    Body(AccessBody(access)): Body<AccessBody>,
+) -> Result<Ack, Problem> {
+    if access.is_open() && !http.0.auth.is_admin_session(who).await? {
+        http.permit(who.user, room, Action::SetAccess).await?;
+        return Err(Problem::new(ErrorCode::Forbidden, "only a server administrator or an API key can open a room to viewers"));
+    }
+    audit_access(access);
+    http.commit(who, room, key, None, RoomCommand::SetAccess(access)).await
+}
+
+pub async fn online(
+    State(http): State<Http>,
+    Caller(who): Caller,
+    Params(room): Params<RoomId>,
+    QueryParams(list): QueryParams<List>,
+) -> Result<Json<OnlineMembers>, Problem> {
+    let (limit, after) = (list.limit()?, list.after()?.map(UserId));
+    let (users, last) = http.0.node.online_members(who.user, room, after, limit).await?;
+    Ok(Json(OnlineMembers { users, cursor: last.map(|user| cursor_after(user.0)) }))
+}
+
+/// Adds the policy to the request's audit entry.
+pub(super) fn audit_access(access: RoomAccess) {
+    let viewers = match access.viewers {
+        ViewerPolicy::Closed => "closed",
+        ViewerPolicy::Token => "token",
+        ViewerPolicy::SignedIn => "signed_in",
+        ViewerPolicy::Anyone => "anyone",
+    };
+    audit::target("viewers", viewers);
+    audit::target("post", access.post);
+    audit::target("react", access.react);
+}
