@@ -8,3 +8,4 @@ mod logins;
 mod names;
 mod secrets;
 mod tokens;
+mod viewer_tokens;

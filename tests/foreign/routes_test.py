@@ -20,7 +20,8 @@ API = json.loads((ROOT / "docs/api/openapi.json").read_text(encoding="utf-8"))
 METHODS = ("get", "post", "put", "patch", "delete")
 OPERATIONS = {item[method]["operationId"]: (method, path, item[method]) for path, item in API["paths"].items() for method in METHODS if method in item}
 # The tests in web/e2e call the operations of the features.
-CORE = re.findall(r'operation\(\s*"(\w+)"', (ROOT / "schema/src/routes/table.rs").read_text(encoding="utf-8"))
+TABLES = "".join((ROOT / f"schema/src/routes/{name}.rs").read_text(encoding="utf-8") for name in ("table", "audience"))
+CORE = re.findall(r'operation\(\s*"(\w+)"', TABLES)
 
 
 def fits(schema, value):
@@ -90,6 +91,7 @@ class Routes(unittest.TestCase):
         group = self.rooms(ann, bob)
         self.messages(ann, bob, group)
         self.reading(ann, bob, group)
+        self.open_rooms(ann, bob, group)
         self.inviting(ann, bob)
         self.onboarding(ann, self.person("cat"))
         self.signing(ann, bob)
@@ -164,6 +166,18 @@ class Routes(unittest.TestCase):
         self.assertEqual(bob.does("room", room=group)["read_seq"], room["head"])
         ann.does("receipts", room=group)
         self.assertEqual(ann.call("receipts", room=uuid7())[1]["code"], "not_found")
+
+    def open_rooms(self, ann, bob, group):
+        access = {"viewers": "anyone", "post": True, "react": False}
+        ann.does("setRoomAccess", access, uuid7(), room=group)
+        self.assertEqual(bob.does("roomAccess", room=group), access)
+        self.assertEqual(bob.does("onlineMembers", room=group)["users"], [])
+        backend = Person(self.node.address)
+        backend.token = ann.does("createApiKey", {"name": "backend", "scopes": ["rooms"]})["secret"]
+        self.assertEqual(backend.does("serverRoomAccess", room=group), access)
+        self.assertEqual(backend.does("setServerRoomAccess", {"viewers": "token"}, room=group)["post"], False)
+        self.assertGreater(backend.does("createViewerToken", {"seconds": 600}, room=group)["expires_at"], time.time() * 1000)
+        ann.called |= backend.called
 
     def inviting(self, ann, bob):
         self.assertEqual(bob.call("makeInvite", {})[1]["code"], "forbidden")

@@ -1,6 +1,7 @@
 //! Decides every action in every state, checks the rules that must always hold, and renders the result.
 
-use schema::authz::{Action, Block, Context, Denial, Facts, PostingMode, Principal, Restrictions, Workspace, decide};
+use schema::access::{RoomAccess, ViewerPolicy};
+use schema::authz::{Action, Block, Context, Denial, Facts, PostingMode, Principal, Restrictions, Workspace, decide, decide_for_viewer};
 use schema::rest::SanctionKind;
 use schema::{Role, RoomKind};
 
@@ -10,7 +11,7 @@ const INTRODUCTION: &str = "# Permissions
 
 The lowest role that may perform each action; see [roles and permissions](../permissions.md). \"Workspace moderator\" means that a role
 in the channel is not enough. The last column lists what refuses the action in spite of the role. Slow mode and announcement-only mode
-never apply to moderators.
+never apply to moderators. A group has sanctions and posting limits, but no rules, reports or audit log of its own.
 
 ";
 const ROLES: [Role; 4] = [Role::Guest, Role::Member, Role::Moderator, Role::Owner];
@@ -27,6 +28,7 @@ const SERVER_ACTIONS: &[(Action, &str)] = &[
 /// With the kinds of room in which the server asks for the action: direct, group, channel, workspace.
 const ROOM_ACTIONS: &[(Action, &str, &str)] = &[
     (Action::Read, "dgcw", "Read history and members"),
+    (Action::View, "gc", "Subscribe to an open room"),
     (Action::Export, "dgcw", "Download an archive"),
     (Action::Report, "dgc", "Report a message"),
     (Action::Post, "dgcw", "Post"),
@@ -71,15 +73,16 @@ const ROOM_ACTIONS: &[(Action, &str, &str)] = &[
     (Action::ChangeRole { from: Role::Member, to: Role::Owner }, "dgcw", "Assign any role"),
     (Action::Recover, "c", "Recover a channel"),
     (Action::ChangeSettings, "dgcw", "Change the name, topic or visibility"),
+    (Action::SetAccess, "dgcw", "Close the room to viewers, or open it if you are also an administrator"),
     (Action::SetPicture, "dgcw", "Set the picture"),
     (Action::Archive, "dgcw", "Archive or restore"),
     (Action::DeleteRoom, "dgcw", "Delete the room"),
-    (Action::ReviewModeration, "cw", "Read rules, reports, sanctions and the audit log"),
-    (Action::Moderate, "cw", "Change rules and posting limits"),
-    (Action::Sanction { target: Role::Member, in_workspace: Role::Member }, "cw", "Time out or ban a member"),
+    (Action::ReviewModeration, "gcw", "Read rules, reports, sanctions and the audit log"),
+    (Action::Moderate, "gcw", "Change rules and posting limits"),
+    (Action::Sanction { target: Role::Member, in_workspace: Role::Member }, "gcw", "Time out or ban a member or viewer"),
     (Action::Sanction { target: Role::Moderator, in_workspace: Role::Moderator }, "cw", "Time out or ban a workspace moderator"),
-    (Action::LiftSanction { target: Role::Member }, "cw", "Lift a member's sanction"),
-    (Action::LiftSanction { target: Role::Moderator }, "cw", "Lift a moderator's sanction"),
+    (Action::LiftSanction { target: Role::Member }, "gcw", "Lift a member's sanction"),
+    (Action::LiftSanction { target: Role::Moderator }, "gcw", "Lift a moderator's sanction"),
     (Action::ResolveReport { own: false }, "w", "Resolve a report"),
     (Action::ResolveReport { own: true }, "w", "Resolve a report about your own message"),
     (Action::BrowseChannels, "w", "Browse public channels"),
@@ -144,6 +147,8 @@ fn check_invariants(principal: Principal, action: Action, facts: &Facts) {
     require(unrestricted.is_ok() || decision == unrestricted, "a restriction grants and reveals nothing");
     require(!is_inalienable(action) || decision == unrestricted, "no restriction stops reading or withdrawing");
     require(!(target_banned && matches!(action, Action::Invite { .. })) || decision.is_err(), "nobody adds a banned user");
+    let can_be_opened = matches!(facts.room.kind, Some(RoomKind::Group | RoomKind::Channel));
+    require(action != Action::SetAccess || can_be_opened || decision.is_err(), "only groups and channels have viewers");
     if principal == Principal::Admin {
         require(decision == decide(Principal::User, action, facts), "an administrator is an ordinary user in rooms");
     }
@@ -153,9 +158,9 @@ fn check_invariants(principal: Principal, action: Action, facts: &Facts) {
     if !principal.is_user() {
         return;
     }
-    let may_join = action == Action::Join && sanction != Some(SanctionKind::Ban);
+    let may_enter = matches!(action, Action::Join | Action::View) && sanction != Some(SanctionKind::Ban);
     require(
-        sanction.or(block.map(|_| SanctionKind::Timeout)).is_none() || is_inalienable(action) || may_join || decision.is_err(),
+        sanction.or(block.map(|_| SanctionKind::Timeout)).is_none() || is_inalienable(action) || may_enter || decision.is_err(),
         "a sanction or block holds",
     );
     let is_outsider = facts.room.role.is_none() && facts.room.workspace.is_none_or(|workspace| workspace.role.is_none());
@@ -216,6 +221,29 @@ fn every_action_is_listed() {
     let listed: Vec<String> = listed.map(|action| format!("{action:?}")).collect();
     for variant in variants {
         assert!(listed.iter().any(|action| action.split(' ').next() == Some(variant)), "describe `Action::{variant}` in this file");
+    }
+}
+
+#[test]
+fn a_viewer_does_only_what_the_policy_grants_and_never_more_than_a_guest() {
+    let policies = [ViewerPolicy::Closed, ViewerPolicy::Token, ViewerPolicy::SignedIn, ViewerPolicy::Anyone];
+    let policies = policies.map(|viewers| [0, 1, 2, 3].map(|flags| RoomAccess { viewers, post: flags & 1 > 0, react: flags & 2 > 0 }));
+    for (access, restrictions) in policies.concat().into_iter().flat_map(|access| every_restriction().into_iter().map(move |r| (access, r)))
+    {
+        for (action, kind) in ROOM_ACTIONS.iter().flat_map(|(action, ..)| [RoomKind::Group, RoomKind::Channel].map(|kind| (*action, kind)))
+        {
+            let is_granted = match action {
+                Action::View => access.is_open(),
+                Action::Post | Action::EditMessage { own: true } => access.admits_signed_in() && access.post,
+                Action::React => access.admits_signed_in() && access.react,
+                Action::RemoveReaction | Action::DeleteMessage { own: true } => access.admits_signed_in(),
+                _ => false,
+            };
+            let guest = Facts { restrictions, ..facts(kind, Some(Role::Guest), Role::Guest) };
+            let viewer = Facts { room: Context { kind: Some(kind), ..Context::default() }, ..guest };
+            let is_allowed = decide_for_viewer(action, access, &viewer) == Some(Ok(()));
+            assert_eq!(is_allowed, is_granted && decide(Principal::User, action, &guest).is_ok(), "{action:?} {access:?} {viewer:?}");
+        }
     }
 }
 

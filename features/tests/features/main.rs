@@ -7,6 +7,7 @@ mod jobs;
 mod moderation;
 mod notify;
 mod rows;
+mod viewers;
 
 use std::sync::Arc;
 

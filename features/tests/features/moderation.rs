@@ -14,25 +14,25 @@ use uuid::Uuid;
 
 use crate::fixture::{self, Cluster};
 
-fn run(test: impl AsyncFnOnce(&Host, Moderation)) {
+pub fn run(test: impl AsyncFnOnce(&Host, Moderation)) {
     let store = Arc::new(SimStore::default());
     let cluster = Cluster::start(1, || fixture::store(store.clone()));
     let node = &cluster.nodes[0];
     node.runtime.block_on(async { test(&node.host, Moderation::start(&node.host)).await });
 }
 
-async fn user(host: &Host) -> UserId {
+pub async fn user(host: &Host) -> UserId {
     let user =
         User { id: UserId(Uuid::now_v7()), name: String::new(), display: String::new(), admin: false, created_at: 0, last_seen: None };
     host.records().store(&user, Expect::Absent).await.unwrap();
     user.id
 }
 
-async fn submit(host: &Host, user: UserId, room: RoomId, act: RoomCommand) -> Result<u64, Rejected> {
+pub async fn submit(host: &Host, user: UserId, room: RoomId, act: RoomCommand) -> Result<u64, Rejected> {
     Ok(host.submit(user, room, derive_cmid(&[Uuid::now_v7().as_bytes()]), act).await?.seq)
 }
 
-async fn create(host: &Host, owner: UserId, kind: RoomKind, members: &[UserId]) -> Result<RoomId, Rejected> {
+pub async fn create(host: &Host, owner: UserId, kind: RoomKind, members: &[UserId]) -> Result<RoomId, Rejected> {
     let (room, settings) = (RoomId(Uuid::now_v7()), RoomSettings { name: "Name".into(), ..RoomSettings::default() });
     submit(host, owner, room, RoomCommand::Create { kind, settings, members: members.to_vec() }).await.map(|_| room)
 }

@@ -57,6 +57,15 @@ pub fn events() -> Vec<(&'static str, ClientEvent)> {
         Signal "signal" => ClientEvent::Signal(Signal { room, kind: "cursor".into(), data: "{\"x\":1}".into() }),
         Rpc "rpc" => ClientEvent::Rpc(Rpc { id, room, service: "documents".into(), data: "{}".into() }),
         Ping "ping" => ClientEvent::Ping(Ping { id: u32::MAX }),
+        Subscribe "subscribe" => ClientEvent::Subscribe(Subscribe { id, room: Some(room), name: None, token: None, after: None }),
+        Subscribe "subscribe_by_name" => ClientEvent::Subscribe(Subscribe {
+            id, room: None, name: Some("match-42".into()), token: Some("viewer".into()), after: Some(after),
+        }),
+        Unsubscribe "unsubscribe" => ClientEvent::Unsubscribe(Unsubscribe { id, room }),
+        Show "show" => ClientEvent::Show(Show { rooms: vec![room, workspace()] }),
+        Show "show_nothing" => ClientEvent::Show(Show { rooms: vec![] }),
+        Messages "messages" => ClientEvent::Messages(Messages { id, room, before: None, limit: None }),
+        Messages "messages_before" => ClientEvent::Messages(Messages { id, room, before: Some(41), limit: Some(50) }),
     })
 }
 

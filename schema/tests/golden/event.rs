@@ -1,5 +1,6 @@
 //! Samples of room events and journal blocks.
 
+use schema::access::{RoomAccess, ViewerPolicy};
 use schema::block::Block;
 use schema::ciphertext::Ciphertext;
 use schema::event::{Event, EventBody, Member, Message, Origin, Role, RoomKind, RoomSettings};
@@ -9,6 +10,10 @@ use super::{files, samples};
 
 pub fn settings() -> RoomSettings {
     RoomSettings { name: "garden".into(), topic: "what grows".into(), workspace: Some(workspace()), public: true, archived: true }
+}
+
+pub fn access() -> RoomAccess {
+    RoomAccess { viewers: ViewerPolicy::Anyone, post: true, react: false }
 }
 
 pub fn ciphertext() -> Ciphertext {
@@ -44,6 +49,14 @@ pub fn bodies() -> Vec<(&'static str, EventBody)> {
         EncryptionEnabled "encryption_enabled" => EventBody::EncryptionEnabled {},
         DevicesChanged "devices_changed" => EventBody::DevicesChanged { user: bob() },
         EncryptedEdit "encrypted_edit" => EventBody::EncryptedEdit { target: 3, encrypted: ciphertext() },
+        AccessChanged "access_changed" => EventBody::AccessChanged(access()),
+        AccessChanged "access_changed_closed" => EventBody::AccessChanged(RoomAccess::default()),
+        AccessChanged "access_changed_token" => EventBody::AccessChanged(RoomAccess {
+            viewers: ViewerPolicy::Token, post: false, react: false,
+        }),
+        AccessChanged "access_changed_signed_in" => EventBody::AccessChanged(RoomAccess {
+            viewers: ViewerPolicy::SignedIn, post: false, react: true,
+        }),
     })
 }
 

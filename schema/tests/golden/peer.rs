@@ -3,14 +3,14 @@
 use schema::client::{ClientEvent, Read, RequestHeader, RoomCommand, Status};
 use schema::peer::trace::{Parent, Step, Trace, TraceQuery, TraceStep, TraceTarget, TracedMessage};
 use schema::peer::{
-    DraftState, Forwarded, Outcome, PeerMessage, PeerRequest, PeerResponse, ReadMarker, RoomSnapshot, RoomUpdates, RoomView, SessionRoom,
-    SessionSnapshot, UserChange, UserState,
+    DraftState, Forwarded, MessageReceipts, Outcome, PeerMessage, PeerRequest, PeerResponse, ReadMarker, ReceiptAdvance, ReceiptBatch,
+    RoomSnapshot, RoomUpdates, RoomView, SessionRoom, SessionSnapshot, UserChange, UserState,
 };
 use schema::rest::Committed;
 use schema::server::{Done, Refusal, UserStatus};
 use schema::{ConnectionId, ErrorCode, EventBody, Role, RoomKind, ServerEvent, SlotId};
 
-use super::event::settings;
+use super::event::{access, settings};
 use super::sample::*;
 use super::{files, samples};
 
@@ -73,6 +73,9 @@ fn messages() -> Vec<(&'static str, PeerMessage)> {
     let done = ServerEvent::Ok(Done { id: 7, room: None, seq: None, ordinal: None, at: None });
     let pin = event(9, 8, EventBody::Pin { target: 7, on: true });
     let read = ClientEvent::Read(Read { id: 7, room, seq: 41, ordinal: 30 });
+    let set_access = Forwarded { act: RoomCommand::SetAccess(access()), ..request.clone() };
+    let receipts = || vec![ReceiptAdvance { user: bob(), from: (7, 9), to: (41, 42) }];
+    let covered = vec![MessageReceipts { seq: 40, author: user, read: 120, delivered: 300 }];
     samples!(PeerMessage {
         Begin "begin" => PeerMessage::Begin { missed: false },
         Begin "begin_missed" => PeerMessage::Begin { missed: true },
@@ -114,6 +117,15 @@ fn messages() -> Vec<(&'static str, PeerMessage)> {
         Exit "exit" => PeerMessage::Exit { user, room, connections: vec![CONNECTION] },
         Notice "notice" => PeerMessage::Notice { to: schema::peer::Audience::User(user), kind: "inbox".into(), data: "{}".into() },
         Revoked "revoked" => PeerMessage::Revoked { user, login: login() },
+        Requests "requests_set_access" => PeerMessage::Requests { room, requests: vec![set_access], followed: Vec::new() },
+        Receipts "receipts" => PeerMessage::Receipts {
+            room, batch: ReceiptBatch { receipts: receipts(), messages: Some(covered), is_large: true },
+        },
+        Receipts "receipts_for_all" => PeerMessage::Receipts {
+            room, batch: ReceiptBatch { receipts: receipts(), messages: None, is_large: false },
+        },
+        Viewers "viewers" => PeerMessage::Viewers { room, count: 15_000 },
+        EndViewing "end_viewing" => PeerMessage::EndViewing { user, scope: workspace() },
     })
 }
 

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use schema::record::*;
 use schema::{EventBody, Role, RoomKind, SlotId};
 
-use super::event::settings;
+use super::event::{access, settings};
 use super::files;
 use super::sample::*;
 
@@ -56,6 +56,7 @@ fn rooms_and_metadata() {
     check("member_row", &MemberRow { room, user: bob(), role: Role::Guest, seq: 5 });
     check("room_row", &RoomRow { room, kind: RoomKind::Direct, pair: Some((ann(), bob())) });
     check("settings_row", &SettingsRow { room, settings: settings() });
+    check("room_access_row", &RoomAccessRow { room, access: access() });
     check("room_head", &RoomHead { slot, room, head: 41, ordinal: 30, at: AT });
     check("room_list_entry", &RoomListEntry { user: ann(), room, role: Role::Owner, seq: 1 });
     check("channel", &Channel { workspace: workspace(), room, settings: settings(), seq: 1 });

@@ -5,7 +5,7 @@ use schema::rest::*;
 use schema::{EventBody, Role, RoomKind, RoomSettings};
 use serde::{Serialize, de::DeserializeOwned};
 
-use super::event::settings;
+use super::event::{access, settings};
 use super::files;
 use super::sample::*;
 use super::server::{bare_room_state, room_state};
@@ -99,6 +99,15 @@ fn room_response_bodies_match_the_golden_files() {
     let entry = ReceiptEntry { user: bob(), seq: 40, delivered: 41 };
     check("receipts", &Receipts { receipts: vec![entry.clone()], cursor: None });
     check("receipt_entry", &entry);
+}
+
+#[test]
+fn the_bodies_of_open_rooms_match_the_golden_files() {
+    check("room_access", &access());
+    check("create_viewer_token", &CreateViewerToken { seconds: Some(600) });
+    check("viewer_token", &ViewerToken { token: "viewer".into(), expires_at: AT });
+    let users = vec![schema::server::UserStatus { user: bob(), status: Status::Away, last_seen: None }];
+    check("online_members", &OnlineMembers { users, cursor: Some("c".into()) });
 }
 
 #[test]

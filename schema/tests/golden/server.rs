@@ -2,9 +2,10 @@
 
 use schema::client::Status;
 use schema::server::*;
+use schema::viewer::*;
 use schema::{ErrorCode, EventBody, Role, RoomKind, RoomSettings};
 
-use super::event::settings;
+use super::event::{access, settings};
 use super::sample::*;
 use super::{files, samples};
 
@@ -56,6 +57,24 @@ pub fn events() -> Vec<(&'static str, ServerEvent)> {
     let edit = event(9, 8, EventBody::Edit { target: 7, text: "mended".into() });
     let mark = ReadMark { user: ann(), seq: 41, delivered: 41, ordinal: 30, unread_from: Some(3) };
     let delivered = ReadMark { user: bob(), seq: 0, delivered: 40, ordinal: 0, unread_from: None };
+    let authors = || vec![Author { user: ann(), name: "Ann B.".into() }];
+    let subscribed = |start, marks| {
+        ServerEvent::Subscribed(Box::new(Subscribed {
+            room,
+            installation: installation(),
+            heartbeat_ms: 30_000,
+            settings: settings(),
+            access: access(),
+            viewers: 15_000,
+            head: 9,
+            ordinal: 8,
+            start,
+            from: 7,
+            events: vec![message(7), message(8)],
+            marks,
+            authors: authors(),
+        }))
+    };
     samples!(ServerEvent {
         Ready "ready" => ServerEvent::Ready(ready()),
         Ready "ready_of_many" => ServerEvent::Ready(Ready { nodes: vec!["https://a.example.org".into()], ..ready() }),
@@ -83,7 +102,7 @@ pub fn events() -> Vec<(&'static str, ServerEvent)> {
         Draft "draft" => ServerEvent::Draft(Draft { room, text: TEXT.into() }),
         Notify "notify" => ServerEvent::Notify(Notify { room, seq: 42, user: bob() }),
         History "history" => ServerEvent::History(History {
-            id, room, from: 7, to: 8, head: 41, ordinal: 30, events: vec![message(7), message(8)], marks: vec![edit],
+            id, room, from: 7, to: 8, head: 41, ordinal: 30, events: vec![message(7), message(8)], marks: vec![edit.clone()],
         }),
         History "history_empty" => ServerEvent::History(History { id, room, from: 0, to: 0, head: 0, ordinal: 0, events: vec![], marks: vec![] }),
         StateHash "state_hash" => ServerEvent::StateHash(StateHash { id, room, from: 1, to: 41, hash: "ab".repeat(32) }),
@@ -92,6 +111,19 @@ pub fn events() -> Vec<(&'static str, ServerEvent)> {
         Reconnect "reconnect" => ServerEvent::Reconnect(Reconnect { delay_ms: 1234 }),
         Rpc "rpc" => ServerEvent::Rpc(RpcResponse { id, data: "{}".into() }),
         Pong "pong" => ServerEvent::Pong(Pong { id }),
+        Subscribed "subscribed" => subscribed(SubscriptionStart::Recent, vec![edit.clone()]),
+        Subscribed "subscribed_resumed" => subscribed(SubscriptionStart::Resumed, vec![]),
+        Subscribed "subscribed_skipped" => subscribed(SubscriptionStart::Skipped, vec![]),
+        Unsubscribed "unsubscribed" => ServerEvent::Unsubscribed(Unsubscribed { room, reason: UnsubscribeReason::Closed }),
+        Unsubscribed "unsubscribed_banned" => ServerEvent::Unsubscribed(Unsubscribed { room, reason: UnsubscribeReason::Banned }),
+        Authors "authors" => ServerEvent::Authors(Authors { room, authors: authors() }),
+        Viewers "viewers" => ServerEvent::Viewers(Viewers { room, count: 15_000 }),
+        Messages "messages" => ServerEvent::Messages(MessagePage {
+            id, room, from: 7, to: 8, head: 41, events: vec![message(7), message(8)], marks: vec![edit], authors: authors(),
+        }),
+        ReadCounts "read_counts" => ServerEvent::ReadCounts(ReadCounts {
+            room, counts: vec![ReadCount { seq: 7, read: 120, delivered: 300 }],
+        }),
     })
 }
 

@@ -3,9 +3,11 @@
 use proptest::collection::vec;
 use proptest::option;
 use proptest::prelude::*;
+use schema::access::{RoomAccess, ViewerPolicy};
 use schema::client::{self, ClientEvent, Status};
 use schema::event::*;
 use schema::server::{self, ServerEvent};
+use schema::viewer::{self, SubscriptionStart, UnsubscribeReason};
 use schema::{Cmid, DeviceId, ErrorCode, InstallationId, LoginId, RoomId, UserId};
 use uuid::Uuid;
 
@@ -68,6 +70,13 @@ pub fn settings() -> BoxedStrategy<RoomSettings> {
         .boxed()
 }
 
+fn access() -> BoxedStrategy<RoomAccess> {
+    use ViewerPolicy::*;
+    (prop_oneof![Just(Closed), Just(Token), Just(SignedIn), Just(Anyone)], any::<bool>(), any::<bool>())
+        .prop_map(|(viewers, post, react)| RoomAccess { viewers, post, react })
+        .boxed()
+}
+
 fn body() -> BoxedStrategy<EventBody> {
     let member = (user(), role()).prop_map(|(user, role)| Member { user, role });
     let origin = (number(), option::of(text())).prop_map(|(at, thread)| Origin { at, thread });
@@ -86,6 +95,7 @@ fn body() -> BoxedStrategy<EventBody> {
         (number(), any::<bool>()).prop_map(|(target, on)| EventBody::Pin { target, on }),
         (user(), option::of(role()), small()).prop_map(|(user, role, members)| EventBody::Member { user, role, members }),
         settings().prop_map(EventBody::Settings),
+        access().prop_map(EventBody::AccessChanged),
         Just(EventBody::Erased),
     ]
     .boxed()
@@ -143,12 +153,25 @@ fn history() -> BoxedStrategy<ClientEvent> {
         .boxed()
 }
 
+fn viewer_request() -> BoxedStrategy<ClientEvent> {
+    prop_oneof![
+        (small(), option::of(room()), option::of(text()), option::of(text()), option::of(number()))
+            .prop_map(|(id, room, name, token, after)| ClientEvent::Subscribe(client::Subscribe { id, room, name, token, after })),
+        (small(), room()).prop_map(|(id, room)| ClientEvent::Unsubscribe(client::Unsubscribe { id, room })),
+        vec(room(), 0..40).prop_map(|rooms| ClientEvent::Show(client::Show { rooms })),
+        (small(), room(), option::of(number()), option::of(any::<u16>()))
+            .prop_map(|(id, room, before, limit)| ClientEvent::Messages(client::Messages { id, room, before, limit })),
+    ]
+    .boxed()
+}
+
 pub fn client_event() -> BoxedStrategy<ClientEvent> {
     let id = small;
     prop_oneof![
         8 => ordered_event(),
         1 => hello(),
         1 => history(),
+        2 => viewer_request(),
         4 => prop_oneof![
             (id(), room(), number(), number()).prop_map(|(id, room, seq, ordinal)| ClientEvent::Read(client::Read { id, room, seq, ordinal })),
             (id(), room(), option::of(number())).prop_map(|(id, room, from)| ClientEvent::Unread(client::Unread { id, room, from })),
@@ -267,6 +290,52 @@ fn notification() -> BoxedStrategy<ServerEvent> {
     .boxed()
 }
 
+fn authors() -> BoxedStrategy<Vec<viewer::Author>> {
+    vec((user(), text()).prop_map(|(user, name)| viewer::Author { user, name }), 0..4).boxed()
+}
+
+fn subscribed() -> BoxedStrategy<ServerEvent> {
+    let start = prop_oneof![Just(SubscriptionStart::Recent), Just(SubscriptionStart::Resumed), Just(SubscriptionStart::Skipped)];
+    let state = (room(), uuid().prop_map(InstallationId), small(), settings(), access(), small());
+    (state, [number(), number(), number()], start, vec(event(), 0..4), vec(event(), 0..4), authors())
+        .prop_map(|(state, [head, ordinal, from], start, events, marks, authors)| {
+            let (room, installation, heartbeat_ms, settings, access, viewers) = state;
+            ServerEvent::Subscribed(Box::new(viewer::Subscribed {
+                room,
+                installation,
+                heartbeat_ms,
+                settings,
+                access,
+                viewers,
+                head,
+                ordinal,
+                start,
+                from,
+                events,
+                marks,
+                authors,
+            }))
+        })
+        .boxed()
+}
+
+fn audience_event() -> BoxedStrategy<ServerEvent> {
+    let count = (number(), small(), small()).prop_map(|(seq, read, delivered)| viewer::ReadCount { seq, read, delivered });
+    let reason = prop_oneof![Just(UnsubscribeReason::Closed), Just(UnsubscribeReason::Banned)];
+    let page = (small(), room(), [number(), number(), number()], vec(event(), 0..4), vec(event(), 0..4), authors());
+    prop_oneof![
+        subscribed(),
+        page.prop_map(|(id, room, [from, to, head], events, marks, authors)| {
+            ServerEvent::Messages(viewer::MessagePage { id, room, from, to, head, events, marks, authors })
+        }),
+        (room(), reason).prop_map(|(room, reason)| ServerEvent::Unsubscribed(viewer::Unsubscribed { room, reason })),
+        (room(), authors()).prop_map(|(room, authors)| ServerEvent::Authors(viewer::Authors { room, authors })),
+        (room(), small()).prop_map(|(room, count)| ServerEvent::Viewers(viewer::Viewers { room, count })),
+        (room(), vec(count, 0..6)).prop_map(|(room, counts)| ServerEvent::ReadCounts(viewer::ReadCounts { room, counts })),
+    ]
+    .boxed()
+}
+
 pub fn server_event() -> BoxedStrategy<ServerEvent> {
     prop_oneof![
         2 => event().prop_map(ServerEvent::Event),
@@ -276,6 +345,7 @@ pub fn server_event() -> BoxedStrategy<ServerEvent> {
         1 => page(),
         2 => response(),
         3 => notification(),
+        2 => audience_event(),
     ]
     .boxed()
 }

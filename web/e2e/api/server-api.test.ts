@@ -38,6 +38,9 @@ test('every route checks its caller and its scope', async () => {
       ['PUT server/rooms/*/custom', { custom: {} }],
       ['GET server/rooms/*/members'],
       ['POST server/rooms/*/members', {}],
+      ['GET server/rooms/*/access'],
+      ['PUT server/rooms/*/access', {}],
+      ['POST server/rooms/*/viewer-tokens'],
     ],
     messages: [
       ['POST server/messages', { room: id, user: id, text: 'x' }],

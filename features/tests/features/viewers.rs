@@ -1,0 +1,159 @@
+//! Moderation of signed-in viewers, who post in an open room without being members.
+
+use std::sync::Arc;
+
+use features::Host;
+use features::moderation::{Moderation, SERVER};
+use features::personal::RoomData;
+use schema::access::{RoomAccess, ViewerPolicy};
+use schema::authz::Action;
+use schema::client::RoomCommand;
+use schema::level::FeatureLevel;
+use schema::rest::{BulkDelete, PostingLimits, PutSanction, Sanction, SanctionKind};
+use schema::{ErrorCode, RoomId, RoomKind, RoomSettings, UserId};
+use store::SimStore;
+use uuid::Uuid;
+
+use crate::fixture::{self, Cluster};
+use crate::moderation::{create, run, submit, user};
+
+const OPEN: RoomAccess = RoomAccess { viewers: ViewerPolicy::SignedIn, post: true, react: true };
+const NO_LIMITS: PostingLimits = PostingLimits { slow_mode_seconds: 0, announcement_only: false };
+
+#[derive(Clone, Copy)]
+struct OpenRoom {
+    id: RoomId,
+    owner: UserId,
+    /// The scope that holds the room's sanctions.
+    scope: RoomId,
+}
+
+async fn open_room(host: &Host, kind: RoomKind) -> OpenRoom {
+    let (id, owner) = (RoomId(Uuid::now_v7()), user(host).await);
+    let workspace = if kind == RoomKind::Channel { Some(create(host, owner, RoomKind::Workspace, &[]).await.unwrap()) } else { None };
+    let settings = RoomSettings { name: "Live".into(), workspace, ..RoomSettings::default() };
+    submit(host, owner, id, RoomCommand::Create { kind, settings, members: Vec::new() }).await.unwrap();
+    submit(host, UserId::SYSTEM, id, RoomCommand::SetAccess(OPEN)).await.unwrap();
+    OpenRoom { id, owner, scope: workspace.unwrap_or(SERVER) }
+}
+
+/// Returns the message's seq, or the refusal's text before its details.
+async fn post(host: &Host, user: UserId, room: OpenRoom) -> Result<u64, String> {
+    let posted = submit(host, user, room.id, RoomCommand::Post { text: "hello".into(), reply: None, origin: None }).await;
+    posted.map_err(|rejected| rejected.0.message.split(':').next().unwrap().to_owned())
+}
+
+async fn impose(moderation: &Moderation, room: OpenRoom, user: UserId, kind: SanctionKind) -> Sanction {
+    let request = PutSanction { kind, seconds: (kind == SanctionKind::Timeout).then_some(600), reason: String::new() };
+    moderation.settings.impose(room.scope, Some(room.id), user, room.owner, request).await.unwrap()
+}
+
+#[test]
+fn posting_limits_apply_to_each_viewer_of_one_room() {
+    run(async |host, moderation| {
+        for kind in [RoomKind::Group, RoomKind::Channel] {
+            let (room, other_room) = (open_room(host, kind).await, open_room(host, kind).await);
+            let (viewer, other) = (user(host).await, user(host).await);
+            moderation.settings.set_limits(room.id, PostingLimits { slow_mode_seconds: 3_600, ..NO_LIMITS }).await.unwrap();
+            post(host, viewer, room).await.unwrap();
+            assert_eq!(post(host, viewer, room).await.unwrap_err(), "slow mode is on", "{kind:?}");
+            for (user, room) in [(other, room), (room.owner, room), (room.owner, room), (viewer, other_room), (viewer, other_room)] {
+                post(host, user, room).await.unwrap();
+            }
+
+            moderation.settings.set_limits(room.id, PostingLimits { announcement_only: true, ..NO_LIMITS }).await.unwrap();
+            assert_eq!(post(host, viewer, room).await.unwrap_err(), "only moderators can post in this channel", "{kind:?}");
+            post(host, room.owner, room).await.unwrap();
+
+            moderation.settings.set_limits(room.id, NO_LIMITS).await.unwrap();
+            post(host, viewer, room).await.unwrap();
+        }
+    });
+}
+
+#[test]
+fn a_sanction_applies_to_one_room_until_it_is_lifted() {
+    run(async |host, moderation| {
+        for kind in [RoomKind::Group, RoomKind::Channel] {
+            let (room, other_room, viewer) = (open_room(host, kind).await, open_room(host, kind).await, user(host).await);
+            impose(&moderation, room, viewer, SanctionKind::Timeout).await;
+            assert_eq!(post(host, viewer, room).await.unwrap_err(), "you are timed out", "{kind:?}");
+            let ban = impose(&moderation, room, viewer, SanctionKind::Ban).await;
+            assert_eq!(post(host, viewer, room).await.unwrap_err(), "you are banned", "{kind:?}");
+            post(host, viewer, other_room).await.unwrap();
+
+            moderation.settings.lift(room.scope, ban).await.unwrap();
+            post(host, viewer, room).await.unwrap();
+        }
+    });
+}
+
+#[test]
+fn neither_an_owner_nor_a_backend_adds_a_user_who_is_banned_from_the_group() {
+    run(async |host, moderation| {
+        let (room, viewer) = (open_room(host, RoomKind::Group).await, user(host).await);
+        impose(&moderation, room, viewer, SanctionKind::Ban).await;
+        for inviter in [room.owner, UserId::SYSTEM] {
+            let refusal = submit(host, inviter, room.id, RoomCommand::Invite { user: viewer }).await.unwrap_err().0;
+            assert_eq!(refusal.message, "this account is banned here");
+        }
+    });
+}
+
+#[test]
+fn bulk_deletion_removes_a_banned_viewers_messages_and_reactions() {
+    run(async |host, moderation| {
+        let (room, viewer) = (open_room(host, RoomKind::Group).await, user(host).await);
+        let target = post(host, room.owner, room).await.unwrap();
+        submit(host, viewer, room.id, RoomCommand::React { target, emoji: "👎".into(), on: true }).await.unwrap();
+        let last = post(host, viewer, room).await.unwrap();
+        impose(&moderation, room, viewer, SanctionKind::Ban).await;
+
+        let request = BulkDelete { seqs: Vec::new(), user: Some(viewer), since: None, before: None, reason: None };
+        assert_eq!(moderation.bulk_delete(room.id, room.owner, request).await.unwrap().deleted, 1);
+        let events = host.events(room.id, last + 1, last + 2).await.unwrap();
+        let changes: Vec<_> = events.iter().map(|event| (event.user, event.body.target())).collect();
+        assert_eq!(changes, [(viewer, Some(target)), (room.owner, Some(last))]);
+    });
+}
+
+#[test]
+fn a_user_can_restrict_only_an_open_group() {
+    run(async |host, moderation| {
+        let room = open_room(host, RoomKind::Group).await;
+        moderation.settings.check_restrictable(room.id, room.owner).await.unwrap();
+        submit(host, room.owner, room.id, RoomCommand::SetAccess(RoomAccess::default())).await.unwrap();
+        assert_eq!(moderation.settings.check_restrictable(room.id, room.owner).await.unwrap_err().code, ErrorCode::BadRequest);
+        moderation.settings.check_restrictable(room.id, UserId::SYSTEM).await.unwrap();
+    });
+}
+
+#[test]
+fn purging_a_group_removes_only_its_own_sanctions_from_the_server_scope() {
+    run(async |host, moderation| {
+        let (deleted, kept, viewer) = (open_room(host, RoomKind::Group).await, open_room(host, RoomKind::Group).await, user(host).await);
+        impose(&moderation, deleted, viewer, SanctionKind::Ban).await;
+        let remaining = impose(&moderation, kept, viewer, SanctionKind::Ban).await;
+        submit(host, deleted.owner, deleted.id, RoomCommand::DeleteRoom).await.unwrap();
+        moderation.purge(deleted.id).await.unwrap();
+        assert_eq!(moderation.settings.sanctions(SERVER).await.unwrap(), [remaining]);
+    });
+}
+
+#[test]
+fn during_an_upgrade_from_level_1_moderation_stays_on_and_open_rooms_wait() {
+    let store = Arc::new(SimStore::default());
+    let cluster = Cluster::start(1, || fixture::store(store.clone()));
+    let (node, host) = (&cluster.nodes[0], &cluster.nodes[0].host);
+    node.ring.set_feature_level(FeatureLevel::WORKSPACES);
+    node.runtime.block_on(async {
+        let (moderation, owner) = (Moderation::start(host), user(host).await);
+        let room = create(host, owner, RoomKind::Group, &[]).await.unwrap();
+        assert!(submit(host, UserId::SYSTEM, room, RoomCommand::SetAccess(OPEN)).await.unwrap_err().0.code.is_temporary());
+        assert_eq!(moderation.settings.check_restrictable(room, UserId::SYSTEM).await.unwrap_err().code, ErrorCode::Unavailable);
+
+        let timeout = PutSanction { kind: SanctionKind::Timeout, seconds: Some(600), reason: String::new() };
+        moderation.settings.impose(SERVER, None, owner, UserId::SYSTEM, timeout).await.unwrap();
+        assert_eq!(host.authorize(owner, room, Action::Post).await, Err(ErrorCode::Forbidden));
+    });
+}

@@ -1,0 +1,60 @@
+//! Viewer tokens: their lifetime, and their separation from access tokens.
+
+use schema::{ErrorCode, RoomId};
+use uuid::Uuid;
+
+use crate::support::auth::TestAuth;
+
+const REFUSED: Result<RoomId, ErrorCode> = Err(ErrorCode::Unauthenticated);
+
+fn room() -> RoomId {
+    RoomId(Uuid::now_v7())
+}
+
+#[tokio::test]
+async fn a_viewer_token_names_its_room_on_every_node_until_it_expires() {
+    let (node, room) = (TestAuth::new().await, room());
+    let token = node.auth.issue_viewer_token(room, 7_200).unwrap().token;
+    node.advance_ms(3_600_000);
+    assert_eq!(node.auth.check_viewer_token(&token), Ok(room));
+    assert_eq!(node.restarted().await.check_viewer_token(&token), Ok(room));
+
+    node.advance_ms(3_601_000);
+    assert_eq!(node.auth.check_viewer_token(&token), Err(ErrorCode::TokenExpired), "a cached token");
+    assert_eq!(node.restarted().await.check_viewer_token(&token), Err(ErrorCode::TokenExpired));
+}
+
+#[tokio::test]
+async fn viewer_and_access_tokens_are_not_interchangeable() {
+    let node = TestAuth::new().await;
+    let (access, viewer) = (node.sign_up("ada").await.unwrap().access, node.auth.issue_viewer_token(room(), 600).unwrap().token);
+    // The second round finds both in the cache of verified tokens.
+    let auth = node.restarted().await;
+    for _ in 0..2 {
+        assert_eq!(auth.check_viewer_token(&access), REFUSED);
+        assert_eq!(auth.check(&viewer), Err(ErrorCode::Unauthenticated));
+        assert!(auth.check(&access).is_ok() && auth.check_viewer_token(&viewer).is_ok());
+    }
+}
+
+#[tokio::test]
+async fn a_changed_or_foreign_viewer_token_is_refused() {
+    let (node, other) = (TestAuth::new().await, TestAuth::new().await);
+    let [first, second] = [room(), room()].map(|room| node.auth.issue_viewer_token(room, 600).unwrap().token);
+    assert!(node.auth.check_viewer_token(&first).is_ok());
+    let with_other_signature = format!("{}.{}", second.rsplit_once('.').unwrap().0, first.rsplit_once('.').unwrap().1);
+    for token in ["", "a.b.c", &with_other_signature, &other.auth.issue_viewer_token(room(), 600).unwrap().token] {
+        assert_eq!(node.auth.check_viewer_token(token), REFUSED, "{token}");
+    }
+}
+
+#[tokio::test]
+async fn a_viewer_token_ends_when_its_rotated_key_is_deleted() {
+    let (node, room) = (TestAuth::new().await, room());
+    let token = node.auth.issue_viewer_token(room, 86_400).unwrap().token;
+    node.auth.rotate_keys().await.unwrap();
+    assert_eq!(node.auth.check_viewer_token(&token), Ok(room));
+    node.advance_ms(12 * 60_000);
+    node.auth.maintain().await.unwrap();
+    assert_eq!(node.auth.check_viewer_token(&token), REFUSED);
+}
