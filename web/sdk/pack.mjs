@@ -1,7 +1,7 @@
 // Builds the npm package: `npm run pack -w sdk [-- DIRECTORY]`. It is staged apart, because the workspace imports the sources.
 
 import { execFileSync } from 'node:child_process';
-import { copyFileSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 
@@ -25,7 +25,8 @@ try {
   } = JSON.parse(readFileSync(join(sdk, 'package.json'), 'utf8'));
   for (const [path, source] of Object.entries(manifest.exports)) {
     const file = source.replace(/^\.\/src\/(.*)\.ts$/, './dist/$1');
-    manifest.exports[path] = { types: `${file}.d.ts`, ...(path === '.' && { node: './dist/node.js' }), default: `${file}.js` };
+    const node = file.replace(/index$/, 'node.js');
+    manifest.exports[path] = { types: `${file}.d.ts`, ...(existsSync(join(stage, node)) && { node }), default: `${file}.js` };
   }
   writeFileSync(join(stage, 'package.json'), JSON.stringify({ ...manifest, main: './dist/index.js', types: './dist/index.d.ts' }, null, 2));
   copyFileSync(join(sdk, 'README.md'), join(stage, 'README.md'));

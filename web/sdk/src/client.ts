@@ -14,7 +14,7 @@ import { MemoryOutbox, Outbox, type Entry, type OutboxStore } from './outbox';
 import { reads } from './rest';
 import { fitHello, gapsOf } from './resume';
 import { Rooms } from './rooms';
-import { SharedLink, type Channel } from './shared';
+import { SharedLink, SHOWN_MAX, type Channel } from './shared';
 import type { Ticker } from './ticker';
 import type { Act, Done, Hello, Order, OutgoingMessage, Ready, Resume, RoomId, RoomKind, RoomSettings, ServerEvent, Status, UserId } from './types';
 
@@ -69,6 +69,7 @@ export class Client extends Emitter<ClientEvents> {
   private typedAt = new Map<RoomId, number>();
   private chosen: Status | null = null;
   private encryptor: Encryptor | null = null;
+  private shown?: RoomId[];
 
   constructor(options: ClientInit) {
     super();
@@ -234,6 +235,16 @@ export class Client extends Emitter<ClientEvents> {
     this.connection.request('watch', { users: users.slice(0, this.ready?.limits.watch_max ?? 200) }).catch(() => undefined);
   }
 
+  /**
+   * Replaces the list of rooms on the screen (at most 32). From the first call on, typing, online counts and viewer counts arrive only
+   * for these rooms, and receipts only for the user's own messages. The list survives reconnects. Pages that share a socket must all call it.
+   */
+  show(rooms: readonly RoomId[]): void {
+    for (const room of this.shown ?? []) if (!rooms.includes(room)) this.rooms.hear({ viewers: { room, count: 0 } });
+    this.shown = rooms.slice(0, SHOWN_MAX);
+    if (this.ready && this.ready.level >= 4) this.connection.tell('show', { rooms: this.shown });
+  }
+
   /** A node that went away asked to come back later; not while something waits to be sent. */
   private hurry(): void {
     if (this.connection.state === 'moving' && this.outbox.entries.some(({ state }) => state === 'queued' || state === 'sent')) this.connection.probe();
@@ -254,6 +265,7 @@ export class Client extends Emitter<ClientEvents> {
   private onReady(ready: Ready): void {
     this.ready = ready;
     this.rooms.greet(ready);
+    if (this.shown) this.show(this.shown);
     for (const state of ready.rooms) {
       const ours = this.rooms.all.get(state.room)?.state;
       // A node that was killed may have forgotten it. To say it again would end a mark that was made since.

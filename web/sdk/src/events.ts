@@ -19,6 +19,7 @@ const KINDS = [
   'encryption_enabled',
   'devices_changed',
   'encrypted_edit',
+  'access_changed',
 ];
 
 export const isKnownKind = ({ body }: Event): boolean =>
@@ -33,7 +34,7 @@ function decodeEvent(event: Event): void {
   if (event.body !== 'erased') event.body = asObject(event.body);
 }
 
-export function decodePage(page: Page): Page {
+export function decodePage<T extends Pick<Page, 'events' | 'marks'>>(page: T): T {
   [...page.events, ...page.marks].forEach(decodeEvent);
   return page;
 }

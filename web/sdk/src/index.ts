@@ -1,6 +1,7 @@
 // The SDK's face: what an application imports.
 export { Addresses, type Address } from './addresses';
 export { Client, type ClientInit, type ClientOptions } from './client';
+export { AudienceApi } from './audience';
 export { Auth } from './auth';
 export { AnswerWatcher } from './answer-watcher';
 export { AssistantApi, postedAnswerOf, type PostedAnswer } from './assistant';

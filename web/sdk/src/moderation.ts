@@ -29,7 +29,7 @@ import type {
   UserId,
 } from './types';
 
-/** `'server'` or a workspace id. Sanctions also accept a channel id. */
+/** `'server'` or a workspace id. Sanctions also accept the id of a channel or an open group. */
 export type ModerationScope = string;
 export type ModerationRule = ClientModerationRule;
 export type PostingLimits = ClientPostingLimits;

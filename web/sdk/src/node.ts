@@ -1,14 +1,9 @@
 // The package's entry point in Node, whose version 20 has no global WebSocket.
 
-import NodeWebSocket from 'ws';
 import { Client as PortableClient, type ClientInit } from './client';
+import { open } from './node-socket';
 
 export * from './index';
-
-function open(url: string, protocol: string): WebSocket {
-  // Without a listener, an error would end the process. The `close` event that follows causes a reconnect.
-  return new NodeWebSocket(url, protocol).on('error', () => undefined) as unknown as WebSocket;
-}
 
 export class Client extends PortableClient {
   constructor(options: ClientInit) {

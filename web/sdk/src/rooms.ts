@@ -8,13 +8,17 @@ import { eraseRemoved, skipExpired } from './expiry';
 import { apply, contiguousSeq, EMPTY_LOG, liveSpan, mergeCompactPage, mergePage, missing, noteHead, spanAt, trim, type RoomLog } from './log';
 import { indexAt, lastOf, withoutMarks } from './span';
 import { advance, raiseRead } from './unread';
-import type { Event, HistoryQuery, Page, ReadMark, Ready, ReceiptEntry, Resume, RoomId, RoomState, ServerEvent, UserId } from './types';
+import type { Event, HistoryQuery, Page, ReadCount, ReadMark, Ready, ReceiptEntry, Resume, RoomId, RoomState, ServerEvent, UserId } from './types';
 
 export interface Room {
   readonly state: RoomState;
   readonly log: RoomLog;
   /** How far others are, as far as it was told. */
   readonly receipts: ReadonlyMap<UserId, { seq: number; delivered: number }>;
+  /** In a room of over 100 members: how many others have read and received each of the user's own recent messages, by seq. Needs `Client.show`. */
+  readonly readCounts: ReadonlyMap<number, { read: number; delivered: number }>;
+  /** How many connections view the room. Current only while `Client.show` names the room. */
+  readonly viewers: number;
 }
 
 export interface RoomsOptions {
@@ -43,6 +47,8 @@ const CATCH_UP_PAGES_MAX = 5;
 /** A node hashes no more at once. */
 const HASHED_EVENTS_MAX = 500;
 const EARLY_EVENTS_MAX = 200;
+const READ_COUNTS_MAX = 200;
+const NO_AUDIENCE: Omit<Room, 'state' | 'log'> = { receipts: new Map(), readCounts: new Map(), viewers: 0 };
 
 export class Rooms extends Emitter<RoomsEvents> {
   me: UserId = '';
@@ -72,7 +78,7 @@ export class Rooms extends Emitter<RoomsEvents> {
   restore(installation: string, me: UserId, rooms: { state: RoomState; log: RoomLog }[]): void {
     this.installation = installation;
     this.me = me;
-    for (const { state, log } of rooms) if (!this.all.has(state.room)) this.put(state.room, { state, log, receipts: new Map() });
+    for (const { state, log } of rooms) if (!this.all.has(state.room)) this.put(state.room, { ...NO_AUDIENCE, state, log });
     for (const { state, log } of rooms) if (log.spans[0]) this.staleAfter.set(state.room, lastOf(log.spans[0]));
   }
 
@@ -87,7 +93,7 @@ export class Rooms extends Emitter<RoomsEvents> {
     for (const state of ready.rooms) {
       const before = this.all.get(state.room);
       if (before && state.head - contiguousSeq(before.log) > 100) this.away.set(state.room, contiguousSeq(before.log));
-      this.take(state);
+      this.take(state, { viewers: 0 });
     }
   }
 
@@ -97,6 +103,8 @@ export class Rooms extends Emitter<RoomsEvents> {
     else if ('gap' in said) this.note(said.gap.room, said.gap.to);
     else if ('behind' in said) void this.catchUp(said.behind.room, said.behind.head).catch(() => undefined);
     else if ('read' in said) this.onRead(said.read.room, said.read.marks);
+    else if ('read_counts' in said) this.change(said.read_counts.room, (room) => ({ ...room, readCounts: raiseCounts(room.readCounts, said.read_counts.counts) }));
+    else if ('viewers' in said) this.change(said.viewers.room, (room) => ({ ...room, viewers: said.viewers.count }));
     else if ('signal' in said && said.signal.user === SYSTEM_USER && said.signal.kind === 'expired') this.change(said.signal.room, (room) => ({ ...room, state: skipExpired(room.state, said.signal.data) }));
     else if ('draft' in said) this.change(said.draft.room, (room) => ({ ...room, state: { ...room.state, draft: said.draft.text } }));
   }
@@ -123,7 +131,19 @@ export class Rooms extends Emitter<RoomsEvents> {
     const hole = missing(log);
     if (hole && contiguousSeq(log) > 0 && hole.to - hole.from < PAGE * CATCH_UP_PAGES_MAX) await this.catchUp(room, hole.to);
     else if (!liveSpan(log)) await this.loadMessages(room, {});
+    await this.reachMessages(room, liveSpan(log) ? 1 : PAGE_MESSAGES_MIN);
     await this.revalidate(room, log);
+  }
+
+  /** Extends the live span back past joins until it covers `wanted` messages. Without `compactHistory` it stops when the log is full. */
+  private async reachMessages(room: RoomId, wanted: number, previous = 1): Promise<void> {
+    const log = this.all.get(room)?.log ?? EMPTY_LOG;
+    const live = liveSpan(log);
+    const first = live?.events[0];
+    const older = first ? first.ordinal - (messageOf(first) ? 1 : 0) : 0;
+    if (!live || !older || live.from === previous || log.ordinal - older >= wanted) return;
+    await this.loadMessages(room, { before: live.from, limit: 200 }, log.head);
+    await this.reachMessages(room, wanted, live.from);
   }
 
   /** Fetches the messages of `old` again, for their current marks, unless every event since the gap has arrived. */
@@ -251,11 +271,11 @@ export class Rooms extends Emitter<RoomsEvents> {
     await this.load(room, {}).catch(() => undefined);
   }
 
-  private take(state: RoomState): void {
+  private take(state: RoomState, reset?: Partial<Room>): void {
     this.noteGap(state.room, state.head);
     const was = this.all.get(state.room);
     const log = noteHead(was?.log ?? EMPTY_LOG, state.head, state.ordinal);
-    this.put(state.room, { state: was ? newest(was.state, state) : state, log, receipts: was?.receipts ?? new Map() });
+    this.put(state.room, { ...NO_AUDIENCE, ...was, ...reset, state: was ? newest(was.state, state) : state, log });
   }
 
   private note(room: RoomId, head: number): void {
@@ -305,6 +325,15 @@ export class Rooms extends Emitter<RoomsEvents> {
     this.staleAfter.delete(room);
     this.emit('removed', room);
   }
+}
+
+function raiseCounts(known: Room['readCounts'], counts: readonly ReadCount[]): Room['readCounts'] {
+  const all = new Map(known);
+  for (const { seq, read, delivered } of counts) {
+    const was = all.get(seq);
+    all.set(seq, { read: Math.max(read, was?.read ?? 0), delivered: Math.max(delivered, was?.delivered ?? 0) });
+  }
+  return new Map([...all].sort((a, b) => a[0] - b[0]).slice(-READ_COUNTS_MAX));
 }
 
 /** What the node says wins, but a marker never falls back. */

@@ -3,16 +3,19 @@
 import { RequestError } from './codes';
 import { uuidv7 } from './ids';
 import { BotsApi, WebhooksApi } from './integrations';
+import { ModerationApi } from './moderation';
 import { ask, type Ask, type Asking } from './rest';
 import type {
   BatchResults,
   ChangeMembers,
+  CreateViewerToken,
   Custom,
   EnsureRoom,
   IssueToken,
   Landed,
   Members,
   Page,
+  RoomAccess,
   RoomId,
   ServerMessage,
   ServerRoom,
@@ -20,6 +23,7 @@ import type {
   Tokens,
   UpsertUser,
   UserId,
+  ViewerToken,
 } from './types';
 
 export interface ServerClientOptions {
@@ -38,6 +42,8 @@ export class ServerClient {
   readonly ask: Ask = (path, asking) => this.request(path, asking, 0);
   readonly webhooks: WebhooksApi = new WebhooksApi(this.ask);
   readonly bots: BotsApi = new BotsApi(this.ask);
+  /** Slow mode, timeouts, bans and bulk deletion, also for viewers. The key needs the `moderation` scope. */
+  readonly moderation: ModerationApi = new ModerationApi(this.ask);
   // A private field, so that logging the client does not print the key.
   readonly #apiKey: string;
   private readonly bases: string[];
@@ -85,6 +91,20 @@ export class ServerClient {
 
   setRoomCustom(room: RoomId, custom: Custom): Promise<void> {
     return this.request(`/v1/server/rooms/${room}/custom`, { method: 'PUT', body: { custom } });
+  }
+
+  getAccess(room: RoomId): Promise<RoomAccess> {
+    return this.request(`/v1/server/rooms/${room}/access`);
+  }
+
+  /** Opens the room to viewers, or closes it. Absent fields are `closed` and `false`. */
+  setAccess(room: RoomId, access: Partial<RoomAccess>): Promise<RoomAccess> {
+    return this.request(`/v1/server/rooms/${room}/access`, { method: 'PUT', body: access });
+  }
+
+  /** A token that only reads this room, for `RoomViewer`. It lasts an hour by default and a day at most; `expires_at` is in Unix ms. */
+  createViewerToken(room: RoomId, body: CreateViewerToken = {}): Promise<ViewerToken> {
+    return this.request(`/v1/server/rooms/${room}/viewer-tokens`, { method: 'POST', body });
   }
 
   members(room: RoomId, cursor?: string): Promise<Members> {

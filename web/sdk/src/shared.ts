@@ -35,6 +35,7 @@ type Question = { join: true } | { probe: true } | { leave: true } | { ask: numb
 /** `to: null`: to everybody. */
 type Word = { from: string; to: string | null } & ({ lead: true } | { news: News } | { question: Question });
 
+export const SHOWN_MAX = 32;
 const ASKED_MAX = 256;
 const PAGES_MAX = 64;
 const PROBE_MS = 4_000;
@@ -48,6 +49,8 @@ export class SharedLink extends Emitter<ConnectionEvents> implements Link {
   private asked = new Map<number, { resolve: (value: never) => void; reject: (error: Error) => void }>();
   /** The leader's: whom each page shows, and how many are in each room, for pages that join. */
   private watched = new Map<string, readonly UserId[]>();
+  /** The leader's: the rooms on each page's screen, the latest change first. */
+  private shown: [page: string, rooms: RoomId[]][] = [];
   private online = new Map<RoomId, ServerEvent>();
   private heardAt = 0;
   private readonly options: SharedOptions;
@@ -69,6 +72,7 @@ export class SharedLink extends Emitter<ConnectionEvents> implements Link {
     this.leading = true;
     this.leader = this.options.page;
     this.watched.clear();
+    this.shown = [];
     this.fail();
     this.options.channel.post({ from: this.options.page, to: null, lead: true } satisfies Word);
     if (!this.wanted) return;
@@ -126,7 +130,7 @@ export class SharedLink extends Emitter<ConnectionEvents> implements Link {
   }
 
   tell<Name extends keyof Remarks>(name: Name, body: Remarks[Name]): void {
-    if (this.leading) this.options.direct.tell(name, body);
+    if (this.leading) this.relay(this.options.page, name, body);
     // How far this device is, the leader says for all.
     else if (name !== 'delivered' && this.state === 'open') this.question({ tell: name, body });
   }
@@ -150,6 +154,20 @@ export class SharedLink extends Emitter<ConnectionEvents> implements Link {
     const echo = echoOf(call.request, call.body, this.options.snapshot()?.user);
     if (echo) this.spread(echo, page);
     return answer;
+  }
+
+  private relay(page: string, name: keyof Remarks, body: object): void {
+    const { direct } = this.options;
+    if (name !== 'show') return direct.tell(name, body as never);
+    const { rooms } = body as Remarks['show'];
+    const send = (all: RoomId[]) => direct.tell(name, { rooms: [...new Set(all)].slice(0, SHOWN_MAX) });
+    const others = this.shown.filter(([each]) => each !== page).slice(0, PAGES_MAX);
+    const theirs = others.flatMap(([, each]) => each);
+    const rest = theirs.filter((room) => !rooms.includes(room));
+    this.shown = [[page, rooms], ...others];
+    // The server sends current counts only for newly shown rooms, so a room that another page shows is hidden first.
+    if (rest.length < theirs.length) send(rest);
+    send([...rooms, ...rest]);
   }
 
   /** Whom all pages show together. */
@@ -203,8 +221,10 @@ export class SharedLink extends Emitter<ConnectionEvents> implements Link {
     } else if ('probe' in question) {
       news({ state: direct.state });
       direct.probe();
-    } else if ('leave' in question) this.watched.delete(page);
-    else if ('tell' in question) direct.tell(question.tell, question.body as never);
+    } else if ('leave' in question) {
+      this.watched.delete(page);
+      if (this.shown.some(([each]) => each === page)) this.relay(page, 'show', { rooms: [] });
+    } else if ('tell' in question) this.relay(page, question.tell, question.body);
     else {
       this.perform(page, question.call).then(
         (value) => news({ answer: question.ask, value }),

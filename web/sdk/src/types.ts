@@ -29,4 +29,4 @@ export interface Requests {
 }
 export type HistoryQuery = Omit<ClientHistory, 'id' | 'room'>;
 /** What is said without an answer. */
-export interface Remarks { delivered: Delivered; typing: ClientTyping; signal: ClientSignal }
+export interface Remarks { delivered: Delivered; typing: ClientTyping; signal: ClientSignal; show: { rooms: RoomId[] } }

@@ -1,0 +1,12 @@
+// The viewer's entry point in Node, whose version 20 has no global WebSocket.
+
+import { open } from '../node-socket';
+import { RoomViewer as PortableViewer, type RoomViewerOptions } from './viewer';
+
+export * from './index';
+
+export class RoomViewer extends PortableViewer {
+  constructor(options: RoomViewerOptions) {
+    super({ ...options, open: options.open ?? open });
+  }
+}
