@@ -1,0 +1,24 @@
+// The site's use of the Hubbub server API.
+
+import { ServerClient } from '@hubbub/sdk';
+
+const { CHAT_URL = 'http://127.0.0.1:8080', CHAT_API_KEY: apiKey = '', CHAT_ROOM = 'launch' } = process.env;
+export const nodes = CHAT_URL.split(' ');
+export const roomName = CHAT_ROOM;
+
+const hubbub = new ServerClient({ base: nodes, apiKey });
+const host = await hubbub.upsertUser({ external_id: 'live-chat/host', display: 'Host' });
+const room = await hubbub.ensureRoom({ external_id: roomName, settings: { name: 'Launch day' }, owner: host.id });
+await hubbub.setAccess(room.id, { viewers: 'anyone', post: true, react: true });
+
+/**
+ * Returns an access token. The visitor does not become a member of the room.
+ * @type {(visitor: { id: string, name: string }) => Promise<string>}
+ */
+export async function chatToken(visitor) {
+  const user = await hubbub.upsertUser({ external_id: `live-chat/${visitor.id}`, display: visitor.name });
+  return (await hubbub.issueToken(user.id)).access;
+}
+
+/** @type {(seq: number) => Promise<unknown>} */
+export const deleteMessage = (seq) => hubbub.deleteMessage(room.id, seq);

@@ -1,0 +1,247 @@
+// Viewers of open rooms over the socket, mostly through the SDK's `RoomViewer`.
+
+import { randomUUID } from 'node:crypto';
+import { ServerClient, uuidv7, type RoomAccess } from '@hubbub/sdk';
+import { RoomViewer, type RoomViewerOptions } from '@hubbub/sdk/viewer';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { Backend, range } from '../src/backend';
+import { eventually } from '../src/browser';
+import { Group } from '../src/group';
+import { until } from '../src/notified';
+import { Peer } from './support/peer';
+
+const OPEN: RoomAccess = { viewers: 'anyone', post: true, react: true };
+let backend: Backend;
+let url: string;
+
+beforeAll(async () => {
+  backend = await Backend.start({ HUBBUB_LIMITS_ANONYMOUS_REQUESTS_PER_MINUTE: '100000' });
+  url = backend.node.url;
+});
+afterAll(() => backend.stop());
+
+async function account(display: string, server: ServerClient = backend.server) {
+  const { id } = await server.upsertUser({ external_id: randomUUID(), display });
+  const { access } = await server.issueToken(id);
+  return { id, access, getToken: () => access };
+}
+
+async function openRoom(access: Partial<RoomAccess> = OPEN, server: ServerClient = backend.server) {
+  const [name, host] = [randomUUID(), await account('Host', server)];
+  const room = (await server.ensureRoom({ external_id: name, owner: host.id })).id;
+  await until(() => server.setAccess(room, access));
+  const post = async (text: string) => (await server.post({ room, user: host.id, text })).seq;
+  const postMany = async (count: number) => {
+    const results = await server.postBatch(range(1, count).map((n) => ({ room, user: host.id, text: `message ${n}` })));
+    expect(results.failed).toBe(0);
+    return (await server.history(room)).head;
+  };
+  return { room, name, host, post, postMany };
+}
+
+/** Starts a viewer and waits for the outcome of its first subscription. */
+async function view(options: Partial<RoomViewerOptions>) {
+  const viewer = new RoomViewer({ url, ...options });
+  const seqs: number[] = [];
+  viewer.on('event', ({ seq }) => seqs.push(seq));
+  onTestFinished(() => viewer.stop());
+  viewer.start();
+  await eventually(() => viewer.state).not.toBe('connecting');
+  return Object.assign(viewer, { seqs, lines: () => viewer.messages.map(({ author, text }) => `${author}: ${text}`) });
+}
+
+test('an anonymous viewer gets recent messages, then live ones, by id or by name, and nothing is stored', async () => {
+  const { room, name, post } = await openRoom();
+  const first = await post('before');
+  const viewers = [await view({ room }), await view({ name })];
+  for (const viewer of viewers) expect([viewer.room, viewer.access, viewer.lines()]).toEqual([room, OPEN, ['Host: before']]);
+  expect(await post('after')).toBe(first + 1);
+  for (const viewer of viewers) await eventually(() => viewer.lines()).toEqual(['Host: before', 'Host: after']);
+  expect(viewers[0]!.seqs).toEqual([first + 1]);
+  await eventually(() => viewers[0]!.viewers).toBe(2);
+});
+
+test('each policy admits the callers of its level and below', async () => {
+  const [user, other] = [await account('Ada'), await openRoom()];
+  const { room } = await openRoom({ viewers: 'closed' });
+  const { token } = await backend.server.createViewerToken(room);
+  const outcomes: Record<string, string[]> = {};
+  for (const viewers of ['closed', 'token', 'signed_in', 'anyone'] as const) {
+    await backend.server.setAccess(room, { viewers });
+    const callers = await Promise.all([view({ room, token }), view({ room, getToken: user.getToken }), view({ room })]);
+    outcomes[viewers] = callers.map(({ state }) => state);
+  }
+  expect(outcomes).toEqual({
+    closed: ['closed', 'closed', 'closed'],
+    token: ['live', 'closed', 'closed'],
+    signed_in: ['live', 'live', 'closed'],
+    anyone: ['live', 'live', 'live'],
+  });
+  await backend.server.setAccess(other.room, { viewers: 'token' });
+  expect((await view({ room: other.room, token })).state).toBeOneOf(['closed', 'expired']);
+  expect((await view({ name: 'no such room' })).state).toBe('closed');
+});
+
+test('a refused token is renewed if the viewer can get another', async () => {
+  const { room } = await openRoom({ viewers: 'token' });
+  const { token } = await backend.server.createViewerToken(room, { seconds: 60 });
+  expect((await view({ room, token: 'invalid' })).state).toBe('expired');
+  expect((await view({ room, token: 'invalid', getViewerToken: () => token })).state).toBe('live');
+  await backend.server.setAccess(room, OPEN);
+  const tokens = ['invalid', (await account('Ada')).access];
+  expect((await view({ room, getToken: () => tokens.shift()! })).state).toBe('live');
+  expect((await view({ room, getToken: () => 'invalid' })).state).toBe('expired');
+});
+
+test("a signed-in viewer posts, edits, reacts and deletes without joining, and a moderator's deletion reaches everyone", async () => {
+  const { room, host, post } = await openRoom();
+  const [ada, welcome] = [await account('Ada'), await post('welcome')];
+  const [writer, reader] = [await view({ room, getToken: ada.getToken }), await view({ room })];
+  const [first, second] = await Promise.all([writer.post('one'), writer.post({ text: 'two', reply: welcome })]);
+  await Promise.all([writer.edit(first, 'uno'), writer.react(welcome, '👍')]);
+  await eventually(() => reader.messages).toMatchObject([
+    { reactions: [{ emoji: '👍', users: [ada.id] }] },
+    { author: 'Ada', text: 'uno', edited: true },
+    { author: 'Ada', message: { reply: welcome } },
+  ]);
+  expect((await view({ room })).messages).toEqual(reader.messages);
+  await expect(writer.delete(welcome)).rejects.toMatchObject({ code: 'forbidden' });
+  await writer.delete(first);
+  await backend.server.deleteMessage(room, second);
+  for (const viewer of [writer, reader, await view({ room })]) await eventually(() => viewer.lines()).toEqual(['Host: welcome']);
+  expect((await backend.server.members(room)).members.map(({ user }) => user)).toEqual([host.id]);
+});
+
+test('the policy, slow mode and a ban refuse a viewer', async () => {
+  const { room, post } = await openRoom({ viewers: 'signed_in' });
+  const [ada, welcome] = [await account('Ada'), await post('welcome')];
+  const viewer = await view({ room, getToken: ada.getToken });
+  await expect(viewer.post('no')).rejects.toMatchObject({ code: 'forbidden' });
+  await expect(viewer.react(welcome, '👍')).rejects.toMatchObject({ code: 'forbidden' });
+  await backend.server.setAccess(room, OPEN);
+  await eventually(() => viewer.access).toEqual(OPEN);
+  const { moderation } = new ServerClient({
+    base: backend.node.url,
+    apiKey: backend.node.command(['apikey', 'create', '--scopes', 'moderation']).trim(),
+  });
+  await moderation.setPostingLimits(room, { slow_mode_seconds: 600, announcement_only: false });
+  await viewer.post('first');
+  await expect(viewer.post('second')).rejects.toMatchObject({ code: 'forbidden', retryAfterMs: expect.any(Number) });
+  await moderation.sanction(room, ada.id, { kind: 'ban' });
+  await eventually(() => viewer.state).toBe('banned');
+  expect((await view({ room, getToken: ada.getToken })).state).toBe('banned');
+});
+
+test('narrowing the policy ends the subscriptions that it no longer admits', async () => {
+  const { room, post } = await openRoom();
+  const [anonymous, signedIn] = [await Peer.open(url), await view({ room, getToken: (await account('Ada')).getToken })];
+  await anonymous.request('subscribe', { room });
+  await backend.server.setAccess(room, { viewers: 'signed_in' });
+  const secret = await post('for users');
+  await eventually(() => anonymous.all('unsubscribed')).toEqual([{ room, reason: 'closed' }]);
+  await eventually(() => signedIn.lines()).toEqual(['Host: for users']);
+  expect(await anonymous.request('history', { room })).not.toBe('history');
+  expect(anonymous.seqs).not.toContain(secret);
+  await backend.server.setAccess(room, { viewers: 'closed' });
+  await eventually(() => signedIn.state).toBe('closed');
+});
+
+test('a short gap is resumed; a long one is fetched, or skipped on request; older pages reach the start', async () => {
+  const { room, post, postMany } = await openRoom();
+  const start = await post('start');
+  const [complete, skipping] = [await view({ room }), await view({ room, skipAhead: true })];
+  const skips: unknown[] = [];
+  skipping.on('skipped', (gap) => skips.push(gap));
+  const missed = async (count: number) => {
+    for (const viewer of [complete, skipping]) viewer.stop();
+    const head = await postMany(count);
+    for (const viewer of [complete, skipping]) viewer.start();
+    for (const viewer of [complete, skipping]) await eventually(() => viewer.messages.at(-1)?.seq).toBe(head);
+    return head;
+  };
+  const [short, long] = [await missed(5), await missed(520)];
+  expect(complete.seqs).toEqual(range(start + 1, long));
+  expect(complete.messages).toHaveLength(200);
+  expect([skipping.seqs, skips]).toEqual([range(start + 1, short), [{ from: short + 1, to: long }]]);
+  while (skipping.hasOlder) await skipping.loadOlder();
+  expect(skipping.messages.map(({ seq }) => seq)).toEqual(range(start, long));
+});
+
+test('an anonymous connection only reads, and viewers get no typing, signals or receipts', async () => {
+  const { room, host, post } = await openRoom();
+  const member = await account('Ben');
+  await backend.server.changeMembers(room, { add: [{ user: member.id }] });
+  const [anonymous, signedIn] = [await Peer.open(url), await Peer.open(url, (await account('Ada')).access)];
+  for (const viewer of [anonymous, signedIn]) expect(await viewer.request('subscribe', { room })).toBe('ok');
+  expect(await anonymous.request('post', { room, cmid: uuidv7(), after: 0, text: 'no' })).toBe('unauthenticated');
+  expect(await anonymous.request('messages', { room: (await openRoom({ viewers: 'closed' })).room })).not.toBe('messages');
+
+  const [sender, control] = [await Peer.open(url, member.access), await Peer.open(url, host.access)];
+  const seq = await post('hello');
+  sender.send({ typing: { room, on: true } });
+  sender.send({ signal: { room, kind: 'wave', data: '' } });
+  await sender.request('read', { room, seq, ordinal: 1 });
+  const ephemeral = (peer: Peer) => (['typing', 'signal', 'read'] as const).filter((type) => peer.all(type).length > 0);
+  await eventually(() => ephemeral(control)).toEqual(['typing', 'signal', 'read']);
+  const last = await post('last');
+  for (const viewer of [anonymous, signedIn]) await eventually(() => viewer.seqs).toEqual([seq, last]);
+  expect([anonymous, signedIn].flatMap((viewer) => [...ephemeral(viewer), ...viewer.all('online')])).toEqual([]);
+
+  expect(await signedIn.request('unsubscribe', { room })).toBe('ok');
+  const unseen = await post('unseen');
+  await eventually(() => anonymous.seqs).toContain(unseen);
+  await signedIn.request('ping');
+  expect(signedIn.seqs).toEqual([seq, last]);
+});
+
+test('a refused first subscribe closes the connection, and a member who subscribes gets each event once', async () => {
+  const { room, name, host, post } = await openRoom();
+  const [unknown, ambiguous] = [await Peer.open(url), await Peer.open(url)];
+  expect([await unknown.request('subscribe', { room: uuidv7() }), await unknown.closed]).toEqual(['not_found', 4101]);
+  expect([await ambiguous.request('subscribe', { room, name }), await ambiguous.closed]).toEqual(['bad_request', 4100]);
+  const member = await Peer.open(url, host.access);
+  await member.request('subscribe', { room });
+  const posted = [await post('one'), await post('two')];
+  await eventually(() => member.seqs).toEqual(posted);
+});
+
+test('anonymous connections and requests are limited per address, and signed-in ones are not', async () => {
+  const limited = await Backend.start({ HUBBUB_LIMITS_ANONYMOUS_PER_ADDRESS_MAX: '2', HUBBUB_LIMITS_ANONYMOUS_REQUESTS_PER_MINUTE: '16' });
+  onTestFinished(() => limited.stop());
+  const { room } = await openRoom(OPEN, limited.server);
+  const open = (token?: string) => Peer.open(limited.node.url, token);
+  const [first, second, third] = [await open(), await open(), await open()];
+  for (const peer of [first, second]) expect(await peer.request('subscribe', { room })).toBe('ok');
+  expect([await third.request('subscribe', { room }), await third.closed]).toEqual(['too_many_connections', 4005]);
+  const user = await open((await account('Ada', limited.server)).access);
+  expect(await user.request('subscribe', { room })).toBe('ok');
+  second.close();
+  expect((await view({ url: limited.node.url, room })).state).toBe('live');
+
+  const pages = (peer: Peer) => Promise.all(range(1, 12).map(() => peer.request('history', { room })));
+  expect(new Set(await pages(first))).toEqual(new Set(['history', 'rate_limited']));
+  expect(new Set(await pages(user))).toEqual(new Set(['history']));
+});
+
+test('on three nodes viewers are counted together, move when their node shuts down, and all lose a closed room', async () => {
+  const cluster = await Group.start(3);
+  onTestFinished(() => cluster.stop());
+  const { urls } = cluster;
+  const server = new ServerClient({ base: urls, apiKey: cluster.command(0, ['apikey', 'create']).trim(), retries: 10 });
+  const { room, post } = await openRoom(OPEN, server);
+  const start = await post('start');
+  const writer = await view({ url: urls.toReversed(), room, getToken: (await account('Ada', server)).getToken });
+  const viewers = [writer, ...(await Promise.all(range(0, 2).map((n) => view({ url: [...urls.slice(n), ...urls.slice(0, n)], room }))))];
+  for (const viewer of viewers) await eventually(() => viewer.viewers).toBe(4);
+
+  const texts = range(1, 20).map(String);
+  const stopped = cluster.end(2);
+  for (const text of texts) await writer.post(text);
+  await stopped;
+  const head = await writer.post('end');
+  const expected = ['Host: start', ...[...texts, 'end'].map((text) => `Ada: ${text}`)];
+  for (const viewer of viewers) await eventually(() => viewer.lines(), 60_000).toEqual(expected);
+  for (const viewer of viewers) expect(viewer.seqs).toEqual(range(start + 1, head));
+  await server.setAccess(room, { viewers: 'closed' });
+  for (const viewer of viewers) await eventually(() => viewer.state).toBe('closed');
+});

@@ -1,0 +1,117 @@
+// The live chat example in a browser, with the packed SDK.
+
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { ServerClient } from '@hubbub/sdk';
+import type { Browser } from 'playwright-core';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { Backend, range } from '../src/backend';
+import { eventually, openBrowser } from '../src/browser';
+import { LiveChatSite, MODERATOR_PASSWORD, WEB_MODULES } from '../src/live-chat';
+import { picture, serious } from '../src/look';
+
+let site: LiveChatSite;
+let backend: Backend;
+let browser: Browser;
+
+beforeAll(async () => {
+  site = await LiveChatSite.install();
+  [backend, browser] = await Promise.all([Backend.start({ HUBBUB_EDGE_ORIGINS: site.url }), openBrowser()]);
+});
+afterAll(async () => {
+  await Promise.all([browser.close(), backend.stop()]);
+  site.remove();
+});
+
+/** Starts the example, which creates and opens the room. */
+async function startEvent(name: string) {
+  await site.start([backend.node.url], backend.apiKey, name);
+  const room = (await backend.server.ensureRoom({ external_id: name })).id;
+  const { id: user } = await backend.server.upsertUser({ external_id: 'live-chat/host' });
+  const post = (texts: string[]) => backend.server.postBatch(texts.map((text) => ({ room, user, text })));
+  return { room, post };
+}
+
+test("the example passes the package's types", async () => {
+  const flags = '--noEmit --strict --checkJs --skipLibCheck --module nodenext --types node --typeRoots'.split(' ');
+  const files = ['server.js', 'public/live-chat.js'];
+  const result = await site.run(join(WEB_MODULES, '.bin/tsc'), ...flags, join(WEB_MODULES, '@types'), ...files).catch((e: unknown) => e);
+  expect(result).toEqual({ stdout: '', stderr: '' });
+});
+
+test('the viewer works in plain Node', async () => {
+  await (await startEvent('in-node')).post(['Hello']);
+  const program = `import { RoomViewer } from '@hubbub/sdk/viewer';
+    const viewer = new RoomViewer({ url: '${backend.node.url}', name: 'in-node' });
+    viewer.on('state', (state) => state === 'live' && (console.log(viewer.messages[0].text), viewer.stop()));
+    viewer.start();`;
+  writeFileSync(join(site.directory, 'view.js'), program);
+  expect((await site.run(process.execPath, 'view.js')).stdout).toBe('Hello\n');
+});
+
+test('visitors read, post and like, a moderator deletes, and the chat closes', async () => {
+  const { room, post } = await startEvent('launch');
+  const welcome = 'Welcome! We start in five minutes.';
+  await post([welcome]);
+  const reader = await site.visit(browser);
+  await eventually(() => reader.texts()).toEqual([welcome]);
+  expect(await reader.button('Send').count()).toBe(0);
+
+  const ada = await site.visit(browser);
+  await ada.tab.page.getByLabel('Your name').fill('<i>Ada</i>');
+  await ada.button('Sign in to chat').click();
+  const markup = '<img src=x onerror=alert(1)> is <b>this</b> on?';
+  await ada.post(markup);
+  await eventually(() => reader.rows.last().innerText()).toContain(`<i>Ada</i> ${markup}`);
+  expect(await reader.tab.list.locator('img, b, i').count()).toBe(0);
+  await ada.rows.first().getByRole('button', { name: 'Like' }).click();
+  await eventually(() => reader.rows.first().innerText()).toContain('👍\u00a01');
+
+  const [, seq] = await reader.seqs();
+  expect(await ada.button('Delete').count()).toBe(0);
+  expect((await ada.tab.context.request.delete(`${site.url}/messages/${seq}`)).status()).toBe(403);
+  const moderator = await site.visit(browser, 'Morgan', MODERATOR_PASSWORD);
+  await moderator.post('Questions go here, and we answer them after the demo.');
+  await eventually(() => moderator.tab.page.locator('#viewers').innerText()).toBe('3 watching');
+  await moderator.row(seq!).hover();
+  await picture(moderator.tab, 'live-chat');
+  expect(await serious(moderator.tab)).toEqual([]);
+  await moderator.row(seq!).getByRole('button', { name: 'Delete' }).click();
+  for (const widget of [reader, ada]) await eventually(() => widget.texts()).toEqual([welcome, expect.stringContaining('Questions')]);
+
+  const { moderation } = new ServerClient({
+    base: backend.node.url,
+    apiKey: backend.node.command(['apikey', 'create', '--scopes', 'moderation']).trim(),
+  });
+  await moderation.setPostingLimits(room, { slow_mode_seconds: 600, announcement_only: false });
+  await ada.post('first');
+  await eventually(() => ada.texts()).toContain('first');
+  await ada.post('second');
+  await eventually(() => ada.status.innerText()).toContain('Not sent: slow mode is on');
+  expect(await ada.tab.page.getByLabel('Message', { exact: true }).inputValue()).toBe('second');
+
+  await backend.server.setAccess(room, { viewers: 'closed' });
+  for (const widget of [reader, ada]) await eventually(() => widget.status.innerText()).toBe('This chat is closed.');
+  expect([reader, ada, moderator].flatMap(({ tab }) => tab.complaints)).toEqual([]);
+});
+
+test('the list is bounded, and while paused it holds still except for deletions', async () => {
+  const { room, post } = await startEvent('busy');
+  const numbered = (from: number, to: number) => range(from, to).map((n) => `message ${n}`);
+  await post(numbered(1, 40));
+  const reader = await site.visit(browser);
+  await eventually(() => reader.texts()).toEqual(numbered(1, 40));
+  await reader.tab.list.hover();
+  await reader.tab.page.mouse.wheel(0, -200);
+  await reader.button('Resume').waitFor();
+
+  await post(numbered(41, 240));
+  await backend.server.deleteMessage(room, (await reader.seqs())[0]!);
+  await eventually(() => reader.texts()).toEqual(numbered(2, 40));
+  expect(await reader.tab.list.getAttribute('aria-live')).toBe('off');
+  await reader.button('Resume').click();
+  await eventually(() => reader.texts()).toEqual(numbered(91, 240));
+  await reader.tab.page.emulateMedia({ colorScheme: 'dark' });
+  await picture(reader.tab, 'live-chat-dark');
+  expect(await serious(reader.tab)).toEqual([]);
+});
