@@ -2,6 +2,9 @@
 
 import { expect, onTestFinished, test } from 'vitest';
 import { say, speak } from '../../app/src/words';
+import { t as invitesText } from '../../app/src/words/features/invites';
+import { t as roomText } from '../../app/src/words/features/room-settings';
+import { t as accountsText } from '../../app/src/words/features/accounts';
 import ar from '../../app/src/words/ar';
 import de from '../../app/src/words/de';
 import en from '../../app/src/words/en';
@@ -97,17 +100,17 @@ async function tourDialogs(tab: Tab, check: Check) {
 
 async function tourWorkspace(tab: Tab, check: Check) {
   await button(tab, say('invites.people')).click();
-  await field(tab, say('invites.uses')).waitFor();
+  await field(tab, invitesText('invites.uses')).waitFor();
   await check('invite');
-  await button(tab, say('invites.create')).click();
+  await button(tab, invitesText('invites.create')).click();
   await sees(tab, say('link.once'));
   await check('invite-link');
   await close(tab);
   await link(tab, say('workspace.settings')).click();
   await actions(tab);
   await check('workspace-members');
-  await menuItem(tab, say('remove.workspace'));
-  await sees(tab, say('remove.workspaceText'));
+  await menuItem(tab, roomText('remove.workspace'));
+  await sees(tab, roomText('remove.workspaceText'));
   await check('confirm');
   await close(tab);
   for (const key of ['invites.title', 'channels', 'workspace.general'] as const) {
@@ -121,7 +124,7 @@ async function tourAdministration(tab: Tab, check: Check) {
   await userMenu(tab, say('admin.title'));
   await actions(tab);
   await check('admin-users');
-  await menuItem(tab, say('users.reset'));
+  await menuItem(tab, accountsText('users.reset'));
   await sees(tab, say('link.once'));
   await check('admin-reset');
   await close(tab);
@@ -132,7 +135,7 @@ async function tourAdministration(tab: Tab, check: Check) {
 
 async function tourChannel(tab: Tab, check: Check) {
   await tab.page.getByTitle(say('header.about')).click();
-  await sees(tab, say('archive.channel'));
+  await sees(tab, roomText('archive.channel'));
   await check('channel-details');
   await button(tab, say('invite.people')).click();
   await check('add-people');
@@ -140,6 +143,6 @@ async function tourChannel(tab: Tab, check: Check) {
   await tab.page.getByTitle(say('members'), { exact: true }).click();
   const member = tab.page.getByRole('complementary').getByText('Ben Okafor');
   await (tab.page.viewportSize()?.width === 360 ? member.tap() : member.click());
-  await sees(tab, say('remove.channel'));
+  await sees(tab, roomText('remove.channel'));
   await check('member-menu');
 }

@@ -13,6 +13,7 @@ import { moderationPages } from '../moderation/pages';
 import { ImportPage } from '../transfer/ImportPage';
 import { t as transferWords } from '../words/features/transfer';
 import { say } from '../words';
+import { t as accountsText } from '../words/features/accounts';
 import { t as integrationWords } from '../words/features/integrations';
 import { t as privacyWords } from '../words/features/privacy';
 import { t as moderationText } from '../words/features/moderation-admin';
@@ -25,7 +26,7 @@ import { t as searchWords } from '../words/features/search';
 import { SearchIndex } from './SearchIndex';
 
 const pages = (): PageTab[] => [
-  { path: 'users', title: say('users.title'), content: <Users /> },
+  { path: 'users', title: accountsText('users.title'), content: <Users /> },
   { path: 'invitations', title: say('invites.title'), content: <Invitations /> },
   { path: 'security', title: settingsText('title'), content: <ServerSettings /> },
   { path: 'import', title: transferWords('import'), content: <ImportPage /> },

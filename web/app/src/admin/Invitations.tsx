@@ -9,7 +9,8 @@ import { InviteList } from '../invites/InviteList';
 import { publicApi, useManagement } from '../model/api';
 import { useLoad } from '../model/useLoad';
 import { EmailInvitation } from '../notify/EmailInvitation';
-import { say } from '../words';
+import { t as invitesText } from '../words/features/invites';
+import { t } from '../words/features/accounts';
 
 export function Invitations(): ReactNode {
   const api = useManagement();
@@ -19,12 +20,12 @@ export function Invitations(): ReactNode {
   return (
     <>
       <InviteList
-        text={say('invites.accountText')}
+        text={invitesText('invites.accountText')}
         invites={invites}
         onCreate={policy === 'closed' ? undefined : () => setCreating(true)}
         onRevoke={(id) => api.revokeAccountInvite(id)}
       />
-      {policy && <Notice>{say(`policy.${policy}`)}</Notice>}
+      {policy && <Notice>{t(`policy.${policy}`)}</Notice>}
       {creating && (
         <NewInvitation
           onClose={() => {
@@ -41,9 +42,9 @@ function NewInvitation({ onClose }: { onClose: () => void }): ReactNode {
   const api = useManagement();
   const [code, setCode] = useState<string | null>(null);
   return (
-    <Dialog title={say('invites.new')} onClose={onClose}>
+    <Dialog title={invitesText('invites.new')} onClose={onClose}>
       {code ? (
-        <SecretLink label={say('invites.link')} path="/signup" code={code} />
+        <SecretLink label={invitesText('invites.link')} path="/signup" code={code} />
       ) : (
         <InviteForm defaultUses={1} onCreate={async (limits) => setCode((await api.createAccountInvite(limits)).code)} />
       )}

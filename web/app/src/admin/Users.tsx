@@ -16,6 +16,7 @@ import { useLoad } from '../model/useLoad';
 import { toastError, useBusy } from '../rooms/useBusy';
 import { useDeleteUser } from '../privacy/useDeleteUser';
 import { say } from '../words';
+import { t } from '../words/features/accounts';
 import { t as identityText } from '../words/features/identity';
 
 export function Users(): ReactNode {
@@ -23,7 +24,7 @@ export function Users(): ReactNode {
   const settled = useDebounced(query.trim());
   return (
     <>
-      <SearchField label={say('users.search')} value={query} onChange={setQuery} />
+      <SearchField label={t('users.search')} value={query} onChange={setQuery} />
       <Results key={settled} query={settled} />
     </>
   );
@@ -64,16 +65,16 @@ function UserRow({ initial }: { initial: AdminUser }): ReactNode {
   const update = (changes: UpdateUser): Promise<void> => api.updateUser(user.id, changes).then(setUser);
   const promote = (): void =>
     confirm({
-      title: say('users.promoteTitle', { name }),
-      text: say('users.promoteText'),
-      action: say('users.promote'),
+      title: t('users.promoteTitle', { name }),
+      text: t('users.promoteText'),
+      action: t('users.promote'),
       onConfirm: () => update({ admin: true }),
     });
   const disable = (): void =>
     confirm({
-      title: say('users.disableTitle', { name }),
-      text: say('users.disableText'),
-      action: say('users.disable'),
+      title: t('users.disableTitle', { name }),
+      text: t('users.disableText'),
+      action: t('users.disable'),
       danger: true,
       onConfirm: () => update({ disabled: true }),
     });
@@ -87,10 +88,10 @@ function UserRow({ initial }: { initial: AdminUser }): ReactNode {
     });
   const badges = (
     <>
-      {user.admin && <Badge>{say('users.admin')}</Badge>}
-      {user.disabled && <Badge warning>{say('users.disabled')}</Badge>}
+      {user.admin && <Badge>{t('users.admin')}</Badge>}
+      {user.disabled && <Badge warning>{t('users.disabled')}</Badge>}
       {user.has_totp && <Badge>{identityText('totp.badge')}</Badge>}
-      {!user.has_password && <Badge>{say('users.noPassword')}</Badge>}
+      {!user.has_password && <Badge>{t('users.noPassword')}</Badge>}
     </>
   );
   return (
@@ -106,14 +107,14 @@ function UserRow({ initial }: { initial: AdminUser }): ReactNode {
           self
             ? []
             : [
-                !user.disabled && { label: say('users.reset'), icon: 'lock', onSelect: () => setResetting(true) },
+                !user.disabled && { label: t('users.reset'), icon: 'lock', onSelect: () => setResetting(true) },
                 user.has_totp && { label: identityText('reset.action'), icon: 'lock', onSelect: resetTotp },
                 user.admin
-                  ? { label: say('users.demote'), icon: 'person', onSelect: () => void update({ admin: false }).catch(toastError) }
-                  : { label: say('users.promote'), icon: 'shield', onSelect: promote },
+                  ? { label: t('users.demote'), icon: 'person', onSelect: () => void update({ admin: false }).catch(toastError) }
+                  : { label: t('users.promote'), icon: 'shield', onSelect: promote },
                 user.disabled
-                  ? { label: say('users.enable'), icon: 'check', onSelect: () => void update({ disabled: false }).catch(toastError) }
-                  : { label: say('users.disable'), icon: 'close', danger: true, onSelect: disable },
+                  ? { label: t('users.enable'), icon: 'check', onSelect: () => void update({ disabled: false }).catch(toastError) }
+                  : { label: t('users.disable'), icon: 'close', danger: true, onSelect: disable },
                 { label: deletion.action, icon: 'trash', danger: true, onSelect: () => confirm(deletion) },
               ]
         }
@@ -128,8 +129,8 @@ function ResetLink({ user, name, onClose }: { user: string; name: string; onClos
   const api = useManagement();
   const reset = useLoad(user, () => api.createPasswordReset(user));
   return (
-    <Dialog title={say('users.reset')} hint={say('users.resetText', { name })} onClose={onClose}>
-      {reset.data ? <SecretLink label={say('users.resetLink')} path="/reset" code={reset.data.code} /> : <Pending source={reset} />}
+    <Dialog title={t('users.reset')} hint={t('users.resetText', { name })} onClose={onClose}>
+      {reset.data ? <SecretLink label={t('users.resetLink')} path="/reset" code={reset.data.code} /> : <Pending source={reset} />}
     </Dialog>
   );
 }

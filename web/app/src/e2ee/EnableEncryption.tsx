@@ -2,6 +2,7 @@
 
 import { ASSISTANT_USER, type RoomState } from '@hubbub/sdk';
 import { useState, type ReactNode } from 'react';
+import { useIsOpen } from '../audience/useAccess';
 import { Icon } from '../components/Icon';
 import { canManage } from '../model/permissions';
 import { useEngine } from '../model/use';
@@ -12,8 +13,9 @@ import { FeaturesOff } from './FeaturesOff';
 export function EnableEncryption({ room, onDone }: { room: RoomState; onDone: () => void }): ReactNode {
   const { client } = useEngine();
   const [asking, setAsking] = useState(false);
+  const open = useIsOpen(room.room);
   const allowed = (room.kind === 'direct' && room.peer !== ASSISTANT_USER) || (room.kind === 'group' && canManage(room));
-  if (!allowed || room.settings.archived || room.encrypted_since !== undefined) return null;
+  if (!allowed || open || room.settings.archived || room.encrypted_since !== undefined) return null;
   const enable = (): Promise<void> => client.now(room.room, { enable_encryption: {} }).then(onDone);
   return (
     <div className="mt-4 space-y-2 border-t border-line pt-4">

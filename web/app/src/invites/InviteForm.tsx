@@ -4,6 +4,7 @@ import type { FormEvent, ReactNode } from 'react';
 import { ErrorText, Field, SelectField, submitted } from '../components/Form';
 import { useBusy } from '../rooms/useBusy';
 import { say, spoken } from '../words';
+import { t as invitesText } from '../words/features/invites';
 
 const EXPIRY_DAYS = [1, 7, 30, 90, 365];
 const USES_MAX = 1_000;
@@ -33,7 +34,7 @@ export function InviteForm({ defaultUses, disabled, onCreate, children }: Invite
   return (
     <form className="space-y-4" onSubmit={submit}>
       <div className="grid grid-cols-2 items-end gap-3">
-        <SelectField data-first name="days" label={say('invites.expiry')} defaultValue={7}>
+        <SelectField data-first name="days" label={invitesText('invites.expiry')} defaultValue={7}>
           {EXPIRY_DAYS.map((count) => (
             <option key={count} value={count}>
               {days.format(count)}
@@ -42,7 +43,7 @@ export function InviteForm({ defaultUses, disabled, onCreate, children }: Invite
         </SelectField>
         <Field
           name="uses"
-          label={say('invites.uses')}
+          label={invitesText('invites.uses')}
           type="number"
           dir={spoken().direction}
           required
@@ -52,10 +53,16 @@ export function InviteForm({ defaultUses, disabled, onCreate, children }: Invite
         />
       </div>
       {children}
-      <Field name="note" label={say('invites.note')} placeholder={say('invites.noteExample')} maxLength={80} autoComplete="off" />
+      <Field
+        name="note"
+        label={invitesText('invites.note')}
+        placeholder={invitesText('invites.noteExample')}
+        maxLength={80}
+        autoComplete="off"
+      />
       <ErrorText>{error}</ErrorText>
       <button type="submit" className="btn btn-accent w-full" disabled={busy || disabled}>
-        {say('invites.create')}
+        {invitesText('invites.create')}
       </button>
     </form>
   );

@@ -7,6 +7,7 @@ import { Icon } from '../components/Icon';
 import { Badge, List, Row } from '../components/List';
 import type { Loaded } from '../model/useLoad';
 import { say, spoken } from '../words';
+import { t as invitesText } from '../words/features/invites';
 
 export interface InviteSummary {
   id: string;
@@ -29,9 +30,9 @@ export function InviteList({ text, invites, onCreate, onRevoke }: InviteListProp
   const date = new Intl.DateTimeFormat(spoken().locale, { dateStyle: 'medium', timeStyle: 'short' });
   const revoke = (id: string): void =>
     confirm({
-      title: say('invites.revokeTitle'),
-      text: say('invites.revokeText'),
-      action: say('invites.revoke'),
+      title: invitesText('invites.revokeTitle'),
+      text: invitesText('invites.revokeText'),
+      action: invitesText('invites.revoke'),
       danger: true,
       onConfirm: () => onRevoke(id).then(invites.reload),
     });
@@ -42,21 +43,21 @@ export function InviteList({ text, invites, onCreate, onRevoke }: InviteListProp
         {onCreate && (
           <button type="button" className="btn btn-accent" onClick={onCreate}>
             <Icon name="plus" size={18} />
-            {say('invites.new')}
+            {invitesText('invites.new')}
           </button>
         )}
       </div>
-      <List source={invites} items={invites.data ?? []} empty={say('invites.none')}>
+      <List source={invites} items={invites.data ?? []} empty={invitesText('invites.none')}>
         {({ id, note, role, uses, uses_max: most, expires_at: expires }) => (
           <Row
             key={id}
             icon={<Icon name="link" className="text-ink-3" />}
-            title={note || say('invites.link')}
+            title={note || invitesText('invites.link')}
             badges={role && <Badge>{say(`role.${role}`)}</Badge>}
-            detail={say('invites.detail', { uses, most, when: date.format(expires) })}
+            detail={invitesText('invites.detail', { uses, most, when: date.format(expires) })}
           >
             <button type="button" className="btn btn-danger" onClick={() => revoke(id)}>
-              {say('invites.revoke')}
+              {invitesText('invites.revoke')}
             </button>
           </Row>
         )}

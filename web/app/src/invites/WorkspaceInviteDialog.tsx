@@ -16,6 +16,7 @@ import { useEngine } from '../model/use';
 import { useLoad } from '../model/useLoad';
 import { EmailInvitation } from '../notify/EmailInvitation';
 import { say } from '../words';
+import { t as invitesText } from '../words/features/invites';
 import { InviteForm } from './InviteForm';
 
 const CHANNELS_MAX = 50;
@@ -32,11 +33,15 @@ export function WorkspaceInviteDialog({ workspace, onClose }: { workspace: RoomI
   if (!state) return null;
   const selected = picked ?? defaultChannels(channels.data ?? []);
   return (
-    <Dialog title={say('invites.to', { name: state.settings.name ?? '' })} hint={say('invites.workspaceText')} onClose={onClose}>
+    <Dialog
+      title={invitesText('invites.to', { name: state.settings.name ?? '' })}
+      hint={invitesText('invites.workspaceText')}
+      onClose={onClose}
+    >
       {created ? (
         <div className="space-y-3">
-          <SecretLink label={say('invites.link')} path="/join" code={created.code} />
-          {!created.invite.allows_signup && <Notice>{say('invites.existingOnly')}</Notice>}
+          <SecretLink label={invitesText('invites.link')} path="/join" code={created.code} />
+          {!created.invite.allows_signup && <Notice>{invitesText('invites.existingOnly')}</Notice>}
           <EmailInvitation code={created.code} />
         </div>
       ) : (
@@ -46,8 +51,8 @@ export function WorkspaceInviteDialog({ workspace, onClose }: { workspace: RoomI
           onCreate={async (limits) => setCreated(await api.createWorkspaceInvite(workspace, { ...limits, role, channels: selected }))}
         >
           <SelectField
-            label={say('invites.role')}
-            hint={say(`roleHint.${role}`)}
+            label={invitesText('invites.role')}
+            hint={invitesText(`roleHint.${role}`)}
             value={role}
             onChange={(event) => setRole(event.target.value as GrantableRole)}
           >
@@ -98,7 +103,7 @@ function ChannelChoices({
   if (channels.length === 0) return null;
   return (
     <fieldset className="min-w-0 space-y-1.5">
-      <legend className="text-sm font-medium">{say('invites.channels')}</legend>
+      <legend className="text-sm font-medium">{invitesText('invites.channels')}</legend>
       {channels.length > SHOWN_MAX && <SearchField label={say('browse.find')} value={query} onChange={setQuery} />}
       <div className="grid max-h-36 grid-cols-2 overflow-y-auto rounded-lg border border-line p-1">
         {channels

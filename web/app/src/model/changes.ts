@@ -21,6 +21,7 @@ export type Change =
   | 'archived'
   | 'unarchived'
   | 'encrypted'
+  | 'access'
   | 'changed'
   | 'changedName'
   | 'changedTopic'
@@ -39,6 +40,7 @@ export function changeOf(known: Known, { body, user: author }: Event): Change | 
   if ('created' in body) return body.created.kind === 'channel' ? 'startedChannel' : 'startedTalk';
   if ('settings' in body) return settingsChange(known.settings, body.settings);
   if ('encryption_enabled' in body) return 'encrypted';
+  if ('access_changed' in body) return 'access';
   if (!('member' in body)) return null;
   const { user, role, members } = body.member;
   if (role === null) return author === user ? 'left' : author === SYSTEM_USER ? 'wasRemoved' : 'removed';

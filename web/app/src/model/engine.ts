@@ -59,6 +59,8 @@ export class Engine {
       ...(channel ? { share: { channel, onSilent: () => this.tabs.seize(this.lead) } } : {}),
     });
     for (const [room, since] of JSON.parse(localStorage.getItem(ENCRYPTED_ROOMS_ITEM) ?? '[]') as [RoomId, number][]) this.client.rooms.encrypted.set(room, since);
+    // Until `show` is called, the server sends the typing and online counts of every room.
+    this.client.show([]);
     this.people = new People(this.client, this.cache);
     this.watch = new Watch((users) => this.client.watch(users));
     this.hidden = new HiddenRooms(this.client, () => {

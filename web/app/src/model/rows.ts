@@ -3,14 +3,15 @@
 import { messageOf, type Event } from '@hubbub/sdk';
 import { changeOf, knownAfter, type Change, type Known } from './changes';
 import { isHiddenReply } from './threads';
+import { isTurnover } from './turnover';
 
 export type Row =
   | { kind: 'start'; key: string }
   | { kind: 'day'; key: string; at: number }
   | { kind: 'new'; key: string }
   | { kind: 'message'; key: string; event: Event; first: boolean }
-  /** `more`: what the same person did right after, to further people. */
-  | { kind: 'system'; key: string; event: Event; change: Change; more: readonly Event[] };
+  /** `more`: what the same person did right after, to further people, or the rest of a `turnover` summary. `foldable`: a join or departure. */
+  | { kind: 'system'; key: string; event: Event; change: Change | 'turnover'; more: readonly Event[]; foldable?: boolean };
 
 export interface Rows {
   readonly rows: readonly Row[];
@@ -47,6 +48,7 @@ export function rowsOf(events: readonly Event[], newFrom: number | null, me: str
   for (const event of grown ? events.slice(before.events.length) : events) {
     const [message, change] = [messageOf(event), changeOf(known, event)];
     if ((!message && !change) || isHiddenReply(event, events)) continue;
+    const foldable = isTurnover(event, known.members);
     known = knownAfter(known, event);
     const at = timeOf(event);
     const today = dayOf(at);
@@ -63,9 +65,11 @@ export function rowsOf(events: readonly Event[], newFrom: number | null, me: str
     }
     const key = rowKey(event, me);
     if (change) {
-      const above = rows.at(-1);
-      if (above?.kind === 'system' && change === 'added' && above.change === 'added' && above.event.user === event.user) rows[rows.length - 1] = { ...above, more: [...above.more, event] };
-      else rows.push({ kind: 'system', key, event, change, more: [] });
+      const [first, above] = [rows.at(-2), rows.at(-1)];
+      if (above?.kind === 'system' && (above.change === 'turnover' ? foldable : change === 'added' && above.change === 'added' && above.event.user === event.user)) rows[rows.length - 1] = { ...above, more: [...above.more, event] };
+      // The third join or departure in a row turns all three into a summary.
+      else if (foldable && above?.kind === 'system' && above.foldable && first?.kind === 'system' && first.foldable) rows.splice(-2, 2, { ...first, change: 'turnover', more: [above.event, event] });
+      else rows.push({ kind: 'system', key, event, change, more: [], foldable });
       last = null;
       continue;
     }

@@ -1,4 +1,4 @@
-// A channel's slow mode, announcement-only mode and sanctions.
+// A channel's or group's slow mode, announcement-only mode and sanctions.
 
 import { ModerationApi, type PostingLimits, type RoomId } from '@hubbub/sdk';
 import { useState, type ReactNode } from 'react';

@@ -20,7 +20,7 @@ type Close = () => void;
 
 /** Where a sanction can apply. */
 export interface Reach {
-  level: 'channel' | 'workspace' | 'server';
+  level: 'channel' | 'group' | 'workspace' | 'server';
   scope: ModerationScope;
 }
 

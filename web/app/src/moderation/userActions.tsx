@@ -1,6 +1,7 @@
 // The moderation actions on a user that message menus and member lists share.
 
 import type { Role, RoomState, UserId } from '@hubbub/sdk';
+import { useIsOpen } from '../audience/useAccess';
 import type { MenuItem } from '../components/Menu';
 import { canManage, canRemove, withEffectiveRole } from '../model/permissions';
 import { useApp } from '../model/state';
@@ -21,11 +22,12 @@ export function useUserActions(
   const blocked = useApp((app) => app.blocked);
   const setBlocked = useSetBlocked();
   const { room, kind } = state;
+  const open = useIsOpen(room);
   const effective = withEffectiveRole(state, workspace);
   return (user, role) => {
     const reaches: Reach[] = [];
     if (workspace && canManage(workspace)) reaches.push({ level: 'workspace', scope: workspace.room });
-    if ((kind === 'channel' || kind === 'workspace') && canRemove(effective, role)) reaches.push({ level: kind, scope: room });
+    if (kind !== 'direct' && (kind !== 'group' || open) && canRemove(effective, role)) reaches.push({ level: kind, scope: room });
     if (admin) reaches.push({ level: 'server', scope: 'server' });
     const items: MenuItem[] = [
       blocked.has(user)

@@ -20,10 +20,10 @@ export function Members({ view }: { view: View }) {
   const room = view.room.state.room;
   const members = useApp((state) => state.members[room]);
   if (!members) return <div role="status" aria-label={say('loading')} className="pulse m-2 h-40 rounded-lg bg-pressed" />;
-  return <List view={view} members={members} />;
+  return <MemberList view={view} members={members} />;
 }
 
-function List({ view, members }: { view: View; members: readonly MemberEntry[] }) {
+export function MemberList({ view, members }: { view: View; members: readonly MemberEntry[] }) {
   const here = useApp((state) => state.here);
   const people = useApp((state) => state.people);
   const [dialog, actionsFor] = useMemberActions(view.room.state);

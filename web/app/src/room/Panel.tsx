@@ -1,5 +1,6 @@
 // The side panel: members, or what is pinned. Over the room on a narrow page.
 
+import { useState } from 'react';
 import { Icon } from '../components/Icon';
 import { PersonName } from '../components/PersonName';
 import { usePlain } from '../markdown/usePlain';
@@ -13,6 +14,7 @@ import { useActions } from './actions';
 import { ROOM_PANELS } from './extensions';
 import type { PanelName } from './Header';
 import { Members } from './Members';
+import { MemberFilter, OnlineMembers } from './OnlineMembers';
 import { usePins } from './usePins';
 import type { View } from './useRoom';
 import { say } from '../words';
@@ -20,6 +22,8 @@ import { say } from '../words';
 export default function Panel({ view, panel, onClose, onOpen }: { view: View; panel: PanelName; onClose: () => void; onOpen: (open: Open) => void }) {
   const added = ROOM_PANELS.find(({ name }) => name === panel);
   const title = added?.label() ?? say(panel === 'members' ? 'members' : 'pins.title');
+  const [online, setOnline] = useState(false);
+  const People = online ? OnlineMembers : Members;
   return (
     <aside aria-label={title} className="absolute inset-0 z-20 flex flex-col border-s border-line bg-panel lg:static lg:w-72 lg:shrink-0">
       <header className="flex h-14 shrink-0 items-center border-b border-line pe-2 ps-4">
@@ -27,7 +31,8 @@ export default function Panel({ view, panel, onClose, onOpen }: { view: View; pa
         {panel === 'members' && view.room.state.kind !== 'direct' && view.room.state.role !== 'guest' && !view.room.state.settings.archived && <button type="button" className="icon-btn" aria-label={say('invite.people')} onClick={() => onOpen({ what: 'invite', room: view.room.state.room })}><Icon name="plus" /></button>}
         <button type="button" className="icon-btn" aria-label={say('panel.close')} onClick={onClose}><Icon name="close" /></button>
       </header>
-      <div className="min-h-0 flex-1 overflow-y-auto p-2">{added ? <added.Component view={view} /> : panel === 'members' ? <Members view={view} /> : <Pins view={view} />}</div>
+      {panel === 'members' && view.room.state.kind !== 'direct' && <MemberFilter online={online} onChange={setOnline} />}
+      <div className="min-h-0 flex-1 overflow-y-auto p-2">{added ? <added.Component view={view} /> : panel === 'members' ? <People view={view} /> : <Pins view={view} />}</div>
     </aside>
   );
 }

@@ -1,11 +1,9 @@
 // What opens beside one message: emoji, the menu, who has read it, how it was before.
 
-import { EMPTY_LOG, marksOf, NO_MARKS, type Event } from '@hubbub/sdk';
-import { Suspense, useEffect, useState } from 'react';
-import { Avatar } from '../components/Avatar';
+import { EMPTY_LOG, marksOf, NO_MARKS, type Event, type Room } from '@hubbub/sdk';
+import { lazy, Suspense, useEffect, useState } from 'react';
 import { EmojiPicker, recentEmoji } from '../components/EmojiPicker';
 import { Icon, type IconName } from '../components/Icon';
-import { PersonName } from '../components/PersonName';
 import { Popover } from '../components/Popover';
 import { Text } from '../markdown/Text';
 import { useEncryptionHooks } from '../model/encryption';
@@ -22,6 +20,8 @@ import { MENU_ITEMS, type RenderDialog } from './extensions';
 import type { View } from './useRoom';
 import { say } from '../words';
 
+const Readers = lazy(() => import('./Readers').catch(() => ({ default: (_: { room: Room; event: Event }) => <p className="p-2 text-sm text-ink-2">{say('error.offline')}</p> })));
+
 export interface Shown { what: 'emoji' | 'menu' | 'receipts' | 'edits' | 'dialog'; event: Event; anchor: DOMRect; render?: RenderDialog }
 
 export function Panels({ view, shown, onShow, onClose }: { view: View; shown: Shown; onShow: (shown: Shown | null) => void; onClose: () => void }) {
@@ -31,7 +31,7 @@ export function Panels({ view, shown, onShow, onClose }: { view: View; shown: Sh
     case 'emoji': return <Popover anchor={anchor} onClose={onClose} label={say('react')}><EmojiPicker onPick={(emoji) => { actions.react(event, emoji, true); onShow(null); }} /></Popover>;
     case 'dialog': return <Suspense>{shown.render?.(onClose)}</Suspense>;
     case 'menu': return <Menu view={view} event={event} anchor={anchor} onShow={onShow} onClose={onClose} />;
-    case 'receipts': return <Popover anchor={anchor} onClose={onClose} label={say('receipts.title')} className="w-64"><Receipts view={view} event={event} /></Popover>;
+    case 'receipts': return <Popover anchor={anchor} onClose={onClose} label={say('receipts.title')} className="w-64"><Suspense><Readers room={view.room} event={event} /></Suspense></Popover>;
     case 'edits': return <Popover anchor={anchor} onClose={onClose} label={say('edits.title')} className="w-80"><Edits view={view} event={event} /></Popover>;
   }
 }
@@ -70,30 +70,6 @@ function Menu({ view, event, anchor, onShow, onClose }: { view: View; event: Eve
         <button type="button" className="menu-item text-danger" onClick={() => { if (!sure) return setSure(true); actions.remove(event); onShow(null); }}><Icon name="trash" size={18} />{say(sure ? 'deleteSure' : 'delete')}</button>
       )}
     </Popover>
-  );
-}
-
-const LISTED_MAX = 100;
-
-function Receipts({ view, event }: { view: View; event: Event }) {
-  const entries = [...view.room.receipts].filter(([user]) => user !== event.user);
-  const read = entries.filter(([, receipt]) => receipt.seq >= event.seq).map(([user]) => user);
-  const delivered = entries.filter(([, receipt]) => receipt.seq < event.seq && receipt.delivered >= event.seq).map(([user]) => user);
-  return (
-    <div className="max-h-80 overflow-y-auto p-1.5" tabIndex={0}>
-      <People title={say('receipts.read', { people: read.length })} users={read} />
-      {delivered.length > 0 && <People title={say('receipts.delivered', { people: delivered.length })} users={delivered} />}
-      {read.length + delivered.length === 0 && <p className="p-1 text-sm text-ink-2">{say('receipts.nobody')}</p>}
-    </div>
-  );
-}
-
-function People({ title, users }: { title: string; users: string[] }) {
-  return (
-    <section>
-      <h3 className="px-1 py-1 text-xs font-semibold text-ink-3">{title}</h3>
-      <ul>{users.slice(0, LISTED_MAX).map((user) => <li key={user} className="flex min-h-9 items-center gap-2 px-1 text-sm"><Avatar id={user} size={24} /><PersonName id={user} /></li>)}</ul>
-    </section>
   );
 }
 

@@ -25,14 +25,17 @@ import { MessageList, type ListHandle } from './MessageList';
 import { Panels, type Shown } from './Panels';
 import { TypingLine } from './TypingLine';
 import { useMode, type Mode } from './useMode';
+import { useReceipts } from './useReceipts';
 import { useRoom } from './useRoom';
+import { useShown } from './useShown';
 import { say } from '../words';
 import { sentence } from '../words/errors';
 import { RoomThreads } from '../threads/lazy';
 
 const EncryptionBar = lazy(() => import('../e2ee/EncryptionBar'));
 const Panel = lazy(() => import('./Panel'));
-// The room stays usable if the notice cannot be loaded.
+// The room stays usable if a notice cannot be loaded.
+const AudienceNotice = lazy(() => import('../audience/AudienceNotice').catch(() => ({ default: (_: { room: Room }) => null })));
 const RetentionNotice = lazy(() => import('../privacy/RetentionNotice').catch(() => ({ default: (_: { room: string }) => null })));
 
 export function RoomView({ room: id, seq, onOpen }: { room: string; seq: number | null; onOpen: (open: Open) => void }) {
@@ -56,6 +59,8 @@ function Conversation({ room, seq, onOpen }: { room: Room; seq: number | null; o
 
   useEffect(() => { localStorage.setItem('hubbub.room', id); }, [id]);
   useRoomFacts(id, connected);
+  useReceipts(room);
+  useShown(id);
   useEscape(mode, finish, panel, setPanel, () => { latest(); list.current?.toEnd(); });
 
   const actions = useMemo<Actions>(() => {
@@ -96,6 +101,7 @@ function Conversation({ room, seq, onOpen }: { room: Room; seq: number | null; o
         <section className="relative flex min-w-0 flex-1 flex-col" aria-label={say('room.title')}>
           <Header view={view} panel={panel} onPanel={setPanel} onBack={() => go('/')} onDate={(at) => void toDate(at).catch(() => toast(say('date.failed')))} onOpen={onOpen} />
           {room.state.encrypted_since && <Suspense><EncryptionBar room={room.state} /></Suspense>}
+          <Suspense><AudienceNotice room={room} /></Suspense>
           <Suspense><RetentionNotice room={id} /></Suspense>
           <Suspense><RoomCall room={id} /></Suspense>
           <MessageList ref={list} view={view} place={place} navigation={navigation} />
@@ -119,14 +125,13 @@ function Conversation({ room, seq, onOpen }: { room: Room; seq: number | null; o
   );
 }
 
-/** Members and receipts of the open room, asked at each connection. */
+/** Members of the open room, asked at each connection. */
 function useRoomFacts(id: string, connected: boolean) {
   const engine = useEngine();
   const known = useApp((state) => state.rooms[id] !== undefined);
   useEffect(() => {
     if (!connected || !known) return;
     void engine.loadMembers(id).catch(() => undefined);
-    void engine.client.rest.receipts(id).then((page) => engine.client.rooms.setReceipts(id, page.receipts)).catch(() => undefined);
   }, [engine, id, connected, known]);
 }
 

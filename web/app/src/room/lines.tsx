@@ -1,7 +1,7 @@
 // The rows that are no messages: days, "New", what happened in the room, and its beginning.
 
 import { SYSTEM_USER, type Event } from '@hubbub/sdk';
-import { memo, type ReactNode } from 'react';
+import { lazy, memo, Suspense, type ReactNode } from 'react';
 import { Avatar, Tile } from '../components/Avatar';
 import { Icon } from '../components/Icon';
 import { PersonName } from '../components/PersonName';
@@ -10,9 +10,12 @@ import { roomName } from '../model/names';
 import { useApp } from '../model/state';
 import { dayOf, exactOf, localDate } from '../model/times';
 import { useToday } from '../model/today';
+import { turnoverOf, type Turnover } from '../model/turnover';
 import type { View } from './useRoom';
 import { say } from '../words';
 import { listNodes, sayNodes } from '../words/nodes';
+
+const AccessLine = lazy(() => import('../audience/AccessLine').catch(() => ({ default: (_: { event: Event; me: string }) => <>{say('system.changed')}</> })));
 
 export function DayLine({ at }: { at: number }) {
   useToday();
@@ -34,7 +37,7 @@ export function NewLine() {
   );
 }
 
-interface SystemProps { event: Event; change: Change; more: readonly Event[]; me: string }
+interface SystemProps { event: Event; change: Change | 'turnover'; more: readonly Event[]; me: string }
 
 export const SystemLine = memo(function SystemLine({ event, change, more, me }: SystemProps) {
   return (
@@ -44,7 +47,17 @@ export const SystemLine = memo(function SystemLine({ event, change, more, me }: 
 
 const NAMED_MAX = 4;
 
+function TurnoverNames({ users, count }: Turnover) {
+  const names = users.slice(0, NAMED_MAX).map((user) => <b className="font-medium text-ink-2"><PersonName id={user} /></b>);
+  return listNodes(count > names.length ? [...names, say('more', { count: count - names.length })] : names);
+}
+
 function Said({ event, change, more, me }: SystemProps) {
+  if (change === 'access') return <Suspense fallback={say('system.changed')}><AccessLine event={event} me={me} /></Suspense>;
+  if (change === 'turnover') {
+    const turnover = turnoverOf([event, ...more]);
+    return (['joined', 'left'] as const).map((side) => turnover[side].count > 0 && <span key={side} className="block">{sayNodes(`system.${side}`, { whom: <TurnoverNames {...turnover[side]} /> })}</span>);
+  }
   const members = [event, ...more].flatMap(({ body }) => (body !== 'erased' && 'member' in body ? body.member : []));
   const settings = event.body !== 'erased' && 'settings' in event.body ? event.body.settings : {};
   // The system user is never named: its changes are told about the member.

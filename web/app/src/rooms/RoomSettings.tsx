@@ -13,12 +13,15 @@ import { canAddMembers, canBrowse, canDelete, canManage, withEffectiveRole } fro
 import { getApp, toast, useApp } from '../model/state';
 import { useEngine } from '../model/use';
 import { AssistantSettings } from '../assistant/AssistantSettings';
+import { AudienceSettings } from '../audience/AudienceSettings';
 import { RetentionSettings } from '../privacy/RetentionSettings';
 import { ChannelModeration } from '../moderation/ChannelModeration';
+import { useHasModeration } from '../moderation/useHasModeration';
 import { t as deletionText } from '../words/features/deletion';
 import { t as moderationText } from '../words/features/moderation';
 import { ExportButton } from '../transfer/ExportButton';
 import { say } from '../words';
+import { t } from '../words/features/room-settings';
 import { useBusy } from './useBusy';
 
 export const deleteConfirmation = (kind: Exclude<RoomKind, 'direct'>, name: string, onConfirm: () => Promise<unknown>): Confirmation => ({
@@ -46,18 +49,19 @@ export function RoomSettings({
   const [dialog, confirm] = useConfirm();
   const [moderating, setModerating] = useState(false);
   const { busy, error, run } = useBusy();
+  const effective = withEffectiveRole(state, workspace);
+  const manages = canManage(effective) && !workspace?.settings.archived;
+  const hasModeration = useHasModeration(state, manages);
   if (kind === 'direct')
     return (
       <>
-        <p className="text-sm text-ink-2">{say('about.direct')}</p>
+        <p className="text-sm text-ink-2">{t('about.direct')}</p>
         <AssistantSettings room={state} />
         <RetentionSettings room={state} />
         <ExportButton room={state} />
       </>
     );
 
-  const effective = withEffectiveRole(state, workspace);
-  const manages = canManage(effective) && !workspace?.settings.archived;
   const edits = manages && !settings.archived;
   const name = `${kind === 'channel' ? '#' : ''}${settings.name || say('names.group')}`;
   // The event replaces all settings, so it starts from the newest ones.
@@ -86,22 +90,22 @@ export function RoomSettings({
       toast(say('form.saved'));
     });
   };
-  const archiveText = say(kind === 'workspace' ? 'archive.workspaceText' : 'archive.text');
-  const leaveText = say(
+  const archiveText = t(kind === 'workspace' ? 'archive.workspaceText' : 'archive.text');
+  const leaveText = t(
     kind === 'workspace' ? 'leave.workspaceText' : settings.public && canBrowse(workspace) ? 'leave.publicText' : 'leave.privateText',
   );
   const archive = (): void =>
     confirm({
-      title: say('archive.title', { name }),
+      title: t('archive.title', { name }),
       text: archiveText,
-      action: say('archive.action'),
+      action: t('archive.action'),
       onConfirm: () => update({ archived: true }),
     });
   const leave = (): void =>
     confirm({
-      title: say('leave.title', { name }),
+      title: t('leave.title', { name }),
       text: leaveText,
-      action: say('about.leave'),
+      action: t('about.leave'),
       danger: true,
       onConfirm: () => client.now(room, { leave: {} }).then(exit),
     });
@@ -134,17 +138,18 @@ export function RoomSettings({
       <AssistantSettings room={state} />
       <RetentionSettings room={effective} />
       <ExportButton room={state} />
+      <AudienceSettings room={effective} />
       <div className="mt-6 divide-y divide-line overflow-hidden rounded-xl border border-line bg-raised">
         {onAddPeople && canAddMembers(effective) && <Action icon="plus" label={say('invite.people')} onClick={onAddPeople} />}
-        {manages && kind === 'channel' && <Action icon="shield" label={moderationText('moderation')} onClick={() => setModerating(true)} />}
+        {hasModeration && <Action icon="shield" label={moderationText('moderation')} onClick={() => setModerating(true)} />}
         {manages && (
           <Action
             icon="archive"
-            label={say(`${settings.archived ? 'unarchive' : 'archive'}.${kind}`)}
+            label={t(`${settings.archived ? 'unarchive' : 'archive'}.${kind}`)}
             onClick={settings.archived ? () => void run(() => update({ archived: false })) : archive}
           />
         )}
-        <Action icon="out" danger label={say(`leave.${kind}`)} onClick={leave} />
+        <Action icon="out" danger label={t(`leave.${kind}`)} onClick={leave} />
         {canDelete(effective, workspace) && (
           <Action icon="trash" danger label={deletionText(kind)} onClick={() => confirm(deleteConfirmation(kind, name, remove))} />
         )}

@@ -12,6 +12,7 @@ import { useApp } from '../model/state';
 import { useEngine, useFreshProfile } from '../model/use';
 import { useUserActions } from '../moderation/userActions';
 import { say } from '../words';
+import { t } from '../words/features/room-settings';
 import { toastError } from './useBusy';
 
 export function ProfileLine({ user }: { user: UserId }): ReactNode {
@@ -49,17 +50,17 @@ export function useMemberActions(
     if (user === me || kind === 'direct') return [];
     const transfer = (): void =>
       confirm({
-        title: say('transfer.title', { name }),
-        text: say('transfer.text'),
-        action: say('transfer.action'),
+        title: t('transfer.title', { name }),
+        text: t('transfer.text'),
+        action: t('transfer.action'),
         danger: true,
         onConfirm: () => api.transferOwnership(room, user),
       });
     const remove = (): void =>
       confirm({
-        title: say('remove.title', { name }),
-        text: say(kind === 'workspace' ? 'remove.workspaceText' : state.settings.public ? 'remove.publicText' : 'remove.privateText'),
-        action: say(`remove.${kind}`),
+        title: t('remove.title', { name }),
+        text: t(kind === 'workspace' ? 'remove.workspaceText' : state.settings.public ? 'remove.publicText' : 'remove.privateText'),
+        action: t(`remove.${kind}`),
         danger: true,
         onConfirm: () => client.now(room, { kick: { user } }),
       });
@@ -70,13 +71,13 @@ export function useMemberActions(
         onSelect: () => void openDirectRoom(engine, user).then((direct) => go(`/r/${direct}`), toastError),
       },
       ...assignableRoles(effective, role).map((to): MenuItem => ({
-        label: say(`assign.${to}`),
+        label: t(`assign.${to}`),
         icon: to === 'moderator' ? 'shield' : 'person',
         onSelect: () => void client.now(room, { role: { user, role: to } }).catch(toastError),
       })),
-      canTransfer(state) && canTransfer(effective) && { label: say('transfer.action'), icon: 'transfer', onSelect: transfer },
+      canTransfer(state) && canTransfer(effective) && { label: t('transfer.action'), icon: 'transfer', onSelect: transfer },
       ...moderationFor(user, role),
-      canRemove(effective, role) && { label: say(`remove.${kind}`), icon: 'out', danger: true, onSelect: remove },
+      canRemove(effective, role) && { label: t(`remove.${kind}`), icon: 'out', danger: true, onSelect: remove },
     ];
   };
   return [dialog ?? moderating, actionsFor];

@@ -10,6 +10,7 @@ import { useLoad } from '../model/useLoad';
 import { selectWorkspace } from '../model/workspace';
 import { useBusy } from '../rooms/useBusy';
 import { say } from '../words';
+import { t as invitesText } from '../words/features/invites';
 import { codeOf } from '../words/errors';
 import { AuthForm, ModeSwitch, SignInMethods } from './AuthForm';
 import { AuthLayout } from './AuthLayout';
@@ -50,7 +51,7 @@ export default function AcceptInvite({ code }: { code: string }): ReactNode {
     );
   if (!preview.data)
     return (
-      <AuthLayout title={say('invites.link')}>
+      <AuthLayout title={invitesText('invites.link')}>
         <Pending source={preview} />
       </AuthLayout>
     );
@@ -70,7 +71,7 @@ export default function AcceptInvite({ code }: { code: string }): ReactNode {
         </>
       ) : (
         <SignInMethods sso={server?.sso}>
-          {!allowsSignup && <Notice>{say('invites.existingOnly')}</Notice>}
+          {!allowsSignup && <Notice>{invitesText('invites.existingOnly')}</Notice>}
           <AuthForm key={String(signup)} signup={signup} onSignedIn={accept}>
             <input type="hidden" name="invite" value={code} />
           </AuthForm>

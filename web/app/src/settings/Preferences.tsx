@@ -7,6 +7,7 @@ import { Toggle } from '../components/Toggle';
 import { colours, layout, LAYOUTS, PRESETS, sameColours, setColours, setLayout } from '../model/appearance';
 import { enterSends, setEnterSends, setTheme, theme } from '../model/theme';
 import { say, spoken } from '../words';
+import { t } from '../words/features/appearance';
 import { ColourPreview, LayoutPreview, ModePreview } from './previews';
 
 const MODES = { system: 'settings.lookSystem', light: 'settings.lookLight', dark: 'settings.lookDark' } as const;
@@ -29,7 +30,7 @@ export function Preferences(): ReactNode {
       </Options>
       <div>
         <Options
-          label={say('colours.title')}
+          label={t('colours.title')}
           options={PRESET_NAMES}
           value={PRESET_NAMES.find((name) => sameColours(PRESETS[name], palette))}
           onChange={(name) => changePalette(PRESETS[name])}
@@ -37,7 +38,7 @@ export function Preferences(): ReactNode {
           {(each) => (
             <>
               <ColourPreview colours={PRESETS[each]} />
-              {say(`colours.${each}`)}
+              {t(`colours.${each}`)}
             </>
           )}
         </Options>
@@ -50,16 +51,16 @@ export function Preferences(): ReactNode {
                 value={palette[part]}
                 onChange={(event) => changePalette({ ...palette, [part]: event.target.value })}
               />
-              {say(`colours.${part}`)}
+              {t(`colours.${part}`)}
             </label>
           ))}
         </div>
       </div>
-      <Options label={say('layout.title')} options={LAYOUTS} value={messages} onChange={changeMessages}>
+      <Options label={t('layout.title')} options={LAYOUTS} value={messages} onChange={changeMessages}>
         {(each) => (
           <>
             <LayoutPreview layout={each} />
-            {say(`layout.${each}`)}
+            {t(`layout.${each}`)}
           </>
         )}
       </Options>

@@ -16,6 +16,7 @@ import { ChannelList } from '../rooms/ChannelList';
 import type { Open } from '../rooms/dialogs';
 import { deleteConfirmation } from '../rooms/RoomSettings';
 import { say } from '../words';
+import { t } from '../words/features/room-settings';
 import { t as deletionText } from '../words/features/deletion';
 
 export function Channels({ workspace, onOpen }: { workspace: RoomState; onOpen: (open: Open) => void }): ReactNode {
@@ -38,16 +39,16 @@ export function Channels({ workspace, onOpen }: { workspace: RoomState; onOpen: 
     const open = (): void => go(`/r/${room}`);
     const recover = (): void =>
       confirm({
-        title: say('recover.title', { name }),
-        text: say('recover.text'),
-        action: say('recover.action'),
+        title: t('recover.title', { name }),
+        text: t('recover.text'),
+        action: t('recover.action'),
         onConfirm: () => api.recoverChannel(room).then(open),
       });
     const remove = (): void =>
       confirm(deleteConfirmation('channel', name, () => api.deleteRoom(room).then(() => setDeleted((before) => [...before, room]))));
     return [
       (role !== undefined || settings.public === true) && { label: say('browse.open'), icon: 'chat', onSelect: open },
-      role !== 'owner' && { label: say('recover.action'), icon: 'shield', onSelect: recover },
+      role !== 'owner' && { label: t('recover.action'), icon: 'shield', onSelect: recover },
       { label: deletionText('channel'), icon: 'trash', danger: true, onSelect: remove },
     ];
   };

@@ -7,7 +7,7 @@ import { WorkspaceInviteDialog } from '../invites/WorkspaceInviteDialog';
 import { useManagement } from '../model/api';
 import { canAddMembers } from '../model/permissions';
 import { useLoad } from '../model/useLoad';
-import { say } from '../words';
+import { t as invitesText } from '../words/features/invites';
 
 export function Invitations({ workspace }: { workspace: RoomState }): ReactNode {
   const api = useManagement();
@@ -18,7 +18,7 @@ export function Invitations({ workspace }: { workspace: RoomState }): ReactNode 
   return (
     <>
       <InviteList
-        text={say('invites.listText')}
+        text={invitesText('invites.listText')}
         invites={invites}
         onCreate={canAddMembers(workspace) ? () => setCreating(true) : undefined}
         onRevoke={(id) => api.revokeWorkspaceInvite(room, id)}

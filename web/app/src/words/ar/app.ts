@@ -21,11 +21,6 @@ export default {
   you: 'أنت',
   yourName: 'الاسم المعروض',
 
-  'about.direct': 'هذه رسالة مباشرة، ولا يمكن تغيير أعضائها.',
-  'about.leave': 'مغادرة',
-  'about.private': 'قناة لمن تمت دعوتهم فقط.',
-  'about.public': 'قناة يمكن لكل من في مساحة العمل الانضمام إليها.',
-
   'banner.connecting': 'جارٍ الاتصال…',
   'banner.kept': 'سيُرسَل ما تكتبه عند عودة الاتصال.',
   'banner.offline': 'لا يوجد اتصال.',

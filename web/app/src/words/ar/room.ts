@@ -1,7 +1,7 @@
 // Arabic text for the conversation view.
 
 export default {
-  'denied.announcement': 'الكتابة في هذه القناة للمشرفين فقط.',
+  'denied.announcement': 'الكتابة هنا للمشرفين فقط.',
   'denied.ban': 'هذا الحساب محظور هنا.',
   'denied.block': 'هذا المستخدم لا يقبل رسائلك.',
   'denied.blockedInviter': 'لقد حجبت منشئ هذا الرابط. ألغِ الحجب لاستخدامه.',
@@ -114,9 +114,6 @@ export default {
   'quote.deleted': 'رسالة محذوفة',
   'quote.title': 'الانتقال إلى الرسالة الأصلية',
 
-  'receipts.delivered': 'وصلت إلى {people}',
-  'receipts.nobody': 'لم يرها أحد بعد.',
-  'receipts.read': 'قرأها {people}',
   'receipts.title': 'إيصالات القراءة',
 
   'room.goBack': 'العودة إلى حيث كنت',
@@ -138,6 +135,8 @@ export default {
   'system.archived': 'تمت أرشفة هذه المحادثة',
   'system.changed': 'تم تغيير إعدادات المحادثة',
   'system.created': 'أُنشئت هذه المحادثة',
+  'system.joined': 'انضم {whom}',
+  'system.left': 'غادر {whom}',
   'they.added': 'أضاف {who} إلى المحادثة: {whom}',
   'they.archived': 'أرشف {who} هذه المحادثة',
   'they.became': 'أصبح دور {who}: {role}',

@@ -21,11 +21,6 @@ export default {
   you: 'du',
   yourName: 'Anzeigename',
 
-  'about.direct': 'Das ist eine Direktnachricht. Ihre Mitglieder lassen sich nicht ändern.',
-  'about.leave': 'Verlassen',
-  'about.private': 'Ein Kanal nur für Eingeladene.',
-  'about.public': 'Ein Kanal, dem alle im Arbeitsbereich beitreten können.',
-
   'banner.connecting': 'Verbinde …',
   'banner.kept': 'Was du schreibst, geht raus, sobald du wieder verbunden bist.',
   'banner.offline': 'Du bist offline.',

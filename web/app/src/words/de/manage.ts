@@ -7,30 +7,7 @@ export default {
   'admin.only': 'Nur Server-Admins können diese Seite öffnen.',
   'admin.title': 'Administration',
 
-  'archive.action': 'Archivieren',
   'archive.badge': 'Archiviert',
-  'archive.channel': 'Kanal archivieren',
-  'archive.group': 'Gruppe archivieren',
-  'archive.text':
-    'Niemand kann mehr schreiben. Mitglieder finden den Verlauf weiter über „Springen zu“. Du kannst das später rückgängig machen.',
-  'archive.title': '{name} archivieren?',
-  'archive.workspace': 'Arbeitsbereich archivieren',
-  'archive.workspaceText':
-    'Alle Kanäle werden schreibgeschützt, und Einladungslinks gelten nicht mehr. Du kannst das später rückgängig machen.',
-
-  'assign.guest': 'Zum Gast machen',
-  'assign.member': 'Zum normalen Mitglied machen',
-  'assign.moderator': 'Moderationsrechte geben',
-
-  'colours.accent': 'Eigene Akzentfarbe',
-  'colours.amber': 'Bernstein',
-  'colours.graphite': 'Graphit',
-  'colours.ocean': 'Ozean',
-  'colours.plum': 'Pflaume',
-  'colours.rose': 'Rose',
-  'colours.sidebar': 'Eigene Farbe der Seitenleiste',
-  'colours.teal': 'Petrol',
-  'colours.title': 'Farbschema',
 
   'form.actions': 'Aktionen für {name}',
   'form.cancel': 'Abbrechen',
@@ -40,28 +17,8 @@ export default {
   'form.showMore': 'Mehr anzeigen',
   'form.topicLong': 'Das Thema oder die Beschreibung ist zu lang.',
 
-  'invites.accountText': 'Diese Links legen nur ein Konto an. Soll jemand auch einem Arbeitsbereich beitreten, lade die Person dort ein.',
-  'invites.channels': 'Zu Kanälen hinzufügen',
-  'invites.create': 'Link erstellen',
-  'invites.detail': '{uses} von {most} genutzt · Gültig bis {when}',
-  'invites.existingOnly':
-    'Dieser Link gilt nur für bestehende Konten, weil die Registrierung hier eingeschränkt ist. Neue Konten legt die Administration an.',
-  'invites.expiry': 'Gültigkeit',
-  'invites.link': 'Einladungslink',
-  'invites.listText': 'Mit diesen Links kann man beitreten, bis sie ablaufen, aufgebraucht sind oder widerrufen werden.',
-  'invites.new': 'Neuer Einladungslink',
-  'invites.none': 'Keine aktiven Einladungslinks.',
-  'invites.note': 'Notiz (optional)',
-  'invites.noteExample': 'Für wen ist der Link?',
   'invites.people': 'Leute einladen',
-  'invites.revoke': 'Widerrufen',
-  'invites.revokeText': 'Der Link gilt dann nicht mehr. Wer schon beigetreten ist, behält den Zugriff.',
-  'invites.revokeTitle': 'Einladungslink widerrufen?',
-  'invites.role': 'Rolle',
   'invites.title': 'Einladungen',
-  'invites.to': 'Leute zu {name} einladen',
-  'invites.uses': 'Max. Nutzungen',
-  'invites.workspaceText': 'Alle mit dem Link können beitreten.',
 
   'join.accept': 'Einladung annehmen',
   'join.archived': 'Dieser Arbeitsbereich ist archiviert.',
@@ -71,19 +28,6 @@ export default {
   'join.reused': 'Mit diesem Link kannst du nicht erneut beitreten. Bitte um einen neuen.',
   'join.signedIn': 'Du bist als {name} angemeldet.',
   'join.text': '{inviter} hat dich eingeladen. Deine Rolle: {role}.',
-
-  'layout.bubble': 'Sprechblasen',
-  'layout.compact': 'Kompakt',
-  'layout.default': 'Standard',
-  'layout.title': 'Nachrichtenlayout',
-
-  'leave.channel': 'Kanal verlassen',
-  'leave.group': 'Gruppe verlassen',
-  'leave.privateText': 'Du verlierst den Zugriff auf die Nachrichten, bis dich ein Mitglied wieder hinzufügt.',
-  'leave.publicText': 'Über „Kanäle durchsehen“ kannst du wieder beitreten, solange er nicht archiviert ist.',
-  'leave.title': '{name} verlassen?',
-  'leave.workspace': 'Arbeitsbereich verlassen',
-  'leave.workspaceText': 'Du verlässt auch alle Kanäle und brauchst zum Beitreten eine neue Einladung.',
 
   'link.copied': 'Kopiert',
   'link.copy': 'Link kopieren',
@@ -99,10 +43,6 @@ export default {
   'password.title': 'Passwort',
   'password.wrong': 'Dein aktuelles Passwort stimmt nicht.',
 
-  'policy.closed': 'Die Registrierung ist geschlossen. Einladungslinks können keine Konten anlegen.',
-  'policy.invite': 'Zum Registrieren braucht man eine Einladung der Administration.',
-  'policy.open': 'Die Registrierung ist offen: Wer den Server erreicht, kann ohne Einladung ein Konto anlegen.',
-
   'preferences.title': 'Allgemein',
 
   'profile.edit': 'Profil und Status bearbeiten',
@@ -112,29 +52,12 @@ export default {
   'profile.title': 'Profil',
   'profile.usernameHint': 'Damit meldest du dich an, und andere erwähnen dich so.',
 
-  'recover.action': 'Leitung übernehmen',
-  'recover.text':
-    'Gedacht für Kanäle, deren Leitung gegangen ist. Du übernimmst die Leitung und kannst den Verlauf lesen. Die Mitglieder sehen diese Änderung.',
-  'recover.title': 'Leitung von {name} übernehmen?',
-
-  'remove.channel': 'Aus dem Kanal entfernen',
-  'remove.group': 'Aus der Gruppe entfernen',
-  'remove.privateText': 'Die Person verliert den Zugriff, bis ein Mitglied sie wieder hinzufügt.',
-  'remove.publicText': 'Der Kanal ist öffentlich: Außer Gästen können alle wieder beitreten.',
-  'remove.title': '{name} entfernen?',
-  'remove.workspace': 'Aus Arbeitsbereich entfernen',
-  'remove.workspaceText': 'Die Person verliert den Zugriff auf den Arbeitsbereich und alle Kanäle. Ihre Nachrichten bleiben erhalten.',
-
   'reset.done': 'Du kannst dich jetzt als {name} mit dem neuen Passwort anmelden.',
   'reset.doneTitle': 'Passwort geändert',
   'reset.forgot': 'Passwort vergessen? Bitte die Administration um einen Link zum Zurücksetzen.',
   'reset.invalid': 'Dieser Link ist abgelaufen oder wurde schon benutzt. Bitte die Administration um einen neuen.',
   'reset.text': 'Du wirst auf allen anderen Geräten abgemeldet.',
   'reset.title': 'Wähle ein neues Passwort',
-
-  'roleHint.guest': 'Gäste sehen nur Kanäle, zu denen sie hinzugefügt werden.',
-  'roleHint.member': 'Mitglieder können Kanäle finden, ihnen beitreten und neue anlegen.',
-  'roleHint.moderator': 'Die Moderation verwaltet Mitglieder, Einladungen und alle Kanäle.',
 
   'setup.closed': 'Du brauchst ein Konto? Frag die Administration.',
   'setup.restricted': 'Es gibt noch kein Admin-Konto, und die Registrierung ist eingeschränkt. Leg eines auf dem Server an: {command}',
@@ -143,30 +66,4 @@ export default {
   'setup.text': 'Leg das erste Konto an. Es verwaltet diesen Server.',
   'setup.title': 'Hubbub einrichten',
   'setup.workspace': 'Leg deinen Arbeitsbereich an',
-
-  'transfer.action': 'Leitung übertragen',
-  'transfer.text': 'Die Person übernimmt die Leitung, und du wechselst in die Moderation.',
-  'transfer.title': 'Leitung an {name} übertragen?',
-
-  'unarchive.channel': 'Kanal reaktivieren',
-  'unarchive.group': 'Gruppe reaktivieren',
-  'unarchive.workspace': 'Arbeitsbereich reaktivieren',
-
-  'users.admin': 'Admin',
-  'users.demote': 'Admin-Rechte entziehen',
-  'users.disable': 'Konto deaktivieren',
-  'users.disabled': 'Deaktiviert',
-  'users.disableText':
-    'Die Person wird überall abgemeldet und bleibt gesperrt, bis du das Konto wieder aktivierst. Ihre Nachrichten bleiben erhalten.',
-  'users.disableTitle': '{name} deaktivieren?',
-  'users.enable': 'Konto aktivieren',
-  'users.noPassword': 'Kein Passwort',
-  'users.promote': 'Admin-Rechte geben',
-  'users.promoteText': 'Admins können jedes Konto deaktivieren und jedes Passwort zurücksetzen, auch deines.',
-  'users.promoteTitle': '{name} Admin-Rechte geben?',
-  'users.reset': 'Passwort zurücksetzen',
-  'users.resetLink': 'Link zum Zurücksetzen',
-  'users.resetText': 'Schick diesen Link vertraulich an {name}. Er gilt einmal und läuft nach 24 Stunden ab.',
-  'users.search': 'Konten suchen',
-  'users.title': 'Konten',
 };

@@ -1,7 +1,7 @@
 // German text for the conversation view.
 
 export default {
-  'denied.announcement': 'In diesem Kanal kann nur die Moderation schreiben.',
+  'denied.announcement': 'Hier kann nur die Moderation schreiben.',
   'denied.ban': 'Dieses Konto ist hier gesperrt.',
   'denied.block': 'Diese Person nimmt deine Nachrichten nicht an.',
   'denied.blockedInviter': 'Du hast die Person blockiert, von der dieser Link stammt. Heb die Blockierung auf, um ihn zu nutzen.',
@@ -108,9 +108,6 @@ export default {
   'quote.deleted': 'eine gelöschte Nachricht',
   'quote.title': 'Zur beantworteten Nachricht',
 
-  'receipts.delivered': 'Zugestellt an {people}',
-  'receipts.nobody': 'Noch hat sie niemand gesehen.',
-  'receipts.read': 'Gelesen von {people}',
   'receipts.title': 'Lesebestätigungen',
 
   'room.goBack': 'Zurück, wo du warst',
@@ -132,6 +129,8 @@ export default {
   'system.archived': 'Diese Unterhaltung wurde archiviert',
   'system.changed': 'Die Einstellungen der Unterhaltung wurden geändert',
   'system.created': 'Diese Unterhaltung wurde erstellt',
+  'system.joined': 'Beigetreten: {whom}',
+  'system.left': 'Gegangen: {whom}',
   'they.added': '{who} hat {whom} hinzugefügt',
   'they.archived': '{who} hat diese Unterhaltung archiviert',
   'they.became': '{who} hat jetzt die Rolle {role}',

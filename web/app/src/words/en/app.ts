@@ -21,11 +21,6 @@ export default {
   you: 'you',
   yourName: 'Display name',
 
-  'about.direct': 'This is a direct message. Its members cannot be changed.',
-  'about.leave': 'Leave',
-  'about.private': 'Private channel. Only invited members can see it.',
-  'about.public': 'Public channel. Anyone in the workspace can join.',
-
   'banner.connecting': 'Connecting…',
   'banner.kept': 'Your messages will be sent when you reconnect.',
   'banner.offline': 'You are offline.',

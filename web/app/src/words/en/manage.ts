@@ -7,29 +7,7 @@ export default {
   'admin.only': 'Only server administrators can open this page.',
   'admin.title': 'Administration',
 
-  'archive.action': 'Archive',
   'archive.badge': 'Archived',
-  'archive.channel': 'Archive channel',
-  'archive.group': 'Archive group',
-  'archive.text':
-    'No one will be able to send messages. Members can still find it with “Jump to” and read its history. You can unarchive it later.',
-  'archive.title': 'Archive {name}?',
-  'archive.workspace': 'Archive workspace',
-  'archive.workspaceText': 'All of its channels will become read-only, and invite links will stop working. You can unarchive it later.',
-
-  'assign.guest': 'Make guest',
-  'assign.member': 'Make regular member',
-  'assign.moderator': 'Make moderator',
-
-  'colours.accent': 'Custom accent colour',
-  'colours.amber': 'Amber',
-  'colours.graphite': 'Graphite',
-  'colours.ocean': 'Ocean',
-  'colours.plum': 'Plum',
-  'colours.rose': 'Rose',
-  'colours.sidebar': 'Custom sidebar colour',
-  'colours.teal': 'Teal',
-  'colours.title': 'Colour theme',
 
   'form.actions': 'Actions for {name}',
   'form.cancel': 'Cancel',
@@ -39,28 +17,8 @@ export default {
   'form.showMore': 'Show more',
   'form.topicLong': 'The topic or description is too long.',
 
-  'invites.accountText': 'These links only create an account. To also add someone to a workspace, invite them from that workspace.',
-  'invites.channels': 'Add to channels',
-  'invites.create': 'Create link',
-  'invites.detail': '{uses} of {most} used · Expires {when}',
-  'invites.existingOnly':
-    'This link only works for existing accounts, because sign-up is restricted on this server. An administrator can add new accounts.',
-  'invites.expiry': 'Expires after',
-  'invites.link': 'Invite link',
-  'invites.listText': 'Anyone with one of these links can join until it expires, is used up or is revoked.',
-  'invites.new': 'New invite link',
-  'invites.none': 'No active invite links.',
-  'invites.note': 'Note (optional)',
-  'invites.noteExample': 'Who is this link for?',
   'invites.people': 'Invite people',
-  'invites.revoke': 'Revoke',
-  'invites.revokeText': 'The link will stop working. People who already joined keep their access.',
-  'invites.revokeTitle': 'Revoke this invite link?',
-  'invites.role': 'Invite as',
   'invites.title': 'Invitations',
-  'invites.to': 'Invite people to {name}',
-  'invites.uses': 'Maximum uses',
-  'invites.workspaceText': 'Anyone with the link can join.',
 
   'join.accept': 'Accept invitation',
   'join.archived': 'This workspace is archived.',
@@ -70,19 +28,6 @@ export default {
   'join.reused': 'You cannot rejoin this workspace with this link. Ask for a new one.',
   'join.signedIn': 'You are signed in as {name}.',
   'join.text': '{inviter} invited you to join as a {role}.',
-
-  'layout.bubble': 'Bubbles',
-  'layout.compact': 'Compact',
-  'layout.default': 'Default',
-  'layout.title': 'Message layout',
-
-  'leave.channel': 'Leave channel',
-  'leave.group': 'Leave group',
-  'leave.privateText': 'You will lose access to its messages until a member adds you again.',
-  'leave.publicText': 'You can rejoin from “Browse channels” unless it is archived.',
-  'leave.title': 'Leave {name}?',
-  'leave.workspace': 'Leave workspace',
-  'leave.workspaceText': 'You will be removed from all of its channels and will need a new invitation to rejoin.',
 
   'link.copied': 'Copied',
   'link.copy': 'Copy link',
@@ -98,10 +43,6 @@ export default {
   'password.title': 'Password',
   'password.wrong': 'Your current password is incorrect.',
 
-  'policy.closed': 'Sign-up is closed on this server, so invite links cannot create accounts.',
-  'policy.invite': 'Signing up on this server requires an invitation from an administrator.',
-  'policy.open': 'Sign-up is open: anyone who can reach this server can create an account without an invitation.',
-
   'preferences.title': 'Preferences',
 
   'profile.edit': 'Edit profile and status',
@@ -111,29 +52,12 @@ export default {
   'profile.title': 'Profile',
   'profile.usernameHint': 'You sign in with this, and others use it to mention you.',
 
-  'recover.action': 'Take ownership',
-  'recover.text':
-    'Use this to recover a channel whose owner has left. You will become an owner and can read its history. Its members will see this change.',
-  'recover.title': 'Take ownership of {name}?',
-
-  'remove.channel': 'Remove from channel',
-  'remove.group': 'Remove from group',
-  'remove.privateText': 'They will lose access until a member adds them again.',
-  'remove.publicText': 'This channel is public, so they can rejoin unless they are a guest.',
-  'remove.title': 'Remove {name}?',
-  'remove.workspace': 'Remove from workspace',
-  'remove.workspaceText': 'They will lose access to this workspace and all of its channels. Their messages are kept.',
-
   'reset.done': 'You can now sign in as {name} with the new password.',
   'reset.doneTitle': 'Password changed',
   'reset.forgot': 'Forgot your password? Ask an administrator for a reset link.',
   'reset.invalid': 'This reset link has expired or was already used. Ask an administrator for a new one.',
   'reset.text': 'You will be signed out on all other devices.',
   'reset.title': 'Choose a new password',
-
-  'roleHint.guest': 'Guests only see the channels they are added to.',
-  'roleHint.member': 'Members can browse, join and create channels.',
-  'roleHint.moderator': 'Moderators can manage members, invitations and all channels.',
 
   'setup.closed': 'Need an account? Ask your administrator.',
   'setup.restricted': 'This server has no administrator yet, and sign-up is restricted. Create one on the server: {command}',
@@ -142,30 +66,4 @@ export default {
   'setup.text': 'Create the first account. It will be this server’s administrator.',
   'setup.title': 'Set up Hubbub',
   'setup.workspace': 'Create your workspace',
-
-  'transfer.action': 'Transfer ownership',
-  'transfer.text': 'They will become the owner, and you will become a moderator.',
-  'transfer.title': 'Transfer ownership to {name}?',
-
-  'unarchive.channel': 'Unarchive channel',
-  'unarchive.group': 'Unarchive group',
-  'unarchive.workspace': 'Unarchive workspace',
-
-  'users.admin': 'Admin',
-  'users.demote': 'Remove admin rights',
-  'users.disable': 'Disable account',
-  'users.disabled': 'Disabled',
-  'users.disableText':
-    'They will be signed out on all devices and cannot sign in until you enable the account again. Their messages are kept.',
-  'users.disableTitle': 'Disable {name}?',
-  'users.enable': 'Enable account',
-  'users.noPassword': 'No password',
-  'users.promote': 'Make admin',
-  'users.promoteText': 'Administrators can disable any account and reset any password, including yours.',
-  'users.promoteTitle': 'Make {name} an administrator?',
-  'users.reset': 'Reset password',
-  'users.resetLink': 'Password reset link',
-  'users.resetText': 'Send this link to {name} privately. It works once and expires in 24 hours.',
-  'users.search': 'Search users',
-  'users.title': 'Users',
 } as const;

@@ -1,7 +1,7 @@
 // English text for the conversation view.
 
 export default {
-  'denied.announcement': 'Only moderators can post in this channel.',
+  'denied.announcement': 'Only moderators can post here.',
   'denied.ban': 'This account is banned here.',
   'denied.block': 'This user does not accept your messages.',
   'denied.blockedInviter': 'You have blocked the creator of this link. Unblock them to use it.',
@@ -108,9 +108,6 @@ export default {
   'quote.deleted': 'a deleted message',
   'quote.title': 'Jump to original message',
 
-  'receipts.delivered': 'Delivered to {people}',
-  'receipts.nobody': 'No one has seen this yet.',
-  'receipts.read': 'Read by {people}',
   'receipts.title': 'Read receipts',
 
   'room.goBack': 'Jump back',
@@ -133,6 +130,8 @@ export default {
   'system.archived': 'This conversation was archived',
   'system.changed': 'The conversation settings were updated',
   'system.created': 'This conversation was created',
+  'system.joined': '{whom} joined',
+  'system.left': '{whom} left',
   'they.added': '{who} added {whom}',
   'they.archived': '{who} archived this conversation',
   'they.became': '{who} is now {role}',

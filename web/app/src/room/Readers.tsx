@@ -1,0 +1,73 @@
+// Who has read or received a message. Receipts for other users' messages are not pushed, so the list is fetched when it opens.
+
+import type { Event, ReceiptEntry, Room, UserId } from '@hubbub/sdk';
+import type { ReactNode } from 'react';
+import { Avatar } from '../components/Avatar';
+import { Pending } from '../components/List';
+import { PersonName } from '../components/PersonName';
+import { filledPage } from '../model/filledPage';
+import { isLarge } from '../model/receipts';
+import { useApp } from '../model/state';
+import { useEngine } from '../model/use';
+import { usePages } from '../model/usePages';
+import { countOf, numberOf, say } from '../words';
+import { t } from '../words/features/audience';
+
+export default function Readers({ room, event }: { room: Room; event: Event }): ReactNode {
+  const { client } = useEngine();
+  const me = useApp((state) => state.me);
+  const large = isLarge(room.state);
+  const reached = ({ user, seq, delivered }: ReceiptEntry): boolean =>
+    user !== event.user && user !== me && Math.max(seq, delivered) >= event.seq;
+  const pages = usePages(0, (from) =>
+    filledPage(async (after) => {
+      const { receipts, cursor } = await client.rest.receipts(event.room, after);
+      if (!large) client.rooms.setReceipts(event.room, receipts);
+      return { items: receipts.filter(reached), cursor };
+    }, from),
+  );
+  // A small room's list comes from the store, where it stays current and is available offline.
+  const entries = large
+    ? (pages.data?.flatMap(({ items }) => items) ?? [])
+    : Array.from(room.receipts, ([user, receipt]) => ({ user, ...receipt })).filter(reached);
+  const read = entries.filter(({ seq }) => seq >= event.seq).map(({ user }) => user);
+  const delivered = entries.filter(({ seq }) => seq < event.seq).map(({ user }) => user);
+  const complete = !large || !pages.data?.at(-1)?.cursor;
+  const total = (listed: number, counted = 0): string =>
+    complete ? numberOf(listed) : counted > listed ? numberOf(counted) : countOf(listed + 1, listed);
+  const counts = room.readCounts.get(event.seq);
+  return (
+    <div className="max-h-80 space-y-1 overflow-y-auto p-1.5" tabIndex={0}>
+      {read.length > 0 && <People title={t('receipts.read', { people: total(read.length, counts?.read) })} users={read} />}
+      {delivered.length > 0 && (
+        <People
+          title={t('receipts.delivered', { people: total(delivered.length, counts && counts.delivered - counts.read) })}
+          users={delivered}
+        />
+      )}
+      {pages.data && complete && entries.length === 0 && <p className="p-1 text-sm text-ink-2">{t('receipts.nobody')}</p>}
+      {((!pages.data && entries.length === 0) || (large && pages.error !== undefined)) && <Pending source={pages} />}
+      {large && pages.more && (
+        <button type="button" className="btn btn-quiet w-full" onClick={pages.more}>
+          {say('form.showMore')}
+        </button>
+      )}
+    </div>
+  );
+}
+
+function People({ title, users }: { title: string; users: UserId[] }): ReactNode {
+  return (
+    <section>
+      <h3 className="px-1 py-1 text-xs font-semibold text-ink-3">{title}</h3>
+      <ul>
+        {users.map((user) => (
+          <li key={user} className="flex min-h-9 items-center gap-2 px-1 text-sm">
+            <Avatar id={user} size={24} />
+            <PersonName id={user} />
+          </li>
+        ))}
+      </ul>
+    </section>
+  );
+}
