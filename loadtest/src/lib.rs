@@ -2,6 +2,7 @@
 //!
 //! The crate depends on `schema` but not on the server, so it can test older releases and remote deployments.
 
+pub mod audience;
 pub mod audit;
 pub mod canary;
 pub mod check;

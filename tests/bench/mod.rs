@@ -1,6 +1,7 @@
 //! Runs the load harness against a real node. A run must pass on a correct node, and must fail and name the message when a guarantee is
 //! violated. A proxy injects the bugs, so the server contains no code for them.
 
+mod audience;
 mod proxy;
 mod realistic;
 

@@ -23,6 +23,9 @@ pub struct Options {
     /// Run realistic traffic with every feature on: users per core and the cost of each feature
     #[arg(long, conflicts_with_all = ["peers", "guards"])]
     realistic: bool,
+    /// Run one open room with many viewers, and the same load on Centrifugo, which is downloaded
+    #[arg(long, conflicts_with_all = ["peers", "guards", "realistic"])]
+    audience: bool,
     /// Further arguments for `hubbub-bench` (see `-- --help`)
     #[arg(last = true)]
     rest: Vec<String>,
@@ -35,6 +38,7 @@ pub fn run(options: &Options) -> Result<()> {
         Some(only) => bench.arg("peers").args(peers::arguments(only)?),
         None if options.guards => bench.arg("regression").args(peers::arguments(&["bun".to_owned()])?),
         None if options.realistic => bench.arg("realistic"),
+        None if options.audience => bench.arg("audience").args(peers::arguments(&["centrifugo".to_owned()])?),
         None => bench.arg("components"),
     };
     bench.args(&options.rest);

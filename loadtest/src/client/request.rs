@@ -6,6 +6,8 @@ use schema::{ClientEvent, EventBody, UserId};
 pub use crate::deprecated::client_request::*;
 
 /// Builds the frame for a request. The `origin` of imported messages is dropped, because clients cannot send it.
+///
+/// Panics on `SetAccess`, which has only a REST route.
 pub fn frame(header: RequestHeader, act: RoomCommand) -> ClientEvent {
     let RequestHeader { id, room, cmid, after, prev } = header;
     match act {
@@ -50,6 +52,7 @@ pub fn frame(header: RequestHeader, act: RoomCommand) -> ClientEvent {
             ClientEvent::Create(client::Create { id, room, cmid, after, prev, kind, settings, members })
         }
         RoomCommand::Settings { settings } => ClientEvent::Settings(client::Settings { id, room, cmid, after, prev, settings }),
+        RoomCommand::SetAccess(_) => panic!("a room's access cannot be set over the socket"),
     }
 }
 
@@ -97,6 +100,7 @@ pub fn matches_event(act: &RoomCommand, sender: UserId, body: &EventBody) -> boo
         }
         (RoomCommand::Settings { settings }, EventBody::Settings(now)) => settings == now,
         (RoomCommand::PostMessage(sent), EventBody::Message(stored)) => **sent == *stored,
+        (RoomCommand::SetAccess(access), EventBody::AccessChanged(now)) => access == now,
         (RoomCommand::DeleteRoom, EventBody::RoomDeleted { .. }) => true,
         (RoomCommand::EnableEncryption | RoomCommand::AnnounceDevices { .. } | RoomCommand::EditEncrypted { .. }, _) => {
             act.produces(sender, body)

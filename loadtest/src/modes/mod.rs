@@ -1,5 +1,6 @@
 //! The subcommands of `hubbub-bench`, one per file. Each returns an exit code that is defined in `report::judge`.
 
+mod audience;
 mod capacity;
 mod chaos;
 mod check;
@@ -70,6 +71,11 @@ enum Mode {
     Components(components::Options),
     /// Benchmark realistic traffic with TLS, search, moderation, notifications and a webhook: users per core and the cost of each feature
     Realistic(realistic::Options),
+    /// Benchmark one open room with many viewers: latency, CPU, memory, bytes and socket writes, optionally compared with Centrifugo
+    Audience(audience::Options),
+    /// Hold a share of the viewers of `audience`, which starts this command
+    #[command(hide = true)]
+    AudienceWorker,
     /// Compare CPU per delivery with other servers; `cargo xtask bench --peers` installs them and runs this
     Peers(peers::Options),
     /// Run the regression checks: idle memory, delivery cost relative to Bun, reconnect storm and unstable connections
@@ -111,6 +117,8 @@ fn dispatch(arguments: Arguments) -> Result<u8> {
         Mode::Check(options) => check::check(&options),
         Mode::Components(options) => components::components(options),
         Mode::Realistic(options) => runtime()?.block_on(realistic::realistic(&options)),
+        Mode::Audience(options) => runtime()?.block_on(audience::audience(&options)),
+        Mode::AudienceWorker => audience::worker(),
         Mode::Peers(options) => peers::peers(&options),
         Mode::Regression(options) => regression::regression(&options),
         Mode::Schema { of } => {

@@ -9,7 +9,7 @@ use rustix::thread::{CpuSet, sched_getaffinity};
 
 use super::output;
 use crate::process;
-use crate::realistic::{self, Feature};
+use crate::realistic::{self, Clients, Feature};
 use crate::report::judge;
 use crate::scenario::Span;
 
@@ -41,6 +41,12 @@ pub struct Options {
     /// Skip further capacity trials that would make the whole run longer than this
     #[arg(long, default_value = "6m", value_name = "TIME")]
     time_limit: Span,
+    /// Behave like clients before protocol level 4, which do not name the room on their screen
+    #[arg(long)]
+    released_clients: bool,
+    /// Exit with 99 if a trial makes more socket writes per delivered message than this
+    #[arg(long, value_name = "N")]
+    writes_max: Option<f64>,
     /// Also write the results to this JSON file
     #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
@@ -68,14 +74,20 @@ pub async fn realistic(options: &Options) -> Result<u8> {
         time_limit: options.time_limit.duration(),
         drain: DRAIN,
     };
+    let clients = if options.released_clients { Clients::Released } else { Clients::Current };
     // Dropping the run stops the server and removes its data.
     let report = tokio::select! {
-        report = realistic::run(&benchmark) => report?,
+        report = realistic::run_with(&benchmark, clients) => report?,
         _ = tokio::signal::ctrl_c() => bail!("interrupted"),
     };
     output::print(&report.to_string());
     if let Some(file) = &options.json {
         output::write(file, &serde_json::to_vec_pretty(&report)?)?;
+    }
+    let writes = report.writes_per_delivery_max();
+    if let Some(max) = options.writes_max.filter(|max| writes > *max) {
+        eprintln!("a trial made {writes:.2} socket writes per delivered message; --writes-max is {max}");
+        return Ok(judge::THRESHOLD_MISSED);
     }
     Ok(if options.steps > 0 && report.users_per_core.is_none() { judge::THRESHOLD_MISSED } else { judge::GREEN })
 }

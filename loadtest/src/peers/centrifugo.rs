@@ -4,6 +4,7 @@
 //! The adapter fails the run unless every subscription is recoverable and every publication carries its stream offset.
 
 use std::net::{SocketAddr, TcpStream};
+use std::path::Path;
 use std::process::Command;
 
 use anyhow::{Context, Error, ensure};
@@ -21,19 +22,19 @@ use crate::process::free_address;
 const CONFIGURATION: &str = include_str!("../../peers/centrifugo.toml");
 const TOKEN_LIFETIME_S: u64 = 24 * 3600;
 
-pub fn launch(setup: &Setup<'_>) -> Result<RunningServer, Error> {
+pub(super) fn launch(setup: &Setup<'_>) -> Result<RunningServer, Error> {
     let (address, secret) = (free_address()?, Uuid::new_v4().to_string());
     let file = setup.folder.join("centrifugo.toml");
     std::fs::write(&file, CONFIGURATION.replace("PORT", &address.port().to_string()).replace("SECRET", &secret))?;
     let mut command = Command::new(setup.program);
     command.arg("--config").arg(file);
-    let server = Server::start(command, setup.folder, setup.cpus, address, version(setup))?;
+    let server = Server::start(command, setup.folder, setup.cpus, address, version(setup.program))?;
     Ok(RunningServer { server, adapter: Box::new(Centrifugo { address, key: EncodingKey::from_secret(secret.as_bytes()), command_id: 1 }) })
 }
 
 /// `go install` leaves Centrifugo's own version at 0.0.0, so the version comes from the Go build information in the binary.
-fn version(setup: &Setup<'_>) -> String {
-    let output = Command::new("go").args(["version", "-m"]).arg(setup.program).output();
+pub fn version(program: &Path) -> String {
+    let output = Command::new("go").args(["version", "-m"]).arg(program).output();
     let information = output.map(|output| String::from_utf8_lossy(&output.stdout).into_owned()).unwrap_or_default();
     module_version(&information).unwrap_or("(unknown version)").to_owned()
 }

@@ -3,9 +3,9 @@
 //!
 //! Each row states the server's persistence guarantee. This module installs nothing: the caller supplies the paths of the programs.
 
-mod adapter;
+pub(crate) mod adapter;
 mod bun;
-mod centrifugo;
+pub(crate) mod centrifugo;
 mod clients;
 mod connect;
 mod cost;
@@ -20,10 +20,10 @@ mod room;
 mod schedule;
 mod server;
 mod socketio;
-mod text;
+pub(crate) mod text;
 mod timer;
-mod usage;
-mod websocket;
+pub(crate) mod usage;
+pub(crate) mod websocket;
 mod workload;
 
 use std::path::{Path, PathBuf};

@@ -118,6 +118,12 @@ impl Plan {
         self.schedules.iter().map(|schedule| schedule.user)
     }
 
+    /// The room on a user's screen before their first action, as an index into their rooms. It is chosen like the room of an action.
+    pub fn first_shown_room(&self, user: u32) -> Option<usize> {
+        let weights = self.population.rooms_of(user).iter().map(|room| self.population.rooms[*room as usize].weight);
+        Weights::of(weights).choose(&mut Random::of(self.scenario.seed, u64::from(user) + (2 << 32)))
+    }
+
     fn schedule_next_action(&mut self, index: usize) {
         if let Some(at_us) = self.curve.time_at(self.schedules[index].load_us) {
             self.queue.push(Reverse((at_us, index, false)));

@@ -15,6 +15,7 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
+use serde::Serialize;
 
 pub use capacity::Limit;
 pub use report::{Report, Trial};
@@ -48,16 +49,32 @@ pub struct Options {
     pub drain: Duration,
 }
 
-/// Errors: a trial could not run, a delivery was wrong, or a feature did not do its work.
+/// The kind of client that the users run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Clients {
+    /// Each user sends `show` for the room of their latest action.
+    Current,
+    /// No user sends `show`, so every user gets the typing and receipts of all their rooms.
+    Released,
+}
+
+/// Like [`run_with`], with current clients.
 pub async fn run(options: &Options) -> Result<Report> {
+    run_with(options, Clients::Current).await
+}
+
+/// Errors: a trial could not run, a delivery was wrong, or a feature did not do its work.
+pub async fn run_with(options: &Options, clients: Clients) -> Result<Report> {
     let started = Instant::now();
     let files = u32::try_from(process::raise_open_files()).unwrap_or(u32::MAX);
     let users_max = files.saturating_sub(FILES_RESERVED) / capacity::USERS_STEP * capacity::USERS_STEP;
     ensure!(options.cost_users <= users_max, "the limit of {files} open files allows {users_max} users; raise it or lower --users");
 
-    let costs = measure_costs(options).await?;
-    let trials = measure_capacity(options, &costs[costs.len() - 1], users_max, started + options.time_limit).await?;
+    let costs = measure_costs(options, clients).await?;
+    let trials = measure_capacity(options, clients, &costs[costs.len() - 1], users_max, started + options.time_limit).await?;
     Ok(Report {
+        clients,
         users_per_core: capacity::bounds(&trials).0.map(|trial| trial.users),
         limited_by: (!trials.is_empty()).then(|| capacity::limit(&trials, users_max)),
         costs,
@@ -68,7 +85,7 @@ pub async fn run(options: &Options) -> Result<Report> {
 }
 
 /// Runs the same schedule on copies of the same data: with no features, with each alone, and with all.
-async fn measure_costs(options: &Options) -> Result<Vec<Trial>> {
+async fn measure_costs(options: &Options, clients: Clients) -> Result<Vec<Trial>> {
     let workload = Workload::new(options.cost_users, options.cost_duration)?;
     let dataset = Dataset::create(workload, options, &Progress::start("preparing".to_owned())).await?;
     let mut variants: Vec<&[Feature]> = vec![&[]];
@@ -77,7 +94,7 @@ async fn measure_costs(options: &Options) -> Result<Vec<Trial>> {
     let mut trials = Vec::new();
     for (number, features) in (1..).zip(&variants) {
         let progress = Progress::start(format!("cost {number}/{}, {}", variants.len(), variant::name(features)));
-        let trial = trial::run(&dataset, features, options, &progress).await?;
+        let trial = trial::run(&dataset, features, options, clients, &progress).await?;
         progress.finish(&trial);
         trials.push(trial);
     }
@@ -85,7 +102,7 @@ async fn measure_costs(options: &Options) -> Result<Vec<Trial>> {
 }
 
 /// Searches for the largest number of users that passes. `probe` is a trial with all features.
-async fn measure_capacity(options: &Options, probe: &Trial, users_max: u32, deadline: Instant) -> Result<Vec<Trial>> {
+async fn measure_capacity(options: &Options, clients: Clients, probe: &Trial, users_max: u32, deadline: Instant) -> Result<Vec<Trial>> {
     let (mut trials, mut last_took) = (Vec::<Trial>::new(), Duration::ZERO);
     for step in 1..=options.steps {
         let Some(users) = capacity::next_users(probe, &trials, users_max) else { break };
@@ -97,7 +114,7 @@ async fn measure_capacity(options: &Options, probe: &Trial, users_max: u32, dead
         }
         let progress = Progress::start(format!("capacity {step}/{}, {users} users", options.steps));
         let dataset = Dataset::create(Workload::new(users, options.step_duration)?, options, &progress).await?;
-        let trial = trial::run(&dataset, &Feature::ALL, options, &progress).await?;
+        let trial = trial::run(&dataset, &Feature::ALL, options, clients, &progress).await?;
         progress.finish(&trial);
         trials.push(trial);
         last_took = started.elapsed();

@@ -5,11 +5,13 @@ use std::fmt;
 
 use serde::Serialize;
 
+use super::Clients;
 use super::capacity::{self, Limit, P99_MS_MAX};
 use super::variant::{self, Evidence, Feature};
 
 #[derive(Debug, Serialize)]
 pub struct Report {
+    pub clients: Clients,
     /// The largest number of users that passed a capacity trial. `None` if none passed.
     pub users_per_core: Option<u32>,
     /// `None` if there was no capacity trial.
@@ -35,6 +37,8 @@ pub struct Trial {
     pub load_s: f64,
     pub posts: u64,
     pub deliveries: u64,
+    /// The server's writes to client sockets, including responses, typing and receipts, divided by `deliveries`.
+    pub writes_per_delivery: f64,
     /// Achieved rates by action name.
     pub per_second: BTreeMap<String, f64>,
     pub deliver_p50_ms: f64,
@@ -54,6 +58,20 @@ pub struct Trial {
 }
 
 impl Report {
+    /// The highest number of socket writes per delivered message in any trial.
+    pub fn writes_per_delivery_max(&self) -> f64 {
+        self.costs.iter().chain(&self.capacity).map(|trial| trial.writes_per_delivery).fold(0.0, f64::max)
+    }
+
+    fn write_socket_writes(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Some(trial) = capacity::bounds(&self.capacity).0.or(self.costs.last()) else { return Ok(()) };
+        let clients = match self.clients {
+            Clients::Current => "who each show one room",
+            Clients::Released => "with released clients",
+        };
+        writeln!(f, "Socket writes per delivered message: {:.2} ({} users {clients})", trial.writes_per_delivery, trial.users)
+    }
+
     fn write_costs(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Some(baseline) = self.costs.first() else { return Ok(()) };
         let Trial { users, posts, deliveries, load_s, .. } = baseline;
@@ -102,6 +120,7 @@ impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.write_costs(f)?;
         self.write_capacity(f)?;
+        self.write_socket_writes(f)?;
         writeln!(f, "Every delivery was verified. The benchmark took {:.0} s.", self.elapsed_s)
     }
 }

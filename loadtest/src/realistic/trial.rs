@@ -10,7 +10,7 @@ use super::progress::Progress;
 use super::receiver::Receiver;
 use super::report::Trial;
 use super::variant::{self, Feature};
-use super::{Options, server};
+use super::{Clients, Options, server};
 use crate::client::{Target, Trust};
 use crate::report::{RunReport, Verdict, screen};
 use crate::run::{self, Connected, Prepared};
@@ -18,9 +18,10 @@ use crate::scenario::Scenario;
 
 /// The server's default for `search.commit_ms`. A shorter load commits once, at its end.
 const COMMIT_MS: u64 = 15_000;
+const WRITES_METRIC: &str = "hubbub_edge_writes_total";
 
 /// Errors: a delivery was wrong, or a feature did not do its work.
-pub async fn run(dataset: &Dataset, enabled: &[Feature], options: &Options, progress: &Progress) -> Result<Trial> {
+pub async fn run(dataset: &Dataset, enabled: &[Feature], options: &Options, clients: Clients, progress: &Progress) -> Result<Trial> {
     progress.stage("starting the server");
     let folder = tempfile::tempdir()?;
     dataset.copy_to(folder.path())?;
@@ -32,18 +33,19 @@ pub async fn run(dataset: &Dataset, enabled: &[Feature], options: &Options, prog
     let node = server::start(options, folder.path(), keys).await?;
     let tls = trust.as_ref().map(Trust::build).transpose().map_err(anyhow::Error::msg)?;
     let features = Features { enabled, dataset, node: &node, target: Target { tls, ..node.target() }, receiver: &receiver };
-    measure(&features, trust, options.drain, progress).await.map_err(|error| {
+    measure(&features, trust, clients, options.drain, progress).await.map_err(|error| {
         let (name, users, log) = (variant::name(enabled), dataset.online.len(), node.log_tail());
         let log = if log.trim().is_empty() { String::new() } else { format!("\nend of the node's log:\n{log}") };
         anyhow!("the trial with {users} users and features `{name}` failed: {error:#}{log}")
     })
 }
 
-async fn measure(features: &Features<'_>, trust: Option<Trust>, drain: Duration, progress: &Progress) -> Result<Trial> {
+async fn measure(features: &Features<'_>, trust: Option<Trust>, clients: Clients, drain: Duration, progress: &Progress) -> Result<Trial> {
     let Features { enabled, dataset, node, target, .. } = features;
     let scenario = Scenario { tls: trust.is_some(), ..dataset.workload.scenario.clone() };
     let options = run::Options { trust, ..run::Options::new("realistic", target.node) };
-    let prepared = Prepared::existing(dataset.online.clone(), dataset.rooms.clone(), &options);
+    let mut prepared = Prepared::existing(dataset.online.clone(), dataset.rooms.clone(), &options);
+    prepared.show = clients == Clients::Current;
     let on_event = |event| progress.on_event(&event);
 
     progress.stage("enabling features");
@@ -52,6 +54,7 @@ async fn measure(features: &Features<'_>, trust: Option<Trust>, drain: Duration,
     progress.stage("waiting for start-up work");
     features.wait_until_idle().await?;
 
+    let writes_before = node.metric(WRITES_METRIC).await?;
     let cpu_before_us = node.cpu_us()?;
     let loaded = connected.load().await?;
     let (load_cpu_us, load_ended) = (node.cpu_us()? - cpu_before_us, Instant::now());
@@ -61,6 +64,7 @@ async fn measure(features: &Features<'_>, trust: Option<Trust>, drain: Duration,
     tokio::time::sleep(drain).await;
     features.wait_until_idle().await?;
     let cpu_us = node.cpu_us()? - cpu_before_us;
+    let socket_writes = node.metric(WRITES_METRIC).await? - writes_before;
 
     let report = loaded.verify().await?;
     ensure!(report.verdict == Verdict::Green, "delivery verification failed\n{}", screen::screen(&report));
@@ -79,6 +83,7 @@ async fn measure(features: &Features<'_>, trust: Option<Trust>, drain: Duration,
         load_s: dataset.workload.seconds(),
         posts,
         deliveries: report.integrity.delivered,
+        writes_per_delivery: socket_writes / report.integrity.delivered as f64,
         per_second: report.actions.iter().filter(|it| it.name != "connect").map(|it| (it.name.clone(), it.per_second)).collect(),
         deliver_p50_ms,
         deliver_p99_ms,

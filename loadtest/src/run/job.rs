@@ -37,6 +37,9 @@ pub struct Job {
     /// Whether posts contain varied words instead of a fixed filler.
     #[serde(default)]
     pub prose: bool,
+    /// Whether each user sends `show` for the room of their latest action.
+    #[serde(default)]
+    pub show: bool,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]

@@ -32,6 +32,8 @@ pub struct Prepared {
     pub rooms: Vec<(RoomId, u64)>,
     pub target_config: TargetConfig,
     prose: bool,
+    /// Whether each user sends `show` for the room of their latest action.
+    pub show: bool,
 }
 
 /// Creates the accounts and rooms that the plan assigns to each independent node. A cluster is set up through its first node.
@@ -74,7 +76,7 @@ pub async fn prepare(scenario: &Scenario, options: &Options, on_event: RunEventS
     for (node, users) in (0..).zip(users) {
         population.accounts_on(node).into_iter().zip(users).for_each(|(account, user)| accounts[account as usize] = Some(user));
     }
-    Ok(Prepared { accounts: accounts.into_iter().flatten().collect(), prefix, created_at, rooms, target_config, prose: false })
+    Ok(Prepared { accounts: accounts.into_iter().flatten().collect(), prefix, created_at, rooms, target_config, prose: false, show: false })
 }
 
 impl Prepared {
@@ -82,7 +84,7 @@ impl Prepared {
     pub fn existing(accounts: Vec<TestUser>, rooms: Vec<(RoomId, u64)>, options: &Options) -> Self {
         let target_config =
             TargetConfig { nodes: options.addresses.clone(), together: false, sources: Some(0), trust: options.trust.clone() };
-        Self { accounts, prefix: String::new(), created_at: Instant::now(), rooms, target_config, prose: true }
+        Self { accounts, prefix: String::new(), created_at: Instant::now(), rooms, target_config, prose: true, show: false }
     }
 
     /// Renews the tokens if preparing a cluster took long. Otherwise many first connections would be rejected.
@@ -112,6 +114,7 @@ impl Prepared {
             reconnecting_max: options.reconnecting_max,
             converge_us: options.converge.as_micros() as u64,
             prose: self.prose,
+            show: self.show,
         }
     }
 }

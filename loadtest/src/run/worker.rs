@@ -88,7 +88,8 @@ impl Worker {
             let rooms: Vec<_> = population.rooms_of(number).iter().map(|room| (*room, job.rooms[*room as usize].0)).collect();
             let recording = job.history.is_some();
             let (user, device) = (credentials.tokens.user, credentials.device);
-            let core = Core::new(number, user, device, format(&job.scenario, number), &rooms, recording);
+            let mut core = Core::new(number, user, device, format(&job.scenario, number), &rooms, recording);
+            core.shown = job.show.then(|| plan.first_shown_room(number)).flatten();
             (number, User::new(core, targets.for_user(population, number), account))
         });
         let users = users.collect();

@@ -67,16 +67,17 @@ fn events(types: &Types, union: &str) -> String {
 fn type_table(types: &Types) -> String {
     let in_events =
         ["Event", "RoomState", "RoomSettings", "Message", "Member", "Origin", "Resume", "ReadMark", "UserStatus", "ClientLimits"];
+    let for_viewers = ["RoomAccess", "Author", "ReadCount"];
     let listed = ["Profile", "Device", "MemberEntry", "ChannelEntry", "ReceiptEntry", "Problem"];
     let bodies = body_names();
     let mut out = "| type | fields | |\n|---|---|---|\n".to_owned();
     let mut seen = BTreeSet::new();
-    for name in in_events.into_iter().chain(bodies.iter().map(String::as_str)).chain(listed) {
+    for name in in_events.into_iter().chain(for_viewers).chain(bodies.iter().map(String::as_str)).chain(listed) {
         if let Some(schema) = types.all.get(name).filter(|_| seen.insert(name)) {
             row(&mut out, &[&format!("`{name}`"), &fields(schema), &description(schema)]);
         }
     }
-    for name in ["Role", "RoomKind", "Status"] {
+    for name in ["Role", "RoomKind", "Status", "ViewerPolicy", "SubscriptionStart", "UnsubscribeReason"] {
         let schema = &types.all[name];
         row(&mut out, &[&format!("`{name}`"), &format!("one of {}", enum_values(schema)), &description(schema)]);
     }

@@ -23,6 +23,9 @@ limits_table! {
     CREATE_MEMBERS_MAX: "Initial members of a new room.";
     REQUESTS_IN_FLIGHT_MAX: "In-flight requests per connection; at the limit the server stops reading.";
     WATCH_MAX: "Users in one `watch`.";
+    SHOWN_ROOMS_MAX: "Rooms in one `show`.";
+    SUBSCRIPTIONS_MAX: "Rooms that one connection may subscribe to as a viewer.";
+    RECEIPT_MEMBERS_MAX: "Members of a room above which receipts go only to the authors they concern.";
     PAGE_DEFAULT: "Default size of a history page.";
     PAGE_MAX: "Maximum size of a history page.";
     RESUME_ROOM_EVENTS_MAX: "Events replayed per room after `ready`; beyond that the server sends `gap`.";

@@ -13,6 +13,9 @@ use serde_json::Value;
 /// The location of the schemas in every document.
 pub const REF_PREFIX: &str = "#/components/schemas/";
 
+/// Types that keep their name in the server's direction, where the prefix would suggest the server API.
+const UNPREFIXED_TO_CLIENT: [&str; 1] = ["RoomAccess"];
+
 pub struct Types {
     pub all: BTreeMap<String, Value>,
     /// The names that get a direction prefix.
@@ -67,7 +70,8 @@ impl Types {
 
     /// Returns the name of a schema crate type in the documents.
     pub fn name(&self, direction: Direction, name: &str) -> String {
-        if self.split.contains(name) { format!("{}{name}", direction.prefix()) } else { name.to_owned() }
+        let is_exempt = direction == Direction::ToClient && UNPREFIXED_TO_CLIENT.contains(&name);
+        if self.split.contains(name) && !is_exempt { format!("{}{name}", direction.prefix()) } else { name.to_owned() }
     }
 
     fn rename_references(&self, direction: Direction, schema: &mut Value) {

@@ -82,11 +82,16 @@ pub fn independent_clients() -> Result<Tally> {
 /// The checks of CPU ratios need optimised builds, so `cargo xtask bench --regression` runs those.
 pub fn regression_checks() -> Result<Tally> {
     let node = build::server()?;
-    run_and_tally(
-        Command::new(node.with_file_name("hubbub-bench"))
-            .args(["regression", "--only", "idle", "--only", "jitter"])
-            .env("HUBBUB_BIN", &node),
-    )
+    let bench = |arguments: &[&str]| {
+        let mut command = Command::new(node.with_file_name("hubbub-bench"));
+        command.args(arguments).env("HUBBUB_BIN", &node);
+        command
+    };
+    let mut tally = run_and_tally(&mut bench(&["regression", "--only", "idle", "--only", "jitter"]))?;
+    tally.add(run_and_tally(&mut bench(&["audience", "--check"]))?);
+    let mut writes = bench(&["realistic", "--users", "1000", "--steps", "0", "--writes-max", "4", "--features"]);
+    tally.add(Tally::of(run::inherit(&mut writes)?));
+    Ok(tally)
 }
 
 pub fn service_tests(filters: &[&str]) -> Command {

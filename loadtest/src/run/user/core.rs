@@ -40,6 +40,8 @@ pub struct Core {
     pub heartbeat_ms: u32,
     /// Set while a new connection has not yet received everything that it missed.
     pub(super) catch_up: Option<CatchUp>,
+    /// The index of the room on this user's screen, which follows their actions. With `None` the user never sends `show`.
+    pub shown: Option<usize>,
 }
 
 /// When an action was scheduled and when it was performed.
@@ -121,6 +123,7 @@ impl Core {
             page_max: 200,
             heartbeat_ms: 30_000,
             catch_up: None,
+            shown: None,
         }
     }
 
@@ -165,6 +168,10 @@ impl Core {
     pub fn act(&mut self, kind: ActionKind, room: u32, bytes: u32, timing: Timing, accounting: &mut Accounting, fx: &mut Effects) {
         let Ok(room_index) = self.rooms.binary_search_by_key(&room, |room| room.number) else { return };
         accounting.tally.record_start(kind);
+        if self.shown.is_some_and(|shown| shown != room_index) {
+            self.shown = Some(room_index);
+            self.show(fx);
+        }
         match kind {
             ActionKind::Post | ActionKind::Edit | ActionKind::React => self.submit(kind, room_index, bytes, timing, accounting, fx),
             // Reads, typing and pages are not sent without a usable connection.
@@ -179,6 +186,12 @@ impl Core {
                 let id = self.register_query(Query::Action(ActionKind::Ping, timing));
                 fx.send.push(ClientEvent::Ping(client::Ping { id }));
             }
+        }
+    }
+
+    pub(super) fn show(&self, fx: &mut Effects) {
+        if let Some(room_index) = self.shown.filter(|_| self.ready) {
+            fx.send.push(ClientEvent::Show(client::Show { rooms: vec![self.rooms[room_index].id] }));
         }
     }
 

@@ -135,6 +135,20 @@ fn ok(request: &ClientEvent, seq: u64) -> ServerEvent {
 }
 
 #[test]
+fn the_shown_room_follows_actions_and_is_repeated_after_ready() {
+    let mut fixture = Fixture::new();
+    let show = ClientEvent::Show(client::Show { rooms: vec![room()] });
+    assert!(!fixture.act(ActionKind::Typing).contains(&show));
+    fixture.core.shown = Some(1);
+    assert_eq!(fixture.act(ActionKind::Typing)[0], show);
+    assert!(!fixture.act(ActionKind::Typing).contains(&show));
+    for (level, expected) in [(4, vec![show]), (3, Vec::new())] {
+        fixture.disconnect();
+        assert_eq!(fixture.receive(ServerEvent::Ready(Ready { level, ..ready(1) })), expected);
+    }
+}
+
+#[test]
 fn draining_node_gets_no_new_requests_and_pending_ones_skip_the_delay() {
     let mut fixture = Fixture::new();
     let sent = fixture.act(ActionKind::Post);

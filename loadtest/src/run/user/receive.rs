@@ -18,6 +18,8 @@ use crate::run::wire::{PeekedFrame, peek_frame};
 
 /// The delay before a page is requested again, if the rejection gives none.
 const FILL_RETRY_DELAY_US: u64 = 50_000;
+/// The protocol level that introduced `show`.
+const SHOW_LEVEL: u16 = 4;
 
 impl Core {
     pub fn on_frame(&mut self, now_us: u64, body: &[u8], accounting: &mut Accounting, fx: &mut Effects) {
@@ -68,6 +70,8 @@ impl Core {
     fn on_ready(&mut self, now_us: u64, ready: &Ready, accounting: &mut Accounting, fx: &mut Effects) {
         (self.ready, fx.became_ready) = (true, true);
         self.heartbeat_ms = ready.heartbeat_ms;
+        self.shown = self.shown.filter(|_| ready.level >= SHOW_LEVEL);
+        self.show(fx);
         self.page_max = ready.limits.page_max.max(1);
         self.outbox.set_in_flight_max(usize::from(ready.limits.requests_in_flight_max));
         let heads = || ready.rooms.iter().map(|it| Resume { room: it.room, seq: it.head }).collect();

@@ -1,0 +1,111 @@
+//! Regression checks for what an audience costs. They compare counts, so they give the same result on any machine and build.
+
+use std::time::Duration;
+
+use anyhow::{Result, ensure};
+use tokio::time::{Instant, sleep};
+
+use super::fleet::Fleet;
+use super::hubbub::Room;
+use super::nodes::Nodes;
+use super::{Broadcaster, Options, run};
+use crate::regression::CheckResult;
+
+const AUDIENCES: [u32; 2] = [500, 5_000];
+const DIFFERENCE_PERCENT_MAX: f64 = 10.0;
+/// Low enough for an unoptimised server to take every member's receipts for every message.
+const RATE: f64 = 1.0;
+const WARM_UP: Duration = Duration::from_secs(2);
+const DURATION: Duration = Duration::from_secs(10);
+
+const SUBSCRIPTIONS: u32 = 1_000;
+const READS_MAX: u64 = 10;
+/// More than a subscription returns.
+const EARLIER_MESSAGES: u64 = 60;
+/// The store counts as idle after this long without a read or write. Deferred writes happen within it.
+const IDLE_TIME: Duration = Duration::from_secs(4);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+pub enum Count {
+    /// Bytes per viewer and message differ by under 10% between 500 and 5,000 viewers
+    Viewers,
+    /// The same holds for members who send `show` and receipts
+    Members,
+    /// 1,000 subscriptions write nothing to the store and read at most 10 times
+    Store,
+}
+
+impl Count {
+    /// Runs the check with the server, core and configuration of `options`. An error counts as a failure.
+    pub async fn check(self, options: &Options) -> CheckResult {
+        let base = Options::new(options.server.clone(), SUBSCRIPTIONS, RATE, DURATION);
+        let options = Options { server_core: options.server_core, keys: options.keys.clone(), warm_up: WARM_UP, ..base };
+        let result = match self {
+            Self::Viewers => check_bytes(options).await,
+            Self::Members => check_bytes(Options { members: true, ..options }).await,
+            Self::Store => check_store(&options).await,
+        };
+        result.unwrap_or_else(|error| CheckResult { kept: false, said: format!("{error:#}") })
+    }
+}
+
+async fn check_bytes(options: Options) -> Result<CheckResult> {
+    let [few, many] = AUDIENCES;
+    let small = run(&Options { viewers: few, ..options.clone() }).await?.hubbub.bytes_per_viewer_and_message;
+    let large = run(&Options { viewers: many, ..options }).await?.hubbub.bytes_per_viewer_and_message;
+    let difference = (large - small).abs() * 100.0 / small.min(large);
+    let said = format!("{small:.1} bytes per message to each of {few}, and {large:.1} to each of {many}: {difference:.1}% apart");
+    Ok(CheckResult { kept: difference < DIFFERENCE_PERCENT_MAX, said })
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct StoreCalls {
+    reads: u64,
+    /// Journal blocks and record rows.
+    writes: u64,
+}
+
+/// An idle node uses its store in one burst every 30 s, which can fall into one measurement but not into two consecutive ones.
+async fn check_store(options: &Options) -> Result<CheckResult> {
+    let nodes = Nodes::start(options).await?;
+    let is_within_limits = |calls: StoreCalls| calls.writes == 0 && calls.reads <= READS_MAX;
+    let mut calls = nodes.explain(subscribe(&nodes, "first", options).await).await?;
+    if !is_within_limits(calls) {
+        eprintln!("{} writes and {} reads; repeating in a new room to rule out background work", calls.writes, calls.reads);
+        calls = nodes.explain(subscribe(&nodes, "second", options).await).await?;
+    }
+    let said = format!("{SUBSCRIPTIONS} subscriptions made {} writes and {} reads", calls.writes, calls.reads);
+    Ok(CheckResult { kept: is_within_limits(calls), said })
+}
+
+/// Returns the store calls that subscribing to a new room and leaving it caused.
+async fn subscribe(nodes: &Nodes, name: &str, options: &Options) -> Result<StoreCalls> {
+    let mut room = Room::create(nodes, name, options).await?;
+    for number in 1..=EARLIER_MESSAGES {
+        room.publish(number).await?;
+    }
+    room.acknowledged().await?;
+    let before = wait_until_idle(nodes).await?;
+    drop(Fleet::connect(room.endpoint(), options).await?);
+    let after = wait_until_idle(nodes).await?;
+    Ok(StoreCalls { reads: after.reads - before.reads, writes: after.writes - before.writes })
+}
+
+/// Returns the store's counters once they have stopped rising.
+async fn wait_until_idle(nodes: &Nodes) -> Result<StoreCalls> {
+    let (node, started) = (nodes.all[0].process().await?, Instant::now());
+    let (mut last, mut since) = (None, started);
+    loop {
+        let writes = node.metric("hubbub_store_appends_total").await? + node.metric("hubbub_store_rows_total").await?;
+        let calls = StoreCalls { reads: node.metric("hubbub_store_reads_total").await? as u64, writes: writes as u64 };
+        if last != Some(calls) || node.metric("hubbub_actors_tail_bytes").await? > 0.0 {
+            (last, since) = (Some(calls), Instant::now());
+        } else if since.elapsed() >= IDLE_TIME {
+            return Ok(calls);
+        }
+        ensure!(started.elapsed() < IDLE_TIMEOUT, "the store did not become idle within {} s", IDLE_TIMEOUT.as_secs());
+        sleep(POLL_INTERVAL).await;
+    }
+}

@@ -1,0 +1,99 @@
+//! Pure. A viewer's position in the room. Seqs have no gaps, so a position proves that every event arrived once and in order.
+
+use std::ops::Range;
+
+use anyhow::{Result, ensure};
+
+#[derive(Debug, Default)]
+pub struct Cursor {
+    /// The seq that the live stream must deliver next, or 0 before the first subscription.
+    next: u64,
+    /// The seqs below `next` that must still be fetched, in ascending order.
+    gaps: Vec<Range<u64>>,
+}
+
+impl Cursor {
+    /// The position to resume after, or `None` before the first subscription.
+    pub fn position(&self) -> Option<u64> {
+        self.next.checked_sub(1)
+    }
+
+    pub fn first_missing(&self) -> Option<u64> {
+        self.gaps.first().map(|gap| gap.start)
+    }
+
+    pub fn has_all_up_to(&self, seq: u64) -> bool {
+        self.next > seq && self.gaps.is_empty()
+    }
+
+    pub fn start(&mut self, head: u64) {
+        self.next = head + 1;
+    }
+
+    pub fn on_live(&mut self, seqs: &Range<u64>) -> Result<()> {
+        if !seqs.is_empty() {
+            ensure!(self.next > 0, "seq {} arrived before the subscription was confirmed", seqs.start);
+            ensure!(seqs.start >= self.next, "seq {} arrived again, after seq {}", seqs.start, self.next - 1);
+            ensure!(seqs.start == self.next, "seq {} arrived, but seq {} was due", seqs.start, self.next);
+            self.next = seqs.end;
+        }
+        Ok(())
+    }
+
+    /// The live stream continues after `head`, and the events before that must be fetched.
+    pub fn skip_to(&mut self, head: u64) -> Result<()> {
+        ensure!(head + 1 >= self.next, "the stream restarts after seq {head}, but seq {} was already delivered", self.next - 1);
+        if head >= self.next {
+            self.gaps.push(self.next..head + 1);
+        }
+        self.next = head + 1;
+        Ok(())
+    }
+
+    /// Applies a page that was requested from the first missing seq. Returns the seqs that were missing.
+    pub fn on_page(&mut self, seqs: &Range<u64>) -> Result<Range<u64>> {
+        let Some(gap) = self.gaps.first_mut().filter(|_| !seqs.is_empty()) else { return Ok(0..0) };
+        ensure!(seqs.start == gap.start, "a history page starts at seq {}, but seq {} was requested", seqs.start, gap.start);
+        let filled = gap.start..seqs.end.min(gap.end);
+        gap.start = filled.end;
+        if gap.start == gap.end {
+            self.gaps.remove(0);
+        }
+        Ok(filled)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn at(head: u64) -> Cursor {
+        let mut cursor = Cursor::default();
+        cursor.start(head);
+        cursor
+    }
+
+    #[test]
+    fn a_lost_or_repeated_event_is_a_violation() {
+        assert!(at(4).on_live(&(5..8)).is_ok());
+        assert!(at(4).on_live(&(6..8)).unwrap_err().to_string().contains("seq 5 was due"));
+        assert!(at(4).on_live(&(4..8)).unwrap_err().to_string().contains("again"));
+        assert!(at(4).skip_to(3).is_err());
+        assert!(Cursor::default().on_live(&(1..2)).is_err());
+    }
+
+    #[test]
+    fn skipped_ranges_are_missing_until_pages_fill_them() {
+        let mut cursor = at(4);
+        cursor.skip_to(10).unwrap();
+        cursor.on_live(&(11..13)).unwrap();
+        cursor.skip_to(14).unwrap();
+        assert_eq!((cursor.position(), cursor.first_missing()), (Some(14), Some(5)));
+        assert!(cursor.on_page(&(6..9)).is_err());
+        assert_eq!(cursor.on_page(&(5..9)).unwrap(), 5..9);
+        assert_eq!(cursor.on_page(&(9..15)).unwrap(), 9..11);
+        assert!(!cursor.has_all_up_to(14));
+        assert_eq!(cursor.on_page(&(13..20)).unwrap(), 13..15);
+        assert!(cursor.has_all_up_to(14) && !cursor.has_all_up_to(15));
+    }
+}

@@ -1,0 +1,62 @@
+//! Lets another program, such as a browser test, join a run: a file describes the run, and standard input paces it.
+
+use std::io::{self, BufRead};
+use std::path::PathBuf;
+
+use anyhow::{Context, Result};
+use schema::RoomId;
+use serde::Serialize;
+use serde_json::{Value, json};
+use tokio::sync::oneshot;
+
+use super::Options;
+use super::nodes::Nodes;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum State {
+    /// Every viewer is subscribed.
+    Ready,
+    Running,
+    /// The room's owner was killed.
+    Killed,
+    /// Every delivery was verified.
+    Done,
+}
+
+pub struct Info {
+    file: Option<PathBuf>,
+    wait: bool,
+    content: Value,
+}
+
+impl Info {
+    pub fn new(options: &Options, nodes: &Nodes, owner: usize, room: RoomId, name: &str) -> Self {
+        let urls: Vec<_> = nodes.addresses.iter().map(|address| format!("http://{address}")).collect();
+        let content = json!({ "nodes": urls, "owner": owner, "room": room, "name": name, "api_key": nodes.api_key });
+        Self { file: options.info.clone(), wait: options.wait, content }
+    }
+
+    /// Replaces the file atomically. With `wait`, it then waits for a line when ready, and for the end of input when done.
+    pub async fn announce(&mut self, state: State) -> Result<()> {
+        if let Some(file) = &self.file {
+            self.content["state"] = json!(state);
+            let temporary = file.with_added_extension("new");
+            let written = std::fs::write(&temporary, self.content.to_string()).and_then(|()| std::fs::rename(&temporary, file));
+            written.with_context(|| format!("cannot write {}", file.display()))?;
+        }
+        match state {
+            State::Ready if self.wait => read_lines(1, "press Enter to start publishing").await,
+            State::Done if self.wait => read_lines(usize::MAX, "close standard input (Ctrl-D) to stop the nodes").await,
+            _ => Ok(()),
+        }
+    }
+}
+
+/// Reads on a detached thread, because a blocking task would keep the runtime from shutting down after a signal.
+async fn read_lines(count: usize, prompt: &str) -> Result<()> {
+    eprintln!("{prompt}");
+    let (sender, receiver) = oneshot::channel();
+    std::thread::spawn(move || sender.send(io::stdin().lock().lines().take(count).try_for_each(|line| line.map(drop))));
+    receiver.await?.context("cannot read standard input")
+}

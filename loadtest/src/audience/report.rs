@@ -1,0 +1,157 @@
+//! Pure. The results of the audience benchmark, as text and as JSON.
+
+use std::fmt;
+use std::ops::AddAssign;
+use std::time::Duration;
+
+use serde::Serialize;
+
+use super::Options;
+use super::job::Outcome;
+use crate::measure::Latencies;
+use crate::report::judge::CPU_PERCENT_MAX;
+
+/// A server's counters and resident memory at one moment.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Usage {
+    pub cpu_us: u64,
+    pub memory_bytes: u64,
+    /// Writes to client sockets.
+    pub writes: u64,
+}
+
+impl AddAssign for Usage {
+    fn add_assign(&mut self, other: Self) {
+        self.cpu_us += other.cpu_us;
+        self.memory_bytes += other.memory_bytes;
+        self.writes += other.writes;
+    }
+}
+
+/// One server's verified run. All figures exclude the warm-up.
+#[derive(Clone, Debug, Serialize)]
+pub struct Measurement {
+    pub server: String,
+    pub viewers: u32,
+    pub messages: u64,
+    /// Less than `viewers` × `messages` only if a message was deleted before a viewer got it.
+    pub deliveries: u64,
+    /// From the first message until every viewer had the last.
+    pub elapsed_s: f64,
+    /// Delivery latency, from a message's scheduled time.
+    pub p50_ms: f64,
+    pub p99_ms: f64,
+    pub cpu_us_per_delivery: f64,
+    /// Of one core, summed over all nodes and the store.
+    pub server_cpu_percent: f64,
+    pub generator_cpu_percent: f64,
+    /// Growth of resident memory from before the first viewer until the end of the idle time after the warm-up.
+    pub memory_bytes_per_viewer: f64,
+    /// The same growth at the end of the load.
+    pub loaded_memory_bytes_per_viewer: f64,
+    /// Everything that the viewers received, including counts and responses.
+    pub bytes_per_viewer_and_message: f64,
+    pub writes_per_viewer_and_second: f64,
+    /// Reconnections that continued the stream.
+    pub resumed: u64,
+    /// Ranges that viewers had to fetch with `history`.
+    pub skipped: u64,
+}
+
+impl Measurement {
+    /// `usage` was taken without viewers, before the measured phase and after it.
+    pub(super) fn new(server: String, viewers: u32, messages: u64, elapsed: Duration, usage: [Usage; 3], outcomes: &[Outcome]) -> Self {
+        let [empty, before, after] = usage;
+        let mut latencies = Latencies::default();
+        outcomes.iter().for_each(|outcome| latencies.merge(&outcome.tally.latencies));
+        let sum = |field: fn(&Outcome) -> u64| outcomes.iter().map(field).sum::<u64>();
+        let (audience, elapsed_s, cpu_us) = (f64::from(viewers), elapsed.as_secs_f64(), after.cpu_us.saturating_sub(before.cpu_us) as f64);
+        let memory_per_viewer = |usage: Usage| (usage.memory_bytes as f64 - empty.memory_bytes as f64) / audience;
+        Self {
+            server,
+            viewers,
+            messages,
+            deliveries: latencies.count(),
+            elapsed_s,
+            p50_ms: latencies.at(0.5) as f64 / 1000.0,
+            p99_ms: latencies.at(0.99) as f64 / 1000.0,
+            cpu_us_per_delivery: cpu_us / (audience * messages as f64),
+            server_cpu_percent: cpu_us / elapsed_s / 1e4,
+            generator_cpu_percent: sum(|outcome| outcome.cpu_us) as f64 / elapsed_s / 1e4,
+            memory_bytes_per_viewer: memory_per_viewer(before),
+            loaded_memory_bytes_per_viewer: memory_per_viewer(after),
+            bytes_per_viewer_and_message: sum(|outcome| outcome.tally.bytes) as f64 / (audience * messages as f64),
+            writes_per_viewer_and_second: after.writes.saturating_sub(before.writes) as f64 / audience / elapsed_s,
+            resumed: sum(|outcome| outcome.tally.resumed),
+            skipped: sum(|outcome| outcome.tally.skipped),
+        }
+    }
+}
+
+#[derive(Clone, Debug, Serialize)]
+pub struct Report {
+    pub nodes: usize,
+    /// Whether the audience consisted of members who sent receipts.
+    pub members: bool,
+    pub rate: f64,
+    pub killed_owner: bool,
+    pub hubbub: Measurement,
+    pub peer: Option<Measurement>,
+    /// Hubbub's CPU time per delivery, divided by the peer's.
+    pub cpu_ratio: Option<f64>,
+}
+
+impl Report {
+    pub(super) fn new(options: &Options, hubbub: Measurement, peer: Option<Measurement>) -> Self {
+        let cpu_ratio = peer.as_ref().map(|peer| hubbub.cpu_us_per_delivery / peer.cpu_us_per_delivery);
+        Self {
+            nodes: options.nodes,
+            members: options.members,
+            rate: options.rate,
+            killed_owner: options.kill_owner,
+            hubbub,
+            peer,
+            cpu_ratio,
+        }
+    }
+}
+
+/// A label, the number of decimals and the value.
+type Row = (&'static str, usize, fn(&Measurement) -> f64);
+
+const ROWS: [Row; 10] = [
+    ("delivery p50, ms", 1, |it| it.p50_ms),
+    ("delivery p99, ms", 1, |it| it.p99_ms),
+    ("server CPU per delivery, µs", 3, |it| it.cpu_us_per_delivery),
+    ("server CPU, % of a core", 0, |it| it.server_cpu_percent),
+    ("generator CPU, % of a core", 0, |it| it.generator_cpu_percent),
+    ("memory per viewer when idle, bytes", 0, |it| it.memory_bytes_per_viewer),
+    ("memory per viewer under load, bytes", 0, |it| it.loaded_memory_bytes_per_viewer),
+    ("bytes per viewer and message", 1, |it| it.bytes_per_viewer_and_message),
+    ("socket writes per viewer and second", 2, |it| it.writes_per_viewer_and_second),
+    ("time until the last delivery, s", 1, |it| it.elapsed_s),
+];
+
+impl fmt::Display for Report {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Measurement { server, viewers, messages, resumed, skipped, .. } = &self.hubbub;
+        let audience = if self.members { "members" } else { "viewers" };
+        let nodes = if self.nodes == 1 { "one node".to_owned() } else { format!("{} nodes", self.nodes) };
+        let kill = if self.killed_owner { "; the room's owner was killed" } else { "" };
+        writeln!(f, "{viewers} {audience} on {nodes}, {messages} messages at {} per second{kill}", self.rate)?;
+        let peer_columns = self.peer.as_ref().map_or_else(String::new, |peer| format!(" {:>20} {:>7}", peer.server, "ratio"));
+        writeln!(f, "{:36} {server:>10}{peer_columns}", "")?;
+        for (label, decimals, value) in ROWS {
+            let ours = value(&self.hubbub);
+            write!(f, "{label:36} {ours:>10.decimals$}")?;
+            match self.peer.as_ref().map(value) {
+                Some(theirs) => writeln!(f, " {theirs:>20.decimals$} {:>7.2}", ours / theirs)?,
+                None => writeln!(f)?,
+            }
+        }
+        for run in self.peer.iter().chain([&self.hubbub]).filter(|run| run.generator_cpu_percent > CPU_PERCENT_MAX) {
+            writeln!(f, "The generator was saturated, so the latencies of {} are upper bounds.", run.server)?;
+        }
+        writeln!(f, "All {audience} had every message once and in order ({resumed} resumed, {skipped} fetched a skipped range).")
+    }
+}

@@ -1,0 +1,86 @@
+//! The bytes that viewers send.
+
+use std::net::SocketAddr;
+
+use bytes::BytesMut;
+use schema::client::{Delivered, Hello, History, Ping, Read, Resume, Show, Subscribe};
+use schema::wire::{Format, to_json};
+use schema::{ClientEvent, RoomId, limits};
+
+use super::job::Protocol;
+use crate::peers::websocket;
+
+// Each kind of request has a fixed id, so that all viewers get the same bytes in response.
+const SUBSCRIBE_ID: u32 = 1;
+pub const HISTORY_ID: u32 = 2;
+pub const READ_ID: u32 = 3;
+const PING_ID: u32 = 4;
+
+pub const CENTRIFUGO_PATH: &str = "/connection/websocket";
+pub const CENTRIFUGO_CONNECT: &str = r#"{"id":1,"connect":{}}"#;
+
+impl Protocol {
+    /// Returns `None` for Centrifugo.
+    pub fn room(&self) -> Option<RoomId> {
+        match self {
+            Self::Viewers { room, .. } | Self::Members { room, .. } => Some(*room),
+            Self::Centrifugo { .. } => None,
+        }
+    }
+
+    pub fn upgrade(&self, out: &mut BytesMut, node: SocketAddr) {
+        let (path, subprotocol) = match self {
+            Self::Centrifugo { .. } => (CENTRIFUGO_PATH.to_owned(), String::new()),
+            _ => (format!("/v1/ws?level={}", limits::LEVEL), format!("Sec-WebSocket-Protocol: {}\r\n", Format::Json.subprotocol())),
+        };
+        let request = format!(
+            "GET {path} HTTP/1.1\r\nHost: {node}\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n\
+             Sec-WebSocket-Key: {}\r\n{subprotocol}\r\n",
+            fastwebsockets::handshake::generate_key(),
+        );
+        out.extend_from_slice(request.as_bytes());
+    }
+
+    /// The first message of the viewer with this number. `after` is its resume position.
+    pub fn subscribe(&self, out: &mut BytesMut, number: u32, after: Option<u64>) {
+        match self {
+            Self::Viewers { name, .. } => {
+                write(
+                    out,
+                    ClientEvent::Subscribe(Subscribe { id: SUBSCRIBE_ID, room: None, name: Some(name.clone()), token: None, after }),
+                );
+            }
+            Self::Members { room, logins } => {
+                let (token, device) = logins[number as usize].clone();
+                let resume = after.map(|seq| Resume { room: *room, seq }).into_iter().collect();
+                write(out, ClientEvent::Hello(Hello { token: Some(token), ticket: None, device, resume }));
+            }
+            Self::Centrifugo { channel } => {
+                let subscribe = format!(r#"{{"id":2,"subscribe":{{"channel":"{channel}"}}}}"#);
+                websocket::write(out, format!("{CENTRIFUGO_CONNECT}\n{subscribe}").as_bytes());
+            }
+        }
+    }
+}
+
+pub fn show(out: &mut BytesMut, room: RoomId) {
+    write(out, ClientEvent::Show(Show { rooms: vec![room] }));
+}
+
+pub fn receipts(out: &mut BytesMut, room: RoomId, seq: u64, ordinal: u64) {
+    write(out, ClientEvent::Delivered(Delivered { room, seq }));
+    write(out, ClientEvent::Read(Read { id: READ_ID, room, seq, ordinal }));
+}
+
+pub fn history(out: &mut BytesMut, room: RoomId, after: u64) {
+    let limit = Some(limits::PAGE_MAX as u16);
+    write(out, ClientEvent::History(History { id: HISTORY_ID, room, before: None, after: Some(after), around: None, at: None, limit }));
+}
+
+pub fn ping(out: &mut BytesMut) {
+    write(out, ClientEvent::Ping(Ping { id: PING_ID }));
+}
+
+fn write(out: &mut BytesMut, event: ClientEvent) {
+    websocket::write(out, &to_json(&event));
+}

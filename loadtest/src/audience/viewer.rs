@@ -1,0 +1,239 @@
+//! One viewer's side of the protocol, from the WebSocket handshake to resuming. `worker` does its I/O.
+
+use std::io::BufRead;
+use std::ops::Range;
+
+use anyhow::{Result, ensure};
+use bytes::BytesMut;
+
+use super::cursor::Cursor;
+use super::decoder::{Batch, Decoder, Update};
+use super::job::{Protocol, Schedule, Tally};
+use super::requests;
+use crate::client::frame;
+use crate::peers::adapter::find;
+
+const PING: u8 = 9;
+/// The delay before a history request is repeated, unless the server asks for a longer one.
+const PAGE_RETRY_US: u64 = 250_000;
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Phase {
+    #[default]
+    Offline,
+    Connecting,
+    Upgrading,
+    Subscribing,
+    Live,
+}
+
+/// What all viewers of a worker share.
+pub struct Shared {
+    pub protocol: Protocol,
+    pub decoder: Decoder,
+    pub tally: Tally,
+    pub schedule: Option<Schedule>,
+    /// The time of the current read or timer.
+    pub now_us: u64,
+    /// The bytes that the current viewer has to send.
+    pub out: BytesMut,
+}
+
+/// Why a connection cannot continue.
+pub enum Stop {
+    /// The viewer resumes on a new connection.
+    Disconnect(String),
+    Violation(anyhow::Error),
+}
+
+impl From<anyhow::Error> for Stop {
+    fn from(error: anyhow::Error) -> Self {
+        Self::Violation(error)
+    }
+}
+
+#[derive(Debug, Default)]
+pub struct Viewer {
+    pub number: u32,
+    pub phase: Phase,
+    pub cursor: Cursor,
+    /// When the viewer's timer expires; 0 if it has none.
+    pub timer_us: u64,
+    /// `None` if the server needs no pings.
+    heartbeat_ms: Option<u32>,
+    is_fetching: bool,
+    /// The start of an incomplete frame.
+    partial: Vec<u8>,
+}
+
+impl Viewer {
+    pub fn new(number: u32) -> Self {
+        Self { number, ..Self::default() }
+    }
+
+    pub fn on_disconnect(&mut self) {
+        (self.phase, self.is_fetching, self.partial) = (Phase::Offline, false, Vec::new());
+    }
+
+    /// Sends a ping, and repeats a history request that failed.
+    pub fn on_timer(&mut self, shared: &mut Shared) {
+        requests::ping(&mut shared.out);
+        self.schedule_ping(shared.now_us, 0.9);
+        self.fetch_missing(shared);
+    }
+
+    fn schedule_ping(&mut self, now_us: u64, heartbeats: f64) {
+        self.timer_us = self.heartbeat_ms.map_or(0, |ms| now_us + (f64::from(ms) * 1000.0 * heartbeats) as u64);
+    }
+
+    pub fn on_bytes(&mut self, bytes: &[u8], shared: &mut Shared) -> Result<(), Stop> {
+        shared.tally.bytes += bytes.len() as u64;
+        let mut joined = std::mem::take(&mut self.partial);
+        if joined.is_empty() {
+            self.partial = self.consume(bytes, shared)?.to_vec();
+        } else {
+            joined.extend_from_slice(bytes);
+            self.partial = self.consume(&joined, shared)?.to_vec();
+        }
+        Ok(())
+    }
+
+    /// Handles all complete frames, and returns the remaining bytes.
+    fn consume<'a>(&mut self, mut bytes: &'a [u8], shared: &mut Shared) -> Result<&'a [u8], Stop> {
+        if self.phase == Phase::Upgrading {
+            let Some(end) = find(bytes, b"\r\n\r\n") else { return Ok(bytes) };
+            if !bytes.starts_with(b"HTTP/1.1 101") {
+                let head = String::from_utf8_lossy(&bytes[..end]);
+                return Err(Stop::Disconnect(format!("the handshake failed: {}", head.lines().next().unwrap_or_default())));
+            }
+            shared.protocol.subscribe(&mut shared.out, self.number, self.cursor.position());
+            (self.phase, bytes) = (Phase::Subscribing, &bytes[end + 4..]);
+        }
+        let mut unread = None;
+        while let Some(header) = frame::parse_header(bytes).map_err(anyhow::Error::from)? {
+            let Some((whole, rest)) = bytes.split_at_checked(header.header_bytes + header.body_bytes) else { break };
+            let body = &whole[header.header_bytes..];
+            match header.opcode {
+                frame::TEXT if header.fin => self.on_text(body, &mut unread, shared)?,
+                frame::CLOSE => {
+                    let code = body.first_chunk().map_or(1005, |code| u16::from_be_bytes(*code));
+                    return Err(Stop::Disconnect(format!("the server closed the connection with {code}")));
+                }
+                PING => frame::write(&mut shared.out, frame::PONG, body, rand::random()),
+                opcode => return Err(anyhow::anyhow!("an unexpected or fragmented frame with opcode {opcode}").into()),
+            }
+            bytes = rest;
+        }
+        if let (Protocol::Members { room, .. }, Some((seq, ordinal))) = (&shared.protocol, unread) {
+            requests::receipts(&mut shared.out, *room, seq, ordinal);
+        }
+        Ok(bytes)
+    }
+
+    /// Centrifugo puts several messages into one frame, one per line.
+    fn on_text(&mut self, mut body: &[u8], unread: &mut Option<(u64, u64)>, shared: &mut Shared) -> Result<(), Stop> {
+        if shared.protocol.room().is_some() {
+            return self.on_message(body, unread, shared);
+        }
+        while !body.is_empty() {
+            let rest = body;
+            let length = body.skip_until(b'\n').map_err(anyhow::Error::from)?;
+            self.on_message(rest[..length].trim_ascii_end(), unread, shared)?;
+        }
+        Ok(())
+    }
+
+    /// Sets `unread` to the seq and ordinal of the latest live event.
+    fn on_message(&mut self, message: &[u8], unread: &mut Option<(u64, u64)>, shared: &mut Shared) -> Result<(), Stop> {
+        let Shared { protocol, decoder, tally, schedule, now_us, out } = shared;
+        let count = |tally: &mut Tally, batch: &Batch, seqs: &Range<u64>| {
+            tally.events += seqs.end - seqs.start;
+            let posts = batch.posts.iter().filter(|(seq, _)| seqs.contains(seq));
+            for due_us in posts.filter_map(|(_, number)| schedule.as_ref()?.due_us(*number)) {
+                tally.latencies.record(now_us.saturating_sub(due_us));
+            }
+        };
+        let is_first = self.cursor.position().is_none();
+        let (head, heartbeat_ms) = match decoder.decode(message)? {
+            Update::Events(batch) => {
+                self.cursor.on_live(&batch.seqs)?;
+                count(tally, batch, &batch.seqs);
+                *unread = self.cursor.position().map(|seq| (seq, batch.ordinal));
+                return Ok(());
+            }
+            Update::Subscribed { head, heartbeat_ms, .. } if is_first => (*head, *heartbeat_ms),
+            Update::Subscribed { head, heartbeat_ms, replay: Some(batch) } => {
+                self.cursor.on_live(&batch.seqs)?;
+                expect_position(&self.cursor, *head)?;
+                count(tally, batch, &batch.seqs);
+                (*head, *heartbeat_ms)
+            }
+            Update::Subscribed { head, heartbeat_ms, replay: None } => {
+                if protocol.room().is_none() {
+                    // The harness does not use Centrifugo's recovery.
+                    expect_position(&self.cursor, *head)?;
+                }
+                self.cursor.skip_to(*head)?;
+                tally.skipped += 1;
+                (*head, *heartbeat_ms)
+            }
+            Update::Ready { head, heartbeat_ms } => {
+                protocol.room().into_iter().for_each(|room| requests::show(out, room));
+                (*head, Some(*heartbeat_ms))
+            }
+            Update::Gap { from, to } => {
+                expect_position(&self.cursor, from.saturating_sub(1))?;
+                self.cursor.skip_to(*to)?;
+                tally.skipped += 1;
+                self.fetch_missing(shared);
+                return Ok(());
+            }
+            Update::Page(batch) => {
+                let filled = self.cursor.on_page(&batch.seqs)?;
+                count(tally, batch, &filled);
+                self.is_fetching = false;
+                if filled.is_empty() {
+                    // A node's history can lag behind the live stream.
+                    self.timer_us = *now_us + PAGE_RETRY_US;
+                } else {
+                    self.fetch_missing(shared);
+                }
+                return Ok(());
+            }
+            Update::Deferred { id: requests::HISTORY_ID, retry_after_ms, .. } => {
+                (self.is_fetching, self.timer_us) = (false, *now_us + PAGE_RETRY_US.max(u64::from(*retry_after_ms) * 1000));
+                return Ok(());
+            }
+            Update::Deferred { id: requests::READ_ID, .. } | Update::Ignored => return Ok(()),
+            Update::Deferred { reason, .. } | Update::Interrupted(reason) => return Err(Stop::Disconnect((*reason).to_owned())),
+        };
+        self.on_subscribed(head, heartbeat_ms, shared);
+        Ok(())
+    }
+
+    fn on_subscribed(&mut self, head: u64, heartbeat_ms: Option<u32>, shared: &mut Shared) {
+        if self.cursor.position().is_none() {
+            self.cursor.start(head);
+            shared.decoder.log.record_start(head);
+        } else {
+            shared.tally.resumed += 1;
+        }
+        (self.phase, self.heartbeat_ms) = (Phase::Live, heartbeat_ms);
+        // Viewers that connect together must not ping together.
+        self.schedule_ping(shared.now_us, rand::random_range(0.0..0.9));
+        self.fetch_missing(shared);
+    }
+
+    fn fetch_missing(&mut self, shared: &mut Shared) {
+        if let (false, Some(room), Some(seq)) = (self.is_fetching, shared.protocol.room(), self.cursor.first_missing()) {
+            self.is_fetching = true;
+            requests::history(&mut shared.out, room, seq - 1);
+        }
+    }
+}
+
+fn expect_position(cursor: &Cursor, seq: u64) -> Result<()> {
+    let position = cursor.position().unwrap_or(0);
+    ensure!(position == seq, "the stream continues after seq {seq}, but the last delivered seq is {position}");
+    Ok(())
+}

@@ -1,0 +1,252 @@
+//! A worker: holds its share of the viewers on one thread with one poll loop, and answers the coordinator's commands.
+
+use std::cmp::Reverse;
+use std::collections::{BinaryHeap, VecDeque};
+use std::io::{self, BufRead, BufReader, ErrorKind, Read, Write};
+use std::net::SocketAddr;
+use std::os::unix::net::UnixStream;
+use std::sync::mpsc::{self, Receiver, TryRecvError};
+use std::time::Duration;
+
+use anyhow::{Context, Result};
+use bytes::BytesMut;
+use mio::event::Event;
+use mio::net::TcpStream;
+use mio::{Events, Interest, Poll, Token};
+use serde::Serialize;
+use socket2::{Domain, Socket, Type};
+
+use super::decoder::Decoder;
+use super::job::{Command, Job, Outcome, Progress, Tally, now_us, thread_cpu_us};
+use super::viewer::{Phase, Shared, Stop, Viewer};
+use crate::users::source;
+
+const EVENTS_MAX: usize = 1024;
+const READ_BYTES: usize = 256 * 1024;
+/// Also the resolution of timers and the longest wait for a command.
+const POLL_TIMEOUT: Duration = Duration::from_millis(10);
+/// On loopback, the server pays for waking a reader that waits in `poll`, which it would not with remote clients. A pause after each
+/// partial batch avoids most wake-ups, and adds up to this much latency.
+const PAUSE: Duration = Duration::from_millis(1);
+const CONNECT_TIMEOUT_US: u64 = 20_000_000;
+const RECONNECT_JITTER_US: u64 = 1_000_000;
+
+struct Connection {
+    viewer: Viewer,
+    stream: Option<TcpStream>,
+    /// An index into the nodes.
+    node: usize,
+}
+
+struct Worker {
+    nodes: Vec<SocketAddr>,
+    connecting_max: usize,
+    reconnect_delay_us: u64,
+    poll: Poll,
+    connections: Vec<Connection>,
+    shared: Shared,
+    /// Indexes of the viewers that are due to connect.
+    waiting: VecDeque<usize>,
+    connecting: usize,
+    /// Deadlines and viewer indexes. An entry is stale unless it equals the viewer's `timer_us`.
+    timers: BinaryHeap<Reverse<(u64, usize)>>,
+    violation: Option<String>,
+    last_error: Option<String>,
+    cpu_before_us: u64,
+}
+
+/// Runs the job that arrives on `control`, until the coordinator closes it.
+pub fn serve(control: UnixStream) -> Result<()> {
+    let mut lines = BufReader::new(control.try_clone()?).lines();
+    let job = serde_json::from_str(&lines.next().context("the coordinator disconnected before sending a job")??)?;
+    let (sender, commands) = mpsc::channel();
+    std::thread::spawn(move || lines.map_while(Result::ok).try_for_each(|line| sender.send(line)));
+    Worker::new(job)?.run(&commands, control)
+}
+
+impl Worker {
+    fn new(job: Job) -> Result<Self> {
+        let Job { endpoint, first, count, connecting_max, reconnect_delay_us } = job;
+        let connection = |number| Connection { viewer: Viewer::new(number), stream: None, node: number as usize % endpoint.nodes.len() };
+        let connections = (first..first + count).map(connection).collect();
+        let (decoder, tally) = (Decoder::new(endpoint.protocol.room()), Tally::default());
+        Ok(Self {
+            nodes: endpoint.nodes,
+            connecting_max,
+            reconnect_delay_us,
+            poll: Poll::new()?,
+            connections,
+            shared: Shared { protocol: endpoint.protocol, decoder, tally, schedule: None, now_us: 0, out: BytesMut::new() },
+            waiting: (0..count as usize).collect(),
+            connecting: 0,
+            timers: BinaryHeap::new(),
+            violation: None,
+            last_error: None,
+            cpu_before_us: 0,
+        })
+    }
+
+    fn run(mut self, commands: &Receiver<String>, mut control: UnixStream) -> Result<()> {
+        let (mut events, mut buffer) = (Events::with_capacity(EVENTS_MAX), vec![0; READ_BYTES]);
+        loop {
+            self.run_timers();
+            while self.connecting < self.connecting_max
+                && let Some(index) = self.waiting.pop_front()
+            {
+                self.drive(index, |worker| worker.connect(index));
+            }
+            match self.poll.poll(&mut events, Some(POLL_TIMEOUT)) {
+                Err(error) if error.kind() != ErrorKind::Interrupted => return Err(error.into()),
+                _ => {}
+            }
+            match commands.try_recv() {
+                Ok(line) => self.execute(serde_json::from_str(&line)?, &mut control)?,
+                Err(TryRecvError::Empty) => {}
+                Err(TryRecvError::Disconnected) => return Ok(()),
+            }
+            for event in &events {
+                self.drive(event.token().0, |worker| worker.on_event(event, &mut buffer));
+            }
+            if events.iter().count() < EVENTS_MAX {
+                std::thread::sleep(PAUSE);
+            }
+        }
+    }
+
+    fn execute(&mut self, command: Command, control: &mut UnixStream) -> Result<()> {
+        match command {
+            Command::Measure(schedule) => {
+                (self.shared.schedule, self.shared.tally, self.cpu_before_us) = (Some(schedule), Tally::default(), thread_cpu_us());
+                respond(control, &())
+            }
+            Command::Progress { seq } => {
+                let viewers = self.connections.iter().map(|connection| &connection.viewer);
+                let complete = viewers.filter(|viewer| viewer.phase == Phase::Live && viewer.cursor.has_all_up_to(seq)).count() as u32;
+                let (violation, last_error) = (self.violation.clone(), self.last_error.clone());
+                respond(control, &Progress { complete, events: self.shared.tally.events, violation, last_error })
+            }
+            Command::Outcome => {
+                let (tally, log) = (self.shared.tally.clone(), self.shared.decoder.log.clone());
+                respond(control, &Outcome { tally, log, cpu_us: thread_cpu_us() - self.cpu_before_us })
+            }
+        }
+    }
+
+    /// Runs one step of a viewer, then sends its output and applies its changes of phase and timer.
+    fn drive(&mut self, index: usize, step: impl FnOnce(&mut Self) -> Result<(), Stop>) {
+        let is_connecting = |viewer: &Viewer| usize::from(!matches!(viewer.phase, Phase::Offline | Phase::Live));
+        let viewer = &self.connections[index].viewer;
+        let (was_connecting, timer_before_us) = (is_connecting(viewer), viewer.timer_us);
+        self.shared.now_us = now_us();
+        self.shared.out.clear();
+        if let Err(stop) = step(self).and_then(|()| self.flush(index)) {
+            self.disconnect(index, stop);
+        }
+        let viewer = &self.connections[index].viewer;
+        self.connecting = self.connecting + is_connecting(viewer) - was_connecting;
+        if viewer.timer_us != timer_before_us && viewer.timer_us != 0 {
+            self.timers.push(Reverse((viewer.timer_us, index)));
+        }
+    }
+
+    /// Requests are small, so a full socket buffer means that the server has stopped reading.
+    fn flush(&mut self, index: usize) -> Result<(), Stop> {
+        match &mut self.connections[index].stream {
+            Some(stream) if !self.shared.out.is_empty() => stream.write_all(&self.shared.out).map_err(lost),
+            _ => Ok(()),
+        }
+    }
+
+    fn connect(&mut self, index: usize) -> Result<(), Stop> {
+        let Connection { viewer, stream, node } = &mut self.connections[index];
+        let opened = stream.insert(open(viewer.number, self.nodes[*node]).map_err(lost)?);
+        self.poll.registry().register(opened, Token(index), Interest::WRITABLE).map_err(lost)?;
+        (viewer.phase, viewer.timer_us) = (Phase::Connecting, self.shared.now_us + CONNECT_TIMEOUT_US);
+        Ok(())
+    }
+
+    fn on_event(&mut self, event: &Event, buffer: &mut [u8]) -> Result<(), Stop> {
+        let Connection { viewer, stream: Some(stream), node } = &mut self.connections[event.token().0] else { return Ok(()) };
+        if viewer.phase == Phase::Connecting {
+            // If the connection was refused, sending this request fails.
+            self.poll.registry().reregister(stream, event.token(), Interest::READABLE).map_err(lost)?;
+            self.shared.protocol.upgrade(&mut self.shared.out, self.nodes[*node]);
+            viewer.phase = Phase::Upgrading;
+            return Ok(());
+        }
+        loop {
+            match stream.read(buffer) {
+                Ok(0) => return Err(lost(ErrorKind::UnexpectedEof.into())),
+                Ok(length) => {
+                    viewer.on_bytes(&buffer[..length], &mut self.shared)?;
+                    // A short read has emptied the socket, which saves the read that would block.
+                    if length < buffer.len() && !event.is_read_closed() {
+                        return Ok(());
+                    }
+                }
+                Err(error) if error.kind() == ErrorKind::WouldBlock => return Ok(()),
+                Err(error) if error.kind() == ErrorKind::Interrupted => {}
+                Err(error) => return Err(lost(error)),
+            }
+        }
+    }
+
+    fn run_timers(&mut self) {
+        let now_us = now_us();
+        while let Some(&Reverse((due_us, index))) = self.timers.peek()
+            && due_us <= now_us
+        {
+            self.timers.pop();
+            let viewer = &self.connections[index].viewer;
+            match viewer.phase {
+                _ if viewer.timer_us != due_us => {}
+                Phase::Offline => self.waiting.push_back(index),
+                Phase::Live => self.drive(index, |worker| {
+                    worker.connections[index].viewer.on_timer(&mut worker.shared);
+                    Ok(())
+                }),
+                _ => self.drive(index, |_| Err(Stop::Disconnect("connecting timed out".to_owned()))),
+            }
+        }
+    }
+
+    fn disconnect(&mut self, index: usize, stop: Stop) {
+        let Connection { viewer, stream, node } = &mut self.connections[index];
+        let delay_us = if viewer.phase == Phase::Live { self.reconnect_delay_us } else { 0 };
+        *stream = None;
+        viewer.on_disconnect();
+        let describe = |reason: String| format!("viewer {} on {}: {reason}", viewer.number, self.nodes[*node]);
+        match stop {
+            Stop::Violation(error) => {
+                self.violation.get_or_insert(describe(format!("{error:#}")));
+                viewer.timer_us = 0;
+            }
+            Stop::Disconnect(reason) => {
+                self.last_error = Some(describe(reason));
+                viewer.timer_us = self.shared.now_us + delay_us + rand::random_range(1..RECONNECT_JITTER_US);
+                // Any other node, so that the viewers of a dead node spread evenly.
+                *node = (*node + rand::random_range(1..self.nodes.len().max(2))) % self.nodes.len();
+            }
+        }
+    }
+}
+
+/// Starts connecting from the viewer's own loopback address.
+fn open(number: u32, node: SocketAddr) -> io::Result<TcpStream> {
+    let socket = Socket::new(Domain::IPV4, Type::STREAM, None)?;
+    socket.set_nonblocking(true)?;
+    socket.set_tcp_nodelay(true)?;
+    socket.bind(&SocketAddr::new(source(0, number), 0).into())?;
+    match socket.connect(&node.into()) {
+        Err(error) if error.raw_os_error() != Some(rustix::io::Errno::INPROGRESS.raw_os_error()) => Err(error),
+        _ => Ok(TcpStream::from_std(socket.into())),
+    }
+}
+
+fn lost(error: io::Error) -> Stop {
+    Stop::Disconnect(error.to_string())
+}
+
+fn respond(control: &mut UnixStream, response: &impl Serialize) -> Result<()> {
+    Ok(control.write_all((serde_json::to_string(response)? + "\n").as_bytes())?)
+}

@@ -1,0 +1,167 @@
+//! `hubbub-bench audience`: one open room with many viewers, or the regression checks of its cost.
+
+use std::os::fd::AsFd;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use anyhow::{Context, Result, bail};
+use clap::{ValueEnum, value_parser};
+use rustix::thread::{CpuSet, sched_getaffinity};
+use tokio::signal::unix::{SignalKind, signal};
+
+use super::node::{ConfigOverride, parse_override};
+use super::output;
+use crate::audience::{self, Count};
+use crate::process;
+use crate::report::judge;
+
+/// The publisher's and members' access tokens expire after ten minutes.
+const SECONDS_MAX: u64 = 300;
+
+#[derive(Clone, Debug, clap::Args)]
+pub struct Options {
+    /// Server binary; it runs in a temporary directory
+    #[arg(long, env = "HUBBUB_BIN", default_value = "hubbub", value_name = "FILE")]
+    server: PathBuf,
+    /// Number of viewers
+    #[arg(long, default_value_t = 1_000, value_name = "N", value_parser = value_parser!(u32).range(1..=10_000_000))]
+    viewers: u32,
+    /// Messages per second
+    #[arg(long, default_value_t = 50.0, value_name = "N")]
+    rate: f64,
+    /// Measured duration
+    #[arg(long, default_value_t = 10, value_parser = value_parser!(u64).range(1..=SECONDS_MAX))]
+    seconds: u64,
+    /// Duration of the unmeasured load before that
+    #[arg(long, default_value_t = 2, value_name = "SECONDS", value_parser = value_parser!(u64).range(..=60))]
+    warm_up: u64,
+    /// Idle time before memory is measured, without viewers and with them
+    #[arg(long, default_value_t = 3, value_name = "SECONDS", value_parser = value_parser!(u64).range(..=60))]
+    settle: u64,
+    /// Number of nodes; more than one form a cluster, and the viewers are spread over it
+    #[arg(long, default_value_t = 1, value_name = "N")]
+    nodes: usize,
+    /// Kill the node that owns the room halfway through; its viewers resume on the other nodes
+    #[arg(long)]
+    kill_owner: bool,
+    /// Time that a disconnected viewer stays offline; after more than 500 missed events it must fetch them with `history`
+    #[arg(long, default_value_t = 0, value_name = "SECONDS", value_parser = value_parser!(u64).range(..=SECONDS_MAX))]
+    reconnect_delay: u64,
+    /// Use members who send `show` and receipts instead of anonymous viewers
+    #[arg(long)]
+    members: bool,
+    /// Run the same load on Centrifugo afterwards and report ratios
+    #[arg(long, value_name = "centrifugo=PATH", value_parser = parse_peer)]
+    peer: Option<PathBuf>,
+    /// Why Centrifugo is unavailable; `cargo xtask bench --audience` passes it
+    #[arg(long, hide = true)]
+    missing: Option<String>,
+    /// Override a config key of the nodes; the value uses TOML syntax
+    #[arg(long, value_name = "SECTION.KEY=VALUE", value_parser = parse_override)]
+    set: Vec<ConfigOverride>,
+    /// Allow browsers to connect from this origin
+    #[arg(long, value_name = "URL")]
+    origin: Vec<String>,
+    /// Write the node URLs, the room, an API key and the state of the run to this JSON file, so that other programs can join
+    #[arg(long, value_name = "FILE")]
+    info: Option<PathBuf>,
+    /// Start publishing after a line on standard input, and keep the nodes running until it is closed
+    #[arg(long)]
+    wait: bool,
+    /// Do not pin the servers to one core and the generator to another
+    #[arg(long)]
+    no_pin: bool,
+    /// Also write the results to this JSON file
+    #[arg(long, value_name = "FILE")]
+    json: Option<PathBuf>,
+    /// Run the regression checks instead, all or those named, and exit with 99 if one fails
+    #[arg(long, value_name = "COUNT", value_enum, value_delimiter = ',', num_args = 0..)]
+    #[arg(conflicts_with_all = ["viewers", "rate", "seconds", "nodes", "kill_owner", "members", "info", "wait", "json"])]
+    check: Option<Vec<Count>>,
+}
+
+fn parse_peer(text: &str) -> Result<PathBuf, &'static str> {
+    text.strip_prefix("centrifugo=").map(PathBuf::from).ok_or("expected centrifugo=PATH")
+}
+
+pub async fn audience(options: &Options) -> Result<u8> {
+    let benchmark = benchmark_options(options)?;
+    let mut terminated = signal(SignalKind::terminate())?;
+    let run = async {
+        match options.check.as_deref() {
+            Some([]) => Ok(check(Count::value_variants(), &benchmark).await),
+            Some(counts) => Ok(check(counts, &benchmark).await),
+            None => measure(options, &benchmark).await,
+        }
+    };
+    // Dropping the run stops the servers and removes their data.
+    tokio::select! {
+        code = run => code,
+        _ = tokio::signal::ctrl_c() => bail!("interrupted"),
+        _ = terminated.recv() => bail!("terminated"),
+    }
+}
+
+/// Runs a worker whose control socket is standard input.
+pub fn worker() -> Result<u8> {
+    audience::serve(std::io::stdin().as_fd().try_clone_to_owned()?.into())?;
+    Ok(judge::GREEN)
+}
+
+fn benchmark_options(options: &Options) -> Result<audience::Options> {
+    let mut keys = options.set.clone();
+    if !options.origin.is_empty() {
+        keys.push(("edge".to_owned(), "origins".to_owned(), serde_json::to_string(&options.origin)?));
+    }
+    Ok(audience::Options {
+        server_core: if options.no_pin { None } else { pin_generator()? },
+        nodes: options.nodes,
+        keys,
+        members: options.members,
+        warm_up: Duration::from_secs(options.warm_up),
+        settle: Duration::from_secs(options.settle),
+        kill_owner: options.kill_owner,
+        reconnect_delay: Duration::from_secs(options.reconnect_delay),
+        centrifugo: options.peer.clone(),
+        info: options.info.clone(),
+        wait: options.wait,
+        ..audience::Options::new(options.server.clone(), options.viewers, options.rate, Duration::from_secs(options.seconds))
+    })
+}
+
+/// Pins this process to the last core and returns the first, for the servers. With one core it pins nothing.
+fn pin_generator() -> Result<Option<usize>> {
+    let allowed = sched_getaffinity(None)?;
+    let cores: Vec<_> = (0..CpuSet::MAX_CPU).filter(|core| allowed.is_set(*core)).collect();
+    let [server_core, .., generator_core] = cores[..] else { return Ok(None) };
+    process::pin(&[generator_core]).context("cannot pin the generator to one core")?;
+    Ok(Some(server_core))
+}
+
+async fn measure(options: &Options, benchmark: &audience::Options) -> Result<u8> {
+    if let Some(file) = &options.json {
+        // A path that cannot be written must fail now, not after the run.
+        output::write(file, b"")?;
+    }
+    let report = audience::run(benchmark).await?;
+    output::print(&report.to_string());
+    if let Some(reason) = &options.missing {
+        output::print(&format!("Not compared: {reason}\n"));
+    }
+    if let Some(file) = &options.json {
+        output::write(file, &serde_json::to_vec_pretty(&report)?)?;
+    }
+    Ok(judge::GREEN)
+}
+
+async fn check(counts: &[Count], benchmark: &audience::Options) -> u8 {
+    let mut failed = 0;
+    for count in counts {
+        let result = count.check(benchmark).await;
+        output::print(&format!("{} {result}\n", format!("{count:?}").to_lowercase()));
+        failed += usize::from(!result.kept);
+    }
+    // The summary has the format of a test runner's.
+    output::print(&format!("\n{} passed, {failed} failed\n", counts.len() - failed));
+    if failed == 0 { judge::GREEN } else { judge::THRESHOLD_MISSED }
+}
