@@ -51,6 +51,20 @@ class PackageTest(unittest.TestCase):
             Client(URL, tokens["access"]).request("GET", "/v1/me")
         self.assertEqual((raised.exception.code, raised.exception.status), ("login_revoked", 401))
 
+    def test_open_rooms_and_viewer_tokens(self):
+        room = client.ensure_room("webinar")["id"]
+        self.assertEqual(client.access(room), {"viewers": "closed", "post": False, "react": False})
+        opened = {"viewers": "anyone", "post": True, "react": False}
+        self.assertEqual((client.set_access(room, "anyone", post=True), client.access(room)), (opened, opened))
+        self.assertEqual(client.set_access(room, "token"), {"viewers": "token", "post": False, "react": False})
+        default, short = client.create_viewer_token(room), client.create_viewer_token(room, seconds=60)
+        self.assert_shape(default, models.ViewerToken)
+        self.assertLess(short["expires_at"], default["expires_at"])
+        for refused in [lambda: client.set_access(room, "token", react=True), lambda: client.create_viewer_token(room, seconds=0)]:
+            with self.assertRaises(ApiError) as raised:
+                refused()
+            self.assertEqual(raised.exception.code, "bad_request")
+
     def test_retries_only_what_is_safe_to_repeat(self):
         with socket.socket() as closed, mock.patch("time.sleep") as sleep:
             closed.bind(("127.0.0.1", 0))

@@ -4,7 +4,22 @@ from collections.abc import Sequence
 from typing import Literal, cast
 from uuid import uuid4
 
-from .models import BatchResults, Bot, CreatedWebhook, Json, Message, Page, Position, Role, Room, Tokens, User
+from .models import (
+    BatchResults,
+    Bot,
+    CreatedWebhook,
+    Json,
+    Message,
+    Page,
+    Position,
+    Role,
+    Room,
+    RoomAccess,
+    Tokens,
+    User,
+    ViewerPolicy,
+    ViewerToken,
+)
 from .transport import Transport
 
 
@@ -58,6 +73,18 @@ class Client(Transport):
 
     def set_room_custom(self, room: str, custom: Json) -> None:
         self.request("PUT", f"/v1/server/rooms/{room}/custom", {"custom": custom}, retry=True)
+
+    def access(self, room: str) -> RoomAccess:
+        return cast(RoomAccess, self.request("GET", f"/v1/server/rooms/{room}/access", retry=True))
+
+    def set_access(self, room: str, viewers: ViewerPolicy, *, post: bool = False, react: bool = False) -> RoomAccess:
+        """Replace the room's policy for viewers. `post` and `react` need "signed_in" or "anyone"."""
+        body = {"viewers": viewers, "post": post, "react": react}
+        return cast(RoomAccess, self.request("PUT", f"/v1/server/rooms/{room}/access", body, retry=True))
+
+    def create_viewer_token(self, room: str, *, seconds: int | None = None) -> ViewerToken:
+        """Return a token that only reads this room. It lasts an hour by default and a day at most; `expires_at` is in Unix ms."""
+        return cast(ViewerToken, self.request("POST", f"/v1/server/rooms/{room}/viewer-tokens", {"seconds": seconds}, retry=True))
 
     def change_members(self, room: str, *, add: Sequence[str] = (), remove: Sequence[str] = (), role: Role | None = None) -> BatchResults:
         """`role` applies to the users in `add`. Each change succeeds or fails on its own: check `failed`."""

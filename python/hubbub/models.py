@@ -4,6 +4,7 @@ from typing import Any, Literal, NotRequired, TypedDict
 
 Json = dict[str, Any]
 Role = Literal["guest", "member", "moderator", "owner"]
+ViewerPolicy = Literal["closed", "token", "signed_in", "anyone"]
 
 
 class User(TypedDict):
@@ -33,6 +34,17 @@ class Room(TypedDict):
     head: int
     custom: Json
     created: bool
+
+
+class RoomAccess(TypedDict):
+    viewers: ViewerPolicy
+    post: bool
+    react: bool
+
+
+class ViewerToken(TypedDict):
+    token: str
+    expires_at: int
 
 
 class Message(TypedDict):
