@@ -63,7 +63,7 @@ test('the integration routes accept the boundary values that the document allows
   await expectConformance([
     ...'--mode positive --phases coverage --checks positive_data_acceptance'.split(' '),
     ...['server', 'webhooks', 'bots'].flatMap((tag) => ['--include-tag', tag]),
-    // A URL must pass the outbound policy, and a room's valid settings depend on its kind.
-    '--exclude-operation-id-regex=^(createWebhook|updateWebhook|setBeforeSendHook|setSlashCommand|ensureRoom)$',
+    // A URL must pass the outbound policy, a room's valid settings depend on its kind, and `post` and `react` depend on `viewers`.
+    '--exclude-operation-id-regex=^(createWebhook|updateWebhook|setBeforeSendHook|setSlashCommand|ensureRoom|setServerRoomAccess)$',
   ]);
 });
