@@ -111,7 +111,7 @@ impl Broadcaster for Room<'_> {
     async fn enter(&mut self, state: State) -> Result<()> {
         if state == State::Killed {
             ensure!(self.nodes.busiest_since(&self.committed).await? == self.owner, "the room moved to another node before the kill");
-            self.killed = Some(Usage { memory_bytes: 0, ..self.nodes.usage_of(self.owner).await? });
+            self.killed = Some(self.nodes.usage_of(self.owner).await?);
             self.nodes.all[self.owner].process().await?.kill()?;
             eprintln!("hubbub: killed the room's owner, {}", self.nodes.addresses[self.owner]);
         }
