@@ -3,7 +3,7 @@
 import fc from 'fast-check';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { foldOf } from '../src/fold';
-import { LEVEL } from '../src/generated/types';
+import { LEVEL, LIMITS } from '../src/generated/types';
 import type { Event } from '../src/types';
 import { RoomViewer, type RoomViewerOptions } from '../src/viewer';
 import { MessageList } from '../src/viewer/messages';
@@ -274,4 +274,24 @@ test('slow mode rejects with its delay, a ban rejects what is unconfirmed, and a
   await expect(unconfirmed).rejects.toMatchObject({ code: 'offline' });
   expect(viewer.state).toBe('banned');
   await expect((await live()).viewer.post('no')).rejects.toMatchObject({ code: 'unauthenticated' });
+});
+
+test('a write that is too large for the socket is rejected, and the viewer carries on', async () => {
+  const { viewer, socket, drop } = await live({ url: 'https://a', getToken: () => 'access' });
+  const codeOf = (length: number) => viewer.post('é'.repeat(length)).catch(({ code }: { code: string }) => code);
+  const beyondProtocol = codeOf(LIMITS.MESSAGE_BYTES_MAX / 2);
+  await elapse(0);
+  expect(socket().all('post').length).toBe(0);
+  expect(await beyondProtocol).toBe('too_long');
+
+  // An operator can configure a lower limit, which the client learns only from the close code.
+  const results = Promise.all([codeOf(5_000), codeOf(5)]);
+  await elapse(0);
+  await drop(1009);
+  socket().receive(ready());
+  socket().receive(subscribed('resumed', 6, 5));
+  await elapse(0);
+  expect(socket().all('post')).toEqual([expect.not.objectContaining({ prev: expect.anything() })]);
+  await socket().respond('post', 'ok', { seq: 6 });
+  expect(await results).toEqual(['too_long', 6]);
 });

@@ -5,7 +5,7 @@ import { backoff } from '../backoff';
 import { isRevoked, isStaleToken, mayReconnect, RequestError } from '../codes';
 import { Emitter } from '../emitter';
 import { decodeFrame } from '../events';
-import { LEVEL } from '../generated/types';
+import { LEVEL, LIMITS } from '../generated/types';
 import { NIL } from '../ids';
 import { timerTicker, type Ticker } from '../ticker';
 import type { Ready, RoomId, ServerEvent, UserId } from '../types';
@@ -46,6 +46,15 @@ const FAILOVER_TIMEOUT_MS = 4_000;
 /** A whole audience reconnects at once when a node fails, so the first retry is spread over a second. */
 const FIRST_BACKOFF_STEP = 2;
 const TOKEN_RENEWALS_MAX = 2;
+const CLOSE_TOO_LARGE = 1009;
+
+interface PendingRequest {
+  bytes: number;
+  resolve: (frame: ServerEvent) => void;
+  reject: (error: Error) => void;
+}
+
+const tooLarge = (): RequestError => new RequestError('too_long', "the request exceeds the server's size limit");
 
 export class ViewerConnection extends Emitter<{ state: ViewerState; frame: ServerEvent }> {
   state: ViewerState = 'idle';
@@ -53,7 +62,7 @@ export class ViewerConnection extends Emitter<{ state: ViewerState; frame: Serve
   private readonly options: ViewerConnectionOptions;
   private readonly after: () => number | undefined;
   private readonly addresses: Addresses;
-  private readonly inFlight = new Map<number, { resolve: (frame: ServerEvent) => void; reject: (error: Error) => void }>();
+  private readonly inFlight = new Map<number, PendingRequest>();
   private socket: WebSocket | null = null;
   /** Rises when a socket is dropped, which voids its callbacks. */
   private generation = 0;
@@ -109,8 +118,11 @@ export class ViewerConnection extends Emitter<{ state: ViewerState; frame: Serve
     return new Promise((resolve, reject) => {
       if (this.state !== 'live') return reject(new RequestError('offline', 'not connected'));
       const id = this.nextId++;
-      this.inFlight.set(id, { resolve, reject });
-      this.send({ [name]: { id, ...body } });
+      const frame = { [name]: { id, ...body } };
+      const bytes = new TextEncoder().encode(JSON.stringify(frame)).length;
+      if (bytes > LIMITS.MESSAGE_BYTES_MAX) return reject(tooLarge());
+      this.inFlight.set(id, { bytes, resolve, reject });
+      this.send(frame);
     });
   }
 
@@ -209,6 +221,11 @@ export class ViewerConnection extends Emitter<{ state: ViewerState; frame: Serve
   }
 
   private onClose(code: number): void {
+    if (code === CLOSE_TOO_LARGE && this.inFlight.size > 0) {
+      // The operator has configured a lower limit than the protocol's.
+      [...this.inFlight.values()].reduce((largest, each) => (each.bytes > largest.bytes ? each : largest)).reject(tooLarge());
+      return this.reconnect();
+    }
     if (mayReconnect(code)) return this.reconnect();
     if (!isStaleToken(code) && !isRevoked(code)) return this.onRefused();
     this.accessToken = undefined;
