@@ -21,7 +21,7 @@ const moderatorPassword = digest(process.env.MODERATOR_PASSWORD || randomUUID())
 
 /** @type {(form: URLSearchParams) => Reply} */
 function logIn(form) {
-  const [name, password] = [form.get('name')?.trim().slice(0, 20), form.get('password') ?? ''];
+  const [name, password] = [/^.{1,20}/u.exec(form.get('name')?.trim() ?? '')?.[0], form.get('password') ?? ''];
   const moderator = timingSafeEqual(digest(password), moderatorPassword);
   if (!name || (password && !moderator)) return [303, { location: '/#wrong' }];
   const session = randomUUID();
