@@ -136,6 +136,8 @@ impl Dispatcher {
                 ClientEvent::StateHash(e) => self.handle_state_hash(connection, user, e),
                 ClientEvent::Rpc(e) => self.handle_rpc(connection, user, e),
                 ClientEvent::Messages(e) => self.handle_messages(connection, user, e),
+                // The worker has applied it. Only the counts that answer it are dropped.
+                ClientEvent::Show(_) if self.rpc_rate.admit(user, None, self.started.elapsed().as_millis() as u64).is_err() => {}
                 other => self.node.handle_client_event(user, connection, other),
             },
             WorkerEvent::Left { room, lot: worker, count } => self.node.unsubscribe(room, worker, count),

@@ -26,6 +26,8 @@ pub struct Limits {
     /// WebSockets per address that view open rooms without a login. Beyond it: `too_many_connections`, then close 4005 (`why="anonymous"`).
     pub anonymous_per_address_max: u32,
     /// History requests and further subscriptions of those WebSockets, per address, with bursts of a quarter. Beyond it: `rate_limited`.
+    ///
+    /// New anonymous WebSockets have the same rate separately, with bursts of four times `anonymous_per_address_max`.
     pub anonymous_requests_per_minute: u32,
     /// WebSockets per user. Beyond it, the longest idle closes with 4003.
     pub connections_per_user_max: u32,

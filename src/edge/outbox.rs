@@ -168,6 +168,10 @@ impl Outbox {
         }
     }
 
+    pub fn is_pulling(&self, room: u32) -> bool {
+        self.pulls.iter().any(|pull| pull.room == room)
+    }
+
     /// Resumes delivery for a room whose subscription has restarted.
     pub fn end_pull(&mut self, room: u32) {
         self.pulls.retain(|pull| pull.room != room);

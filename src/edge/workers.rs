@@ -55,8 +55,9 @@ pub(super) struct Shared {
     pub limits: Limits,
     pub mode: WorkerMode,
     pub users: Arc<Users>,
-    /// Limits the request rate of anonymous connections. Its keys are addresses.
-    pub anonymous: Users,
+    /// Limit the rate of new anonymous connections, and that of their requests. Their keys are addresses.
+    pub anonymous_connects: Users,
+    pub anonymous_requests: Users,
     pub addresses: Arc<Addresses>,
     pub queues: Vec<WorkerQueue>,
     pub sink: WorkerEventSink,
@@ -168,13 +169,14 @@ impl Prepared {
 
     pub fn start_with_mode(self, mode: WorkerMode, sink: WorkerEventSink) -> io::Result<IoWorkers> {
         let Self { limits, polls, handles, queues } = self;
+        let anonymous_rate = |user_events_burst| {
+            Users::new(&Limits { user_events_per_minute: limits.anonymous_requests_per_minute, user_events_burst, ..Limits::default() })
+        };
         let shared = Arc::new(Shared {
             users: Arc::new(Users::new(&limits)),
-            anonymous: Users::new(&Limits {
-                user_events_per_minute: limits.anonymous_requests_per_minute,
-                user_events_burst: limits.anonymous_requests_per_minute.div_ceil(4),
-                ..Limits::default()
-            }),
+            // All of an address's viewers must be able to reconnect at once, more than one time.
+            anonymous_connects: anonymous_rate(limits.anonymous_per_address_max.saturating_mul(4)),
+            anonymous_requests: anonymous_rate(limits.anonymous_requests_per_minute.div_ceil(4)),
             addresses: Addresses::new(&limits),
             limits,
             mode,

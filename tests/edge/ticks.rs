@@ -1,8 +1,10 @@
 //! Busy rooms are written in ticks, and each connection still gets exactly the events of its subscription.
 
-use actors::worker_queue::{EncodedEvent, WorkerCommand};
+use actors::worker_queue::{EncodedEvent, EncodedPage, WorkerCommand};
 use hubbub::config::limits::Limits;
+use schema::rest::Page;
 use schema::server::Pong;
+use schema::wire::Format;
 use schema::{ConnectionId, ServerEvent};
 
 use crate::support::edge::{TestEdge, message, room, user};
@@ -72,4 +74,17 @@ fn subscriptions_start_and_end_at_their_seq_during_a_tick() {
     assert_eq!(received(&mut members[2].0, 8), [1, 2, 3, 4, 5, 6, 7, 0]);
     assert_eq!(received(&mut members[3].0, 11), [1, 2, 3, 4, 5, 6, 9, 10, 11, 12, 0]);
     assert!(received(&mut members[4].0, 13).into_iter().eq((1..=12).chain([0])));
+}
+
+#[test]
+fn page_that_ends_pull_mode_is_not_followed_by_the_held_events_it_covers() {
+    let (edge, mut members) = large_room(Limits::default());
+    let (client, connection) = &mut members[0];
+    edge.queues[0].push_all([1, 3].into_iter().flat_map(|seq| separate_batch(seq, *connection)));
+    assert_eq!(received(client, 2), [1, 0], "`behind` follows the gap");
+    let bytes = Format::Json.encode(&Page { room: room(1), from: 2, to: 12, head: 12, ordinal: 12, events: vec![], marks: vec![] });
+    let page = EncodedPage { room: room(1), to: 12, head: 12, format: Format::Json, bytes };
+    let page = WorkerCommand::Page { connection: *connection, id: 1, page };
+    edge.queues[0].push_all((4..=12).flat_map(|seq| separate_batch(seq, *connection)).chain([page]).chain(separate_batch(13, *connection)));
+    assert_eq!(received(client, 2), [0, 13]);
 }

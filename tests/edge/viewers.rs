@@ -130,3 +130,15 @@ fn viewer_that_is_behind_skips_ahead_by_subscribing_again() {
     edge.broadcast(room(1), vec![message(room(1), 901, "live again")]);
     assert!(matches!(viewer.event(), ServerEvent::Event(event) if event.seq == 901));
 }
+
+#[test]
+fn an_address_cannot_open_anonymous_connections_without_limit() {
+    let edge = TestEdge::with(Limits { anonymous_per_address_max: 1, anonymous_requests_per_minute: 1, ..Limits::default() });
+    for _ in 0..4 {
+        let mut client = anonymous(&edge, false);
+        client.write(&crate::support::ws_client::frame(0x88, &1000u16.to_be_bytes()));
+        client.close_code();
+    }
+    let mut fifth = Client::connect(edge.address, Format::Json);
+    assert_eq!(refusal(&mut fifth, json!({ "subscribe": { "id": 1, "room": room(1) } })), ErrorCode::RateLimited);
+}

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use schema::peer::{MessageReceipts, ReceiptAdvance, ReceiptBatch};
 use schema::server::{Read, ReadMark};
-use schema::viewer::{ReadCount, ReadCounts};
+use schema::viewer::ReadCounts;
 use schema::{RoomId, ServerEvent, UserId};
 
 use super::worker_queue::EncodedEvent;
@@ -49,7 +49,7 @@ impl RoutedReceipts {
             (Some(all), Some(Some(_))) => vec![all.clone()],
             (Some(all), None) if self.receipts.iter().any(|receipt| receipt.user != user) => vec![all.clone()],
             (None, Some(Some(messages))) if is_focused => {
-                let counts = messages.iter().map(|&MessageReceipts { seq, read, delivered, .. }| ReadCount { seq, read, delivered });
+                let counts = messages.iter().map(MessageReceipts::count);
                 vec![EncodedEvent::new(ServerEvent::ReadCounts(ReadCounts { room: self.room, counts: counts.collect() }))]
             }
             (None, Some(Some(messages))) => {

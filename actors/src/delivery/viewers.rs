@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use schema::level::FeatureLevel;
+use schema::limits::RECEIPT_MEMBERS_MAX;
 use schema::peer::PeerMessage;
 use schema::server::{Online, Refusal};
 use schema::viewer::Viewers;
@@ -45,9 +46,16 @@ impl Delivery {
     }
 
     /// Sends the current counts of a room to a member's connection that has begun to show it.
-    pub fn send_counts(&self, connection: ConnectionId, room: RoomId) {
-        if let Some(count @ 1..) = self.subscribers.view(room).map(|view| view.online) {
-            self.subscribers.send(connection, ServerEvent::Online(Online { room, count }));
+    pub fn send_counts(&self, user: UserId, connection: ConnectionId, room: RoomId) {
+        let Some(view) = self.subscribers.view(room) else { return };
+        if view.online > 0 {
+            self.subscribers.send(connection, ServerEvent::Online(Online { room, count: view.online }));
+        }
+        if view.members > RECEIPT_MEMBERS_MAX && self.routes_receipts() {
+            match self.reader.owner(room) {
+                None => self.subscribers.send_read_counts(room, user, connection),
+                Some(owner) => _ = self.peers.send(owner, &PeerMessage::ReadCounts { room, user, connection }),
+            }
         }
         if let count @ 1.. = self.subscribers.viewer_count(room) {
             self.subscribers.send(connection, ServerEvent::Viewers(Viewers { room, count }));

@@ -50,7 +50,7 @@ impl Node {
             ClientEvent::Typing(e) => return self.typing(user, e.room, e.on),
             ClientEvent::Signal(e) => return self.signal(user, connection, e),
             // The I/O worker has applied it, and lists only the newly shown rooms that the user is a member of.
-            ClientEvent::Show(e) => return e.rooms.into_iter().for_each(|room| self.services.delivery.send_counts(connection, room)),
+            ClientEvent::Show(e) => return e.rooms.into_iter().for_each(|room| self.services.delivery.send_counts(user, connection, room)),
             event => event,
         };
         match self.services.router.session_owner(user) {

@@ -93,6 +93,9 @@ pub fn handle_message(ctx: &Arc<Inbound>, from: NodeId, table: u64, message: Pee
         PeerMessage::Exit { user, room, connections } => handle_exit(ctx, user, room, connections),
         PeerMessage::Notice { to, kind, data } => ctx.delivery.receive_notice(to, kind, data),
         PeerMessage::Receipts { room, batch } => subscribers.handle_remote_receipts(room, batch),
+        PeerMessage::ReadCounts { room, user, connection } => {
+            subscribers.send_read_counts(room, user, ctx.peers.local_connection_id(from, connection))
+        }
         PeerMessage::Viewers { room, count } => ctx.relay.set_remote_viewers(room, (from, table), count),
         PeerMessage::EndViewing { user, scope } => subscribers.end_viewing(user, scope),
         PeerMessage::Revoked { user, login } => ctx.handle_revoked(user, login),

@@ -3,10 +3,11 @@
 use actors::ViewerRequest;
 use actors::worker_queue::{ViewerCommand, WorkerCommand};
 use schema::access::{RoomAccess, ViewerPolicy};
+use schema::client::Show;
 use schema::viewer::{ReadCount, SubscriptionStart};
-use schema::{ErrorCode, ServerEvent};
+use schema::{ClientEvent, ErrorCode, ServerEvent};
 
-use crate::support::{ANYONE, TestCluster, anonymous, user};
+use crate::support::{ANYONE, TestCluster, anonymous, connection_id, user};
 
 #[tokio::test(start_paused = true)]
 async fn viewers_follow_a_failover_and_resume_on_any_node() {
@@ -69,7 +70,7 @@ async fn read_counts_continue_from_the_stored_receipts_after_a_failover() {
     cluster.node(3).attach(author, 1, Vec::new()).await;
     let seq = cluster.node(3).post(author, room, 1, "hello").await.unwrap().seq;
     for (reader, read) in [(100, 1), (101, 2)] {
-        cluster.node(3).node.read(user(reader), room, seq, 1).await.unwrap();
+        cluster.node(3).mark_read(user(reader), room, seq, 1);
         let has_count = |command: &WorkerCommand| {
             let WorkerCommand::Receipts(routed) = command else { return None };
             let frames = routed.frames_for(author, true);
@@ -78,9 +79,16 @@ async fn read_counts_continue_from_the_stored_receipts_after_a_failover() {
         };
         tokio::time::timeout(std::time::Duration::from_secs(60), cluster.node(3).wait_for(has_count)).await.expect("the count arrives");
         if read == 1 {
+            for node in &cluster.nodes {
+                node.node.flush().await.unwrap();
+            }
             cluster.fail_over(1, 2);
             cluster.node(3).post(author, room, seq, "after the failover").await.unwrap();
             cluster.node(3).wait_for_broadcast(room, seq + 1).await;
         }
     }
+    cluster.node(3).node.handle_client_event(author, connection_id(1), ClientEvent::Show(Show { rooms: vec![room] }));
+    let shown =
+        cluster.node(3).wait_for_event(1, |event| if let ServerEvent::ReadCounts(it) = event { Some(it.counts.clone()) } else { None });
+    assert_eq!(shown.await, [ReadCount { seq, read: 2, delivered: 2 }], "showing the room fetches the counts from its owner");
 }

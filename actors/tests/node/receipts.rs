@@ -34,7 +34,7 @@ fn readers(frames: &[ServerEvent]) -> Vec<UserId> {
 #[tokio::test(start_paused = true)]
 async fn in_a_small_room_released_clients_get_all_receipts_and_others_their_own() {
     let (fixture, room) = room_of(100).await;
-    fixture.node.read(user(3), room, 2, 1).await.unwrap();
+    fixture.mark_read(user(3), room, 2, 1);
     let routed = batch(&fixture, 0).await;
     assert_eq!([1, 2, 3].map(|n| readers(&frames(&routed, user(n), true))), [vec![user(3)], vec![], vec![]]);
     let all = fixture.wait_for_ephemeral(room, |event| matches!(event, ServerEvent::Read(_)).then(|| event.clone())).await;
@@ -44,10 +44,10 @@ async fn in_a_small_room_released_clients_get_all_receipts_and_others_their_own(
 #[tokio::test(start_paused = true)]
 async fn in_a_large_room_only_authors_get_receipts_as_counts_or_marks() {
     let (fixture, room) = room_of(101).await;
-    fixture.node.read(user(3), room, 2, 1).await.unwrap();
+    fixture.mark_read(user(3), room, 2, 1);
     let first = batch(&fixture, 0).await;
     assert_eq!([1, 2, 3].map(|n| readers(&frames(&first, user(n), false))), [vec![user(3)], vec![], vec![]]);
-    fixture.node.read(user(4), room, 3, 2).await.unwrap();
+    fixture.mark_read(user(4), room, 3, 2);
     let second = batch(&fixture, 1).await;
     let counts = |n| match &frames(&second, user(n), true)[..] {
         [ServerEvent::ReadCounts(frame)] => frame.counts.clone(),

@@ -8,7 +8,7 @@ use futures_util::future::try_join_all;
 use schema::access::{RoomAccess, ViewerPolicy};
 use schema::client::RoomCommand;
 use schema::viewer::SubscriptionStart;
-use schema::{ErrorCode, Event, EventBody, RoomId, RoomKind, ServerEvent};
+use schema::{ErrorCode, Event, EventBody, RoomId, RoomKind, ServerEvent, UserId};
 use store::sim::Fault;
 
 use crate::node::counting_store::CountingStore;
@@ -60,7 +60,9 @@ async fn only_an_owner_opens_a_room_and_never_a_direct_or_encrypted_one() {
     assert_eq!(fixture.set_access(user(1), room, ANYONE).await, Err(ErrorCode::BadRequest));
     let create = RoomCommand::Create { kind: RoomKind::Direct, settings: Default::default(), members: vec![user(2)] };
     let direct = fixture.execute(user(1), header(RoomId::default(), 0), create).await.unwrap().room;
-    assert_eq!(fixture.set_access(user(1), direct, ANYONE).await, Err(ErrorCode::Forbidden));
+    for principal in [user(1), UserId::SYSTEM] {
+        assert_eq!(fixture.set_access(principal, direct, ANYONE).await, Err(ErrorCode::Forbidden));
+    }
 }
 
 #[tokio::test]
@@ -81,7 +83,7 @@ async fn viewers_take_part_only_as_far_as_the_policy_allows_and_it_survives_a_re
         RoomCommand::Pin { target: own, on: true },
         RoomCommand::Invite { user: user(9) },
         RoomCommand::Join,
-        post("@channel look"),
+        post("<@channel> look"),
     ] {
         assert_eq!(run(refused.clone()).await, Err(ErrorCode::Forbidden), "{refused:?}");
     }

@@ -8,7 +8,7 @@ use actors::worker_queue::{WorkerCommand, WorkerQueue};
 use actors::{ClusterContext, Command, Config, ConnectRequest, Node, Reply};
 use cluster::{NodeId, Ring, Table};
 use parking_lot::Mutex;
-use schema::client::{RequestHeader, Resume, RoomCommand};
+use schema::client::{ClientEvent, Read, RequestHeader, Resume, RoomCommand};
 use schema::record::User;
 use schema::server::{Ready, Refusal};
 use schema::{DeviceId, ErrorCode, Event, LoginId, RoomId, RoomKind, RoomSettings, ServerEvent, UserId, rest};
@@ -89,6 +89,10 @@ impl TestNode {
     }
     pub async fn post(&self, user: UserId, room: RoomId, after: u64, text: &str) -> Result<rest::Committed, ErrorCode> {
         self.execute(user, header(room, after), post(text)).await
+    }
+    /// Sends `read` from a connection that is not attached.
+    pub fn mark_read(&self, user: UserId, room: RoomId, seq: u64, ordinal: u64) {
+        self.node.handle_client_event(user, connection_id(u32::MAX), ClientEvent::Read(Read { id: 1, room, seq, ordinal }));
     }
     pub async fn create_group(&self, owner: UserId, members: &[UserId]) -> RoomId {
         let room = RoomId(Uuid::now_v7());

@@ -134,7 +134,7 @@ fn role_allows(action: Action, role: Role, is_manager: bool, has_peer: bool, kin
         DeleteFile { own } => own || !has_peer,
         GiveReason | ManageAssistant => is_moderator,
         SetRetention => is_owner,
-        SetAccess => is_owner && !is(RoomKind::Workspace),
+        SetAccess => is_owner && (is(RoomKind::Group) || is(RoomKind::Channel)),
         SetTimer => role >= Role::Moderator,
         EnableEncryption => role >= Role::Moderator && (is(RoomKind::Direct) || is(RoomKind::Group)),
         // The two members of a direct room and its settings never change.

@@ -146,6 +146,8 @@ pub enum PeerMessage {
 
     /// From a room's owner to a subscriber, from feature level 2: read receipts and the authors they concern. Ephemeral.
     Receipts { room: RoomId, batch: ReceiptBatch },
+    /// To a room's owner, from feature level 2: requests a `Send` with the receipt counts of the user's messages in a large room.
+    ReadCounts { room: RoomId, user: UserId, connection: ConnectionId },
     /// To a room's owner, from feature level 2: the number of the room's viewers on the sending node.
     Viewers { room: RoomId, count: u32 },
     /// To every peer, from feature level 2: the user is banned from viewing the room `scope`, or the channels of that workspace.

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::id::UserId;
 use crate::server::ReadMark;
+use crate::viewer::ReadCount;
 
 /// The receipts of one room and relay tick.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -30,6 +31,12 @@ pub struct MessageReceipts {
     pub author: UserId,
     pub read: u32,
     pub delivered: u32,
+}
+
+impl MessageReceipts {
+    pub fn count(&self) -> ReadCount {
+        ReadCount { seq: self.seq, read: self.read, delivered: self.delivered }
+    }
 }
 
 impl ReceiptAdvance {

@@ -125,6 +125,7 @@ fn messages() -> Vec<(&'static str, PeerMessage)> {
             room, batch: ReceiptBatch { receipts: receipts(), messages: None, is_large: false },
         },
         Viewers "viewers" => PeerMessage::Viewers { room, count: 15_000 },
+        ReadCounts "read_counts" => PeerMessage::ReadCounts { room, user, connection: CONNECTION },
         EndViewing "end_viewing" => PeerMessage::EndViewing { user, scope: workspace() },
     })
 }

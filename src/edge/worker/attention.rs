@@ -94,21 +94,16 @@ impl IoWorker {
         let number = self.rooms.number(room)?;
         // Another worker's connection may have the same slab index.
         let except = except.filter(|id| id.lot == self.worker_index).and_then(|id| self.slab.find(id));
-        let (recipients, class) = match event.event() {
-            _ if except.is_some() => (Recipients::Members { except }, Class::Ephemeral),
-            ServerEvent::Typing(typing) => {
-                (Recipients::Attentive { typist: self.attention.sole_typist(room, &typing.users) }, Class::Ephemeral)
-            }
-            ServerEvent::Online(_) => (Recipients::Attentive { typist: None }, Class::Ephemeral),
-            ServerEvent::Read(_) => (Recipients::Unfocused, Class::Ephemeral),
-            ServerEvent::Viewers(_) => (Recipients::Flagged(Subscriber::VIEWER | Subscriber::SHOWN), Class::Ephemeral),
-            // Names are not repeated, so a slow viewer must lose them only together with the messages.
-            ServerEvent::Authors(_) => {
-                (Recipients::Flagged(Subscriber::VIEWER), Class::Durable { room: number, head: self.rooms.at(number).head })
-            }
-            _ => (Recipients::Members { except }, Class::Ephemeral),
+        let recipients = match event.event() {
+            _ if except.is_some() => Recipients::Members { except },
+            ServerEvent::Typing(typing) => Recipients::Attentive { typist: self.attention.sole_typist(room, &typing.users) },
+            ServerEvent::Online(_) => Recipients::Attentive { typist: None },
+            ServerEvent::Read(_) => Recipients::Unfocused,
+            ServerEvent::Viewers(_) => Recipients::Flagged(Subscriber::VIEWER | Subscriber::SHOWN),
+            ServerEvent::Authors(_) => Recipients::Flagged(Subscriber::VIEWER),
+            _ => Recipients::Members { except },
         };
-        let ephemeral = Ephemeral { batch: FrameBatch::one(event, Kind::Chunk(class)), recipients };
+        let ephemeral = Ephemeral { batch: FrameBatch::one(event, Kind::Chunk(Class::Ephemeral)), recipients };
         self.must_wait(room, number);
         match self.ticks.hold_ephemeral(room, ephemeral) {
             Some(ephemeral) => Some(FanOut { room, ephemerals: vec![ephemeral], ..FanOut::default() }),

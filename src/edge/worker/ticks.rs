@@ -48,6 +48,10 @@ impl Ticks {
         self.due.first().map(|(due_ms, _)| *due_ms)
     }
 
+    pub fn is_in_progress(&self, room: RoomId) -> bool {
+        self.held.contains_key(&room)
+    }
+
     /// Called when the room has no connection left.
     pub fn remove_room(&mut self, room: RoomId) {
         self.paces.remove(&room);
@@ -85,7 +89,7 @@ impl IoWorker {
 
     /// Returns whether the room's output must be held, and starts its tick if none is in progress.
     pub(super) fn must_wait(&mut self, room: RoomId, number: u32) -> bool {
-        if self.ticks.held.contains_key(&room) {
+        if self.ticks.is_in_progress(room) {
             return true;
         }
         let due_ms = self.tick_ms(number).and_then(|tick_ms| Some(self.ticks.paces.get(&room)?.next_write_ms(tick_ms)));

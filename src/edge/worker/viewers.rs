@@ -1,5 +1,7 @@
 //! The viewers of open rooms: anonymous connections and their limits, and the start and end of subscriptions.
 
+use std::net::IpAddr;
+
 use actors::worker_queue::{EncodedEvent, ViewerCommand, WorkerCommand};
 use schema::access::ViewerPolicy;
 use schema::client::{ClientEvent, Subscribe};
@@ -24,13 +26,21 @@ impl IoWorker {
     /// Handles `subscribe` in place of `hello`. The connection counts as unauthenticated until the subscription starts.
     pub(super) fn open_anonymous(&mut self, index: u32, request: Subscribe) {
         let Some(client) = self.slab.client(index) else { return };
-        let Some(permit) = self.shared.addresses.try_acquire(client.address, SocketKind::Anonymous) else {
-            self.metrics.refused_anonymous.increment(1);
-            let refusal = Refusal { retry_after_ms: Some(CONNECTIONS_RETRY_MS), ..Refusal::new(request.id, ErrorCode::TooManyConnections) };
-            self.send_event(index, &ServerEvent::Error(refusal));
-            return self.close(index, CloseCode::Busy);
-        };
-        permit.forget();
+        let (shared, address) = (&self.shared, client.address);
+        let permit =
+            shared.addresses.try_acquire(address, SocketKind::Anonymous).ok_or((ErrorCode::TooManyConnections, CONNECTIONS_RETRY_MS));
+        let is_due = || shared.anonymous_connects.admit(rate_key(address), None, self.now_ms).map_err(|ms| (ErrorCode::RateLimited, ms));
+        match permit.and_then(|permit| is_due().map(|()| permit)) {
+            Ok(permit) => permit.forget(),
+            Err((code, retry_after_ms)) => {
+                self.metrics.refused_anonymous.increment(1);
+                self.send_event(
+                    index,
+                    &ServerEvent::Error(Refusal { retry_after_ms: Some(retry_after_ms), ..Refusal::new(request.id, code) }),
+                );
+                return self.close(index, CloseCode::Busy);
+            }
+        }
         client.is_anonymous = true;
         let entry = self.slab.at(index);
         (entry.phase, entry.outbox) = (Phase::Syncing, Some(Box::new(Outbox::new(self.now, true))));
@@ -47,8 +57,8 @@ impl IoWorker {
             ClientEvent::History(_) | ClientEvent::Messages(_) => return Err((ErrorCode::NotFound, None)),
             _ => return Err((ErrorCode::Unauthenticated, None)),
         }
-        let Some(address) = self.slab.client(index).map(|client| network_key(client.address)) else { return Ok(()) };
-        let admitted = self.shared.anonymous.admit(UserId::from_bytes(address.octets()), None, self.now_ms);
+        let Some(address) = self.slab.client(index).map(|client| client.address) else { return Ok(()) };
+        let admitted = self.shared.anonymous_requests.admit(rate_key(address), None, self.now_ms);
         admitted.map_err(|retry_after_ms| (ErrorCode::RateLimited, Some(retry_after_ms)))
     }
 
@@ -115,14 +125,12 @@ impl IoWorker {
         if self.slab.at(index).phase == Phase::Syncing {
             return self.go_live(index, frames);
         }
-        // Pending output may still switch the room to pull mode.
+        self.delivery.send(index, FrameBatch::many(frames, Kind::Chunk(Class::Direct)));
+        self.on_response(index);
+        // Queuing the pending output may itself switch the room to pull mode.
         self.flush_writes();
         if let (Some(number), Some(outbox)) = (self.rooms.number(room), &mut self.slab.at(index).outbox) {
             outbox.end_pull(number);
-        }
-        if self.slab.at(index).accepts_events() {
-            self.delivery.send(index, FrameBatch::many(frames, Kind::Chunk(Class::Direct)));
-            self.on_response(index);
         }
     }
 
@@ -134,12 +142,15 @@ impl IoWorker {
     fn end_viewing(&mut self, room: RoomId, reason: UnsubscribeReason, is_affected: impl Fn(Subscriber, &mut Slab) -> bool) {
         let event = EncodedEvent::new(ServerEvent::Unsubscribed(Unsubscribed { room, reason }));
         let notice = FrameBatch::one(event, Kind::Chunk(Class::Direct));
-        for index in self.select(room, |subscriber, slab| subscriber.has(Subscriber::VIEWER) && is_affected(subscriber, slab)) {
-            self.end_role(index, room, Subscriber::VIEWER);
+        let Some(number) = self.rooms.number(room) else { return };
+        let affected = self.select(room, |subscriber, slab| subscriber.has(Subscriber::VIEWER) && is_affected(subscriber, slab));
+        for &index in &affected {
+            self.send_held_events(room, number, index);
             if self.slab.at(index).accepts_events() {
                 self.delivery.send(index, notice.clone());
             }
         }
+        affected.into_iter().for_each(|index| self.end_role(index, room, Subscriber::VIEWER));
     }
 
     pub(super) fn count_viewers(&mut self, room: RoomId, change: i32) {
@@ -162,6 +173,10 @@ impl IoWorker {
         let is_idle = entry.phase == Phase::Live && entry.in_flight == 0 && entry.subscriptions.as_slice().is_empty();
         is_idle && self.slab.client(index).is_some_and(|client| client.is_anonymous)
     }
+}
+
+fn rate_key(address: IpAddr) -> UserId {
+    UserId::from_bytes(network_key(address).octets())
 }
 
 fn done(id: u32, room: RoomId, seq: Option<u64>) -> EncodedEvent {

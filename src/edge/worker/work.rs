@@ -4,7 +4,7 @@
 
 use std::collections::HashMap;
 
-use actors::worker_queue::{Drain, EncodedEvent, EncodedPage, WorkerCommand};
+use actors::worker_queue::{Drain, EncodedEvent, EncodedPage, ViewerCommand, WorkerCommand};
 use schema::{CloseCode, ConnectionId, RoomId, ServerEvent, UserId};
 
 use super::IoWorker;
@@ -103,6 +103,11 @@ impl IoWorker {
                 Work::Command(WorkerCommand::Batch { room, events, removed }) => self.accept_events(room, events, removed),
                 Work::Command(WorkerCommand::Ephemeral { room, event, except }) => self.accept_ephemeral(room, event, except),
                 Work::Tick(room) => self.take_tick(room),
+                // Many viewers may leave, so the held events go out first, encoded once and in slices.
+                Work::Command(WorkerCommand::Viewer(ViewerCommand::Restrict { room, .. })) if self.ticks.is_in_progress(room) => {
+                    self.work_queue.push_front(work);
+                    self.take_tick(room)
+                }
                 Work::FanOut(fan_out) => Some(*fan_out),
                 Work::Command(command) => {
                     budget -= 1;
@@ -232,8 +237,12 @@ impl IoWorker {
     }
 
     fn send_page(&mut self, index: u32, id: u32, page: &EncodedPage) {
-        let kind =
-            self.rooms.number(page.room).map_or(Kind::Chunk(Class::Direct), |room| Kind::Page { room, to: page.to, head: page.head });
+        let number = self.rooms.number(page.room);
+        // The room's held events are withheld first. Otherwise they would repeat a page that ends pull mode.
+        if let Some(number) = number.filter(|number| self.slab.at(index).outbox.as_ref().is_some_and(|outbox| outbox.is_pulling(*number))) {
+            self.send_held_events(page.room, number, index);
+        }
+        let kind = number.map_or(Kind::Chunk(Class::Direct), |room| Kind::Page { room, to: page.to, head: page.head });
         let frame = page_frame(id, page, self.slab.at(index).level);
         self.delivery.send(index, FrameBatch::frame(frame, kind));
         self.on_response(index);

@@ -35,6 +35,8 @@ pub(super) struct Audience {
     pub confirmed_at: Option<Instant>,
     pub verified_at: Option<Instant>,
     pub used_at: Instant,
+    /// Counts bans. A check of sanctions that was made while this changed must be repeated.
+    pub bans: u64,
     local_viewers: u32,
     /// By start and resume position. Cleared whenever their content changes.
     frames: HashMap<(SubscriptionStart, u64), EncodedEvent>,
@@ -67,6 +69,7 @@ impl Audience {
             confirmed_at: None,
             verified_at: None,
             used_at: Instant::now(),
+            bans: 0,
             local_viewers: 0,
             frames: HashMap::new(),
             is_reading_names: false,
@@ -150,18 +153,20 @@ impl Audience {
 impl Entry {
     /// Must follow the broadcast of `events`, of which only the last may change the policy.
     pub(super) fn update_audience(&mut self, room: RoomId, events: &[&Arc<Event>], outgoing: &mut Outgoing) {
-        let Some(audience) = self.audience.as_deref_mut() else { return };
-        if audience.local_viewers == 0 && self.pending_joins == 0 && audience.used_at.elapsed() > RETENTION {
-            self.audience = None;
-            return;
-        }
-        events.iter().for_each(|event| audience.apply(event));
-        audience.read_names(room);
-        if audience.is_ready() && events.last().is_some_and(|event| access_after(event).is_some()) {
-            let access = audience.access.1;
-            if !access.is_open() {
-                audience.reset();
+        let mut changed = events.last().and_then(|event| access_after(event));
+        self.audience.take_if(|audience| audience.local_viewers == 0 && self.pending_joins == 0 && audience.used_at.elapsed() > RETENTION);
+        if let Some(audience) = self.audience.as_deref_mut() {
+            events.iter().for_each(|event| audience.apply(event));
+            audience.read_names(room);
+            if changed.is_some() && audience.is_ready() {
+                changed = Some(audience.access.1);
+                if !audience.access.1.is_open() {
+                    audience.reset();
+                }
             }
+        }
+        // Sent even without an audience, so that access never depends on the count of viewers.
+        if let Some(access) = changed {
             self.flush_reactions(room, outgoing);
             for (worker, _) in &self.workers {
                 outgoing.add(*worker, WorkerCommand::Viewer(ViewerCommand::Restrict { room, policy: access.viewers }));
@@ -218,8 +223,10 @@ impl Subscribers {
     /// Ends the user's local subscriptions to the room `scope`, or to the channels of that workspace.
     pub(crate) fn end_viewing(&self, user: UserId, scope: RoomId) {
         for shard in &self.shards {
-            for (room, entry) in shard.lock().iter().filter(|(_, entry)| entry.audience.is_some()) {
+            for (room, entry) in shard.lock().iter_mut() {
+                let Some(audience) = entry.audience.as_deref_mut() else { continue };
                 if *room == scope || entry.view.as_deref().is_some_and(|view| view.settings.workspace == Some(scope)) {
+                    audience.bans += 1;
                     let ban = WorkerCommand::Viewer(ViewerCommand::Ban { room: *room, user });
                     entry.workers.iter().for_each(|(worker, _)| self.queues[usize::from(*worker)].push(ban.clone()));
                 }

@@ -4,14 +4,13 @@ use std::collections::{HashMap, VecDeque};
 
 use schema::peer::{MessageReceipts, ReceiptAdvance, ReceiptBatch};
 use schema::server::ReadMark;
+use schema::viewer::ReadCount;
 use schema::{Event, EventBody, UserId};
 
 /// The messages that a small room tracks. A receipt that reaches back further goes to all members.
 const SMALL_MESSAGES_MAX: usize = 16;
 /// The messages that have counts in a large room.
 pub const LARGE_MESSAGES_MAX: usize = 200;
-/// A small room forgets all positions beyond this many, so that those of former members do not accumulate.
-const SMALL_POSITIONS_MAX: usize = 256;
 
 #[derive(Debug, Default)]
 pub struct ReceiptLog {
@@ -42,6 +41,12 @@ impl ReceiptLog {
         self.is_loaded
     }
 
+    /// The counts of the author's messages that have receipts. Empty unless the log is loaded.
+    pub fn counts_of(&self, author: UserId) -> Vec<ReadCount> {
+        let own = self.messages.iter().filter(|message| self.is_loaded && message.author == author && message.read + message.delivered > 0);
+        own.map(MessageReceipts::count).collect()
+    }
+
     pub fn apply(&mut self, event: &Event) {
         match event.body {
             EventBody::Message(_) => {
@@ -51,15 +56,21 @@ impl ReceiptLog {
                 self.messages.push_back(MessageReceipts { seq: event.seq, author: event.user, read: 0, delivered: 0 });
             }
             EventBody::Delete { target, .. } => self.messages.retain(|message| message.seq != target),
+            // A former member's receipts stop counting.
+            EventBody::Member { user, role: None, .. } => {
+                let Some(to) = self.positions.remove(&user) else { return };
+                for message in &mut self.messages {
+                    let (is_read, is_delivered) = ReceiptAdvance { user, from: (0, 0), to }.covers(message);
+                    message.read = message.read.saturating_sub(is_read.into());
+                    message.delivered = message.delivered.saturating_sub(is_delivered.into());
+                }
+            }
             _ => {}
         }
     }
 
     /// Records receipts, and returns them with the messages that they newly cover. A repeated receipt is not counted again.
     pub fn record(&mut self, marks: impl IntoIterator<Item = ReadMark>, is_large: bool) -> ReceiptBatch {
-        if !self.is_loaded && self.positions.len() > SMALL_POSITIONS_MAX {
-            self.positions = HashMap::new();
-        }
         let (mut receipts, mut is_complete, mut is_covered) = (Vec::new(), true, vec![false; self.messages.len()]);
         for ReadMark { user, seq, delivered, .. } in marks {
             let position = self.positions.entry(user).or_default();
@@ -127,5 +138,7 @@ mod tests {
     fn counts_include_stored_receipts() {
         let mut log = ReceiptLog::loaded(&[message(5, 1), message(6, 2)], [mark(1, 6, 6), mark(3, 5, 6), mark(4, 0, 5)]);
         assert_eq!(counts(log.record([mark(4, 6, 6)], true)), Some(vec![(5, 2, 2), (6, 2, 3)]));
+        log.apply(&Event { body: EventBody::Member { user: user(3), role: None, members: 3 }, ..message(7, 3) });
+        assert_eq!(log.counts_of(user(2)), [ReadCount { seq: 6, read: 2, delivered: 2 }]);
     }
 }

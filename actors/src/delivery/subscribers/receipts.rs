@@ -6,7 +6,8 @@ use std::sync::Arc;
 use schema::limits::RECEIPT_MEMBERS_MAX;
 use schema::peer::{PeerMessage, ReceiptAdvance, ReceiptBatch};
 use schema::server::{Read, ReadMark};
-use schema::{Event, RoomId};
+use schema::viewer::ReadCounts;
+use schema::{ConnectionId, Event, RoomId, ServerEvent, UserId};
 
 use super::receipt_log::ReceiptLog;
 use super::{Entry, Subscribers};
@@ -94,6 +95,17 @@ impl Subscribers {
             self.send_receipts(entry, room, log.record(marks.iter().cloned(), true));
         }
         entry.receipts = Some(Box::new(Receipts::Ready(log)));
+    }
+
+    /// Sends a local or remote connection the counts of its user's messages, if this node has counts for the room.
+    pub(crate) fn send_read_counts(&self, room: RoomId, user: UserId, connection: ConnectionId) {
+        let counts = match self.shard(room).lock().get(&room).and_then(|entry| entry.receipts.as_deref()) {
+            Some(Receipts::Ready(log)) => log.counts_of(user),
+            _ => Vec::new(),
+        };
+        if !counts.is_empty() {
+            self.send(connection, ServerEvent::ReadCounts(ReadCounts { room, counts }));
+        }
     }
 
     /// Handles receipts from the room's owner.

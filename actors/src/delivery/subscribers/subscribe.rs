@@ -39,8 +39,8 @@ pub struct ViewerRequest {
 enum Step {
     Started(SubscriptionStart),
     Refused,
-    /// The user's sanctions must be checked first.
-    Permit(UserId, View, RoomAccess),
+    /// The user's sanctions must be checked first. The number is the audience's count of bans.
+    Permit(UserId, View, RoomAccess, u64),
     Refresh(Confirmation),
 }
 
@@ -55,15 +55,15 @@ impl Subscribers {
         let (pending, arrived) = (self.start_join(request.room), Instant::now());
         let new_audience = || Box::new(Audience::new(self, reader.records.clone()));
         let refreshing = pending.with(|entry| entry.audience.get_or_insert_with(new_audience).refreshing.clone());
-        let (mut unchecked_user, mut guard) = (request.user, None);
+        let (mut checked_bans, mut guard) = (None, None);
         loop {
-            match pending.try_start(request, unchecked_user, arrived, node) {
+            match pending.try_start(request, checked_bans, arrived, node) {
                 Step::Started(start) => return Ok(start),
                 Step::Refused => return Err(Refusal::new(0, ErrorCode::NotFound)),
-                Step::Permit(user, view, access) => {
+                Step::Permit(user, view, access, bans) => {
                     guard = None;
                     reader.permit_viewer(user, request.room, &view, access).await?;
-                    unchecked_user = None;
+                    checked_bans = Some(bans);
                 }
                 // The previous holder of the lock may have done the work.
                 Step::Refresh(_) if guard.is_none() => guard = Some(refreshing.lock().await),
@@ -81,7 +81,7 @@ impl PendingJoin<'_> {
         self.with(|entry| update(entry.audience.as_deref_mut().expect("a pending join keeps the audience"), entry.view.as_deref()))
     }
 
-    fn try_start(&self, request: ViewerRequest, unchecked_user: Option<UserId>, arrived: Instant, node: NodeInfo) -> Step {
+    fn try_start(&self, request: ViewerRequest, checked_bans: Option<u64>, arrived: Instant, node: NodeInfo) -> Step {
         let ViewerRequest { connection, id, room, user, has_token, after } = request;
         self.with(|entry| {
             let audience = entry.audience.as_deref_mut().expect("a pending join keeps the audience");
@@ -98,8 +98,8 @@ impl PendingJoin<'_> {
             if after.is_some_and(|after| after > view.head) && audience.verified_at.is_none_or(|at| at < arrived) {
                 return Step::Refresh(Confirmation::Now);
             }
-            if let Some(user) = unchecked_user {
-                return Step::Permit(user, view.clone(), audience.access.1);
+            if let Some(user) = user.filter(|_| checked_bans != Some(audience.bans)) {
+                return Step::Permit(user, view.clone(), audience.access.1, audience.bans);
             }
             audience.used_at = arrived;
             let Some(subscribed) = audience.subscribed(room, view, entry.viewers, after, node) else {

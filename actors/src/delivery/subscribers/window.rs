@@ -1,6 +1,6 @@
 //! Pure. The end of an open room's history, held in memory so that a subscription reads nothing from the store.
 
-use std::collections::{BTreeMap, HashMap, VecDeque};
+use std::collections::{BTreeMap, HashMap, HashSet, VecDeque};
 use std::sync::Arc;
 
 use schema::limits::{PAGE_DEFAULT, RESUME_ROOM_EVENTS_MAX};
@@ -15,6 +15,8 @@ pub const RECENT_MESSAGES: usize = PAGE_DEFAULT;
 /// More are retained, so that deletions do not empty the list.
 const MESSAGES_MAX: usize = 2 * RECENT_MESSAGES;
 const REACTIONS_MAX: usize = 500;
+/// A frequent author's name is read again after this long, in case it has changed.
+const NAME_TTL_MS: u64 = 60_000;
 /// Limits the replay, and separately the recent messages.
 const BYTES_MAX: usize = 256 * 1024;
 
@@ -38,6 +40,8 @@ struct KnownAuthor {
     /// The ordinal of the author's latest message.
     ordinal: u64,
     name: Option<String>,
+    /// The time of the message for which the name was last requested.
+    requested_at: u64,
 }
 
 impl Window {
@@ -67,7 +71,14 @@ impl Window {
             (EventBody::Message(_), _) => self.add_message(event),
             (EventBody::Delete { target, .. }, _) => self.delete(*target),
             (EventBody::React { on: false, .. } | EventBody::Pin { on: false, .. }, Some(key)) => _ = self.marks.remove(&key),
-            (EventBody::React { .. }, _) if self.marks.len() >= REACTIONS_MAX => {}
+            (EventBody::React { .. }, Some(key)) if self.marks.len() >= REACTIONS_MAX && self.messages.contains_key(&key.0) => {
+                // Reactions to older messages make way.
+                let older = self.marks.range(..(key.0, Vec::new())).find(|(_, mark)| matches!(mark.body, EventBody::React { .. }));
+                if let Some(older) = older.map(|(key, _)| key.clone()) {
+                    self.marks.remove(&older);
+                    self.marks.insert(key, event.clone());
+                }
+            }
             (_, Some(key)) if self.messages.contains_key(&key.0) => _ = self.marks.insert(key, event.clone()),
             _ => {}
         }
@@ -80,9 +91,10 @@ impl Window {
         {
             self.marks.retain(|(target, _), _| *target != oldest);
         }
-        let author = self.authors.entry(event.user).or_insert(KnownAuthor { ordinal: 0, name: None });
+        let author = self.authors.entry(event.user).or_insert(KnownAuthor { ordinal: 0, name: None, requested_at: 0 });
         let previous = std::mem::replace(&mut author.ordinal, event.ordinal);
-        if previous == 0 || previous + (RECENT_MESSAGES as u64) < event.ordinal {
+        if previous == 0 || previous + (RECENT_MESSAGES as u64) < event.ordinal || author.requested_at + NAME_TTL_MS < event.at {
+            author.requested_at = event.at;
             self.wanted.push(event.user);
         }
         if self.authors.len() > 2 * RESUME_ROOM_EVENTS_MAX as usize {
@@ -136,7 +148,8 @@ impl Window {
 
     /// The names that a new viewer needs: those of the authors of `events`, and those that will not be announced again.
     pub fn authors(&self, events: &[Event]) -> Vec<Author> {
-        let needed = self.authors.iter().filter(|(user, author)| self.is_recent(author) || events.iter().any(|event| event.user == **user));
+        let listed: HashSet<UserId> = events.iter().map(|event| event.user).collect();
+        let needed = self.authors.iter().filter(|(user, author)| self.is_recent(author) || listed.contains(user));
         needed.filter_map(|(user, author)| Some(Author { user: *user, name: author.name.clone()? })).collect()
     }
 
@@ -255,5 +268,9 @@ mod tests {
         let edit = room.add(1, EventBody::Edit { target, text: "edited".into() });
         let marks = room.window.recent().1;
         assert_eq!((marks.len(), marks.last().map(|mark| mark.seq)), (REACTIONS_MAX + 1, Some(edit)));
+        let target = room.post(1, "newer");
+        let reaction = room.add(2, EventBody::React { target, emoji: "e".into(), on: true });
+        let marks = room.window.recent().1;
+        assert_eq!((marks.len(), marks.last().map(|mark| mark.seq)), (REACTIONS_MAX + 1, Some(reaction)));
     }
 }

@@ -212,6 +212,18 @@ export interface AuditEntry {
   status?: number;
 }
 
+/** The display name of a user who posted in the room. */
+export interface Author {
+  user: UserId;
+  name: string;
+}
+
+/** The names of authors that a viewer may not know yet. It arrives with their messages or just after them. */
+export interface Authors {
+  room: RoomId;
+  authors: Author[];
+}
+
 export interface BatchError {
   code: ErrorCode;
   detail: string;
@@ -459,7 +471,11 @@ export type ClientEvent =
   | { announce_devices: AnnounceDevices }
   | { post_encrypted: PostEncrypted }
   | { edit_encrypted: EditEncrypted }
-  | { rpc: Rpc };
+  | { rpc: Rpc }
+  | { subscribe: Subscribe }
+  | { unsubscribe: Unsubscribe }
+  | { show: Show }
+  | { messages: Messages };
 
 /** Fetch a history page. Give one of `before`, `after`, `around` (a seq) or `at` (Unix milliseconds), or none for the latest page. */
 export interface ClientHistory {
@@ -512,7 +528,7 @@ export interface ClientModerationRules {
   rules: ClientModerationRule[];
 }
 
-/** A channel's posting limits. Moderators are exempt. */
+/** The posting limits of a channel or group. Moderators are exempt. */
 export interface ClientPostingLimits {
   announcement_only?: boolean;
   /** Minimum time between one user's messages, up to 6 hours. 0 turns slow mode off. */
@@ -531,6 +547,15 @@ export interface ClientRead {
   room: RoomId;
   seq: number;
   ordinal: number;
+}
+
+/** A room's policy for viewers. Viewers can read the room's whole history. */
+export interface ClientRoomAccess {
+  /** Whether signed-in viewers may post, and edit their messages. Requires `signed_in` or `anyone`. */
+  post?: boolean;
+  /** Whether signed-in viewers may react. Requires `signed_in` or `anyone`. */
+  react?: boolean;
+  viewers?: ViewerPolicy;
 }
 
 /** Send ephemeral data (at most 4 KiB) to the other members. No response. */
@@ -646,6 +671,12 @@ export interface CreateRoom {
   /** A client-generated UUIDv7; required except for direct rooms. */
   room?: RoomId;
   settings?: RoomSettings;
+}
+
+/** `POST /v1/server/rooms/{room}/viewer-tokens` */
+export interface CreateViewerToken {
+  /** How long the token can be used to subscribe. Defaults to 3600. */
+  seconds?: number;
 }
 
 /** `POST /v1/webhooks` */
@@ -1137,7 +1168,9 @@ export type EventBody =
   | { encrypted_edit: {
       target: number;
       encrypted: Ciphertext;
-    } };
+    } }
+  /** The room's policy for viewers was replaced. Requires level 4. */
+  | { access_changed: RoomAccess };
 
 /** A batch of consecutive events of one room, equivalent to separate `event`s. Requires protocol level 2. */
 export interface Events {
@@ -1530,6 +1563,18 @@ export interface MessageBatch {
   messages: ServerMessage[];
 }
 
+/** The response to `messages`. `events` holds all messages in `from..=to`, and `marks` their latest annotations. */
+export interface MessagePage {
+  id: number;
+  room: RoomId;
+  from: number;
+  to: number;
+  head: number;
+  events: Event[];
+  marks: Event[];
+  authors: Author[];
+}
+
 /** All reports of one message to one queue. */
 export interface MessageReport {
   id: ReportId;
@@ -1555,6 +1600,14 @@ export interface MessageReports {
   /** Open reports in the whole queue. */
   open: number;
   cursor?: string;
+}
+
+/** Fetch the messages before a seq, or the latest ones, with their authors' names. Requires level 4. */
+export interface Messages {
+  id: number;
+  room: RoomId;
+  before?: number;
+  limit?: number;
 }
 
 /** You were mentioned. */
@@ -1624,6 +1677,12 @@ export interface OidcGrant {
 export interface Online {
   room: RoomId;
   count: number;
+}
+
+/** A page of the members who are not offline, ordered by user id. It can be short or empty and still have a `cursor`. */
+export interface OnlineMembers {
+  users: UserStatus[];
+  cursor?: string;
 }
 
 /** Source metadata of an imported message. */
@@ -1902,6 +1961,19 @@ export interface React {
   prev?: Cmid;
 }
 
+/** The number of other members who have read and received the message at `seq`. */
+export interface ReadCount {
+  seq: number;
+  read: number;
+  delivered: number;
+}
+
+/** Receipts for your own messages in a room of more than 100 members. */
+export interface ReadCounts {
+  room: RoomId;
+  counts: ReadCount[];
+}
+
 export interface ReadMark {
   user: UserId;
   /** 0 if the read position is not reported. */
@@ -2083,6 +2155,15 @@ export interface RetentionPolicy {
 /** Roles in ascending order; each includes the permissions of the previous one. */
 export type Role = "guest" | "member" | "moderator" | "owner";
 
+/** A room's policy for viewers. Viewers can read the room's whole history. */
+export interface RoomAccess {
+  viewers: ViewerPolicy;
+  /** Whether signed-in viewers may post, and edit their messages. Requires `signed_in` or `anyone`. */
+  post: boolean;
+  /** Whether signed-in viewers may react. Requires `signed_in` or `anyone`. */
+  react: boolean;
+}
+
 /** The assistant's settings in one room. */
 export interface RoomAssistant {
   state: AssistantState;
@@ -2208,7 +2289,7 @@ export interface Sanction {
   /** The moderator, or the system user for a rule. */
   by: UserId;
   at: number;
-  /** Set if the sanction applies to one channel only. */
+  /** Set if the sanction applies to one channel or group only. */
   channel?: RoomId;
   /** Unix time in milliseconds. Absent for a ban. */
   until?: number;
@@ -2322,7 +2403,13 @@ export type ServerEvent =
   | { draining: Record<string, never> }
   | { reconnect: Reconnect }
   | { pong: Pong }
-  | { rpc: RpcResponse };
+  | { rpc: RpcResponse }
+  | { subscribed: Subscribed }
+  | { unsubscribed: Unsubscribed }
+  | { authors: Authors }
+  | { viewers: Viewers }
+  | { messages: MessagePage }
+  | { read_counts: ReadCounts };
 
 /**
  * A history page. `events` are consecutive from `from` to `to`; `marks` are the latest later edits, deletions, reactions and pins of
@@ -2348,7 +2435,7 @@ export interface ServerInfo {
   sso?: SingleSignOn;
 }
 
-/** A message to post as a user or bot, who must be a member of the room. */
+/** A message to post as a user or bot, who must be a member of the room unless its viewers may post. */
 export interface ServerMessage {
   room: RoomId;
   user: UserId;
@@ -2389,7 +2476,7 @@ export interface ServerModerationRules {
   rules: ServerModerationRule[];
 }
 
-/** A channel's posting limits. Moderators are exempt. */
+/** The posting limits of a channel or group. Moderators are exempt. */
 export interface ServerPostingLimits {
   /** Minimum time between one user's messages, up to 6 hours. 0 turns slow mode off. */
   slow_mode_seconds: number;
@@ -2526,6 +2613,14 @@ export interface SharedFiles {
   before?: number;
 }
 
+/**
+ * Replace the list of rooms on this connection's screen (at most 32). From now on it receives typing and counts only for these rooms,
+ * and receipts only for its user's messages. No response. Requires level 4.
+ */
+export interface Show {
+  rooms: RoomId[];
+}
+
 /** `POST /v1/auth/signup` */
 export interface SignUp {
   name: string;
@@ -2607,6 +2702,45 @@ export interface StorageUsage {
   quota_bytes: number;
   file_bytes_max: number;
 }
+
+/**
+ * View an open room without joining it. Give either `room` or `name`. As the first message, in place of `hello`, it opens an anonymous
+ * connection. Requires level 4.
+ */
+export interface Subscribe {
+  id: number;
+  /** Resume position: the client has every event up to this seq. */
+  after?: number;
+  /** The room's `external_id` in the server API. */
+  name?: string;
+  room?: RoomId;
+  /** A viewer token for this room. */
+  token?: string;
+}
+
+/** Follows the `ok` for `subscribe`. The room's events after `head` follow without gaps. */
+export interface Subscribed {
+  room: RoomId;
+  installation: InstallationId;
+  /** The client must send a message, such as `ping`, at least this often. */
+  heartbeat_ms: number;
+  settings: RoomSettings;
+  access: RoomAccess;
+  /** The number of viewers that was last announced, or 0 if none was. */
+  viewers: number;
+  head: number;
+  ordinal: number;
+  start: SubscriptionStart;
+  /** The lowest seq that `events` covers. Older messages lie before it. */
+  from: number;
+  events: Event[];
+  /** The latest edits, pins and reactions of the messages in `events`. Empty if `start` is `resumed`. */
+  marks: Event[];
+  authors: Author[];
+}
+
+/** What the `events` of `subscribed` are. */
+export type SubscriptionStart = "recent" | "resumed" | "skipped";
 
 /** The messages that a summary is based on. */
 export interface SummaryCoverage {
@@ -2695,6 +2829,20 @@ export interface Unread {
   id: number;
   room: RoomId;
   from?: number;
+}
+
+/** Stop viewing a room. Requires level 4. */
+export interface Unsubscribe {
+  id: number;
+  room: RoomId;
+}
+
+export type UnsubscribeReason = "banned" | "closed";
+
+/** The server ended a subscription. */
+export interface Unsubscribed {
+  room: RoomId;
+  reason: UnsubscribeReason;
 }
 
 /** Omitted fields keep their value. See `NotifyPreferences`. */
@@ -2803,6 +2951,22 @@ export interface UserStatus {
   last_seen?: number;
 }
 
+/** Who may view the room without joining it. Each level includes the previous ones. */
+export type ViewerPolicy = "closed" | "signed_in" | "anyone" | "token";
+
+/** A token that lets its holder view one room without an account. */
+export interface ViewerToken {
+  token: string;
+  /** Unix time in milliseconds. */
+  expires_at: number;
+}
+
+/** The number of connections that subscribe to the room as viewers. */
+export interface Viewers {
+  room: RoomId;
+  count: number;
+}
+
 /** Replace the list of users whose presence this connection receives (at most 200). */
 export interface Watch {
   id: number;
@@ -2874,13 +3038,13 @@ export interface WorkspaceInvites {
 }
 
 /** The names of what a client says. */
-export type ClientEventName = "announce_devices" | "create" | "delete" | "delete_room" | "delivered" | "draft" | "edit" | "edit_encrypted" | "enable_encryption" | "hello" | "history" | "invite" | "join" | "kick" | "leave" | "pin" | "ping" | "post" | "post_encrypted" | "presence" | "react" | "read" | "role" | "rpc" | "settings" | "signal" | "state_hash" | "typing" | "unread" | "watch";
+export type ClientEventName = "announce_devices" | "create" | "delete" | "delete_room" | "delivered" | "draft" | "edit" | "edit_encrypted" | "enable_encryption" | "hello" | "history" | "invite" | "join" | "kick" | "leave" | "messages" | "pin" | "ping" | "post" | "post_encrypted" | "presence" | "react" | "read" | "role" | "rpc" | "settings" | "show" | "signal" | "state_hash" | "subscribe" | "typing" | "unread" | "unsubscribe" | "watch";
 
 /** The names of what a node says. */
-export type ServerEventName = "behind" | "draft" | "draining" | "error" | "event" | "events" | "gap" | "history" | "notify" | "ok" | "online" | "pong" | "presence" | "read" | "ready" | "reconnect" | "room" | "rpc" | "signal" | "state_hash" | "typing";
+export type ServerEventName = "authors" | "behind" | "draft" | "draining" | "error" | "event" | "events" | "gap" | "history" | "messages" | "notify" | "ok" | "online" | "pong" | "presence" | "read" | "read_counts" | "ready" | "reconnect" | "room" | "rpc" | "signal" | "state_hash" | "subscribed" | "typing" | "unsubscribed" | "viewers";
 
 /** The names of what a room journals. */
-export type EventBodyName = "created" | "delete" | "devices_changed" | "edit" | "encrypted_edit" | "encryption_enabled" | "erased" | "member" | "message" | "pin" | "react" | "room_deleted" | "settings";
+export type EventBodyName = "access_changed" | "created" | "delete" | "devices_changed" | "edit" | "encrypted_edit" | "encryption_enabled" | "erased" | "member" | "message" | "pin" | "react" | "room_deleted" | "settings";
 
 export interface ErrorInfo {
   /** Never changes its meaning. */
@@ -2975,6 +3139,12 @@ export const LIMITS = {
   REQUESTS_IN_FLIGHT_MAX: 16,
   /** Users in one `watch`. */
   WATCH_MAX: 200,
+  /** Rooms in one `show`. */
+  SHOWN_ROOMS_MAX: 32,
+  /** Rooms that one connection may subscribe to as a viewer. */
+  SUBSCRIPTIONS_MAX: 100,
+  /** Members of a room above which receipts go only to the authors they concern. */
+  RECEIPT_MEMBERS_MAX: 100,
   /** Default size of a history page. */
   PAGE_DEFAULT: 50,
   /** Maximum size of a history page. */
@@ -2990,5 +3160,5 @@ export const LIMITS = {
 } as const;
 
 /** The protocol's level that these types speak. */
-export const LEVEL = 3;
+export const LEVEL = 4;
 export const SUBPROTOCOLS = ["hubbub.v1.json", "hubbub.v1.msgpack"] as const;
