@@ -3,6 +3,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { decode } from '@msgpack/msgpack';
 import { expect, test } from 'vitest';
+import { isKnownKind } from '../src/events';
 import { encodeFold, foldOf, hashOf } from '../src/fold';
 import type { Event } from '../src/types';
 import { journal, ROOM } from './world';
@@ -36,9 +37,10 @@ const FOLDED = [
   'created', 'created_group', 'created_workspace', 'created_direct', 'message', 'message_reply', 'message_imported', 'edit', 'delete', 'delete_reason', 'react', 'pin',
   'settings', 'settings_empty', 'member', 'member_gone', 'erased',
 ];
+const ACCESS = ['access_changed', 'access_changed_closed', 'access_changed_signed_in', 'access_changed_token'];
 
 test('the golden events fold to the golden bytes and the golden hash of `schema`', async () => {
-  expect(readdirSync(new URL('../../../schema/golden/event', import.meta.url)).filter((name) => name.endsWith('.json')).map((name) => name.slice(0, -5)).toSorted()).toEqual([...FOLDED, 'room_deleted', 'encryption_enabled', 'devices_changed', 'encrypted_edit'].toSorted());
+  expect(readdirSync(new URL('../../../schema/golden/event', import.meta.url)).filter((name) => name.endsWith('.json')).map((name) => name.slice(0, -5)).toSorted()).toEqual([...FOLDED, ...ACCESS, 'room_deleted', 'encryption_enabled', 'devices_changed', 'encrypted_edit'].toSorted());
   const events = FOLDED.map((name, i) => ({ ...golden<Event>(`event/${name}`), seq: i + 1, ordinal: Math.floor((i + 1) / 2) }));
   const fold = foldOf(events[0]!.room, events);
   expect(hex(encodeFold(fold))).toBe(golden<string>('fold/canonical'));
@@ -47,6 +49,12 @@ test('the golden events fold to the golden bytes and the golden hash of `schema`
 
 test('deleting a room moves only the head of its fold', () => {
   const event = golden<Event>('event/room_deleted');
+  expect(foldOf(event.room, [event])).toEqual({ ...foldOf(event.room, []), head: event.seq, ordinal: event.ordinal });
+});
+
+test.each(ACCESS)('%s is a known kind that moves only the head of a fold', (name) => {
+  const event = golden<Event>(`event/${name}`);
+  expect(isKnownKind(event)).toBe(true);
   expect(foldOf(event.room, [event])).toEqual({ ...foldOf(event.room, []), head: event.seq, ordinal: event.ordinal });
 });
 
