@@ -88,3 +88,21 @@ fn page_that_ends_pull_mode_is_not_followed_by_the_held_events_it_covers() {
     edge.queues[0].push_all((4..=12).flat_map(|seq| separate_batch(seq, *connection)).chain([page]).chain(separate_batch(13, *connection)));
     assert_eq!(received(client, 2), [0, 13]);
 }
+
+#[test]
+fn responses_overtake_a_sliced_fan_out_but_subscriptions_keep_their_seq() {
+    let (edge, mut members) = large_room(Limits { slice_members: 4, ..Limits::default() });
+    let (mut joiner, joining) = edge.member(user(100), &[]);
+    let [parting, last] = [38, 39].map(|n| members[n].1);
+    let batch = |seq| WorkerCommand::Batch { room: room(1), events: vec![message(room(1), seq, "text")], removed: None };
+    let (join, part) = (
+        WorkerCommand::Join { connection: joining, user: user(100), room: room(1) },
+        WorkerCommand::Part { connection: parting, room: room(1) },
+    );
+    edge.queues[0].push_all([batch(1), marker(last), join, batch(2), part, batch(3)]);
+    assert_eq!(received(&mut members[39].0, 4), [0, 1, 2, 3]);
+    assert_eq!(received(&mut joiner, 2), [2, 3]);
+    edge.send_command(marker(parting));
+    assert_eq!(received(&mut members[38].0, 3), [1, 2, 0]);
+    members[..38].iter_mut().for_each(|(client, _)| assert_eq!(received(client, 3), [1, 2, 3]));
+}

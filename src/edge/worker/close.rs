@@ -138,7 +138,7 @@ impl IoWorker {
 
     /// Removes closing connections from their rooms and frees the entries of closed ones. Does nothing during a partial room fan-out.
     pub(super) fn reap(&mut self) {
-        if self.leaving.is_empty() || self.work_queue.front().is_some_and(|work| work.is_in_progress()) {
+        if self.leaving.is_empty() || self.background.is_some() || self.work_queue.front().is_some_and(|work| work.is_in_progress()) {
             return;
         }
         for index in std::mem::take(&mut self.leaving) {
@@ -158,6 +158,7 @@ impl IoWorker {
     /// Drops every connection, whatever state a panic left it in.
     pub(super) fn drop_all(&mut self) {
         self.work_queue.clear();
+        self.background = None;
         self.ready.clear();
         self.delivery = Default::default();
         self.scratch = vec![0; SCRATCH_BYTES];

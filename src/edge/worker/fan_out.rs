@@ -1,8 +1,9 @@
 //! Writes a room's events to its connections. A large room is processed in slices, and the worker reads its sockets between slices.
 //!
-//! Invariant: no connection joins or leaves a room while a fan-out is unfinished.
+//! Invariant: no connection leaves a room while a fan-out is unfinished.
 
 use std::collections::HashMap;
+use std::ops::Range;
 use std::rc::Rc;
 
 use actors::worker_queue::EncodedEvent;
@@ -24,8 +25,8 @@ pub(super) struct FanOut {
     pub removed: Option<UserId>,
     /// When the room accepted the oldest event, in Unix milliseconds.
     pub at_ms: Option<u64>,
-    /// The position in the room's list at which the next slice starts.
-    pub next: usize,
+    /// The positions in the room's list that remain, from the first slice on. Later subscribers start after these events.
+    pub remaining: Option<Range<usize>>,
 }
 
 impl IoWorker {
@@ -67,7 +68,11 @@ impl IoWorker {
         let durable: Vec<u32> = fan_out.batches.iter().map(|batch| self.delivery.add(batch.clone())).collect();
         let ephemeral: Vec<u32> = fan_out.ephemerals.iter().map(|ephemeral| self.delivery.add(ephemeral.batch.clone())).collect();
         let members = &self.rooms.at(number).members;
-        for &subscriber in members.iter().skip(fan_out.next).take(*budget) {
+        let remaining = fan_out.remaining.get_or_insert(0..members.len());
+        let slice = remaining.start..remaining.end.min(remaining.start + *budget);
+        (remaining.start, *budget) = (slice.end, *budget - slice.len());
+        let is_complete = remaining.start == remaining.end;
+        for &subscriber in &members[slice] {
             let index = subscriber.index();
             if !self.slab.at(index).accepts_events() {
                 continue;
@@ -82,10 +87,7 @@ impl IoWorker {
                 }
             }
         }
-        let (from, count) = (fan_out.next, members.len());
-        fan_out.next = count.min(from + *budget);
-        *budget -= fan_out.next - from;
-        if fan_out.next < count {
+        if !is_complete {
             return false;
         }
         self.delivered_event_times.extend(fan_out.at_ms);

@@ -8,6 +8,7 @@
 //! simply stops reading a socket, and TCP slows the client down.
 
 mod attention;
+mod background;
 mod batch;
 mod close;
 mod deadlines;
@@ -46,6 +47,7 @@ use super::{WorkerEvent, outbox};
 use attention::Attention;
 use batch::PendingWrites;
 use drain::StaggeredDrain;
+use fan_out::FanOut;
 use ticks::Ticks;
 use work::Work;
 
@@ -83,6 +85,7 @@ pub(super) struct IoWorker {
     inbox_unchecked: bool,
     /// Commands that were taken from the inbox and are not fully processed yet.
     work_queue: VecDeque<Work>,
+    background: Option<FanOut>,
     /// The output that `flush_writes` writes to the sockets.
     delivery: PendingWrites,
     /// Events that have not been passed to the sink yet.
@@ -139,6 +142,7 @@ impl IoWorker {
             inbox: Vec::new(),
             inbox_unchecked: false,
             work_queue: VecDeque::new(),
+            background: None,
             delivery: PendingWrites::default(),
             pending_events: VecDeque::new(),
             ready: Vec::new(),
@@ -225,7 +229,7 @@ impl IoWorker {
     }
 
     fn sleep_timeout(&self) -> Option<Duration> {
-        if !self.work_queue.is_empty() || !self.ready.is_empty() || self.inbox_unchecked {
+        if !self.work_queue.is_empty() || self.background.is_some() || !self.ready.is_empty() || self.inbox_unchecked {
             return Some(Duration::ZERO);
         }
         let now_ms = self.shared.started.elapsed().as_millis() as u64;

@@ -83,7 +83,7 @@ impl Ticks {
 }
 
 impl IoWorker {
-    fn tick_ms(&mut self, number: u32) -> Option<u64> {
+    pub(super) fn tick_ms(&mut self, number: u32) -> Option<u64> {
         tick_ms(self.rooms.at(number).members.len(), self.shared.limits.tick_ms)
     }
 
@@ -93,7 +93,10 @@ impl IoWorker {
             return true;
         }
         let due_ms = self.tick_ms(number).and_then(|tick_ms| Some(self.ticks.paces.get(&room)?.next_write_ms(tick_ms)));
-        let Some(due_ms) = due_ms.filter(|due_ms| *due_ms > self.now_ms) else { return false };
+        let due_ms = due_ms.unwrap_or(0);
+        if due_ms <= self.now_ms && !self.is_in_background(room) {
+            return false;
+        }
         self.ticks.held.insert(room, Held { due_ms, ..Held::default() });
         self.ticks.due.insert((due_ms, room));
         true
@@ -130,11 +133,11 @@ impl IoWorker {
         }
     }
 
-    /// Queues the end of each tick that is due.
+    /// Queues the end of each tick that is due, unless its room is still being written.
     pub(super) fn queue_due_ticks(&mut self) {
-        while self.ticks.next_due_ms().is_some_and(|due_ms| due_ms <= self.now_ms) {
-            self.work_queue.extend(self.ticks.due.pop_first().map(|(_, room)| Work::Tick(room)));
-        }
+        let busy = self.background.as_ref().map(|fan_out| fan_out.room);
+        let due = self.ticks.due.extract_if(..(self.now_ms + 1, RoomId::default()), |(_, room)| Some(*room) != busy);
+        self.work_queue.extend(due.map(|(_, room)| Work::Tick(room)));
     }
 
     pub(super) fn take_tick_if_full(&mut self, room: RoomId) -> Option<FanOut> {

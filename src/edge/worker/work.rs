@@ -95,10 +95,14 @@ impl IoWorker {
 
     /// Processes one slice of the work queue.
     pub(super) fn process_work(&mut self) {
+        self.continue_background();
         let mut budget = self.shared.limits.slice_members.max(1);
         while budget > 0
             && let Some(work) = self.work_queue.pop_front()
         {
+            if self.must_follow_background(&work) {
+                return self.work_queue.push_front(work);
+            }
             let fan_out = match work {
                 Work::Command(WorkerCommand::Batch { room, events, removed }) => self.accept_events(room, events, removed),
                 Work::Command(WorkerCommand::Ephemeral { room, event, except }) => self.accept_ephemeral(room, event, except),
@@ -127,10 +131,8 @@ impl IoWorker {
                     None
                 }
             };
-            if let Some(mut fan_out) = fan_out
-                && !self.fan_out_slice(&mut fan_out, &mut budget)
-            {
-                self.work_queue.push_front(Work::FanOut(Box::new(fan_out)));
+            if let Some(fan_out) = fan_out {
+                self.run_fan_out(fan_out, &mut budget);
             }
         }
     }
