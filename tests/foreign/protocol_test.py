@@ -50,7 +50,7 @@ class Person(Chat):
         while True:
             for place, said in enumerate(self.heard):
                 [(name, body)] = said.items()
-                if name in ("ok", "error", "history", "state_hash", "pong") and body["id"] == asked:
+                if name in ("ok", "error", "history", "messages", "state_hash", "pong") and body["id"] == asked:
                     del self.heard[place]
                     return name, body
             self.hear()
@@ -358,6 +358,64 @@ class Socket(unittest.TestCase):
         with self.assertRaises(ConnectionClosed) as closed:
             ann.until("never")
         self.assertEqual(closed.exception.rcvd.code, 4102)
+
+
+class OpenRoom(unittest.TestCase):
+    """Has its own node, because opening a room needs the first account, which is the administrator."""
+
+    def setUp(self):
+        self.node = Node()
+        self.addCleanup(self.node.close)
+
+    def person(self, name):
+        person = Person(self.node.address)
+        person.sign("signup", name, "a long canary-q7x")
+        person.open(level=4)
+        self.addCleanup(person.socket.close)
+        return person
+
+    def test_a_viewer_follows_a_room_until_it_closes(self):
+        owner, viewer, room = self.person("ann"), self.person("bob"), uuid7()
+        owner.does("create", room, kind="group", settings={"name": "stage"})
+        owner.send({"show": {"rooms": [room]}})
+        first = owner.does("post", room, text="first")["seq"]
+        self.assertEqual(viewer.refused("subscribe", room=room), "not_found")
+        owner.rest("PUT", f"/v1/rooms/{room}/access", {"viewers": "signed_in"})
+
+        self.assertEqual(viewer.answer("subscribe", room=room)[0], "ok")
+        recent = viewer.until("subscribed")
+        self.assertEqual((recent["start"], [event["seq"] for event in recent["events"]]), ("recent", [first]))
+        self.assertEqual([author["user"] for author in recent["authors"]], [owner.user])
+        self.assertEqual(owner.until("viewers"), {"room": room, "count": 1})
+        second = owner.does("post", room, text="second")["seq"]
+        self.assertEqual(viewer.until("event")["seq"], second)
+        _, page = viewer.answer("messages", room=room, before=second)
+        self.assertEqual([event["seq"] for event in page["events"] if "message" in event["body"]], [first])
+
+        self.assertEqual(viewer.answer("unsubscribe", room=room)[0], "ok")
+        missed = owner.does("post", room, text="missed")["seq"]
+        viewer.answer("subscribe", room=room, after=second)
+        resumed = viewer.until("subscribed")
+        self.assertEqual((resumed["start"], [event["seq"] for event in resumed["events"]]), ("resumed", [missed]))
+        newcomer = self.person("cleo")
+        owner.does("invite", room, user=newcomer.user)
+        newcomer.until("room")
+        newcomer.does("post", room, text="hello")
+        viewer.until("authors", lambda names: newcomer.user in [author["user"] for author in names["authors"]])
+        owner.rest("PUT", f"/v1/rooms/{room}/access", {"viewers": "closed"})
+        self.assertEqual(viewer.until("unsubscribed"), {"room": room, "reason": "closed"})
+
+    def test_an_author_in_a_large_room_gets_counts_of_readers(self):
+        author, reader, room = self.person("ann"), self.person("bob"), uuid7()
+        key = Chat(self.node.address)
+        key.token = author.rest("POST", "/v1/admin/api-keys", {"name": "test", "scopes": ["users"]})["secret"]
+        others = [key.rest("POST", "/v1/server/users", {"external_id": f"u{n}", "display": f"U{n}"})["id"] for n in range(99)]
+        author.does("create", room, kind="group", members=[reader.user, *others])
+        author.send({"show": {"rooms": [room]}})
+        posted = author.does("post", room, text="who reads this?")
+        reader.until("room")
+        self.assertEqual(reader.answer("read", room=room, seq=posted["seq"], ordinal=posted["ordinal"])[0], "ok")
+        self.assertEqual(author.until("read_counts")["counts"], [{"seq": posted["seq"], "read": 1, "delivered": 1}])
 
 
 class TheEnd(unittest.TestCase):
