@@ -25,6 +25,8 @@ pub async fn run(from: Backend, to: Backend, into: Option<PathBuf>, config: &Con
     if client::connect(data_dir).await?.is_some() {
         bail!("a node is running on {}; stop it before copying", client::display_path(data_dir));
     }
+    let is_source = |into: &PathBuf| matches!((into.canonicalize(), data_dir.canonicalize()), (Ok(into), Ok(source)) if into == source);
+    ensure!(!into.as_ref().is_some_and(is_source), "--into names the source, node.data_dir; choose another directory");
     let mut target = config.clone();
     target.node.data_dir = into.unwrap_or_else(|| data_dir.clone());
     let (source, source_keys) = open_flushed_source(config).await?;

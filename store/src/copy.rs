@@ -10,7 +10,7 @@ use schema::record::{Installation, Key, Mode, Table};
 use xxhash_rust::xxh3::{Xxh3, xxh3_64};
 
 use crate::retry::retry_unknown;
-use crate::{Embedded, Error, Expect, Put, Range, Records, RecordsExt, Row, Write};
+use crate::{Embedded, Error, Expect, Put, Range, Records, RecordsExt, Row, Write, level};
 
 const PAGE_ROWS: usize = 4_096;
 /// Later pages are sent while the slowest rows of an earlier one are still in flight.
@@ -34,6 +34,8 @@ pub type Sums = BTreeMap<Table, Sum>;
 /// Errors: `to` holds another installation's data, or does not respond. After the latter, resume from the last reported key.
 pub async fn copy(from: &Embedded, to: &dyn Records, done: Option<Key>, mut on_progress: impl FnMut(&Key, usize)) -> Result<(), Error> {
     claim(from, to).await?;
+    // The destination may already record a lower level, which copying the row would not replace.
+    level::raise(to, level::read(from).await?).await?;
     let read = async |after: Option<Key>| {
         let rows = from.rows(after, PAGE_ROWS).await?;
         let last = rows.last().map(|row| row.key.clone());

@@ -5,6 +5,7 @@ use std::collections::HashSet;
 use bytes::Bytes;
 use parking_lot::Mutex;
 use schema::InstallationId;
+use schema::level::FeatureLevel;
 use schema::record::{Installation, Key, Table, Watermark};
 use store::copy::{compare, copy};
 use store::{Embedded, EmbeddedConfig, Error, Expect, Put, Range, Records, RecordsExt, Row, SimStore, StoreFuture, Write};
@@ -65,6 +66,17 @@ async fn an_interrupted_copy_resumes_from_the_last_reported_key() {
     assert_ne!(source, destination, "the comparison detects missing rows");
     copy(&from, &rest, None, |_, _| {}).await.unwrap();
     let (source, destination) = compare(&from, &rest, |_| {}).await.unwrap();
+    assert_eq!(source, destination);
+}
+
+#[tokio::test]
+async fn copy_raises_the_feature_level_of_the_destination() {
+    let ((_folder, from), to) = (new_installation(1).await, SimStore::default());
+    store::level::raise(&from, FeatureLevel::OPEN_ROOMS).await.unwrap();
+    store::level::raise(&to, FeatureLevel::WORKSPACES).await.unwrap();
+    copy(&from, &to, None, |_, _| {}).await.unwrap();
+    assert_eq!(store::level::read(&to).await, Ok(FeatureLevel::OPEN_ROOMS));
+    let (source, destination) = compare(&from, &to, |_| {}).await.unwrap();
     assert_eq!(source, destination);
 }
 

@@ -32,6 +32,7 @@ test('existing data is encrypted by a copy, which can be repeated', async () => 
   expect(filesWithMarker(node.dataDir)).not.toEqual([]);
   node.env.HUBBUB_ENCRYPTION_KEY = first;
   expect(() => node.command(['serve'])).toThrow('hubbub store copy');
+  expect(() => node.command(['store', 'copy', '--to', 'embedded', '--into', node.dataDir])).toThrow('choose another directory');
   for (let run = 0; run < 2; run++)
     expect(node.command(['store', 'copy', '--to', 'embedded', '--into', path('encrypted')])).toContain('verified');
   node.env.HUBBUB_NODE_DATA_DIR = path('encrypted');
