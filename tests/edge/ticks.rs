@@ -106,3 +106,17 @@ fn responses_overtake_a_sliced_fan_out_but_subscriptions_keep_their_seq() {
     assert_eq!(received(&mut members[38].0, 3), [1, 2, 0]);
     members[..38].iter_mut().for_each(|(client, _)| assert_eq!(received(client, 3), [1, 2, 3]));
 }
+
+#[test]
+fn later_slices_of_a_fan_out_also_get_the_events_that_arrived_meanwhile() {
+    let (edge, mut members) = large_room(Limits { slice_members: 4, ..Limits::default() });
+    let [first, last] = [0, 39].map(|n| members[n].1);
+    // The `Part` waits for the fan-out, so the marker separates its writes from those of the next tick.
+    let after_fan_out = [WorkerCommand::Part { connection: first, room: room(1) }, marker(last)];
+    let batches = (1..=3).flat_map(|seq| separate_batch(seq, first));
+    edge.queues[0].push_all(batches.chain(after_fan_out).chain(separate_batch(4, first)));
+    assert_eq!(received(&mut members[39].0, 5), [1, 2, 3, 0, 4]);
+    members[1..39].iter_mut().for_each(|(client, _)| assert_eq!(received(client, 4), [1, 2, 3, 4]));
+    edge.send_command(marker(first));
+    assert_eq!(received(&mut members[0].0, 4), [1, 2, 3, 0]);
+}

@@ -1,7 +1,7 @@
 //! Lets the work queue continue while a large room is being written, so that responses and other rooms do not wait for it.
 //!
-//! One fan-out of a paced room can run in the background, one slice per iteration. The room's later output is held for its next tick.
-//! Work that would overtake the fan-out or move connections in the room's list waits until it is complete.
+//! One fan-out of a paced room can run in the background, one slice per iteration. The room's later output is held, and goes out with the
+//! remaining slices or the next tick. Work that would overtake the fan-out or move connections in the room's list waits for its end.
 
 use actors::worker_queue::{ViewerCommand, WorkerCommand};
 use schema::{ConnectionId, RoomId, ServerEvent};
@@ -23,7 +23,7 @@ impl IoWorker {
         let is_paced = self.rooms.number(fan_out.room).is_some_and(|number| self.tick_ms(number).is_some());
         // Closed connections are freed only between fan-outs, so overlapping ones must not follow each other without end.
         if is_paced && self.background.is_none() && fan_out.removed.is_none() && self.leaving.is_empty() {
-            self.background = Some(fan_out);
+            self.background = Some(FanOut { is_in_background: true, ..fan_out });
         } else {
             self.work_queue.push_front(Work::FanOut(Box::new(fan_out)));
         }
@@ -31,13 +31,14 @@ impl IoWorker {
 
     pub(super) fn continue_background(&mut self) {
         let mut budget = self.shared.limits.slice_members.max(1);
-        let Some(mut fan_out) = self.background.take() else { return };
-        if self.fan_out_slice(&mut fan_out, &mut budget) {
-            // Closed connections leave now, because the next fan-out may start before this iteration ends.
+        if let Some(mut fan_out) = self.background.take()
+            && !self.fan_out_slice(&mut fan_out, &mut budget)
+        {
+            self.background = Some(fan_out);
+        } else if !self.leaving.is_empty() {
+            // Closed connections leave now, so that a fan-out that starts in this iteration can run in the background.
             self.flush_writes();
             self.reap();
-        } else {
-            self.background = Some(fan_out);
         }
     }
 

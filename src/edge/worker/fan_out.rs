@@ -27,6 +27,8 @@ pub(super) struct FanOut {
     pub at_ms: Option<u64>,
     /// The positions in the room's list that remain, from the first slice on. Later subscribers start after these events.
     pub remaining: Option<Range<usize>>,
+    /// Whether the fan-out runs in the background. If so, each slice also gets the room's held events, which directly follow these.
+    pub is_in_background: bool,
 }
 
 impl IoWorker {
@@ -72,12 +74,16 @@ impl IoWorker {
         let slice = remaining.start..remaining.end.min(remaining.start + *budget);
         (remaining.start, *budget) = (slice.end, *budget - slice.len());
         let is_complete = remaining.start == remaining.end;
-        for &subscriber in &members[slice] {
+        let (mut is_oldest_needed, mut is_oldest_skipped) = (false, false);
+        for &subscriber in &members[slice.clone()] {
             let index = subscriber.index();
             if !self.slab.at(index).accepts_events() {
                 continue;
             }
-            match fan_out.late.get(&index) {
+            let late = fan_out.late.get(&index);
+            is_oldest_needed |= late.is_none();
+            is_oldest_skipped |= late.is_some();
+            match late {
                 None => durable.iter().for_each(|batch| self.delivery.add_recipient(index, *batch)),
                 Some(batches) => batches.iter().for_each(|batch| self.delivery.send(index, batch.clone())),
             }
@@ -87,12 +93,17 @@ impl IoWorker {
                 }
             }
         }
-        if !is_complete {
-            return false;
+        if fan_out.is_in_background {
+            self.send_held_events_to_slice(fan_out.room, number, slice);
         }
-        self.delivered_event_times.extend(fan_out.at_ms);
-        fan_out.removed.into_iter().for_each(|user| self.remove_member(fan_out.room, user));
-        true
+        // The later slices of a tick got its oldest event with the previous fan-out.
+        if is_complete || (is_oldest_skipped && !is_oldest_needed) {
+            self.delivered_event_times.extend(fan_out.at_ms.take());
+        }
+        if is_complete {
+            fan_out.removed.into_iter().for_each(|user| self.remove_member(fan_out.room, user));
+        }
+        is_complete
     }
 }
 

@@ -1,9 +1,11 @@
 //! Holds the output of busy rooms until their next tick. `edge::tick` decides when that is.
 //!
 //! A subscription that starts or ends during a tick does not end the tick, because viewers come and go all the time. The tick instead
-//! records how many of its events each such connection does not need.
+//! records how many of its events each such connection does not need. It does the same for those that got them with an earlier fan-out.
 
+use std::collections::hash_map::Entry;
 use std::collections::{BTreeSet, HashMap};
+use std::ops::Range;
 use std::rc::Rc;
 
 use actors::trace::WriteTrace;
@@ -15,6 +17,7 @@ use super::attention::Ephemeral;
 use super::batch::FrameBatch;
 use super::fan_out::FanOut;
 use super::work::Work;
+use crate::config::limits::Limits;
 use crate::edge::tick::{Pace, tick_ms};
 
 /// A tick ends early at this many events, so that one tick fits into an outbox.
@@ -41,6 +44,13 @@ struct Held {
     skipped: HashMap<u32, usize>,
     ephemerals: Vec<Ephemeral>,
     traces: Vec<WriteTrace>,
+}
+
+impl Held {
+    /// Whether the output reaches one `divisor`th of a tick's limit.
+    fn reaches(&self, limits: &Limits, divisor: usize) -> bool {
+        self.count * divisor >= EVENTS_MAX.min(limits.outbox_frames_max) || self.bytes * divisor >= limits.outbox_bytes_max / OUTBOX_SHARE
+    }
 }
 
 impl Ticks {
@@ -133,6 +143,22 @@ impl IoWorker {
         }
     }
 
+    /// Sends the held events to a slice of an unfinished fan-out. They share its write, and need not wait for the next tick.
+    pub(super) fn send_held_events_to_slice(&mut self, room: RoomId, number: u32, slice: Range<usize>) {
+        // A full tick and half of another still fit into an outbox.
+        let held = self.ticks.held.get(&room).filter(|held| !held.events.is_empty() && !held.reaches(&self.shared.limits, 2));
+        let Some(events) = held.map(|held| held.events.clone()) else { return };
+        let count = events.len();
+        let batches: Vec<u32> = self.build_batches(number, events).into_iter().map(|batch| self.delivery.add(batch)).collect();
+        let Some(held) = self.ticks.held.get_mut(&room) else { return };
+        for index in self.rooms.at(number).members[slice].iter().map(|subscriber| subscriber.index()) {
+            if let (true, Entry::Vacant(skipped)) = (self.slab.at(index).accepts_events(), held.skipped.entry(index)) {
+                skipped.insert(count);
+                batches.iter().for_each(|batch| self.delivery.add_recipient(index, *batch));
+            }
+        }
+    }
+
     /// Queues the end of each tick that is due, unless its room is still being written.
     pub(super) fn queue_due_ticks(&mut self) {
         let busy = self.background.as_ref().map(|fan_out| fan_out.room);
@@ -141,9 +167,7 @@ impl IoWorker {
     }
 
     pub(super) fn take_tick_if_full(&mut self, room: RoomId) -> Option<FanOut> {
-        let (held, limits) = (self.ticks.held.get(&room)?, &self.shared.limits);
-        let events_max = EVENTS_MAX.min(limits.outbox_frames_max);
-        (held.count >= events_max || held.bytes >= limits.outbox_bytes_max / OUTBOX_SHARE).then(|| self.take_tick(room))?
+        self.ticks.held.get(&room)?.reaches(&self.shared.limits, 1).then(|| self.take_tick(room))?
     }
 
     /// Ends the room's tick. Each batch is encoded once, for all connections that need the same events.
