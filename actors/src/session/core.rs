@@ -297,9 +297,11 @@ impl Core {
     }
 
     fn handle_read(&mut self, from: Option<ConnectionId>, id: u32, room: RoomId, seq: u64, ordinal: u64, effects: &mut Vec<Effect>) {
-        let Some(change) = self.rooms.read(room, seq, ordinal) else {
+        let Some(mut change) = self.rooms.read(room, seq, ordinal) else {
             return from.into_iter().for_each(|connection| refuse(connection, id, ErrorCode::NotFound, effects));
         };
+        // A marker from REST is stored first, so a session that activates for it has loaded it, but nobody has been told.
+        change.rose |= from.is_none() && seq > 0 && self.rooms.marker(room).seq == seq;
         effects.extend(change.draft_state.clone().map(|left| Effect::SaveLeft { room, left }));
         from.into_iter().for_each(|connection| acknowledge(connection, id, effects));
         self.publish_read(from, room, change, effects);

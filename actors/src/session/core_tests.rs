@@ -99,3 +99,14 @@ fn reattached_connection_gets_recent_events_except_its_own() {
     assert_eq!(replayed_markers(&mut core, Attachment { connection: CONNECTION, ..other_device }, 14_999), []);
     assert_eq!(replayed_markers(&mut core, other_device, 15_000), []);
 }
+
+#[test]
+fn stored_marker_that_activates_a_session_is_sent_as_a_receipt() {
+    let mark = ReadMarker { seq: 6, ordinal: 6, delivered: 6 };
+    let personal = schema::peer::UserState { marks: vec![(ROOM, mark)], ..Default::default() };
+    let mut core = Core::new(UserId::default(), 0, Loaded { rooms: [(ROOM, (Role::Member, 5))].into(), personal, ..Loaded::default() });
+    let mut has_receipt = |connection, seq| {
+        handle(&mut core, Input::Read { connection, id: 0, room: ROOM, seq, ordinal: seq }).contains(&Effect::Receipt { room: ROOM, mark })
+    };
+    assert_eq!([has_receipt(None, 6), has_receipt(None, 5), has_receipt(Some(CONNECTION), 6)], [true, false, false]);
+}
