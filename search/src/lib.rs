@@ -8,6 +8,7 @@ mod embedded;
 mod index;
 mod matching;
 mod opensearch;
+mod priority;
 mod query;
 mod tokenizer;
 
