@@ -1,7 +1,7 @@
 // People: who types, who is here, who has read; drafts and devices; channels, groups and direct rooms.
 
 import type { Browser } from 'playwright-core';
-import { afterAll, beforeAll, test } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Api, type Person } from '../src/api';
 import { eventually, openBrowser, Tab } from '../src/browser';
 import { HubbubNode } from '../src/node';
@@ -101,6 +101,29 @@ test('23: a draft that was written while the node was down reaches the other dev
   await a.page.reload();
   await eventually(() => a.composer.inputValue()).toBe('nobody heard');
   await a.composer.fill('');
+});
+
+test('a late confirmation of an earlier draft does not replace newer text', async () => {
+  const tab = await Tab.open(browser, node.url);
+  const drafts: (() => void)[] = [];
+  await tab.context.routeWebSocket(/./, (socket) => {
+    const server = socket.connectToServer();
+    socket.onMessage((message) => (message.includes('draft') ? drafts.push(() => server.send(message)) : server.send(message)));
+  });
+  await tab.signIn(cat);
+  await tab.enter(room);
+  for (const [index, text] of ['half', 'half a sentence'].entries()) {
+    await tab.composer.fill(text);
+    await tab.composer.blur();
+    await eventually(() => drafts.length).toBe(index + 1);
+  }
+  drafts[0]!();
+  const stored = async () => (await api.ask<{ rooms: { room: string; draft?: string }[] }>('GET', '/v1/rooms', cat)).rooms;
+  await eventually(async () => (await stored()).find((each) => each.room === room)?.draft).toBe('half');
+  await api.post(ben, room, 'after the confirmation');
+  await tab.message('after the confirmation').waitFor();
+  expect(await tab.composer.inputValue()).toBe('half a sentence');
+  await tab.close();
 });
 
 test('48: devices are listed; one that is signed out elsewhere is out at once', async () => {

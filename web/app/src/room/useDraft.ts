@@ -13,6 +13,10 @@ const isLocal = (key: string): boolean => key.includes('/') || isEncrypted(key);
 export function useDraft(room: string, editing: boolean, show: (wire: string) => void) {
   const engine = useEngine();
   const said = useRef<string>('');
+  /** Texts that this composer has sent and the room's state does not show yet, oldest first. */
+  const sent = useRef<string[]>([]);
+  /** The draft in the room's state when it was last handled. */
+  const seen = useRef('');
   const timer = useRef<ReturnType<typeof setTimeout> | null>(null);
   const theirs = useApp((state) => (!isLocal(room) && state.rooms[room]?.state.draft) || '');
 
@@ -25,7 +29,11 @@ export function useDraft(room: string, editing: boolean, show: (wire: string) =>
       if (text === said.current || isLocal(room)) return;
       const before = said.current;
       said.current = text;
+      sent.current.push(text);
       void engine.client.draft(room, text).then((kept) => {
+        if (!kept) sent.current = sent.current.filter((each) => each !== text);
+        // The state may not change, so the effect below would not see this confirmation.
+        else if (text === seen.current) sent.current = sent.current.slice(sent.current.indexOf(text) + 1);
         // Not said: what the node has is what it had, and this text is still ours alone.
         if (kept || said.current !== text) return;
         said.current = before;
@@ -46,6 +54,8 @@ export function useDraft(room: string, editing: boolean, show: (wire: string) =>
 
   const opened = useRef(false);
   useEffect(() => {
+    if (opened.current && theirs === seen.current) return;
+    seen.current = theirs;
     if (!opened.current) {
       opened.current = true;
       const kept = getApp().drafts[room];
@@ -55,7 +65,10 @@ export function useDraft(room: string, editing: boolean, show: (wire: string) =>
       if (kept !== undefined && kept !== theirs) timer.current = setTimeout(draft.leave, REST_MS);
       return;
     }
-    if (theirs === said.current || isLocal(room)) return;
+    // A late confirmation of an earlier text is not a change from another device.
+    const confirmed = sent.current.indexOf(theirs);
+    sent.current = confirmed < 0 ? [] : sent.current.slice(confirmed + 1);
+    if (confirmed >= 0 || theirs === said.current || isLocal(room)) return;
     const untouched = draft.current() === said.current;
     said.current = theirs;
     if (!untouched) return;
