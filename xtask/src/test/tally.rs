@@ -77,15 +77,16 @@ pub fn read(lines: &[String], success: bool) -> Tally {
     tally
 }
 
-/// Returns the lines that report a failure, and the line after each panic.
+/// Returns the lines that report a failure, with each panic's message, and the error and source position of each Vitest failure.
 fn failure_lines(lines: &[String]) -> Vec<String> {
     let lines: Vec<_> = lines.iter().map(|line| strip_ansi(line)).collect();
     let is_failure = |line: &str| {
         let starts = ["error", "not ok ", "FAIL", "ERROR: "].iter().any(|word| line.trim_start().starts_with(word));
         starts || line.contains("FAILED") || line.contains("BROKEN") || line.contains(" panicked at ")
     };
-    let panicked_before = |at: usize| at > 0 && lines[at - 1].contains(" panicked at ");
-    let matching = lines.iter().enumerate().filter(|(at, line)| is_failure(line) || panicked_before(*at));
+    let is_message = |at: usize| at > 0 && (lines[at - 1].contains(" panicked at ") || lines[at - 1].trim_start().starts_with("FAIL  "));
+    let is_position = |line: &str| line.trim_start().starts_with('\u{276f}') && line.contains(".test.ts:");
+    let matching = lines.iter().enumerate().filter(|(at, line)| is_failure(line) || is_message(*at) || is_position(line));
     matching.map(|(_, line)| line.trim().chars().take(LINE_CHARS_MAX).collect()).take(FAILURE_LINES_MAX).collect()
 }
 
@@ -185,6 +186,12 @@ mod tests {
         let expected = ["test b ... FAILED", "thread 'b' panicked at b.rs:7:1:", "it is 4", "test result: FAILED. 1 passed; 1 failed"];
         assert_eq!(read(&lines(output), false).failures, expected);
         assert!(read(&lines("test FAILED_is_a_word ... ok\ntest result: ok. 1 passed; 0 failed"), true).failures.is_empty());
+    }
+
+    #[test]
+    fn a_vitest_failure_keeps_its_error_and_position() {
+        let output = " \u{276f} a.test.ts (2 tests)\n FAIL  a.test.ts > b\nTimeoutError: late\nCall log:\n \u{276f} a.test.ts:7:3\n Tests  1 failed (1)";
+        assert_eq!(read(&lines(output), false).failures, ["FAIL  a.test.ts > b", "TimeoutError: late", "\u{276f} a.test.ts:7:3"]);
     }
 
     #[test]
