@@ -41,8 +41,15 @@ pub async fn sign_up(target: Target, sources: Option<u32>, prefix: &str, count: 
 /// Retries while the node is busy hashing or is shutting down.
 async fn sign_up_one(target: Target, name: &str) -> Result<TestUser> {
     let (device, started) = (DeviceId(Uuid::now_v7()), Instant::now());
+    let (api, mut is_retry) = (Api::anonymous(target), false);
     loop {
-        match Api::anonymous(target).sign_up(name, PASSWORD, device).await {
+        let mut result = api.sign_up(name, PASSWORD, device).await;
+        // An attempt that failed temporarily may have created the account.
+        if is_retry && matches!(&result, Err(Error::Problem(problem)) if problem.code == ErrorCode::NameTaken.text()) {
+            result = api.log_in(name, PASSWORD, device).await;
+        }
+        is_retry = true;
+        match result {
             Ok(tokens) => return Ok(TestUser { name: name.to_owned(), device, tokens }),
             Err(error) if is_temporary(&error) && started.elapsed() < SETUP_TIMEOUT => tokio::time::sleep(Duration::from_millis(50)).await,
             Err(Error::Connect(error)) => bail!("cannot connect to {}: {error}", target.node),
@@ -55,5 +62,52 @@ async fn sign_up_one(target: Target, name: &str) -> Result<TestUser> {
                  `auth.signups_per_address_burst`"
             ),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::{Read, Write};
+
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    fn problem(code: ErrorCode, temporary: bool) -> (u16, Value) {
+        let status = code.http_status();
+        (
+            status,
+            json!({ "type": "", "title": "", "status": status, "code": code.text(), "number": 0, "detail": "", "temporary": temporary }),
+        )
+    }
+
+    /// Starts a server that expects one request per path, and gives these responses in order.
+    fn respond(script: Vec<(&'static str, (u16, Value))>) -> Target {
+        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let target = Target::new(listener.local_addr().unwrap());
+        std::thread::spawn(move || {
+            for (path, (status, body)) in script {
+                let (mut socket, mut request) = (listener.accept().unwrap().0, Vec::new());
+                while !request.ends_with(b"}") {
+                    let mut byte = [0];
+                    socket.read_exact(&mut byte).unwrap();
+                    request.extend(byte);
+                }
+                assert!(request.starts_with(format!("POST /v1/auth/{path} ").as_bytes()));
+                let body = body.to_string();
+                write!(socket, "HTTP/1.1 {status} X\r\ncontent-length: {}\r\n\r\n{body}", body.len()).unwrap();
+            }
+        });
+        target
+    }
+
+    #[tokio::test]
+    async fn a_taken_name_is_signed_in_to_only_after_a_temporary_failure() {
+        let taken = || ("signup", problem(ErrorCode::NameTaken, false));
+        let tokens = json!({ "user": Uuid::nil(), "login": Uuid::nil(), "access": "token", "expires_in_s": 60 });
+        let interrupted = respond(vec![("signup", problem(ErrorCode::Unavailable, true)), taken(), ("login", (200, tokens))]);
+        assert_eq!(sign_up_one(interrupted, "ada").await.unwrap().tokens.access, "token");
+        let error = sign_up_one(respond(vec![taken()]), "ada").await.err().unwrap();
+        assert!(error.to_string().starts_with("name_taken"), "{error}");
     }
 }
