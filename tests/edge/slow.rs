@@ -15,6 +15,11 @@ use crate::support::ws_client::{Client, Received};
 /// The number of 16 KiB messages that is twice what loopback sockets buffer.
 const FLOOD: u64 = 1024;
 
+/// A flood can outlast the default `slow_ms` on a busy machine, which would close the stalled reader too early.
+pub(super) fn without_slow_timeout() -> Limits {
+    Limits { slow_ms: u32::MAX, ..Limits::default() }
+}
+
 fn flood(edge: &TestEdge, to: RoomId, seqs: std::ops::RangeInclusive<u64>, neighbour: &mut Client) {
     let text = "x".repeat(16 * 1024);
     for seq in seqs {
@@ -52,7 +57,7 @@ fn run_of_events(client: &mut Client) -> (u64, ServerEvent) {
 
 #[test]
 fn slow_client_gets_behind_once_and_catches_up_without_affecting_others() {
-    let edge = TestEdge::new();
+    let edge = TestEdge::with(without_slow_timeout());
     let (mut slow, connection) = edge.member(user(1), &[room(1)]);
     let (mut neighbour, _) = edge.member(user(2), &[room(1)]);
     flood(&edge, room(1), 1..=FLOOD, &mut neighbour);
@@ -77,7 +82,7 @@ fn slow_client_gets_behind_once_and_catches_up_without_affecting_others() {
 
 #[test]
 fn typing_is_dropped_for_a_client_that_is_behind() {
-    let edge = TestEdge::with(Limits { outbox_frames_max: 64, ..Limits::default() });
+    let edge = TestEdge::with(Limits { outbox_frames_max: 64, ..without_slow_timeout() });
     let (mut slow, _) = edge.member(user(1), &[room(1)]);
     let (mut neighbour, _) = edge.member(user(2), &[room(1)]);
     flood(&edge, room(1), 1..=FLOOD, &mut neighbour);
@@ -116,7 +121,7 @@ fn a_reader_without_progress_is_closed_as_slow() {
 
 #[test]
 fn memory_pressure_closes_only_the_slowest_connections_needed() {
-    let edge = TestEdge::new();
+    let edge = TestEdge::with(without_slow_timeout());
     let (_slow, second) = edge.member(user(1), &[room(1)]);
     let (_slowest, first) = edge.member(user(2), &[room(1)]);
     let (mut neighbour, _) = edge.member(user(3), &[room(1)]);

@@ -12,6 +12,7 @@ use hubbub::edge::{Certificates, WorkerMode};
 use rustls::ClientConnection;
 use schema::ServerEvent;
 
+use super::slow::without_slow_timeout;
 use crate::support::certificate::write_certificate;
 use crate::support::edge::{TestEdge, message, room, user};
 use crate::support::tls_client::{client, connect};
@@ -23,7 +24,7 @@ fn slow_tls_client_loses_nothing_and_new_connections_use_a_renewed_certificate()
     let first = write_certificate(folder.path());
     let certificates = Certificates::load(folder.path().join("chain.pem"), folder.path().join("key.pem")).unwrap();
     let certificates = Arc::new(certificates);
-    let edge = TestEdge::start(Limits::default(), WorkerMode::Hubbub, Some(certificates.clone()));
+    let edge = TestEdge::start(without_slow_timeout(), WorkerMode::Hubbub, Some(certificates.clone()));
     let mut client = connect(&edge, &first);
     client.send_text(r#"{"hello":{"device":"01010101-0101-0101-0101-010101010101"}}"#);
     let hubbub::edge::WorkerEvent::Hello { connection, .. } = edge.next_worker_event() else { panic!("expected a hello") };

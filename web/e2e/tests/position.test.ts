@@ -158,6 +158,8 @@ test('scrolling down shows and reads every message, across pages', async () => {
     });
     return marker();
   }, 40_000).toBe(220);
+  // The marker can reach the end before the screen of the last step has been recorded.
+  for (const seq of await onScreen()) seen.add(seq);
   expect(seen.size).toBeGreaterThanOrEqual(218);
 });
 
