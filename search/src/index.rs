@@ -42,7 +42,7 @@ async fn blocking<T: Send + 'static>(index: &Arc<Embedded>, work: impl FnOnce(&E
     tokio::task::spawn_blocking(move || work(&index)).await?
 }
 
-/// Like `blocking`, at a low priority, so that a commit or a merge does not delay deliveries on a busy machine.
+/// Like `blocking`, at a low priority, so that deliveries get the larger CPU share during a commit or a merge.
 async fn writing(index: &Arc<Embedded>, work: impl FnOnce(&Embedded) -> Result<()> + Send + 'static) -> Result<()> {
     blocking(index, |index| at_low_priority(|| work(index))?).await
 }

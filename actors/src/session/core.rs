@@ -300,7 +300,7 @@ impl Core {
         let Some(mut change) = self.rooms.read(room, seq, ordinal) else {
             return from.into_iter().for_each(|connection| refuse(connection, id, ErrorCode::NotFound, effects));
         };
-        // A marker from REST is stored first, so a session that activates for it has loaded it, but nobody has been told.
+        // A marker from REST is stored first, so a session that activates for it has loaded it without sending a receipt.
         change.rose |= from.is_none() && seq > 0 && self.rooms.marker(room).seq == seq;
         effects.extend(change.draft_state.clone().map(|left| Effect::SaveLeft { room, left }));
         from.into_iter().for_each(|connection| acknowledge(connection, id, effects));
