@@ -296,7 +296,7 @@ impl Auth {
     /// Reloads keys and revocations periodically until the future is dropped.
     pub async fn run_maintenance(self) {
         loop {
-            tokio::time::sleep(Duration::from_secs(30)).await;
+            actors::tick::sleep(Duration::from_secs(30)).await;
             if let Err(error) = self.maintain().await {
                 tracing::warn!(%error, "failed to reload signing keys and revocations; using cached values");
             }

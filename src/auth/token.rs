@@ -4,9 +4,12 @@
 
 use std::collections::HashMap;
 
+use aws_lc_rs::constant_time::verify_slices_are_equal;
 use aws_lc_rs::signature::{Ed25519KeyPair, KeyPair};
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use jsonwebtoken::errors::ErrorKind;
-use jsonwebtoken::{Algorithm, DecodingKey, EncodingKey, Header, Validation};
+use jsonwebtoken::{Algorithm, DecodingKey, Header, Validation};
 use schema::record::SigningKey;
 use schema::{DeviceId, ErrorCode, LoginId, UserId};
 use serde::{Deserialize, Serialize};
@@ -24,6 +27,7 @@ pub const AUDIENCE: &str = "hubbub";
 /// RFC 9068, 2.1: the type keeps any other signed object from being accepted as an access token.
 const TYPE: &str = "at+jwt";
 const BYTES_MAX: usize = 2048;
+const SIGNING_FAILED: Error = Error::Broken("a token could not be signed");
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Claims {
@@ -37,10 +41,18 @@ pub struct Claims {
     pub exp: u64,
 }
 
+impl Claims {
+    fn is_current(&self, now_s: u64) -> bool {
+        self.exp >= now_s.saturating_sub(LEEWAY_S) && self.nbf <= now_s + LEEWAY_S
+    }
+}
+
 /// A snapshot of the keys, replaced as a whole when one is added or removed.
 pub struct Keyring {
     kid: String,
-    signing: EncodingKey,
+    signing: Ed25519KeyPair,
+    /// The encoded header of the access tokens that `signing` signs.
+    access_header: String,
     verifying: HashMap<String, DecodingKey>,
     validation: Validation,
     issuer: String,
@@ -54,8 +66,7 @@ impl Keyring {
         let newest = newest.ok_or(Error::Broken("no signing key available"))?;
         let mut verifying = HashMap::new();
         for key in keys {
-            let pair = Ed25519KeyPair::from_pkcs8(&key.pkcs8).map_err(|_| Error::Broken("a signing key cannot be read"))?;
-            verifying.insert(key.kid.clone(), DecodingKey::from_ed_der(pair.public_key().as_ref()));
+            verifying.insert(key.kid.clone(), DecodingKey::from_ed_der(key_pair(key)?.public_key().as_ref()));
         }
         let mut validation = Validation::new(Algorithm::EdDSA);
         validation.set_required_spec_claims(&["exp", "nbf", "sub", "iss", "aud"]);
@@ -63,9 +74,9 @@ impl Keyring {
         validation.set_audience(&[AUDIENCE]);
         validation.validate_nbf = true;
         validation.leeway = LEEWAY_S;
-        let signing = EncodingKey::from_ed_der(&newest.pkcs8);
+        let (signing, access_header) = (key_pair(newest)?, encode_header(TYPE, &newest.kid)?);
         let seals = Seals::new(newest, keys);
-        Ok(Self { kid: newest.kid.clone(), signing, verifying, validation, issuer: issuer.to_owned(), seals })
+        Ok(Self { kid: newest.kid.clone(), signing, access_header, verifying, validation, issuer: issuer.to_owned(), seals })
     }
 
     pub fn kid(&self) -> &str {
@@ -89,8 +100,12 @@ impl Keyring {
     }
 
     pub(super) fn encode_as(&self, token_type: &str, claims: &impl Serialize) -> Result<String, Error> {
-        let header = Header { typ: Some(token_type.into()), kid: Some(self.kid.clone()), ..Header::new(Algorithm::EdDSA) };
-        jsonwebtoken::encode(&header, claims, &self.signing).map_err(|_| Error::Broken("a token could not be signed"))
+        let message = format!("{}.{}", encode_header(token_type, &self.kid)?, encode_part(claims)?);
+        Ok(format!("{message}.{}", self.signature(&message)?))
+    }
+
+    fn signature(&self, message: &str) -> Result<String, Error> {
+        Ok(URL_SAFE_NO_PAD.encode(self.signing.try_sign(message.as_bytes()).map_err(|_| SIGNING_FAILED)?))
     }
 
     /// The key that the token's header names. Errors: `Unauthenticated`, also if the token has another type.
@@ -110,15 +125,20 @@ impl Keyring {
     /// validity period and key are checked. `now` is in milliseconds. Errors: `TokenExpired`, `Unauthenticated`.
     pub fn verify(&self, token: &str, verified: &VerifiedTokens, now: u64) -> Result<Claims, ErrorCode> {
         let refused = ErrorCode::Unauthenticated;
-        let key = self.verifying_key(token, TYPE)?;
+        // The usual header is recognised without parsing it.
+        if self.strip_access_header(token).is_none() {
+            self.verifying_key(token, TYPE)?;
+        }
         if verified.contains(token) {
             let claims: Claims = jsonwebtoken::dangerous::insecure_decode_claims(token).map_err(|_| refused)?;
-            let now_s = now / 1000;
-            let is_current = claims.exp >= now_s.saturating_sub(LEEWAY_S) && claims.nbf <= now_s + LEEWAY_S;
-            return if is_current { Ok(claims) } else { Err(ErrorCode::TokenExpired) };
+            return if claims.is_current(now / 1000) { Ok(claims) } else { Err(ErrorCode::TokenExpired) };
         }
         metrics().signatures_verified.increment(1);
-        match jsonwebtoken::decode::<Claims>(token, key, &self.validation) {
+        if let Some(claims) = self.verify_by_signing(token) {
+            verified.add(token);
+            return Ok(claims);
+        }
+        match jsonwebtoken::decode::<Claims>(token, self.verifying_key(token, TYPE)?, &self.validation) {
             Ok(data) => {
                 verified.add(token);
                 Ok(data.claims)
@@ -130,6 +150,39 @@ impl Keyring {
             Err(_) => Err(refused),
         }
     }
+
+    /// Returns the rest of a token that has the header of the newest key's access tokens, and is not too long.
+    fn strip_access_header<'a>(&self, token: &'a str) -> Option<&'a str> {
+        // EXPERIMENT
+        if schema::off!("connect3") {
+            return None;
+        }
+        token.strip_prefix(self.access_header.as_str())?.strip_prefix('.').filter(|_| token.len() <= BYTES_MAX)
+    }
+
+    /// Accepts a valid token of the newest key by computing its signature again. Ed25519 signatures are deterministic (RFC 8032, 5.1.6),
+    /// and signing is several times faster than verifying. `None` is inconclusive.
+    ///
+    /// The computed signature would authenticate a forged token, so it must stay in this function and be compared in constant time.
+    fn verify_by_signing(&self, token: &str) -> Option<Claims> {
+        let (payload, signature) = self.strip_access_header(token)?.split_once('.')?;
+        let message = &token[..token.len() - signature.len() - 1];
+        let claims: Claims = serde_json::from_slice(&URL_SAFE_NO_PAD.decode(payload).ok()?).ok()?;
+        let is_valid = claims.iss == self.issuer && claims.aud == AUDIENCE && claims.is_current(jsonwebtoken::get_current_timestamp());
+        (is_valid && verify_slices_are_equal(self.signature(message).ok()?.as_bytes(), signature.as_bytes()).is_ok()).then_some(claims)
+    }
+}
+
+fn key_pair(key: &SigningKey) -> Result<Ed25519KeyPair, Error> {
+    Ed25519KeyPair::from_pkcs8(&key.pkcs8).map_err(|_| Error::Broken("a signing key cannot be read"))
+}
+
+fn encode_header(token_type: &str, kid: &str) -> Result<String, Error> {
+    encode_part(&Header { typ: Some(token_type.into()), kid: Some(kid.into()), ..Header::new(Algorithm::EdDSA) })
+}
+
+fn encode_part(part: &impl Serialize) -> Result<String, Error> {
+    Ok(URL_SAFE_NO_PAD.encode(serde_json::to_vec(part).map_err(|_| SIGNING_FAILED)?))
 }
 
 /// `now` is in milliseconds.
@@ -140,4 +193,38 @@ pub fn generate_key(now: u64) -> Result<SigningKey, Error> {
     let pkcs8 = Ed25519KeyPair::generate().and_then(|pair| pair.to_pkcs8()).map_err(broken)?;
     let kid = kid.iter().map(|byte| format!("{byte:02x}")).collect();
     Ok(SigningKey { kid, pkcs8: pkcs8.as_ref().to_vec(), created_at: now, retired_at: None })
+}
+
+#[cfg(test)]
+mod tests {
+    use jsonwebtoken::EncodingKey;
+
+    use super::*;
+
+    #[test]
+    fn signing_again_accepts_only_tokens_that_the_library_accepts() {
+        let key = generate_key(1).unwrap();
+        let keyring = Keyring::new(std::slice::from_ref(&key), "hubbub").unwrap();
+        let identity = Identity { user: UserId::default(), login: LoginId::default(), device: DeviceId::default() };
+        let token = keyring.sign(identity, jsonwebtoken::get_current_timestamp() * 1000).unwrap();
+        let decoded = jsonwebtoken::decode::<Claims>(&token, &keyring.verifying[&key.kid], &keyring.validation).unwrap();
+        let claims = decoded.claims;
+        assert_eq!(jsonwebtoken::encode(&decoded.header, &claims, &EncodingKey::from_ed_der(&key.pkcs8)).unwrap(), token);
+        assert_eq!(keyring.verify_by_signing(&token), Some(claims.clone()));
+
+        for at in 0..token.len() {
+            let mut changed = token.clone().into_bytes();
+            changed[at] = if changed[at] == b'A' { b'B' } else { b'A' };
+            assert_eq!(keyring.verify_by_signing(std::str::from_utf8(&changed).unwrap()), None, "byte {at}");
+        }
+        let invalid = [
+            keyring.encode(&Claims { iss: "another".into(), ..claims.clone() }),
+            keyring.encode(&Claims { aud: "another".into(), ..claims.clone() }),
+            keyring.encode(&Claims { exp: claims.iat - 60, ..claims.clone() }),
+            keyring.encode(&Claims { nbf: claims.exp, ..claims.clone() }),
+            keyring.encode_as("viewer+jwt", &claims),
+            Ok(token[..token.len() - 1].to_owned()),
+        ];
+        assert_eq!(invalid.map(|token| keyring.verify_by_signing(&token.unwrap())), [const { None }; 6]);
+    }
 }

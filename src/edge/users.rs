@@ -3,9 +3,8 @@
 //! The limiter is a virtual schedule (GCRA, ITU-T I.371) with one number per user. Times are in milliseconds. A user without connections is
 //! removed only once the schedule has caught up, so reconnecting does not reset the limit.
 
-use std::collections::HashMap;
-
 use parking_lot::Mutex;
+use schema::hash::FastMap;
 use schema::{ConnectionId, UserId};
 
 use crate::config::limits::Limits;
@@ -22,7 +21,7 @@ pub struct Users {
 
 #[derive(Debug, Default)]
 struct Shard {
-    users: HashMap<UserId, User>,
+    users: FastMap<UserId, User>,
     /// Expired users are swept when the shard has more entries than this.
     sweep_at: usize,
 }

@@ -18,6 +18,8 @@ use crate::session::core::Input;
 
 /// Maximum interval between checks for users who are due to go offline.
 const POLL_INTERVAL_MAX: Duration = Duration::from_secs(1);
+/// How long the task may outlive its node.
+const SLEEP_MAX: Duration = Duration::from_secs(60);
 const CONCURRENT_USERS: usize = 64;
 
 /// Detaches a local connection. Must be called once per attachment.
@@ -50,12 +52,13 @@ pub fn detach_at_session_owner(ctx: &Connector, user: UserId, connection: Connec
 /// Periodically sets users with a passive session offline once the delay has passed. Active sessions do this themselves.
 pub async fn run(ctx: Weak<Connector>, offline_after: Duration) {
     let period = (offline_after / 4).clamp(Duration::from_millis(10), POLL_INTERVAL_MAX);
-    let mut ticks = tokio::time::interval(period);
-    ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     loop {
-        ticks.tick().await;
+        crate::tick::sleep(period).await;
         let Some(ctx) = ctx.upgrade() else { return };
         set_due_users_offline(&ctx, ctx.router.elapsed_ms(), offline_after.as_millis() as u64).await;
+        let Some(signal) = ctx.presence.signal_if_none_disconnected() else { continue };
+        drop(ctx);
+        let _ = tokio::time::timeout_at(crate::tick::next(SLEEP_MAX), signal.notified()).await;
     }
 }
 

@@ -1,10 +1,10 @@
 //! Pure. Determines whether two users share a room. Each user has a sorted set of interned room numbers, so the check needs no store read
 //! and takes about the same time for every user.
 
-use std::collections::HashMap;
 use std::ops::Deref;
 
 use schema::RoomId;
+use schema::hash::FastMap;
 
 /// One user's sorted room numbers and an optional payload, in one allocation because there is one set per user. The first word holds the
 /// room count (lower half) and the payload's length in bytes (upper half). The room numbers, the payload's tag and the payload follow.
@@ -57,7 +57,7 @@ impl Deref for RoomSet {
 /// Assigns reference-counted numbers to the rooms of the users in the presence table.
 #[derive(Debug, Default)]
 pub struct RoomInterner {
-    by_room: HashMap<RoomId, u32>,
+    by_room: FastMap<RoomId, u32>,
     /// Indexed by number: the room and its reference count.
     rooms: Vec<(RoomId, u32)>,
     free: Vec<u32>,

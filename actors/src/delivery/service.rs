@@ -111,7 +111,7 @@ impl Delivery {
         let Some(view) = self.subscribers.view(room) else { return };
         let ctx = self.clone();
         tokio::spawn(async move {
-            if ctx.reader.may_signal(user, room, &view).await {
+            if ctx.reader.may_signal(user, room, &view, ctx.presence.lists_room(user, room)).await {
                 then(&ctx);
             }
         });

@@ -3,7 +3,7 @@
 use schema::access::RoomAccess;
 use schema::authz::{self, Action, Context, Denial, Facts, Impact, Principal, Restrictions, decide};
 use schema::server::Refusal;
-use schema::{ErrorCode, RoomId, RoomKind, UserId};
+use schema::{ErrorCode, Role, RoomId, RoomKind, UserId};
 
 use super::{Reader, View};
 use crate::error::code_of;
@@ -29,9 +29,18 @@ impl Reader {
         Box::pin(self.decide(user, room, &view, Context { deleted, ..Context::room(view.kind, &view.settings, role) }, action)).await
     }
 
-    /// Answers from memory. The cached role can be out of date, but every member may signal.
-    pub(crate) async fn may_signal(&self, user: UserId, room: RoomId, view: &View) -> bool {
-        let Ok(role) = self.cache.role(room, view, user, self.role(room, user)).await else { return false };
+    /// `has_joined` means that the user was a member at some time. If the room has never lost a member, that proves the membership. The
+    /// role used can be lower than the real one or out of date, but every member may signal.
+    pub(crate) async fn may_signal(&self, user: UserId, room: RoomId, view: &View, has_joined: bool) -> bool {
+        let has_joined = has_joined && !schema::off!("connect2"); // EXPERIMENT
+        let role = match has_joined && view.removed == Some(0) {
+            true => Some(Role::Guest),
+            // Boxed, because every typing notice is a task of this size.
+            false => Box::pin(self.cache.role(room, view, user, self.role(room, user))).await.unwrap_or(None),
+        };
+        if role.is_none() {
+            return false;
+        }
         self.decide(user, room, view, Context::room(view.kind, &view.settings, role), Action::Signal).await.is_ok()
     }
 
@@ -97,4 +106,29 @@ async fn load(source: &dyn RestrictionSource, subject: &Subject<'_>) -> Result<R
         }
     }
     Err(ErrorCode::Busy)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use store::SimStore;
+
+    use super::*;
+    use crate::{Config, Node};
+
+    /// The store has no member row, so every decision that reads it is a refusal.
+    #[tokio::test]
+    async fn having_joined_permits_a_signal_only_in_a_room_that_never_lost_a_member() {
+        let store = Arc::new(SimStore::default());
+        let node = Node::start(Config { slots: 4, ..Config::default() }, store.clone(), store, Vec::new()).await.unwrap();
+        let (user, room) = (UserId::from_bytes([1; 16]), RoomId::from_bytes([2; 16]));
+        for (removed, has_joined, expected) in [(Some(0), true, true), (Some(0), false, false), (Some(3), true, false), (None, true, false)]
+        {
+            let (kind, settings) = (RoomKind::Group, Arc::default());
+            let view =
+                View { kind, pair: None, settings, members: 2, head: 5, ordinal: 0, at: 0, removed, online: 0, encrypted_since: None };
+            assert_eq!(node.reader().may_signal(user, room, &view, has_joined).await, expected, "{removed:?}, {has_joined}");
+        }
+    }
 }

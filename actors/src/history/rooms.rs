@@ -41,6 +41,14 @@ impl Reader {
 
     /// Also returns whether every slot answered.
     pub(crate) async fn collect_memberships(&self, user: UserId, is_notified: bool) -> (Vec<MembershipChange>, bool) {
+        // A node that serves every slot has no other to ask.
+        if !self.peers.is_clustered()
+            && !schema::off!("connect2") // EXPERIMENT
+            && let (mut changes, served) = self.memberships().for_users([user])
+            && served.0.iter().map(|slots| slots.count_ones()).sum::<u32>() == u32::from(self.slots())
+        {
+            return (changes.pop().unwrap_or_default(), true);
+        }
         let (mut recent, deadline, mut delay) = (Vec::new(), Instant::now() + MEMBERSHIPS_TIMEOUT, RETRY_DELAY_MIN);
         let mut slots: Vec<SlotId> = (0..self.slots()).map(SlotId).collect();
         loop {

@@ -24,6 +24,9 @@ impl DisconnectedUsers {
             crate::routing::directory::shrink_if_sparse(&mut self.since);
         }
     }
+    pub fn is_empty(&self) -> bool {
+        self.since.is_empty()
+    }
     pub fn since(&self, user: UserId) -> Option<u64> {
         self.since.get(&user).copied()
     }

@@ -3,13 +3,16 @@
 //! Sessions decide statuses; this table stores and distributes the latest one. A status is visible only to users who share a room. To all
 //! others, the user is indistinguishable from one who does not exist.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashSet;
+use std::sync::Arc;
 
 use cluster::NodeId;
 use parking_lot::Mutex;
 use schema::client::Status;
+use schema::hash::FastMap;
 use schema::server::UserStatus;
 use schema::{ConnectionId, RoomId, UserId};
+use tokio::sync::Notify;
 
 use crate::delivery::room_sets::{RoomInterner, RoomSet, intersects};
 use crate::delivery::subscribers::Subscribers;
@@ -25,16 +28,17 @@ pub struct Presence(Mutex<Inner>);
 #[derive(Default)]
 struct Inner {
     /// Users who have a connection or a status other than offline.
-    users: HashMap<UserId, UserEntry>,
-    watchers: HashMap<UserId, Vec<Watcher>>,
-    watched: HashMap<ConnectionId, Vec<UserId>>,
+    users: FastMap<UserId, UserEntry>,
+    watchers: FastMap<UserId, Vec<Watcher>>,
+    watched: FastMap<ConnectionId, Vec<UserId>>,
     /// Watched users who may be online, but whose status has not been reported since this node subscribed to it or took over their session.
     unreported: HashSet<UserId>,
     /// For each locally owned session, the nodes that have watchers of its user.
-    watching_nodes: HashMap<UserId, Vec<NodeId>>,
+    watching_nodes: FastMap<UserId, Vec<NodeId>>,
     interner: RoomInterner,
     /// Covers only locally owned sessions.
     disconnected: DisconnectedUsers,
+    disconnect_signal: Arc<Notify>,
     source: SharedSource,
 }
 
@@ -131,7 +135,13 @@ impl Presence {
         let mut inner = self.0.lock();
         if inner.users.get(&user).is_some_and(|entry| entry.attachments.is_empty()) {
             inner.disconnected.insert(user, elapsed_ms);
+            inner.disconnect_signal.notify_one();
         }
+    }
+    /// If no offline delay is running, returns a signal that is notified when one starts.
+    pub fn signal_if_none_disconnected(&self) -> Option<Arc<Notify>> {
+        let inner = self.0.lock();
+        inner.disconnected.is_empty().then(|| inner.disconnect_signal.clone())
     }
     pub fn disconnected_since(&self, user: UserId) -> Option<u64> {
         self.0.lock().disconnected.since(user)
@@ -163,6 +173,12 @@ impl Presence {
 
     pub fn status(&self, user: UserId) -> Status {
         self.0.lock().status(user)
+    }
+
+    /// Whether the user's session has reported the room. A removal reaches this table later than it reaches the room's subscribers.
+    pub fn lists_room(&self, user: UserId, room: RoomId) -> bool {
+        let inner = self.0.lock();
+        intersects(&inner.interner.lookup([room]), inner.rooms(&user))
     }
 
     pub fn set_rooms(&self, subscribers: &Subscribers, user: UserId, rooms: impl IntoIterator<Item = RoomId>) -> OnlineDeltas {
@@ -315,6 +331,7 @@ mod watch;
 
 #[cfg(test)]
 mod tests {
+    use futures_util::FutureExt;
     use schema::LoginId;
 
     use super::*;
@@ -362,6 +379,17 @@ mod tests {
         presence.mark_disconnected(USER, 1_000);
         assert_eq!(presence.release_sessions(|_| true, |_| true), [(room, false)]);
         assert_eq!((presence.due_offline(u64::MAX, 0), presence.status(USER)), (vec![], Status::Online));
+    }
+
+    #[test]
+    fn starting_an_offline_delay_notifies_the_signal() {
+        let presence = Presence::default();
+        presence.attach(USER, attachment(1));
+        assert!(changes_status(&presence, 1));
+        let signal = presence.signal_if_none_disconnected().expect("no user has disconnected");
+        presence.detach(USER, attachment(1).connection);
+        presence.mark_disconnected(USER, 1_000);
+        assert!(signal.notified().now_or_never().is_some() && presence.signal_if_none_disconnected().is_none());
     }
 
     #[test]

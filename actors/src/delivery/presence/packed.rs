@@ -1,8 +1,7 @@
 //! Pure. Packs a passive session's snapshot into one or two bytes for most rooms, because it would otherwise dominate idle users' memory.
 
-use std::collections::HashMap;
-
 use schema::client::Status;
+use schema::hash::FastMap;
 use schema::peer::{ReadMarker, RoomUpdates, SessionSnapshot, UserState};
 use schema::wire::{from_msgpack, to_msgpack};
 use schema::{Role, RoomId};
@@ -19,8 +18,8 @@ pub fn pack(snapshot: &SessionSnapshot, rooms: impl Iterator<Item = RoomId>) -> 
     if !personal.left.is_empty() || told.mentions.iter().any(|(_, seqs)| !seqs.is_empty()) {
         return None;
     }
-    let roles: HashMap<RoomId, (Role, u64)> = told.roles.iter().map(|(room, role, seq)| (*room, (*role, *seq))).collect();
-    let markers: HashMap<RoomId, ReadMarker> = personal.marks.iter().copied().collect();
+    let roles: FastMap<RoomId, (Role, u64)> = told.roles.iter().map(|(room, role, seq)| (*room, (*role, *seq))).collect();
+    let markers: FastMap<RoomId, ReadMarker> = personal.marks.iter().copied().collect();
     let mut numbers = vec![STATUSES.iter().position(|status| *status == personal.chosen)? as u64];
     let mut count = 0;
     for room in rooms {

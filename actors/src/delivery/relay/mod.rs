@@ -14,10 +14,12 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use cluster::NodeId;
-use parking_lot::Mutex;
+use parking_lot::{Mutex, MutexGuard};
 use schema::peer::PeerMessage;
 use schema::viewer::Viewers;
 use schema::{RoomId, ServerEvent, UserId};
+use tokio::sync::Notify;
+use tokio::time::Instant;
 
 use crate::delivery::Delivery;
 use online::Online;
@@ -31,9 +33,15 @@ pub const TICK: Duration = Duration::from_millis(250);
 const ANONYMOUS_COUNT: u32 = 10;
 /// Ticks between removals of old receipts.
 const PRUNE_INTERVAL_TICKS: usize = 8;
+/// How long the task may outlive its node.
+const SLEEP_MAX: Duration = Duration::from_secs(60);
 
 #[derive(Default)]
-pub struct Relay(Mutex<Inner>);
+pub struct Relay {
+    inner: Mutex<Inner>,
+    /// Ends the sleep of `run`, which does not tick while the relay is empty.
+    changed: Notify,
+}
 
 #[derive(Default)]
 struct Inner {
@@ -49,77 +57,123 @@ struct Inner {
 /// At most one event per room.
 type TickEvents = HashMap<RoomId, ServerEvent>;
 
+// EXPERIMENT: until `Subscribers` has these methods, the relay never sleeps.
+trait ReactionTicks {
+    fn needs_tick(&self) -> bool {
+        true
+    }
+    fn tick_signal(&self) -> Arc<Notify> {
+        Arc::default()
+    }
+}
+impl ReactionTicks for super::subscribers::Subscribers {}
+
 impl Relay {
     pub fn typing(&self, room: RoomId, user: UserId, on: bool, now_ms: u64) {
-        self.0.lock().typing.record(room, user, on, now_ms);
+        self.change().typing.record(room, user, on, now_ms);
     }
     pub fn receipt(&self, room: RoomId, user: UserId, seq: u64, delivered: u64) {
-        let inner = &mut *self.0.lock();
+        let inner = &mut *self.change();
         inner.receipts.record(room, user, (seq, delivered), inner.tick);
     }
     /// Returns the room's recent receipts as (user, read seq, delivered seq). They may not be saved yet.
     pub fn recent_receipts(&self, room: RoomId) -> Vec<(UserId, u64, u64)> {
-        self.0.lock().receipts.recent(room)
+        self.inner.lock().receipts.recent(room)
     }
 
     /// Adds a member to the room's local online count, or subtracts one.
     pub fn update_online(&self, room: RoomId, is_online: bool) {
-        self.0.lock().online.update(room, is_online);
+        self.change().online.update(room, is_online);
     }
     /// `table` is the newest table version that `node` knew.
     pub fn set_remote_count(&self, room: RoomId, (node, table): (NodeId, u64), count: u32) {
-        self.0.lock().online.set_remote_count(room, (node, table), count);
+        self.change().online.set_remote_count(room, (node, table), count);
     }
     /// Schedules a broadcast of the room's count for a subscriber that has not received it.
     pub fn schedule_count(&self, room: RoomId) {
-        let inner = &mut *self.0.lock();
+        let inner = &mut *self.change();
         inner.online.schedule(room);
         if inner.viewers.total(&room) > 0 {
             inner.viewers.schedule(room);
         }
     }
     pub fn add_viewers(&self, room: RoomId, change: i32) {
-        self.0.lock().viewers.add(room, change);
+        self.change().viewers.add(room, change);
     }
     /// `table` is the newest table version that `node` knew.
     pub fn set_remote_viewers(&self, room: RoomId, (node, table): (NodeId, u64), count: u32) {
-        self.0.lock().viewers.set_remote_count(room, (node, table), count);
+        self.change().viewers.set_remote_count(room, (node, table), count);
     }
     /// Discards the counts that the node reported.
     pub fn remove_node(&self, node: NodeId) {
-        let inner = &mut *self.0.lock();
+        let inner = &mut *self.change();
         inner.online.remove_node(node, inner.tick);
         inner.viewers.remove_node(node, inner.tick);
     }
     /// Holds back counts while sessions change owner.
     pub fn on_sessions_moved(&self) {
-        let inner = &mut *self.0.lock();
+        let inner = &mut *self.change();
         inner.online.on_sessions_moved(inner.tick);
         inner.viewers.on_sessions_moved(inner.tick);
     }
     /// Resends the counts of rooms whose owner has changed or has lost its counts.
     pub fn resend_counts(&self, is_affected: &impl Fn(RoomId) -> bool) {
-        let inner = &mut *self.0.lock();
+        let inner = &mut *self.change();
         inner.online.resend_counts(is_affected);
         inner.viewers.resend_counts(is_affected);
     }
     /// Drops the state of rooms that this node no longer owns. Their pending receipts go to the new owner on the next tick.
     pub fn release_rooms(&self, table: u64, is_released: &impl Fn(RoomId) -> bool) {
-        let inner = &mut *self.0.lock();
+        let inner = &mut *self.change();
         inner.online.release_rooms(table, is_released);
         inner.viewers.release_rooms(table, is_released);
         inner.typing.release_rooms(is_released);
     }
 
+    /// The woken task needs the lock to look at the state, so it sees the caller's change.
+    fn change(&self) -> MutexGuard<'_, Inner> {
+        let inner = self.inner.lock();
+        self.changed.notify_one();
+        inner
+    }
+
+    /// Whether a tick would neither send nor expire anything.
+    fn is_empty(&self) -> bool {
+        let Inner { typing, receipts, online, viewers, tick, .. } = &*self.inner.lock();
+        typing.is_empty() && receipts.is_empty() && online.is_settled(*tick) && viewers.is_settled(*tick)
+    }
+
+    /// Returns whether it had to wait for work.
+    async fn wait_for_work(&self, ctx: &Weak<Delivery>) -> bool {
+        let mut has_waited = false;
+        while self.is_empty()
+            && let Some(reactions) = ctx.upgrade().filter(|ctx| !ctx.subscribers.needs_tick()).map(|ctx| ctx.subscribers.tick_signal())
+        {
+            tokio::select! {
+                biased;
+                () = self.changed.notified() => {}
+                () = reactions.notified() => {}
+                () = crate::tick::sleep(SLEEP_MAX) => {}
+            }
+            has_waited = true;
+        }
+        has_waited
+    }
+
     pub async fn run(self: Arc<Self>, ctx: Weak<Delivery>) {
-        let mut ticks = tokio::time::interval(TICK);
+        let mut ticks = crate::tick::interval(TICK);
         ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+        let mut last_tick = Instant::now();
         loop {
-            ticks.tick().await;
+            if self.wait_for_work(&ctx).await {
+                // The ticks keep their phase, so the first change after a pause waits as long as any other.
+                ticks.reset_after(TICK - Duration::from_nanos((last_tick.elapsed().as_nanos() % TICK.as_nanos()) as u64));
+            }
+            last_tick = ticks.tick().await;
             let Some(delivery) = ctx.upgrade() else { return };
             let table = delivery.ring.version();
             let is_local = |room| delivery.reader.owner(room).is_none();
-            self.0.lock().routes_receipts = delivery.routes_receipts();
+            self.inner.lock().routes_receipts = delivery.routes_receipts();
             let events = self.tick(delivery.router.elapsed_ms(), table, &is_local);
             self.viewer_counts(table, &is_local).for_each(|viewers| self.send_viewers(&delivery, table, viewers));
             // A count is only valid for the current routing table, so it is not delayed.
@@ -162,7 +216,7 @@ impl Relay {
     }
 
     fn viewer_counts(&self, table: u64, is_local: &impl Fn(RoomId) -> bool) -> impl Iterator<Item = Viewers> {
-        let (inner, mut events) = (&mut *self.0.lock(), TickEvents::new());
+        let (inner, mut events) = (&mut *self.inner.lock(), TickEvents::new());
         inner.viewers.collect_due(inner.tick, table, is_local, &mut events);
         events.into_values().filter_map(|event| match event {
             ServerEvent::Online(online) => Some(Viewers { room: online.room, count: online.count }),
@@ -173,14 +227,14 @@ impl Relay {
     fn send_viewers(&self, ctx: &Delivery, table: u64, Viewers { room, count }: Viewers) {
         match ctx.reader.owner(room) {
             // The count is a total or a share, depending on who owned the room when it was taken.
-            _ if ctx.ring.version() != table => self.0.lock().viewers.schedule(room),
+            _ if ctx.ring.version() != table => self.change().viewers.schedule(room),
             None => ctx.subscribers.broadcast_ephemeral(room, ServerEvent::Viewers(Viewers { room, count }), None),
             Some(owner) => _ = ctx.peers.send(owner, &PeerMessage::Viewers { room, count }),
         }
     }
 
     fn tick(&self, now_ms: u64, table: u64, is_local: &impl Fn(RoomId) -> bool) -> TickEvents {
-        let Inner { typing, receipts, online, tick, routes_receipts, .. } = &mut *self.0.lock();
+        let Inner { typing, receipts, online, tick, routes_receipts, .. } = &mut *self.inner.lock();
         *tick += 1;
         typing.expire(now_ms);
         if tick.is_multiple_of(PRUNE_INTERVAL_TICKS) {
@@ -203,6 +257,7 @@ impl Relay {
 
 #[cfg(test)]
 mod tests {
+    use futures_util::FutureExt;
     use schema::server::Online as OnlineEvent;
 
     use super::receipts::MARKER_DELIVERIES_MAX;
@@ -285,6 +340,29 @@ mod tests {
         assert!(read.len() == MEMBERS as usize && read.values().all(|seq| *seq == 15), "every reader's latest receipt is sent");
         assert_eq!(typing, Some((vec![user(0), user(1), user(2)], 3_000)));
         assert_eq!(online, Some(MEMBERS));
+    }
+
+    #[test]
+    fn every_change_wakes_the_relay_until_it_has_been_sent_and_expired() {
+        let changes: [fn(&Relay, RoomId); 5] = [
+            |relay, room| relay.typing(room, user(1), true, 0),
+            |relay, room| relay.receipt(room, user(1), 1, 1),
+            |relay, room| relay.update_online(room, true),
+            |relay, room| relay.add_viewers(room, 1),
+            |relay, _| relay.on_sessions_moved(),
+        ];
+        for change in changes {
+            let relay = Relay::default();
+            assert!(relay.is_empty());
+            change(&relay, RoomId::default());
+            assert!(!relay.is_empty() && relay.changed.notified().now_or_never().is_some());
+            for tick in 0..100 {
+                let was_empty = relay.is_empty();
+                let sent = run_tick(&relay, tick * 250).len() + relay.viewer_counts(1, &|_| true).count();
+                assert!(!was_empty || sent == 0);
+            }
+            assert!(relay.is_empty());
+        }
     }
 
     #[test]

@@ -2,9 +2,8 @@
 //! users may be counted twice or not at all, so members keep the last count that they received. Viewers are counted the same
 //! way, by the node that they are connected to.
 
-use std::collections::HashMap;
-
 use cluster::NodeId;
+use schema::hash::FastMap;
 use schema::server::Online as OnlineEvent;
 use schema::{RoomId, ServerEvent};
 
@@ -20,11 +19,11 @@ const SETTLE_TICKS_MAX: usize = 60;
 #[derive(Default)]
 pub struct Online {
     /// Users whose sessions this node owns. Briefly negative if a disconnect is processed before its connect.
-    local: HashMap<RoomId, i32>,
+    local: FastMap<RoomId, i32>,
     /// Counts reported by other nodes, for rooms that this node owns or is about to own.
-    remote: HashMap<RoomId, Vec<RemoteCount>>,
+    remote: FastMap<RoomId, Vec<RemoteCount>>,
     /// Rooms whose count changed recently.
-    schedules: HashMap<RoomId, Schedule>,
+    schedules: FastMap<RoomId, Schedule>,
     /// The range of ticks during which sessions are moving.
     settling: (usize, usize),
     /// Whether `remote` may contain rooms that this node does not own.
@@ -103,6 +102,12 @@ impl Online {
             nodes.retain(|remote| remote.table > table || !is_released(*room));
             !nodes.is_empty()
         });
+    }
+
+    /// Whether no count is scheduled or backing off, and no session has moved recently.
+    pub fn is_settled(&self, tick: usize) -> bool {
+        let has_moved_recently = self.settling.1 > 0 && tick < self.settling.1 + TICKS_PER_COUNT;
+        self.schedules.is_empty() && !has_moved_recently && !self.needs_pruning
     }
 
     pub fn total(&self, room: &RoomId) -> u32 {

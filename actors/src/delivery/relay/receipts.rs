@@ -1,7 +1,6 @@
 //! Pure. Coalesces each room's read receipts between ticks.
 
-use std::collections::HashMap;
-
+use schema::hash::FastMap;
 use schema::server::{Read, ReadMark};
 use schema::{RoomId, ServerEvent, UserId};
 
@@ -21,9 +20,9 @@ const RECENT_MAX: usize = 65_536;
 /// The newest (seq, delivered) of each reader.
 #[derive(Default)]
 pub struct Receipts {
-    due: HashMap<RoomId, HashMap<UserId, (u64, u64)>>,
+    due: FastMap<RoomId, FastMap<UserId, (u64, u64)>>,
     /// Markers that may not be saved yet, each with the tick in which it arrived.
-    recent: HashMap<RoomId, HashMap<UserId, ((u64, u64), usize)>>,
+    recent: FastMap<RoomId, FastMap<UserId, ((u64, u64), usize)>>,
     recent_count: usize,
 }
 
@@ -46,12 +45,15 @@ impl Receipts {
     pub fn recent(&self, room: RoomId) -> Vec<(UserId, u64, u64)> {
         self.recent.get(&room).into_iter().flatten().map(|(user, ((seq, delivered), _))| (*user, *seq, *delivered)).collect()
     }
+    pub fn is_empty(&self) -> bool {
+        self.due.is_empty() && self.recent.is_empty()
+    }
     pub fn prune(&mut self, tick: usize) {
         self.recent.retain(|_, markers| {
             markers.retain(|_, (_, received_at)| *received_at + SAVE_DELAY_TICKS > tick);
             !markers.is_empty()
         });
-        self.recent_count = self.recent.values().map(HashMap::len).sum();
+        self.recent_count = self.recent.values().map(FastMap::len).sum();
     }
 
     /// `online_count` returns the number of recipients in a room.

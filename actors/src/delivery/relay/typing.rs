@@ -1,7 +1,6 @@
 //! Pure. Tracks the users who are typing in each room.
 
-use std::collections::HashMap;
-
+use schema::hash::FastMap;
 use schema::server::Typing as TypingEvent;
 use schema::{RoomId, ServerEvent, UserId};
 
@@ -16,12 +15,12 @@ const NAMES_MAX: usize = 3;
 const TYPISTS_MAX: usize = 20_000;
 
 #[derive(Default)]
-pub struct Typing(HashMap<RoomId, Typists>);
+pub struct Typing(FastMap<RoomId, Typists>);
 
 #[derive(Default)]
 struct Typists {
     /// Each typist's start order and expiry time, in milliseconds of node uptime.
-    until: HashMap<UserId, (u64, u64)>,
+    until: FastMap<UserId, (u64, u64)>,
     last_order: u64,
     changed: bool,
     sent_ms: u64,
@@ -55,6 +54,9 @@ impl Typing {
             typists.until.insert(user, (typists.last_order, now_ms + TYPING_MS));
             typists.changed = true;
         }
+    }
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
     }
     pub fn release_rooms(&mut self, is_released: &impl Fn(RoomId) -> bool) {
         self.0.retain(|room, _| !is_released(*room));
