@@ -17,7 +17,7 @@ pub fn sample_usage(memory: Memory, node: Node, listener: &Arc<Listener>, worker
 }
 
 async fn run(memory: Memory, node: Node, listener: Weak<Listener>, workers: Weak<IoWorkers>) {
-    let mut ticks = tokio::time::interval(SAMPLE_INTERVAL);
+    let mut ticks = actors::tick::interval(SAMPLE_INTERVAL);
     while let (Some(listener), Some(workers)) = (listener.upgrade(), workers.upgrade()) {
         sample(&memory, &node, &listener, &workers);
         drop((listener, workers));

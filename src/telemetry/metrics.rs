@@ -7,6 +7,7 @@ use metrics_exporter_prometheus::{BuildError, Matcher, PrometheusBuilder, Promet
 use metrics_process::Collector;
 use parking_lot::Mutex;
 use rustix::time::{ClockId, clock_gettime};
+use tokio::runtime::Handle;
 use tokio::time::Instant;
 
 use super::{VERSION, sums};
@@ -18,6 +19,9 @@ static HANDLE: Mutex<Option<PrometheusHandle>> = Mutex::new(None);
 /// Without upkeep, histograms grow without limit.
 const UPKEEP_INTERVAL: Duration = Duration::from_secs(5);
 const LAG_PROBE_INTERVAL: Duration = Duration::from_millis(100);
+const IDLE_LAG_PROBE_INTERVAL: Duration = Duration::from_secs(1);
+/// The runtime is idle while its threads together work for less than one part in this many of the time.
+const IDLE_DIVISOR: u32 = 100;
 
 const SECONDS: &[f64] =
     &[0.000_05, 0.000_1, 0.000_25, 0.000_5, 0.001, 0.002_5, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 5.0, 10.0];
@@ -57,16 +61,23 @@ pub fn current_values(handle: &PrometheusHandle, names: &[String]) -> Vec<(Strin
 /// Measures the runtime's timer delay, which reveals work that blocks its threads. Runs until it is dropped.
 pub async fn measure_runtime_lag() {
     let lag = histogram!(description: "Timer delay in the async runtime. High when its threads are blocked.", "hubbub_runtime_lag_seconds");
+    let runtime = Handle::current().metrics();
+    let busy_time = || (0..runtime.num_workers()).map(|worker| runtime.worker_total_busy_duration(worker)).sum::<Duration>();
+    let mut is_idle = false;
     loop {
-        let due = Instant::now() + LAG_PROBE_INTERVAL;
+        let (started, busy_before) = (Instant::now(), busy_time());
+        // Frequent probes would be most of an idle node's wake-ups. A blocked thread counts as busy, so it brings them back.
+        let due = if is_idle { actors::tick::next(IDLE_LAG_PROBE_INTERVAL) } else { started + LAG_PROBE_INTERVAL };
         tokio::time::sleep_until(due).await;
         lag.record(due.elapsed());
+        is_idle = busy_time().saturating_sub(busy_before) * IDLE_DIVISOR < started.elapsed();
+        is_idle &= !schema::off!("idle2"); // EXPERIMENT
     }
 }
 
 /// Runs until it is dropped.
 pub async fn upkeep(handle: PrometheusHandle) {
-    let mut tick = tokio::time::interval(UPKEEP_INTERVAL);
+    let mut tick = actors::tick::interval(UPKEEP_INTERVAL);
     loop {
         tick.tick().await;
         handle.run_upkeep();

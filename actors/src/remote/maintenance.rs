@@ -14,7 +14,7 @@ const RESEND_DELAY: Duration = Duration::from_millis(20);
 pub(super) fn spawn(ctx: &Arc<Inbound>) {
     let ctx = Arc::downgrade(ctx);
     tokio::spawn(async move {
-        let mut interval = tokio::time::interval(Duration::from_secs(1));
+        let mut interval = crate::tick::interval(Duration::from_secs(1));
         let mut has_unsent = false;
         loop {
             let Some(strong) = ctx.upgrade() else { return };

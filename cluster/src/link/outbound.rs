@@ -10,7 +10,7 @@ use super::codec::{BODY_BYTES_MAX, FrameError};
 use super::frame::{Frame, Hello, Refusal, ResponseBody, Welcome};
 
 /// The longest tick interval of an idle connection, which limits how stale its metrics can be.
-const IDLE_TICK_MS_MAX: u64 = 500;
+pub(super) const IDLE_TICK_MS_MAX: u64 = 500;
 
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {

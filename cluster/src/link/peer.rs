@@ -14,7 +14,7 @@ use tokio::time::Instant;
 use super::codec::{Decoder, encode};
 use super::frame::{Frame, Hello, Lane, VersionRange};
 use super::metrics::metrics;
-use super::outbound::{CallError, Completion, Limits, Outbound, SendError};
+use super::outbound::{CallError, Completion, IDLE_TICK_MS_MAX, Limits, Outbound, SendError};
 use super::transport::Transport;
 use crate::NodeId;
 
@@ -135,9 +135,12 @@ impl Peer {
     pub fn request(&self, body: Bytes, timeout: Duration) -> impl Future<Output = Result<Bytes, CallError>> + Send + use<> {
         let (waiter, response) = oneshot::channel();
         let within_ms = u32::try_from(timeout.as_millis()).unwrap_or(u32::MAX);
+        // With a longer timeout, the next idle tick comes early enough, and the response usually arrives before it.
+        let is_urgent = u64::from(within_ms) <= IDLE_TICK_MS_MAX;
+        let is_urgent = is_urgent || schema::off!("idle1"); // EXPERIMENT
         let (queued, was_idle) = {
             let mut core = self.shared.core.lock();
-            (core.request(body, within_ms, waiter, self.shared.now_ms()), core.leave_idle())
+            (core.request(body, within_ms, waiter, self.shared.now_ms()), is_urgent && core.leave_idle())
         };
         self.shared.wake_writer.notify_one();
         if was_idle {

@@ -80,6 +80,10 @@ impl ElectionBackoff {
         }
     }
 
+    pub fn is_raised(&self) -> bool {
+        self.wait_ms > WAIT_MIN_MS
+    }
+
     fn back_off(&mut self, now_ms: u64) {
         self.wait_ms = (self.wait_ms * 2).min(WAIT_MAX_MS);
         self.stable_since_ms = now_ms;
@@ -112,7 +116,7 @@ impl ElectionBackoff {
 
 impl Membership {
     pub(super) async fn gate_elections(self) {
-        let mut ticks = self.aligned_interval(Duration::from_millis(CHECK_INTERVAL_MS));
+        let mut ticks = self.ticks(Duration::from_millis(CHECK_INTERVAL_MS));
         loop {
             ticks.tick().await;
             let (term, leader, is_alone) = {
@@ -120,12 +124,21 @@ impl Membership {
                 let metrics = metrics.borrow();
                 (metrics.current_term, metrics.current_leader.map(NodeId), metrics.membership_config.voter_ids().count() <= 1)
             };
-            let state = self.state();
-            let leader = leader.and_then(|node| Some((node, state.nodes.get(&node)?.incarnation)));
-            let mut backoff = self.inner.election_backoff.lock();
-            let may_stand = backoff.check(term, leader, rand::random(), self.now_ms());
-            backoff.on_heartbeat((self.node(), self.incarnation()), self.now_ms());
-            self.inner.raft.runtime_config().elect(may_stand || is_alone);
+            let is_following = leader.is_some_and(|leader| leader != self.node());
+            let leader = leader.and_then(|node| Some((node, self.state().nodes.get(&node)?.incarnation)));
+            let may_stand = {
+                let mut backoff = self.inner.election_backoff.lock();
+                let may_stand = backoff.check(term, leader, rand::random(), self.now_ms());
+                backoff.on_heartbeat((self.node(), self.incarnation()), self.now_ms());
+                may_stand || is_alone
+            };
+            self.inner.raft.runtime_config().elect(may_stand);
+            if schema::off!("idle1") {
+                continue;
+            } // EXPERIMENT
+            // A follower's tick does nothing but start elections.
+            self.set_raft_ticking(may_stand || !is_following);
+            self.sleep_while_alone().await;
         }
     }
 }

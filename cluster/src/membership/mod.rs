@@ -1,10 +1,11 @@
 //! The membership protocol. It runs on a dedicated thread, so that chat load cannot delay heartbeats, and reaches other nodes through
-//! [`crate::link`]. A single node is a one-member cluster running the same code.
+//! [`crate::link`]. A single node is a one-member cluster running the same code, with its timers paused until another node joins.
 //!
 //! 1. **Raft** replicates the [`State`]: the members and each slot's owner. Any node can propose a [`Command`], which is forwarded to the
 //!    leader. Up to five nodes vote and the rest are learners.
 //! 2. **Activation.** A starting process commits `Activate`, or `Found` if it creates the cluster. That log index is its incarnation.
-//! 3. **Heartbeats.** Every 50 ms each process sends its incarnation to the leader, or to all voters if no leader is in contact.
+//! 3. **Heartbeats.** Every 50 ms each process sends its incarnation to the leader, or to all voters if no leader is in contact. A
+//!    leader stops sending once it has led undisturbed for a second.
 //! 4. **Failure detection.** The leader commits `Down` for an incarnation that is silent for 250 ms. Each false positive doubles that
 //!    timeout, up to 2 s, and 30 s without one halve it. A live node that finds itself marked down activates again.
 //! 5. **Slot moves.** The leader commits what [`crate::plan`] computes. `Assign` reassigns a down node's slots at once. Other slots move in
@@ -29,6 +30,7 @@ mod quorum;
 mod start;
 mod status;
 mod thread;
+mod ticks;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -41,7 +43,7 @@ use schema::SlotId;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
-use tokio::time::{Instant, Interval, MissedTickBehavior, interval_at};
+use tokio::time::Instant;
 
 use crate::detector::Detector;
 use crate::link::Mesh;
@@ -101,6 +103,9 @@ struct Inner {
     /// Addresses at which nodes were found, where they differ from the state.
     discovered_addresses: Mutex<BTreeMap<NodeId, DiscoveredAddress>>,
     started: Instant,
+    /// Pauses the timers of the membership tasks.
+    is_dormant: watch::Sender<bool>,
+    is_raft_ticking: watch::Sender<bool>,
     /// This process's incarnation, or 0 until the cluster has registered it.
     incarnation: AtomicU64,
     tasks: Mutex<Vec<JoinHandle<()>>>,
@@ -218,13 +223,6 @@ impl Membership {
 
     fn incarnation(&self) -> u64 {
         self.inner.incarnation.load(Ordering::Acquire)
-    }
-
-    /// Returns an interval aligned with all others, so that the thread wakes once for everything that is due.
-    fn aligned_interval(&self, period: Duration) -> Interval {
-        let mut ticks = interval_at(self.inner.started, period);
-        ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
-        ticks
     }
 
     fn now_ms(&self) -> u64 {

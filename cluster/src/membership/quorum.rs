@@ -53,7 +53,7 @@ impl Membership {
     }
 
     pub(super) async fn monitor_quorum(self) {
-        let mut ticks = self.aligned_interval(Duration::from_millis(CHECK_INTERVAL_MS));
+        let mut ticks = self.ticks(Duration::from_millis(CHECK_INTERVAL_MS));
         let (mut last_check_ms, mut running_since_ms, mut last_warning) = (self.now_ms(), self.now_ms(), Instant::now());
         loop {
             ticks.tick().await;

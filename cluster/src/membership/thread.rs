@@ -32,8 +32,9 @@ impl Membership {
                 let raft = started.as_ref().ok().map(|(membership, _)| membership.inner.raft.clone());
                 let sent = result_tx.send(started);
                 if let (Some(raft), Ok(())) = (raft, sent) {
-                    // Keeps the runtime alive until the Raft core stops, which the wait reports as an error.
-                    let _ = raft.wait(None).metrics(|metrics| metrics.running_state.is_err(), "cluster membership stopped").await;
+                    // Keeps the runtime alive until the Raft core stops and closes the channel. Unlike `metrics`, it ignores heartbeats.
+                    let mut role = raft.server_metrics();
+                    while role.changed().await.is_ok() {}
                 }
             });
         };

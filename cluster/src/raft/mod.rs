@@ -3,6 +3,7 @@
 mod disk;
 mod log;
 mod machine;
+mod runtime;
 #[cfg(test)]
 mod tests;
 mod writer;
@@ -16,11 +17,12 @@ use crate::state::{Command, Outcome};
 pub use disk::{Disk, Identity, Stored, decode, encode};
 pub use log::LogStore;
 pub use machine::StateMachine;
+pub use runtime::with_tick_switch;
 pub use writer::Writer;
 
 openraft::declare_raft_types!(
     /// Log entries are the state's commands. A node's address is recorded both in our state and in openraft's membership.
-    pub TypeConfig: D = Command, R = Outcome, NodeId = u64, Node = BasicNode
+    pub TypeConfig: D = Command, R = Outcome, NodeId = u64, Node = BasicNode, AsyncRuntime = runtime::Runtime
 );
 
 pub type Entry = openraft::Entry<TypeConfig>;

@@ -63,6 +63,23 @@ async fn the_ring_follows_the_state() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn single_node_sleeps_until_another_joins() {
+    let mut cluster = TestCluster::with_nodes(1).await;
+    let runtime = tokio::runtime::Handle::current().metrics();
+    cluster.advance(1_000).await;
+    let parks_before = runtime.worker_park_count(0);
+    cluster.advance(60_000).await;
+    let wake_ups = runtime.worker_park_count(0) - parks_before;
+    assert!(wake_ups < 20, "{wake_ups} wake-ups in a minute");
+    assert_eq!(cluster.status("n1").no_quorum_since, None);
+
+    cluster.join("n2").await;
+    cluster.settle().await;
+    cluster.kill("n2").await;
+    cluster.wait_until("n2 is down", |cluster| cluster.has_status(&cluster.status("n1"), "n2", Status::Down)).await;
+}
+
+#[tokio::test(start_paused = true)]
 async fn restart_resumes_from_the_snapshot_after_compaction() {
     let mut cluster = TestCluster::with_nodes(1).await;
     let node = cluster.nodes["n1"].clone();

@@ -30,7 +30,7 @@ impl Canary {
         let ((user, room), incarnation) = (self.ids_of(self.node()), self.incarnation());
         let name = room_name(incarnation);
         let mut connection = self.connect(user).await?;
-        let mut pings = tokio::time::interval(RECONNECT_INTERVAL);
+        let mut pings = actors::tick::interval(RECONNECT_INTERVAL);
         loop {
             let event = tokio::select! {
                 event = connection.recv() => event.context("the connection closed")?,

@@ -63,7 +63,7 @@ impl ActiveUserTracker {
 
     /// Keeps the store and the metrics up to date until it is dropped.
     pub async fn run(self) {
-        let mut ticks = tokio::time::interval(SAVE_INTERVAL);
+        let mut ticks = actors::tick::interval(SAVE_INTERVAL);
         loop {
             ticks.tick().await;
             self.save().await;

@@ -12,7 +12,7 @@ use schema::InstallationId;
 use schema::record::ClusterInvite;
 use store::{Expect, Put, Records, RecordsExt, retry_unknown};
 use tokio::net::TcpStream;
-use tokio::time::{Instant, MissedTickBehavior};
+use tokio::time::Instant;
 
 /// A token is single-use, so each of several new nodes waits for the next one.
 const RETRY_DELAY: Duration = Duration::from_millis(250);
@@ -141,8 +141,7 @@ impl Invites {
     /// Keeps an unused join token in the store while this node is the leader. Runs until it is dropped.
     pub async fn publish_tokens(self, member: Arc<Member>) {
         let (membership, mut current, mut is_published) = (member.membership(), None::<Token>, false);
-        let mut ticks = tokio::time::interval(PUBLISH_INTERVAL);
-        ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
+        let mut ticks = actors::tick::interval(PUBLISH_INTERVAL);
         loop {
             ticks.tick().await;
             let status = membership.status();

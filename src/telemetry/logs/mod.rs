@@ -83,11 +83,10 @@ pub fn start(log: &Log) -> Result<(), Error> {
 
 /// Runs until it is dropped.
 async fn upkeep(repeats: Repeats) {
-    let mut tick = tokio::time::interval(Duration::from_millis(repeats::INTERVAL_MS));
     loop {
-        tick.tick().await;
         repeats.log_summaries();
         reports::register_counters();
+        actors::tick::sleep(Duration::from_millis(repeats::INTERVAL_MS)).await;
     }
 }
 

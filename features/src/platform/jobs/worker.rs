@@ -4,6 +4,7 @@ use std::collections::HashSet;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
+use actors::tick;
 use anyhow::{Context, bail};
 use bytes::Bytes;
 use futures_util::future::{join_all, try_join_all};
@@ -14,7 +15,7 @@ use schema::{JobId, SlotId};
 use store::{Expect, Put, Range, RecordsExt};
 use tokio::sync::broadcast::Receiver;
 use tokio::sync::broadcast::error::RecvError;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, timeout};
 
 use super::{BUCKET_MS, HINTS, Handler, Job, Queue};
 use crate::platform::retry::{back_off, catch_panic};
@@ -75,7 +76,7 @@ async fn report_lag(queue: &Queue, progress: &[AtomicU64]) {
     loop {
         let done_until = progress.iter().map(|slot| slot.load(Ordering::Relaxed)).min().unwrap_or(u64::MAX);
         lag.set(Duration::from_millis(queue.now().saturating_sub(done_until)));
-        sleep(POLL).await;
+        tick::sleep(POLL).await;
     }
 }
 
@@ -99,7 +100,7 @@ impl<H: Handler> Worker<'_, H> {
                 Ok(()) => self.done_until.store(now, Ordering::Relaxed),
                 Err(error) => tracing::warn!(queue = self.queue.name, slot = self.slot.0, %error, "cannot poll the job queue; retrying"),
             }
-            sleep(POLL).await;
+            tick::sleep(POLL).await;
         }
     }
 

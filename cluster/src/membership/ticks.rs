@@ -1,0 +1,71 @@
+//! The timers of the membership tasks. They pause while this node is the cluster's only member and has nothing to do.
+
+use std::time::Duration;
+
+use tokio::sync::watch;
+use tokio::time::{Interval, MissedTickBehavior, interval_at};
+
+use super::Membership;
+use crate::detector::TIMEOUT_MS;
+use crate::state::{State, Status};
+
+pub struct Ticks {
+    interval: Interval,
+    is_dormant: watch::Receiver<bool>,
+}
+
+impl Ticks {
+    pub async fn tick(&mut self) {
+        // The caller's `Membership` holds the sender.
+        _ = self.is_dormant.wait_for(|is_dormant| !is_dormant).await;
+        self.interval.tick().await;
+    }
+}
+
+impl Membership {
+    /// Returns a timer aligned with all others, so that the thread wakes once for everything that is due.
+    pub(super) fn ticks(&self, period: Duration) -> Ticks {
+        let mut interval = interval_at(self.inner.started, period);
+        interval.set_missed_tick_behavior(MissedTickBehavior::Skip);
+        Ticks { interval, is_dormant: self.inner.is_dormant.subscribe() }
+    }
+
+    /// Stops or restarts openraft's ticker.
+    pub(super) fn set_raft_ticking(&self, is_ticking: bool) {
+        self.inner.is_raft_ticking.send_if_modified(|current| std::mem::replace(current, is_ticking) != is_ticking);
+    }
+
+    /// If no timer can have any effect, pauses them all until the state or this node's role in Raft changes.
+    pub(super) async fn sleep_while_alone(&self) {
+        if self.inner.state.borrow().nodes.len() > 1 {
+            return;
+        }
+        let (mut state, mut raft) = (self.watch(), self.inner.raft.server_metrics());
+        let is_sole_leader = {
+            let raft = raft.borrow_and_update();
+            raft.state.is_leader() && raft.membership_config.nodes().count() == 1
+        };
+        let current = state.borrow_and_update().clone();
+        if !is_sole_leader || !self.is_settled(&current) {
+            return;
+        }
+        self.set_raft_ticking(false);
+        self.inner.is_dormant.send_replace(true);
+        tokio::select! {
+            _ = state.changed() => {}
+            _ = raft.changed() => {}
+        }
+        self.inner.is_dormant.send_replace(false);
+        self.set_raft_ticking(true);
+    }
+
+    /// Whether this node is the only member, has no slot to move, and has no raised timeout or lost quorum to recover from.
+    fn is_settled(&self, state: &State) -> bool {
+        state.nodes.len() == 1
+            && state.has_status(self.node(), Status::Active)
+            && state.slots.iter().all(|slot| slot.owner == self.node() && slot.moving.is_none())
+            && self.no_quorum_since().is_none()
+            && self.inner.detector.lock().timeout_ms() == TIMEOUT_MS
+            && !self.inner.election_backoff.lock().is_raised()
+    }
+}
