@@ -12,10 +12,12 @@ use schema::record::{EngagementRow, Record};
 use schema::rest::{EngagementDay, EngagementSummary};
 use schema::{Event, EventBody, SlotId, UserId};
 use store::{Range, RecordsExt, Write};
+use tokio::sync::Notify;
+use tokio::time::Instant;
 use uuid::Uuid;
 
 use crate::personal::BoxFuture;
-use crate::platform::host::CommitListener;
+use crate::platform::host::{BatchListener, CommitListener};
 use crate::{Error, Host, now_ms};
 
 const DAY_MS: u64 = 86_400_000;
@@ -43,6 +45,8 @@ pub struct Engagement {
     process: u64,
     /// Each day's totals, and how many of its messages are stored.
     days: Mutex<BTreeMap<u32, (EngagementRow, u64)>>,
+    /// Notified when a day gets unsaved messages.
+    changed: Notify,
     messages: Counter,
     media: Counter,
 }
@@ -55,24 +59,32 @@ impl Engagement {
             users: Box::new(users),
             process: Uuid::new_v4().as_u64_pair().0,
             days: Mutex::default(),
+            changed: Notify::new(),
             messages: counter!(description: "Messages posted, without imported and canary messages.", "hubbub_engagement_messages_total"),
             media: counter!(description: "Files attached to posted messages.", "hubbub_engagement_media_total"),
         });
-        engagement.host.listen(Arc::<Self>::downgrade(&engagement));
+        engagement.host.listen_batched(Arc::<Self>::downgrade(&engagement));
         engagement
     }
 
     pub async fn run(self: Arc<Self>) {
         loop {
+            if self.unsaved().is_empty() {
+                self.changed.notified().await;
+            }
             tokio::time::sleep(SAVE_EVERY).await;
             self.save().await;
         }
     }
 
+    fn unsaved(&self) -> Vec<EngagementRow> {
+        self.days.lock().values().filter(|(row, saved)| row.messages > *saved).map(|(row, _)| *row).collect()
+    }
+
     /// Stores the totals that have changed.
     pub async fn save(&self) {
-        let changed: Vec<EngagementRow> =
-            self.days.lock().values().filter(|(row, saved)| row.messages > *saved).map(|(row, _)| *row).collect();
+        self.host.drain_commits();
+        let changed = self.unsaved();
         if changed.is_empty() || !self.host.is_upgraded() {
             return;
         }
@@ -105,8 +117,23 @@ impl Engagement {
     }
 }
 
+impl BatchListener for Engagement {
+    fn committed(&self, _: Instant, events: &[(SlotId, Arc<Event>)]) {
+        self.count(events.iter().map(|(_, event)| &**event));
+    }
+}
+
+/// Released, for programs that pass commits on themselves.
 impl CommitListener for Engagement {
     fn committed(&self, _: SlotId, events: &[Arc<Event>]) {
+        self.count(events.iter().map(|event| &**event));
+    }
+
+    fn opened(&self, _: SlotId) {}
+}
+
+impl Engagement {
+    fn count<'a>(&self, events: impl Iterator<Item = &'a Event>) {
         let (mut messages, mut media) = (0, 0);
         for event in events {
             if let EventBody::Message(message) = &event.body
@@ -124,10 +151,9 @@ impl CommitListener for Engagement {
             let (row, _) = days.entry(day).or_insert((EngagementRow { day, process: self.process, messages: 0, media: 0 }, 0));
             row.messages += messages;
             row.media += media;
+            self.changed.notify_one();
         }
     }
-
-    fn opened(&self, _: SlotId) {}
 }
 
 fn today() -> u32 {

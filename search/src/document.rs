@@ -82,7 +82,9 @@ pub enum Change {
 }
 
 pub(crate) fn document_id(room: Uuid, seq: u64) -> String {
-    format!("{}.{seq}", room.simple())
+    let mut buffer = Uuid::encode_buffer();
+    let room: &str = room.simple().encode_lower(&mut buffer);
+    [room, ".", seq.to_string().as_str()].concat()
 }
 
 /// A request for the newest matching documents.

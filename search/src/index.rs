@@ -11,7 +11,6 @@ use uuid::Uuid;
 use crate::document::{Change, Lookup, Position};
 use crate::embedded::Embedded;
 use crate::opensearch::OpenSearch;
-use crate::priority::at_low_priority;
 
 /// Writers wait for a commit at this size.
 const BUFFER_BYTES_MAX: usize = 8 << 20;
@@ -40,11 +39,6 @@ pub struct Index {
 async fn blocking<T: Send + 'static>(index: &Arc<Embedded>, work: impl FnOnce(&Embedded) -> Result<T> + Send + 'static) -> Result<T> {
     let index = index.clone();
     tokio::task::spawn_blocking(move || work(&index)).await?
-}
-
-/// Like `blocking`, at a low priority, so that deliveries get the larger CPU share during a commit or a merge.
-async fn writing(index: &Arc<Embedded>, work: impl FnOnce(&Embedded) -> Result<()> + Send + 'static) -> Result<()> {
-    blocking(index, |index| at_low_priority(|| work(index))?).await
 }
 
 fn weight(change: &Change) -> usize {
@@ -132,7 +126,7 @@ impl Index {
         let (count, bytes) = (batches.len(), changes_in(&batches).into_iter().map(weight).sum::<usize>());
         match &self.backend {
             _ if bytes == 0 => {}
-            Backend::Embedded(index) => writing(index, move |index| index.apply(&changes_in(&batches))).await?,
+            Backend::Embedded(index) => blocking(index, move |index| index.apply(&changes_in(&batches))).await?,
             Backend::OpenSearch(index) => index.apply(&changes_in(&batches)).await?,
         }
         let mut buffer = self.buffer.lock();
@@ -174,7 +168,7 @@ impl Index {
         self.buffer.lock().erased_authors.insert(author);
         self.commit().await?;
         match &self.backend {
-            Backend::Embedded(index) => writing(index, move |index| index.erase_author(author)).await,
+            Backend::Embedded(index) => blocking(index, move |index| index.erase_author(author)).await,
             Backend::OpenSearch(index) => index.erase_author(author).await,
         }
     }
@@ -182,7 +176,7 @@ impl Index {
     /// Removes the terms of deleted documents from the embedded index's files. OpenSearch merges on its own schedule.
     pub async fn purge(&self) -> Result<()> {
         match &self.backend {
-            Backend::Embedded(index) => writing(index, Embedded::purge).await,
+            Backend::Embedded(index) => blocking(index, Embedded::purge).await,
             Backend::OpenSearch(_) => Ok(()),
         }
     }

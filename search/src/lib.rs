@@ -8,7 +8,6 @@ mod embedded;
 mod index;
 mod matching;
 mod opensearch;
-mod priority;
 mod query;
 mod tokenizer;
 

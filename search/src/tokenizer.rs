@@ -131,11 +131,28 @@ fn mention_at(text: &str) -> Option<&str> {
 pub fn normalize(text: &str) -> String {
     let mut tokens = String::with_capacity(text.len() + 2);
     tokens.push(' ');
-    tokenize(text, |token, _| {
+    let mut push = |token: &str| {
         tokens.push_str(token);
         tokens.push(' ');
-    });
+    };
+    if text.is_ascii() && !text.contains('<') {
+        ascii_words(text, push);
+        tokens.make_ascii_lowercase();
+    } else {
+        tokenize(text, |token, _| push(token));
+    }
     tokens
+}
+
+/// The fast path of [`tokenize`] for ASCII text without mentions. It leaves the case unchanged.
+fn ascii_words(text: &str, mut emit: impl FnMut(&str)) {
+    let mut start = 0;
+    for word in text.as_bytes().split(|byte| !byte.is_ascii_alphanumeric()) {
+        if !word.is_empty() {
+            emit(&text[start..start + word.len().min(TOKEN_BYTES_MAX)]);
+        }
+        start += word.len() + 1;
+    }
 }
 
 #[cfg(test)]
@@ -150,6 +167,15 @@ mod tests {
             assert_eq!(normalize(left), normalize(right));
         }
         assert_ne!(normalize("ガ"), normalize("カ"));
+    }
+
+    #[test]
+    fn the_ascii_fast_path_yields_the_same_tokens() {
+        let every_byte: String = (0..128_u8).filter(|byte| *byte != b'<').flat_map(|byte| ['a', char::from(byte)]).collect();
+        for text in [String::new(), "  Two,, WORDS2 ".to_owned(), every_byte, "X".repeat(TOKEN_BYTES_MAX + 5) + " y"] {
+            // A trailing `<` is a separator that selects the general path.
+            assert_eq!(normalize(&text), normalize(&format!("{text}<")));
+        }
     }
 
     #[test]

@@ -10,6 +10,7 @@ use parking_lot::Mutex;
 use schema::event::Message;
 use schema::record;
 use schema::{Cmid, Event, EventBody, RoomId, SlotId, UserId};
+use store::Write;
 use store::op::Op;
 use store::sim::{Fault, SimStore};
 use uuid::Uuid;
@@ -96,4 +97,30 @@ fn room_head_is_written_after_all_other_rows() {
     let is_head = |table: &record::Table| *table == record::Table::RoomHeads;
     let (last, others) = calls.split_last().unwrap();
     assert!(others.len() > 1 && last.iter().all(is_head) && !others.iter().flatten().any(is_head), "{calls:?}");
+}
+
+#[test]
+fn a_round_writes_history_in_key_order_and_one_head_per_room() {
+    let written = Arc::new(Mutex::new(Vec::<Write>::new()));
+    let recorded = written.clone();
+    let store = SimStore::new(move |op| {
+        if let Op::PutMany(writes) = op {
+            recorded.lock().extend(writes.iter().cloned());
+        }
+        Fault::None
+    });
+    let ring = Arc::new(Ring::new(NodeId(1), Table::single_node(NodeId(1), 1, 1)));
+    let reader = Reader::new(Arc::new(store.clone()), ring);
+    // Two rooms alternate in one slot.
+    let events: Vec<Arc<Event>> = (1..=200).flat_map(|seq| [event(SlotId(1), seq), event(SlotId(0), seq)]).collect();
+    reader.slot_tail(SlotId(0)).push(1, events.clone());
+    let config = Config { slots: 1, ..Config::default() };
+    let projector = Projector { reader, journal: Arc::new(store), bell: Arc::default(), config, projected: Box::new(|_, _| {}) };
+    run_to_completion(projector.flush()).unwrap();
+
+    let mut expected: Vec<Write> = events.iter().map(|event| Write::put(&record::HistoryRow(Event::clone(event)), event.seq)).collect();
+    let head = |event: &Arc<Event>| record::RoomHead { slot: SlotId(0), room: event.room, head: 200, ordinal: 200, at: 200 };
+    expected.extend(events[..2].iter().map(|event| Write::put(&head(event), 200)));
+    expected.sort_by(|left, right| left.key.cmp(&right.key));
+    assert_eq!(*written.lock(), expected);
 }

@@ -185,11 +185,11 @@ async fn paced_projection_has_one_small_write_in_flight() {
     let room = fixture.create_group(user(1), &[]).await;
     fixture.node.flush().await.unwrap();
     fixture.store.set_faults(|op| if matches!(op, Op::PutMany(_)) { Fault::Slow } else { Fault::None });
-    for n in 1..=100 {
+    for n in 1..=200 {
         fixture.post(user(1), room, n, "hi").await.unwrap();
     }
     let mut rows = 0;
-    while rows < 100 {
+    while rows < 200 {
         // Gives any concurrent write time to arrive.
         tokio::time::sleep(Duration::from_millis(100)).await; // poll: paused time
         let held = fixture.store.held();
@@ -197,7 +197,7 @@ async fn paced_projection_has_one_small_write_in_flight() {
             assert!(held.is_empty(), "{} writes at a time", held.len());
             continue;
         };
-        assert!(writes.len() <= 64, "{} rows in one write", writes.len());
+        assert!(writes.len() <= 128, "{} rows in one write", writes.len());
         rows += writes.len();
         fixture.store.release(*ticket);
     }

@@ -1,5 +1,7 @@
 //! Quiet journals are trimmed, and a failing slot is reported without stopping the others.
 
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use schema::client::RoomCommand;
@@ -25,6 +27,25 @@ async fn deleted_text_leaves_a_quiet_journal_within_seven_minutes() {
     assert_eq!(blocks(), 3);
     pass_minutes(&fixture, 1..=7).await;
     assert_eq!(blocks(), 0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_idle_node_stops_trimming_and_resumes_after_a_post() {
+    let fixture = TestNode::new().await;
+    let room = fixture.create_group(user(1), &[]).await;
+    pass_minutes(&fixture, 1..=8).await;
+    let trims = Arc::new(AtomicUsize::new(0));
+    let counted = trims.clone();
+    fixture.store.set_faults(move |op| {
+        counted.fetch_add(usize::from(matches!(op, Op::Trim { .. })), Ordering::Relaxed);
+        Fault::None
+    });
+    pass_minutes(&fixture, 9..=10).await;
+    assert_eq!(trims.load(Ordering::Relaxed), 0);
+
+    fixture.post(user(1), room, 1, "wakes the projector").await.unwrap();
+    pass_minutes(&fixture, 11..=17).await;
+    assert!(fixture.store.with(|core| core.read(fixture.node.reader().slot(room), 1, 9)).is_empty());
 }
 
 #[tokio::test(start_paused = true)]

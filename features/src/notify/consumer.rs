@@ -2,9 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
 
 use futures_util::future::try_join_all;
+use parking_lot::Mutex;
 use schema::client::Status;
 use schema::event::Message;
 use schema::{Event, EventBody, RoomId, UserId};
@@ -18,14 +19,14 @@ use crate::feed::{Consumer, last_seq_before};
 pub const NAME: &str = "notify";
 const USERS_PER_PAGE: usize = 100;
 const CONCURRENT_MESSAGES: usize = 8;
-/// Stored outcomes make a replay harmless, so cursors are stored only once in this many of the feed's one-second ticks.
-const CURSORS_EVERY: u64 = 15;
+/// Stored outcomes make a replay harmless, so cursors are stored at most this often.
+const CURSORS_EVERY: Duration = Duration::from_secs(15);
 
 pub struct Events {
     notifier: Arc<Notifier>,
     /// Earlier events are ignored.
     since: u64,
-    tick: AtomicU64,
+    flushed_at: Mutex<Instant>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -79,13 +80,18 @@ impl Consumer for Events {
     }
 
     async fn flush(&self) -> anyhow::Result<bool> {
-        Ok(self.tick.fetch_add(1, Ordering::Relaxed).is_multiple_of(CURSORS_EVERY))
+        let mut flushed_at = self.flushed_at.lock();
+        let is_due = flushed_at.elapsed() >= CURSORS_EVERY;
+        if is_due {
+            *flushed_at = Instant::now();
+        }
+        Ok(is_due)
     }
 }
 
 impl Events {
     pub fn new(notifier: Arc<Notifier>, since: u64) -> Self {
-        Self { notifier, since, tick: AtomicU64::new(1) }
+        Self { notifier, since, flushed_at: Mutex::new(Instant::now()) }
     }
 
     async fn notify(&self, room: RoomId, seq: u64, trigger: Trigger, watchers: &[Watcher]) -> anyhow::Result<()> {

@@ -22,7 +22,7 @@ const ROWS_PER_WRITE: usize = 128;
 pub struct Indexer {
     host: Host,
     waker: Waker,
-    /// Spans that are stored or buffered. Further events in them are skipped on the commit path.
+    /// Spans that are stored or buffered. Further events in them need no work.
     known: Cache<AuthorSpan, ()>,
     buffered: Mutex<BTreeSet<AuthorSpan>>,
 }

@@ -1,15 +1,16 @@
 //! Pure. What is searchable about a message.
 
+use std::borrow::Cow;
+
 use schema::rest::CurrentMessage;
 use search::{Document, Has, Position, normalize};
 
 /// The text, followed by the file names that it does not already list.
-pub fn text_of(message: &CurrentMessage) -> String {
-    let mut text = message.text.clone();
+pub fn text_of(message: &CurrentMessage) -> Cow<'_, str> {
+    let mut text = Cow::from(&message.text);
     for attachment in &message.attachments {
         if !message.text.lines().any(|line| line == attachment.name) {
-            text.push('\n');
-            text.push_str(&attachment.name);
+            text.to_mut().extend(["\n", attachment.name.as_str()]);
         }
     }
     text
@@ -26,7 +27,7 @@ pub fn document_of(message: &CurrentMessage, version: u64) -> Document {
         (Has::Image, has_type("image/")),
         (Has::Video, has_type("video/")),
         (Has::Audio, has_type("audio/")),
-        (Has::Link, message.text.contains("https://") || message.text.contains("http://")),
+        (Has::Link, message.text.contains('/') && ["https://", "http://"].iter().any(|scheme| message.text.contains(scheme))),
         (Has::Code, message.text.matches('`').nth(1).is_some()),
     ];
     let has = kinds.into_iter().filter_map(|(kind, is_present)| is_present.then_some(kind)).collect();

@@ -61,6 +61,7 @@ impl Request {
 impl Search {
     pub async fn find(&self, request: Request) -> Result<Found, Error> {
         let _permit = self.0.permits.acquire().await;
+        self.index_recent().await;
         let mut found = Found { hits: Vec::new(), cursor: None, backend: self.0.backend };
         let mut lookup = request.lookup();
         // The first round fills the page unless candidates are stale or only approximate.

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use schema::rest::SearchBackend;
 use schema::{Event, EventBody, RoomId};
 use search::{Change, Index};
 use tokio::time::{sleep, timeout};
@@ -62,7 +63,7 @@ impl Consumer for Indexer {
         match self.index.pending_for() {
             None => Ok(true),
             Some(waited) if waited < self.service.0.commit_after => Ok(false),
-            Some(_) => self.index.commit().await.map(|()| true),
+            Some(_) => self.service.write(self.index.commit()).await.map(|()| true),
         }
     }
 
@@ -75,7 +76,7 @@ impl Search {
     /// Maintains the index until the future is dropped.
     pub async fn run(self) {
         let Some(index) = &self.0.index else { return };
-        tokio::join!(self.follow_feed(index), purge_regularly(index), self.0.progress.listen());
+        tokio::join!(self.follow_feed(index), self.purge_regularly(index), self.0.progress.listen());
     }
 
     async fn follow_feed(&self, index: &Arc<Index>) {
@@ -93,25 +94,38 @@ impl Search {
         }
     }
 
-    /// Waits until the index has a generation other than `known`.
+    /// Runs a write. The embedded index notices then that its files are gone, so its generation is checked afterwards.
+    pub(super) async fn write(&self, write: impl Future<Output = anyhow::Result<()>>) -> anyhow::Result<()> {
+        let result = write.await;
+        if self.0.backend == SearchBackend::Embedded {
+            self.0.check_generation.notify_one();
+        }
+        result
+    }
+
+    /// Waits until the index has a generation other than `known`. A shared index is polled, because any node can replace it.
     async fn generation_after(&self, index: &Index, known: &str) -> String {
         loop {
             match index.generation().await {
                 Ok(generation) if generation != known => return generation,
+                Ok(_) if self.0.backend == SearchBackend::Embedded => {
+                    self.0.check_generation.notified().await;
+                    continue;
+                }
                 Ok(_) => {}
                 Err(error) => tracing::warn!(error = format!("{error:#}"), "search index is unavailable; retrying"),
             }
-            let _ = timeout(CHECK_EVERY, self.0.cleared.notified()).await;
+            let _ = timeout(CHECK_EVERY, self.0.check_generation.notified()).await;
         }
     }
-}
 
-async fn purge_regularly(index: &Index) {
-    sleep(FIRST_PURGE).await;
-    loop {
-        if let Err(error) = index.purge().await {
-            tracing::warn!(error = format!("{error:#}"), "cannot purge deleted messages from the search index");
+    async fn purge_regularly(&self, index: &Index) {
+        sleep(FIRST_PURGE).await;
+        loop {
+            if let Err(error) = self.write(index.purge()).await {
+                tracing::warn!(error = format!("{error:#}"), "cannot purge deleted messages from the search index");
+            }
+            sleep(PURGE_EVERY).await;
         }
-        sleep(PURGE_EVERY).await;
     }
 }

@@ -34,7 +34,7 @@ struct Inner {
     index: Option<Arc<Index>>,
     commit_after: Duration,
     progress: Progress,
-    cleared: Notify,
+    check_generation: Notify,
     permits: Semaphore,
 }
 
@@ -67,7 +67,7 @@ impl Search {
     fn new(host: Host, backend: SearchBackend, index: Option<Backend>, commit_after: Duration) -> Self {
         let (index, permits) = (index.map(|index| Arc::new(Index::new(index))), Semaphore::new(SEARCHES_AT_ONCE));
         let progress = Progress::new(host.clone());
-        Self(Arc::new(Inner { host, backend, index, commit_after, progress, cleared: Notify::new(), permits }))
+        Self(Arc::new(Inner { host, backend, index, commit_after, progress, check_generation: Notify::new(), permits }))
     }
 
     pub fn backend(&self) -> SearchBackend {
@@ -79,7 +79,14 @@ impl Search {
         self.0.index.as_ref().and_then(|_| self.0.progress.percent())
     }
 
+    /// Lets the indexer take the commits that wait for their batch, so that users find what they have just posted.
+    async fn index_recent(&self) {
+        self.0.host.drain_commits();
+        tokio::task::yield_now().await;
+    }
+
     pub async fn status(&self) -> SearchStatus {
+        self.index_recent().await;
         let mut status = SearchStatus { backend: self.0.backend, documents: None, pending: 0, indexed_percent: self.indexed_percent() };
         if let Some(index) = &self.0.index {
             status.pending = index.pending() as u64;
@@ -93,7 +100,7 @@ impl Search {
         let index = self.0.index.as_ref().ok_or_else(|| Error::new(ErrorCode::BadRequest, "this server has no search index"))?;
         index.clear().await.map_err(|error| Error::new(ErrorCode::Unavailable, error.to_string()))?;
         self.0.progress.restart();
-        self.0.cleared.notify_one();
+        self.0.check_generation.notify_one();
         Ok(())
     }
 }
@@ -110,7 +117,7 @@ impl PersonalData for Search {
     fn erase(&self, user: UserId) -> BoxFuture<'_, anyhow::Result<()>> {
         Box::pin(async move {
             let Some(index) = &self.0.index else { return Ok(()) };
-            index.erase_author(user.0).await
+            self.write(index.erase_author(user.0)).await
         })
     }
 }

@@ -35,6 +35,18 @@ fn a_new_consumer_backfills_history_and_the_next_owner_continues_from_its_cursor
     assert_eq!(recorder.events.lock()[&room], (1..=301).collect::<Vec<_>>());
 }
 
+#[test]
+fn a_barrier_covers_commits_that_wait_for_their_batch() {
+    let cluster = Cluster::start(1, || store(Arc::<SimStore>::default()));
+    let (node, recorder) = (&cluster.nodes[0], Recorder::new("index", false));
+    node.runtime.spawn(feed::run(node.host.clone(), recorder.clone(), Limits::default()));
+    let room = cluster.create_room(1);
+    until("the consumer runs", || recorder.head(room) == 1);
+    while cluster.post(room) < 100 {}
+    node.runtime.block_on(feed::barrier(&node.host, "index")).unwrap();
+    assert_eq!(recorder.head(room), 100);
+}
+
 struct Faulty(AtomicU32, Recorder);
 
 impl Consumer for Faulty {

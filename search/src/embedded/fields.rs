@@ -3,6 +3,7 @@
 use tantivy::schema::{FAST, Field, IndexRecordOption, Schema, TextFieldIndexing, TextOptions};
 use tantivy::{IndexSettings, IndexSortByField, Order, TantivyDocument, Term};
 use uuid::Uuid;
+use uuid::fmt::Simple;
 
 use crate::document::{Document, Has, Position, document_id};
 
@@ -12,6 +13,8 @@ const TAGS: Field = Field::from_field_id(1);
 const FIRST_COLUMN: u32 = 2;
 /// The parts of a position.
 pub const COLUMNS: [&str; 4] = ["at", "room_high", "room_low", "seq"];
+/// Enough for the encoded tags and columns of most documents.
+const OTHER_FIELDS_BYTES: usize = 192;
 
 pub fn schema() -> Schema {
     let text = |tokenizer: &str, record: IndexRecordOption| {
@@ -35,7 +38,7 @@ pub fn settings() -> IndexSettings {
 
 pub fn encode(document: &Document) -> TantivyDocument {
     let Position { at, room, seq } = document.position;
-    let mut encoded = TantivyDocument::default();
+    let mut encoded = TantivyDocument::with_capacity(document.tokens.len() + OTHER_FIELDS_BYTES);
     encoded.add_text(TOKENS, &document.tokens);
     for tag in [document_id(room, seq), tag('#', room), tag('@', document.author)] {
         encoded.add_text(TAGS, tag);
@@ -51,7 +54,10 @@ pub fn encode(document: &Document) -> TantivyDocument {
 }
 
 fn tag(kind: char, id: Uuid) -> String {
-    format!("{kind}{}", id.simple())
+    let mut tag = String::with_capacity(1 + Simple::LENGTH);
+    tag.push(kind);
+    tag.push_str(id.simple().encode_lower(&mut Uuid::encode_buffer()));
+    tag
 }
 
 pub fn id_term(room: Uuid, seq: u64) -> Term {

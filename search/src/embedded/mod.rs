@@ -16,7 +16,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, anyhow, ensure};
 use parking_lot::{Mutex, RwLock};
 use tantivy::directory::{CompositeFile, MmapDirectory};
-use tantivy::indexer::{IndexWriterOptions, LogMergePolicy, NoMergePolicy};
+use tantivy::indexer::{IndexWriterOptions, LogMergePolicy, NoMergePolicy, UserOperation};
 use tantivy::termdict::TermDictionary;
 use tantivy::{Directory, Index, IndexReader, IndexWriter, ReloadPolicy, Searcher, SegmentReader};
 use uuid::Uuid;
@@ -29,6 +29,8 @@ use encrypted::EncryptedDirectory;
 const FORMAT: &str = "v1-";
 const META_FILE: &str = "meta.json";
 const WRITER_BYTES: usize = 32 << 20;
+/// Changes per hand-over to the indexing thread, each of which may wake it.
+const CHANGES_PER_GROUP: usize = 512;
 /// Larger segments are not merged further, which bounds the time of a merge and of an erasure.
 const MERGE_DOCUMENTS_MAX: usize = 100_000;
 
@@ -145,16 +147,8 @@ impl Embedded {
         let mut policy = LogMergePolicy::default();
         policy.set_max_docs_before_merge(MERGE_DOCUMENTS_MAX);
         writer.set_merge_policy(Box::new(policy));
-        for change in changes {
-            match change {
-                Change::Delete { room, seq } => _ = writer.delete_term(fields::id_term(*room, *seq)),
-                Change::Put(document) => {
-                    if document.version > document.position.seq {
-                        writer.delete_term(fields::id_term(document.position.room, document.position.seq));
-                    }
-                    writer.add_document(fields::encode(document))?;
-                }
-            }
+        for group in changes.chunks(CHANGES_PER_GROUP) {
+            writer.run(operations(group))?;
         }
         commit(&mut writer, &generation)?;
         writer.wait_merging_threads()?;
@@ -217,6 +211,22 @@ impl Embedded {
     pub(crate) fn documents(&self) -> u64 {
         self.searcher().map_or(0, |searcher| searcher.num_docs())
     }
+}
+
+fn operations(changes: &[&Change]) -> Vec<UserOperation> {
+    let mut operations = Vec::with_capacity(changes.len());
+    for change in changes {
+        match change {
+            Change::Delete { room, seq } => operations.push(UserOperation::Delete(fields::id_term(*room, *seq))),
+            Change::Put(document) => {
+                if document.version > document.position.seq {
+                    operations.push(UserOperation::Delete(fields::id_term(document.position.room, document.position.seq)));
+                }
+                operations.push(UserOperation::Add(fields::encode(document)));
+            }
+        }
+    }
+    operations
 }
 
 fn commit(writer: &mut IndexWriter, generation: &str) -> Result<()> {

@@ -42,6 +42,24 @@ fn paging_is_exact_across_segments_merges_duplicates_and_equal_times() {
 }
 
 #[test]
+fn changes_of_one_commit_apply_in_order() {
+    let folder = tempfile::tempdir().unwrap();
+    let index = Embedded::new(folder.path().join("index"), None);
+    let Change::Put(edit) = put(1, 1, "new") else { unreachable!() };
+    let edit = Change::Put(Document { version: 3, ..edit });
+    index.apply(&[&put(1, 1, "old"), &put(2, 1, "new"), &edit, &Change::Delete { room: ROOM, seq: 2 }]).unwrap();
+    assert_eq!((find_all(&index, "old"), find_all(&index, "new")), (vec![], vec![1]));
+}
+
+#[test]
+fn tags_have_the_stored_format() {
+    let room = "00000000000000000000000000000001";
+    let tags = [fields::id_term(ROOM, 42), fields::room_term(ROOM), fields::author_term(ROOM)];
+    let expected = [format!("{room}.42"), format!("#{room}"), format!("@{room}")];
+    assert_eq!(tags, expected.map(|text| tantivy::Term::from_field_text(tags[0].field(), &text)));
+}
+
+#[test]
 fn erased_and_purged_terms_leave_the_files() {
     for key in [None, Some(KEY)] {
         let folder = tempfile::tempdir().unwrap();

@@ -2,11 +2,13 @@
 
 use schema::mention::Mentions;
 use schema::record::{Annotation, ERASURE_STAMP, HistoryRow, MentionRow};
+use schema::wire::to_msgpack;
 use schema::{Event, EventBody, UserId};
 use store::Write;
 
 pub fn rows(event: &Event, writes: &mut Vec<Write>) {
-    writes.push(Write::put(&HistoryRow(event.clone()), event.seq));
+    // A `HistoryRow` is encoded as its event, which saves a copy.
+    writes.push(Write { key: HistoryRow::key_of(event.room, event.seq), stamp: event.seq, value: Some(to_msgpack(event)) });
     mention_rows(event, writes);
     match &event.body {
         EventBody::React { .. } => writes.push(Write::put(&Annotation(event.clone()), event.seq)),

@@ -19,16 +19,24 @@ use store::Write;
 pub fn project<'a>(slot: SlotId, events: impl IntoIterator<Item = &'a Event>) -> Vec<Write> {
     let mut writes = Vec::new();
     for event in events {
-        history::rows(event, &mut writes);
-        member::rows(event, &mut writes);
-        if event.cmid.0.get_version_num() == 8 {
-            let Event { room, user, cmid, seq, at, .. } = *event;
-            writes.push(Write::put(&RequestKey { room, user, cmid, seq, at }, seq));
-        }
-        let head = RoomHead { slot, room: event.room, head: event.seq, ordinal: event.ordinal, at: event.at };
-        writes.push(Write::put(&head, event.seq));
+        rows(event, &mut writes);
+        writes.push(head_row(slot, event));
     }
     newest_only(writes)
+}
+
+/// Adds all rows of the event except its room's head.
+fn rows(event: &Event, writes: &mut Vec<Write>) {
+    history::rows(event, writes);
+    member::rows(event, writes);
+    if event.cmid.0.get_version_num() == 8 {
+        let Event { room, user, cmid, seq, at, .. } = *event;
+        writes.push(Write::put(&RequestKey { room, user, cmid, seq, at }, seq));
+    }
+}
+
+fn head_row(slot: SlotId, event: &Event) -> Write {
+    Write::put(&RoomHead { slot, room: event.room, head: event.seq, ordinal: event.ordinal, at: event.at }, event.seq)
 }
 
 /// Keeps only the winning write for each key.

@@ -7,6 +7,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::FutureExt;
 use futures_util::future::join_all;
 use schema::SlotId;
 use store::{Error, Journal};
@@ -26,6 +27,9 @@ const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// of the node's limit. Appends would otherwise start to wait.
 const BACKLOG_DIVISOR: usize = 8;
 const CONCURRENT_RETRIES: usize = 16;
+/// A run is postponed while each wait adds this many events, up to `BUSY_WAIT_MAX`. Each room and slot then needs fewer rows per event.
+const BUSY_EVENTS: usize = 256;
+const BUSY_WAIT_MAX: Duration = Duration::from_secs(5);
 
 pub struct Projector {
     pub reader: Reader,
@@ -41,6 +45,17 @@ pub struct Projector {
 #[derive(Clone, Copy, Default)]
 pub(super) struct Pacing(Option<Instant>);
 
+impl Pacing {
+    /// Whether the round runs on its schedule, and not for a flush or a backlog.
+    pub(super) fn is_regular(self) -> bool {
+        self.0.is_some()
+    }
+
+    pub(super) fn has_time_left(self) -> bool {
+        self.0.is_some_and(|until| Instant::now() < until)
+    }
+}
+
 impl Projector {
     pub async fn run(self: Arc<Self>) {
         futures_util::future::join3(self.run_rounds(), self.run_retries(), self.run_sweeps()).await;
@@ -48,6 +63,7 @@ impl Projector {
 
     async fn run_retries(&self) {
         loop {
+            self.wait_for_work().await;
             tokio::time::sleep(RETRY_DELAY).await;
             if let Err(error) = self.retry_failed().await {
                 tracing::debug!(%error, "projection retry failed");
@@ -57,11 +73,12 @@ impl Projector {
 
     async fn run_rounds(&self) {
         loop {
+            // The last run has dealt with the tails that were long during it.
+            self.bell.notified().now_or_never();
+            self.wait_for_work().await;
             let mut pacing = Pacing::default();
             if !self.has_backlog() {
-                let (delay_min, wait_max) = self.config.project_every;
-                tokio::time::sleep(delay_min).await;
-                let _ = tokio::time::timeout(wait_max, self.bell.notified()).await;
+                self.wait_for_run().await;
                 pacing = Pacing(Some(Instant::now() + self.config.project_calmly));
             }
             let ends = self.last_blocks(self.healthy_slots());
@@ -72,19 +89,43 @@ impl Projector {
         }
     }
 
+    async fn wait_for_work(&self) {
+        self.reader.commits().wait_until(|| self.has_work()).await;
+    }
+
+    pub(super) fn has_work(&self) -> bool {
+        self.slots().any(|slot| self.reader.slot_tail(slot).span().is_some() || self.has_failed(slot))
+    }
+
+    /// Lets events collect until a tail is long, traffic is low, or `BUSY_WAIT_MAX` has passed.
+    async fn wait_for_run(&self) {
+        let ((delay_min, wait_max), started, mut events) = (self.config.project_every, Instant::now(), 0);
+        tokio::time::sleep(delay_min).await;
+        while tokio::time::timeout(wait_max, self.bell.notified()).await.is_err() {
+            let before = std::mem::replace(&mut events, self.healthy_slots().map(|slot| self.reader.slot_tail(slot).events()).sum());
+            let before = if schema::off!("rounds") { events } else { before }; // EXPERIMENT
+            if events < before + BUSY_EVENTS || started.elapsed() >= BUSY_WAIT_MAX || self.has_backlog() {
+                return;
+            }
+        }
+    }
+
     fn has_backlog(&self) -> bool {
         let Config { tail_events_max, tail_bytes_max, node_tail_bytes_max, .. } = self.config;
-        let is_full = |slot| {
-            let tail = self.reader.slot_tail(slot);
-            tail.events() >= tail_events_max / BACKLOG_DIVISOR || tail.bytes() >= tail_bytes_max / BACKLOG_DIVISOR
-        };
         // Excludes bytes reserved by appends in flight, which cannot be projected yet.
-        let bytes: usize = self.healthy_slots().map(|slot| self.reader.slot_tail(slot).bytes()).sum();
-        bytes >= node_tail_bytes_max / BACKLOG_DIVISOR / 2 || self.healthy_slots().any(is_full)
+        let mut node_bytes = 0;
+        self.healthy_slots().any(|slot| {
+            let tail = self.reader.slot_tail(slot);
+            let bytes = tail.bytes();
+            node_bytes += bytes;
+            tail.events() >= tail_events_max / BACKLOG_DIVISOR
+                || bytes >= tail_bytes_max / BACKLOG_DIVISOR
+                || node_bytes >= node_tail_bytes_max / BACKLOG_DIVISOR / 2
+        })
     }
 
     pub(super) fn should_pace(&self, pacing: Pacing) -> bool {
-        pacing.0.is_some_and(|until| Instant::now() < until) && !self.has_backlog()
+        pacing.has_time_left() && !self.has_backlog()
     }
 
     pub(super) fn slots(&self) -> impl Iterator<Item = SlotId> {
@@ -161,7 +202,7 @@ impl Projector {
                 }
             }
         }
-        if written.is_empty() { Ok(()) } else { self.commit(&written, barrier).await }
+        if written.is_empty() { Ok(()) } else { self.commit(&written, barrier, Pacing::default()).await }
     }
 
     fn has_failed(&self, slot: SlotId) -> bool {
@@ -179,8 +220,10 @@ impl Projector {
         let sized = |slot| (self.reader.slot_tail(slot).events().max(1), slot);
         let mut quietest: Vec<(usize, SlotId)> = due.iter().copied().map(sized).collect();
         quietest.sort_unstable();
+        // Without a backlog, the other slots collect more events until the next run.
+        let has_backlog = self.has_backlog();
         let mut fullest: Vec<(usize, SlotId)> =
-            self.slots().filter(|slot| !self.has_failed(*slot) || due.contains(slot)).map(sized).collect();
+            self.slots().filter(|slot| due.contains(slot) || has_backlog && !self.has_failed(*slot)).map(sized).collect();
         fullest.sort_unstable_by_key(|(events, _)| Reverse(*events));
         let mut shares: HashMap<SlotId, usize> = HashMap::new();
         let unused = allocate(ROUND_DUE_EVENTS, &quietest, &mut shares);

@@ -2,27 +2,29 @@
 //!
 //! Invariant: events stay in the tail until their rows are durable, so a reader never misses rows that were lost in a power cut.
 
+use std::cmp::Reverse;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::{join_all, try_join_all};
-use schema::record::{MentionRow, Table, Watermark};
-use schema::{Event, EventBody, SlotId};
-use store::{Barrier, Error, RecordsExt, Write};
+use schema::record::{MentionRow, Watermark};
+use schema::{Event, EventBody, RoomId, SlotId};
+use store::{Barrier, Error, RecordsExt, SegmentLimits, Write};
 
 use super::projector::Pacing;
-use super::{Projector, erasure, project};
+use super::{Projector, erasure, head_row, newest_only, rows};
 use crate::telemetry::metrics::metrics;
 
-/// Events converted to rows between yields, because a message in flight may be waiting for this thread.
-const PART_EVENTS: usize = 32;
-/// Rows written at once, normally and while pacing. Pacing keeps appends from queueing behind a burst.
-const WRITES_MAX: usize = 2_048;
-const PACED_WRITES_MAX: usize = 64;
-/// Pause after each paced write.
-const PACED_WRITE_DELAY: Duration = Duration::from_millis(5);
 /// Rows per store call. The store interleaves calls of this size with appends.
 const ROWS_MAX: usize = 128;
+/// Events converted to rows between yields, because a message in flight may be waiting for this thread.
+const PART_EVENTS: usize = ROWS_MAX;
+/// Rows written at once, unless the round is paced.
+const WRITES_MAX: usize = 2_048;
+/// Pause after each paced call. Pacing keeps appends from queueing behind a burst.
+const PACED_WRITE_DELAY: Duration = Duration::from_millis(5);
+/// A regular round trims a journal only this often per full segment, because nothing but whole segments can be dropped.
+const TRIMS_PER_SEGMENT: u64 = 4;
 const CONCURRENT_ERASURES: usize = 16;
 
 /// A slot, a block, and the slot's unprojected events up to that block.
@@ -33,37 +35,31 @@ impl Projector {
     pub(super) async fn run_round(&self, batches: &[Batch], barrier: Option<Barrier<'_>>, pacing: Pacing) -> Result<(), Error> {
         let started = std::time::Instant::now();
         self.write_rows(batches, pacing).await.inspect_err(|error| self.fail(batches, error))?;
-        self.commit(batches, barrier).await?;
+        self.commit(batches, barrier, pacing).await?;
         metrics().project_seconds.record(started.elapsed().as_secs_f64());
         Ok(())
     }
 
     pub(super) async fn write_rows(&self, batches: &[Batch], pacing: Pacing) -> Result<(), Error> {
-        let (mut writes, mut heads, mut since_yield) = (Vec::new(), Vec::new(), 0);
-        for (slot, _, events) in batches {
-            for part in events.chunks(PART_EVENTS) {
-                let mut rows = project(*slot, part.iter().map(|e| &**e));
-                if self.reader.is_upgraded() {
-                    rows.retain(|write| !MentionRow::is_legacy_key(&write.key));
-                }
-                let (head_rows, others): (Vec<Write>, Vec<Write>) = rows.into_iter().partition(|write| write.key.table == Table::RoomHeads);
-                heads.extend(head_rows);
-                writes.extend(others);
-                since_yield += part.len();
-                // `should_pace` visits every slot, and a yield polls the I/O driver: neither is done for each small batch.
-                if writes.len() >= WRITES_MAX || writes.len() >= PACED_WRITES_MAX && self.should_pace(pacing) {
-                    self.write(std::mem::take(&mut writes), pacing).await?;
-                } else if since_yield >= PART_EVENTS {
-                    tokio::task::yield_now().await;
-                } else {
-                    continue;
-                }
-                since_yield = 0;
+        // In the order of their keys, consecutive rows share their path through the store's index.
+        let mut sorted: Vec<(RoomId, u64, &Event)> =
+            batches.iter().flat_map(|(_, _, events)| events).map(|event| (event.room, event.seq, &**event)).collect();
+        // EXPERIMENT: keep the sort, drop the condition.
+        if !schema::off!("rounds") {
+            sorted.sort_unstable_by_key(|(room, seq, _)| (*room, *seq));
+        }
+        let mut writes = Vec::new();
+        for part in sorted.chunks(PART_EVENTS) {
+            writes.extend(self.rows_of(part));
+            if writes.len() >= WRITES_MAX || pacing.has_time_left() {
+                self.write(std::mem::take(&mut writes), pacing).await?;
+            } else {
+                tokio::task::yield_now().await;
             }
         }
         self.write(writes, pacing).await?;
         // Heads are written last, so a reader that finds a head also finds all other rows up to it.
-        self.write(heads, pacing).await?;
+        self.write(head_rows(batches), pacing).await?;
         let events = batches.iter().flat_map(|(_, _, events)| events);
         let deletions: Vec<Arc<Event>> = events.filter(|event| matches!(event.body, EventBody::Delete { .. })).cloned().collect();
         for part in deletions.chunks(CONCURRENT_ERASURES) {
@@ -74,26 +70,43 @@ impl Projector {
         Ok(())
     }
 
+    fn rows_of(&self, events: &[(RoomId, u64, &Event)]) -> Vec<Write> {
+        let mut writes = Vec::with_capacity(events.len());
+        events.iter().for_each(|(_, _, event)| rows(event, &mut writes));
+        // Plain messages have only their history rows, whose keys are distinct.
+        if writes.len() == events.len() {
+            return writes;
+        }
+        if self.reader.is_upgraded() {
+            writes.retain(|write| !MentionRow::is_legacy_key(&write.key));
+        }
+        newest_only(writes)
+    }
+
     /// Completes batches whose rows were written after `barrier` was taken.
-    pub(super) async fn commit(&self, batches: &[Batch], barrier: Option<Barrier<'_>>) -> Result<(), Error> {
+    pub(super) async fn commit(&self, batches: &[Batch], barrier: Option<Barrier<'_>>, pacing: Pacing) -> Result<(), Error> {
+        let trim_every = if pacing.is_regular() { (SegmentLimits::current().blocks / TRIMS_PER_SEGMENT).max(1) } else { 1 };
+        let trim_every = if schema::off!("rounds") { 1 } else { trim_every }; // EXPERIMENT
         // With a barrier, the watermark needs a wait of its own, so trimming is left to the sweep.
-        let may_trim = barrier.is_none();
+        let trim_every = barrier.is_none().then_some(trim_every);
         let synced = barrier.unwrap_or_else(|| self.reader.records.sync());
         synced.await.inspect_err(|error| self.fail(batches, error))?;
         // Concurrent, so that the store can commit the watermarks as one group.
-        let raises: Vec<_> = batches.iter().map(|(slot, block, _)| self.raise(*slot, *block, may_trim)).collect();
+        let raises: Vec<_> = batches.iter().map(|(slot, block, _)| self.raise(*slot, *block, trim_every)).collect();
         join_all(raises).await.into_iter().collect()
     }
 
-    async fn raise(&self, slot: SlotId, block: u64, may_trim: bool) -> Result<(), Error> {
+    /// Also trims the journal if the watermark passes a multiple of `trim_every` blocks.
+    async fn raise(&self, slot: SlotId, block: u64, trim_every: Option<u64>) -> Result<(), Error> {
         let raised = self.reader.records.raise(&Watermark { slot, block }, block).await;
         self.record(slot, &raised);
         raised?;
         let tail = self.reader.slot_tail(slot);
+        let is_trim_due = trim_every.is_some_and(|blocks| block / blocks > tail.watermark() / blocks);
         tail.drop_upto(block);
         (self.projected)(slot, block);
         // A failing trim may be a slow one, which would delay every round.
-        if may_trim && !tail.trim_failure.is_set() {
+        if is_trim_due && !tail.trim_failure.is_set() {
             self.trim(slot, block).await;
         }
         Ok(())
@@ -101,6 +114,9 @@ impl Projector {
 
     pub(super) fn record(&self, slot: SlotId, result: &Result<(), Error>) {
         self.reader.slot_tail(slot).projection_failure.record(slot, "projection", result);
+        if result.is_err() {
+            self.reader.commits().wake_waiters();
+        }
     }
 
     pub(super) fn fail(&self, batches: &[Batch], error: &Error) {
@@ -122,4 +138,15 @@ impl Projector {
         }
         try_join_all(calls).await.map(drop)
     }
+}
+
+/// One row per room, in the order of their keys.
+fn head_rows(batches: &[Batch]) -> Vec<Write> {
+    let mut heads = Vec::new();
+    for (slot, _, events) in batches {
+        heads.extend(events.iter().map(|event| (slot.0, event.room, Reverse(event.seq), &**event)));
+    }
+    heads.sort_unstable_by_key(|(slot, room, seq, _)| (*slot, *room, *seq));
+    heads.dedup_by_key(|(_, room, ..)| *room);
+    heads.into_iter().map(|(slot, _, _, event)| head_row(SlotId(slot), event)).collect()
 }

@@ -3,10 +3,12 @@
 //! Invariant: a room's `cursor` never passes an event that the consumer wants and has not processed.
 //! Invariant: if a slot is `Scan::Complete`, each of its rooms that is not tracked has been processed up to its head.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeSet, VecDeque};
+use std::sync::Arc;
 use std::time::Duration;
 
-use schema::{RoomId, SlotId};
+use schema::hash::FastMap;
+use schema::{Event, RoomId, SlotId};
 
 use crate::platform::retry::back_off;
 
@@ -14,6 +16,14 @@ const RETRY_FIRST: Duration = Duration::from_millis(50);
 const RETRY_MAX: Duration = Duration::from_secs(10);
 /// A scan pauses at this many waiting rooms, so that new events never queue behind a whole backfill.
 const SCAN_QUEUE_MAX: usize = 128;
+/// Bounds the events that the queue holds for a consumer that is stuck.
+const HELD_EVENTS_MAX: usize = 2_048;
+/// An event that has waited longer is read from history, where it may have been erased meanwhile.
+const HELD_EVENT_MS_MAX: u64 = 250;
+/// Cursors that only skipped events are stored once the node has been quiet for the first time, and at the latest after the second.
+/// Losing one costs a read, not a repeated effect.
+const SKIPPED_QUIET_MS: u64 = 25_000;
+const SKIPPED_MS_MAX: u64 = 120_000;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Scan {
@@ -48,76 +58,130 @@ struct Room {
     failures: u32,
 }
 
+impl Room {
+    /// Returns whether the room has to be queued.
+    fn raise_head(&mut self, head: u64, now: u64) -> bool {
+        self.head = self.head.max(head);
+        if self.waiting_since.is_some() {
+            self.grew_at.get_or_insert(now);
+            return false;
+        }
+        self.waiting_since = (self.cursor < Some(self.head)).then_some(now);
+        self.waiting_since.is_some()
+    }
+}
+
+#[derive(Debug)]
+struct Queued {
+    since: u64,
+    room: RoomId,
+    /// The commit that queued the room.
+    event: Option<Arc<Event>>,
+}
+
+/// The work that remains at a checkpoint.
+#[derive(Debug, PartialEq, Eq)]
+pub struct Status {
+    /// How long the room that has waited longest has waited.
+    pub lag: u64,
+    pub pending_scans: usize,
+    /// The events that tracked rooms are behind.
+    pub events: u64,
+}
+
 #[derive(Debug)]
 pub struct Backlog {
-    rooms: HashMap<RoomId, Room>,
+    rooms: FastMap<RoomId, Room>,
     rooms_max: usize,
-    /// Ordered by the time from which the room may be processed.
-    queue: BTreeSet<(u64, RoomId)>,
+    queue: VecDeque<Queued>,
+    /// Failed rooms, ordered by the time from which they may be processed.
+    retries: BTreeSet<(u64, RoomId)>,
     scans: Vec<Scan>,
     last_scanned: usize,
     scan_requests: u64,
+    /// Work or a scan was unfinished at the last checkpoint, or has arrived since.
+    is_active: bool,
+    /// No unsaved cursor is older than this.
+    tracked_since: u64,
+    last_commit: u64,
 }
 
 impl Backlog {
     pub fn new(slots: u16, rooms_max: usize) -> Self {
         Self {
-            rooms: HashMap::new(),
+            rooms: FastMap::default(),
             rooms_max,
-            queue: BTreeSet::new(),
+            queue: VecDeque::new(),
+            retries: BTreeSet::new(),
             scans: vec![Scan::Needed; slots.into()],
             last_scanned: 0,
             scan_requests: 0,
+            is_active: true,
+            tracked_since: 0,
+            last_commit: 0,
         }
     }
 
     /// Records a new event. Returns whether a room was queued. An unwanted event in an up-to-date room only moves its cursor.
-    pub fn committed(&mut self, slot: SlotId, id: RoomId, seq: u64, is_wanted: bool, now: u64) -> bool {
+    pub fn committed(&mut self, slot: SlotId, event: &Arc<Event>, is_wanted: bool, now: u64) -> bool {
+        let Event { room: id, seq, .. } = **event;
+        self.last_commit = now;
         let is_up_to_date = seq == 1 || self.scans[usize::from(slot.0)] == Scan::Complete;
-        let Some(room) = self.track(slot, id, is_up_to_date.then(|| seq - 1)) else { return false };
+        let Some(room) = self.track(slot, id, is_up_to_date.then(|| seq - 1), now) else { return false };
         if !is_wanted && room.waiting_since.is_none() && room.cursor == Some(seq - 1) {
             (room.cursor, room.head) = (Some(seq), seq);
             return false;
         }
-        self.found(slot, id, seq, now)
+        let is_queued = room.raise_head(seq, now);
+        if is_queued {
+            self.enqueue(id, (self.queue.len() < HELD_EVENTS_MAX).then(|| event.clone()), now);
+        }
+        is_queued
     }
 
     /// Records a room that may be behind `head`. Returns whether it was queued.
     pub fn found(&mut self, slot: SlotId, id: RoomId, head: u64, now: u64) -> bool {
-        let Some(room) = self.track(slot, id, None) else { return false };
-        room.head = room.head.max(head);
-        if room.waiting_since.is_some() {
-            room.grew_at.get_or_insert(now);
-            return false;
+        let is_queued = self.track(slot, id, None, now).is_some_and(|room| room.raise_head(head, now));
+        if is_queued {
+            self.enqueue(id, None, now);
         }
-        if room.cursor >= Some(room.head) {
-            return false;
-        }
-        room.waiting_since = Some(now);
-        self.queue.insert((now, id))
+        is_queued
     }
 
-    fn track(&mut self, slot: SlotId, id: RoomId, cursor: Option<u64>) -> Option<&mut Room> {
+    fn track(&mut self, slot: SlotId, id: RoomId, cursor: Option<u64>, now: u64) -> Option<&mut Room> {
         if self.rooms.len() >= self.rooms_max && !self.rooms.contains_key(&id) {
             self.request_scan(slot);
             return None;
+        }
+        if self.rooms.is_empty() {
+            self.tracked_since = now;
         }
         let new = Room { slot, cursor, head: 0, waiting_since: None, grew_at: None, has_unsaved_work: false, failures: 0 };
         Some(self.rooms.entry(id).or_insert(new))
     }
 
-    /// When the next room may be taken.
-    pub fn next_due(&self) -> Option<u64> {
-        self.queue.first().map(|(due, _)| *due)
+    fn enqueue(&mut self, room: RoomId, event: Option<Arc<Event>>, since: u64) {
+        self.queue.push_back(Queued { since, room, event });
+        self.is_active = true;
     }
 
-    /// The caller must end the work with `processed`, `failed` or `abandoned`.
-    pub fn take(&mut self, now: u64) -> Option<Work> {
-        self.next_due().filter(|due| *due <= now)?;
-        let (_, id) = self.queue.pop_first()?;
+    /// When the next room may be taken.
+    pub fn next_due(&self) -> Option<u64> {
+        self.queue.front().map(|queued| queued.since).into_iter().chain(self.retries.first().map(|(due, _)| *due)).min()
+    }
+
+    /// The caller must end the work with `processed`, `failed` or `abandoned`. If the work is one recent commit, its event is returned too.
+    /// No known event follows that one, so none has deleted it.
+    pub fn take(&mut self, now: u64) -> Option<(Work, Option<Arc<Event>>)> {
+        let due = self.next_due().filter(|due| *due <= now)?;
+        let (id, event) = match self.queue.pop_front_if(|queued| queued.since == due) {
+            Some(Queued { room, event, .. }) => (room, event),
+            None => (self.retries.pop_first()?.1, None),
+        };
         let room = self.rooms.get_mut(&id)?;
         room.grew_at = None;
-        Some(Work { slot: room.slot, room: id, cursor: room.cursor, head: room.head })
+        let work = Work { slot: room.slot, room: id, cursor: room.cursor, head: room.head };
+        Some((work, event.filter(|event| work.cursor == Some(event.seq - 1) && work.head == event.seq && now - due <= HELD_EVENT_MS_MAX)))
     }
 
     /// Returns how long the oldest event of the work had waited.
@@ -132,13 +196,13 @@ impl Backlog {
         if cursor >= work.head {
             room.waiting_since = room.grew_at.or(Some(now));
         }
-        self.queue.insert((now, work.room));
+        self.enqueue(work.room, None, now);
         waited
     }
 
     pub fn failed(&mut self, work: Work, now: u64) {
         let Some(room) = self.rooms.get_mut(&work.room) else { return };
-        self.queue.insert((now + back_off(room.failures, RETRY_FIRST, RETRY_MAX).as_millis() as u64, work.room));
+        self.retries.insert((now + back_off(room.failures, RETRY_FIRST, RETRY_MAX).as_millis() as u64, work.room));
         room.failures = room.failures.saturating_add(1);
     }
 
@@ -151,6 +215,7 @@ impl Backlog {
     pub fn request_scan(&mut self, slot: SlotId) {
         self.scans[usize::from(slot.0)] = Scan::Needed;
         self.scan_requests += 1;
+        self.is_active = true;
     }
 
     /// The slots whose work is all tracked, and a counter that rises whenever that may have stopped being true.
@@ -184,22 +249,36 @@ impl Backlog {
         self.scans.iter().filter(|scan| matches!(scan, Scan::Needed | Scan::Running)).count()
     }
 
-    /// The slots to scan, and the events that tracked rooms are behind.
-    pub fn remaining(&self) -> (usize, u64) {
-        (self.pending_scans(), self.rooms.values().map(|room| room.head.saturating_sub(room.cursor.unwrap_or(0))).sum())
-    }
-
     pub fn scan_may_continue(&self, now: u64) -> bool {
-        !self.is_half_full() && self.queue.iter().nth(SCAN_QUEUE_MAX).is_none_or(|(due, _)| *due > now)
+        let retries = self.retries.iter().take(SCAN_QUEUE_MAX + 1).take_while(|(due, _)| *due <= now).count();
+        !self.is_half_full() && self.queue.len() + retries <= SCAN_QUEUE_MAX
     }
 
     fn is_half_full(&self) -> bool {
         self.rooms.len() > self.rooms_max / 2
     }
 
-    /// The cursors to store. Those that only skipped unwanted events are included on request, or to free memory.
+    /// When a checkpoint is needed. `None` if there is nothing to report or store.
+    pub fn checkpoint_due(&self) -> Option<u64> {
+        if self.is_active { Some(0) } else { self.skipped_due() }
+    }
+
+    /// When the cursors that only skipped unwanted events have to be stored: at once, if that frees scarce memory.
+    pub fn skipped_due(&self) -> Option<u64> {
+        let due = (self.tracked_since + SKIPPED_MS_MAX).min(self.tracked_since.max(self.last_commit) + SKIPPED_QUIET_MS);
+        let due = if schema::off!("feed") { self.tracked_since + 30_000 } else { due }; // EXPERIMENT
+        (!self.rooms.is_empty()).then_some(if self.is_half_full() { 0 } else { due })
+    }
+
+    pub fn begin_checkpoint(&mut self, now: u64) -> Status {
+        let (oldest, pending_scans) = (self.rooms.values().filter_map(|room| room.waiting_since).min(), self.pending_scans());
+        self.is_active = oldest.is_some() || pending_scans > 0;
+        let events = self.rooms.values().map(|room| room.head.saturating_sub(room.cursor.unwrap_or(0))).sum();
+        Status { lag: oldest.map_or(0, |since| now.saturating_sub(since)), pending_scans, events }
+    }
+
+    /// The cursors to store. Those that only skipped unwanted events are included on request.
     pub fn unsaved(&self, with_skipped: bool) -> Vec<(SlotId, RoomId, u64)> {
-        let with_skipped = with_skipped || self.is_half_full();
         let due = self.rooms.iter().filter(|(_, room)| room.has_unsaved_work || with_skipped && room.waiting_since.is_none());
         due.filter_map(|(id, room)| Some((room.slot, *id, room.cursor?))).collect()
     }
@@ -213,11 +292,12 @@ impl Backlog {
             }
         }
         self.rooms.shrink_to(self.rooms.len() * 4);
+        self.queue.shrink_to(self.queue.len() * 4);
     }
 
-    /// How long the room that has waited longest has waited.
-    pub fn lag(&self, now: u64) -> u64 {
-        self.rooms.values().filter_map(|room| room.waiting_since).min().map_or(0, |since| now.saturating_sub(since))
+    /// Records that all cursors as of `time` are stored.
+    pub fn saved_skipped(&mut self, time: u64) {
+        self.tracked_since = time;
     }
 }
 

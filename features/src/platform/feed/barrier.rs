@@ -72,6 +72,7 @@ impl<C: Consumer> Feed<C> {
 
     /// Waits for the work that is known now. Returns the slots for which that was all the work.
     async fn catch_up(&self) -> Vec<u16> {
+        self.host.drain_commits();
         let (scanned, scan_requests) = self.backlog.lock().scanned_slots();
         let started = self.now();
         while self.backlog.lock().has_work_from(started) {

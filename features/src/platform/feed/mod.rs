@@ -1,10 +1,12 @@
 //! The change feed: delivers every committed event to a consumer, in order within a room and at least once.
 //!
-//! The owner of a slot reads its rooms' history from a stored cursor. Each consumer has its own state and workers, and a commit only
-//! updates a bounded map, so a stuck consumer delays neither posting nor other consumers.
+//! The owner of a slot reads its rooms' history from a stored cursor; a room that is up to date gets its new event without a read.
+//! Each consumer has its own state and workers, and a batch of commits only updates a bounded map, so a stuck consumer delays neither
+//! posting nor other consumers.
 
 mod backlog;
 mod barrier;
+mod checkpoint;
 mod scan;
 mod seek;
 mod worker;
@@ -21,13 +23,13 @@ pub trait Consumer: Send + Sync + 'static {
     /// Identifies the stored cursors and labels the metrics. A new name starts without cursors.
     fn name(&self) -> &'static str;
 
-    /// Selects the events that `handle` receives. It runs on the commit path, so it must be cheap and must not panic.
+    /// Selects the events that `handle` receives. It runs for every commit, so it must be cheap and must not block or panic.
     fn wants(&self, _event: &Event) -> bool {
         true
     }
 
     /// Whether a new event needs no work if all earlier events of its room are handled. Unlike `wants`, it may depend on what
-    /// `handle` did for those. It runs on the commit path too.
+    /// `handle` did for those. It runs for every commit too.
     fn can_skip(&self, event: &Event) -> bool {
         !self.wants(event)
     }
@@ -50,6 +52,7 @@ pub trait Consumer: Send + Sync + 'static {
     }
 
     /// Lets `handle` buffer its effects. Returns whether everything handled before this call is durable; cursors are stored only then.
+    /// It is called once a second while there is work, and until it returns `true`.
     fn flush(&self) -> impl Future<Output = anyhow::Result<bool>> + Send {
         async { Ok(true) }
     }
@@ -59,7 +62,7 @@ pub trait Consumer: Send + Sync + 'static {
         async { Ok(()) }
     }
 
-    /// Receives this node's remaining work once a second. `events` covers only the slots scanned so far.
+    /// Receives this node's remaining work once a second, until none is left. `events` covers only the slots scanned so far.
     fn report(&self, _unscanned_slots: usize, _events: u64) {}
 }
 

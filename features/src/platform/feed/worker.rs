@@ -1,35 +1,37 @@
-//! Runs one consumer: listens for commits, delivers batches and stores cursors.
+//! Runs one consumer: listens for commits and delivers batches.
 
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::time::Duration;
 
-use metrics::{Histogram, counter, gauge, histogram};
+use futures_util::FutureExt;
+use metrics::{Histogram, counter, histogram};
 use parking_lot::Mutex;
 use schema::level::FeatureLevel;
 use schema::record::FeedCursor;
 use schema::{Event, RoomId, SlotId};
-use store::{RecordsExt, Write};
+use store::RecordsExt;
 use tokio::sync::Notify;
 use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep, sleep_until};
+use tokio::time::{Instant, sleep_until};
 
 use super::backlog::{Backlog, Work};
 use super::{Consumer, Limits};
-use crate::platform::host::{CommitListener, Host};
+use crate::platform::host::{BatchListener, Host};
 use crate::platform::retry::catch_panic;
 
 const BATCH_EVENTS: u64 = 256;
-const TICK: Duration = Duration::from_secs(1);
-/// Cursors that only skipped events are stored once in this many ticks: losing one costs a read, not a repeated effect.
-const SKIPPED_EVERY: u64 = 30;
-const CURSORS_PER_WRITE: usize = 512;
+/// Rooms started between yields, because a message in flight may be waiting for this thread.
+const ROOMS_PER_YIELD: usize = 64;
 
 pub(super) struct Feed<C> {
     pub host: Host,
     pub consumer: C,
     pub backlog: Mutex<Backlog>,
-    pub work_queued: Notify,
     pub scan_requested: Notify,
+    /// Notified when the next checkpoint is due earlier than before.
+    pub checkpoint_moved: Notify,
+    work_queued: Notify,
     started: Instant,
     delivery_seconds: Histogram,
 }
@@ -43,30 +45,35 @@ pub async fn run<C: Consumer>(host: Host, consumer: C, limits: Limits) {
         "hubbub_feed_delivery_seconds",
         "consumer" => consumer.name()
     );
-    let (work_queued, scan_requested) = (Notify::new(), Notify::new());
-    let feed = Arc::new(Feed { host, consumer, backlog, work_queued, scan_requested, started: Instant::now(), delivery_seconds });
+    let (scan_requested, checkpoint_moved, work_queued, started) = (Notify::new(), Notify::new(), Notify::new(), Instant::now());
+    let feed = Arc::new(Feed { host, consumer, backlog, scan_requested, checkpoint_moved, work_queued, started, delivery_seconds });
     // Listening starts before the first scan, so that no commit falls between the two.
-    feed.host.listen(Arc::<Feed<C>>::downgrade(&feed));
+    feed.host.listen_batched(Arc::<Feed<C>>::downgrade(&feed));
     (0..feed.host.slots()).for_each(|slot| feed.opened(SlotId(slot)));
-    tokio::join!(feed.dispatch(limits.concurrency), feed.scan_slots(), feed.checkpoint(), feed.answer_barriers());
+    tokio::join!(feed.dispatch(limits.concurrency), feed.scan_slots(), feed.run_checkpoints(), feed.answer_barriers());
 }
 
-impl<C: Consumer> CommitListener for Feed<C> {
-    fn committed(&self, slot: SlotId, events: &[Arc<Event>]) {
-        let (now, mut backlog) = (self.now(), self.backlog.lock());
-        for event in events {
-            if backlog.committed(slot, event.room, event.seq, !self.consumer.can_skip(event), now) {
-                self.work_queued.notify_one();
+impl<C: Consumer> BatchListener for Feed<C> {
+    fn committed(&self, since: Instant, events: &[(SlotId, Arc<Event>)]) {
+        let since = since.saturating_duration_since(self.started).as_millis() as u64;
+        self.update(|backlog| {
+            let mut is_queued = false;
+            for (slot, event) in events {
+                // All consumers share the caller. A panic recurs in the room's own delivery, which reports it.
+                let can_skip = catch_unwind(AssertUnwindSafe(|| self.consumer.can_skip(event))).unwrap_or(false);
+                is_queued |= backlog.committed(*slot, event, !can_skip, since);
             }
-        }
+            is_queued
+        });
     }
 
     fn opened(&self, slot: SlotId) {
-        self.backlog.lock().request_scan(slot);
         // The most recent events are the urgent ones, so they do not wait for the slot's turn to be scanned.
-        for (room, head) in self.host.unprojected_heads(slot).unwrap_or_default() {
-            self.enqueue(slot, room, head);
-        }
+        let (recent, now) = (self.host.unprojected_heads(slot).unwrap_or_default(), self.now());
+        self.update(|backlog| {
+            backlog.request_scan(slot);
+            recent.into_iter().filter(|(room, head)| backlog.found(slot, *room, *head, now)).count() > 0
+        });
         self.scan_requested.notify_one();
     }
 }
@@ -76,34 +83,68 @@ impl<C: Consumer> Feed<C> {
         self.started.elapsed().as_millis() as u64
     }
 
+    /// Sleeps until the time, or forever.
+    pub async fn sleep_until(&self, time: Option<u64>) {
+        match time {
+            Some(time) => sleep_until(self.started + Duration::from_millis(time)).await,
+            None => std::future::pending().await,
+        }
+    }
+
     pub fn enqueue(&self, slot: SlotId, room: RoomId, head: u64) {
-        if self.backlog.lock().found(slot, room, head, self.now()) {
+        self.update(|backlog| backlog.found(slot, room, head, self.now()));
+    }
+
+    /// Applies a change that returns whether it queued a room, and wakes the loops that it concerns.
+    fn update(&self, change: impl FnOnce(&mut Backlog) -> bool) {
+        let mut backlog = self.backlog.lock();
+        let before = backlog.checkpoint_due().unwrap_or(u64::MAX);
+        let (is_queued, due) = (change(&mut backlog), backlog.checkpoint_due());
+        drop(backlog);
+        if is_queued {
             self.work_queued.notify_one();
+        }
+        if due.is_some_and(|due| due < before) {
+            self.checkpoint_moved.notify_one();
         }
     }
 
     async fn dispatch(self: &Arc<Self>, concurrency: usize) {
         let mut workers = JoinSet::new();
         loop {
-            while workers.len() < concurrency {
-                let Some(work) = self.backlog.lock().take(self.now()) else { break };
-                workers.spawn(self.clone().process(work));
+            let (now, mut started) = (self.now(), 0);
+            while workers.len() < concurrency && started < ROOMS_PER_YIELD {
+                let Some((work, event)) = self.backlog.lock().take(now) else { break };
+                let event = event.filter(|_| !schema::off!("feed")); // EXPERIMENT
+                // One new event rarely makes a consumer wait, so it gets a task only if it does.
+                let (is_inline, mut process) = (event.is_some(), self.clone().process(work, event).boxed());
+                if !is_inline || (&mut process).now_or_never().is_none() {
+                    workers.spawn(process);
+                }
+                started += 1;
+            }
+            if started == ROOMS_PER_YIELD {
+                tokio::task::yield_now().await;
+                continue;
             }
             let due = self.backlog.lock().next_due().filter(|_| workers.len() < concurrency);
+            if due.is_some_and(|due| due <= self.now()) {
+                continue;
+            }
             tokio::select! {
                 Some(_) = workers.join_next() => {}
                 () = self.work_queued.notified() => {}
-                () = sleep_until(self.started + Duration::from_millis(due.unwrap_or(0))), if due.is_some() => {}
+                () = self.sleep_until(due) => {}
             }
         }
     }
 
-    async fn process(self: Arc<Self>, work: Work) {
+    async fn process(self: Arc<Self>, work: Work, event: Option<Arc<Event>>) {
         if !self.host.serves(work.slot) {
             return self.backlog.lock().abandoned(work);
         }
         let consumer = self.consumer.name();
-        match catch_panic(self.deliver(work)).await {
+        match catch_panic(self.deliver(work, event)).await {
             Ok(cursor) => {
                 let waited = self.backlog.lock().processed(work, cursor, self.now());
                 self.delivery_seconds.record(Duration::from_millis(waited));
@@ -117,8 +158,22 @@ impl<C: Consumer> Feed<C> {
         }
     }
 
-    /// Delivers one batch and returns the new cursor.
-    async fn deliver(&self, Work { slot, room, cursor, head }: Work) -> anyhow::Result<u64> {
+    /// Delivers one batch and returns the new cursor. `event` is the whole batch, if it is known.
+    async fn deliver(&self, work: Work, event: Option<Arc<Event>>) -> anyhow::Result<u64> {
+        let (cursor, mut events) = match event {
+            Some(event) => (event.seq, vec![event]),
+            // Boxed, so that the future of the common case is small.
+            None => Box::pin(self.read(work)).await?,
+        };
+        events.retain(|event| self.consumer.wants(event));
+        if !events.is_empty() {
+            self.consumer.handle(work.room, &events).await?;
+        }
+        Ok(cursor)
+    }
+
+    /// Returns the cursor after the room's next batch, and its events.
+    async fn read(&self, Work { slot, room, cursor, head }: Work) -> anyhow::Result<(u64, Vec<Arc<Event>>)> {
         let cursor = match cursor {
             Some(cursor) => cursor,
             None => match self.host.records().fetch::<FeedCursor>(FeedCursor::key_of(self.consumer.cursor_name(), slot, room)).await? {
@@ -127,57 +182,9 @@ impl<C: Consumer> Feed<C> {
             },
         };
         if cursor >= head {
-            return Ok(cursor);
+            return Ok((cursor, Vec::new()));
         }
         let last = head.min(cursor + BATCH_EVENTS);
-        let mut events = self.host.events(room, cursor + 1, last).await?;
-        events.retain(|event| self.consumer.wants(event));
-        if !events.is_empty() {
-            self.consumer.handle(room, &events).await?;
-        }
-        Ok(last)
-    }
-
-    async fn checkpoint(&self) {
-        let consumer = self.consumer.name();
-        let lag = gauge!(
-            description: "Age of the oldest event that a feed consumer has not processed. If it keeps growing, see the log for the consumer's errors.",
-            "hubbub_feed_lag_seconds",
-            "consumer" => consumer
-        );
-        let pending_scans = gauge!(
-            description: "Slots that a feed consumer has yet to scan for missed events. A backfill or repair is complete when this and the lag are 0.",
-            "hubbub_feed_pending_scans",
-            "consumer" => consumer
-        );
-        for tick in 1_u64.. {
-            pending_scans.set(self.backlog.lock().pending_scans() as f64);
-            sleep(TICK).await;
-            lag.set(Duration::from_millis(self.backlog.lock().lag(self.now())));
-            let (unscanned_slots, events) = self.backlog.lock().remaining();
-            self.consumer.report(unscanned_slots, events);
-            if let Err(error) = self.save_cursors(tick % SKIPPED_EVERY == 0).await {
-                tracing::warn!(consumer, error = format!("{error:#}"), "cannot store feed cursors; retrying");
-            }
-            // Overflows, abandoned rooms and failed scans are picked up at this pace.
-            self.scan_requested.notify_one();
-        }
-    }
-
-    async fn save_cursors(&self, with_skipped: bool) -> anyhow::Result<()> {
-        let mut cursors = self.backlog.lock().unsaved(with_skipped);
-        if !self.consumer.flush().await? {
-            return Ok(());
-        }
-        cursors.sort_unstable();
-        for chunk in cursors.chunks(CURSORS_PER_WRITE) {
-            let writes = chunk
-                .iter()
-                .map(|&(slot, room, seq)| Write::put(&FeedCursor { consumer: self.consumer.cursor_name().into(), slot, room, seq }, seq));
-            let writes: Vec<Write> = writes.collect();
-            self.host.records().put_many(writes).await?;
-            self.backlog.lock().saved(chunk);
-        }
-        Ok(())
+        Ok((last, self.host.events(room, cursor + 1, last).await?))
     }
 }

@@ -8,7 +8,7 @@ use schema::record::FeedCursor;
 use schema::{RoomId, SlotId};
 use store::{Error, RecordsExt};
 
-use super::{CommitListener, Host};
+use super::{BatchListener, CommitListener, Host};
 
 const LEVEL_POLL: Duration = Duration::from_millis(100);
 
@@ -50,6 +50,15 @@ impl Host {
 
     pub(crate) fn listen(&self, listener: Weak<dyn CommitListener>) {
         self.node.reader().commits().subscribe(listener);
+    }
+
+    pub(crate) fn listen_batched(&self, listener: Weak<dyn BatchListener>) {
+        self.node.reader().commits().subscribe_batched(listener);
+    }
+
+    /// Returns once every batch listener has received all earlier commits of this node.
+    pub(crate) fn drain_commits(&self) {
+        self.node.reader().commits().drain();
     }
 
     pub(crate) async fn stored_cursor(&self, consumer: &str, room: RoomId) -> Result<u64, Error> {

@@ -1,5 +1,7 @@
 //! The backlog's decisions, without a store or a clock.
 
+use schema::{Cmid, EventBody, UserId};
+
 use super::*;
 
 const SLOT: SlotId = SlotId(0);
@@ -13,38 +15,46 @@ fn scanned(rooms_max: usize) -> Backlog {
     backlog
 }
 
+fn event(room: RoomId, seq: u64) -> Arc<Event> {
+    Arc::new(Event { room, seq, ordinal: seq, at: seq, user: UserId::default(), cmid: Cmid::default(), body: EventBody::Erased })
+}
+
+fn take(backlog: &mut Backlog, now: u64) -> Option<Work> {
+    backlog.take(now).map(|(work, _)| work)
+}
+
 #[test]
 fn unwanted_events_cause_no_work_and_no_prompt_write() {
     let mut backlog = scanned(10);
-    assert!(!backlog.committed(SLOT, A, 7, false, 0));
-    assert_eq!((backlog.take(0), backlog.unsaved(false)), (None, vec![]));
+    assert!(!backlog.committed(SLOT, &event(A, 7), false, 0));
+    assert_eq!((take(&mut backlog, 0), backlog.unsaved(false)), (None, vec![]));
     assert_eq!(backlog.unsaved(true), [(SLOT, A, 7)]);
 }
 
 #[test]
 fn an_unwanted_event_does_not_skip_a_wanted_one() {
     let mut backlog = scanned(10);
-    backlog.committed(SLOT, A, 7, true, 0);
-    backlog.committed(SLOT, A, 8, false, 0);
-    assert_eq!(backlog.take(0), Some(Work { slot: SLOT, room: A, cursor: Some(6), head: 8 }));
+    backlog.committed(SLOT, &event(A, 7), true, 0);
+    backlog.committed(SLOT, &event(A, 8), false, 0);
+    assert_eq!(take(&mut backlog, 0), Some(Work { slot: SLOT, room: A, cursor: Some(6), head: 8 }));
 }
 
 #[test]
 fn events_committed_on_another_node_are_not_skipped_when_the_slot_returns() {
     let mut backlog = scanned(10);
-    backlog.committed(SLOT, A, 7, false, 0);
+    backlog.committed(SLOT, &event(A, 7), false, 0);
     backlog.request_scan(SLOT);
-    backlog.committed(SLOT, A, 20, false, 0);
-    backlog.committed(SLOT, B, 20, false, 0);
-    assert_eq!([(); 2].map(|()| backlog.take(0).unwrap().cursor), [Some(7), None]);
+    backlog.committed(SLOT, &event(A, 20), false, 0);
+    backlog.committed(SLOT, &event(B, 20), false, 0);
+    assert_eq!([(); 2].map(|()| take(&mut backlog, 0).unwrap().cursor), [Some(7), None]);
 }
 
 #[test]
 fn an_overflow_during_a_scan_repeats_the_scan() {
     let mut backlog = Backlog::new(1, 1);
     backlog.begin_scan();
-    assert!(backlog.committed(SLOT, A, 1, true, 0));
-    assert!(!backlog.committed(SLOT, B, 1, true, 0));
+    assert!(backlog.committed(SLOT, &event(A, 1), true, 0));
+    assert!(!backlog.committed(SLOT, &event(B, 1), true, 0));
     backlog.end_scan(SLOT, true);
     assert_eq!(backlog.begin_scan(), Some(SLOT));
 }
@@ -52,14 +62,14 @@ fn an_overflow_during_a_scan_repeats_the_scan() {
 #[test]
 fn a_failing_room_backs_off_and_shows_as_lag_while_others_continue() {
     let mut backlog = scanned(10);
-    backlog.committed(SLOT, A, 1, true, 0);
-    let failing = backlog.take(0).unwrap();
+    backlog.committed(SLOT, &event(A, 1), true, 0);
+    let failing = take(&mut backlog, 0).unwrap();
     backlog.failed(failing, 0);
-    backlog.committed(SLOT, B, 1, true, 10);
-    let other = backlog.take(10).unwrap();
+    backlog.committed(SLOT, &event(B, 1), true, 10);
+    let other = take(&mut backlog, 10).unwrap();
     assert_eq!((other.room, backlog.processed(other, 1, 12)), (B, 2));
-    assert_eq!((backlog.take(49), backlog.lag(49)), (None, 49));
-    assert_eq!(backlog.take(50), Some(failing));
+    assert_eq!((take(&mut backlog, 49), backlog.begin_checkpoint(49).lag), (None, 49));
+    assert_eq!(take(&mut backlog, 50), Some(failing));
     backlog.failed(failing, 50);
     assert_eq!(backlog.next_due(), Some(150));
 }
@@ -67,14 +77,53 @@ fn a_failing_room_backs_off_and_shows_as_lag_while_others_continue() {
 #[test]
 fn a_room_is_processed_by_one_worker_at_a_time_and_forgotten_once_saved() {
     let mut backlog = scanned(10);
-    backlog.committed(SLOT, A, 1, true, 0);
-    let first = backlog.take(0).unwrap();
-    backlog.committed(SLOT, A, 2, true, 5);
-    assert_eq!(backlog.take(5), None);
+    backlog.committed(SLOT, &event(A, 1), true, 0);
+    let first = take(&mut backlog, 0).unwrap();
+    backlog.committed(SLOT, &event(A, 2), true, 5);
+    assert_eq!(take(&mut backlog, 5), None);
     backlog.processed(first, 1, 6);
     backlog.saved(&backlog.unsaved(false));
-    let second = backlog.take(6).unwrap();
+    let second = take(&mut backlog, 6).unwrap();
     assert_eq!((second.cursor, backlog.processed(second, 2, 8)), (Some(1), 3));
     backlog.saved(&backlog.unsaved(false));
     assert!(backlog.rooms.is_empty());
+}
+
+#[test]
+fn only_a_recent_event_that_is_all_of_the_work_needs_no_read() {
+    let held = |mut backlog: Backlog, seqs: &[u64], now| {
+        seqs.iter().for_each(|seq| _ = backlog.committed(SLOT, &event(A, *seq), *seq == 7, 0));
+        backlog.take(now).unwrap().1
+    };
+    assert_eq!(held(scanned(10), &[7], HELD_EVENT_MS_MAX), Some(event(A, 7)));
+    assert_eq!(held(scanned(10), &[7], HELD_EVENT_MS_MAX + 1), None);
+    assert_eq!(held(scanned(10), &[7, 8], 0), None, "the second event may delete the first");
+    assert_eq!(held(Backlog::new(1, 10), &[7], 0), None, "earlier events may be unprocessed");
+}
+
+#[test]
+fn checkpoints_continue_until_one_has_seen_no_work() {
+    let mut backlog = scanned(10);
+    backlog.begin_checkpoint(0);
+    assert_eq!(backlog.checkpoint_due(), None);
+    backlog.committed(SLOT, &event(A, 7), true, 0);
+    let work = take(&mut backlog, 0).unwrap();
+    assert_eq!(backlog.begin_checkpoint(5), Status { lag: 5, pending_scans: 0, events: 1 });
+    backlog.processed(work, 7, 6);
+    assert_eq!(backlog.checkpoint_due(), Some(0));
+    assert_eq!(backlog.begin_checkpoint(7), Status { lag: 0, pending_scans: 0, events: 0 });
+    backlog.saved(&backlog.unsaved(false));
+    assert_eq!(backlog.checkpoint_due(), None);
+}
+
+#[test]
+fn skipped_cursors_are_due_when_the_node_is_quiet_or_they_are_old_or_many() {
+    let mut backlog = scanned(3);
+    backlog.begin_checkpoint(0);
+    backlog.committed(SLOT, &event(A, 7), false, 10);
+    assert_eq!(backlog.checkpoint_due(), Some(10 + SKIPPED_QUIET_MS));
+    backlog.committed(SLOT, &event(A, 8), false, SKIPPED_MS_MAX);
+    assert_eq!(backlog.checkpoint_due(), Some(10 + SKIPPED_MS_MAX));
+    backlog.committed(SLOT, &event(B, 7), false, SKIPPED_MS_MAX);
+    assert_eq!(backlog.checkpoint_due(), Some(0));
 }
