@@ -3,6 +3,7 @@
 mod edge_counts;
 mod idle_memory;
 mod panic_report;
+mod post_allocations;
 #[allow(dead_code)]
 #[path = "../support"]
 mod support {

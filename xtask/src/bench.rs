@@ -17,7 +17,7 @@ pub struct Options {
     /// Compare CPU time per delivery with other servers, which are downloaded: all, or those named
     #[arg(long, value_name = "NAME", value_delimiter = ',', num_args = 0..)]
     peers: Option<Vec<String>>,
-    /// Run the regression checks: CPU ratios for delivery and reconnection, idle memory, unstable connections
+    /// Run the regression checks: CPU ratios for delivery and reconnection, idle memory, unstable connections, counts
     #[arg(long = "regression", alias = "guards", conflicts_with_all = ["peers", "json"])]
     guards: bool,
     /// Run realistic traffic with every feature on: users per core and the cost of each feature
@@ -26,6 +26,9 @@ pub struct Options {
     /// Run one open room with many viewers, and the same load on Centrifugo, which is downloaded
     #[arg(long, conflicts_with_all = ["peers", "guards", "realistic"])]
     audience: bool,
+    /// Count instructions, allocations, system calls and context switches per post and per connection
+    #[arg(long, conflicts_with_all = ["peers", "guards", "realistic", "audience"])]
+    counts: bool,
     /// Further arguments for `hubbub-bench` (see `-- --help`)
     #[arg(last = true)]
     rest: Vec<String>,
@@ -39,6 +42,7 @@ pub fn run(options: &Options) -> Result<()> {
         None if options.guards => bench.arg("regression").args(peers::arguments(&["bun".to_owned()])?),
         None if options.realistic => bench.arg("realistic"),
         None if options.audience => bench.arg("audience").args(peers::arguments(&["centrifugo".to_owned()])?),
+        None if options.counts => bench.arg("counts"),
         None => bench.arg("components"),
     };
     bench.args(&options.rest);
@@ -74,5 +78,9 @@ pub fn build_binaries() -> Result<Binaries> {
         )?;
         ensure!(built, "cannot build {program}");
     }
-    Ok(Binaries { folder: std::path::absolute(run::target_folder()?.join("dist"))? })
+    Ok(Binaries { folder: binaries_folder()? })
+}
+
+fn binaries_folder() -> Result<PathBuf> {
+    Ok(std::path::absolute(run::target_folder()?.join("dist"))?)
 }

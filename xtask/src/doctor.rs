@@ -111,7 +111,7 @@ pub const FOR_CASSANDRA: &[Tool] = &[
     Tool { name: "Maven", programs: &["mvn"], args: &["--version"], min_version: &[], hint: "run `apt-get install maven`" },
 ];
 
-/// For `up --redis` and the `redis` test stage.
+/// For `up --redis`, the `redis` test stage and the `centrifugo-redis` peer.
 pub const FOR_REDIS: &[Tool] = &[Tool {
     name: "Redis",
     programs: &["redis-server"],

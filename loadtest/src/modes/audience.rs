@@ -9,10 +9,9 @@ use clap::{ValueEnum, value_parser};
 use rustix::thread::{CpuSet, sched_getaffinity};
 use tokio::signal::unix::{SignalKind, signal};
 
-use super::node::{ConfigOverride, parse_override};
 use super::output;
 use crate::audience::{self, Count};
-use crate::process;
+use crate::process::{self, ConfigOverride, parse_override};
 use crate::report::judge;
 
 /// The publisher's and members' access tokens expire after ten minutes.

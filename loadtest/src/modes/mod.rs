@@ -6,6 +6,7 @@ mod chaos;
 mod check;
 mod compare;
 mod components;
+mod counts;
 mod jitter;
 mod node;
 mod output;
@@ -21,6 +22,8 @@ mod storm;
 mod user_memory;
 mod worker;
 
+use std::net::SocketAddr;
+use std::path::PathBuf;
 use std::process::ExitCode;
 
 use anyhow::Result;
@@ -78,7 +81,18 @@ enum Mode {
     AudienceWorker,
     /// Compare CPU per delivery with other servers; `cargo xtask bench --peers` installs them and runs this
     Peers(peers::Options),
-    /// Run the regression checks: idle memory, delivery cost relative to Bun, reconnect storm and unstable connections
+    /// Serve as the minimal durable server that `peers` compares with
+    #[command(hide = true)]
+    Floor {
+        #[arg(long, value_name = "ADDRESS")]
+        listen: SocketAddr,
+        /// File to overwrite with the posts
+        #[arg(long, value_name = "FILE")]
+        log: PathBuf,
+    },
+    /// Count instructions, allocations, system calls and context switches per post and per connection, and measure an idle node
+    Counts(counts::Options),
+    /// Run the regression checks: idle memory, delivery cost relative to Bun, reconnect storm, unstable connections and counts
     #[command(alias = "guards")]
     Regression(regression::Options),
     /// Print the JSON Schema of scenarios or reports
@@ -120,6 +134,8 @@ fn dispatch(arguments: Arguments) -> Result<u8> {
         Mode::Audience(options) => runtime()?.block_on(audience::audience(&options)),
         Mode::AudienceWorker => audience::worker(),
         Mode::Peers(options) => peers::peers(&options),
+        Mode::Floor { listen, log } => crate::peers::floor::serve(listen, &log).map(|()| judge::GREEN),
+        Mode::Counts(options) => counts::counts(&options),
         Mode::Regression(options) => regression::regression(&options),
         Mode::Schema { of } => {
             output::print(&format!("{}\n", output::schema(of)));

@@ -9,7 +9,7 @@ use anyhow::{Context, Result, ensure};
 
 use crate::client::Trust;
 use crate::cluster::{ClusterSpec, Database, LocalCluster};
-use crate::process::{self, Process};
+use crate::process::{self, ConfigOverride, Process, parse_override};
 use crate::run::{self, MonitoredNode, RemoteWorkers, WorkerKind, WorkerOptions};
 
 #[derive(Clone, Debug, clap::Args)]
@@ -98,15 +98,6 @@ impl Default for Options {
     }
 }
 
-/// A config section, key and value.
-pub type ConfigOverride = (String, String, String);
-
-pub(super) fn parse_override(text: &str) -> Result<ConfigOverride, String> {
-    let (key, value) = text.split_once('=').ok_or("expected KEY=VALUE, such as limits.heartbeat_ms=600000")?;
-    let (section, key) = key.split_once('.').ok_or("the key must include its section, as in limits.heartbeat_ms=600000")?;
-    Ok((section.to_owned(), key.to_owned(), value.to_owned()))
-}
-
 /// A node's socket address, and its host name if it uses TLS.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Address {
@@ -163,11 +154,7 @@ impl TargetNodes {
             let run = run::Options { addresses, trust, nodes: nodes.clone(), hiring: worker_options, ..run::Options::new(mode, first) };
             return Ok(Self { nodes, options: run, folder: None });
         }
-        let mut keys = process::quiet_keys();
-        for (section, key, value) in &options.set {
-            keys.retain(|(old_section, old_key, _)| (*old_section, *old_key) != (section.as_str(), key.as_str()));
-            keys.push((section, key, value.clone()));
-        }
+        let keys = process::with_overrides(process::quiet_keys(), &options.set);
         let folder = tempfile::tempdir()?;
         ensure!(options.group || !options.database.is_configured(), "--cql requires --cluster (a single-node cluster is allowed)");
         ensure!(!options.net || !options.database.is_configured(), "a cluster in network namespaces cannot reach an external database");

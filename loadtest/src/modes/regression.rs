@@ -1,11 +1,11 @@
-//! `hubbub-bench regression`: four short performance regression checks. `cargo xtask test` runs it.
+//! `hubbub-bench regression`: short performance regression checks. `cargo xtask test` runs it.
 
 use std::path::PathBuf;
 
 use anyhow::Result;
 
 use crate::peers;
-use crate::regression::{self, CHECKS, RegressionCheck};
+use crate::regression::{self, RegressionCheck};
 use crate::report::judge;
 
 #[derive(Clone, Debug, clap::Args)]
@@ -14,7 +14,7 @@ pub struct Options {
     #[arg(long, env = "HUBBUB_BIN", default_value = "hubbub")]
     server: PathBuf,
     /// Run only these checks
-    #[arg(long, value_name = "CHECK", value_parser = CHECKS.map(|check| check.name))]
+    #[arg(long, value_name = "CHECK", value_parser = regression::all_checks().map(|check| check.name).collect::<Vec<_>>())]
     only: Vec<String>,
     #[command(flatten)]
     peers: peers::Options,
@@ -24,9 +24,9 @@ pub fn regression(options: &Options) -> Result<u8> {
     let Options { server, only, peers } = options.clone();
     let processors = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
     let check_options = regression::Options { server, peers, processors };
-    let is_selected = |check: &&RegressionCheck| only.is_empty() || only.iter().any(|name| name == check.name);
+    let is_selected = |check: &RegressionCheck| only.is_empty() || only.iter().any(|name| name == check.name);
     let (mut passed, mut failed) = (0, 0);
-    for check in CHECKS.iter().filter(is_selected) {
+    for check in regression::all_checks().filter(is_selected) {
         println!("{}: {}", check.name, check.promise);
         let result = check.run(&check_options);
         println!("{} {result}", check.name);

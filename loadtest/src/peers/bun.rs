@@ -38,6 +38,11 @@ fn start(setup: &Setup<'_>, body: Body) -> Result<RunningServer, Error> {
     Ok(RunningServer { server, adapter: Box::new(Bun { address, body }) })
 }
 
+/// The client of any server with this protocol.
+pub fn text_adapter(address: SocketAddr) -> Box<dyn Adapter> {
+    Box::new(Bun { address, body: Body::Text })
+}
+
 struct Bun {
     address: SocketAddr,
     body: Body,

@@ -1,4 +1,4 @@
-//! Centrifugo over its JSON WebSocket protocol, with JWT authentication, in-memory history and recovery.
+//! Centrifugo over its JSON WebSocket protocol, with JWT authentication, history and recovery. The history is in memory or in Redis.
 //!
 //! The token's `channels` claim subscribes the member on the server side, so connecting takes one command and one HMAC check.
 //! The adapter fails the run unless every subscription is recoverable and every publication carries its stream offset.
@@ -20,12 +20,30 @@ use super::{RunningServer, Setup, websocket};
 use crate::process::free_address;
 
 const CONFIGURATION: &str = include_str!("../../peers/centrifugo.toml");
+const REDIS_CONFIGURATION: &str = include_str!("../../peers/redis.conf");
 const TOKEN_LIFETIME_S: u64 = 24 * 3600;
 
 pub(super) fn launch(setup: &Setup<'_>) -> Result<RunningServer, Error> {
+    start(setup, CONFIGURATION)
+}
+
+/// Starts `redis-server` from `PATH` on the same cores, as the broker.
+pub(super) fn launch_with_redis(setup: &Setup<'_>) -> Result<RunningServer, Error> {
+    let (address, folder) = (free_address()?, setup.folder.join("redis"));
+    std::fs::create_dir_all(&folder)?;
+    std::fs::write(folder.join("redis.conf"), REDIS_CONFIGURATION.replace("PORT", &address.port().to_string()))?;
+    let mut command = Command::new("redis-server");
+    command.arg("./redis.conf");
+    let redis = Server::start(command, &folder, setup.cpus, address, String::new())?;
+    let broker = format!("[broker]\nenabled = true\ntype = \"redis\"\n[broker.redis]\naddress = \"redis://{address}\"\n");
+    let RunningServer { server, adapter } = start(setup, &format!("{CONFIGURATION}\n{broker}"))?;
+    Ok(RunningServer { server: server.with_backend(redis), adapter })
+}
+
+fn start(setup: &Setup<'_>, configuration: &str) -> Result<RunningServer, Error> {
     let (address, secret) = (free_address()?, Uuid::new_v4().to_string());
     let file = setup.folder.join("centrifugo.toml");
-    std::fs::write(&file, CONFIGURATION.replace("PORT", &address.port().to_string()).replace("SECRET", &secret))?;
+    std::fs::write(&file, configuration.replace("PORT", &address.port().to_string()).replace("SECRET", &secret))?;
     let mut command = Command::new(setup.program);
     command.arg("--config").arg(file);
     let server = Server::start(command, setup.folder, setup.cpus, address, version(setup.program))?;

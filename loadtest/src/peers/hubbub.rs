@@ -16,7 +16,7 @@ use super::server::Server;
 use super::{Layout, RunningServer, Setup, websocket};
 use crate::client::{self, Socket, Target};
 use crate::load::progress_callback;
-use crate::process::{self, Process};
+use crate::process::{self, LaunchOptions, Process};
 use crate::users::{TestUser, create_rooms, provision, source};
 
 pub fn launch(setup: &Setup<'_>) -> Result<RunningServer, Error> {
@@ -24,8 +24,12 @@ pub fn launch(setup: &Setup<'_>) -> Result<RunningServer, Error> {
     let layout = setup.layout;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let cpus = (!setup.cpus.is_empty()).then(|| setup.cpus.to_vec());
+    let keys = process::with_overrides(process::benchmark_keys(), setup.overrides);
+    let variables = setup.environment.iter().map(|(name, value)| format!("{name}={value}"));
+    let within = if setup.environment.is_empty() { Vec::new() } else { std::iter::once("env".to_owned()).chain(variables).collect() };
+    let launch = LaunchOptions { cpus, within, ..LaunchOptions::free()? };
     let (node, users, rooms) = runtime.block_on(async {
-        let mut node = Process::start(setup.program, setup.folder, &process::benchmark_keys(), cpus).await?;
+        let mut node = Process::start_at(setup.program, setup.folder, &keys, launch).await?;
         let user_count = layout.connections() + if setup.cold { layout.rooms } else { 0 };
         let users = provision(&node, "member", user_count as u32, &progress_callback("creating users", user_count)).await?;
         // An owner connects to create the room, so a cold start needs owners who are not among the measured users.

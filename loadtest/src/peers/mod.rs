@@ -9,7 +9,9 @@ pub(crate) mod centrifugo;
 mod clients;
 mod connect;
 mod cost;
+pub mod counts;
 mod ejabberd;
+pub(crate) mod floor;
 mod hubbub;
 mod nats;
 mod nchan;
@@ -36,10 +38,11 @@ pub use report::{Report, Row, Sample};
 pub use results::Results;
 pub(crate) use room::Room as Posts;
 pub(crate) use server::Server;
+use tempfile::TempDir;
 use workload::Layout;
 pub use workload::Workload;
 
-use crate::process;
+use crate::process::{self, ConfigOverride, parse_override};
 
 pub const ROOMS: usize = 10;
 pub const MEMBERS: usize = 100;
@@ -51,6 +54,12 @@ pub struct Options {
     /// Server to compare with and the path of its binary, such as `bun=PATH`
     #[arg(long = "peer", value_name = "NAME=PATH", value_parser = parse_pair)]
     peers: Vec<(String, String)>,
+    /// Override a config key of `another-hubbub` only; the value uses TOML syntax
+    #[arg(long, value_name = "SECTION.KEY=VALUE", value_parser = parse_override)]
+    peer_set: Vec<ConfigOverride>,
+    /// Set an environment variable for `another-hubbub` only
+    #[arg(long, value_name = "NAME=VALUE", value_parser = parse_pair)]
+    peer_env: Vec<(String, String)>,
     /// An unavailable server and the reason, to list in the report
     #[arg(long = "missing", value_name = "NAME=REASON", value_parser = parse_pair)]
     missing: Vec<(String, String)>,
@@ -81,11 +90,19 @@ struct Peer {
     launch: fn(&Setup<'_>) -> Result<RunningServer, Error>,
 }
 
+const ANOTHER_HUBBUB: &str = "another-hubbub";
+
 const PEERS: &[Peer] = &[
-    Peer { name: "another-hubbub", persistence: "same as Hubbub (another build or configuration)", launch: hubbub::launch },
+    Peer { name: ANOTHER_HUBBUB, persistence: "same as Hubbub (another build or configuration)", launch: hubbub::launch },
     Peer { name: "bun", persistence: "nothing", launch: bun::launch },
     Peer { name: "bun-our-bytes", persistence: "nothing; same payload size as Hubbub", launch: bun::launch_with_hubbub_payload },
     Peer { name: "centrifugo", persistence: "memory, the last 100 of a room; resume by offset", launch: centrifugo::launch },
+    Peer {
+        name: "centrifugo-redis",
+        persistence: "Redis, the last 100 of a room, synced before it is delivered; resume by offset",
+        launch: centrifugo::launch_with_redis,
+    },
+    Peer { name: "floor", persistence: "file, synced before it is delivered; never read", launch: floor::launch },
     Peer { name: "socket.io", persistence: "nothing", launch: socketio::launch },
     Peer { name: "nats", persistence: "nothing", launch: nats::launch },
     Peer { name: "jetstream", persistence: "file, synced before the ack; resume by sequence", launch: nats::launch_jetstream },
@@ -103,6 +120,15 @@ struct Setup<'a> {
     layout: Layout,
     /// Whether no member may have connected before, and nothing may be cached from the setup.
     cold: bool,
+    /// Only Hubbub uses these two.
+    overrides: &'a [ConfigOverride],
+    environment: &'a [(String, String)],
+}
+
+impl<'a> Setup<'a> {
+    fn new(program: &'a Path, folder: &'a Path, processors: usize, layout: Layout, cold: bool) -> Self {
+        Self { program, folder, cpus: server_cpus(processors), layout, cold, overrides: &[], environment: &[] }
+    }
 }
 
 struct RunningServer {
@@ -116,30 +142,51 @@ impl Options {
         self.validate()?;
         let report = if workloads.contains(&Workload::LargeRooms) { self.run(server, processors)? } else { self.empty_report(processors) };
         let mut results = Results { report, open_loop: Vec::new(), connect: Vec::new() };
-        for (peer, program) in self.selected()? {
-            for workload in workloads.iter().copied().filter(|workload| *workload != Workload::LargeRooms) {
-                let label = format!("{}, {workload}", peer.name);
-                eprintln!("{label}: starting");
-                // Both servers are new for each comparison, so neither carries state from an earlier one.
-                let folder = tempfile::tempdir()?;
-                let (layout, cold) = (workload.layout(self.turns), workload == Workload::Connect);
-                let setup = Setup { program: server, folder: &folder.path().join("hubbub"), cpus: server_cpus(processors), layout, cold };
-                let peer_setup = Setup { program, folder: &folder.path().join(peer.name), ..setup };
-                let peer_testbed = match require_files(layout).and_then(|()| Testbed::start(peer.launch, &peer_setup)) {
-                    Ok(testbed) => testbed,
-                    Err(error) => {
-                        results.report.missing.push((peer.name.to_owned(), format!("{workload}: {error:#}")));
-                        continue;
-                    }
-                };
-                let testbeds = &mut [Testbed::start(hubbub::launch, &setup).context("hubbub")?, peer_testbed];
-                match workload.posts_per_second() {
-                    Some(rate) => results.open_loop.push(open_loop::compare(self, peer, workload, rate, testbeds).context(label)?),
-                    None => results.connect.push(connect::compare(peer, layout, testbeds).context(label)?),
-                }
-            }
+        for workload in workloads.iter().copied().filter(|workload| *workload != Workload::LargeRooms) {
+            self.run_workload(server, processors, workload, &mut results)?;
         }
         Ok(results)
+    }
+
+    /// Every peer is new. One node serves all open-loop comparisons with other products; a comparison of first connections or with
+    /// another Hubbub gets a new node, so that both sides have the same history.
+    fn run_workload(&self, server: &Path, processors: usize, workload: Workload, results: &mut Results) -> Result<(), Error> {
+        let (layout, cold) = (workload.layout(self.turns), workload == Workload::Connect);
+        let mut previous: Option<(Testbed, TempDir)> = None;
+        for (peer, program) in self.selected()? {
+            let label = format!("{}, {workload}", peer.name);
+            eprintln!("{label}: starting");
+            let reusable = previous.take().filter(|_| !cold && peer.name != ANOTHER_HUBBUB);
+            let peer_folder = tempfile::tempdir()?;
+            let peer_setup = self.for_peer(Setup::new(program, peer_folder.path(), processors, layout, cold));
+            let peer_testbed = match require_files(layout).and_then(|()| Testbed::start(peer.launch, &peer_setup)) {
+                Ok(testbed) => testbed,
+                Err(error) => {
+                    results.report.missing.push((peer.name.to_owned(), format!("{workload}: {error:#}")));
+                    continue;
+                }
+            };
+            let (hubbub, folder) = match reusable {
+                Some(reusable) => reusable,
+                None => {
+                    let folder = tempfile::tempdir()?;
+                    let setup = Setup::new(server, folder.path(), processors, layout, cold);
+                    (Testbed::start(hubbub::launch, &setup).context("hubbub")?, folder)
+                }
+            };
+            let mut testbeds = [hubbub, peer_testbed];
+            match workload.posts_per_second() {
+                Some(rate) => results.open_loop.push(open_loop::compare(self, peer, workload, rate, &mut testbeds).context(label)?),
+                None => results.connect.push(connect::compare(peer, layout, &mut testbeds).context(label)?),
+            }
+            let [hubbub, _] = testbeds;
+            previous = Some((hubbub, folder));
+        }
+        Ok(())
+    }
+
+    fn for_peer<'a>(&'a self, setup: Setup<'a>) -> Setup<'a> {
+        Setup { overrides: &self.peer_set, environment: &self.peer_env, ..setup }
     }
 
     /// Runs the `large-rooms` workload against every peer; `server` is the node's binary.
@@ -148,14 +195,15 @@ impl Options {
         let layout = Workload::LargeRooms.layout(self.turns);
         require_files(layout)?;
         let folder = tempfile::tempdir()?;
-        let setup = Setup { program: server, folder: &folder.path().join("hubbub"), cpus: server_cpus(processors), layout, cold: false };
+        let hubbub_folder = folder.path().join("hubbub");
+        let setup = Setup::new(server, &hubbub_folder, processors, layout, false);
         let mut hubbub = Testbed::start(hubbub::launch, &setup).context("hubbub")?;
         let mut report = self.empty_report(processors);
         for (peer, program) in self.selected()? {
             let name = peer.name;
             eprintln!("{name}: starting");
             // A peer that fails to start is listed as missing and the others are still measured. A lost delivery fails the run.
-            match Testbed::start(peer.launch, &Setup { program, folder: &folder.path().join(name), ..setup }) {
+            match Testbed::start(peer.launch, &self.for_peer(Setup { program, folder: &folder.path().join(name), ..setup })) {
                 Ok(testbed) => report.rows.extend(self.compare(&mut hubbub, peer, testbed).with_context(|| format!("against {name}"))?),
                 Err(error) => report.missing.push((name.to_owned(), format!("{error:#}"))),
             }

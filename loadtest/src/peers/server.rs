@@ -21,6 +21,8 @@ pub enum Server {
         child: Child,
         log: PathBuf,
         version: String,
+        /// A service that the server depends on. It is measured as part of the server.
+        backend: Option<Box<Server>>,
     },
 }
 
@@ -40,7 +42,7 @@ impl Server {
         });
         let spawned = spawned.join().unwrap_or_else(|_| Err(std::io::Error::other("the launcher thread panicked")));
         let child = spawned.with_context(|| format!("cannot start {program}"))?;
-        let mut server = Self::Peer { child, log, version };
+        let mut server = Self::Peer { child, log, version, backend: None };
         server.wait_until_ready(address)?;
         Ok(server)
     }
@@ -64,6 +66,20 @@ impl Server {
         Ok(())
     }
 
+    pub fn with_backend(mut self, service: Self) -> Self {
+        if let Self::Peer { backend, .. } = &mut self {
+            *backend = Some(Box::new(service));
+        }
+        self
+    }
+
+    pub fn pid(&self) -> u32 {
+        match self {
+            Self::Hubbub(node) => node.pid(),
+            Self::Peer { child, .. } => child.id(),
+        }
+    }
+
     pub fn version(&self) -> &str {
         match self {
             Self::Hubbub(_) => env!("CARGO_PKG_VERSION"),
@@ -83,24 +99,23 @@ impl Server {
         format!("end of the server's log:\n{tail}")
     }
 
-    /// User and system CPU time of the server and its descendants, in microseconds.
+    /// User and system CPU time of the server, its backend and their descendants, in microseconds.
     pub fn cpu_us(&self) -> Result<u64, Error> {
         let ticks: u64 = self.process_tree()?.iter().map(|process| process.ticks).sum();
         Ok(ticks * 1_000_000 / rustix::param::clock_ticks_per_second())
     }
 
-    /// The ids of the server's process and of its descendants.
+    /// The process ids of the server, its backend and their descendants.
     pub fn pids(&self) -> Result<Vec<u32>, Error> {
         Ok(self.process_tree()?.iter().map(|process| process.pid).collect())
     }
 
     fn process_tree(&self) -> Result<Vec<Usage>, Error> {
-        let root = match self {
-            Self::Hubbub(node) => node.pid(),
-            Self::Peer { child, .. } => child.id(),
-        };
         let all = processes()?;
-        let (mut tree, mut at) = (vec![root], 0);
+        let (mut tree, mut at) = (vec![self.pid()], 0);
+        if let Self::Peer { backend: Some(backend), .. } = self {
+            tree.push(backend.pid());
+        }
         while let Some(parent) = tree.get(at).copied() {
             tree.extend(all.iter().filter(|process| process.parent == parent).map(|process| process.pid));
             at += 1;
@@ -154,6 +169,19 @@ impl Drop for Server {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_backend_is_measured_with_its_server() {
+        let start = || {
+            let child = Command::new("cat").stdin(Stdio::piped()).process_group(0).spawn().unwrap();
+            Server::Peer { child, log: PathBuf::new(), version: String::new(), backend: None }
+        };
+        let (server, backend) = (start(), start());
+        let expected = [server.pid(), backend.pid()];
+        let pids = server.with_backend(backend).pids().unwrap();
+        assert!(pids.len() == 2 && expected.iter().all(|pid| pids.contains(pid)), "{pids:?}");
+        assert!(!expected.into_iter().any(process::is_alive));
+    }
 
     #[test]
     fn stat_line_is_parsed_despite_parentheses_in_the_name() {

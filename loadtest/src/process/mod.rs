@@ -1,6 +1,7 @@
 //! Runs a node as a child process in its own directory: starts, kills, restarts and measures it. This module uses only the server's command
 //! line, configuration keys and admin port.
 
+mod overrides;
 mod ports;
 mod system;
 
@@ -22,6 +23,7 @@ use crate::canary::Log;
 use crate::client::{Api, Target};
 
 pub use crate::deprecated::process::*;
+pub(crate) use overrides::{ConfigOverride, parse_override, with_overrides};
 pub use ports::free_address;
 pub use system::{Paused, cpu_us, is_alive, private_bytes, signal};
 
@@ -194,6 +196,13 @@ impl Process {
         self.child = spawn(&self.binary, &self.folder, &self.launch, &self.log)?;
         self.wait_until_ready().await?;
         Ok(started.elapsed())
+    }
+
+    /// Stops the node gracefully and starts it again with another command prefix.
+    pub(crate) async fn restart_within(&mut self, prefix: Vec<String>) -> Result<(), Error> {
+        self.terminate().await?;
+        self.launch.within = prefix;
+        self.restart().await.map(drop)
     }
 
     pub fn is_running(&mut self) -> bool {

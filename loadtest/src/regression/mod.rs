@@ -1,8 +1,9 @@
-//! Regression checks for resource use and message loss, each of which takes under a minute.
+//! Regression checks for resource use and message loss, each of which takes about a minute or less.
 //!
 //! A check compares counts, bytes and ratios within one run, never absolute times, so it gives the same result on a slow or busy machine.
-//! Its limits allow for noise and for a lightly optimised build. For measurements, use `hubbub-bench components` and `peers`.
+//! Its limits allow for noise and for a lightly optimised build. For measurements, use `hubbub-bench components`, `counts` and `peers`.
 
+mod counts;
 mod delivery;
 mod idle;
 mod jitter;
@@ -53,6 +54,25 @@ pub const CHECKS: [RegressionCheck; 4] = [
         check: delivery::check,
     },
 ];
+
+/// These are separate because the length of `CHECKS` is part of its released type.
+const COUNT_CHECKS: [RegressionCheck; 2] = [
+    RegressionCheck {
+        name: "counts",
+        promise: "allocations, system calls and context switches per post and per connection, and idle wake-ups, are within their limits",
+        check: counts::check,
+    },
+    RegressionCheck {
+        name: "instructions",
+        promise: "instructions per post and per connection are within their limits",
+        check: counts::check_instructions,
+    },
+];
+
+/// Every check, in run order.
+pub fn all_checks() -> impl Iterator<Item = RegressionCheck> {
+    COUNT_CHECKS.into_iter().chain(CHECKS)
+}
 
 #[derive(Clone, Debug)]
 pub struct CheckResult {
@@ -151,8 +171,8 @@ mod tests {
 
     #[test]
     fn every_check_has_a_unique_name_and_a_guarantee() {
-        for check in &CHECKS {
-            assert_eq!(CHECKS.iter().filter(|other| other.name == check.name).count(), 1);
+        for check in all_checks() {
+            assert_eq!(all_checks().filter(|other| other.name == check.name).count(), 1);
             assert!(!check.promise.is_empty());
         }
     }

@@ -19,6 +19,8 @@ const PEERS: &[Peer] = &[
     Peer { name: "bun", fetch: bun },
     Peer { name: "bun-our-bytes", fetch: bun },
     Peer { name: "centrifugo", fetch: centrifugo },
+    Peer { name: "centrifugo-redis", fetch: centrifugo_with_redis },
+    Peer { name: "floor", fetch: floor },
     Peer { name: "socket.io", fetch: npm },
     Peer { name: "nats", fetch: nats },
     Peer { name: "jetstream", fetch: nats },
@@ -78,6 +80,16 @@ fn nats(cache: &Path) -> Result<PathBuf> {
 
 fn centrifugo(cache: &Path) -> Result<PathBuf> {
     go_install(&cache.join(format!("centrifugo-{CENTRIFUGO_VERSION}")), "centrifugo", &format!("{CENTRIFUGO}@{CENTRIFUGO_VERSION}"))
+}
+
+fn centrifugo_with_redis(cache: &Path) -> Result<PathBuf> {
+    doctor::require(doctor::FOR_REDIS)?;
+    centrifugo(cache)
+}
+
+/// The floor is part of the harness.
+fn floor(_cache: &Path) -> Result<PathBuf> {
+    Ok(super::binaries_folder()?.join("hubbub-bench"))
 }
 
 /// Builds a Go module (`path@version`) into `folder`, unless its binary is already there.

@@ -79,7 +79,7 @@ pub fn independent_clients() -> Result<Tally> {
     Ok(tally)
 }
 
-/// The checks of CPU ratios need optimised builds, so `cargo xtask bench --regression` runs those.
+/// The checks of CPU ratios and instructions need optimised builds, so `cargo xtask bench --regression` runs those.
 pub fn regression_checks() -> Result<Tally> {
     let node = build::server()?;
     let bench = |arguments: &[&str]| {
@@ -87,7 +87,7 @@ pub fn regression_checks() -> Result<Tally> {
         command.args(arguments).env("HUBBUB_BIN", &node);
         command
     };
-    let mut tally = run_and_tally(&mut bench(&["regression", "--only", "idle", "--only", "jitter"]))?;
+    let mut tally = run_and_tally(&mut bench(&["regression", "--only", "idle", "--only", "jitter", "--only", "counts"]))?;
     tally.add(run_and_tally(&mut bench(&["audience", "--check"]))?);
     let mut writes = bench(&["realistic", "--users", "1000", "--steps", "0", "--writes-max", "4", "--features"]);
     tally.add(Tally::of(run::inherit(&mut writes)?));

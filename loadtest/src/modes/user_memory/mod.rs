@@ -46,7 +46,7 @@ pub async fn user_memory(Options { connect_timeout, skip_idle, scenario: options
     // The store cache is small so that it is full before users connect and does not count as memory per user. Canaries are off because
     // those of many nodes would keep their room active.
     for key in ["store.cache_bytes=2097152", "rooms.room_idle_ms=2000", "canary.every_ms=0"] {
-        node.set.push(node::parse_override(key).map_err(anyhow::Error::msg)?);
+        node.set.push(crate::process::parse_override(key).map_err(anyhow::Error::msg)?);
     }
     let (monitor, nodes) = (Monitor::new(scenario.people.users), OnceCell::new());
     let configure = |run_options: &mut run::Options| {

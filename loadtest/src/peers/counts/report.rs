@@ -1,0 +1,92 @@
+//! The counts as a table and as JSON.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use clap::ValueEnum;
+use serde::Serialize;
+
+use super::{Count, Workload};
+
+#[derive(Debug, Default, Serialize)]
+pub struct Report {
+    /// An operation is a post, or a connection in the `connect` workload.
+    pub per_operation: BTreeMap<Workload, BTreeMap<Count, f64>>,
+    pub idle: Option<Idle>,
+    /// The counts whose tool is unavailable, each with the reason.
+    pub missing: BTreeMap<Count, String>,
+}
+
+#[derive(Clone, Copy, Debug, Serialize)]
+pub struct Idle {
+    pub cpu_ms_per_second: f64,
+    pub context_switches_per_second: f64,
+}
+
+impl Report {
+    pub(super) fn add(&mut self, workload: Workload, counts: BTreeMap<Count, f64>) {
+        self.per_operation.entry(workload).or_default().extend(counts);
+    }
+}
+
+impl Count {
+    pub(crate) fn format(self, value: f64) -> String {
+        let decimals = match self {
+            Self::Instructions => 0,
+            Self::Allocations => 1,
+            Self::SystemCalls | Self::ContextSwitches => 2,
+        };
+        format!("{value:.decimals$}")
+    }
+}
+
+impl fmt::Display for Count {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(&self.to_possible_value().ok_or(fmt::Error)?.get_name().replace('-', " "))
+    }
+}
+
+impl fmt::Display for Workload {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(self.to_possible_value().ok_or(fmt::Error)?.get_name())
+    }
+}
+
+impl fmt::Display for Report {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if !self.per_operation.is_empty() {
+            write!(f, "{:12} {:10}", "workload", "per")?;
+            Count::value_variants().iter().try_for_each(|count| write!(f, " {count:>17}"))?;
+            writeln!(f)?;
+        }
+        for (workload, counts) in &self.per_operation {
+            write!(f, "{workload:12} {:10}", if *workload == Workload::Connect { "connection" } else { "post" })?;
+            for count in Count::value_variants() {
+                write!(f, " {:>17}", counts.get(count).map_or("-".to_owned(), |value| count.format(*value)))?;
+            }
+            writeln!(f)?;
+        }
+        if let Some(Idle { cpu_ms_per_second, context_switches_per_second }) = self.idle {
+            writeln!(f, "idle node: {cpu_ms_per_second:.2} ms of CPU and {context_switches_per_second:.1} context switches per second")?;
+        }
+        self.missing.iter().try_for_each(|(count, reason)| writeln!(f, "{count} not measured: {reason}"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn counts_of_several_trials_share_a_row() {
+        let mut report = Report::default();
+        report.add(Workload::SmallRooms, [(Count::ContextSwitches, 2.5)].into());
+        report.add(Workload::SmallRooms, [(Count::Instructions, 90_000.4)].into());
+        report.missing.insert(Count::SystemCalls, "needs perf".to_owned());
+
+        let text = report.to_string();
+        let lines: Vec<_> = text.lines().map(|line| line.split_whitespace().collect::<Vec<_>>().join(" ")).collect();
+        assert_eq!(lines[1..], ["small-rooms post 90000 - - 2.50", "system calls not measured: needs perf"]);
+        assert_eq!(serde_json::to_value(&report).unwrap()["per_operation"]["small-rooms"]["context_switches"], 2.5);
+    }
+}

@@ -1,0 +1,196 @@
+//! Starts a node, warms it up, and loads it while a `Meter` counts.
+//!
+//! Each load is followed by a wait for its deferred work, so that a measurement includes its own and none of the warm-up's. The search
+//! index is set to commit exactly once per load.
+
+use std::path::{Path, PathBuf};
+use std::thread::sleep;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Error, ensure};
+
+use super::super::clients::{Clients, STALL_TIMEOUT};
+use super::super::open_loop::{self, Timings};
+use super::super::usage::Snapshot;
+use super::super::{Layout, Server, Setup, Testbed, Workload as Shape, hubbub, require_files, schedule, server_cpus};
+use super::meter::Meter;
+use super::{Count, Idle, Options, Report, Workload, run_tool};
+use crate::process::{self, Process};
+
+/// The `direct` workload has this many posts per read window. Bursts stretch that window tenfold.
+const BURST_POSTS: usize = 4;
+const BURST_INTERVAL: Duration = Duration::from_millis(20);
+/// A node scans its slots for the feed's consumers within this time of starting.
+const STARTUP: Duration = Duration::from_secs(3);
+/// The index commits this long after a load is due to end.
+const COMMIT_MARGIN: Duration = Duration::from_millis(500);
+/// A node checks once a second whether a commit is due.
+const COMMIT_DELAY_MAX: Duration = Duration::from_millis(1100);
+const QUIET_SAMPLE: Duration = Duration::from_millis(250);
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Pace {
+    /// The users and Poisson arrivals of the peer comparison, with the node on its own core.
+    RealTime,
+    /// The node shares the harness's core and never preempts it, so it reads each burst whole. Its threads run until they block.
+    Bursts,
+}
+
+pub struct Trial<'a> {
+    pub options: &'a Options,
+    pub server: &'a Path,
+    pub processors: usize,
+    pub counts: &'a [Count],
+    pub pace: Pace,
+}
+
+impl Trial<'_> {
+    pub fn run(&self, report: &mut Report) -> Result<(), Error> {
+        if self.pace == Pace::Bursts {
+            run_tool(std::process::Command::new("chrt").args(["--batch", "0", "true"])).context("bursts need `chrt`, from util-linux")?;
+        }
+        if let Some(folder) = &self.options.profiles {
+            std::fs::create_dir_all(folder).with_context(|| format!("cannot create {}", folder.display()))?;
+        }
+        // Connections are measured while the small rooms fill.
+        let connect = self.options.includes(Workload::Connect);
+        for (shape, workload, connect) in [(Shape::Direct, Workload::Direct, false), (Shape::SmallRooms, Workload::SmallRooms, connect)] {
+            let posts = self.options.includes(workload).then_some(workload);
+            if connect || posts.is_some() {
+                let names: Vec<_> = self.counts.iter().map(Count::to_string).collect();
+                eprintln!("{shape}: counting {}", names.join(", "));
+                self.run_node(shape, connect, posts, report).with_context(|| shape.to_string())?;
+            }
+        }
+        Ok(())
+    }
+
+    fn run_node(&self, shape: Shape, connect: bool, posts: Option<Workload>, report: &mut Report) -> Result<(), Error> {
+        let full = shape.layout(1);
+        let layout = if self.pace == Pace::Bursts { Layout { rooms: full.rooms / 10, ..full } } else { full };
+        let folder = tempfile::tempdir()?;
+        let mut meter = Meter::new(self.counts, folder.path())?;
+        let testbed = &mut self.start(layout, folder.path(), &meter)?;
+
+        if connect {
+            let (started, warm_up) = (Instant::now(), layout.connections() / 5);
+            meter.enable(testbed)?;
+            testbed.join(warm_up)?;
+            self.settle(testbed, started + STARTUP)?;
+            let counts = meter.measure(testbed, self.profile(Workload::Connect), |testbed| {
+                testbed.join(layout.connections() - warm_up)?;
+                self.settle(testbed, Instant::now())?;
+                Ok(layout.connections() - warm_up)
+            })?;
+            report.add(Workload::Connect, counts);
+        } else {
+            testbed.join(layout.connections())?;
+        }
+
+        let Some(workload) = posts else { return Ok(()) };
+        let rate = match self.pace {
+            Pace::RealTime => shape.posts_per_second().context("the workload has no rate")?,
+            Pace::Bursts => BURST_POSTS as f64 / BURST_INTERVAL.as_secs_f64(),
+        };
+        meter.enable(testbed)?;
+        self.post(testbed, layout, &schedule::poisson(0, layout.rooms, rate, layout.rooms))?;
+        let load = schedule::poisson(1, layout.rooms, rate, (rate * f64::from(self.options.seconds)).round() as usize);
+        let counts = meter.measure(testbed, self.profile(workload), |testbed| self.post(testbed, layout, &load).map(|()| load.len()))?;
+        report.add(workload, counts);
+        Ok(())
+    }
+
+    /// Creates the users and rooms at full speed, then restarts the node with the meter's tools and empty caches.
+    fn start(&self, layout: Layout, folder: &Path, meter: &Meter<'_>) -> Result<Testbed, Error> {
+        require_files(layout)?;
+        let own_keys = [("search", "commit_ms", self.commit_after().as_millis()), ("canary", "every_ms", 0)];
+        let own_keys = own_keys.map(|(section, key, value)| (section.to_owned(), key.to_owned(), value.to_string()));
+        let overrides = &[&own_keys[..], &self.options.set[..]].concat();
+        // Without cores of its own, the node inherits this thread's.
+        let (cpus, prefix) = match self.pace {
+            Pace::RealTime => (server_cpus(self.processors), meter.prefix(1 << 20)),
+            Pace::Bursts => (&[][..], [["chrt", "--batch", "0"].map(str::to_owned).to_vec(), meter.prefix(64 << 10)].concat()),
+        };
+        let setup = Setup { cpus, overrides, ..Setup::new(self.server, folder, self.processors, layout, false) };
+        let mut running = hubbub::launch(&setup)?;
+        if let Server::Hubbub(node) = &mut running.server {
+            runtime()?.block_on(node.restart_within(prefix))?;
+        }
+        Ok(Testbed { running, clients: Clients::new(layout)? })
+    }
+
+    fn commit_after(&self) -> Duration {
+        Duration::from_secs(self.options.seconds.into()) + COMMIT_MARGIN
+    }
+
+    fn profile(&self, workload: Workload) -> Option<PathBuf> {
+        self.options.profiles.as_ref().map(|folder| folder.join(format!("{workload}.callgrind")))
+    }
+
+    fn post(&self, testbed: &mut Testbed, layout: Layout, load: &[schedule::Arrival]) -> Result<(), Error> {
+        let commit_due = Instant::now() + self.commit_after();
+        match self.pace {
+            Pace::RealTime => drop(open_loop::play(testbed, layout, load, &mut Timings::default())?),
+            Pace::Bursts => post_in_bursts(testbed, layout, load).with_context(|| testbed.running.server.log_tail())?,
+        }
+        if Instant::now() > commit_due {
+            eprintln!("the node fell behind the load, so its counts may include a second index commit");
+            return self.settle(testbed, Instant::now() + self.commit_after() + COMMIT_DELAY_MAX);
+        }
+        self.settle(testbed, commit_due + COMMIT_DELAY_MAX)
+    }
+
+    /// Waits for `--settle` and at least until `earliest`, and then until the node uses less than half of a core.
+    fn settle(&self, testbed: &Testbed, earliest: Instant) -> Result<(), Error> {
+        sleep(earliest.saturating_duration_since(Instant::now()).max(Duration::from_secs(self.options.settle.into())));
+        let (server, started) = (&testbed.running.server, Instant::now());
+        loop {
+            let before = Snapshot::take(server)?;
+            sleep(QUIET_SAMPLE);
+            if Duration::from_micros(Snapshot::take(server)?.since(&before).cpu_us) < QUIET_SAMPLE / 2 {
+                return Ok(());
+            }
+            ensure!(started.elapsed() < STALL_TIMEOUT, "the node is still busy {} s after the load", STALL_TIMEOUT.as_secs());
+        }
+    }
+}
+
+/// Ignores the arrival times. Deliveries are read when the next burst is due, so that the harness does not interrupt the node.
+fn post_in_bursts(testbed: &mut Testbed, layout: Layout, load: &[schedule::Arrival]) -> Result<(), Error> {
+    let (clients, adapter) = (&mut testbed.clients, testbed.running.adapter.as_mut());
+    let mut next_burst = Instant::now();
+    for burst in load.chunks(BURST_POSTS) {
+        for arrival in burst {
+            clients.post_now(adapter, arrival.room)?;
+        }
+        next_burst += BURST_INTERVAL;
+        sleep(next_burst.saturating_duration_since(Instant::now()));
+        let (mut outstanding, started) = (burst.len() * layout.members, Instant::now());
+        while outstanding > 0 {
+            clients.receive(adapter, &mut |_, _| outstanding -= 1)?;
+            ensure!(started.elapsed() < STALL_TIMEOUT, "{outstanding} deliveries of a burst did not arrive");
+        }
+    }
+    Ok(())
+}
+
+/// Measures a standalone node with the default configuration and no users.
+pub fn idle(options: &Options, server: &Path, processors: usize) -> Result<Idle, Error> {
+    eprintln!("idle: measuring a node without users");
+    let (folder, keys) = (tempfile::tempdir()?, process::with_overrides(Vec::new(), &options.set));
+    let cpus = Some(server_cpus(processors).to_vec()).filter(|cpus| !cpus.is_empty());
+    let node = Server::Hubbub(runtime()?.block_on(Process::start(server, folder.path(), &keys, cpus))?);
+    // Longer than `STARTUP`, because here a few late wake-ups would dominate the result.
+    sleep(2 * STARTUP);
+    let (before, started) = (Snapshot::take(&node)?, Instant::now());
+    sleep(Duration::from_secs(options.seconds.into()));
+    let (usage, seconds) = (Snapshot::take(&node)?.since(&before), started.elapsed().as_secs_f64());
+    Ok(Idle {
+        cpu_ms_per_second: usage.cpu_us as f64 / 1000.0 / seconds,
+        context_switches_per_second: usage.context_switches as f64 / seconds,
+    })
+}
+
+fn runtime() -> std::io::Result<tokio::runtime::Runtime> {
+    tokio::runtime::Builder::new_current_thread().enable_all().build()
+}

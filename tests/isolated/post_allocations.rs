@@ -1,0 +1,76 @@
+//! Counts the allocations of a post on a complete node with the default features, from the socket read to both deliveries.
+//!
+//! The median leaves out periodic work, which depends on the machine's speed; `hubbub-bench regression --only counts` includes it.
+
+use actors::{Command, Reply};
+use loadtest::client::{Received, Socket};
+use schema::client::{ClientEvent, Post, RequestHeader, RoomCommand};
+use schema::{Cmid, RoomId, RoomKind, RoomSettings, ServerEvent, UserId};
+use stats_alloc::INSTRUMENTED_SYSTEM;
+use tokio::sync::oneshot;
+use uuid::Uuid;
+
+use crate::support::server::TestServer;
+
+const POSTS: u32 = 200;
+/// Includes the allocations of the two clients, which run in this process.
+const ALLOCATIONS_MAX: usize = 400;
+
+/// `idle_memory` installs the counting allocator.
+fn allocations() -> usize {
+    let stats = INSTRUMENTED_SYSTEM.stats();
+    stats.allocations + stats.reallocations
+}
+
+async fn create_room(server: &TestServer, owner: UserId, member: UserId) -> RoomId {
+    let room = RoomId(Uuid::now_v7());
+    let header = RequestHeader { id: 0, room, cmid: Cmid(Uuid::now_v7()), after: 0, prev: None };
+    let create = RoomCommand::Create { kind: RoomKind::Group, settings: RoomSettings::default(), members: vec![member] };
+    let (reply_tx, reply_rx) = oneshot::channel();
+    server.node.node.command(Command { user: owner, order: header, act: create, reply: Reply::Once(reply_tx) });
+    reply_rx.await.unwrap().unwrap();
+    room
+}
+
+/// Returns the seq of the delivered post.
+async fn receive(socket: &mut Socket, cmid: Cmid) -> u64 {
+    loop {
+        match socket.receive().await.unwrap() {
+            Some(Received::Event(event)) => match *event {
+                ServerEvent::Event(event) if event.cmid == cmid => return event.seq,
+                ServerEvent::Error(refusal) => panic!("the post was refused: {refusal:?}"),
+                _ => {}
+            },
+            Some(Received::Closed(code)) => panic!("the node closed the connection with {code}"),
+            None => {}
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_post_in_a_room_of_two_stays_within_its_allocation_limit() {
+    if crate::ran_in_subprocess() {
+        return;
+    }
+    hubbub::admin::metrics::install().unwrap();
+    let server =
+        TestServer::with(|config| (config.limits.user_events_burst, config.limits.user_events_per_minute) = (10_000, 100_000)).await;
+    let (ann, bob) = (server.sign_up("ann").await, server.sign_up("bob").await);
+    let room = create_room(&server, ann.identity.user, bob.identity.user).await;
+    let (mut author, mut member) = (server.connect(&ann).await, server.connect(&bob).await);
+
+    let (mut counts, mut after) = (Vec::new(), 1);
+    for id in 1..=POSTS {
+        let (cmid, text) = (Cmid(Uuid::now_v7()), "sixteen letters ".repeat(8));
+        let post = Post { id, room, cmid, after, prev: None, text, reply: None, attachments: Vec::new(), thread: None, custom: None };
+        author.push(&ClientEvent::Post(post));
+        let before = allocations();
+        after = receive(&mut author, cmid).await;
+        assert_eq!(receive(&mut member, cmid).await, after);
+        counts.push(allocations() - before);
+    }
+    counts.sort_unstable();
+    let median = counts[counts.len() / 2];
+    println!("{median} allocations per post");
+    assert!((1..=ALLOCATIONS_MAX).contains(&median), "{median} allocations per post");
+}
