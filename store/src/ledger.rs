@@ -58,6 +58,18 @@ impl Ledger {
         self.segments.front().map_or(self.head + 1, |segment| segment.first)
     }
 
+    pub(crate) fn segments(&self) -> &VecDeque<Segment> {
+        &self.segments
+    }
+
+    /// Restores the next block, which was accepted before a restart. The block proves that its epoch was fenced.
+    pub(crate) fn replay(&mut self, epoch: u64, batch: Uuid, opened_at: Option<u64>) {
+        (self.epoch, self.head, self.last_batch) = (self.epoch.max(epoch), self.head + 1, Some(batch));
+        if opened_at.is_some() || self.segments.is_empty() {
+            self.segments.push_back(Segment { first: self.head, opened_at: opened_at.unwrap_or(0) });
+        }
+    }
+
     /// Panics on epoch 0, which means "never fenced".
     pub fn fence(&mut self, epoch: u64) -> Fenced {
         assert_ne!(epoch, 0, "epochs start at 1");

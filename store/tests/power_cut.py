@@ -3,7 +3,8 @@
 
 An ext4 file system in a file is mounted; a process appends to a store on it and says what was acknowledged; the file
 system is shut down under it (EXT4_IOC_SHUTDOWN: what was not synced never reaches the file), mounted again, and the store
-is opened and checked. Again and again on the same data. Uses the process and the check of `process.rs`.
+is opened and checked. Again and again on the same data. Uses the process and the check of `process.rs`, whose
+journal log files are small enough that cuts also hit their creation, their deletion and moves of blocks to the tables.
 
     python3 store/tests/power_cut.py [cuts] [seed]
 

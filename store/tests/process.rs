@@ -30,8 +30,8 @@ const FILL_BLOCKS_MAX: u128 = 5_000;
 fn main() {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     match arguments.iter().map(String::as_str).collect::<Vec<_>>()[..] {
-        ["child-append", folder] => return child_append(folder.as_ref(), Duration::ZERO),
-        ["child-scrub", folder] => return child_append(folder.as_ref(), Duration::from_millis(1)),
+        ["child-append", folder] => return child_append(folder.as_ref(), small_files(), Duration::ZERO),
+        ["child-scrub", folder] => return child_append(folder.as_ref(), config(), Duration::from_millis(1)),
         ["child-fill", folder] => return child_fill(folder.as_ref()),
         ["check", folder, ack_file] => return check_against(folder.as_ref(), ack_file.as_ref()),
         _ => {}
@@ -60,6 +60,11 @@ fn config() -> EmbeddedConfig {
     EmbeddedConfig { cache_bytes: 8 << 20, reserve_bytes: 0, ballast_bytes: 0, ..EmbeddedConfig::default() }
 }
 
+/// Kills and power cuts then also fall into the creation and deletion of journal log files, and into moves of blocks to the tables.
+fn small_files() -> EmbeddedConfig {
+    EmbeddedConfig { memtable_bytes: 128 << 10, ..config() }
+}
+
 fn block_on<T>(future: impl Future<Output = T>) -> T {
     tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().expect("a runtime starts").block_on(future)
 }
@@ -74,8 +79,8 @@ fn print_ack(slot: SlotId, number: u64, batch: impl std::fmt::Display) {
     writeln!(std::io::stdout().lock(), "{} {number} {batch}", slot.0).expect("the parent reads stdout");
 }
 
-fn child_append(folder: &Path, scrub_interval: Duration) {
-    let store = Arc::new(Embedded::open(folder, config()).expect("the store opens"));
+fn child_append(folder: &Path, config: EmbeddedConfig, scrub_interval: Duration) {
+    let store = Arc::new(Embedded::open(folder, config).expect("the store opens"));
     store.schedule_scrubs(scrub_interval).expect("scrubs are scheduled");
     block_on(async {
         let owners: Vec<_> = (0..SLOTS).map(|slot| tokio::spawn(append_forever(store.clone(), SlotId(slot)))).collect();
@@ -220,7 +225,7 @@ async fn check(store: &Embedded, acked: &Acked) {
     }
 }
 
-/// Appends until a write fails, or until more was written than could fit. The memtable exceeds the file size limit, so the log fails first.
+/// Appends until a write fails, or until more was written than could fit. The memtable size lets one log file reach the size limit.
 fn child_fill(folder: &Path) {
     let config = EmbeddedConfig { memtable_bytes: 1 << 30, ..config() };
     let store = Embedded::open(folder, config).expect("the store opens");
@@ -248,7 +253,7 @@ fn read_from_start(mut file: std::fs::File) -> String {
 fn a_failing_disk_stops_the_process_and_loses_nothing_acknowledged() {
     let folder = tempfile::tempdir().expect("a directory is created");
     let this = std::env::current_exe().expect("this program has a path");
-    // The log file is preallocated at 64 MiB. The limit, in blocks of 512 or 1,024 bytes, is above that.
+    // fjall's log is preallocated at 64 MiB. The limit, in blocks of 512 or 1,024 bytes, is above that.
     let limited = r#"trap "" XFSZ; ulimit -c 0; ulimit -f 140000; exec "$0" child-fill "$1""#;
     let mut shell = Command::new("sh");
     shell.arg("-c").arg(limited).arg(this).arg(folder.path());

@@ -6,6 +6,7 @@ mod copy;
 mod damage;
 mod embedded;
 mod ephemeral;
+mod journal_log;
 mod metrics;
 mod model;
 mod remote;

@@ -76,6 +76,6 @@ tests! {
     block event record peer rest mention markdown search_query document_update image
     frames handshake http_request token folder_path
     import_line import_export import_markup incoming_webhook model_stream config order
-    store_row store_log backup history
+    store_row store_log journal_log backup history
     link remote wish question
 }

@@ -1,12 +1,14 @@
 //! Online backup from a snapshot, verifying every row's checksum, and restore into a new data directory. The manifest is written last, so
 //! an unfinished backup cannot be restored. Incremental, encrypted and off-site backups are left to file-copying tools.
+//!
+//! The blocks in the journal log are written as rows, so a backup has no log and a restored store starts with an empty one.
 
 use std::fs::File;
 use std::io::{BufReader, BufWriter, Read, Write};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 
-use fjall::{Keyspace, PersistMode, Readable, Snapshot};
+use fjall::{Keyspace, KvPair, PersistMode, Readable};
 use schema::InstallationId;
 use schema::record::{Installation, SLOTS};
 use schema::wire::from_msgpack;
@@ -14,6 +16,7 @@ use uuid::Uuid;
 
 use super::EmbeddedConfig;
 use super::disk::Space;
+use super::journals::{Journals, Moment};
 use super::layout;
 use super::lock::Lock;
 use super::open::{Tables, create_folder, storage_error, unusable};
@@ -39,11 +42,15 @@ pub struct BackupSummary {
 }
 
 /// `to` must be absent or empty.
-pub fn backup(tables: &Tables, to: &Path, space: &Space) -> Result<BackupSummary, Error> {
+pub fn backup(tables: &Tables, journals: &Journals, to: &Path, space: &Space) -> Result<BackupSummary, Error> {
     write_or_clean_up(to, || {
-        let snapshot = tables.db.snapshot();
-        let journal = write_part(&snapshot, &tables.journal, &to.join(PARTS[0]), space)?;
-        let records = write_part(&snapshot, &tables.records, &to.join(PARTS[1]), space)?;
+        let moment = journals.moment()?;
+        let reading = |error| storage_error("reading for the backup", error);
+        let rows_of = |keyspace: &Keyspace| moment.snapshot.iter(keyspace).map(move |row| row.into_inner().map_err(reading));
+        let stored = rows_of(&tables.journal).filter(|row| !row.as_ref().is_ok_and(|(key, _)| Moment::supersedes(key)));
+        let logged = moment.journal_rows().map(|row| row.map(|(key, value)| (key.into(), value.into())));
+        let journal = write_part(stored.chain(logged), &tables.journal, &to.join(PARTS[0]), space)?;
+        let records = write_part(rows_of(&tables.records), &tables.records, &to.join(PARTS[1]), space)?;
         write_manifest(to, [&journal, &records]).map(Some)
     })?
     .ok_or_else(|| unusable("the backup was cancelled".into()))
@@ -75,11 +82,16 @@ pub fn write_manifest(to: &Path, parts: [&Part<BufWriter<File>>; 2]) -> Result<B
     Ok(summary)
 }
 
-fn write_part(snapshot: &Snapshot, keyspace: &Keyspace, path: &Path, space: &Space) -> Result<Part<BufWriter<File>>, Error> {
+fn write_part(
+    rows: impl Iterator<Item = Result<KvPair, Error>>,
+    keyspace: &Keyspace,
+    path: &Path,
+    space: &Space,
+) -> Result<Part<BufWriter<File>>, Error> {
     let mut part = Part::create(path)?;
     let mut checked_at = 0;
-    for row in snapshot.iter(keyspace) {
-        let (key, value) = row.into_inner().map_err(|error| storage_error("reading for the backup", error))?;
+    for row in rows {
+        let (key, value) = row?;
         check_row(keyspace, &key, &value)?;
         if space.is_closing.load(Ordering::Relaxed) {
             return Err(unusable("the store was closed before the backup finished".into()));

@@ -11,7 +11,7 @@ pub type OnFatal = Box<dyn FnOnce(String) + Send>;
 pub struct EmbeddedConfig {
     /// The block cache size. The default is a quarter of the memory, between 32 MiB and 4 GiB.
     pub cache_bytes: u64,
-    /// The memtable size of each of the two keyspaces. It is small so that crash recovery has little to replay.
+    /// The size of each keyspace's memtable and of each journal log file. It is small so that crash recovery has little to replay.
     pub memtable_bytes: u64,
     /// Threads that flush and compact.
     pub workers: usize,

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use super::backup::{Part, check_bytes};
+use super::log::{Log, recover};
 use super::{layout, wal};
 use crate::Error;
 
@@ -21,9 +22,22 @@ pub fn with_checksum(key: &[u8], value: &[u8]) -> Vec<u8> {
     [&crc.to_be_bytes(), value].concat()
 }
 
-/// Runs the check of a directory's log files that precedes opening the database.
+/// Runs the check of fjall's log files that precedes opening the database.
 pub fn log(database: &Path, marked: u64) -> Result<(), Error> {
     wal::check(database, marked)
+}
+
+/// Recovers the journal log of the store in this directory, as a start does, and returns its number of blocks.
+pub fn journal_log(store: &Path, acknowledged: u64) -> Result<u64, Error> {
+    let mut blocks = 0;
+    let scan = recover::scan(store, 0, acknowledged, |_, _| {
+        blocks += 1;
+        Ok(())
+    })?;
+    match scan.damage {
+        Some(damage) => Err(Error::Corrupt(damage)),
+        None => Log::open(store, &scan, 0).map(|_| blocks),
+    }
 }
 
 /// Reads one backup file to its end and returns its row count.

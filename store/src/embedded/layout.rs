@@ -1,8 +1,8 @@
 //! Pure. The byte layout of journals and records in the two keyspaces. Every value starts with a CRC32C of its key and value. A row that
 //! fails to decode yields `Error::Corrupt` with the row's name.
 //!
-//! `journal`: `0 ‖ name` counters · `1 ‖ slot` epoch, head, last batch at the last fence or trim · `2 ‖ slot ‖ first` segments · `3 ‖ slot
-//! ‖ number` blocks. `records`: `table ‖ length of partition ‖ partition ‖ sort`. Numbers are big-endian.
+//! `journal`: `0 ‖ name` counters · `1 ‖ slot` epoch, head, last batch when last saved · `2 ‖ slot ‖ first` segments · `3 ‖ slot ‖ number`
+//! blocks that are not in the log. `records`: `table ‖ length of partition ‖ partition ‖ sort`. Numbers are big-endian.
 
 use bytes::{BufMut, Bytes};
 use schema::SlotId;
@@ -15,7 +15,8 @@ use crate::{Error, Row};
 
 const CRC_BYTES: usize = 4;
 const CELL_HEAD_BYTES: usize = CRC_BYTES + 1 + 8;
-const BLOCK_HEAD_BYTES: usize = CRC_BYTES + 8 + 16;
+pub const BLOCK_HEAD_BYTES: usize = CRC_BYTES + 8 + 16;
+pub const BLOCK_KEY_BYTES: usize = 11;
 
 const SLOT: u8 = 1;
 const SEGMENT: u8 = 2;
@@ -55,6 +56,11 @@ fn numbered(prefix: [u8; 3], number: u64) -> [u8; 11] {
     key
 }
 
+/// Whether the key is that of a head or a segment.
+pub fn is_ledger_key(key: &[u8]) -> bool {
+    matches!(key.first(), Some(&(SLOT | SEGMENT)))
+}
+
 /// The slot in the key of a head, a segment or a block.
 pub fn slot_of(key: &[u8]) -> Option<SlotId> {
     Some(SlotId(u16::from_be_bytes(key.get(1..3)?.try_into().ok()?)))
@@ -65,20 +71,23 @@ pub fn number_of(key: &[u8]) -> Option<u64> {
 
 /// The key must be within the size limit (`crate::op::fits`).
 pub fn record_key(key: &Key) -> Vec<u8> {
-    let mut bytes = partition_prefix_with(key, key.sort.len());
-    bytes.extend_from_slice(&key.sort);
+    let mut bytes = Vec::with_capacity(3 + key.partition.len() + key.sort.len());
+    put_record_key(&mut bytes, key);
     bytes
+}
+pub fn put_record_key(bytes: &mut Vec<u8>, key: &Key) {
+    put_partition_prefix(bytes, key);
+    bytes.extend_from_slice(&key.sort);
 }
 pub fn partition_prefix(key: &Key) -> Vec<u8> {
-    partition_prefix_with(key, 0)
-}
-fn partition_prefix_with(key: &Key, extra_capacity: usize) -> Vec<u8> {
-    let length = u16::try_from(key.partition.len()).expect("a key that fits is below 64 KiB");
-    let mut bytes = Vec::with_capacity(3 + key.partition.len() + extra_capacity);
-    bytes.push(key.table as u8);
-    bytes.put_u16(length);
-    bytes.extend_from_slice(&key.partition);
+    let mut bytes = Vec::with_capacity(3 + key.partition.len());
+    put_partition_prefix(&mut bytes, key);
     bytes
+}
+fn put_partition_prefix(bytes: &mut Vec<u8>, key: &Key) {
+    bytes.push(key.table as u8);
+    bytes.put_u16(u16::try_from(key.partition.len()).expect("a key that fits is below 64 KiB"));
+    bytes.extend_from_slice(&key.partition);
 }
 
 /// The smallest key above all that start with `prefix`.
@@ -94,9 +103,12 @@ pub fn after_prefix(prefix: &[u8]) -> Vec<u8> {
 }
 
 /// `value` must start with space for the checksum.
-fn add_checksum(key: &[u8], mut value: Vec<u8>) -> Vec<u8> {
+fn set_checksum(key: &[u8], value: &mut [u8]) {
     let crc = crc32c::crc32c_append(crc32c::crc32c(key), &value[CRC_BYTES..]);
     value[..CRC_BYTES].copy_from_slice(&crc.to_be_bytes());
+}
+fn add_checksum(key: &[u8], mut value: Vec<u8>) -> Vec<u8> {
+    set_checksum(key, &mut value);
     value
 }
 fn verify_checksum<'a>(key: &[u8], value: &'a [u8]) -> Option<&'a [u8]> {
@@ -105,21 +117,27 @@ fn verify_checksum<'a>(key: &[u8], value: &'a [u8]) -> Option<&'a [u8]> {
 }
 
 pub fn encode_cell(key: &[u8], stamp: u64, value: Option<&[u8]>) -> Vec<u8> {
-    let body = value.unwrap_or_default();
-    let mut bytes = Vec::with_capacity(CELL_HEAD_BYTES + body.len());
+    let mut bytes = Vec::with_capacity(CELL_HEAD_BYTES + value.map_or(0, <[u8]>::len));
+    put_cell(&mut bytes, key, stamp, value);
+    bytes
+}
+pub fn put_cell(bytes: &mut Vec<u8>, key: &[u8], stamp: u64, value: Option<&[u8]>) {
+    let start = bytes.len();
     bytes.put_u32(0);
     bytes.put_u8(u8::from(value.is_none()));
     bytes.put_u64(stamp);
-    bytes.extend_from_slice(body);
-    add_checksum(key, bytes)
+    bytes.extend_from_slice(value.unwrap_or_default());
+    set_checksum(key, &mut bytes[start..]);
 }
 
 pub fn decode_cell(key: &[u8], value: &[u8]) -> Result<Cell, Error> {
+    split_cell(key, value).map(|(stamp, value)| Cell { stamp, value: value.map(Bytes::copy_from_slice) })
+}
+/// The stamp, and the value unless the row is deleted.
+pub fn split_cell<'a>(key: &[u8], value: &'a [u8]) -> Result<(u64, Option<&'a [u8]>), Error> {
     let parts = verify_checksum(key, value).and_then(|rest| rest.split_at_checked(CELL_HEAD_BYTES - CRC_BYTES));
     let Some((head, body)) = parts else { return Err(Error::Corrupt(format!("{} does not match its checksum", record_name(key)))) };
-    let stamp = u64::from_be_bytes(head[1..].try_into().expect("eight bytes"));
-    let value = (head[0] == 0).then(|| Bytes::copy_from_slice(body));
-    Ok(Cell { stamp, value })
+    Ok((u64::from_be_bytes(head[1..].try_into().expect("eight bytes")), (head[0] == 0).then_some(body)))
 }
 
 /// Returns `Ok(None)` for a deleted row.
@@ -181,11 +199,16 @@ pub fn decode_head(slot: SlotId, key: &[u8], value: &[u8]) -> Result<StoredHead,
 
 pub fn encode_block(key: &[u8], epoch: u64, batch: Uuid, block: &[u8]) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(BLOCK_HEAD_BYTES + block.len());
+    put_block(&mut bytes, key, epoch, batch, block);
+    bytes
+}
+pub fn put_block(bytes: &mut Vec<u8>, key: &[u8], epoch: u64, batch: Uuid, block: &[u8]) {
+    let start = bytes.len();
     bytes.put_u32(0);
     bytes.put_u64(epoch);
     bytes.extend_from_slice(batch.as_bytes());
     bytes.extend_from_slice(block);
-    add_checksum(key, bytes)
+    set_checksum(key, &mut bytes[start..]);
 }
 
 /// Epoch, batch and the block itself.

@@ -1,21 +1,26 @@
-//! The single-machine store, built on fjall. One writer thread commits everything queued with one fsync, and a few threads serve reads. Its
-//! safeguards are a lock file, a free-space reserve, checksums and a count of acknowledged commits. No fjall type leaves this module.
+//! The single-machine store: an append-only log for journal blocks, and fjall for everything else. One writer thread commits everything
+//! queued as a group, and a few threads serve reads. Its safeguards are a lock file, a free-space reserve, checksums and a count of
+//! acknowledged commits. No fjall type leaves this module.
 
 mod backup;
 mod backup_keys;
 pub(crate) mod backup_stream;
+mod commit;
 mod config;
 #[doc(hidden)]
 pub mod decoders;
 mod disk;
+mod journals;
 mod layout;
 mod lock;
+mod log;
 mod mark;
 mod open;
 mod queue;
 mod read;
 mod readers;
 mod replies;
+mod rows;
 mod scan;
 mod scrub;
 mod wal;
@@ -38,12 +43,13 @@ pub use backup_keys::backup_partitions;
 pub use config::{EmbeddedConfig, OnFatal};
 pub use disk::{FreeBytes, free_bytes};
 pub use lock::Lock;
+pub use readers::allow_blocking_reads;
 pub use scan::{FileMatches, Matches, scan_words};
 
 use crate::metrics::{Metrics, ReadCounters};
 use crate::op::Op;
-use crate::{Append, Appended, Error, Expect, Fenced, Journal, Put, Range, Records, Row, StoreFuture, StoredBlock, Write};
-use open::{Tables, create_folder, storage_error, unusable};
+use crate::{Append, AppendCallback, Appended, Error, Expect, Fenced, Journal, Put, Range, Records, Row, StoreFuture, StoredBlock, Write};
+use open::{Opened, Tables, create_folder, storage_error, unusable};
 
 /// Dropping the store writes all queued operations and releases the lock. That blocks, so do it off the async workers.
 pub struct Embedded {
@@ -54,6 +60,7 @@ pub struct Embedded {
     readers: readers::Readers,
     reads: ReadCounters,
     tables: Tables,
+    journals: Arc<journals::Journals>,
     space: Arc<disk::Space>,
     backup_permit: Arc<Semaphore>,
     /// The thread of the current or most recent backup.
@@ -73,20 +80,19 @@ impl Embedded {
         backup::check_finished(&folder)?;
         let space = Arc::new(disk::Space::new(std::mem::replace(&mut config.free_bytes, Box::new(disk::free_bytes)), config.reserve_bytes));
         space.check_start(&folder)?;
-        let opened = open::open(&folder, &config)?;
+        let Opened { tables, journals, grant } = open::open(&folder, &config)?;
         let metrics = Metrics::new();
         let disk = disk::Disk::new(&folder, space.clone(), config.ballast_bytes, config.disk_interval, metrics.clone());
-        let (grant, tables) = (opened.grant, opened.tables.clone());
         let spawn_error = |error: std::io::Error| unusable(format!("cannot start a thread: {error}"));
         let readers = readers::Readers::start(config.readers, &tables, &metrics).map_err(spawn_error)?;
         let queue = Arc::new(queue::Queue::new(config.queue_bytes));
-        let writer = writer::Writer::new(opened, disk, metrics, config.group_bytes);
+        let writer = writer::Writer::new(tables.clone(), journals.clone(), disk, metrics, config.group_bytes);
         let (writer_queue, on_fatal) = (queue.clone(), config.on_fatal);
         let writer = std::thread::Builder::new()
             .name("store-write".into())
             .spawn(move || writer.run(&writer_queue, on_fatal))
             .map_err(spawn_error)?;
-        let scrubber = Arc::new(scrub::Scrubber::new(tables.clone(), &folder, space.clone()));
+        let scrubber = Arc::new(scrub::Scrubber::new(tables.clone(), journals.clone(), &folder, space.clone()));
         Ok(Self {
             folder,
             grant,
@@ -95,6 +101,7 @@ impl Embedded {
             readers,
             reads: ReadCounters::new(),
             tables,
+            journals,
             space,
             backup_permit: Arc::new(Semaphore::new(1)),
             backup: Mutex::default(),
@@ -124,11 +131,11 @@ impl Embedded {
     pub async fn backup(&self, to: impl Into<PathBuf>) -> Result<BackupSummary, Error> {
         let running = self.backup_permit.clone().try_acquire_owned();
         let running = running.map_err(|_| unusable("a backup is already running; wait for it to finish".into()))?;
-        let (to, tables, space) = (to.into(), self.tables.clone(), self.space.clone());
+        let (to, tables, journals, space) = (to.into(), self.tables.clone(), self.journals.clone(), self.space.clone());
         let (reply, result) = tokio::sync::oneshot::channel();
         let thread = std::thread::Builder::new().name("store-backup".into()).spawn(move || {
-            let written = backup::backup(&tables, &to, &space);
-            drop((tables, running));
+            let written = backup::backup(&tables, &journals, &to, &space);
+            drop((tables, journals, running));
             // The caller may have been cancelled, which does not affect the backup.
             let _ = reply.send(written);
         });
@@ -174,7 +181,8 @@ impl Embedded {
 
     /// The disk space that the data uses, excluding the ballast file.
     pub fn disk_bytes(&self) -> Result<u64, Error> {
-        self.tables.db.disk_space().map_err(|error| storage_error("measuring the data size", error))
+        let tables = self.tables.db.disk_space().map_err(|error| storage_error("measuring the data size", error))?;
+        Ok(tables + log::disk_bytes(&self.folder)?)
     }
 }
 
@@ -196,11 +204,17 @@ impl Journal for Embedded {
     fn append(&self, append: Append) -> StoreFuture<'_, Result<Appended, Error>> {
         Box::pin(async move { Ok(self.queue.submit(Op::Append(append)).await?.appended()) })
     }
+    fn start_append(self: Arc<Self>, append: Append, done: AppendCallback) {
+        self.queue.start_append(append, done);
+    }
     fn read(&self, slot: SlotId, from: u64, limit: usize) -> StoreFuture<'_, Result<Vec<StoredBlock>, Error>> {
-        Box::pin(self.readers.read(move |tables| read::blocks(tables, slot, from, limit)))
+        let journals = self.journals.clone();
+        Box::pin(self.readers.read(move |tables| journals.read(tables, slot, from, limit)))
     }
     fn trim(&self, slot: SlotId, upto: u64) -> StoreFuture<'_, Result<(), Error>> {
-        Box::pin(async move { self.queue.submit(Op::Trim { slot, upto }).await.map(drop) })
+        Box::pin(async move {
+            if self.journals.may_trim(slot, upto) { self.queue.submit(Op::Trim { slot, upto }).await.map(drop) } else { Ok(()) }
+        })
     }
     fn grant(&self) -> u64 {
         self.grant

@@ -1,21 +1,19 @@
-//! Opens the database, counts the start, loads every slot's ledger, and verifies all blocks above the watermarks, so that corruption is
-//! reported before any request is served. It never attempts a repair.
+//! Opens the database and the journal log, and counts the start. Corruption is reported before any request is served.
 
-use std::collections::{BTreeMap, VecDeque};
-use std::fs::DirBuilder;
+use std::fs::{DirBuilder, File};
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use fjall::{Database, Keyspace, KeyspaceCreateOptions, PersistMode};
-use schema::SlotId;
-use schema::record::{LastGrant, Watermark};
+use fjall::{Database, Keyspace, KeyspaceCreateOptions, OwnedWriteBatch, PersistMode};
+use schema::record::LastGrant;
 use schema::wire::from_msgpack;
 
-use super::layout;
-use super::{EmbeddedConfig, mark, scrub, wal};
+use super::commit::Committer;
+use super::journals::{self, Journals};
+use super::log::Log;
+use super::{EmbeddedConfig, layout, mark, scrub, wal};
 use crate::Error;
-use crate::ledger::{Ledger, Segment};
 
 /// Rises when bytes written by this code cannot be read by older code.
 const FORMAT: u64 = 3;
@@ -29,11 +27,8 @@ pub struct Tables {
 
 pub struct Opened {
     pub tables: Tables,
-    pub ledgers: BTreeMap<SlotId, Ledger>,
+    pub journals: Arc<Journals>,
     pub grant: u64,
-    /// Number of the last group that was committed with an fsync.
-    pub group: u64,
-    pub mark: mark::Mark,
 }
 
 pub fn unusable(text: String) -> Error {
@@ -70,6 +65,11 @@ pub fn create_folder(folder: &Path) -> Result<(), Error> {
     created.map_err(|error| unusable(format!("cannot create the directory {}: {error}", folder.display())))
 }
 
+/// Makes the creation and deletion of the directory's files durable.
+pub fn sync_folder(folder: &Path) -> Result<(), Error> {
+    File::open(folder).and_then(|folder| folder.sync_all()).map_err(|error| unusable(format!("cannot write {}: {error}", folder.display())))
+}
+
 pub fn database_folder(folder: &Path) -> PathBuf {
     folder.join("db")
 }
@@ -100,8 +100,9 @@ impl Tables {
         let db = Database::builder(path)
             .cache_size(cache_bytes)
             .worker_threads(workers)
-            .max_journaling_size(256 << 20)
-            // Blocks are compressed when they reach the tables. On the write path, CPU time costs more than disk bandwidth.
+            // The journal keyspace rarely fills its memtable, so only this limit lets fjall delete the logs that a start would replay.
+            .max_journaling_size(64 << 20)
+            // Rows are compressed when they reach the tables. On the write path, CPU time costs more than disk bandwidth.
             .journal_compression(fjall::CompressionType::None)
             .with_compaction_filter_factories(Arc::new(scrub::cancel::filter_factory))
             .open()?;
@@ -115,6 +116,11 @@ impl Tables {
         let value = self.journal.get(&key).map_err(|error| storage_error("reading a counter", error))?;
         value.map_or(Ok(0), |value| layout::decode_number(&key, &value))
     }
+
+    pub fn set_counter(&self, batch: &mut OwnedWriteBatch, name: &str, number: u64) {
+        let key = layout::counter_key(name);
+        batch.insert(&self.journal, &key[..], layout::encode_number(&key, number));
+    }
 }
 
 /// Limits this thread and those it spawns to about a third of a normal CPU share. No request waits for them until they are far behind.
@@ -127,7 +133,7 @@ pub fn lower_priority() {
 
 pub fn open(folder: &Path, config: &EmbeddedConfig) -> Result<Opened, Error> {
     let (mark, marked) = mark::Mark::open(folder)?;
-    wal::check(&database_folder(folder), marked)?;
+    wal::check(&database_folder(folder), marked.tables)?;
     let tables = Tables::open(folder, config)?;
     let format = tables.counter("format")?;
     if format > FORMAT {
@@ -137,28 +143,27 @@ pub fn open(folder: &Path, config: &EmbeddedConfig) -> Result<Opened, Error> {
         )));
     }
     let group = tables.counter("group")?;
-    if marked > group {
+    if marked.tables > group {
         return Err(Error::Corrupt(format!(
-            "the data in {} ends at write {group}, but {marked} were acknowledged: a file was truncated or replaced; restore \
+            "the data in {} ends at write {group}, but {} were acknowledged: a file was truncated or replaced; restore \
              the last backup, or delete the file \"{}\" there to accept the data loss",
             folder.display(),
+            marked.tables,
             mark::FILE
         )));
     }
-    let ledgers = load_ledgers(&tables)?;
-    for (slot, ledger) in &ledgers {
-        verify(&tables, *slot, ledger)?;
-    }
-    let highest_fenced = ledgers.values().map(|ledger| ledger.epoch() >> 16).max().unwrap_or(0);
-    let grant = tables.counter("starts")?.max(highest_fenced).max(last_remote_grant(&tables)?) + 1;
+    let loaded = journals::load(folder, &tables, marked)?;
+    let grant = tables.counter("starts")?.max(loaded.highest_epoch() >> 16).max(last_remote_grant(&tables)?) + 1;
+    let group = group + 1;
     let mut batch = tables.db.batch().durability(Some(PersistMode::SyncAll));
-    for (name, number) in [("format", FORMAT), ("starts", grant), ("group", group + 1)] {
-        let key = layout::counter_key(name);
-        let value = layout::encode_number(&key, number);
-        batch.insert(&tables.journal, key, value);
+    for (name, number) in [("format", FORMAT), ("starts", grant), ("group", group)] {
+        tables.set_counter(&mut batch, name, number);
     }
     batch.commit().map_err(|error| storage_error("updating the start counter", error))?;
-    Ok(Opened { tables, ledgers, grant, group: group + 1, mark })
+    let log = Log::open(folder, &loaded.scan, config.memtable_bytes)?;
+    mark.establish(folder, group, log.last_group())?;
+    let committer = Committer::new(tables.clone(), mark, group, log.last_group());
+    Ok(Opened { journals: Arc::new(Journals::new(tables.clone(), loaded, log, committer)), tables, grant })
 }
 
 /// Returns the last grant that a node allocated while a store process served this data.
@@ -168,60 +173,4 @@ fn last_remote_grant(tables: &Tables) -> Result<u64, Error> {
     let value = row.map(|row| layout::decode_cell(&key, &row)).transpose()?.and_then(|cell| cell.value);
     let damaged = |error| Error::Corrupt(format!("cannot read {}: {error}", layout::record_name(&key)));
     value.map_or(Ok(0), |value| from_msgpack::<LastGrant>(&value).map(|last| last.grant).map_err(damaged))
-}
-
-fn load_ledgers(tables: &Tables) -> Result<BTreeMap<SlotId, Ledger>, Error> {
-    let reading = |error| storage_error("reading the journals' heads", error);
-    let mut ledgers = BTreeMap::new();
-    for row in tables.journal.prefix(layout::slots_prefix()) {
-        let (key, value) = row.into_inner().map_err(reading)?;
-        let slot = layout::slot_of(&key).ok_or_else(|| Error::Corrupt("a journal has no slot".into()))?;
-        ledgers.insert(slot, load_ledger(tables, slot, layout::decode_head(slot, &key, &value)?)?);
-    }
-    Ok(ledgers)
-}
-
-/// The head is the last block's number, or the stored head if all blocks were trimmed.
-fn load_ledger(tables: &Tables, slot: SlotId, stored: layout::StoredHead) -> Result<Ledger, Error> {
-    let reading = |error| storage_error(&format!("reading slot {}'s journal", slot.0), error);
-    let mut segments = VecDeque::new();
-    for row in tables.journal.prefix(layout::segments_prefix(slot)) {
-        let (key, value) = row.into_inner().map_err(reading)?;
-        let first = layout::number_of(&key).ok_or_else(|| Error::Corrupt(format!("a segment of slot {} has no number", slot.0)))?;
-        segments.push_back(Segment { first, opened_at: layout::decode_number(&key, &value)? });
-    }
-    let (mut head, mut last_batch) = (stored.head, stored.last_batch);
-    if let Some(row) = tables.journal.prefix(layout::blocks_prefix(slot)).next_back() {
-        let (key, value) = row.into_inner().map_err(reading)?;
-        let number = layout::number_of(&key).unwrap_or(0);
-        let (epoch, batch, _) = layout::decode_block(&key, &value)?;
-        if epoch > stored.epoch {
-            return Err(Error::Corrupt(format!("{} has epoch {epoch}, which was never fenced", layout::block_name(&key))));
-        }
-        if number >= head {
-            (head, last_batch) = (number, Some(batch));
-        }
-    }
-    Ok(Ledger::load(stored.epoch, head, last_batch, segments))
-}
-
-/// Checks that every block above the watermark is present and intact. The projections hold everything below it.
-fn verify(tables: &Tables, slot: SlotId, ledger: &Ledger) -> Result<(), Error> {
-    let key = layout::record_key(&Watermark::key_of(slot));
-    let row = tables.records.get(&key).map_err(|error| storage_error("reading a watermark", error))?;
-    let watermark = row.map_or(Ok(0), |row| layout::decode_cell(&key, &row).map(|cell| cell.stamp))?;
-    let mut next = ledger.first_retained().max(watermark + 1);
-    let rows = tables.journal.range(layout::block_key(slot, next)..=layout::block_key(slot, ledger.head()));
-    for row in (next <= ledger.head()).then_some(rows).into_iter().flatten() {
-        let (key, value) = row.into_inner().map_err(|error| storage_error(&format!("reading block {next} of slot {}", slot.0), error))?;
-        if layout::number_of(&key) != Some(next) {
-            break;
-        }
-        layout::decode_block(&key, &value)?;
-        next += 1;
-    }
-    if next <= ledger.head() {
-        return Err(Error::MissingBlock { slot: slot.0, block: next });
-    }
-    Ok(())
 }

@@ -1,19 +1,15 @@
-//! The reads that run on the reader threads: a row, a range, or a page of blocks. Every value's checksum is verified.
+//! The reads that run on the reader threads: a row or a range. Every value's checksum is verified.
 
 use std::ops::Bound;
 
 use bytes::Bytes;
-use fjall::Readable;
 use schema::SlotId;
 use schema::record::{Key, Watermark};
 
 use super::layout;
 use super::open::{Tables, storage_error};
 use crate::op::fits;
-use crate::{Error, Range, Row, StoredBlock};
-
-/// The page size limit, whatever the caller requests.
-const BLOCKS_MAX: usize = 512;
+use crate::{Error, Range, Row};
 
 pub fn get(tables: &Tables, key: Key) -> Result<Option<Row>, Error> {
     if !fits(&key) {
@@ -74,28 +70,4 @@ pub fn watermarks(tables: &Tables) -> Result<Vec<(SlotId, u64)>, Error> {
         found.extend(get(tables, Watermark::key_of(slot))?.map(|row| (slot, row.stamp)));
     }
     Ok(found)
-}
-
-/// Reads from a snapshot, so that a partly applied trim is never visible.
-pub fn blocks(tables: &Tables, slot: SlotId, from: u64, limit: usize) -> Result<Vec<StoredBlock>, Error> {
-    let reading = |error| storage_error(&format!("reading slot {}'s journal", slot.0), error);
-    let snapshot = tables.db.snapshot();
-    let Some(first) = snapshot.prefix(&tables.journal, layout::segments_prefix(slot)).next() else { return Ok(Vec::new()) };
-    let first_retained = layout::number_of(&first.key().map_err(reading)?).unwrap_or(1);
-    let start = from.max(first_retained);
-    let mut blocks = Vec::new();
-    for (row, expected) in snapshot
-        .range(&tables.journal, layout::block_key(slot, start)..=layout::block_key(slot, u64::MAX))
-        .zip(start..)
-        .take(limit.min(BLOCKS_MAX))
-    {
-        let (key, value) = row.into_inner().map_err(reading)?;
-        let number = layout::number_of(&key).unwrap_or(0);
-        if number != expected {
-            return Err(Error::MissingBlock { slot: slot.0, block: expected });
-        }
-        let (_, _, block) = layout::decode_block(&key, &value)?;
-        blocks.push(StoredBlock { number, block: Bytes::copy_from_slice(block) });
-    }
-    Ok(blocks)
 }

@@ -78,7 +78,7 @@ pub fn log_files(database: &Path) -> Result<Vec<(u64, PathBuf)>, Error> {
     numbered_files(database, ".jnl")
 }
 
-fn numbered_files(database: &Path, suffix: &str) -> Result<Vec<(u64, PathBuf)>, Error> {
+pub fn numbered_files(database: &Path, suffix: &str) -> Result<Vec<(u64, PathBuf)>, Error> {
     let entries = match std::fs::read_dir(database) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Vec::new()),
         entries => entries.and_then(Iterator::collect::<Result<Vec<_>, _>>),

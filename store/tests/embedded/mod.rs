@@ -8,7 +8,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use schema::SlotId;
 use schema::record::{Key, Record, Table, Watermark};
-use store::{Append, Appended, Embedded, EmbeddedConfig, Error, Expect, Fenced, Journal, Records, RecordsExt, Write};
+use store::{Append, Appended, Embedded, EmbeddedConfig, Error, Expect, Fenced, Journal, Put, Records, RecordsExt, Write};
 use uuid::Uuid;
 
 const SLOT: SlotId = SlotId(9);
@@ -35,6 +35,15 @@ async fn fill(store: &Embedded, blocks: u64) {
     for head in 0..blocks {
         assert_eq!(store.append(append(head)).await.unwrap(), Appended::Applied);
     }
+}
+
+/// Creates a store whose blocks are in the tables, as they are after a restore.
+async fn fill_tables(folder: &Path, blocks: u64) {
+    let (source, backup) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let store = open(source.path()).unwrap();
+    fill(&store, blocks).await;
+    store.backup(backup.path()).await.unwrap();
+    store::restore(backup.path(), folder).unwrap();
 }
 
 fn user() -> Key {
@@ -79,9 +88,7 @@ async fn the_grant_rises_above_every_epoch_that_was_fenced() {
 #[tokio::test]
 async fn a_corrupt_block_is_reported_at_startup() {
     let folder = tempfile::tempdir().unwrap();
-    let store = open(folder.path()).unwrap();
-    fill(&store, 5).await;
-    drop(store);
+    fill_tables(folder.path(), 5).await;
     tamper(folder.path(), "journal", |journal| flip_last_byte(journal, &block_key(3)));
     let Err(error) = open(folder.path()) else { panic!("the store opened") };
     assert_eq!(error, Error::Corrupt("block 3 of slot 9's journal does not match its checksum".into()));
@@ -90,9 +97,7 @@ async fn a_corrupt_block_is_reported_at_startup() {
 #[tokio::test]
 async fn a_missing_block_is_reported_at_startup() {
     let folder = tempfile::tempdir().unwrap();
-    let store = open(folder.path()).unwrap();
-    fill(&store, 5).await;
-    drop(store);
+    fill_tables(folder.path(), 5).await;
     tamper(folder.path(), "journal", |journal| journal.remove(block_key(2)).unwrap());
     let Err(error) = open(folder.path()) else { panic!("the store opened") };
     assert_eq!(error, Error::MissingBlock { slot: 9, block: 2 });
@@ -101,8 +106,8 @@ async fn a_missing_block_is_reported_at_startup() {
 #[tokio::test]
 async fn a_corrupt_block_below_the_watermark_is_reported_on_read() {
     let folder = tempfile::tempdir().unwrap();
+    fill_tables(folder.path(), 5).await;
     let store = open(folder.path()).unwrap();
-    fill(&store, 5).await;
     store.raise(&Watermark { slot: SLOT, block: 4 }, 4).await.unwrap();
     store.sync().await.unwrap();
     drop(store);
@@ -130,23 +135,32 @@ async fn a_corrupt_row_is_reported_on_read_and_write() {
     assert_eq!(store.put(user(), Bytes::new(), Expect::Any).await, Err(expected));
 }
 
+/// Writes versions of one row, each with a synced commit to fjall's log.
+async fn put_versions(store: &Embedded, versions: std::ops::RangeInclusive<u64>) {
+    for version in versions {
+        assert_eq!(store.put(user(), block(version), Expect::Any).await.unwrap(), Put::Done { version });
+    }
+}
+
+async fn stored_version(folder: &Path) -> u64 {
+    open(folder).unwrap().get(user()).await.unwrap().unwrap().stamp
+}
+
 fn log_file(folder: &Path) -> PathBuf {
     let entries = std::fs::read_dir(folder.join("db")).unwrap().map(|entry| entry.unwrap().path());
     entries.filter(|path| path.extension().is_some_and(|extension| extension == "jnl")).max().expect("there is a log")
 }
 
-/// Returns the offset of a block's bytes in the log.
+/// Returns the offset of a version's bytes in fjall's log.
 fn position(log: &[u8], number: u64) -> usize {
     let text = block(number);
-    log.windows(text.len()).position(|window| window == text).expect("the block is in the log")
+    log.windows(text.len()).position(|window| window == text).expect("the version is in the log")
 }
 
 #[tokio::test]
 async fn a_truncated_log_is_rejected_and_preserved() {
     let folder = tempfile::tempdir().unwrap();
-    let store = open(folder.path()).unwrap();
-    fill(&store, 5).await;
-    drop(store);
+    put_versions(&open(folder.path()).unwrap(), 1..=5).await;
     let log = std::fs::read(log_file(folder.path())).unwrap();
     // The last case leaves no group number that shows how much is missing, so the store saves a copy before it truncates.
     for (end, remaining) in [(position(&log, 4), None), (position(&log, 3) + 10, None), (20, Some(0))] {
@@ -157,15 +171,13 @@ async fn a_truncated_log_is_rejected_and_preserved() {
     }
     assert_eq!(std::fs::read(log_file(folder.path()).with_extension("cut")).unwrap(), &log[..20]);
     std::fs::write(log_file(folder.path()), &log).unwrap();
-    assert_eq!(open(folder.path()).unwrap().read(SLOT, 1, 10).await.unwrap().len(), 5);
+    assert_eq!(stored_version(folder.path()).await, 5);
 }
 
 #[tokio::test]
 async fn a_log_corrupted_in_the_middle_is_rejected() {
     let folder = tempfile::tempdir().unwrap();
-    let store = open(folder.path()).unwrap();
-    fill(&store, 5).await;
-    drop(store);
+    put_versions(&open(folder.path()).unwrap(), 1..=5).await;
     let mut log = std::fs::read(log_file(folder.path())).unwrap();
     let at = position(&log, 2);
     log[at + 7] ^= 1;
@@ -179,20 +191,17 @@ async fn a_log_corrupted_in_the_middle_is_rejected() {
 async fn an_unacknowledged_torn_tail_is_truncated() {
     let folder = tempfile::tempdir().unwrap();
     let store = open(folder.path()).unwrap();
-    fill(&store, 3).await;
+    put_versions(&store, 1..=3).await;
     let marked = std::fs::read(folder.path().join("mark")).unwrap();
-    store.append(append(3)).await.unwrap();
+    put_versions(&store, 4..=4).await;
     drop(store);
     std::fs::write(folder.path().join("mark"), marked).unwrap();
     let mut log = std::fs::read(log_file(folder.path())).unwrap();
     let at = position(&log, 4);
     log[at..at + 200].fill(0);
     std::fs::write(log_file(folder.path()), &log).unwrap();
-    let store = open(folder.path()).unwrap();
-    assert_eq!(store.read(SLOT, 1, 10).await.unwrap().len(), 3);
-    assert_eq!(store.append(append(3)).await.unwrap(), Appended::Applied);
-    drop(store);
-    assert_eq!(open(folder.path()).unwrap().read(SLOT, 1, 10).await.unwrap().len(), 4);
+    put_versions(&open(folder.path()).unwrap(), 4..=4).await;
+    assert_eq!(stored_version(folder.path()).await, 4);
 }
 
 const FORMAT_KEY: &[u8] = b"\0format";

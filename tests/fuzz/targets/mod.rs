@@ -61,6 +61,7 @@ pub const ALL: &[Target] = &[
     files::ORDER,
     rows::STORE_ROW,
     rows::STORE_LOG,
+    rows::JOURNAL_LOG,
     rows::BACKUP,
     files::HISTORY,
     link::LINK,

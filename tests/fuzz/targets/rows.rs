@@ -1,4 +1,4 @@
-//! The embedded store's on-disk formats: checksummed rows, the log and backups.
+//! The embedded store's on-disk formats: checksummed rows, fjall's log, the journal log and backups.
 
 use std::path::Path;
 
@@ -14,10 +14,11 @@ use super::{Target, assert_readable, folder};
 
 pub const STORE_ROW: Target = Target { name: "store_row", format: InputFormat::Bytes, seeds: row_seeds, feed: row };
 pub const STORE_LOG: Target = Target { name: "store_log", format: InputFormat::Bytes, seeds: log_seeds, feed: log };
+pub const JOURNAL_LOG: Target = Target { name: "journal_log", format: InputFormat::Bytes, seeds: journal_log_seeds, feed: journal_log };
 pub const BACKUP: Target = Target { name: "backup", format: InputFormat::Bytes, seeds: backup_seeds, feed: backup };
 
-/// Builds a small data set, and returns its log files and the parts of its backup.
-fn data() -> (Vec<Vec<u8>>, Vec<Vec<u8>>) {
+/// Builds a small data set, and returns its files with this extension and the parts of its backup.
+fn data(extension: &str) -> (Vec<Vec<u8>>, Vec<Vec<u8>>) {
     let folder = folder();
     let config =
         EmbeddedConfig { cache_bytes: 8 << 20, memtable_bytes: 1 << 20, reserve_bytes: 0, ballast_bytes: 0, ..EmbeddedConfig::default() };
@@ -41,17 +42,17 @@ fn data() -> (Vec<Vec<u8>>, Vec<Vec<u8>>) {
     });
     drop(store);
     let mut logs = Vec::new();
-    collect(&folder.path().join("data"), &mut logs);
+    collect(&folder.path().join("data"), extension, &mut logs);
     let parts = ["journal", "records"].map(|name| std::fs::read(backup.join(name)).expect("a part of the backup"));
     (logs, parts.to_vec())
 }
 
-fn collect(folder: &Path, logs: &mut Vec<Vec<u8>>) {
+fn collect(folder: &Path, wanted: &str, logs: &mut Vec<Vec<u8>>) {
     for entry in std::fs::read_dir(folder).expect("a folder") {
         let path = entry.expect("an entry").path();
         if path.is_dir() {
-            collect(&path, logs);
-        } else if path.extension().is_some_and(|extension| extension == "jnl") {
+            collect(&path, wanted, logs);
+        } else if path.extension().is_some_and(|extension| extension == wanted) {
             let mut bytes = std::fs::read(path).expect("a log file");
             // Log files are preallocated, so most of the trailing zeros are dropped.
             let end = bytes.iter().rposition(|byte| *byte != 0).map_or(0, |at| at + 1);
@@ -64,7 +65,7 @@ fn collect(folder: &Path, logs: &mut Vec<Vec<u8>>) {
 /// Each seed is the key's length, the key, and the value without its checksum.
 fn row_seeds() -> Vec<Vec<u8>> {
     let mut seeds = Vec::new();
-    for part in data().1 {
+    for part in data("").1 {
         let mut rest = &part[..];
         while let Some((lengths, after)) = rest.split_at_checked(8) {
             let length = |at: usize| u32::from_be_bytes(lengths[at..at + 4].try_into().expect("four bytes")) as usize;
@@ -92,7 +93,7 @@ fn row(input: &[u8]) {
 }
 
 fn log_seeds() -> Vec<Vec<u8>> {
-    data().0
+    data("jnl").0
 }
 
 /// With or without acknowledged commit groups, the log is either rejected with a readable error, or repaired so that it opens again.
@@ -108,8 +109,34 @@ fn log(input: &[u8]) {
     }
 }
 
+fn journal_log_seeds() -> Vec<Vec<u8>> {
+    data("blocks").0
+}
+
+/// The file is either rejected and unchanged, or cut back to a start that yields the same blocks again.
+fn journal_log(input: &[u8]) {
+    let folder = folder();
+    let file = folder.path().join("journal/1.blocks");
+    std::fs::create_dir(folder.path().join("journal")).expect("the directory is created");
+    for acknowledged in [0, 2] {
+        std::fs::write(&file, input).expect("the log is written");
+        let result = decoders::journal_log(folder.path(), acknowledged);
+        let remaining = std::fs::read(&file).unwrap_or_default();
+        match result {
+            Ok(blocks) => {
+                assert!(blocks >= acknowledged && input.starts_with(&remaining));
+                assert_eq!(decoders::journal_log(folder.path(), acknowledged), Ok(blocks), "a repaired log is valid");
+            }
+            Err(error) => {
+                assert!(remaining == input, "a rejected log was changed");
+                assert_readable(&error.to_string());
+            }
+        }
+    }
+}
+
 fn backup_seeds() -> Vec<Vec<u8>> {
-    data().1
+    data("").1
 }
 
 /// Only a completely written backup is read to its end.

@@ -13,7 +13,7 @@ use super::formats::{self, Visitor};
 use super::words::Words;
 use crate::Error;
 use crate::embedded::open::unusable;
-use crate::embedded::{disk, layout};
+use crate::embedded::{disk, layout, log};
 use crate::encryption::{Keys, block_context, row_context};
 
 const PASSES_MAX: usize = 20;
@@ -48,13 +48,14 @@ pub fn scan(words: &Words, store: &Path, keys: Option<&Keys>) -> Result<Counts, 
 }
 
 /// The files at or below `path`. A directory's own files are listed before its subdirectories are read, because data moves from
-/// the logs to the tables below them.
+/// fjall's logs to the tables below them. The journal log comes first for the same reason.
 pub fn list(path: &Path) -> io::Result<Vec<PathBuf>> {
     if path.is_file() {
         return Ok(vec![path.to_owned()]);
     }
     let entries = std::fs::read_dir(path)?.map(|entry| Ok(entry?.path())).collect::<io::Result<Vec<_>>>()?;
-    let (directories, mut files): (Vec<_>, Vec<_>) = entries.into_iter().partition(|entry| entry.is_dir());
+    let (mut directories, mut files): (Vec<_>, Vec<_>) = entries.into_iter().partition(|entry| entry.is_dir());
+    directories.sort_by_key(|directory| !directory.ends_with(log::FOLDER));
     for directory in directories {
         files.extend(list(&directory)?);
     }
@@ -66,17 +67,22 @@ fn scan_file(words: &Words, path: &Path, keys: Option<&Keys>, known_length: Opti
     let metadata = std::fs::metadata(path)?;
     let is_table = path.parent().is_some_and(|parent| parent.ends_with("tables"));
     let is_log = path.extension().is_some_and(|extension| extension == "jnl" || extension == "cut");
+    let is_journal_log = path.extension().is_some_and(|extension| extension == log::EXTENSION);
     // Tables only grow. Nothing is ever written to the ballast.
     if !metadata.is_file() || path.ends_with(disk::BALLAST) || (is_table && known_length == Some(metadata.len())) {
         return Ok(None);
     }
     let mut file = File::open(path)?;
     let mut counter = Counter { words, keys, counts: Counts { plain: words.zeros(), decrypted: words.zeros() } };
-    if is_table || is_log {
-        // fjall keeps both near 64 MB.
+    if is_table || is_log || is_journal_log {
+        // None of these grows much beyond 64 MB.
         let mut bytes = Vec::new();
         file.read_to_end(&mut bytes)?;
-        if is_table { formats::read_table(&bytes, &mut counter) } else { formats::read_log(&bytes, &mut counter) }
+        match (is_table, is_log) {
+            (true, _) => formats::read_table(&bytes, &mut counter),
+            (_, true) => formats::read_log(&bytes, &mut counter),
+            _ => formats::read_journal_log(&bytes, &mut counter),
+        }
     } else {
         words.count_in_file(&file, &mut counter.counts.plain)?;
     }

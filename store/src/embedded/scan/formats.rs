@@ -1,9 +1,11 @@
-//! Pure. Extracts rows from the log and table files of the pinned fjall version. Tables need decoding because their blocks are
-//! compressed and their keys share prefixes. Bytes that do not parse are passed on unchanged, so damage hides nothing readable.
+//! Pure. Extracts rows from the journal log, and from the log and table files of the pinned fjall version. Tables need decoding because
+//! their blocks are compressed and their keys share prefixes. Bytes that do not parse are passed on unchanged, so damage hides nothing
+//! readable.
 
 use xxhash_rust::xxh3::xxh3_128;
 
 use super::lz4;
+use crate::embedded::log::frame;
 
 const BLOCK_MAGIC: &[u8] = b"LSM\x03";
 /// Magic, type (1), payload checksum (16), stored length (4), decoded length (4), header checksum (4).
@@ -16,6 +18,20 @@ pub trait Visitor {
     /// A deletion has an empty value.
     fn row(&mut self, key: &[u8], value: &[u8]);
     fn raw(&mut self, bytes: &[u8]);
+}
+
+pub fn read_journal_log(bytes: &[u8], visitor: &mut impl Visitor) {
+    let mut end = 0;
+    for group in frame::groups(bytes) {
+        for block in group.blocks() {
+            visitor.row(block.key, block.value);
+            end = block.end;
+        }
+        if end != group.end {
+            break;
+        }
+    }
+    visitor.raw(&bytes[end..]);
 }
 
 /// `Tables::open` disables log compression, as every release has.

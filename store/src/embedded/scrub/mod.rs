@@ -1,6 +1,6 @@
-//! Scrubbing removes deleted and overwritten data from fjall's files, which a quiet store would otherwise keep indefinitely.
+//! Scrubbing removes deleted and overwritten data from the store's files, which a quiet store would otherwise keep indefinitely.
 //!
-//! A scrub uses only fjall's own writes, flushes and compactions, so a crash during one is an ordinary crash.
+//! A scrub uses only the writes, moves, flushes and compactions that also occur without one, so a crash during one is an ordinary crash.
 
 pub mod cancel;
 mod schedule;
@@ -15,6 +15,8 @@ use std::time::{Duration, Instant};
 use parking_lot::{Condvar, Mutex};
 
 use super::disk::Space;
+use super::journals::Journals;
+use super::log;
 use super::open::{Tables, unusable};
 use crate::Error;
 use crate::clock::now_ms;
@@ -24,6 +26,7 @@ const HEADROOM_BYTES: u64 = 128 << 20;
 
 pub struct Scrubber {
     tables: Tables,
+    journals: Arc<Journals>,
     folder: PathBuf,
     space: Arc<Space>,
     running: Mutex<()>,
@@ -32,8 +35,16 @@ pub struct Scrubber {
 }
 
 impl Scrubber {
-    pub fn new(tables: Tables, folder: &Path, space: Arc<Space>) -> Self {
-        Self { tables, folder: folder.to_owned(), space, running: Mutex::new(()), sleeping: Mutex::new(()), closed: Condvar::new() }
+    pub fn new(tables: Tables, journals: Arc<Journals>, folder: &Path, space: Arc<Space>) -> Self {
+        Self {
+            tables,
+            journals,
+            folder: folder.to_owned(),
+            space,
+            running: Mutex::new(()),
+            sleeping: Mutex::new(()),
+            closed: Condvar::new(),
+        }
     }
 
     /// Removes everything that was deleted or overwritten before this call.
@@ -41,7 +52,8 @@ impl Scrubber {
         let _running = self.running.lock();
         self.pause(Duration::ZERO)?;
         let table_bytes = self.table_bytes();
-        self.check_space(table_bytes)?;
+        // The journal log's blocks may all move to the tables, and are then compacted too.
+        self.check_space(table_bytes + 2 * log::disk_bytes(&self.folder)?)?;
         let (started, started_ms) = (Instant::now(), now_ms());
         tracing::info!(table_bytes, "store scrub started");
         let rewritten = catch_unwind(AssertUnwindSafe(|| self.rewrite_files()));
@@ -72,11 +84,11 @@ impl Scrubber {
     }
 
     /// A compaction frees its input only after all of its output is written.
-    fn check_space(&self, table_bytes: u64) -> Result<(), Error> {
+    fn check_space(&self, copied_bytes: u64) -> Result<(), Error> {
         let folder = self.folder.display();
         let free = (self.space.probe_free)(&self.folder);
         let free = free.map_err(|error| unusable(format!("cannot determine free space for {folder}: {error}")))?;
-        let needed = self.space.reserve_bytes.saturating_add(table_bytes + HEADROOM_BYTES);
+        let needed = self.space.reserve_bytes.saturating_add(copied_bytes + HEADROOM_BYTES);
         if free >= needed {
             return Ok(());
         }

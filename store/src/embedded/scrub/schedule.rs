@@ -7,7 +7,6 @@ use fjall::PersistMode;
 use super::Scrubber;
 use crate::Error;
 use crate::clock::now_ms;
-use crate::embedded::layout;
 use crate::embedded::open::storage_error;
 
 /// Milliseconds since 1970.
@@ -52,9 +51,8 @@ impl Scrubber {
     }
 
     pub(super) fn record_scrub(&self, started_ms: u64) -> Result<(), Error> {
-        let key = layout::counter_key(LAST_SCRUB);
         let mut batch = self.tables.db.batch().durability(Some(PersistMode::SyncData));
-        batch.insert(&self.tables.journal, &key[..], layout::encode_number(&key, started_ms));
+        self.tables.set_counter(&mut batch, LAST_SCRUB, started_ms);
         batch.commit().map_err(|error| storage_error("recording the time of the scrub", error))
     }
 }

@@ -1,8 +1,8 @@
-//! The steps of a scrub: replace the write-ahead log, compact all tables, and wait until fjall has deleted the old files.
+//! The steps of a scrub: empty the journal log, replace fjall's write-ahead log, compact all tables, and wait until fjall has deleted
+//! the old files.
 //!
 //! Relies on the behaviour and the undocumented methods of the pinned fjall version.
 
-use std::fs::File;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -11,9 +11,8 @@ use schema::record::{Key, Table};
 
 use super::{Scrubber, cancel};
 use crate::Error;
-use crate::embedded::backup::cannot_write;
-use crate::embedded::open::{database_folder, storage_error};
-use crate::embedded::{layout, wal};
+use crate::embedded::open::{database_folder, storage_error, sync_folder};
+use crate::embedded::{layout, log, wal};
 
 /// fjall starts a new log only when a flush finds the current one longer than this, and has no call to force it.
 const LOG_ROTATION_BYTES: usize = 64_000_000;
@@ -30,6 +29,7 @@ fn failed(error: fjall::Error) -> Error {
 impl Scrubber {
     pub(super) fn rewrite_files(&self) -> Result<(), Error> {
         let database = database_folder(&self.folder);
+        self.empty_journal_log()?;
         self.replace_log(&database)?;
         self.release_old_versions()?;
         for keyspace in self.keyspaces() {
@@ -39,9 +39,20 @@ impl Scrubber {
         wal::remove_saved_copies(&database)?;
         // Otherwise a power cut could bring the deleted files back.
         let directories = self.keyspaces().map(|keyspace| keyspace.path().join("tables"));
-        directories.iter().chain([&database]).try_for_each(|directory| {
-            File::open(directory).and_then(|directory| directory.sync_all()).map_err(|error| cannot_write(directory, &error))
-        })
+        directories.iter().chain([&database, &self.folder.join(log::FOLDER)]).try_for_each(|directory| sync_folder(directory))
+    }
+
+    /// Returns when every file of the journal log that existed at the call is deleted. Their retained blocks move to the tables.
+    fn empty_journal_log(&self) -> Result<(), Error> {
+        let last_group = self.journals.lock()?.seal_log();
+        loop {
+            let started = Instant::now();
+            if !self.journals.lock()?.evacuate_log(last_group)? {
+                return Ok(());
+            }
+            // Appends wait during a step, so they get as much time in between.
+            self.pause(started.elapsed())?;
+        }
     }
 
     fn keyspaces(&self) -> [&Keyspace; 2] {
@@ -86,11 +97,10 @@ impl Scrubber {
     fn flush(&self) -> Result<(), Error> {
         let Self { tables, .. } = self;
         let seqno = tables.db.seqno();
-        let counter = layout::counter_key("scrub flush");
         // A deletion marker in a partition that no room has: invisible to readers, but a value to fjall.
         let marker = layout::record_key(&Key::new(Table::History, &[b"-"], &[]));
         let mut batch = tables.db.batch();
-        batch.insert(&tables.journal, &counter[..], layout::encode_number(&counter, 0));
+        tables.set_counter(&mut batch, "scrub flush", 0);
         batch.insert(&tables.records, &marker[..], layout::encode_cell(&marker, 0, None));
         batch.commit().map_err(failed)?;
         for keyspace in self.keyspaces() {
