@@ -9,7 +9,8 @@ use bytes::Bytes;
 use super::codec::{BODY_BYTES_MAX, FrameError};
 use super::frame::{Frame, Hello, Refusal, ResponseBody, Welcome};
 
-/// The longest tick interval of an idle connection, which limits how stale its metrics can be.
+/// The longest tick interval of an idle connection, which limits how stale its metrics can be. A request with a longer timeout
+/// does not wake the tick loop.
 pub(super) const IDLE_TICK_MS_MAX: u64 = 500;
 
 #[derive(Clone, Copy, Debug)]
@@ -244,7 +245,8 @@ impl<T> Outbound<T> {
         self.idle = self.pending.is_empty() && !self.overflowed;
         self.idle.then_some((self.limits.silence_ms / 6).min(IDLE_TICK_MS_MAX))
     }
-    /// Call this after queuing a request. Returns `true` if the tick loop is idle and must be woken.
+    /// Call this after queuing a request that may expire before the next idle tick.
+    /// Returns `true` if the tick loop is idle and must be woken.
     pub fn leave_idle(&mut self) -> bool {
         std::mem::take(&mut self.idle)
     }

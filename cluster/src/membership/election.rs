@@ -124,20 +124,14 @@ impl Membership {
                 let metrics = metrics.borrow();
                 (metrics.current_term, metrics.current_leader.map(NodeId), metrics.membership_config.voter_ids().count() <= 1)
             };
-            let is_following = leader.is_some_and(|leader| leader != self.node());
             let leader = leader.and_then(|node| Some((node, self.state().nodes.get(&node)?.incarnation)));
             let may_stand = {
                 let mut backoff = self.inner.election_backoff.lock();
                 let may_stand = backoff.check(term, leader, rand::random(), self.now_ms());
                 backoff.on_heartbeat((self.node(), self.incarnation()), self.now_ms());
-                may_stand || is_alone
+                may_stand
             };
-            self.inner.raft.runtime_config().elect(may_stand);
-            if schema::off!("idle1") {
-                continue;
-            } // EXPERIMENT
-            // A follower's tick does nothing but start elections.
-            self.set_raft_ticking(may_stand || !is_following);
+            self.inner.raft.runtime_config().elect(may_stand || is_alone);
             self.sleep_while_alone().await;
         }
     }

@@ -7,40 +7,25 @@ use bytes::Bytes;
 
 use super::frame::Heartbeat;
 use super::{Error, Membership};
-use crate::detector::{CHECK_GAP_MAX_MS, HEARTBEAT_MS};
+use crate::detector::HEARTBEAT_MS;
 use crate::raft::encode;
 use crate::ring::NodeId;
 use crate::state::State;
 
 /// Covers two of the leader's Raft heartbeats, which openraft sends on its 90 ms tick.
 const LEADER_TIMEOUT_MS: u64 = 200;
-/// How long a leader keeps sending heartbeats after an election, a local pause or a late acknowledgement.
-const STEADY_AFTER_MS: u64 = 1_000;
 
 /// Pure. Chooses the recipients of heartbeats. It does not use openraft's view of the leader, which changes only after a disk write.
 #[derive(Debug, Default)]
 pub struct HeartbeatTarget {
     leader: Option<(NodeId, u64)>,
     previous_target: Option<NodeId>,
-    leading_term: Option<u64>,
-    steady_since_ms: u64,
-    last_tick_ms: u64,
 }
 
 impl HeartbeatTarget {
     /// Records an append request from `leader`.
     pub fn on_leader_contact(&mut self, leader: NodeId, now_ms: u64) {
-        (self.leader, self.steady_since_ms) = (Some((leader, now_ms)), now_ms);
-    }
-
-    /// Whether this node leads undisturbed, and so needs to send no heartbeats: voters use a leader's only once they have replaced it.
-    /// Call it on every tick. `leading_term` is set while this node is the leader and a majority has recently acknowledged it.
-    pub fn is_steady_leader(&mut self, leading_term: Option<u64>, now_ms: u64) -> bool {
-        let was_paused = now_ms - std::mem::replace(&mut self.last_tick_ms, now_ms) > CHECK_GAP_MAX_MS;
-        if std::mem::replace(&mut self.leading_term, leading_term) != leading_term || was_paused {
-            self.steady_since_ms = now_ms;
-        }
-        leading_term.is_some() && now_ms.saturating_sub(self.steady_since_ms) >= STEADY_AFTER_MS
+        self.leader = Some((leader, now_ms));
     }
 
     /// Returns the recipient of the next heartbeat, or `None` for all voters. The first heartbeat after a leader change also goes to all
@@ -58,10 +43,7 @@ impl Membership {
         loop {
             ticks.tick().await;
             let incarnation = self.incarnation();
-            let leading_term = self.leading_term();
-            let is_steady_leader = self.inner.heartbeat_target.lock().is_steady_leader(leading_term, self.now_ms());
-            let is_steady_leader = is_steady_leader && !schema::off!("idle3"); // EXPERIMENT
-            if incarnation == 0 || is_steady_leader {
+            if incarnation == 0 {
                 continue;
             }
             let heartbeat = Heartbeat { cluster: self.inner.identity.cluster, node: self.node(), incarnation };
@@ -72,12 +54,6 @@ impl Membership {
                 let _ = self.inner.mesh.send(node, message.clone());
             }
         }
-    }
-
-    fn leading_term(&self) -> Option<u64> {
-        let metrics = self.inner.raft.metrics();
-        let metrics = metrics.borrow();
-        (metrics.state.is_leader() && self.inner.quorum.age_ms() <= LEADER_TIMEOUT_MS).then_some(metrics.current_term)
     }
 
     /// To the other nodes, a pause or a temporary partition looks like a crash.
@@ -128,21 +104,5 @@ mod tests {
         assert_eq!(target.next(250), None, "the leader has timed out");
         target.on_leader_contact(second, 260);
         assert_eq!([300, 350].map(|now_ms| target.next(now_ms)), [None, Some(second)]);
-    }
-
-    #[test]
-    fn leader_sends_heartbeats_for_a_second_after_each_disturbance() {
-        let mut target = HeartbeatTarget::default();
-        let sends_for_ms = |target: &mut HeartbeatTarget, term, from_ms: u64| {
-            let mut ticks = (from_ms..from_ms + 5_000).step_by(HEARTBEAT_MS as usize);
-            ticks.find(|now_ms| target.is_steady_leader(term, *now_ms)).map(|now_ms| now_ms - from_ms)
-        };
-        assert_eq!(sends_for_ms(&mut target, Some(1), 0), Some(1_000), "elected");
-        assert_eq!(sends_for_ms(&mut target, Some(1), 1_050), Some(0), "undisturbed");
-        assert_eq!(sends_for_ms(&mut target, Some(1), 1_500), Some(1_000), "paused");
-        assert_eq!(sends_for_ms(&mut target, Some(2), 2_550), Some(1_000), "elected again");
-        target.on_leader_contact(NodeId(2), 3_600);
-        assert_eq!(sends_for_ms(&mut target, Some(2), 3_600), Some(1_000), "replaced, before Raft reports it");
-        assert_eq!(sends_for_ms(&mut target, None, 4_650), None, "not acknowledged");
     }
 }

@@ -66,23 +66,13 @@ impl Membership {
 
     pub(super) async fn maintain_voters(self) {
         let mut ticks = self.ticks(Duration::from_millis(CHECK_INTERVAL_MS));
-        let (mut role, raft) = (self.inner.raft.server_metrics(), self.inner.raft.metrics());
-        // The state version and the metrics that last needed no change.
-        let mut settled: Option<(u64, RaftMetrics<u64, BasicNode>)> = None;
         loop {
-            if role.wait_for(|role| role.state.is_leader()).await.is_err() {
-                return;
-            }
             ticks.tick().await;
-            let state = self.state();
-            let is_settled = settled.as_ref().is_some_and(|(version, seen)| *version == state.version && is_same_log(seen, &raft.borrow()));
-            if is_settled || !self.is_leader() {
+            if !self.is_leader() {
                 continue;
             }
-            let metrics = raft.borrow().clone();
-            let change = next_change(&state, &metrics);
-            settled = change.is_none().then_some((state.version, metrics));
-            if let Some(change) = change {
+            let metrics = self.inner.raft.metrics().borrow().clone();
+            if let Some(change) = next_change(&self.state(), &metrics) {
                 tracing::info!(?change, "changing cluster membership");
                 match timeout(VOTER_CHANGE_TIMEOUT, self.inner.raft.change_membership(change, true)).await {
                     Ok(Ok(_)) => {}
@@ -126,11 +116,6 @@ fn next_change(state: &State, metrics: &RaftMetrics<u64, BasicNode>) -> Option<C
     }
     let removed: BTreeSet<u64> = members.difference(&current).filter(|id| !state.nodes.contains_key(*id)).map(|id| id.0).collect();
     (!removed.is_empty()).then_some(ChangeMembers::RemoveNodes(removed))
-}
-
-/// Compares everything that `next_change` reads.
-fn is_same_log(one: &RaftMetrics<u64, BasicNode>, other: &RaftMetrics<u64, BasicNode>) -> bool {
-    one.last_log_index == other.last_log_index && one.replication == other.replication && one.membership_config == other.membership_config
 }
 
 fn caught_up_nodes(metrics: &RaftMetrics<u64, BasicNode>) -> BTreeSet<NodeId> {

@@ -4,8 +4,7 @@
 //! 1. **Raft** replicates the [`State`]: the members and each slot's owner. Any node can propose a [`Command`], which is forwarded to the
 //!    leader. Up to five nodes vote and the rest are learners.
 //! 2. **Activation.** A starting process commits `Activate`, or `Found` if it creates the cluster. That log index is its incarnation.
-//! 3. **Heartbeats.** Every 50 ms each process sends its incarnation to the leader, or to all voters if no leader is in contact. A
-//!    leader stops sending once it has led undisturbed for a second.
+//! 3. **Heartbeats.** Every 50 ms each process sends its incarnation to the leader, or to all voters if no leader is in contact.
 //! 4. **Failure detection.** The leader commits `Down` for an incarnation that is silent for 250 ms. Each false positive doubles that
 //!    timeout, up to 2 s, and 30 s without one halve it. A live node that finds itself marked down activates again.
 //! 5. **Slot moves.** The leader commits what [`crate::plan`] computes. `Assign` reassigns a down node's slots at once. Other slots move in
@@ -103,9 +102,8 @@ struct Inner {
     /// Addresses at which nodes were found, where they differ from the state.
     discovered_addresses: Mutex<BTreeMap<NodeId, DiscoveredAddress>>,
     started: Instant,
-    /// Pauses the timers of the membership tasks.
+    /// Pauses the timers of the membership tasks, and openraft's ticker.
     is_dormant: watch::Sender<bool>,
-    is_raft_ticking: watch::Sender<bool>,
     /// This process's incarnation, or 0 until the cluster has registered it.
     incarnation: AtomicU64,
     tasks: Mutex<Vec<JoinHandle<()>>>,

@@ -85,8 +85,8 @@ impl Membership {
         let detector = Arc::new(Mutex::new(Detector::new(identity.node, 0)));
         let network = Network { cluster: identity.cluster, mesh: mesh.clone(), quorum: quorum.clone(), detector: detector.clone() };
         let raft = Raft::<TypeConfig>::new(identity.node.0, Arc::new(raft_config()), network, log, machine);
-        let (is_raft_ticking, tick_switch) = watch::channel(true);
-        let raft = raft::with_tick_switch(tick_switch, raft).await.map_err(|error| Error::Stopped(error.to_string()))?;
+        let is_dormant = watch::Sender::new(false);
+        let raft = raft::with_pausable_ticker(is_dormant.subscribe(), raft).await.map_err(|error| Error::Stopped(error.to_string()))?;
         let inner = super::Inner {
             identity,
             spec: Mutex::new(config.spec),
@@ -103,8 +103,7 @@ impl Membership {
             election_backoff: Mutex::new(ElectionBackoff::new(0)),
             discovered_addresses: Mutex::default(),
             started: Instant::now(),
-            is_dormant: watch::Sender::new(false),
-            is_raft_ticking,
+            is_dormant,
             incarnation: 0.into(),
             tasks: Mutex::default(),
             writer_task: Mutex::new(Some(writer_task)),

@@ -30,13 +30,11 @@ impl Membership {
         Ticks { interval, is_dormant: self.inner.is_dormant.subscribe() }
     }
 
-    /// Stops or restarts openraft's ticker.
-    pub(super) fn set_raft_ticking(&self, is_ticking: bool) {
-        self.inner.is_raft_ticking.send_if_modified(|current| std::mem::replace(current, is_ticking) != is_ticking);
-    }
-
     /// If no timer can have any effect, pauses them all until the state or this node's role in Raft changes.
     pub(super) async fn sleep_while_alone(&self) {
+        if schema::off!("idle1") {
+            return; // EXPERIMENT: remove the whole `if`
+        }
         if self.inner.state.borrow().nodes.len() > 1 {
             return;
         }
@@ -49,14 +47,12 @@ impl Membership {
         if !is_sole_leader || !self.is_settled(&current) {
             return;
         }
-        self.set_raft_ticking(false);
         self.inner.is_dormant.send_replace(true);
         tokio::select! {
             _ = state.changed() => {}
             _ = raft.changed() => {}
         }
         self.inner.is_dormant.send_replace(false);
-        self.set_raft_ticking(true);
     }
 
     /// Whether this node is the only member, has no slot to move, and has no raised timeout or lost quorum to recover from.

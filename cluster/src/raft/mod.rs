@@ -17,7 +17,7 @@ use crate::state::{Command, Outcome};
 pub use disk::{Disk, Identity, Stored, decode, encode};
 pub use log::LogStore;
 pub use machine::StateMachine;
-pub use runtime::with_tick_switch;
+pub use runtime::with_pausable_ticker;
 pub use writer::Writer;
 
 openraft::declare_raft_types!(

@@ -11,29 +11,25 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 tokio::task_local! {
-    /// Whether the ticker of the Raft instance that spawned this task may run.
-    static IS_TICKING: Option<watch::Receiver<bool>>;
+    /// Pauses the ticker of the Raft instance that spawned this task.
+    static IS_PAUSED: Option<watch::Receiver<bool>>;
 }
 
-/// Runs `create`. The Raft instance that it creates ticks only while `is_ticking` is true.
-pub async fn with_tick_switch<F: Future>(is_ticking: watch::Receiver<bool>, create: F) -> F::Output {
-    IS_TICKING.scope(Some(is_ticking), create).await
+/// Runs `create`. The Raft instance that it creates does not tick while `is_paused` is true.
+pub async fn with_pausable_ticker<F: Future>(is_paused: watch::Receiver<bool>, create: F) -> F::Output {
+    IS_PAUSED.scope(Some(is_paused), create).await
 }
 
-fn tick_switch() -> Option<watch::Receiver<bool>> {
-    IS_TICKING.try_with(Clone::clone).ok().flatten()
+fn pause_signal() -> Option<watch::Receiver<bool>> {
+    IS_PAUSED.try_with(Clone::clone).ok().flatten()
 }
 
-/// A resumed ticker keeps its phase. The nodes' differing phases keep followers from standing for election together.
-async fn next_tick(switch: Option<watch::Receiver<bool>>, started: Instant, mut deadline: Instant) {
-    if let Some(mut switch) = switch.filter(|switch| !*switch.borrow()) {
-        // An error means that membership has been dropped. The ticker then runs until openraft cancels it.
-        _ = switch.wait_for(|is_ticking| *is_ticking).await;
-        let (now, period) = (Instant::now(), deadline - started);
-        let excess_ns = (now - started).as_nanos().checked_rem(period.as_nanos()).unwrap_or(0);
-        deadline = now + period - Duration::from_nanos(excess_ns as u64);
-    }
+async fn next_tick(is_paused: Option<watch::Receiver<bool>>, deadline: Instant) {
     tokio::time::sleep_until(deadline).await;
+    if let Some(mut is_paused) = is_paused {
+        // An error means that membership has been dropped. The ticker then runs until openraft cancels it.
+        _ = is_paused.wait_for(|is_paused| !is_paused).await;
+    }
 }
 
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -56,7 +52,7 @@ impl AsyncRuntime for Runtime {
         T: Future + OptionalSend + 'static,
         T::Output: OptionalSend + 'static,
     {
-        tokio::spawn(IS_TICKING.scope(tick_switch(), future))
+        tokio::spawn(IS_PAUSED.scope(pause_signal(), future))
     }
 
     fn sleep(duration: Duration) -> Self::Sleep {
@@ -64,7 +60,7 @@ impl AsyncRuntime for Runtime {
     }
 
     fn sleep_until(deadline: Instant) -> Self::Sleep {
-        Box::pin(next_tick(tick_switch(), Instant::now(), deadline))
+        Box::pin(next_tick(pause_signal(), deadline))
     }
 
     fn timeout<R, F: Future<Output = R> + OptionalSend>(duration: Duration, future: F) -> Self::Timeout<R, F> {
@@ -85,21 +81,5 @@ impl AsyncRuntime for Runtime {
 
     fn oneshot<T: OptionalSend>() -> (Self::OneshotSender<T>, Self::OneshotReceiver<T>) {
         TokioRuntime::oneshot()
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[tokio::test(start_paused = true)]
-    async fn paused_ticker_resumes_in_phase() {
-        let ((switch, is_ticking), started) = (watch::channel(false), Instant::now());
-        let tick = async move { Runtime::sleep_until(started + Duration::from_millis(90)).await };
-        let (mut ticker,) = with_tick_switch(is_ticking, async { (Runtime::spawn(tick),) }).await;
-        assert!(tokio::time::timeout(Duration::from_secs(1), &mut ticker).await.is_err());
-        switch.send_replace(true);
-        ticker.await.unwrap();
-        assert_eq!(started.elapsed().as_millis(), 12 * 90, "virtual time");
     }
 }

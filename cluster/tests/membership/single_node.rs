@@ -62,21 +62,50 @@ async fn the_ring_follows_the_state() {
     node.stop().await;
 }
 
-#[tokio::test(start_paused = true)]
-async fn single_node_sleeps_until_another_joins() {
-    let mut cluster = TestCluster::with_nodes(1).await;
+/// Checks that the runtime hardly wakes during a minute of virtual time, and that `name` still leads afterwards.
+async fn assert_sleeps(cluster: &TestCluster, name: &str) {
     let runtime = tokio::runtime::Handle::current().metrics();
-    cluster.advance(1_000).await;
+    // Raised timeouts must decay first, and closed links must time out.
+    cluster.advance(120_000).await;
     let parks_before = runtime.worker_park_count(0);
     cluster.advance(60_000).await;
     let wake_ups = runtime.worker_park_count(0) - parks_before;
     assert!(wake_ups < 20, "{wake_ups} wake-ups in a minute");
-    assert_eq!(cluster.status("n1").no_quorum_since, None);
+    assert_eq!(cluster.leader().as_deref(), Some(name));
+}
 
-    cluster.join("n2").await;
+#[tokio::test(start_paused = true)]
+async fn single_node_sleeps_after_founding_restarting_and_shrinking() {
+    let mut cluster = TestCluster::with_nodes(1).await;
+    assert_sleeps(&cluster, "n1").await;
+
+    cluster.kill("n1").await;
+    cluster.restart("n1").await.wait_until_active().await.unwrap();
+    assert_sleeps(&cluster, "n1").await;
+
+    let second = cluster.join("n2").await;
     cluster.settle().await;
     cluster.kill("n2").await;
     cluster.wait_until("n2 is down", |cluster| cluster.has_status(&cluster.status("n1"), "n2", Status::Down)).await;
+    cluster.nodes["n1"].remove(second).await.unwrap();
+    assert_sleeps(&cluster, "n1").await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn cluster_that_grew_from_a_sleeping_node_is_stable_and_fails_over() {
+    let mut cluster = TestCluster::with_nodes(1).await;
+    assert_sleeps(&cluster, "n1").await;
+    let term = cluster.status("n1").term;
+
+    cluster.join("n2").await;
+    cluster.join("n3").await;
+    cluster.wait_until("there are three voters", |cluster| cluster.all_agree(|status| status.voters.len() == 3)).await;
+    cluster.settle().await;
+    cluster.advance(3_000).await;
+    assert!(cluster.all_agree(|status| status.term == term), "the leader must resume its Raft heartbeats");
+
+    cluster.kill("n1").await;
+    cluster.wait_until("n1 is down", |cluster| cluster.all_agree(|status| cluster.has_status(status, "n1", Status::Down))).await;
 }
 
 #[tokio::test(start_paused = true)]
