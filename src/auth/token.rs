@@ -101,11 +101,8 @@ impl Keyring {
 
     pub(super) fn encode_as(&self, token_type: &str, claims: &impl Serialize) -> Result<String, Error> {
         let message = format!("{}.{}", encode_header(token_type, &self.kid)?, encode_part(claims)?);
-        Ok(format!("{message}.{}", self.signature(&message)?))
-    }
-
-    fn signature(&self, message: &str) -> Result<String, Error> {
-        Ok(URL_SAFE_NO_PAD.encode(self.signing.try_sign(message.as_bytes()).map_err(|_| SIGNING_FAILED)?))
+        let signature = self.signing.try_sign(message.as_bytes()).map_err(|_| SIGNING_FAILED)?;
+        Ok(format!("{message}.{}", URL_SAFE_NO_PAD.encode(signature)))
     }
 
     /// The key that the token's header names. Errors: `Unauthenticated`, also if the token has another type.
@@ -164,12 +161,15 @@ impl Keyring {
     /// and signing is several times faster than verifying. `None` is inconclusive.
     ///
     /// The computed signature would authenticate a forged token, so it must stay in this function and be compared in constant time.
+    /// It is not encoded either, because base64 indexes a table with its bits.
     fn verify_by_signing(&self, token: &str) -> Option<Claims> {
         let (payload, signature) = self.strip_access_header(token)?.split_once('.')?;
         let message = &token[..token.len() - signature.len() - 1];
         let claims: Claims = serde_json::from_slice(&URL_SAFE_NO_PAD.decode(payload).ok()?).ok()?;
         let is_valid = claims.iss == self.issuer && claims.aud == AUDIENCE && claims.is_current(jsonwebtoken::get_current_timestamp());
-        (is_valid && verify_slices_are_equal(self.signature(message).ok()?.as_bytes(), signature.as_bytes()).is_ok()).then_some(claims)
+        let signature = URL_SAFE_NO_PAD.decode(signature).ok().filter(|_| is_valid)?;
+        let expected = self.signing.try_sign(message.as_bytes()).ok()?;
+        verify_slices_are_equal(expected.as_ref(), &signature).is_ok().then_some(claims)
     }
 }
 
