@@ -28,7 +28,7 @@ pub struct Config {
     /// A page cache shared between nodes.
     pub cache: Option<Arc<Cache>>,
     /// Between runs, the projector sleeps for the first duration and then waits up to the second for a wake-up. It skips both under a large
-    /// backlog. Longer delays write more rows per store call.
+    /// backlog, and repeats the wait for up to 5 s under traffic. Longer delays write more rows per store call.
     pub project_every: (Duration, Duration),
     /// How long each projection run may pace its writes while nothing waits for it, so that appends do not queue behind a burst. Zero
     /// disables pacing, which suits a store where a call costs the same regardless of its size.

@@ -203,6 +203,20 @@ async fn paced_projection_has_one_small_write_in_flight() {
     }
 }
 
+#[tokio::test(start_paused = true)]
+async fn a_backlog_is_projected_with_concurrent_writes() {
+    // An eighth of the limit is a backlog.
+    let fixture = TestNode::with_config(Config { slots: SLOTS, tail_events_max: 2_048, ..Config::default() }, SimStore::default()).await;
+    let room = fixture.create_group(user(1), &[]).await;
+    fixture.node.flush().await.unwrap();
+    fixture.store.set_faults(|op| if matches!(op, Op::PutMany(_)) { Fault::Slow } else { Fault::None });
+    for n in 1..=300 {
+        fixture.post(user(1), room, n, "hi").await.unwrap();
+    }
+    tokio::time::sleep(Duration::from_millis(100)).await; // poll: paused time
+    assert!(fixture.store.held().len() > 1, "the round is paced");
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn stalled_appends_do_not_make_the_projector_spin() {
     let config = Config { slots: SLOTS, node_tail_bytes_max: 4 * REQUEST_BYTES_MAX, ..Config::default() };

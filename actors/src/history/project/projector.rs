@@ -27,7 +27,7 @@ const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// of the node's limit. Appends would otherwise start to wait.
 const BACKLOG_DIVISOR: usize = 8;
 const CONCURRENT_RETRIES: usize = 16;
-/// A run is postponed while each wait adds this many events, up to `BUSY_WAIT_MAX`. Each room and slot then needs fewer rows per event.
+/// A run is postponed while each wait adds this many events, up to `BUSY_WAIT_MAX`, so that more events share each head and watermark.
 const BUSY_EVENTS: usize = 256;
 const BUSY_WAIT_MAX: Duration = Duration::from_secs(5);
 
@@ -50,10 +50,6 @@ impl Pacing {
     pub(super) fn is_regular(self) -> bool {
         self.0.is_some()
     }
-
-    pub(super) fn has_time_left(self) -> bool {
-        self.0.is_some_and(|until| Instant::now() < until)
-    }
 }
 
 impl Projector {
@@ -73,7 +69,7 @@ impl Projector {
 
     async fn run_rounds(&self) {
         loop {
-            // The last run has dealt with the tails that were long during it.
+            // A wake-up from during the last run is usually stale. A tail that is still long repeats it with its next append.
             self.bell.notified().now_or_never();
             self.wait_for_work().await;
             let mut pacing = Pacing::default();
@@ -125,7 +121,7 @@ impl Projector {
     }
 
     pub(super) fn should_pace(&self, pacing: Pacing) -> bool {
-        pacing.has_time_left() && !self.has_backlog()
+        pacing.0.is_some_and(|until| Instant::now() < until) && !self.has_backlog()
     }
 
     pub(super) fn slots(&self) -> impl Iterator<Item = SlotId> {

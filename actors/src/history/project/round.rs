@@ -51,7 +51,7 @@ impl Projector {
         let mut writes = Vec::new();
         for part in sorted.chunks(PART_EVENTS) {
             writes.extend(self.rows_of(part));
-            if writes.len() >= WRITES_MAX || pacing.has_time_left() {
+            if writes.len() >= WRITES_MAX || self.should_pace(pacing) {
                 self.write(std::mem::take(&mut writes), pacing).await?;
             } else {
                 tokio::task::yield_now().await;

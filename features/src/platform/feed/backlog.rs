@@ -20,9 +20,9 @@ const SCAN_QUEUE_MAX: usize = 128;
 const HELD_EVENTS_MAX: usize = 2_048;
 /// An event that has waited longer is read from history, where it may have been erased meanwhile.
 const HELD_EVENT_MS_MAX: u64 = 250;
-/// Cursors that only skipped events are stored once the node has been quiet for the first time, and at the latest after the second.
-/// Losing one costs a read, not a repeated effect.
+/// Cursors that only skipped events are stored after this long without a commit. Losing one costs a read, not a repeated effect.
 const SKIPPED_QUIET_MS: u64 = 25_000;
+/// Under continuous traffic, those cursors are stored this often.
 const SKIPPED_MS_MAX: u64 = 120_000;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
