@@ -11,6 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use schema::SlotId;
 use schema::record::{Key, Table, Watermark};
 use store::{Append, Appended, Embedded, EmbeddedConfig, Fenced, Journal, Range, Records, RecordsExt, Write};
@@ -36,7 +37,8 @@ fn main() {
         ["check", folder, ack_file] => return check_against(folder.as_ref(), ack_file.as_ref()),
         _ => {}
     }
-    let tests: [(&str, fn()); 3] = [
+    let tests: [(&str, fn()); 4] = [
+        ("the_first_append_needs_no_file_descriptor", the_first_append_needs_no_file_descriptor),
         ("kills_during_scrubs_lose_nothing_acknowledged", kills_during_scrubs_lose_nothing_acknowledged),
         ("acknowledged_blocks_survive_every_kill", acknowledged_blocks_survive_every_kill),
         (
@@ -223,6 +225,20 @@ async fn check(store: &Embedded, acked: &Acked) {
         let rows = store.scan(Range::all(row_key(slot, 0), usize::MAX)).await.expect("rows are read");
         assert!(rows.len() as u64 >= watermark, "slot {slot:?}: {} rows under watermark {watermark}", rows.len());
     }
+}
+
+/// Reconnecting clients may take all descriptors right after a start. The limit is per process, and this binary runs one test at a time.
+fn the_first_append_needs_no_file_descriptor() {
+    let folder = tempfile::tempdir().expect("a directory is created");
+    let store = Embedded::open(folder.path(), config()).expect("the store opens");
+    block_on(async {
+        let (slot, epoch, limit) = (SlotId(0), 1 << 16, getrlimit(Resource::Nofile));
+        store.fence(slot, epoch).await.expect("the fence succeeds");
+        setrlimit(Resource::Nofile, Rlimit { current: Some(0), ..limit }).expect("the limit is lowered");
+        let appended = store.append(Append { slot, epoch, head: 0, batch: Uuid::from_u128(1), block: Bytes::from_static(b"block") }).await;
+        setrlimit(Resource::Nofile, limit).expect("the limit is restored");
+        assert_eq!(appended, Ok(Appended::Applied));
+    });
 }
 
 /// Appends until a write fails, or until more was written than could fit. The memtable size lets one log file reach the size limit.

@@ -19,7 +19,7 @@ use super::disk::Space;
 use super::journals::{Journals, Moment};
 use super::layout;
 use super::lock::Lock;
-use super::open::{Tables, create_folder, storage_error, unusable};
+use super::open::{FORMAT_COUNTER, Tables, create_folder, storage_error, unusable};
 use crate::Error;
 use crate::clock::now_ms;
 
@@ -47,9 +47,13 @@ pub fn backup(tables: &Tables, journals: &Journals, to: &Path, space: &Space) ->
         let moment = journals.moment()?;
         let reading = |error| storage_error("reading for the backup", error);
         let rows_of = |keyspace: &Keyspace| moment.snapshot.iter(keyspace).map(move |row| row.into_inner().map_err(reading));
-        let stored = rows_of(&tables.journal).filter(|row| !row.as_ref().is_ok_and(|(key, _)| Moment::supersedes(key)));
-        let logged = moment.journal_rows().map(|row| row.map(|(key, value)| (key.into(), value.into())));
-        let journal = write_part(stored.chain(logged), &tables.journal, &to.join(PARTS[0]), space)?;
+        // Restored data has no journal log, so it has the backup's format and not the store's.
+        let format_key = layout::counter_key(FORMAT_COUNTER);
+        let format_row = (format_key.clone(), layout::encode_number(&format_key, FORMAT));
+        let is_replaced = |key: &[u8]| key == format_key.as_slice() || Moment::supersedes(key);
+        let stored = rows_of(&tables.journal).filter(|row| !row.as_ref().is_ok_and(|(key, _)| is_replaced(key)));
+        let added = moment.journal_rows().chain([Ok(format_row)]).map(|row| row.map(|(key, value)| (key.into(), value.into())));
+        let journal = write_part(stored.chain(added), &tables.journal, &to.join(PARTS[0]), space)?;
         let records = write_part(rows_of(&tables.records), &tables.records, &to.join(PARTS[1]), space)?;
         write_manifest(to, [&journal, &records]).map(Some)
     })?

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use super::backup::{Part, check_bytes};
-use super::log::{Log, recover};
+use super::log::recover;
 use super::{layout, wal};
 use crate::Error;
 
@@ -36,7 +36,7 @@ pub fn journal_log(store: &Path, acknowledged: u64) -> Result<u64, Error> {
     })?;
     match scan.damage {
         Some(damage) => Err(Error::Corrupt(damage)),
-        None => Log::open(store, &scan, 0).map(|_| blocks),
+        None => recover::repair(store, &scan).map(|_| blocks),
     }
 }
 

@@ -15,8 +15,10 @@ use super::log::Log;
 use super::{EmbeddedConfig, layout, mark, scrub, wal};
 use crate::Error;
 
-/// Rises when bytes written by this code cannot be read by older code.
-const FORMAT: u64 = 3;
+/// Rises when bytes written by this code cannot be read by older code. Format 4 adds the journal log, which older code would ignore.
+const FORMAT: u64 = 4;
+/// The counter that holds the format.
+pub const FORMAT_COUNTER: &str = "format";
 
 #[derive(Clone)]
 pub struct Tables {
@@ -135,7 +137,7 @@ pub fn open(folder: &Path, config: &EmbeddedConfig) -> Result<Opened, Error> {
     let (mark, marked) = mark::Mark::open(folder)?;
     wal::check(&database_folder(folder), marked.tables)?;
     let tables = Tables::open(folder, config)?;
-    let format = tables.counter("format")?;
+    let format = tables.counter(FORMAT_COUNTER)?;
     if format > FORMAT {
         return Err(unusable(format!(
             "the data in {} was written by a newer version (format {format}, this version reads {FORMAT}); run that version",
@@ -156,7 +158,7 @@ pub fn open(folder: &Path, config: &EmbeddedConfig) -> Result<Opened, Error> {
     let grant = tables.counter("starts")?.max(loaded.highest_epoch() >> 16).max(last_remote_grant(&tables)?) + 1;
     let group = group + 1;
     let mut batch = tables.db.batch().durability(Some(PersistMode::SyncAll));
-    for (name, number) in [("format", FORMAT), ("starts", grant), ("group", group)] {
+    for (name, number) in [(FORMAT_COUNTER, FORMAT), ("starts", grant), ("group", group)] {
         tables.set_counter(&mut batch, name, number);
     }
     batch.commit().map_err(|error| storage_error("updating the start counter", error))?;

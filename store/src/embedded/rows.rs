@@ -68,9 +68,8 @@ impl RowWriter {
 
     /// Must be called after the batch is committed. Returns the number of rows that it wrote.
     pub fn finish_batch(&mut self) -> u64 {
-        if self.recent_bytes > RECENT_BYTES_MAX || schema::off!("row_cache")
-        // EXPERIMENT
-        {
+        // EXPERIMENT: only the second condition
+        if self.recent_bytes > RECENT_BYTES_MAX || schema::off!("row_cache") {
             self.recent.clear();
             self.recent_bytes = 0;
         }

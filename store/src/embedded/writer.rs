@@ -34,6 +34,9 @@ pub struct Writer {
     /// Jobs taken from the queue. Users wait for the urgent ones.
     urgent: VecDeque<Job>,
     plain: VecDeque<Job>,
+    syncs: Vec<Job>,
+    /// The groups that the oldest of `syncs` was left out of.
+    sync_delays: u32,
     /// The results of the group's applied appends, which only wait for the log.
     logged: Vec<Completion>,
     /// The group's other results. Those of rejected appends are among them, because they may reveal a fence of the same group.
@@ -44,6 +47,9 @@ pub struct Writer {
 const PLAIN_SHARE_BYTES: usize = 64 << 10;
 /// The plain share grows with the urgent bytes: an event's rows are larger than the event, and projections must keep pace.
 const PLAIN_PER_URGENT: usize = 2;
+/// A sync is left out of this many consecutive groups with appends. The store process syncs after every row write, so most appends would
+/// otherwise wait for the tables' fsync as well as the log's.
+const SYNC_DELAYS_MAX: u32 = 3;
 
 struct Group<'a> {
     journals: &'a mut State,
@@ -57,7 +63,7 @@ impl Writer {
     pub fn new(tables: Tables, journals: Arc<Journals>, disk: Disk, metrics: Metrics, group_bytes_max: usize) -> Self {
         let (rows, group_bytes_max) = (RowWriter::new(tables.records.clone()), group_bytes_max.min(log::GROUP_BYTES_MAX));
         let (urgent, plain, logged, others) = (VecDeque::new(), VecDeque::new(), Vec::new(), Vec::new());
-        Self { tables, journals, rows, disk, metrics, group_bytes_max, urgent, plain, logged, others }
+        Self { tables, journals, rows, disk, metrics, group_bytes_max, urgent, plain, syncs: Vec::new(), sync_delays: 0, logged, others }
     }
 
     /// Runs until the queue is closed and empty, or a write fails.
@@ -75,17 +81,25 @@ impl Writer {
 
     fn write_all(&mut self, queue: &Arc<Queue>) -> Result<(), Error> {
         let (mut jobs, journals) = (Vec::new(), self.journals.clone());
-        while queue.drain_into(&mut jobs, !(self.urgent.is_empty() && self.plain.is_empty())) {
+        while queue.drain_into(&mut jobs, self.waiting_jobs() > 0) {
             for job in jobs.drain(..) {
-                if job.op.is_plain() { self.plain.push_back(job) } else { self.urgent.push_back(job) }
+                match &job.op {
+                    Op::Sync => self.syncs.push(job),
+                    op if op.is_plain() => self.plain.push_back(job),
+                    _ => self.urgent.push_back(job),
+                }
             }
-            self.metrics.queue_ops.set((self.urgent.len() + self.plain.len()) as f64);
+            self.metrics.queue_ops.set(self.waiting_jobs() as f64);
             self.metrics.queue_bytes.set(queue.bytes() as f64);
             let space_status = self.disk.status(Instant::now());
             self.write_group(&mut *journals.lock()?, space_status)?;
             replies::send(std::mem::take(&mut self.others));
         }
         self.tables.db.persist(PersistMode::SyncAll).map_err(|error| storage_error("the last fsync", error))
+    }
+
+    fn waiting_jobs(&self) -> usize {
+        self.urgent.len() + self.plain.len() + self.syncs.len()
     }
 
     fn write_group(&mut self, journals: &mut State, space_status: SpaceStatus) -> Result<(), Error> {
@@ -107,6 +121,7 @@ impl Writer {
         {
             self.admit(&mut group, job);
         }
+        self.admit_syncs(&mut group, appends > 0);
         let Group { journals, batch, bytes, .. } = group;
         if self.commit(journals, batch)? != Committed::Nothing || appends > 0 {
             self.disk.record_write(bytes);
@@ -139,6 +154,18 @@ impl Writer {
             self.metrics.rows.increment(self.rows.finish_batch());
         }
         Ok(committed)
+    }
+
+    fn admit_syncs(&mut self, group: &mut Group<'_>, has_appends: bool) {
+        let has_appends = has_appends && !schema::off!("sync_delay"); // EXPERIMENT
+        if has_appends && !group.batch.needs_sync && self.sync_delays < SYNC_DELAYS_MAX {
+            self.sync_delays += u32::from(!self.syncs.is_empty());
+            return;
+        }
+        self.sync_delays = 0;
+        for job in std::mem::take(&mut self.syncs) {
+            self.admit(group, job);
+        }
     }
 
     fn admit(&mut self, group: &mut Group<'_>, job: Job) {

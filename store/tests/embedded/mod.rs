@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures_util::FutureExt;
 use schema::SlotId;
 use schema::record::{Key, Record, Table, Watermark};
 use store::{Append, Appended, Embedded, EmbeddedConfig, Error, Expect, Fenced, Journal, Put, Records, RecordsExt, Write};
@@ -205,22 +206,28 @@ async fn an_unacknowledged_torn_tail_is_truncated() {
 }
 
 const FORMAT_KEY: &[u8] = b"\0format";
-/// The format of stores and backups. Each feature level raises it, so that the previous release refuses the data.
-const FORMAT: u64 = 1 + schema::level::FeatureLevel::CURRENT.0 as u64;
+/// Each feature level raises both formats, so that the previous release refuses the data.
+const BACKUP_FORMAT: u64 = 1 + schema::level::FeatureLevel::CURRENT.0 as u64;
+/// The journal log took a number of its own.
+const STORE_FORMAT: u64 = BACKUP_FORMAT + 1;
 
 fn format_value(format: u64) -> Vec<u8> {
     let crc = crc32c::crc32c_append(crc32c::crc32c(FORMAT_KEY), &format.to_be_bytes());
     [&crc.to_be_bytes()[..], &format.to_be_bytes()].concat()
 }
 
+fn assert_format(folder: &Path, format: u64) {
+    tamper(folder, "journal", |journal| assert_eq!(journal.get(FORMAT_KEY).unwrap().unwrap().to_vec(), format_value(format)));
+}
+
 #[tokio::test]
 async fn data_of_an_older_format_opens_and_is_marked_as_current() {
     let folder = tempfile::tempdir().unwrap();
     fill(&open(folder.path()).unwrap(), 2).await;
-    for older in 1..FORMAT {
+    for older in 1..STORE_FORMAT {
         tamper(folder.path(), "journal", |journal| journal.insert(FORMAT_KEY, format_value(older)).unwrap());
         assert_eq!(open(folder.path()).unwrap().read(SLOT, 1, 10).await.unwrap().len(), 2);
-        tamper(folder.path(), "journal", |journal| assert_eq!(journal.get(FORMAT_KEY).unwrap().unwrap().to_vec(), format_value(FORMAT)));
+        assert_format(folder.path(), STORE_FORMAT);
     }
 }
 
@@ -230,13 +237,15 @@ async fn a_backup_restores_unless_its_format_is_newer() {
     let (store, backup) = (open(&folder.path().join("store")).unwrap(), folder.path().join("backup"));
     fill(&store, 2).await;
     store.backup(&backup).await.unwrap();
-    let (manifest, current) = (std::fs::read_to_string(backup.join("manifest")).unwrap(), format!("format {FORMAT}\n"));
+    let (manifest, current) = (std::fs::read_to_string(backup.join("manifest")).unwrap(), format!("format {BACKUP_FORMAT}\n"));
     assert!(manifest.contains(&current), "{manifest}");
-    for format in 1..=FORMAT + 1 {
+    for format in 1..=BACKUP_FORMAT + 1 {
         std::fs::write(backup.join("manifest"), manifest.replace(&current, &format!("format {format}\n"))).unwrap();
         let restored = store::restore(&backup, folder.path().join(format.to_string()));
-        assert_eq!(restored.is_ok(), format <= FORMAT, "format {format}: {restored:?}");
+        assert_eq!(restored.is_ok(), format <= BACKUP_FORMAT, "format {format}: {restored:?}");
     }
+    // Every version that accepts the backup must also open the restored data.
+    assert_format(&folder.path().join(BACKUP_FORMAT.to_string()), BACKUP_FORMAT);
 }
 
 #[tokio::test]
@@ -353,6 +362,15 @@ impl GatedStore {
         Self { release, store, is_gated, groups_started }
     }
 
+    /// Returns once that many groups have started, and the results of the earlier ones have reached their callers.
+    async fn wait_for_group(&self, number: u64) {
+        while self.groups_started.load(Ordering::SeqCst) < number {
+            std::thread::yield_now();
+        }
+        // A task on this runtime delivers the results.
+        tokio::task::yield_now().await;
+    }
+
     /// Queues a flood of rows and then the appends, and releases two groups: the first may hold only rows, in which case the appends are in
     /// the second. Returns the number of rows written by then.
     async fn rows_written_with(&self, flood: u64, appends: Vec<Append>) -> usize {
@@ -369,10 +387,7 @@ impl GatedStore {
         for append in appends {
             assert_eq!(append.await.unwrap(), Appended::Applied);
         }
-        // Once the third group has started, everything in the first two has completed.
-        while self.groups_started.load(Ordering::SeqCst) < 3 {
-            std::thread::yield_now();
-        }
+        self.wait_for_group(3).await;
         let mut is_written = |call: &mut store::StoreFuture<'_, Result<(), Error>>| {
             matches!(call.as_mut().poll(&mut context), std::task::Poll::Ready(Ok(())))
         };
@@ -398,6 +413,28 @@ async fn with_large_appends_projections_get_twice_as_many_bytes() {
     let large = |head| Append { block: vec![0; 60_000].into(), ..append(head) };
     let written = gated.rows_written_with(100, (1..=5).map(large).collect()).await;
     assert!((10..20).contains(&written), "{written} of 100 rows were written with 5 blocks of the same size");
+}
+
+#[tokio::test]
+async fn a_sync_lets_three_groups_of_appends_pass() {
+    let folder = tempfile::tempdir().unwrap();
+    let gated = GatedStore::open(folder.path());
+    fill(&gated.store, 0).await;
+    gated.store.put_many(member(1)).await.unwrap();
+    gated.is_gated.store(true, Ordering::SeqCst);
+    // The first poll queues a call, which then completes even if it is dropped.
+    assert!(gated.store.append(append(0)).now_or_never().is_none());
+    gated.wait_for_group(1).await;
+    let (mut sync, mut is_synced) = (gated.store.sync(), Vec::new());
+    assert!(sync.as_mut().now_or_never().is_none());
+    // The writer takes its jobs before it reaches the gate, so each group has one append, and the sync arrives with the second.
+    for group in 1..=5 {
+        assert!(gated.store.append(append(group)).now_or_never().is_none());
+        gated.release.send(()).unwrap();
+        gated.wait_for_group(group + 1).await;
+        is_synced.push(sync.as_mut().now_or_never());
+    }
+    assert_eq!(is_synced, [None, None, None, None, Some(Ok(()))]);
 }
 
 #[tokio::test]

@@ -72,10 +72,11 @@ fn log_file(folder: &Path, first_group: u64) -> PathBuf {
     folder.join(format!("journal/{first_group}.blocks"))
 }
 
-/// The name and content of each log file.
+/// The name and content of each log file, except one that is still empty.
 fn log_files(folder: &Path) -> Vec<(PathBuf, Vec<u8>)> {
     let paths = std::fs::read_dir(folder.join("journal")).into_iter().flatten().map(|entry| entry.unwrap().path());
-    let mut files: Vec<_> = paths.map(|path| (path.clone(), std::fs::read(path).unwrap())).collect();
+    let mut files: Vec<(PathBuf, Vec<u8>)> = paths.map(|path| (path.clone(), std::fs::read(path).unwrap())).collect();
+    files.retain(|(_, bytes)| !bytes.is_empty());
     files.sort();
     files
 }

@@ -53,7 +53,7 @@ async fn blocks_that_are_never_trimmed_move_to_the_tables() {
     fill(&store, SlotId(6), EPOCH, 1..=1, SMALL).await;
     fill(&store, SLOT, EPOCH, 1..=HEAD, LARGE).await;
     store.sync().await.unwrap();
-    assert_eq!(log_files(folder.path()).len(), 32);
+    assert_eq!(std::fs::read_dir(folder.path().join("journal")).unwrap().count(), 32);
     assert_blocks(&store, SLOT, 1..=HEAD).await;
     drop(store);
 

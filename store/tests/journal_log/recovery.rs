@@ -104,7 +104,8 @@ async fn an_unacknowledged_torn_write_is_discarded() {
         let folder = tempfile::tempdir().unwrap();
         let (store, mark, file) = (open(folder.path()), folder.path().join("mark"), log_file(folder.path(), 1));
         fill(&store, SLOT, EPOCH, 1..=acked, SMALL).await;
-        let (marked, before) = (std::fs::read(&mark).unwrap(), std::fs::read(&file).unwrap_or_else(|_| vec![0; 3 * 4096]));
+        let (marked, mut before) = (std::fs::read(&mark).unwrap(), std::fs::read(&file).unwrap());
+        before.resize(3 * 4096, 0);
         let torn = Append { block: "torn ".repeat(2_000).into(), ..append(SLOT, EPOCH, acked + 1, SMALL) };
         assert_eq!(store.append(torn).await.unwrap(), Appended::Applied);
         drop(store);

@@ -24,9 +24,9 @@ impl State {
     }
 
     /// Ends the active file. Returns the last group in the log.
-    pub fn seal_log(&mut self) -> u64 {
-        self.log.seal();
-        self.log.last_group()
+    pub fn seal_log(&mut self) -> Result<u64, Error> {
+        self.log.seal()?;
+        Ok(self.log.last_group())
     }
 
     /// Takes one step towards deleting the files up to `group`, which must be sealed. Returns `false` if they are all gone.

@@ -7,6 +7,9 @@ use std::fs::File;
 use std::io::{self, ErrorKind};
 use std::os::unix::fs::FileExt;
 use std::path::Path;
+use std::sync::Arc;
+
+use super::OpenFile;
 
 const PAGE_BYTES: usize = 4096;
 /// The file grows by its own length within these limits: a new file is small, and no step delays an append for long.
@@ -14,7 +17,7 @@ const GROWTH_MIN: usize = 32 << 10;
 const GROWTH_MAX: usize = 512 << 10;
 
 pub struct Appender {
-    file: File,
+    buffered: Arc<OpenFile>,
     /// `None` if the file system has no direct I/O.
     direct: Option<File>,
     /// The bytes appended so far.
@@ -28,10 +31,10 @@ pub struct Appender {
 }
 
 impl Appender {
-    /// `file` must be the empty file at `path`.
-    pub fn new(file: File, path: &Path, length_max: usize) -> Self {
+    /// The file must be empty.
+    pub(super) fn new(buffered: Arc<OpenFile>, length_max: usize) -> Self {
         let length_max = length_max.next_multiple_of(PAGE_BYTES);
-        Self { file, direct: open_direct(path), end: 0, length: 0, length_max, buffer: vec![0; PAGE_BYTES] }
+        Self { direct: open_direct(&buffered.path), buffered, end: 0, length: 0, length_max, buffer: vec![0; PAGE_BYTES] }
     }
 
     pub fn end(&self) -> usize {
@@ -51,14 +54,14 @@ impl Appender {
         pages[end - start..].fill(0);
         match self.direct.as_ref().map(|direct| direct.write_all_at(pages, start as u64)) {
             // Some Linux versions do not sync the new length after a direct write, despite `O_DSYNC`.
-            Some(Ok(())) if growth > 0 => self.file.sync_data()?,
+            Some(Ok(())) if growth > 0 => self.buffered.file.sync_data()?,
             Some(Ok(())) => {}
             Some(Err(error)) if error.kind() != ErrorKind::InvalidInput => return Err(error),
             // A file system may accept the flag and then reject the write, or this alignment.
             _ => {
                 self.direct = None;
-                self.file.write_all_at(pages, start as u64)?;
-                self.file.sync_data()?;
+                self.buffered.file.write_all_at(pages, start as u64)?;
+                self.buffered.file.sync_data()?;
             }
         }
         pages.copy_within(end - end % PAGE_BYTES - start..end - start, 0);
@@ -100,7 +103,7 @@ mod tests {
         for is_buffered in [false, true] {
             let folder = tempfile::tempdir().unwrap();
             let path = folder.path().join("file");
-            let mut appender = Appender::new(File::create_new(&path).unwrap(), &path, 200_000);
+            let mut appender = Appender::new(Arc::new(OpenFile { file: File::create_new(&path).unwrap(), path: path.clone() }), 200_000);
             appender.direct.take_if(|_| is_buffered);
             let (mut expected, mut lengths) = (Vec::<u8>::new(), Vec::<usize>::new());
             for (byte, length) in (1..).zip([1, 4095, 4096, 100, 9000, 30_000, 7, 100_000, 70_000, 1]) {

@@ -2,6 +2,9 @@
 //!
 //! Groups are numbered without gaps, and a file is named after its first group. Only the newest file is written, and only by the process
 //! that created it. The others are *sealed*, and are deleted oldest first. The log does not know which blocks are still needed.
+//!
+//! The next file is created as soon as its predecessor is sealed. Otherwise the first append after a start would stop the process if
+//! reconnecting clients had taken all file descriptors.
 
 mod appender;
 pub mod frame;
@@ -15,7 +18,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::backup::cannot_write;
-use super::open::{sync_folder, unusable};
+use super::open::unusable;
 use super::wal::numbered_files;
 use crate::ledger::Entry;
 use crate::{Append, Error};
@@ -36,14 +39,19 @@ pub struct Location {
     pub length: u32,
 }
 
+struct OpenFile {
+    path: PathBuf,
+    file: File,
+}
+
 /// The open files, by their first group. A clone can still read a file that the log has deleted since.
 #[derive(Clone, Default)]
-pub struct Files(BTreeMap<u64, Arc<(PathBuf, File)>>);
+pub struct Files(BTreeMap<u64, Arc<OpenFile>>);
 
 impl Files {
     /// The caller must verify the value's checksum.
     pub fn read(&self, location: Location) -> Result<Vec<u8>, Error> {
-        let (path, file) = &*self.0[&location.file];
+        let OpenFile { path, file } = &*self.0[&location.file];
         let mut value = vec![0; location.length as usize];
         file.read_exact_at(&mut value, location.offset.into()).map_err(|error| cannot_read(path, &error))?;
         Ok(value)
@@ -56,13 +64,23 @@ impl Files {
     pub fn oldest(&self) -> Option<u64> {
         self.0.keys().next().copied()
     }
+
+    /// Adds an empty file. An error leaves no file behind.
+    fn create(&mut self, folder: &Path, first_group: u64, file_bytes: usize) -> Result<Appender, Error> {
+        let path = folder.join(format!("{first_group}.{EXTENSION}"));
+        let file = OpenOptions::new().read(true).write(true).create_new(true).open(&path).map_err(|error| cannot_write(&path, &error))?;
+        let file = Arc::new(OpenFile { path, file });
+        self.0.insert(first_group, file.clone());
+        Ok(Appender::new(file, file_bytes))
+    }
 }
 
 pub struct Log {
-    folder: PathBuf,
+    folder: OpenFile,
     files: Files,
-    /// The file that is not sealed, with its first group. Without one, the next write creates it.
-    active: Option<(u64, Appender)>,
+    /// The first group of the file that is not sealed.
+    active_file: u64,
+    appender: Appender,
     /// A file is sealed at this length.
     file_bytes: usize,
     last_group: u64,
@@ -73,9 +91,11 @@ pub struct Log {
 impl Log {
     /// Discards what the scan found to be torn or obsolete.
     pub fn open(store: &Path, scan: &recover::Scan, file_bytes: u64) -> Result<Self, Error> {
-        let files = recover::repair(store, scan)?;
-        let file_bytes = file_bytes.min(FILE_BYTES_MAX) as usize;
-        Ok(Self { folder: store.join(FOLDER), files, active: None, file_bytes, last_group: scan.last_group, pending: Vec::new() })
+        let (mut files, path, last_group) = (recover::repair(store, scan)?, store.join(FOLDER), scan.last_group);
+        let folder = OpenFile { file: File::open(&path).map_err(|error| cannot_read(&path, &error))?, path };
+        let (active_file, file_bytes) = (last_group + 1, file_bytes.min(FILE_BYTES_MAX) as usize);
+        let appender = files.create(&folder.path, active_file, file_bytes)?;
+        Ok(Self { folder, files, active_file, appender, file_bytes, last_group, pending: Vec::new() })
     }
 
     pub fn files(&self) -> &Files {
@@ -89,62 +109,46 @@ impl Log {
 
     /// The first group of the file that the next write goes to. All files before it are sealed.
     pub fn active_file(&self) -> u64 {
-        self.active.as_ref().map_or(self.last_group + 1, |(first, _)| *first)
+        self.active_file
     }
 
     /// Adds a block to the next group. The location is valid once [`Self::write`] has succeeded.
     pub fn add(&mut self, append: &Append, entry: Entry) -> Location {
         let value = frame::put_block(&mut self.pending, append, entry);
-        let start = self.active.as_ref().map_or(0, |(_, appender)| appender.end());
-        Location { file: self.active_file(), offset: (start + value.start) as u32, length: value.len() as u32 }
+        Location { file: self.active_file, offset: (self.appender.end() + value.start) as u32, length: value.len() as u32 }
     }
 
     /// Makes the added blocks durable, of which there must be at least one. Returns the bytes by which the files grew.
     pub fn write(&mut self) -> Result<usize, Error> {
-        let (first, mut appender) = match self.active.take() {
-            Some(active) => active,
-            None => self.create_file()?,
-        };
-        let is_new = appender.end() == 0;
+        let is_new = self.appender.end() == 0;
         frame::finish_group(&mut self.pending, self.last_group + 1);
-        let growth = appender.append(&self.pending).map_err(|error| cannot_write(&self.path_of(first), &error))?;
+        let growth = self.appender.append(&self.pending).map_err(|error| cannot_write(&self.files.0[&self.active_file].path, &error))?;
         if is_new {
-            sync_folder(&self.folder)?;
+            self.folder.file.sync_all().map_err(|error| cannot_write(&self.folder.path, &error))?;
         }
         self.last_group += 1;
         self.pending.clear();
-        if appender.end() < self.file_bytes {
-            self.active = Some((first, appender));
-        } else {
+        if self.appender.end() >= self.file_bytes {
             // The buffer has the size of the largest group.
             self.pending.shrink_to_fit();
+            self.seal()?;
         }
         Ok(growth)
     }
 
-    /// No blocks may have been added since the last write.
-    pub fn seal(&mut self) {
-        self.active = None;
+    /// Starts the next file, unless the active one is empty. No blocks may have been added since the last write. An error changes nothing.
+    pub fn seal(&mut self) -> Result<(), Error> {
+        if self.appender.end() > 0 {
+            self.appender = self.files.create(&self.folder.path, self.last_group + 1, self.file_bytes)?;
+            self.active_file = self.last_group + 1;
+        }
+        Ok(())
     }
 
     /// Deletes the files before the one that starts at group `first`.
     pub fn remove_before(&mut self, first: u64) -> Result<(), Error> {
         let kept = self.files.0.split_off(&first);
-        std::mem::replace(&mut self.files.0, kept).values().try_for_each(|file| remove(&file.0))
-    }
-
-    fn create_file(&mut self) -> Result<(u64, Appender), Error> {
-        let first = self.last_group + 1;
-        let path = self.path_of(first);
-        let file = OpenOptions::new().read(true).write(true).create_new(true).open(&path);
-        let (reader, writer) = file.and_then(|file| Ok((file.try_clone()?, file))).map_err(|error| cannot_write(&path, &error))?;
-        let appender = Appender::new(writer, &path, self.file_bytes);
-        self.files.0.insert(first, Arc::new((path, reader)));
-        Ok((first, appender))
-    }
-
-    fn path_of(&self, first: u64) -> PathBuf {
-        self.folder.join(format!("{first}.{EXTENSION}"))
+        std::mem::replace(&mut self.files.0, kept).values().try_for_each(|file| remove(&file.path))
     }
 }
 

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::frame::{self, Block};
-use super::{FOLDER, Files, Location, list, read_file, remove};
+use super::{FOLDER, Files, Location, OpenFile, list, read_file, remove};
 use crate::Error;
 use crate::embedded::backup::cannot_write;
 use crate::embedded::open::{create_folder, sync_folder};
@@ -75,7 +75,7 @@ impl Scan {
 
 /// Leaves exactly the scanned groups on disk, and opens their files. It syncs even if nothing is torn, because a killed process may have
 /// written a group without syncing it, and its blocks are about to become visible.
-pub(super) fn repair(store: &Path, scan: &Scan) -> Result<Files, Error> {
+pub fn repair(store: &Path, scan: &Scan) -> Result<Files, Error> {
     let folder = store.join(FOLDER);
     create_folder(&folder)?;
     scan.obsolete.iter().try_for_each(|path| remove(path))?;
@@ -88,7 +88,7 @@ pub(super) fn repair(store: &Path, scan: &Scan) -> Result<Files, Error> {
             }
             file.set_len(*end as u64).and_then(|()| file.sync_all()).map_err(|error| cannot_write(path, &error))?;
         }
-        files.0.insert(*first_group, Arc::new((path.clone(), file)));
+        files.0.insert(*first_group, Arc::new(OpenFile { path: path.clone(), file }));
     }
     sync_folder(&folder)?;
     Ok(files)

@@ -44,7 +44,7 @@ impl Scrubber {
 
     /// Returns when every file of the journal log that existed at the call is deleted. Their retained blocks move to the tables.
     fn empty_journal_log(&self) -> Result<(), Error> {
-        let last_group = self.journals.lock()?.seal_log();
+        let last_group = self.journals.lock()?.seal_log()?;
         loop {
             let started = Instant::now();
             if !self.journals.lock()?.evacuate_log(last_group)? {
