@@ -2,7 +2,7 @@
 //! knowledge of sockets, HTTP, database drivers or node discovery.
 //!
 //! Imports point down this list: `node`, `remote`, `connect`, `slot`, `room`, `session`, `delivery`, `history`, `routing`, `journal`,
-//! `limits`, `restrictions`, `config`, `telemetry`, `error`, `clock`.
+//! `limits`, `restrictions`, `config`, `telemetry`, `error`, `tick`, `clock`.
 
 mod clock;
 pub mod config;
@@ -23,6 +23,7 @@ mod routing;
 pub mod session;
 pub mod slot;
 mod telemetry;
+pub mod tick;
 
 pub use crate::deprecated::root::*;
 pub use clock::now_ms;
@@ -30,7 +31,7 @@ pub use config::Config;
 pub use delivery::{ViewerRequest, subscribers, worker_queue};
 pub use error::Error;
 pub use history::{PageQuery, Pinned, View, project};
-pub use journal::{CommitListener, Commits};
+pub use journal::{BatchListener, CommitListener, Commits};
 pub use limits::shed::Class;
 pub use node::{ClusterContext, Command, ConnectRequest, Load, NEW_ROOM, Node, NodeMetrics};
 pub use room::reply::Reply;

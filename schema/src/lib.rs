@@ -14,6 +14,7 @@ pub mod emoji;
 pub mod event;
 pub mod fate;
 pub mod fold;
+pub mod hash;
 pub mod id;
 mod kind;
 pub mod level;

@@ -8,7 +8,6 @@ pub mod data;
 mod dispatch;
 mod feature_level;
 pub mod file_transfer;
-mod hello_thread;
 pub mod memory;
 mod operators;
 mod router;

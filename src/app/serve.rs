@@ -19,10 +19,7 @@ const DRAIN_SPACING_MS: u64 = 5;
 
 /// Runs a node until SIGTERM or Ctrl-C, then drains it. A second signal ends it immediately.
 pub async fn serve(config: &Config) -> anyhow::Result<()> {
-    if !schema::off!("idle2") {
-        // EXPERIMENT: keep the body
-        actors::tick::align();
-    }
+    actors::tick::align();
     let mut terminate = signal(SignalKind::terminate())?;
     let mut interrupt = signal(SignalKind::interrupt())?;
     // SIGHUP reloads the TLS certificate once the listener runs. Without a handler, an earlier one would kill the process.

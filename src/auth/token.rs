@@ -150,10 +150,6 @@ impl Keyring {
 
     /// Returns the rest of a token that has the header of the newest key's access tokens, and is not too long.
     fn strip_access_header<'a>(&self, token: &'a str) -> Option<&'a str> {
-        // EXPERIMENT
-        if schema::off!("connect3") {
-            return None;
-        }
         token.strip_prefix(self.access_header.as_str())?.strip_prefix('.').filter(|_| token.len() <= BYTES_MAX)
     }
 

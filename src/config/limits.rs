@@ -113,7 +113,7 @@ impl Default for Limits {
             fragments_max: 64,
             message_ms: 30_000,
             read_bytes_per_turn_max: 128 * 1024,
-            read_window_us: 2_000,
+            read_window_us: 4_000,
             requests_in_flight_max: 16,
             user_events_per_minute: 120,
             user_events_burst: 20,

@@ -207,10 +207,6 @@ impl Listener {
         };
         let Some(certificates) = &self.certificates else {
             let deadline = self.head_deadline();
-            // EXPERIMENT
-            if schema::off!("connect1") {
-                return self.serve_http(TokioIo::new(socket), connection, deadline).await;
-            }
             let answered = timeout_at(deadline, socket.async_io(Interest::READABLE, || self.answer_upgrade(&socket, &connection))).await;
             match answered {
                 Ok(Ok(Some(upgrade))) => {

@@ -35,19 +35,20 @@ pub struct Wheel {
     slots: Vec<Vec<Timer>>,
     /// All timers up to this tick have fired.
     fired_until: Tick,
-    timer_count: usize,
+    /// The earliest tick that has a timer. The worker asks for it before every sleep.
+    next: Option<Tick>,
 }
 
 impl Wheel {
     pub fn new(now: Tick) -> Self {
-        Self { slots: (0..SLOTS).map(|_| Vec::new()).collect(), fired_until: now, timer_count: 0 }
+        Self { slots: (0..SLOTS).map(|_| Vec::new()).collect(), fired_until: now, next: None }
     }
 
     /// Schedules a timer and returns when it fires: at `at`, or earlier if that is more than one revolution of the wheel away.
     pub fn set(&mut self, timer: Timer, at: Tick) -> Tick {
         let at = Tick(at.0.clamp(self.fired_until.0 + 1, self.fired_until.0 + SLOTS - 1));
         self.slots[(at.0 % SLOTS) as usize].push(timer);
-        self.timer_count += 1;
+        self.next = Some(self.next.map_or(at, |next| next.min(at)));
         at
     }
 
@@ -56,18 +57,18 @@ impl Wheel {
         let steps = now.0.saturating_sub(self.fired_until.0).min(SLOTS);
         for step in 1..=steps {
             let slot = std::mem::take(&mut self.slots[((self.fired_until.0 + step) % SLOTS) as usize]);
-            self.timer_count -= slot.len();
             out.extend(slot);
         }
         self.fired_until = self.fired_until.max(now);
+        if self.next.is_some_and(|next| next <= now) {
+            let mut ticks = (1..SLOTS).map(|step| Tick(self.fired_until.0 + step));
+            self.next = ticks.find(|at| !self.slots[(at.0 % SLOTS) as usize].is_empty());
+        }
     }
 
     /// The next tick at which something is due.
     pub fn next(&self) -> Option<Tick> {
-        if self.timer_count == 0 {
-            return None;
-        }
-        (1..SLOTS).map(|step| Tick(self.fired_until.0 + step)).find(|at| !self.slots[(at.0 % SLOTS) as usize].is_empty())
+        self.next
     }
 }
 

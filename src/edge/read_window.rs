@@ -5,7 +5,7 @@
 
 /// Senders are counted over this period.
 const PERIOD_US: u64 = 100_000;
-/// At this many per period, a window of 2 ms gathers about one more request.
+/// At this many per period, a window of 4 ms gathers about two more requests.
 const SENDERS_MIN: u32 = 48;
 /// A read this large is cheap per request, and a pause would limit throughput.
 const FULL_BATCH: usize = 64;

@@ -3,9 +3,8 @@
 //! A room holds its members' slab indices. For each of its rooms, a connection holds the room's worker-local number and its own position in
 //! the member list, so that leaving needs no scan of the members.
 
-use std::collections::HashMap;
-
 use schema::RoomId;
+use schema::hash::FastMap;
 
 use super::slab::{Slab, grow};
 
@@ -108,7 +107,7 @@ pub struct Room {
 
 #[derive(Debug, Default)]
 pub struct Rooms {
-    numbers: HashMap<RoomId, u32>,
+    numbers: FastMap<RoomId, u32>,
     rooms: Vec<Room>,
     free: Vec<u32>,
 }

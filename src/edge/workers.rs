@@ -204,7 +204,7 @@ impl WorkerHandle {
         }
         let handle = self.clone();
         tokio::spawn(async move {
-            tokio::task::yield_now().await;
+            store::requeue().await;
             handle.wakeup.wake();
         });
     }

@@ -71,7 +71,6 @@ pub async fn measure_runtime_lag() {
         tokio::time::sleep_until(due).await;
         lag.record(due.elapsed());
         is_idle = busy_time().saturating_sub(busy_before) * IDLE_DIVISOR < started.elapsed();
-        is_idle &= !schema::off!("idle2"); // EXPERIMENT
     }
 }
 

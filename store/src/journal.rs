@@ -12,11 +12,18 @@
 //! - **Trim.** A trim drops whole sealed segments at or below a block number, so it may keep more than asked. It changes neither the epoch
 //!   nor the head. The caller must first project those blocks and write the watermark.
 
+use std::sync::Arc;
+
 use bytes::Bytes;
 use schema::SlotId;
 use uuid::Uuid;
 
 use crate::{Error, StoreFuture};
+
+/// Receives the result of [`Journal::start_append`]. It must not block.
+///
+/// It must not own the journal either. If its runtime has shut down, it is dropped on a store thread, which the store's own drop joins.
+pub type AppendCallback = Box<dyn FnOnce(Result<Appended, Error>) + Send>;
 
 /// Each call is atomic, and durable once it returns `Ok`. After `Err(Error::Unknown)` it may still take effect later.
 pub trait Journal: Send + Sync + 'static {
@@ -28,6 +35,12 @@ pub trait Journal: Send + Sync + 'static {
     ///
     /// Errors: `Unknown`, `ReadOnly`. Panics if the block exceeds `limits::BLOCK_BYTES_MAX`, which is a bug in the caller.
     fn append(&self, append: Append) -> StoreFuture<'_, Result<Appended, Error>>;
+
+    /// Like [`Self::append`], but returns at once and later calls `done` on the caller's tokio runtime. A backend overrides it if it
+    /// needs no task per append.
+    fn start_append(self: Arc<Self>, append: Append, done: AppendCallback) {
+        tokio::spawn(async move { done(self.append(append).await) });
+    }
 
     /// Returns up to `limit` blocks in order, starting at block `from`. The read is never stale. A backend may limit the page size, so only
     /// an empty result means that there are no further blocks.

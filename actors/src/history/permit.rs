@@ -32,7 +32,6 @@ impl Reader {
     /// `has_joined` means that the user was a member at some time. If the room has never lost a member, that proves the membership. The
     /// role used can be lower than the real one or out of date, but every member may signal.
     pub(crate) async fn may_signal(&self, user: UserId, room: RoomId, view: &View, has_joined: bool) -> bool {
-        let has_joined = has_joined && !schema::off!("connect2"); // EXPERIMENT
         let role = match has_joined && view.removed == Some(0) {
             true => Some(Role::Guest),
             // Boxed, because every typing notice is a task of this size.

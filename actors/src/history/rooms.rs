@@ -43,7 +43,6 @@ impl Reader {
     pub(crate) async fn collect_memberships(&self, user: UserId, is_notified: bool) -> (Vec<MembershipChange>, bool) {
         // A node that serves every slot has no other to ask.
         if !self.peers.is_clustered()
-            && !schema::off!("connect2") // EXPERIMENT
             && let (mut changes, served) = self.memberships().for_users([user])
             && served.0.iter().map(|slots| slots.count_ones()).sum::<u32>() == u32::from(self.slots())
         {

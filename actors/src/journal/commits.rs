@@ -130,7 +130,6 @@ impl CommitListener for Enqueue<'_> {
         queue.since.get_or_insert_with(Instant::now);
         queue.events.extend(events.iter().map(|event| (slot, event.clone())));
         let is_full = queue.events.len() >= QUEUE_EVENTS_MAX;
-        let is_full = is_full || schema::off!("feed"); // EXPERIMENT
         drop(queue);
         if is_full {
             self.0.drain();

@@ -1,9 +1,8 @@
 //! Pure. A bounded cache of room heads for a slot's owner. Only the owner appends to the rooms, so a cached head stays valid. The cache is
 //! large enough for the busy rooms; other heads are read again.
 
-use std::collections::HashMap;
-
 use schema::RoomId;
+use schema::hash::FastMap;
 
 /// Capacity of each of the two maps.
 const ROOMS_MAX: usize = 256;
@@ -11,8 +10,8 @@ const ROOMS_MAX: usize = 256;
 #[derive(Clone, Debug, Default)]
 pub struct HeadCache {
     /// The most recently updated rooms. When this map is full it replaces `older`, whose entries are evicted.
-    newer: HashMap<RoomId, u64>,
-    older: HashMap<RoomId, u64>,
+    newer: FastMap<RoomId, u64>,
+    older: FastMap<RoomId, u64>,
     generation: u64,
 }
 
@@ -55,7 +54,7 @@ impl HeadCache {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::VecDeque;
+    use std::collections::{HashMap, VecDeque};
 
     use super::*;
 

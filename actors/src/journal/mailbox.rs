@@ -11,12 +11,17 @@ use tokio::sync::{oneshot, watch};
 use super::budget::Reservation;
 use super::core::Input;
 
+/// Takes a room's admitted events like [`SlotMessage::Submit`], but bypasses the mailbox when the slot is free.
+pub trait Submitter: Send + Sync {
+    fn submit(&self, activation: u16, from: ActorId, room: RoomId, events: Vec<Arc<Event>>);
+}
+
 pub enum SlotMessage {
     /// The result of a takeover step: a watermark read, a fence or a journal read.
     Step { activation: u16, input: Box<Input> },
     /// The result of the append in flight, with its reservation in the tail budget.
     Appended { activation: u16, answer: Result<Appended, Error>, reserved: Reservation },
-    /// A room's admitted events, to be appended to the journal.
+    /// A room's admitted events, to be appended to the journal. Only the slot's [`Submitter`] sends it, and counts those in the mailbox.
     Submit {
         activation: u16,
         /// The sending room actor. The slot actor may learn of its failure before handling this message, and then discards the events.

@@ -27,7 +27,7 @@ mod tail;
 
 pub use block::weight;
 pub use budget::TailBudget;
-pub use commits::{CommitListener, Commits};
-pub use mailbox::SlotMessage;
+pub use commits::{BatchListener, CommitListener, Commits};
+pub use mailbox::{SlotMessage, Submitter};
 pub use memberships::{LISTED_USERS_MAX, MembershipChange, Memberships, SlotSet, for_each_change};
 pub use tail::Tail;

@@ -2,11 +2,12 @@
 //!
 //! Readers take the tail first and history second: an event that leaves the tail in between is in history by then.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::RwLock;
+use schema::hash::FastMap;
 use schema::peer::PeerResponse;
 use schema::{Event, RoomId, SlotId};
 use tokio::sync::{MutexGuard, watch};
@@ -56,7 +57,7 @@ struct Inner {
     /// A block number and the room heads as of that block, received from the previous owner for the next `open`.
     handover: Option<(u64, Vec<(RoomId, u64)>)>,
     blocks: BTreeMap<u64, Vec<Arc<Event>>>,
-    rooms: HashMap<RoomId, Vec<Arc<Event>>>,
+    rooms: FastMap<RoomId, Vec<Arc<Event>>>,
     events: usize,
     bytes: usize,
 }
@@ -239,7 +240,7 @@ impl Tail {
         let bytes = projected.values().map(|events| bytes_of(events)).sum();
         inner.bytes -= bytes;
         inner.events -= projected.values().map(Vec::len).sum::<usize>();
-        let mut last: HashMap<RoomId, u64> = HashMap::new();
+        let mut last: FastMap<RoomId, u64> = FastMap::default();
         for event in projected.into_values().flatten() {
             self.memberships.remove(&event);
             last.insert(event.room, event.seq);

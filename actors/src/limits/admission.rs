@@ -3,11 +3,11 @@
 //! The permit travels with the request's reply handle and is released when that responds or is dropped, whatever happens to the room or
 //! slot. Admission does not inspect requests.
 
-use std::collections::HashMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Weak};
 
 use parking_lot::Mutex;
+use schema::hash::FastMap;
 use schema::{ErrorCode, RoomId, SlotId};
 
 use crate::error::Refused;
@@ -117,7 +117,7 @@ impl Drop for GatePermit {
 
 /// The gates of the rooms that have pending requests.
 #[derive(Debug)]
-struct RoomGates(Vec<Mutex<HashMap<RoomId, Weak<Gate>>>>);
+struct RoomGates(Vec<Mutex<FastMap<RoomId, Weak<Gate>>>>);
 
 impl Default for RoomGates {
     fn default() -> Self {

@@ -69,9 +69,4 @@ impl Node {
     pub fn reader(&self) -> &Reader {
         &self.services.reader
     }
-
-    /// Whether other nodes may share this node's store.
-    pub fn is_clustered(&self) -> bool {
-        self.services.peers.is_clustered()
-    }
 }

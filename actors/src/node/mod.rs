@@ -10,13 +10,13 @@ mod services;
 mod supervisor;
 mod viewers;
 
-use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use cluster::{NodeId, Ring, Table};
 use ractor::Actor;
 use schema::client::{RequestHeader, RoomCommand};
+use schema::hash::FastMap;
 use schema::peer::PeerMessage;
 use schema::server::Refusal;
 use schema::{ConnectionId, LoginId, RoomId, SlotId, UserId};
@@ -114,6 +114,8 @@ impl Node {
         let (reader, projector_wakeup) = (services.reader.clone(), services.slot_context.bell.clone());
         let projector = Arc::new(Projector { reader, journal, bell: projector_wakeup, config: Config::clone(&services.config), projected });
         tokio::spawn(projector.clone().run());
+        let reader = services.reader.clone();
+        tokio::spawn(async move { reader.commits().run().await });
         tokio::spawn(services.relay.clone().run(Arc::downgrade(&services.delivery)));
         tokio::spawn(crate::connect::disconnect::run(Arc::downgrade(&services.connector), services.config.offline_after));
         services.inbound.start();
@@ -141,18 +143,16 @@ impl Node {
     /// Like [`Self::command`], for a batch. The commands of one room reach it in order, as one actor message.
     pub fn commands(&self, commands: impl IntoIterator<Item = Command>) {
         let mut rooms: Vec<(RoomId, Vec<Request>)> = Vec::new();
-        let mut room_indices: HashMap<RoomId, usize> = HashMap::new();
+        let mut room_indices: FastMap<RoomId, usize> = FastMap::default();
         for request in commands.into_iter().filter_map(|command| self.acquire_permit(command)) {
             let room = request.order.room;
-            match rooms.last_mut() {
-                Some((last, requests)) if *last == room => requests.push(request),
-                _ => {
-                    let index = *room_indices.entry(room).or_insert(rooms.len());
-                    if index == rooms.len() {
-                        rooms.push((room, Vec::new()));
-                    }
-                    rooms[index].1.push(request);
-                }
+            let index = match rooms.last() {
+                Some((last, _)) if *last == room => rooms.len() - 1,
+                _ => *room_indices.entry(room).or_insert(rooms.len()),
+            };
+            match rooms.get_mut(index) {
+                Some((_, requests)) => requests.push(request),
+                None => rooms.push((room, vec![request])),
             }
         }
         rooms.into_iter().for_each(|(room, requests)| self.services.rooms.route_requests(room, requests));

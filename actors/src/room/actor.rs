@@ -1,11 +1,11 @@
 //! The I/O layer of a room: loads the core, feeds it requests and facts, and performs its effects.
 
-use std::collections::HashMap;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use schema::client::{RequestHeader, RoomCommand};
+use schema::hash::FastMap;
 use schema::peer::trace::Step;
 use schema::{ErrorCode, Event, RoomId, UserId};
 use tokio::time::Instant;
@@ -15,7 +15,7 @@ use super::policy::{Review, ReviewContext};
 use super::{facts, load};
 use crate::clock::now_ms;
 use crate::error::code_of;
-use crate::journal::SlotMessage;
+use crate::journal::Submitter;
 use crate::limits::RETRY_MS;
 use crate::room::Rooms;
 use crate::room::reply::Responder;
@@ -90,10 +90,10 @@ pub struct State {
     ctx: Arc<Rooms>,
     room: RoomId,
     activation: u16,
-    slot: ActorRef<SlotMessage>,
+    slot: Weak<dyn Submitter>,
     /// `None` until the room has loaded.
     core: Option<Core>,
-    pending: HashMap<u64, PendingRequest>,
+    pending: FastMap<u64, PendingRequest>,
     has_moved: bool,
     next_token: u64,
     last_used: Instant,
@@ -105,7 +105,7 @@ const LOAD_RETRY_DELAY: Duration = Duration::from_millis(100);
 impl Actor for RoomActor {
     type Msg = RoomMessage;
     type State = State;
-    type Arguments = (Arc<Rooms>, RoomId, u16, ActorRef<SlotMessage>);
+    type Arguments = (Arc<Rooms>, RoomId, u16, Weak<dyn Submitter>);
 
     async fn pre_start(
         &self,
@@ -114,7 +114,7 @@ impl Actor for RoomActor {
     ) -> Result<State, ActorProcessingErr> {
         let tick_interval = (ctx.config.room_idle / 4).max(Duration::from_millis(50));
         myself.send_interval(tick_interval, || RoomMessage::Tick);
-        let (pending, last_used) = (HashMap::new(), Instant::now());
+        let (pending, last_used) = (FastMap::default(), Instant::now());
         Ok(State { ctx, room, activation, slot, core: None, pending, has_moved: false, next_token: 1, last_used })
     }
 
@@ -241,14 +241,11 @@ impl State {
         self.ctx.subscribers.respond(responses);
         // These callers may read the room immediately, so they get their responses only after the broadcast.
         direct_responses.into_iter().for_each(|(responder, outcome)| drop(responder.into_response(outcome)));
-        if !admitted.is_empty() {
+        if !admitted.is_empty()
+            && let Some(slot) = self.slot.upgrade()
+        {
             metrics().admitted.increment(admitted.len() as u64);
-            let _ = self.slot.cast(SlotMessage::Submit {
-                activation: self.activation,
-                from: myself.get_id(),
-                room: self.room,
-                events: admitted,
-            });
+            slot.submit(self.activation, myself.get_id(), self.room, admitted);
         }
     }
 
@@ -262,7 +259,7 @@ impl State {
 }
 
 /// Performs the parts of a review that the core cannot: attaching a denial's text to the responses, and running the policy's future.
-fn apply_review(review: Review, token: u64, retries: &[u64], pending: &mut HashMap<u64, PendingRequest>, room: &ActorRef<RoomMessage>) {
+fn apply_review(review: Review, token: u64, retries: &[u64], pending: &mut FastMap<u64, PendingRequest>, room: &ActorRef<RoomMessage>) {
     match review {
         Review::Allow | Review::NeedRole => {}
         Review::Deny(denial) => {

@@ -1,13 +1,12 @@
 //! Pure. A room's members, each with a role and the seq of the event that set it.
 
-use std::collections::HashMap;
-
+use schema::hash::FastMap;
 use schema::{Event, EventBody, Role, UserId};
 
 #[derive(Clone, Debug, Default)]
 pub struct Members {
     /// The role and the seq that set it. An older event never overwrites a row.
-    rows: HashMap<UserId, (Option<Role>, u64)>,
+    rows: FastMap<UserId, (Option<Role>, u64)>,
     present: u32,
     owners: u32,
 }

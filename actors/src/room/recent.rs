@@ -1,8 +1,9 @@
 //! Pure. A room's newest events, admitted or applied, indexed by cmid.
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 
+use schema::hash::FastMap;
 use schema::{Cmid, Event};
 
 use crate::journal::weight;
@@ -18,7 +19,7 @@ const AGE_MS: u64 = 10_000;
 pub struct Recent {
     /// Invariant: contiguous seqs.
     events: VecDeque<Arc<Event>>,
-    by_cmid: HashMap<Cmid, u64>,
+    by_cmid: FastMap<Cmid, u64>,
     bytes: usize,
 }
 

@@ -4,22 +4,23 @@
 //! during activation or passivation are queued and delivered in order.
 
 use std::collections::HashMap;
-use std::hash::Hash;
+use std::hash::{BuildHasher, Hash};
 
 use parking_lot::Mutex;
 use ractor::{ActorId, ActorRef, Message};
+use schema::hash::FastMap;
 
 const SHARDS: usize = 64;
 
 /// Releases the memory of a map that has mostly emptied after a burst.
-pub fn shrink_if_sparse<K: Eq + Hash, V>(map: &mut HashMap<K, V>) {
+pub fn shrink_if_sparse<K: Eq + Hash, V>(map: &mut HashMap<K, V, impl BuildHasher>) {
     if map.capacity() > 64 && map.len() * 4 < map.capacity() {
         map.shrink_to(map.len() * 2);
     }
 }
 
 pub struct Directory<K, M> {
-    shards: Vec<Mutex<HashMap<K, Entry<M>>>>,
+    shards: Vec<Mutex<FastMap<K, Entry<M>>>>,
 }
 
 enum Entry<M> {
@@ -42,7 +43,7 @@ impl<K: Eq + Hash + Copy + AsRef<[u8]>, M: Message> Directory<K, M> {
     pub fn new() -> Self {
         Self { shards: (0..SHARDS).map(|_| Mutex::default()).collect() }
     }
-    fn shard(&self, key: K) -> &Mutex<HashMap<K, Entry<M>>> {
+    fn shard(&self, key: K) -> &Mutex<FastMap<K, Entry<M>>> {
         let id = key.as_ref();
         &self.shards[(usize::from(id[15]) ^ usize::from(id[7])) % SHARDS]
     }

@@ -17,6 +17,10 @@
 //!
 //! A new table reaches the slot actor through `remote::apply_table`. `actor/takeover.rs` performs a takeover's I/O, and `journal::core`
 //! makes its decisions.
+//!
+//! The slot's state is behind a lock, which the actor holds while it handles a message. A room's submission and a successful append take
+//! that lock on their own task if it is free, so a post normally never wakes the actor (`actor/direct.rs`). Everything else, including
+//! every retry and every end of an activation, goes through the mailbox.
 
 pub mod actor;
 mod context;

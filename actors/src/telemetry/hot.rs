@@ -1,9 +1,8 @@
 //! Pure. Finds the busiest rooms without a counter per room (J. Misra, D. Gries, "Finding repeated elements", 1982). A room with more than
 //! 1/256 of a window's events is always found, and is undercounted by at most that much.
 
-use std::collections::HashMap;
-
 use schema::RoomId;
+use schema::hash::FastMap;
 
 const WINDOW_MS: u64 = 10_000;
 const ROOMS_MAX: usize = 256;
@@ -11,8 +10,8 @@ const ROOMS_MAX: usize = 256;
 #[derive(Debug, Default)]
 pub struct HotRooms {
     window: u64,
-    counts: HashMap<RoomId, u32>,
-    previous_counts: HashMap<RoomId, u32>,
+    counts: FastMap<RoomId, u32>,
+    previous_counts: FastMap<RoomId, u32>,
 }
 
 impl HotRooms {
@@ -43,7 +42,7 @@ impl HotRooms {
             return;
         }
         let counts = std::mem::take(&mut self.counts);
-        self.previous_counts = if window == self.window + 1 { counts } else { HashMap::new() };
+        self.previous_counts = if window == self.window + 1 { counts } else { FastMap::default() };
         self.window = window;
     }
 }

@@ -137,7 +137,6 @@ impl Peer {
         let within_ms = u32::try_from(timeout.as_millis()).unwrap_or(u32::MAX);
         // With a longer timeout, the next idle tick comes early enough, and the response usually arrives before it.
         let is_urgent = u64::from(within_ms) <= IDLE_TICK_MS_MAX;
-        let is_urgent = is_urgent || schema::off!("idle1"); // EXPERIMENT
         let (queued, was_idle) = {
             let mut core = self.shared.core.lock();
             (core.request(body, within_ms, waiter, self.shared.now_ms()), is_urgent && core.leave_idle())

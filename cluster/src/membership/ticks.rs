@@ -32,9 +32,6 @@ impl Membership {
 
     /// If no timer can have any effect, pauses them all until the state or this node's role in Raft changes.
     pub(super) async fn sleep_while_alone(&self) {
-        if schema::off!("idle1") {
-            return; // EXPERIMENT: remove the whole `if`
-        }
         if self.inner.state.borrow().nodes.len() > 1 {
             return;
         }

@@ -4,14 +4,15 @@ use bytes::Bytes;
 use serde::{Serialize, de::DeserializeOwned};
 
 use super::named::Named;
-use super::{DEPTH_MAX, DecodeError};
+use super::{DEPTH_MAX, DecodeError, encode_with};
 
 pub fn to_json(value: &impl Serialize) -> Bytes {
-    Bytes::from(serde_json::to_vec(value).expect("schema types have string keys and finite numbers"))
+    encode_with(|bytes| serde_json::to_writer(bytes, value).expect("schema types have string keys and finite numbers"))
 }
 
 pub fn from_json<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, DecodeError> {
-    if depth(bytes) > DEPTH_MAX {
+    // Counting all brackets is much faster than following strings, and settles nearly every input.
+    if memchr::memchr2_iter(b'[', b'{', bytes).nth(DEPTH_MAX).is_some() && depth(bytes) > DEPTH_MAX {
         return Err(DecodeError(format!("nested deeper than {DEPTH_MAX} levels")));
     }
     let mut reader = serde_json::Deserializer::from_slice(bytes);

@@ -17,6 +17,16 @@ pub use page::page_envelope;
 /// The maximum nesting depth. Real values need five levels.
 pub const DEPTH_MAX: usize = 32;
 
+/// Large enough for nearly every value, so the buffer rarely grows.
+const INITIAL_CAPACITY: usize = 512;
+
+fn encode_with(write: impl FnOnce(&mut Vec<u8>)) -> Bytes {
+    let mut bytes = Vec::with_capacity(INITIAL_CAPACITY);
+    write(&mut bytes);
+    // Copy small values, so that a cached one does not retain the spare capacity.
+    if bytes.len() <= INITIAL_CAPACITY { Bytes::copy_from_slice(&bytes) } else { bytes.into() }
+}
+
 /// An encoding of the wire types. The client selects it by subprotocol.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Default)]
 pub enum Format {

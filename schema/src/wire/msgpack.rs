@@ -8,16 +8,10 @@ use serde::de::{DeserializeOwned, IgnoredAny};
 use serde::{Deserialize, Serialize};
 
 use super::named::Named;
-use super::{DEPTH_MAX, DecodeError};
-
-/// Large enough for nearly every value, so the buffer rarely grows.
-const INITIAL_CAPACITY: usize = 512;
+use super::{DEPTH_MAX, DecodeError, encode_with};
 
 pub fn to_msgpack(value: &impl Serialize) -> Bytes {
-    let mut bytes = Vec::with_capacity(INITIAL_CAPACITY);
-    value.serialize(&mut rmp_serde::Serializer::new(&mut bytes).with_struct_map()).expect("schema types are representable");
-    // Copy small values, so that a cached one does not retain the spare capacity.
-    if bytes.len() <= INITIAL_CAPACITY { Bytes::copy_from_slice(&bytes) } else { bytes.into() }
+    encode_with(|bytes| value.serialize(&mut rmp_serde::Serializer::new(bytes).with_struct_map()).expect("schema types are representable"))
 }
 
 /// Unlike `rmp_serde::from_slice`, this rejects trailing bytes.

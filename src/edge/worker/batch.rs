@@ -74,6 +74,10 @@ impl FrameBatch {
 
     /// Splits events into batches of about `bytes_max`.
     pub fn split(events: Vec<EncodedEvent>, bytes_max: usize, kind: impl Fn(&[EncodedEvent]) -> Kind) -> Vec<Rc<Self>> {
+        if events.len() == 1 {
+            let kind = kind(&events);
+            return vec![Self::many(events, kind)];
+        }
         let mut batches = Vec::new();
         let (mut open, mut bytes) = (Vec::new(), 0);
         for event in events {

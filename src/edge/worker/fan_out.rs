@@ -2,11 +2,11 @@
 //!
 //! Invariant: no connection leaves a room while a fan-out is unfinished.
 
-use std::collections::HashMap;
 use std::ops::Range;
 use std::rc::Rc;
 
 use actors::worker_queue::EncodedEvent;
+use schema::hash::FastMap;
 use schema::{RoomId, UserId};
 
 use super::IoWorker;
@@ -19,7 +19,7 @@ pub(super) struct FanOut {
     pub room: RoomId,
     pub batches: Vec<Rc<FrameBatch>>,
     /// What replaces `batches` for the connections that need only the later events.
-    pub late: HashMap<u32, Rc<[Rc<FrameBatch>]>>,
+    pub late: FastMap<u32, Rc<[Rc<FrameBatch>]>>,
     pub ephemerals: Vec<Ephemeral>,
     /// The member who leaves the room after these events.
     pub removed: Option<UserId>,

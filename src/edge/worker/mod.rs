@@ -81,7 +81,7 @@ pub(super) struct IoWorker {
     scratch: Vec<u8>,
     /// A spare buffer that `take_inbox` swaps with the contents of `commands`. It is empty between calls.
     inbox: Vec<WorkerCommand>,
-    /// Pushing to a non-empty inbox does not wake the worker, so the inbox must be checked before sleeping.
+    /// The inbox wakes the worker only once until it is taken, so it must be checked before sleeping.
     inbox_unchecked: bool,
     /// Commands that were taken from the inbox and are not fully processed yet.
     work_queue: VecDeque<Work>,

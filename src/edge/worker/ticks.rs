@@ -11,6 +11,7 @@ use std::rc::Rc;
 use actors::trace::WriteTrace;
 use actors::worker_queue::{EncodedEvent, WorkerCommand};
 use schema::RoomId;
+use schema::hash::FastMap;
 
 use super::IoWorker;
 use super::attention::Ephemeral;
@@ -27,8 +28,8 @@ const OUTBOX_SHARE: usize = 2;
 
 #[derive(Default)]
 pub(super) struct Ticks {
-    paces: HashMap<RoomId, Pace>,
-    held: HashMap<RoomId, Held>,
+    paces: FastMap<RoomId, Pace>,
+    held: FastMap<RoomId, Held>,
     /// The end of each tick in `held`, unless it is already in the work queue.
     due: BTreeSet<(u64, RoomId)>,
 }
@@ -41,7 +42,7 @@ struct Held {
     count: usize,
     bytes: usize,
     /// By connection, the number of `events` that it has or must not get.
-    skipped: HashMap<u32, usize>,
+    skipped: FastMap<u32, usize>,
     ephemerals: Vec<Ephemeral>,
     traces: Vec<WriteTrace>,
 }

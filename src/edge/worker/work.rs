@@ -2,9 +2,8 @@
 //!
 //! A room's batches are merged as long as no subscription changes between them.
 
-use std::collections::HashMap;
-
 use actors::worker_queue::{Drain, EncodedEvent, EncodedPage, ViewerCommand, WorkerCommand};
+use schema::hash::FastMap;
 use schema::{CloseCode, ConnectionId, RoomId, ServerEvent, UserId};
 
 use super::IoWorker;
@@ -48,7 +47,7 @@ impl IoWorker {
         self.work_queue.shrink_to(RETAINED_CAPACITY);
         let mut inbox = std::mem::take(&mut self.inbox);
         let overflowed = self.commands.take(&mut inbox);
-        let mut open: HashMap<RoomId, usize> = HashMap::new();
+        let mut open: FastMap<RoomId, usize> = FastMap::default();
         for command in inbox.drain(..) {
             match command {
                 WorkerCommand::Batch { room, events: more, removed: removed_user } => {

@@ -43,7 +43,6 @@ pub use backup_keys::backup_partitions;
 pub use config::{EmbeddedConfig, OnFatal};
 pub use disk::{FreeBytes, free_bytes};
 pub use lock::Lock;
-pub use readers::allow_blocking_reads;
 pub use scan::{FileMatches, Matches, scan_words};
 
 use crate::metrics::{Metrics, ReadCounters};

@@ -3,12 +3,11 @@
 use std::sync::Arc;
 
 use parking_lot::{Condvar, Mutex};
-use tokio::runtime::Handle;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 
-use super::replies::Reply;
-use crate::Error;
+use super::replies::{self, Reply};
 use crate::op::{Done, Op};
+use crate::{Append, AppendCallback, Error, requeue};
 
 pub struct Job {
     pub op: Op,
@@ -29,14 +28,16 @@ pub struct Queue {
 struct State {
     jobs: Vec<Job>,
     is_closed: bool,
+    /// The writer is waiting, and no task is about to wake it.
+    needs_wake: bool,
 }
 
-/// Wakes the writer even if the caller is cancelled.
-struct NotifyOnDrop<'a>(&'a Condvar);
+/// Wakes the writer even if the task that holds it is cancelled.
+struct WakeOnDrop(Arc<Queue>);
 
-impl Drop for NotifyOnDrop<'_> {
+impl Drop for WakeOnDrop {
     fn drop(&mut self) {
-        self.0.notify_one();
+        self.0.ready.notify_one();
     }
 }
 
@@ -50,36 +51,63 @@ impl Queue {
         Self { state: Mutex::default(), ready: Condvar::new(), urgent: new_semaphore(), plain: new_semaphore(), units_max }
     }
 
-    pub async fn submit(&self, op: Op) -> Result<Done, Error> {
+    pub async fn submit(self: &Arc<Self>, op: Op) -> Result<Done, Error> {
         op.check()?;
-        let units = u32::try_from(op.bytes().div_ceil(UNIT_BYTES)).unwrap_or(u32::MAX).clamp(1, self.units_max);
-        let semaphore = if op.is_plain() { &self.plain } else { &self.urgent };
-        let permit = semaphore.clone().acquire_many_owned(units).await.map_err(|_| closed())?;
+        let (semaphore, units) = self.cost(&op);
+        let permit = semaphore.acquire_many_owned(units).await.map_err(|_| closed())?;
         let (sender, result) = oneshot::channel();
-        let (reply, is_append) = (Reply { sender, runtime: Handle::try_current().ok() }, matches!(op, Op::Append(_)));
+        self.push(Job { op, reply: Reply::channel(sender), _permit: permit });
+        result.await.unwrap_or_else(|_| Err(replies::no_response()))
+    }
+
+    /// Queues an append without a task, unless it has to wait for space. Must be called on a tokio runtime.
+    pub fn start_append(self: &Arc<Self>, append: Append, done: AppendCallback) {
+        let op = Op::Append(append);
+        let (semaphore, units) = self.cost(&op);
+        if op.check().is_ok()
+            && let Ok(permit) = semaphore.try_acquire_many_owned(units)
         {
-            let mut state = self.state.lock();
-            if state.is_closed {
-                return Err(closed());
-            }
-            state.jobs.push(Job { op, reply, _permit: permit });
+            return self.push(Job { op, reply: Reply::callback(done), _permit: permit });
         }
-        let wake_writer = NotifyOnDrop(&self.ready);
-        if is_append {
-            // The other slots that are ready to append run first, and share this fsync.
-            tokio::task::yield_now().await;
+        let queue = self.clone();
+        tokio::spawn(async move { done(queue.submit(op).await.map(Done::appended)) });
+    }
+
+    fn cost(&self, op: &Op) -> (Arc<Semaphore>, u32) {
+        let units = u32::try_from(op.bytes().div_ceil(UNIT_BYTES)).unwrap_or(u32::MAX).clamp(1, self.units_max);
+        (if op.is_plain() { self.plain.clone() } else { self.urgent.clone() }, units)
+    }
+
+    fn push(self: &Arc<Self>, job: Job) {
+        let is_append = matches!(job.op, Op::Append(_));
+        let mut state = self.state.lock();
+        if state.is_closed {
+            drop(state);
+            return replies::send(vec![(job.reply, Err(closed()))]);
         }
-        drop(wake_writer);
-        // The writer responds to every job that it takes, unless it dies. The outcome is then unknown.
-        result.await.unwrap_or_else(|_| Err(Error::Unknown("the store stopped before responding".into())))
+        state.jobs.push(job);
+        let needs_wake = std::mem::take(&mut state.needs_wake);
+        drop(state);
+        if !is_append || tokio::task::try_id().is_none() {
+            self.ready.notify_one();
+        } else if needs_wake {
+            let wake = WakeOnDrop(self.clone());
+            // The other rooms that are ready to append run first, and share this fsync.
+            tokio::spawn(async move {
+                requeue().await;
+                drop(wake);
+            });
+        }
     }
 
     /// Takes all queued jobs. Waits for at least one unless `is_busy`. Returns `false` once the queue is closed and no work is left.
     pub fn drain_into(&self, jobs: &mut Vec<Job>, is_busy: bool) -> bool {
         let mut state = self.state.lock();
         while state.jobs.is_empty() && !state.is_closed && !is_busy {
+            state.needs_wake = true;
             self.ready.wait(&mut state);
         }
+        state.needs_wake = false;
         std::mem::swap(&mut state.jobs, jobs);
         !jobs.is_empty() || is_busy
     }
@@ -94,7 +122,9 @@ impl Queue {
     /// Closes the queue after the writer has failed. Queued callers get `Unknown`.
     pub fn abandon(&self) {
         self.close();
-        self.state.lock().jobs.clear();
+        // Dropping a job may spawn a task for its callback, so the lock is released first.
+        let jobs = std::mem::take(&mut self.state.lock().jobs);
+        drop(jobs);
     }
 
     /// Bytes of jobs that are queued, or taken by the writer but not yet processed.

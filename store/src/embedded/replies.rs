@@ -3,35 +3,71 @@
 use tokio::runtime::Handle;
 use tokio::sync::oneshot;
 
-use crate::Error;
 use crate::op::Done;
+use crate::{AppendCallback, Error};
 
+/// Where a job's result goes. If it is dropped without one, because the writer died, the caller gets `Unknown`.
 pub struct Reply {
-    pub sender: oneshot::Sender<Result<Done, Error>>,
+    caller: Option<Caller>,
     /// The caller's runtime.
-    pub runtime: Option<Handle>,
+    runtime: Option<Handle>,
+}
+
+enum Caller {
+    Channel(oneshot::Sender<Result<Done, Error>>),
+    Callback(AppendCallback),
 }
 
 pub type Completion = (Reply, Result<Done, Error>);
 
-/// One task wakes all callers on a runtime. Waking each from the writer's thread would cost a thread switch.
-pub fn send(completions: Vec<Completion>) {
-    match shared_runtime(&completions) {
-        Some(runtime) => drop(runtime.spawn(async move { send_each(completions) })),
-        None => send_each(completions),
+impl Reply {
+    pub fn channel(sender: oneshot::Sender<Result<Done, Error>>) -> Self {
+        Self { caller: Some(Caller::Channel(sender)), runtime: Handle::try_current().ok() }
+    }
+
+    /// Panics outside a tokio runtime.
+    pub fn callback(done: AppendCallback) -> Self {
+        Self { caller: Some(Caller::Callback(done)), runtime: Some(Handle::current()) }
+    }
+
+    fn send(mut self, result: Result<Done, Error>) {
+        match self.caller.take() {
+            // A cancelled caller learns the outcome from the journal when it retries.
+            Some(Caller::Channel(sender)) => _ = sender.send(result),
+            Some(Caller::Callback(done)) => done(result.map(Done::appended)),
+            None => {}
+        }
+    }
+
+    fn is_callback(&self) -> bool {
+        matches!(self.caller, Some(Caller::Callback(_)))
     }
 }
 
-fn shared_runtime(completions: &[Completion]) -> Option<Handle> {
-    let ((first, _), others) = completions.split_first().filter(|(_, others)| !others.is_empty())?;
-    let runtime = first.runtime.as_ref()?;
-    others.iter().all(|(reply, _)| reply.runtime.as_ref().map(Handle::id) == Some(runtime.id())).then(|| runtime.clone())
+impl Drop for Reply {
+    fn drop(&mut self) {
+        if let (Some(Caller::Callback(done)), Some(runtime)) = (self.caller.take(), &self.runtime) {
+            runtime.spawn(async move { done(Err(no_response())) });
+        }
+    }
 }
 
-fn send_each(completions: Vec<Completion>) {
-    for (reply, result) in completions {
-        // A cancelled caller learns the outcome from the journal when it retries.
-        let _ = reply.sender.send(result);
+pub fn no_response() -> Error {
+    Error::Unknown("the store stopped before responding".into())
+}
+
+/// One task serves all callers on a runtime. Waking each from the writer's thread would cost a thread switch.
+pub fn send(mut completions: Vec<Completion>) {
+    while let Some((first, _)) = completions.first() {
+        let runtime = first.runtime.clone().filter(|_| completions.len() > 1 || first.is_callback());
+        let id = first.runtime.as_ref().map(Handle::id);
+        let others = completions.extract_if(.., |(reply, _)| reply.runtime.as_ref().map(Handle::id) != id).collect();
+        let own = std::mem::replace(&mut completions, others);
+        let send_all = move || own.into_iter().for_each(|(reply, result)| reply.send(result));
+        match runtime {
+            Some(runtime) => drop(runtime.spawn(async move { send_all() })),
+            None => send_all(),
+        }
     }
 }
 
@@ -48,13 +84,28 @@ mod tests {
             let (mut completions, mut receivers) = (Vec::new(), Vec::new());
             for caller in callers {
                 let (sender, receiver) = oneshot::channel();
-                completions.push((Reply { sender, runtime: Some(runtimes[caller].handle().clone()) }, Ok(Done::Written)));
+                completions.push((runtimes[caller].block_on(async { Reply::channel(sender) }), Ok(Done::Written)));
                 receivers.push(receiver);
             }
             send(completions);
-            for receiver in receivers {
+            for (receiver, _) in receivers.into_iter().zip(callers).filter(|(_, caller)| *caller == 1) {
                 assert_eq!(runtimes[1].block_on(receiver).unwrap().unwrap(), Done::Written);
             }
         }
+    }
+
+    #[tokio::test]
+    async fn a_callback_gets_its_result_or_unknown_if_the_writer_drops_it() {
+        let reply = || {
+            let (sender, receiver) = oneshot::channel();
+            (Reply::callback(Box::new(move |result| sender.send(result).unwrap())), receiver)
+        };
+        let ((answered, result), (dropped, no_result)) = (reply(), reply());
+        std::thread::spawn(move || {
+            send(vec![(answered, Ok(Done::Appended(crate::Appended::Applied)))]);
+            drop(dropped);
+        });
+        assert_eq!(result.await.unwrap(), Ok(crate::Appended::Applied));
+        assert_eq!(no_result.await.unwrap(), Err(no_response()));
     }
 }

@@ -68,8 +68,7 @@ impl RowWriter {
 
     /// Must be called after the batch is committed. Returns the number of rows that it wrote.
     pub fn finish_batch(&mut self) -> u64 {
-        // EXPERIMENT: only the second condition
-        if self.recent_bytes > RECENT_BYTES_MAX || schema::off!("row_cache") {
+        if self.recent_bytes > RECENT_BYTES_MAX {
             self.recent.clear();
             self.recent_bytes = 0;
         }

@@ -157,7 +157,6 @@ impl Writer {
     }
 
     fn admit_syncs(&mut self, group: &mut Group<'_>, has_appends: bool) {
-        let has_appends = has_appends && !schema::off!("sync_delay"); // EXPERIMENT
         if has_appends && !group.batch.needs_sync && self.sync_delays < SYNC_DELAYS_MAX {
             self.sync_delays += u32::from(!self.syncs.is_empty());
             return;
@@ -170,14 +169,6 @@ impl Writer {
 
     fn admit(&mut self, group: &mut Group<'_>, job: Job) {
         group.bytes += job.op.bytes();
-        // EXPERIMENT
-        if schema::off!("log")
-            && let (Op::Append(append), SpaceStatus::Open) = (&job.op, group.space_status)
-            && let Some(appended) = group.journals.append_to_tables(&mut group.batch, append, group.now_ms)
-        {
-            self.metrics.appends.increment(1);
-            return self.others.push((job.reply, Ok(Done::Appended(appended))));
-        }
         let result = self.decide(group, job.op);
         let completions = if matches!(result, Ok(Done::Appended(Appended::Applied))) { &mut self.logged } else { &mut self.others };
         completions.push((job.reply, result));

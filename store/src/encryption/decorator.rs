@@ -24,6 +24,10 @@ impl<S: ?Sized> Encrypted<S> {
         if stays_plain(key) { value } else { self.keys.encrypt(&row_context(key), &value) }
     }
 
+    fn encrypt_block(&self, append: Append) -> Append {
+        Append { block: self.keys.encrypt(&block_context(append.slot), &append.block), ..append }
+    }
+
     fn decrypt(&self, row: Row) -> Result<Row, Error> {
         if stays_plain(&row.key) {
             return Ok(row);
@@ -104,7 +108,10 @@ impl<S: Journal + ?Sized> Journal for Encrypted<S> {
         self.inner.fence(slot, epoch)
     }
     fn append(&self, append: Append) -> StoreFuture<'_, Result<Appended, Error>> {
-        self.inner.append(Append { block: self.keys.encrypt(&block_context(append.slot), &append.block), ..append })
+        self.inner.append(self.encrypt_block(append))
+    }
+    fn start_append(self: Arc<Self>, append: Append, done: crate::AppendCallback) {
+        self.inner.clone().start_append(self.encrypt_block(append), done);
     }
     fn read(&self, slot: SlotId, from: u64, limit: usize) -> StoreFuture<'_, Result<Vec<StoredBlock>, Error>> {
         let blocks = self.inner.read(slot, from, limit);

@@ -57,17 +57,6 @@ struct Inner {
 /// At most one event per room.
 type TickEvents = HashMap<RoomId, ServerEvent>;
 
-// EXPERIMENT: until `Subscribers` has these methods, the relay never sleeps.
-trait ReactionTicks {
-    fn needs_tick(&self) -> bool {
-        true
-    }
-    fn tick_signal(&self) -> Arc<Notify> {
-        Arc::default()
-    }
-}
-impl ReactionTicks for super::subscribers::Subscribers {}
-
 impl Relay {
     pub fn typing(&self, room: RoomId, user: UserId, on: bool, now_ms: u64) {
         self.change().typing.record(room, user, on, now_ms);

@@ -1,11 +1,12 @@
 //! Retains the entries of rooms that have lost their last subscriber. Users often return after a dropped connection, a node restart or a
 //! timed-out initial sync, and the room then needs no store read or new subscription.
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::VecDeque;
 use std::time::Duration;
 
 use parking_lot::Mutex;
 use schema::RoomId;
+use schema::hash::FastMap;
 use schema::peer::PeerMessage;
 use tokio::time::Instant;
 
@@ -49,7 +50,7 @@ impl Entry {
 
 impl Subscribers {
     /// Evicts the entry if it has no subscribers, now or after `IDLE_RETENTION`.
-    pub(super) fn release_if_idle(&self, shard: &mut HashMap<RoomId, Entry>, room: RoomId) {
+    pub(super) fn release_if_idle(&self, shard: &mut FastMap<RoomId, Entry>, room: RoomId) {
         let Some(entry) = shard.get_mut(&room).filter(|entry| entry.is_idle()) else { return };
         let is_retained = entry.is_worth_retaining() && (entry.is_retained || self.idle.push(room));
         entry.is_retained = is_retained;
@@ -70,7 +71,7 @@ impl Subscribers {
         }
     }
 
-    fn evict(&self, shard: &mut HashMap<RoomId, Entry>, room: RoomId) {
+    fn evict(&self, shard: &mut FastMap<RoomId, Entry>, room: RoomId) {
         let owner = shard.remove(&room).and_then(|entry| entry.remote).and_then(|remote| remote.subscriptions.owner());
         if let Some(owner) = owner {
             self.peers.send(owner, &PeerMessage::Unfollow { room });

@@ -17,12 +17,12 @@ pub mod remote_state;
 mod subscribe;
 mod window;
 
-use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
 use cluster::NodeId;
 use parking_lot::Mutex;
+use schema::hash::FastMap;
 use schema::peer::trace::Step;
 use schema::peer::{Outcome, PeerMessage};
 use schema::{CloseCode, ConnectionId, Event, RoomId, ServerEvent};
@@ -51,7 +51,7 @@ pub struct Subscribers {
     /// Numbers the subscription requests to room owners.
     last_request_id: AtomicU64,
     pub tracer: Arc<Tracer>,
-    shards: Vec<Mutex<HashMap<RoomId, Entry>>>,
+    shards: Vec<Mutex<FastMap<RoomId, Entry>>>,
     buffered: Arc<BufferTotals>,
     idle: IdleRooms,
 }
@@ -147,7 +147,7 @@ impl Subscribers {
         Self { tracer: Arc::new(tracer), ..self }
     }
 
-    fn shard(&self, room: RoomId) -> &Mutex<HashMap<RoomId, Entry>> {
+    fn shard(&self, room: RoomId) -> &Mutex<FastMap<RoomId, Entry>> {
         let id = room.as_bytes();
         &self.shards[(usize::from(id[15]) ^ usize::from(id[7])) % SHARDS]
     }
@@ -311,8 +311,8 @@ fn add_batches(room: RoomId, workers: &[(u16, u32)], fresh: &[&Arc<Event>], outg
         let encoded: Vec<EncodedEvent> = reaction_buffer::frames(room, batch).into_iter().map(EncodedEvent::new).collect();
         let removed = batch.last().and_then(|event| event.body.removed());
         metrics().broadcast.increment(batch.len() as u64);
-        for (worker, _) in workers {
-            outgoing.add(*worker, WorkerCommand::Batch { room, events: encoded.clone(), removed });
+        for ((worker, _), events) in workers.iter().zip(std::iter::repeat_n(encoded, workers.len())) {
+            outgoing.add(*worker, WorkerCommand::Batch { room, events, removed });
         }
     }
 }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use schema::{Event, RoomId};
+use tokio::sync::Notify;
 
 use super::reaction_buffer::{BufferSize, CONNECTIONS_MIN, ReactionBuffer, is_reaction};
 use super::{Entry, Outgoing, Subscribers, add_batches};
@@ -20,6 +21,7 @@ const BYTES_MAX: usize = 4 * 1024 * 1024;
 pub(super) struct BufferTotals {
     rooms: Mutex<HashSet<RoomId>>,
     size: Mutex<BufferSize>,
+    started: Arc<Notify>,
 }
 
 impl BufferTotals {
@@ -68,6 +70,7 @@ impl Entry {
         let has_capacity = totals.has_capacity();
         let reactions = self.reactions.get_or_insert_with(|| {
             totals.rooms.lock().insert(room);
+            totals.started.notify_one();
             Box::new(TrackedBuffer { buffer: ReactionBuffer::default(), totals: totals.clone() })
         });
         let ready = reactions.update(|buffer| buffer.push(fresh, should_buffer && has_capacity));
@@ -101,6 +104,14 @@ impl Subscribers {
         let mut outgoing = Outgoing::default();
         entry.flush_reactions(room, &mut outgoing);
         self.push(outgoing);
+    }
+
+    pub(in crate::delivery) fn needs_tick(&self) -> bool {
+        !self.buffered.rooms.lock().is_empty()
+    }
+    /// Notified when `needs_tick` becomes true.
+    pub(in crate::delivery) fn tick_signal(&self) -> Arc<Notify> {
+        self.buffered.started.clone()
     }
 
     /// Sends the buffered reactions that are due.

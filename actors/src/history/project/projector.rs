@@ -99,7 +99,6 @@ impl Projector {
         tokio::time::sleep(delay_min).await;
         while tokio::time::timeout(wait_max, self.bell.notified()).await.is_err() {
             let before = std::mem::replace(&mut events, self.healthy_slots().map(|slot| self.reader.slot_tail(slot).events()).sum());
-            let before = if schema::off!("rounds") { events } else { before }; // EXPERIMENT
             if events < before + BUSY_EVENTS || started.elapsed() >= BUSY_WAIT_MAX || self.has_backlog() {
                 return;
             }

@@ -44,10 +44,7 @@ impl Projector {
         // In the order of their keys, consecutive rows share their path through the store's index.
         let mut sorted: Vec<(RoomId, u64, &Event)> =
             batches.iter().flat_map(|(_, _, events)| events).map(|event| (event.room, event.seq, &**event)).collect();
-        // EXPERIMENT: keep the sort, drop the condition.
-        if !schema::off!("rounds") {
-            sorted.sort_unstable_by_key(|(room, seq, _)| (*room, *seq));
-        }
+        sorted.sort_unstable_by_key(|(room, seq, _)| (*room, *seq));
         let mut writes = Vec::new();
         for part in sorted.chunks(PART_EVENTS) {
             writes.extend(self.rows_of(part));
@@ -86,7 +83,6 @@ impl Projector {
     /// Completes batches whose rows were written after `barrier` was taken.
     pub(super) async fn commit(&self, batches: &[Batch], barrier: Option<Barrier<'_>>, pacing: Pacing) -> Result<(), Error> {
         let trim_every = if pacing.is_regular() { (SegmentLimits::current().blocks / TRIMS_PER_SEGMENT).max(1) } else { 1 };
-        let trim_every = if schema::off!("rounds") { 1 } else { trim_every }; // EXPERIMENT
         // With a barrier, the watermark needs a wait of its own, so trimming is left to the sweep.
         let trim_every = barrier.is_none().then_some(trim_every);
         let synced = barrier.unwrap_or_else(|| self.reader.records.sync());

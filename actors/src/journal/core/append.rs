@@ -14,9 +14,8 @@ impl Core {
             return;
         }
         let (events, bytes) = self.open.take(limits::BLOCK_EVENTS_MAX, limits::BLOCK_BYTES_MAX - store::encryption::OVERHEAD);
-        let block = Block { events: events.iter().map(|e| (**e).clone()).collect() };
-        let append =
-            Append { slot: self.slot, epoch: self.epoch, head: self.head, batch: batch_id(self.epoch, self.head), block: block.encode() };
+        let block = Block::encode_events(events.iter().map(|event| &**event));
+        let append = Append { slot: self.slot, epoch: self.epoch, head: self.head, batch: batch_id(self.epoch, self.head), block };
         effects.push(Effect::Append { append: append.clone(), again: false });
         self.in_flight = Some(InFlight { append, events, bytes });
     }

@@ -1,12 +1,12 @@
 //! Recovery from actor failures. These are unit tests because they make actors fail from the inside.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use cluster::NodeId;
 use schema::client::{RequestHeader, RoomCommand};
 use schema::server::Refusal;
-use schema::{Cmid, ConnectionId, ErrorCode, RoomId, RoomKind, RoomSettings, ServerEvent, SlotId, UserId, rest};
+use schema::{Cmid, ConnectionId, ErrorCode, Event, EventBody, RoomId, RoomKind, RoomSettings, ServerEvent, SlotId, UserId, rest};
 use store::Appended;
 use store::op::Op;
 use store::sim::{Fault, SimStore};
@@ -17,7 +17,7 @@ use crate::delivery::worker_queue::{WorkerCommand, WorkerQueue};
 use crate::journal::SlotMessage;
 use crate::journal::core::Input;
 use crate::room::RoomMessage;
-use crate::{Command, Config, Node, Reply};
+use crate::{Command, CommitListener, Config, Node, Reply};
 
 async fn node(store: &SimStore) -> Node {
     node_with(store, Vec::new()).await
@@ -137,12 +137,88 @@ async fn events_submitted_by_a_failed_room_are_not_journaled() {
     let node = node(&SimStore::default()).await;
     let room = create_group(&node).await;
     let break_room = break_room(&node, room).await;
-    // Both messages are queued before the room runs, so the slot handles the failure before the room's submission.
-    let lost = submit(&node, header(room, 1), post("of a room that is gone"));
+    let mut failed = None;
+    node.services.rooms.directory.for_each_active(|_, actor| failed = Some(actor.get_id()));
     break_room();
-    assert!(lost.await.unwrap().unwrap_err().code.is_temporary());
+    while !node.services.rooms.directory.is_passive(room) {
+        tokio::task::yield_now().await;
+    }
+    // A submission that waited in the mailbox is handled after the failure, which has priority.
+    let created = node.export(room, 0, 1).await.unwrap().events.remove(0);
+    let events = vec![Arc::new(Event { seq: 2, cmid: Cmid(Uuid::now_v7()), body: EventBody::Erased, ..created })];
+    let (slot, from) = (node.services.reader.slot(room), failed.unwrap());
+    node.services.router.slot(slot).cast(SlotMessage::Submit { activation: 1, from, room, events }).unwrap();
     assert_eq!(execute(&node, header(room, 1), post("next")).await.unwrap().seq, 2);
     assert_eq!(node.head(room).await.unwrap(), 2);
+}
+
+#[tokio::test]
+async fn events_submitted_directly_to_a_later_activation_are_not_journaled() {
+    let node = node(&SimStore::default()).await;
+    let room = create_group(&node).await;
+    let (slot, mut table) = (node.services.reader.slot(room), (*node.services.ring.table()).clone());
+    table.version += 1;
+    table.slots[usize::from(slot.0)].grant += 1;
+    assert!(node.services.ring.update(table));
+    // The slot runs first and starts its next activation. The room handles the request before it learns of that.
+    node.services.router.slot(slot).cast(SlotMessage::Placed { before: node.services.ring.node() }).unwrap();
+    let lost = submit(&node, header(room, 1), post("of an activation that has ended"));
+    assert!(lost.await.unwrap().unwrap_err().code.is_temporary());
+    assert_eq!(execute(&node, header(room, 1), post("next")).await.unwrap().seq, 2);
+}
+
+#[tokio::test]
+async fn panic_on_the_direct_path_restarts_the_slot_and_keeps_the_committed_event() {
+    struct PanicsOnce(AtomicBool);
+    impl CommitListener for PanicsOnce {
+        fn committed(&self, _: SlotId, _: &[Arc<Event>]) {
+            assert!(self.0.swap(true, Ordering::Relaxed), "the first commit interrupts the slot's update");
+        }
+        fn opened(&self, _: SlotId) {}
+    }
+    let node = node(&SimStore::default()).await;
+    let room = create_group(&node).await;
+    let listener: Arc<dyn CommitListener> = Arc::new(PanicsOnce(AtomicBool::new(false)));
+    node.services.reader.commits().subscribe(Arc::downgrade(&listener));
+    assert_eq!(execute(&node, header(room, 1), post("retried")).await.unwrap().seq, 2);
+    assert_eq!(execute(&node, header(room, 2), post("next")).await.unwrap().seq, 3);
+    let slot = node.services.reader.slot(room);
+    assert_eq!(node.services.slot_context.activations[usize::from(slot.0)].load(Ordering::Relaxed), 2);
+}
+
+/// Otherwise the embedded store's writer could drop the last reference to the store, and would then join itself.
+#[tokio::test]
+async fn append_in_flight_does_not_own_the_slots_context() {
+    let store = SimStore::default();
+    let node = node(&store).await;
+    let room = create_group(&node).await;
+    let owners = Arc::strong_count(&node.services.slot_context);
+    store.set_faults(|op| if matches!(op, Op::Append(_)) { Fault::Slow } else { Fault::None });
+    let _response = submit(&node, header(room, 1), post("held"));
+    while store.held().is_empty() {
+        tokio::task::yield_now().await;
+    }
+    assert_eq!(Arc::strong_count(&node.services.slot_context), owners);
+}
+
+/// Rooms and append results compete for two slots' locks, so submissions alternate between the direct path and the mailbox.
+#[tokio::test(flavor = "multi_thread", worker_threads = 4)]
+async fn concurrent_rooms_keep_their_order_on_both_paths_to_the_slot() {
+    let node = node(&SimStore::default()).await;
+    let rooms = (0..16).map(|_| {
+        let node = node.clone();
+        tokio::spawn(async move {
+            let (room, mut responses) = (create_group(&node).await, Vec::new());
+            for _ in 0..100 {
+                responses.push(submit(&node, header(room, 1), post("in order")));
+                tokio::task::yield_now().await;
+            }
+            for (seq, response) in (2..).zip(responses) {
+                assert_eq!(response.await.unwrap().unwrap().seq, seq);
+            }
+        })
+    });
+    futures_util::future::try_join_all(rooms).await.unwrap();
 }
 
 #[tokio::test]

@@ -1,15 +1,17 @@
 //! The slot actor: executes the core's effects, feeds their results back, and supervises the slot's rooms and sessions.
 
 mod append;
+mod direct;
 mod rooms;
 mod takeover;
 
 use std::collections::{HashMap, HashSet};
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use cluster::NodeId;
 use ractor::{Actor, ActorCell, ActorId, ActorProcessingErr, ActorRef, SupervisionEvent};
+use schema::hash::FastMap;
 use schema::{ErrorCode, RoomId, SlotId, UserId};
 use tokio::sync::{oneshot, watch};
 
@@ -17,6 +19,7 @@ pub use crate::journal::SlotMessage;
 use crate::journal::budget::Reservation;
 use crate::journal::core::{Core, Effect, Input, TailLimits};
 use crate::slot::SlotContext;
+use direct::SharedState;
 
 /// Delays before successive retries. The last one repeats.
 const BACKOFF_MS: [u64; 5] = [20, 50, 100, 250, 1_000];
@@ -25,6 +28,8 @@ pub struct SlotActor;
 
 pub struct State {
     ctx: Arc<SlotContext>,
+    /// The lock that holds this state.
+    shared: Weak<SharedState>,
     slot: SlotId,
     core: Core,
     /// The number of the current activation, and the low 16 bits of its epoch. Results and submissions from other activations are ignored.
@@ -36,7 +41,7 @@ pub struct State {
     retries: usize,
     /// Held while the result of an append is processed.
     reservation: Option<Reservation>,
-    rooms: HashMap<RoomId, ActorCell>,
+    rooms: FastMap<RoomId, ActorCell>,
     rooms_by_actor: HashMap<ActorId, RoomId>,
     sessions_by_actor: HashMap<ActorId, UserId>,
     /// Cloned into each session that is told to stop. The channel closes when the last of them has stopped.
@@ -52,22 +57,23 @@ pub struct State {
 
 impl Actor for SlotActor {
     type Msg = SlotMessage;
-    type State = State;
+    type State = Arc<SharedState>;
     type Arguments = (Arc<SlotContext>, SlotId);
 
-    async fn pre_start(&self, myself: ActorRef<SlotMessage>, (ctx, slot): Self::Arguments) -> Result<State, ActorProcessingErr> {
+    async fn pre_start(&self, myself: ActorRef<SlotMessage>, (ctx, slot): Self::Arguments) -> Result<Self::State, ActorProcessingErr> {
         let limits = TailLimits { tail_events_max: ctx.config.tail_events_max, tail_bytes_max: ctx.config.tail_bytes_max };
         let _ = myself.cast(SlotMessage::Restart { activation: 0 });
-        Ok(State {
+        Ok(SharedState::new(myself, |shared| State {
             core: Core::new(slot, limits),
             ctx,
+            shared,
             slot,
             activation: 0,
             grant: None,
             previous_owner: None,
             retries: 0,
             reservation: None,
-            rooms: HashMap::new(),
+            rooms: FastMap::default(),
             rooms_by_actor: HashMap::new(),
             sessions_by_actor: HashMap::new(),
             sessions_stopping: Arc::default(),
@@ -75,11 +81,18 @@ impl Actor for SlotActor {
             pending_rooms: HashSet::new(),
             serving_waiters: Vec::new(),
             refusal: ErrorCode::Unavailable,
-        })
+        }))
     }
 
     // The runtime copies this future several times per message, so its large and rare branches are boxed.
-    async fn handle(&self, myself: ActorRef<SlotMessage>, message: SlotMessage, state: &mut State) -> Result<(), ActorProcessingErr> {
+    async fn handle(
+        &self,
+        myself: ActorRef<SlotMessage>,
+        message: SlotMessage,
+        shared: &mut Self::State,
+    ) -> Result<(), ActorProcessingErr> {
+        let mut guard = shared.lock_for(Some(&message)).await?;
+        let state = guard.state();
         match message {
             SlotMessage::Step { activation, input } if activation == state.activation => state.step(&myself, *input).await,
             SlotMessage::Submit { activation, from, room, events } if activation == state.activation && state.is_active(room, from) => {
@@ -115,6 +128,7 @@ impl Actor for SlotActor {
             SlotMessage::WhenLeft { grant, answer } if state.grant == Some(grant) => drop(answer.send(state.sessions_stopping.subscribe())),
             SlotMessage::WhenLeft { answer, .. } => drop(answer.send(state.sessions_stopped.clone())),
         }
+        guard.finish();
         Ok(())
     }
 
@@ -122,8 +136,10 @@ impl Actor for SlotActor {
         &self,
         myself: ActorRef<SlotMessage>,
         event: SupervisionEvent,
-        state: &mut State,
+        shared: &mut Self::State,
     ) -> Result<(), ActorProcessingErr> {
+        let mut guard = shared.lock_for(None).await?;
+        let state = guard.state();
         match event {
             SupervisionEvent::ActorFailed(cell, why) => {
                 tracing::error!(slot = state.slot.0, %why, "room or session actor failed; it restarts on the next request");
@@ -133,6 +149,7 @@ impl Actor for SlotActor {
             SupervisionEvent::ActorTerminated(cell, _, _) => state.on_child_stopped(&myself, &cell).await,
             _ => {}
         }
+        guard.finish();
         Ok(())
     }
 }
@@ -156,14 +173,13 @@ impl State {
             Effect::Append { append, again } => {
                 let delay_ms = if again { self.next_backoff_ms() } else { 0 };
                 let reservation = self.reservation.take_if(|_| again);
-                self.append(myself, append, reservation, delay_ms);
+                self.append(append, reservation, delay_ms);
             }
             Effect::Serving { watermark, tail } => {
                 Box::pin(self.on_serving(watermark, tail)).await;
                 self.activate_pending_rooms(myself).await;
             }
             Effect::Applied { block, events } => {
-                self.retries = 0;
                 self.on_applied(block, events);
                 self.activate_pending_rooms(myself).await;
             }

@@ -1,6 +1,7 @@
 //! Activates the slot's rooms and sessions, and cleans up after they stop.
 
 use std::pin::pin;
+use std::sync::Weak;
 use std::time::Duration;
 
 use futures_util::{StreamExt, stream};
@@ -8,6 +9,7 @@ use ractor::{Actor, ActorCell, ActorId, ActorRef};
 use schema::{RoomId, UserId};
 
 use super::{SlotMessage, State};
+use crate::journal::Submitter;
 use crate::journal::core::Input;
 use crate::room::RoomActor;
 use crate::session::SessionActor;
@@ -24,7 +26,8 @@ impl State {
             self.pending_rooms.iter().copied().filter(|room| !self.rooms.contains_key(room) && !self.core.is_in_flight(*room)).collect();
         for room in ready {
             self.pending_rooms.remove(&room);
-            let arguments = (self.ctx.rooms.clone(), room, self.activation, myself.clone());
+            let slot: Weak<dyn Submitter> = self.shared.clone();
+            let arguments = (self.ctx.rooms.clone(), room, self.activation, slot);
             match Box::pin(Actor::spawn_linked(None, RoomActor, arguments, myself.get_cell())).await {
                 Ok((actor, _)) => {
                     self.rooms.insert(room, actor.get_cell());

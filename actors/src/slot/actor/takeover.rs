@@ -10,7 +10,7 @@ use schema::{ErrorCode, Event};
 use store::{Error, StoredBlock};
 use tokio::time::Instant;
 
-use super::append::group_by_room;
+use super::append::for_each_room;
 use super::{BACKOFF_MS, SlotMessage, State, sleep_ms};
 use crate::journal::core::{Core, Effect, Input, READ_BLOCKS, Stop, TailLimits};
 use crate::room::RoomMessage;
@@ -130,7 +130,7 @@ impl State {
         }
         for (_, events) in tail {
             // Events that committed after the previous activation stopped were never broadcast.
-            group_by_room(events).into_iter().for_each(|(room, events)| self.ctx.rooms.publish(room, &events));
+            for_each_room(events, |room, events| self.ctx.rooms.publish(room, &events));
         }
         self.serving_waiters.drain(..).for_each(|waiter| drop(waiter.send(Ok(()))));
     }

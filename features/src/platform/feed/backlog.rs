@@ -266,7 +266,6 @@ impl Backlog {
     /// When the cursors that only skipped unwanted events have to be stored: at once, if that frees scarce memory.
     pub fn skipped_due(&self) -> Option<u64> {
         let due = (self.tracked_since + SKIPPED_MS_MAX).min(self.tracked_since.max(self.last_commit) + SKIPPED_QUIET_MS);
-        let due = if schema::off!("feed") { self.tracked_since + 30_000 } else { due }; // EXPERIMENT
         (!self.rooms.is_empty()).then_some(if self.is_half_full() { 0 } else { due })
     }
 

@@ -115,7 +115,6 @@ impl<C: Consumer> Feed<C> {
             let (now, mut started) = (self.now(), 0);
             while workers.len() < concurrency && started < ROOMS_PER_YIELD {
                 let Some((work, event)) = self.backlog.lock().take(now) else { break };
-                let event = event.filter(|_| !schema::off!("feed")); // EXPERIMENT
                 // One new event rarely makes a consumer wait, so it gets a task only if it does.
                 let (is_inline, mut process) = (event.is_some(), self.clone().process(work, event).boxed());
                 if !is_inline || (&mut process).now_or_never().is_none() {

@@ -18,8 +18,8 @@ use super::{Count, Idle, Options, Report, Workload, run_tool};
 use crate::process::{self, Process};
 
 /// The `direct` workload has this many posts per read window. Bursts stretch that window tenfold.
-const BURST_POSTS: usize = 4;
-const BURST_INTERVAL: Duration = Duration::from_millis(20);
+const BURST_POSTS: usize = 8;
+const BURST_INTERVAL: Duration = Duration::from_millis(40);
 /// A node scans its slots for the feed's consumers within this time of starting.
 const STARTUP: Duration = Duration::from_secs(3);
 /// The index commits this long after a load is due to end.

@@ -11,7 +11,7 @@ use super::log::Log;
 use super::wire;
 
 /// As in Hubbub, reads are this far apart, unless a read had no posts or at least `FULL_BATCH`.
-const WINDOW: Duration = Duration::from_millis(2);
+const WINDOW: Duration = Duration::from_millis(4);
 const FULL_BATCH: usize = 64;
 /// Holds the largest frame and more.
 const READ_BYTES: usize = 128 * 1024;

@@ -94,24 +94,6 @@ impl State {
         Appended::Applied
     }
 
-    // EXPERIMENT: the whole function. `None` if the slot has blocks in the log.
-    pub fn append_to_tables(&mut self, batch: &mut Batch, append: &Append, now_ms: u64) -> Option<Appended> {
-        let slot = Some(self.slots.entry(append.slot).or_default()).filter(|slot| slot.logged.is_empty())?;
-        let entry = match slot.ledger.append(append, now_ms) {
-            Ok(entry) => entry,
-            Err(moved) => return Some(moved),
-        };
-        let key = layout::block_key(append.slot, entry.number);
-        batch.rows.insert(&self.tables.journal, key, layout::encode_block(&key, append.epoch, append.batch, &append.block));
-        if let Some(segment) = entry.opens {
-            let key = layout::segment_key(append.slot, segment.first);
-            batch.rows.insert(&self.tables.journal, key, layout::encode_number(&key, segment.opened_at));
-            self.thresholds.update(append.slot, &slot.ledger);
-        }
-        (slot.saved_head, batch.needs_sync) = (entry.number, true);
-        Some(Appended::Applied)
-    }
-
     pub fn trim(&mut self, batch: &mut Batch, id: SlotId, upto: u64, now_ms: u64) {
         let Some(slot) = self.slots.get_mut(&id) else { return };
         let Some(trimmed) = slot.ledger.trim(upto, now_ms) else { return };
