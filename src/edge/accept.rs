@@ -3,11 +3,8 @@
 //!
 //! hyper and the router handle HTTP. After the 101 for `/v1/ws`, the socket moves to an I/O worker, and none of its request is retained.
 
-mod upgrade;
-
 use std::convert::Infallible;
 use std::net::{IpAddr, SocketAddr};
-use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -15,36 +12,37 @@ use std::time::Duration;
 use axum::Router;
 use axum::body::Body;
 use axum::extract::ConnectInfo;
-use bytes::Bytes;
 use hyper::body::Incoming;
 use hyper::server::conn::http1;
 use hyper::service::{Service, service_fn};
 use hyper::upgrade::{OnUpgrade, Upgraded};
-use hyper::{Request, Response};
+use hyper::{Request, Response, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
 use ipnet::IpNet;
 use metrics::Counter;
 use parking_lot::Mutex;
-use tokio::io::Interest;
+use schema::ErrorCode;
+use schema::wire::Format;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
-use tokio::time::{Instant, timeout_at};
 
 use super::addresses::{AddressPermit, SocketKind};
 use super::certificates::Certificates;
-use super::handshake::SOCKET_PATH;
+use super::handshake::{Handshake, Refused};
 use super::metrics::ListenerMetrics;
 use super::origin::Origins;
 use super::rate::Rate;
-use super::refuse::reject_unread;
+use super::refuse::{problem, reject_unread};
 use super::tls::Session;
 use super::tls_stream::TlsStream;
-use super::workers::IoWorkers;
+use super::workers::{IoWorkers, NewConnection};
+use crate::edge::Peer;
 use crate::telemetry::logs::RequestId;
-use upgrade::Upgrade;
 
+/// The WebSocket endpoint.
+const SOCKET_PATH: &str = "/v1/ws";
 /// How often the certificate files are checked for changes.
 const CERTIFICATE_POLL_INTERVAL: Duration = Duration::from_secs(10);
 
@@ -74,8 +72,17 @@ struct HttpConnection {
     /// Counts as `Unknown` until the first complete request, then as `Http`.
     address_permit: Mutex<(SocketKind, Option<AddressPermit>)>,
     is_proxy: bool,
-    /// An accepted WebSocket request whose response hyper may not have written yet.
-    upgrade: Mutex<Option<(OnUpgrade, Upgrade)>>,
+    upgrade: Mutex<Option<Upgrade>>,
+}
+
+/// An accepted WebSocket request whose response may not be written yet.
+struct Upgrade {
+    socket: OnUpgrade,
+    address: IpAddr,
+    format: Format,
+    level: u8,
+    permits: [AddressPermit; 2],
+    request: RequestId,
 }
 
 impl Listener {
@@ -123,46 +130,36 @@ impl Listener {
     /// Accepts until `close`.
     pub async fn serve(self: &Arc<Self>, listener: TcpListener) {
         let mut closed = self.closed.subscribe();
-        tokio::select! {
-            () = self.accept_connections(&listener) => {}
-            () = self.reload_certificates() => {}
-            () = async { drop(closed.wait_for(|closed| *closed).await) } => {}
-        }
-    }
-
-    async fn accept_connections(self: &Arc<Self>, listener: &TcpListener) {
-        loop {
-            match listener.accept().await {
-                Ok((socket, peer)) => self.admit(socket, peer),
-                Err(error) => {
-                    // The usual cause is a lack of file descriptors. Pending connections wait in the kernel's backlog.
-                    tracing::warn!(%error, "failed to accept a connection; raise the open file limit");
-                    tokio::time::sleep(Duration::from_millis(50)).await;
-                }
-            }
-        }
-    }
-
-    async fn reload_certificates(&self) {
         // Unhandled, SIGHUP would end the process. With TLS, it reloads the certificate.
         let mut hangup = signal(SignalKind::hangup()).ok();
-        let Some(certificates) = &self.certificates else { return std::future::pending().await };
-        let mut poll = actors::tick::interval(CERTIFICATE_POLL_INTERVAL);
+        let mut certificate_poll = actors::tick::interval(CERTIFICATE_POLL_INTERVAL);
         loop {
-            let force = tokio::select! {
-                _ = poll.tick() => false,
-                true = received_hangup(&mut hangup) => true,
-            };
-            match certificates.reload(force) {
-                Ok(true) => tracing::info!("TLS certificate reloaded"),
-                Ok(false) => {}
-                Err(error) => tracing::error!(%error, "failed to reload the TLS certificate; keeping the current one"),
+            tokio::select! {
+                accepted = listener.accept() => match accepted {
+                    Ok((socket, peer)) => self.admit(socket, peer),
+                    Err(error) => {
+                        // The usual cause is a lack of file descriptors. Pending connections wait in the kernel's backlog.
+                        tracing::warn!(%error, "failed to accept a connection; raise the open file limit");
+                        tokio::time::sleep(Duration::from_millis(50)).await;
+                    }
+                },
+                _ = certificate_poll.tick() => self.reload_certificate(false),
+                true = received_hangup(&mut hangup) => self.reload_certificate(true),
+                () = async { drop(closed.wait_for(|closed| *closed).await) } => return,
             }
         }
     }
 
     fn is_proxy(&self, address: IpAddr) -> bool {
         self.proxies.iter().any(|proxy| proxy.contains(&address.to_canonical()))
+    }
+
+    fn reload_certificate(&self, force: bool) {
+        match self.certificates.as_ref().map(|certificates| certificates.reload(force)) {
+            Some(Ok(true)) => tracing::info!("TLS certificate reloaded"),
+            Some(Err(error)) => tracing::error!(%error, "failed to reload the TLS certificate; keeping the current one"),
+            _ => {}
+        }
     }
 
     fn admit(self: &Arc<Self>, socket: TcpStream, peer: SocketAddr) {
@@ -198,41 +195,20 @@ impl Listener {
     async fn serve_connection(self: Arc<Self>, socket: TcpStream, peer: SocketAddr, address_permit: Option<AddressPermit>) {
         // A failure to set the option costs latency, not correctness.
         drop(socket.set_nodelay(true));
-        let connection = HttpConnection {
-            peer,
-            secure: self.certificates.is_some(),
-            address_permit: Mutex::new((SocketKind::Unknown, address_permit)),
-            is_proxy: self.is_proxy(peer.ip()),
-            upgrade: Mutex::default(),
-        };
         let Some(certificates) = &self.certificates else {
-            let deadline = self.head_deadline();
-            let answered = timeout_at(deadline, socket.async_io(Interest::READABLE, || self.answer_upgrade(&socket, &connection))).await;
-            match answered {
-                Ok(Ok(Some(upgrade))) => {
-                    drop(connection);
-                    self.hand_to_worker(upgrade, socket, None, Bytes::new());
-                }
-                Ok(Ok(None)) => self.serve_http(TokioIo::new(socket), connection, deadline).await,
-                Ok(Err(_)) | Err(_) => {}
-            }
-            return;
+            return self.serve_http(TokioIo::new(socket), peer, false, address_permit).await;
         };
         if !self.tls_accepts.lock().admit(self.workers.now_us()) {
             return self.metrics.refused_tls_rate.increment(1);
         }
-        match timeout_at(self.head_deadline(), TlsStream::accept(certificates.config(), socket)).await {
-            Ok(Ok(stream)) => self.serve_http(TokioIo::new(stream), connection, self.head_deadline()).await,
+        let timeout = Duration::from_millis(self.workers.limits().head_ms.into());
+        match tokio::time::timeout(timeout, TlsStream::accept(certificates.config(), socket)).await {
+            Ok(Ok(stream)) => self.serve_http(TokioIo::new(stream), peer, true, address_permit).await,
             Ok(Err(_)) | Err(_) => self.metrics.refused_tls.increment(1),
         }
     }
 
-    fn head_deadline(&self) -> Instant {
-        Instant::now() + Duration::from_millis(self.workers.limits().head_ms.into())
-    }
-
-    /// `deadline` is for the head of the first request, part of which may have been awaited already.
-    async fn serve_http<I>(self: &Arc<Self>, io: I, connection: HttpConnection, deadline: Instant)
+    async fn serve_http<I>(self: Arc<Self>, io: I, peer: SocketAddr, secure: bool, address_permit: Option<AddressPermit>)
     where
         I: hyper::rt::Read + hyper::rt::Write + Unpin + Send + 'static,
     {
@@ -244,24 +220,23 @@ impl Listener {
             .max_headers(limits.head_fields_max)
             .max_header_size(limits.head_bytes_max)
             .max_buf_size((limits.head_bytes_max * 2).max(8192));
-        let connection = Arc::new(connection);
+        let is_proxy = self.is_proxy(peer.ip());
+        let connection = Arc::new(HttpConnection {
+            peer,
+            secure,
+            address_permit: Mutex::new((SocketKind::Unknown, address_permit)),
+            is_proxy,
+            upgrade: Mutex::default(),
+        });
         let (this, shared) = (self.clone(), connection.clone());
         let service = service_fn(move |request| this.clone().handle_request(request, shared.clone()));
-        {
-            let mut serving = pin!(builder.serve_connection(io, service).with_upgrades());
-            // hyper answers a malformed request and closes its connection, so errors need no handling.
-            let is_open = timeout_at(deadline, &mut serving).await.is_err();
-            if is_open && connection.has_sent_request() {
-                drop(serving.await);
-            }
-        }
+        // hyper answers a malformed request and closes its connection, so errors need no handling.
+        drop(builder.serve_connection(io, service).with_upgrades().await);
         let upgrade = connection.upgrade.lock().take();
+        // Releases the permit first: the client may open another connection as soon as a worker has this one.
         drop(connection);
-        // The upgrade fails if the 101 could not be written.
-        if let Some((socket, upgrade)) = upgrade
-            && let Some((socket, tls, buffered)) = socket.await.ok().and_then(into_raw_parts)
-        {
-            self.hand_to_worker(upgrade, socket, tls, buffered);
+        if let Some(upgrade) = upgrade {
+            self.hand_to_worker(upgrade).await;
         }
     }
 
@@ -270,22 +245,71 @@ impl Listener {
         mut request: Request<Incoming>,
         connection: Arc<HttpConnection>,
     ) -> Result<Response<Body>, Infallible> {
-        // `admit_upgrade` also refuses any request from an address that is at its limit.
-        if !connection.acquire_http_permit(&self.workers) || request.uri().path() == SOCKET_PATH {
-            let socket = hyper::upgrade::on(&mut request);
-            let (parts, _) = request.into_parts();
-            return Ok(match self.admit_upgrade(&parts, &connection) {
-                Ok(upgrade) => {
-                    let response = upgrade.response();
-                    *connection.upgrade.lock() = Some((socket, upgrade));
-                    response
-                }
-                Err(rejection) => self.reject(rejection, &RequestId::of(&parts.headers)),
-            });
+        let is_admitted = connection.acquire_http_permit(&self.workers);
+        if !is_admitted || request.uri().path() == SOCKET_PATH {
+            let id = RequestId::of(request.headers());
+            let mut response = if is_admitted { self.handle_upgrade(request, &connection, &id) } else { self.reject_too_many(&id) };
+            id.add_to_response(response.headers_mut());
+            if response.status() != StatusCode::SWITCHING_PROTOCOLS {
+                tracing::debug!(request = %id, status = response.status().as_u16(), "connection rejected");
+            }
+            return Ok(response);
         }
         request.extensions_mut().insert(ConnectInfo(connection.peer));
         request.extensions_mut().insert(Secure(connection.secure));
         self.router.call(request).await
+    }
+
+    fn reject_too_many(&self, id: &RequestId) -> Response<Body> {
+        self.metrics.refused_address.increment(1);
+        problem(ErrorCode::TooManyConnections, None, id)
+    }
+
+    fn handle_upgrade(&self, mut request: Request<Incoming>, connection: &HttpConnection, id: &RequestId) -> Response<Body> {
+        let socket = hyper::upgrade::on(&mut request);
+        let (parts, _) = request.into_parts();
+        let handshake = match Handshake::read(&parts, &self.origins) {
+            Ok(handshake) => handshake,
+            Err(refused) => {
+                let counter = if refused == Refused::Origin { &self.metrics.refused_origin } else { &self.metrics.refused_request };
+                counter.increment(1);
+                return refusal_response(refused, id);
+            }
+        };
+        if self.draining.load(Ordering::Relaxed) {
+            self.metrics.refused_draining.increment(1);
+            return problem(ErrorCode::Draining, None, id);
+        }
+        if !self.accepts_sockets.load(Ordering::Relaxed) {
+            self.metrics.refused_memory.increment(1);
+            return problem(ErrorCode::Busy, Some("node is low on memory; reconnect after the delay"), id);
+        }
+        let direct = Peer { address: connection.peer.ip(), tls: connection.secure };
+        let address = direct.resolve_proxies(&parts.headers, &self.proxies).address;
+        let addresses = self.workers.addresses();
+        let (Some(websocket), Some(unknown)) =
+            (addresses.try_acquire(address, SocketKind::WebSocket), addresses.try_acquire(address, SocketKind::Unknown))
+        else {
+            return self.reject_too_many(id);
+        };
+        let mut response = Response::new(Body::empty());
+        *response.status_mut() = StatusCode::SWITCHING_PROTOCOLS;
+        response.headers_mut().extend(handshake.headers().into_iter().map(|(name, value)| (Some(name), value)));
+        let Handshake { format, level, .. } = handshake;
+        let upgrade = Upgrade { socket, address, format, level, permits: [websocket, unknown], request: id.clone() };
+        *connection.upgrade.lock() = Some(upgrade);
+        response
+    }
+
+    /// Moves the socket to an I/O worker after hyper has finished with it. Does nothing if the 101 could not be written.
+    async fn hand_to_worker(&self, upgrade: Upgrade) {
+        let Upgrade { socket, address, format, level, permits, request } = upgrade;
+        let Ok(upgraded) = socket.await else { return };
+        let Some((socket, tls, buffered)) = into_raw_parts(upgraded) else { return };
+        let Ok(socket) = socket.into_std() else { return };
+        self.metrics.handshakes.increment(1);
+        self.workers.assign(NewConnection { socket, tls, format, level, address, buffered, request });
+        permits.into_iter().for_each(AddressPermit::forget);
     }
 }
 
@@ -297,7 +321,7 @@ async fn received_hangup(hangup: &mut Option<Signal>) -> bool {
 }
 
 /// Returns the socket, its TLS session and the bytes that hyper read beyond the request.
-fn into_raw_parts(upgraded: Upgraded) -> Option<(TcpStream, Option<Box<Session>>, Bytes)> {
+fn into_raw_parts(upgraded: Upgraded) -> Option<(TcpStream, Option<Box<Session>>, bytes::Bytes)> {
     match upgraded.downcast::<TokioIo<TcpStream>>() {
         Ok(parts) => Some((parts.io.into_inner(), None, parts.read_buf)),
         Err(upgraded) => {
@@ -308,19 +332,29 @@ fn into_raw_parts(upgraded: Upgraded) -> Option<(TcpStream, Option<Box<Session>>
     }
 }
 
+fn refusal_response(refused: Refused, id: &RequestId) -> Response<Body> {
+    let code = if refused == Refused::Origin { ErrorCode::Forbidden } else { ErrorCode::BadRequest };
+    let mut response = problem(code, Some(&refused.to_string()), id);
+    if matches!(refused, Refused::Version | Refused::NotWebSocket) {
+        *response.status_mut() = StatusCode::UPGRADE_REQUIRED;
+        let headers = response.headers_mut();
+        headers.insert("upgrade", "websocket".parse().expect("a header value"));
+        headers.insert("sec-websocket-version", "13".parse().expect("a header value"));
+    }
+    response
+}
+
 impl HttpConnection {
     /// On the first complete request, exchanges the `Unknown` permit for an `Http` one. Returns false if the address is at its limit.
     fn acquire_http_permit(&self, workers: &IoWorkers) -> bool {
+        if self.is_proxy {
+            return true;
+        }
         let mut address_permit = self.address_permit.lock();
         if address_permit.0 == SocketKind::Unknown {
-            let permit = if self.is_proxy { None } else { workers.addresses().try_acquire(self.peer.ip(), SocketKind::Http) };
-            *address_permit = (SocketKind::Http, permit);
+            *address_permit = (SocketKind::Http, workers.addresses().try_acquire(self.peer.ip(), SocketKind::Http));
         }
-        self.is_proxy || address_permit.1.is_some()
-    }
-
-    fn has_sent_request(&self) -> bool {
-        self.address_permit.lock().0 != SocketKind::Unknown
+        address_permit.1.is_some()
     }
 }
 

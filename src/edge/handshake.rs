@@ -6,19 +6,14 @@ use aws_lc_rs::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use hyper::header::{
-    CONNECTION, CONTENT_LENGTH, EXPECT, HOST, HeaderMap, HeaderName, HeaderValue, ORIGIN, SEC_WEBSOCKET_ACCEPT, SEC_WEBSOCKET_KEY,
-    SEC_WEBSOCKET_PROTOCOL, SEC_WEBSOCKET_VERSION, TRANSFER_ENCODING, UPGRADE,
+    CONNECTION, HOST, HeaderMap, HeaderName, HeaderValue, ORIGIN, SEC_WEBSOCKET_ACCEPT, SEC_WEBSOCKET_KEY, SEC_WEBSOCKET_PROTOCOL,
+    SEC_WEBSOCKET_VERSION, UPGRADE,
 };
 use hyper::http::request::Parts;
-use hyper::{Method, Request, Version};
+use hyper::{Method, Version};
 use schema::wire::Format;
 
 use super::origin::Origins;
-
-/// The WebSocket endpoint.
-pub(super) const SOCKET_PATH: &str = "/v1/ws";
-/// Browsers send about 15 header fields with an upgrade, and proxies add a few.
-const PARSED_FIELDS_MAX: usize = 48;
 
 /// The reason for rejecting an upgrade request. The message is meant for the client's developer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -84,23 +79,6 @@ impl Handshake {
     }
 }
 
-/// Parses a complete HTTP/1.1 `GET` of the WebSocket endpoint that has no body, and returns it with its length in bytes. Returns `None` for
-/// anything else, valid or not. It uses hyper's parser, so that both agree on where a request ends.
-pub fn parse_request(bytes: &[u8], fields_max: usize) -> Option<(Parts, usize)> {
-    bytes.strip_prefix(b"GET ")?.strip_prefix(SOCKET_PATH.as_bytes())?;
-    let mut fields = [httparse::EMPTY_HEADER; PARSED_FIELDS_MAX];
-    let mut parsed = httparse::Request::new(&mut fields[..fields_max.min(PARSED_FIELDS_MAX)]);
-    let httparse::Status::Complete(length) = parsed.parse(bytes).ok()? else { return None };
-    let (mut request, ()) = Request::new(()).into_parts();
-    request.uri = parsed.path?.parse().ok()?;
-    request.headers.reserve(parsed.headers.len());
-    for field in parsed.headers.iter() {
-        request.headers.append(HeaderName::from_bytes(field.name.as_bytes()).ok()?, HeaderValue::from_bytes(field.value).ok()?);
-    }
-    let may_have_body = [CONTENT_LENGTH, TRANSFER_ENCODING, EXPECT].iter().any(|name| request.headers.contains_key(name));
-    (parsed.version == Some(1) && request.uri.path() == SOCKET_PATH && !may_have_body).then_some((request, length))
-}
-
 /// The default is level 1. The level is in the query instead of `hello`, because older nodes ignore the query.
 fn level(query: Option<&str>) -> Option<u8> {
     let value = query.into_iter().flat_map(|query| query.split('&')).find_map(|field| field.strip_prefix("level="));
@@ -152,26 +130,6 @@ mod tests {
         let handshake = read(GOOD).unwrap();
         assert_eq!(handshake.accept, "s3pPLMBiTxaQ9kYGzzhZRbK+xOo=");
         assert_eq!((handshake.format, handshake.subprotocol), (Format::Json, None));
-    }
-
-    #[test]
-    fn only_a_complete_request_for_the_endpoint_without_a_body_is_parsed() {
-        let head = format!("GET /v1/ws?level=2 HTTP/1.1\r\n{}\r\n\r\n", GOOD.replace('\n', "\r\n"));
-        let (request, length) = parse_request(format!("{head}a frame").as_bytes(), 5).unwrap();
-        assert_eq!((Handshake::read(&request, &Origins::default()), length), (read_at("/v1/ws?level=2", GOOD), head.len()));
-        assert!(parse_request(head.as_bytes(), 4).is_none(), "too many fields");
-        assert!((0..head.len()).all(|end| parse_request(&head.as_bytes()[..end], 64).is_none()));
-        for (from, to) in [
-            ("GET", "POST"),
-            ("/ws", "/ws/other"),
-            ("HTTP/1.1", "HTTP/1.0"),
-            ("host:", "host :"),
-            ("host:", "Content-Length: 0\r\nhost:"),
-            ("host:", "Transfer-Encoding: chunked\r\nhost:"),
-            ("host:", "Expect: 100-continue\r\nhost:"),
-        ] {
-            assert!(parse_request(head.replace(from, to).as_bytes(), 64).is_none(), "{to}");
-        }
     }
 
     #[test]

@@ -1,7 +1,5 @@
 //! The listener: one port for HTTP and WebSockets, origin checks and malformed requests.
 
-use std::collections::BTreeSet;
-
 use schema::wire::Format;
 
 use crate::support::edge::{TestEdge, user};
@@ -48,19 +46,6 @@ fn chosen_subprotocol_is_echoed() {
     assert!(head.contains("sec-websocket-protocol: hubbub.v1.msgpack\r\n"), "{head}");
     assert!(request_upgrade(&edge, &[("Sec-WebSocket-Protocol", "graphql-ws")]).starts_with("HTTP/1.1 400 "));
     assert!(!request_upgrade(&edge, &[]).contains("sec-websocket-protocol"));
-}
-
-#[test]
-fn upgrades_with_and_without_hyper_get_the_same_headers() {
-    let edge = TestEdge::new();
-    let headers = [("X-Request-Id", "from-a-proxy"), ("Sec-WebSocket-Protocol", "hubbub.v1.json")];
-    let lines = |head: String| head.lines().filter(|line| !line.starts_with("date: ")).map(str::to_owned).collect::<BTreeSet<_>>();
-    let direct = lines(request_upgrade(&edge, &headers));
-    assert!(direct.contains("HTTP/1.1 101 Switching Protocols") && direct.contains("x-request-id: from-a-proxy"), "{direct:?}");
-    let long = "c".repeat(8_000);
-    for needs_hyper in [("Content-Length", "0"), ("Cookie", long.as_str())] {
-        assert_eq!(lines(request_upgrade(&edge, &[headers[0], headers[1], needs_hyper])), direct);
-    }
 }
 
 #[test]

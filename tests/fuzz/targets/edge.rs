@@ -1,7 +1,7 @@
 //! The WebSocket transport: RFC 6455 frames and the opening handshake.
 
 use hubbub::edge::Origins;
-use hubbub::edge::handshake::{Handshake, parse_request};
+use hubbub::edge::handshake::Handshake;
 use hubbub::edge::heartbeat::Tick;
 use hubbub::edge::parser::{Item, Parser, ParserLimits};
 use hyper::header::{HeaderName, HeaderValue, ORIGIN};
@@ -148,7 +148,6 @@ fn handshake_seeds() -> Vec<Vec<u8>> {
 /// A rejection must have a readable message. An accepted handshake must return the hash of its key and have an allowed origin.
 fn handshake(input: &[u8]) {
     let text = String::from_utf8_lossy(input);
-    request_head(&text);
     let mut lines = text.lines();
     let mut first = lines.next().unwrap_or_default().split(' ');
     let builder = hyper::Request::builder().method(first.next().unwrap_or_default()).uri(first.next().unwrap_or_default());
@@ -176,14 +175,4 @@ fn handshake(input: &[u8]) {
             assert!(origin.is_none_or(|origin| bare(&origin) == "https://pages.example" || own(&origin)), "accepted a disallowed origin");
         }
     }
-}
-
-/// A request that bypasses hyper must be a `GET` of the endpoint, end at its first empty line, and not depend on the bytes after it.
-fn request_head(text: &str) {
-    let bytes = format!("{}\n\nmore", text.replacen('\n', " HTTP/1.1\n", 1));
-    let Some((request, length)) = parse_request(bytes.as_bytes(), 8) else { return };
-    assert!(bytes.starts_with("GET /v1/ws") && request.uri.path() == "/v1/ws" && request.headers.len() <= 8);
-    assert_eq!(bytes[..length].lines().position(str::is_empty), Some(request.headers.len() + 1));
-    let (alone, _) = parse_request(&bytes.as_bytes()[..length], 8).expect("the head alone is complete");
-    assert_eq!((alone.uri, alone.headers), (request.uri, request.headers));
 }
