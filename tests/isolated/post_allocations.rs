@@ -14,7 +14,7 @@ use crate::support::server::TestServer;
 
 const POSTS: u32 = 200;
 /// Includes the allocations of the two clients, which run in this process.
-const ALLOCATIONS_MAX: usize = 400;
+const ALLOCATIONS_MAX: usize = 64;
 
 /// `idle_memory` installs the counting allocator.
 fn allocations() -> usize {

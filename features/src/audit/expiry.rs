@@ -23,7 +23,7 @@ impl Audit {
         self.host.until_level(FeatureLevel::WORKSPACES).await;
         loop {
             while !self.host.owns(SERVER) {
-                actors::tick::sleep(OWNER_POLL).await;
+                crate::platform::host::tick::sleep(OWNER_POLL).await;
             }
             if let Err(error) = self.delete_before(((now_ms() / DAY_MS) as u32).saturating_sub(days)).await {
                 tracing::warn!(%error, "cannot delete old audit entries; retrying in an hour");

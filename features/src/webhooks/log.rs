@@ -32,7 +32,7 @@ impl DeliveryLog {
 
     pub async fn run(&self, registry: &Registry) {
         loop {
-            actors::tick::sleep(FLUSH_EVERY).await;
+            crate::platform::host::tick::sleep(FLUSH_EVERY).await;
             let unsaved = std::mem::take(&mut *self.unsaved.lock());
             for (webhook, recent) in unsaved {
                 if !registry.current().webhooks.contains_key(&webhook) {

@@ -11,12 +11,12 @@ use crate::peers::counts::{self, Count, Report, Workload};
 const WORKLOADS: [Workload; 3] = [Workload::Direct, Workload::SmallRooms, Workload::Connect];
 /// Per post in rooms of 2, per post in rooms of 10, and per connection.
 const LIMITS: [(Count, [f64; 3]); 4] = [
-    (Count::Instructions, [400_000.0, 500_000.0, 2_000_000.0]),
-    (Count::Allocations, [400.0, 400.0, 800.0]),
-    (Count::SystemCalls, [20.0, 30.0, 60.0]),
-    (Count::ContextSwitches, [5.0, 5.0, 15.0]),
+    (Count::Instructions, [235_000.0, 235_000.0, 440_000.0]),
+    (Count::Allocations, [120.0, 92.0, 180.0]),
+    (Count::SystemCalls, [6.5, 14.5, 29.0]),
+    (Count::ContextSwitches, [1.8, 1.8, 11.0]),
 ];
-const IDLE_CONTEXT_SWITCHES_PER_SECOND_MAX: f64 = 40.0;
+const IDLE_CONTEXT_SWITCHES_PER_SECOND_MAX: f64 = 20.0;
 
 pub fn check(options: &Options) -> Result<CheckResult> {
     let counts = counts::Options::in_bursts(&[Count::Allocations, Count::SystemCalls, Count::ContextSwitches], &[]);

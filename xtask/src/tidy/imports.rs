@@ -22,7 +22,7 @@ const TABLE: &[Row] = &[
         folder: "schema/",
         internal: &[],
         forbidden: &["tokio", "ractor", "futures_util", "std::fs", "std::net"],
-        external: &["bytes", "memchr", "rmp-serde", "schemars", "serde", "serde_json", "sha2", "thiserror", "utoipa", "uuid"],
+        external: &["bytes", "foldhash", "memchr", "rmp-serde", "schemars", "serde", "serde_json", "sha2", "thiserror", "utoipa", "uuid"],
     },
     Row { folder: "store/", internal: &["schema"], forbidden: &["ractor", "hyper", "axum", "openraft"], external: &[] },
     Row { folder: "cluster/", internal: &["schema"], forbidden: &["ractor", "fjall", "scylla", "RoomKind", "EventBody"], external: &[] },

@@ -14,8 +14,8 @@ use std::fmt;
 
 use actors::Node;
 pub(crate) use actors::error::code_of;
-pub use actors::now_ms;
 pub(crate) use actors::{BatchListener, CommitListener, View};
+pub use actors::{now_ms, tick};
 pub use rpc::{Caller, RoomService};
 use schema::server::Refusal;
 use store::Records;

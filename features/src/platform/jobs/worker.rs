@@ -4,7 +4,6 @@ use std::collections::HashSet;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
-use actors::tick;
 use anyhow::{Context, bail};
 use bytes::Bytes;
 use futures_util::future::{join_all, try_join_all};
@@ -18,6 +17,7 @@ use tokio::sync::broadcast::error::RecvError;
 use tokio::time::{Instant, timeout};
 
 use super::{BUCKET_MS, HINTS, Handler, Job, Queue};
+use crate::platform::host::tick;
 use crate::platform::retry::{back_off, catch_panic};
 
 const POLL: Duration = Duration::from_secs(1);
