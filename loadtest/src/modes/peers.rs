@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use clap::ValueEnum;
 
 use crate::peers::{self, Workload};
@@ -36,6 +36,7 @@ pub fn peers(options: &Options) -> Result<u8> {
     if let Some(file) = &options.json {
         std::fs::write(file, serde_json::to_vec_pretty(&results)?).with_context(|| format!("cannot write {}", file.display()))?;
     }
+    ensure!(!results.is_empty(), "no peer could be measured");
     let Some(row) = options.peers.first_row_over_limit(&results.report) else { return Ok(judge::GREEN) };
     eprintln!("{} at {} in flight: {:.2} times its CPU per delivery exceeds the allowed ratio", row.peer, row.under_way, row.ratio);
     Ok(judge::THRESHOLD_MISSED)

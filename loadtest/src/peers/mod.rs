@@ -218,6 +218,11 @@ impl Options {
             "posts in flight must be between 1 and {}",
             room::IN_FLIGHT_MAX
         );
+        let has_own_peer = self.peers.iter().any(|(name, _)| name == "another-hubbub");
+        ensure!(
+            has_own_peer || (self.peer_set.is_empty() && self.peer_env.is_empty()),
+            "--peer-set and --peer-env need --peer another-hubbub"
+        );
         Ok(())
     }
 
@@ -240,7 +245,12 @@ impl Options {
             }
             let mut pairs = Vec::new();
             for _ in 0..self.turns {
-                let (ours, theirs) = (hubbub.run_round(*in_flight, self.turn_seconds)?, other.run_round(*in_flight, self.turn_seconds)?);
+                let before = (hubbub.running.server.cpu_us()?, other.running.server.cpu_us()?);
+                let mut ours = hubbub.run_round(*in_flight, self.turn_seconds)?;
+                let mut theirs = other.run_round(*in_flight, self.turn_seconds)?;
+                // Work that a server defers until the other's turn counts too.
+                ours.server_cpu_us = hubbub.running.server.cpu_us()? - before.0;
+                theirs.server_cpu_us = other.running.server.cpu_us()? - before.1;
                 pairs.push(Pair { ours, theirs });
             }
             rows.push(Row::new(peer.name, other.running.server.version(), peer.persistence, *in_flight, pairs));

@@ -19,6 +19,12 @@ pub struct Results {
     pub(super) connect: Vec<ConnectRow>,
 }
 
+impl Results {
+    pub(crate) fn is_empty(&self) -> bool {
+        self.report.rows.is_empty() && self.open_loop.is_empty() && self.connect.is_empty()
+    }
+}
+
 impl fmt::Display for Results {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}", self.report)?;

@@ -27,7 +27,7 @@ pub fn check_instructions(options: &Options) -> Result<CheckResult> {
     Ok(judge(&counts::Options::in_bursts(&[Count::Instructions], &WORKLOADS).run(&options.server, options.processors)?))
 }
 
-/// A count whose tool is unavailable is not checked, and the summary says so.
+/// A count whose tool is unavailable is not checked, and the summary says so. A check that measured nothing fails.
 fn judge(report: &Report) -> CheckResult {
     let mut exceeded = Vec::new();
     for (count, limits) in LIMITS {
@@ -39,6 +39,7 @@ fn judge(report: &Report) -> CheckResult {
     let max = IDLE_CONTEXT_SWITCHES_PER_SECOND_MAX;
     let wake_ups = report.idle.map(|idle| idle.context_switches_per_second).filter(|value| *value > max);
     exceeded.extend(wake_ups.map(|value| format!("an idle node wakes {value:.0} times a second, over the limit of {max}")));
+    exceeded.extend((report.per_operation.is_empty() && report.idle.is_none()).then(|| "nothing was measured".to_owned()));
     let verdict = if exceeded.is_empty() { "no measured count exceeds its limit".to_owned() } else { exceeded.join("; ") };
     CheckResult { kept: exceeded.is_empty(), said: format!("{verdict}\n{}", report.to_string().trim_end()) }
 }
@@ -58,6 +59,11 @@ mod tests {
                 assert!(!result.kept && result.said.starts_with(&format!("{workload} takes")), "{result}");
             }
         }
+    }
+
+    #[test]
+    fn a_check_that_measured_nothing_fails() {
+        assert!(!judge(&Report::default()).kept);
     }
 
     #[test]
