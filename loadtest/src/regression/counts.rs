@@ -11,7 +11,7 @@ use crate::peers::counts::{self, Count, Report, Workload};
 const WORKLOADS: [Workload; 3] = [Workload::Direct, Workload::SmallRooms, Workload::Connect];
 /// Per post in rooms of 2, per post in rooms of 10, and per connection.
 const LIMITS: [(Count, [f64; 3]); 4] = [
-    (Count::Instructions, [235_000.0, 235_000.0, 440_000.0]),
+    (Count::Instructions, [225_000.0, 215_000.0, 415_000.0]),
     (Count::Allocations, [120.0, 92.0, 180.0]),
     (Count::SystemCalls, [6.5, 14.5, 29.0]),
     (Count::ContextSwitches, [1.8, 1.8, 11.0]),
