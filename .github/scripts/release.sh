@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The steps of a release that need no network. See docs/releasing.md.
+# The steps of a release that need no network. See docs/contribute/releasing.md.
 set -euo pipefail
 
 usage="usage: release.sh COMMAND

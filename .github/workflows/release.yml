@@ -1,4 +1,4 @@
-# Publishes what ci.yml builds and tests. See docs/releasing.md.
+# Publishes what ci.yml builds and tests. See docs/contribute/releasing.md.
 name: Release
 
 on:

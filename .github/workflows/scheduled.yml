@@ -1,4 +1,4 @@
-# Checks whose result can change without a commit. See docs/releasing.md.
+# Checks whose result can change without a commit. See docs/contribute/releasing.md.
 name: Scheduled checks
 
 on:

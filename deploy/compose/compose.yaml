@@ -1,13 +1,13 @@
 # Hubbub on one machine. Choose a storage profile, then add optional ones:
 #
 #   docker compose --profile core up -d                                 embedded store
-#   docker compose --profile scylla up -d                               ScyllaDB (see docs/scylladb.md for its licence)
+#   docker compose --profile scylla up -d                               ScyllaDB (see docs/operate/scylladb.md for its licence)
 #   docker compose --profile cassandra up -d                            Cassandra
 #   HUBBUB_REDIS_URL=redis://redis:6379 docker compose --profile core --profile redis up -d
 #   docker compose --profile core --profile observability up -d         Prometheus, and Grafana on port 3000
-#   docker compose --profile core --profile turn --profile livekit up -d    media servers (see docs/call-servers.md)
+#   docker compose --profile core --profile turn --profile livekit up -d    media servers (see docs/operate/call-servers.md)
 #
-# To run a released image instead of compiling, set HUBBUB_IMAGE and HUBBUB_VERSION (see docs/deploying.md).
+# To run a released image instead of compiling, set HUBBUB_IMAGE and HUBBUB_VERSION (see docs/operate/deploying.md).
 # The first account becomes the administrator: sign up at http://localhost:8080, or run `docker compose exec node hubbub user add NAME`.
 
 name: hubbub

@@ -1,4 +1,4 @@
-//! The journal of a slot: an ordered, fenced log of blocks, and the authority on what happened (`docs/internals/journal.md`).
+//! The journal of a slot: an ordered, fenced log of blocks, and the authority on what happened (`docs/contribute/internals/journal.md`).
 //!
 //! Blocks are numbered from 1 without gaps. The *head* is the last block's number: the first append expects head 0 and writes block 1.
 //!

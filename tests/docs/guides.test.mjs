@@ -13,18 +13,19 @@ test('a failing command fails the guide', async () => {
 });
 
 test('getting started: serve, add users, back up and restore', async () => {
-  const outputOf = await run([DEFAULT_PORTS, ...commandsOf('getting-started.md')]);
+  const outputOf = await run([DEFAULT_PORTS, ...commandsOf('operate/getting-started.md')]);
   assert.match(outputOf('user add'), /administrator/);
   assert.match(outputOf('hubbub restore'), /ada[\s\S]*Grace Hopper[\s\S]*"launch"/);
 });
 
 test('open rooms: an anonymous viewer receives a message', async () => {
-  const outputOf = await run([DEFAULT_PORTS, commandsOf('getting-started.md')[0], ...commandsOf('open-rooms.md')]);
+  const outputOf = await run([DEFAULT_PORTS, commandsOf('operate/getting-started.md')[0], ...commandsOf('integrate/open-rooms.md')]);
   assert.match(outputOf('live.mjs'), /"subscribed"[\s\S]*We are live/);
 });
 
 test('cluster tutorial: start three nodes, back up, diagnose an outage and restore', async () => {
-  const blocks = commandsOf('cluster-tutorial.md').flatMap((block) => (block.includes('cluster status') ? [block, THREE_ACTIVE] : [block]));
+  const commands = commandsOf('operate/cluster-tutorial.md');
+  const blocks = commands.flatMap((block) => (block.includes('cluster status') ? [block, THREE_ACTIVE] : [block]));
   const outputOf = await run(blocks);
   assert.match(outputOf('room create'), /"launch"/);
   assert.match(outputOf('while hubbub'), /not ready: store: /);

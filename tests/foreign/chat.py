@@ -1,4 +1,4 @@
-"""A whole chat client, written from docs/PROTOCOL.md alone. It signs in, posts exactly once, receives, and resumes after
+"""A whole chat client, written from docs/integrate/protocol/README.md alone. It signs in, posts exactly once, receives, and resumes after
 a cut without a gap. It keeps what it knows in memory only: a real client keeps `heads` and its outbox on disk."""
 
 import json, os, time, urllib.request, uuid

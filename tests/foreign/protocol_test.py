@@ -1,4 +1,4 @@
-"""Holds a real node to what docs/PROTOCOL.md says of the socket, event by event, from a client that knows that page alone.
+"""Holds a real node to what docs/integrate/protocol/README.md says of the socket, event by event, from a client that knows that page alone.
 Damaged frames are the edge's own tests."""
 
 import json

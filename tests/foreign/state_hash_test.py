@@ -1,4 +1,5 @@
-"""The state hash, written from the words of docs/protocol/state-hash.md alone: gets the hash that its example names. Needs no node."""
+"""The state hash, written from the words of docs/integrate/protocol/state-hash.md alone: gets the hash that its example names.
+Needs no node."""
 
 import hashlib, json, pathlib, re, struct, unittest, uuid
 

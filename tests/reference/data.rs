@@ -7,9 +7,9 @@ use super::{check, table};
 
 const INTRODUCTION: &str = "# Stored data
 
-What becomes of each table's rows when an account is [deleted](../privacy.md), a room is deleted, or messages
-[expire](../retention.md). An empty cell means that the rows do not belong to an account, a room or a message. \"Keeps\" means that all
-other text is removed. \"Text\" marks tables that can hold what a user, moderator or application wrote.
+What becomes of each table's rows when an account is [deleted](../use/privacy.md), a room is deleted, or messages
+[expire](../operate/retention.md). An empty cell means that the rows do not belong to an account, a room or a message. \"Keeps\" means
+that all other text is removed. \"Text\" marks tables that can hold what a user, moderator or application wrote.
 
 ";
 

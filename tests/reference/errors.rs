@@ -8,7 +8,7 @@ const INTRODUCTION: &str = "# Error reference
 
 REST returns errors as `application/problem+json`, and WebSocket as an `error` event. Match on the code: the wording of messages can change.
 Resend a retryable request unchanged, after the delay in `Retry-After` or `retry_after_ms` if there is one.
-For start-up failures, see [Troubleshooting](../troubleshooting.md).
+For start-up failures, see [Troubleshooting](../operate/troubleshooting.md).
 
 ";
 

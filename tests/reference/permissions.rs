@@ -9,7 +9,7 @@ use super::{check, table};
 
 const INTRODUCTION: &str = "# Permissions
 
-The lowest role that may perform each action; see [roles and permissions](../permissions.md). \"Workspace moderator\" means that a role
+The lowest role that may perform each action; see [roles and permissions](../use/permissions.md). \"Workspace moderator\" means that a role
 in the channel is not enough. The last column lists what refuses the action in spite of the role. Slow mode and announcement-only mode
 never apply to moderators. A group has sanctions and posting limits, but no rules, reports or audit log of its own.
 

@@ -216,7 +216,7 @@ macro_rules! with_routes {
             operation("stateHash", "messages", Rate::Read, "Get the state hash of an event range")
             .query(&[required("from", "integer", "The first seq."), required("to", "integer", "The last seq.")])
             .response::<StateHash>().errors(&[NotFound, TooLong])
-            .description("The algorithm and an example are in `docs/protocol/state-hash.md`.");
+            .description("The algorithm and an example are in `docs/integrate/protocol/state-hash.md`.");
 
         put "/v1/rooms/{room}/read" => reading::read, operation("read", "reading", Rate::Write, "Advance your read marker")
             .request::<PutRead>().errors(&[NotFound])

@@ -23,7 +23,7 @@ macro_rules! with_transfer_routes {
                     optional("skip_bad", "boolean", "Skip invalid entries instead of stopping."),
                 ])
                 .description("The body is the file. The response is one JSON progress report per line; the last has `done`, and `error` \
-if the import stopped. See `docs/import.md`.");
+if the import stopped. See `docs/operate/import.md`.");
             get "/v1/rooms/{room}/archive" => transfer::export,
                 operation("exportArchive", "transfer", Rate::Archive, "Download a room or workspace as a zip")
                 .raw().audited().errors(&[NotFound])

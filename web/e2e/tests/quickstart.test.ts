@@ -1,4 +1,4 @@
-// The twelve lines that docs/integrating.md shows are the program that is run here, with the address and the names of this test in their places.
+// The twelve lines that docs/integrate/quick-start.md shows are the program that is run here, with the address and the names of this test in their places.
 
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
@@ -12,7 +12,7 @@ test('the SDK\'s quickstart signs in, hears and posts', async () => {
   const api = new Api(node.url);
   const [ann, ben] = [await api.person('Ann'), await api.person('Ben')];
   const room = await api.room(ann, 'group', {}, [ben]);
-  const shown = /```ts\n([\s\S]*?)```/.exec(readFileSync(resolve(import.meta.dirname, '../../../docs/integrating.md'), 'utf8'))![1]!;
+  const shown = /```ts\n([\s\S]*?)```/.exec(readFileSync(resolve(import.meta.dirname, '../../../docs/integrate/quick-start.md'), 'utf8'))![1]!;
   expect(shown.trim().split('\n').filter((line) => line.trim()).length).toBeLessThanOrEqual(12);
   let program = shown;
   for (const [there, here] of [['http://127.0.0.1:8080', node.url], ['ws://127.0.0.1:8080', node.url.replace('http', 'ws')], ["'ann'", `'${ann.name}'`], ["'a long password'", `'${ann.password}'`]] as const) {

@@ -41,7 +41,7 @@ beforeAll(async () => {
 afterAll(() => backend.stop());
 
 test('the guide gets from your own login to a first message in 25 lines, in plain Node', async () => {
-  const guide = readFileSync(join(repository, 'docs/integrating.md'), 'utf8');
+  const guide = readFileSync(join(repository, 'docs/integrate/quick-start.md'), 'utf8');
   const program = /```js\n(.*?)```/s.exec(guide)![1]!;
   expect(program.trim().split('\n').length).toBeLessThanOrEqual(25);
   writeFileSync(join(options.cwd, 'first.js'), program.replace('http://127.0.0.1:8080', backend.node.url));

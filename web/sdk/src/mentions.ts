@@ -1,4 +1,4 @@
-// Finds code and mentions in message text. Pure. The server applies the same rules (`schema/src/mention.rs`, docs/markdown.md).
+// Finds code and mentions in message text. Pure. The server applies the same rules (`schema/src/mention.rs`, docs/use/formatting.md).
 
 import type { UserId } from './types';
 

@@ -9,7 +9,7 @@ use super::types::{Direction, Types, with_dependencies};
 const ABOUT: &str = "A WebSocket at `/v1/ws` with the subprotocol `hubbub.v1.json` (text messages) or `hubbub.v1.msgpack` (binary messages; \
 field names as in JSON, ids as 16 bytes). Each message is an object with one key, the event's name. The first message is `hello`, \
 and the server replies with `ready`; an anonymous viewer starts with `subscribe` instead. \
-Add `?level=2` to the URL to receive batched `events`. See `docs/PROTOCOL.md` for the flow.\n\n\
+Add `?level=2` to the URL to receive batched `events`. See `docs/integrate/protocol/README.md` for the flow.\n\n\
 Ignore events and fields that you do not know: later protocol levels add them.";
 
 pub fn render(types: &Types) -> Value {

@@ -1,5 +1,5 @@
 //! The cluster simulation: several nodes run the production decision logic over breaking links and a control plane that can be partitioned.
-//! `docs/internals/testing.md` explains how to run it.
+//! `docs/contribute/internals/testing.md` explains how to run it.
 
 mod bug_detection;
 mod clients;

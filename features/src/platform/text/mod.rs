@@ -1,4 +1,4 @@
-//! Parses and renders the Markdown dialect of `docs/markdown.md`.
+//! Parses and renders the Markdown dialect of `docs/use/formatting.md`.
 //!
 //! The parser must produce the same tree as the web client's (`web/app/src/markdown`). Both are tested with `vectors.json`.
 

@@ -1,4 +1,4 @@
-//! Pure. Converts each source's markup to the dialect of `docs/markdown.md`.
+//! Pure. Converts each source's markup to the dialect of `docs/use/formatting.md`.
 
 pub use crate::platform::text::unescape_slack as slack_unescape;
 

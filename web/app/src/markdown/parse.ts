@@ -1,4 +1,4 @@
-// Parses message text in the chat dialect of docs/markdown.md. Pure. Only http, https and mailto URLs become links.
+// Parses message text in the chat dialect of docs/use/formatting.md. Pure. Only http, https and mailto URLs become links.
 
 import type { Nodes, Root } from 'mdast';
 import { fromMarkdown } from 'mdast-util-from-markdown';

@@ -1,4 +1,4 @@
-// A proxy that makes a single-node Cassandra behave like ScyllaDB 2025.1 with default settings, as far as docs/scylladb.md lists.
+// A proxy that makes a single-node Cassandra behave like ScyllaDB 2025.1 with default settings, as far as docs/operate/scylladb.md lists.
 
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
