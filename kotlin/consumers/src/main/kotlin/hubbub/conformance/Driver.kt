@@ -1,0 +1,146 @@
+// The conformance suite's driver: JSON commands on stdin, replies and events on stdout. See docs/integrate/conformance.md.
+
+package hubbub.conformance
+
+import hubbub.Credentials
+import hubbub.HubbubClient
+import hubbub.HubbubException
+import hubbub.Message
+import hubbub.Notice
+import kotlinx.coroutines.CoroutineScope
+import kotlinx.coroutines.CoroutineStart
+import kotlinx.coroutines.Dispatchers
+import kotlinx.coroutines.Job
+import kotlinx.coroutines.cancel
+import kotlinx.coroutines.cancelChildren
+import kotlinx.coroutines.job
+import kotlinx.coroutines.launch
+import kotlinx.coroutines.runBlocking
+import kotlinx.coroutines.withContext
+import kotlinx.serialization.json.Json
+import kotlinx.serialization.json.JsonArray
+import kotlinx.serialization.json.JsonElement
+import kotlinx.serialization.json.JsonNull
+import kotlinx.serialization.json.JsonObject
+import kotlinx.serialization.json.JsonPrimitive
+import kotlinx.serialization.json.contentOrNull
+import kotlinx.serialization.json.jsonArray
+import kotlinx.serialization.json.jsonObject
+import kotlinx.serialization.json.jsonPrimitive
+import java.net.HttpURLConnection
+import java.net.URI
+
+fun main(): Unit = runBlocking {
+    val participants = HashMap<String, Participant>()
+    val input = System.`in`.bufferedReader()
+    while (true) {
+        val command = Json.parseToJsonElement(withContext(Dispatchers.IO) { input.readLine() } ?: break).jsonObject
+        val name = command.text("client")
+        if (command.text("op") == "start") participants[name] = Participant(name, this, command)
+        // Undispatched, so that consecutive sends reach the SDK in order.
+        launch(start = CoroutineStart.UNDISPATCHED) {
+            val outcome = try {
+                "ok" to participants.getValue(name).execute(command)
+            } catch (error: HubbubException) {
+                "error" to objectOf("code" to error.code)
+            } catch (_: IllegalArgumentException) {
+                "error" to objectOf("code" to "bad_request")
+            }
+            write("id" to command["id"], outcome)
+        }
+    }
+    coroutineContext.cancelChildren()
+}
+
+/** One named client. */
+private class Participant(private val name: String, parent: CoroutineScope, start: JsonObject) {
+    private val scope = CoroutineScope(parent.coroutineContext + Job(parent.coroutineContext.job))
+    private val credentials = credentialsOf(start)
+    private val client = HubbubClient(scope, start.getValue("urls").jsonArray.map { it.jsonPrimitive.content }, credentials)
+    private val received = HashMap<Pair<String, Long>, Message>()
+    private val typists = HashMap<String, List<String>>()
+    private var user: String? = null
+
+    suspend fun execute(command: JsonObject): JsonObject {
+        val room = command.optional("room")
+        when (val op = command.text("op")) {
+            "start" -> return start()
+            "send" -> return objectOf("seq" to client.send(requireNotNull(room), command.text("text")))
+            "history" -> {
+                val page = client.history(requireNotNull(room), command.optional("before")?.toLong(), command.text("limit").toInt())
+                return objectOf("messages" to JsonArray(page.messages.map { objectOf(*describe(it)) }), "before" to page.before)
+            }
+            "subscribe" -> {
+                val token = command.optional("token")?.let { suspend { it } }
+                return objectOf("room" to client.subscribe(room, command.optional("name"), token).room)
+            }
+            "typing" -> client.typing(requireNotNull(room), command.text("on").toBoolean())
+            "read" -> client.markRead(received.getValue(requireNotNull(room) to command.text("seq").toLong()))
+            "unsubscribe" -> client.unsubscribe(requireNotNull(room))
+            "stop" -> scope.cancel()
+            else -> throw IllegalArgumentException("unknown op $op")
+        }
+        return objectOf()
+    }
+
+    private suspend fun start(): JsonObject {
+        scope.launch(start = CoroutineStart.UNDISPATCHED) { client.notices.collect { report(it) } }
+        if (credentials !is Credentials.Anonymous) user = client.awaitUser()
+        scope.launch {
+            try {
+                client.messages.collect {
+                    received[it.room to it.seq] = it
+                    emit("message", "room" to it.room, *describe(it))
+                }
+            } catch (error: HubbubException) {
+                emit("closed", "code" to error.code)
+            }
+        }
+        return if (user == null) objectOf() else objectOf("user" to user)
+    }
+
+    private fun report(notice: Notice) {
+        if (notice is Notice.Read && notice.user != user) emit("read", "room" to notice.room, "user" to notice.user, "seq" to notice.seq)
+        if (notice is Notice.Typing) {
+            val before = typists.put(notice.room, notice.users).orEmpty()
+            for (typist in notice.users - before) emit("typing", "room" to notice.room, "user" to typist, "on" to true)
+            for (typist in before - notice.users) emit("typing", "room" to notice.room, "user" to typist, "on" to false)
+        }
+    }
+
+    private fun emit(event: String, vararg fields: Pair<String, Any?>) = write("client" to name, "event" to event, *fields)
+}
+
+private fun credentialsOf(start: JsonObject): Credentials {
+    start.optional("token_url")?.let { url -> return Credentials.Token { download(url) } }
+    return start.optional("name")?.let { Credentials.Password(it, start.text("password")) } ?: Credentials.Anonymous
+}
+
+private fun download(url: String): String {
+    val connection = URI(url).toURL().openConnection() as HttpURLConnection
+    check(connection.responseCode == 200) { "the token route responded with ${connection.responseCode}" }
+    return connection.inputStream.use { it.readBytes().decodeToString() }
+}
+
+private fun describe(message: Message): Array<Pair<String, Any?>> =
+    arrayOf("seq" to message.seq, "user" to message.user, "text" to message.text, "at" to message.at)
+
+private fun JsonObject.optional(key: String): String? = get(key)?.jsonPrimitive?.contentOrNull
+
+private fun JsonObject.text(key: String): String = requireNotNull(optional(key)) { "$key is missing" }
+
+private fun objectOf(vararg fields: Pair<String, Any?>): JsonObject = JsonObject(fields.associate { it.first to toJson(it.second) })
+
+private fun toJson(value: Any?): JsonElement = when (value) {
+    null -> JsonNull
+    is JsonElement -> value
+    is Number -> JsonPrimitive(value)
+    is Boolean -> JsonPrimitive(value)
+    else -> JsonPrimitive(value.toString())
+}
+
+/** Writes UTF-8 whatever the platform's encoding is. */
+private fun write(vararg fields: Pair<String, Any?>) {
+    System.out.write("${objectOf(*fields)}\n".encodeToByteArray())
+    System.out.flush()
+}

@@ -1,0 +1,165 @@
+// Gets and refreshes access tokens over REST.
+
+package hubbub
+
+import kotlinx.coroutines.NonCancellable
+import kotlinx.coroutines.suspendCancellableCoroutine
+import kotlinx.coroutines.withContext
+import kotlinx.coroutines.withTimeoutOrNull
+import kotlinx.serialization.json.JsonObject
+import kotlinx.serialization.json.jsonObject
+import kotlinx.serialization.json.jsonPrimitive
+import kotlinx.serialization.json.long
+import okhttp3.Call
+import okhttp3.Callback
+import okhttp3.HttpUrl
+import okhttp3.MediaType.Companion.toMediaType
+import okhttp3.OkHttpClient
+import okhttp3.Request
+import okhttp3.RequestBody.Companion.toRequestBody
+import okhttp3.Response
+import okio.ByteString.Companion.decodeBase64
+import java.io.IOException
+import java.util.UUID
+
+private const val EXPIRY_MARGIN_MS = 30_000L
+private const val RESPONSE_BYTES_MAX = 65_536L
+
+/** Holds the client's tokens. Only the connection loop asks for them, so there is one refresh at a time. */
+internal class Authenticator(private val credentials: Credentials, private val http: OkHttpClient, private val timing: Timing) {
+    private val store = (credentials as? Credentials.Password)?.store ?: (credentials as? Credentials.Stored)?.store
+    private var refresh: String? = null
+    private var access: String? = null
+    private var expiresAt = 0L
+
+    var device: String = UUID.randomUUID().toString()
+        private set
+
+    /** Returns null for an anonymous client. */
+    suspend fun accessToken(base: HttpUrl): String? {
+        if (credentials is Credentials.Anonymous) return null
+        if (access == null || timing.now() >= expiresAt) {
+            // An interrupted refresh would lose the only valid refresh token.
+            val tokens = if (credentials is Credentials.Token) fetch(base, credentials) else withContext(NonCancellable) { renew(base) }
+            access = tokens.access
+            expiresAt = timing.now() + tokens.expiresInS * 1000 - EXPIRY_MARGIN_MS
+        }
+        return access
+    }
+
+    /** Discards an access token that the server refused. */
+    fun invalidate() {
+        access = null
+    }
+
+    /** Discards a login that the server has ended. A failing store is ignored, because the token in it is void. */
+    suspend fun forget() {
+        refresh = null
+        try {
+            save(null)
+        } catch (_: HubbubException) {
+            return
+        }
+    }
+
+    suspend fun signOut(base: HttpUrl) {
+        val token = refresh ?: load()?.refreshToken ?: return
+        try {
+            post(base, "logout", fields("refresh" to token))
+        } catch (error: HubbubException) {
+            if (error.temporary) throw error
+        }
+        forget()
+    }
+
+    private suspend fun renew(base: HttpUrl): Tokens {
+        if (refresh == null) {
+            val saved = load()
+            device = saved?.device ?: device
+            if (credentials is Credentials.Stored) refresh = saved?.refreshToken
+        }
+        val tokens = when {
+            refresh != null -> rotate(base)
+            credentials is Credentials.Password -> with(credentials) {
+                parseTokens(post(base, "login", fields("name" to name, "password" to password, "code" to code, "device" to device)))
+            }
+            else -> throw HubbubException("unauthenticated", "the store holds no login; sign in with a password")
+        }
+        refresh = tokens.refresh
+        save(SavedLogin(device, tokens.refresh ?: throw badResponse()))
+        return tokens
+    }
+
+    private suspend fun rotate(base: HttpUrl): Tokens {
+        try {
+            return parseTokens(post(base, "refresh", fields("refresh" to refresh, "device" to device)))
+        } catch (error: HubbubException) {
+            if (!error.temporary) forget()
+            throw error
+        }
+    }
+
+    private suspend fun fetch(base: HttpUrl, source: Credentials.Token): Tokens {
+        val token = timing.callback("the token provider", source.provider).trim()
+        try {
+            return readAccessToken(token) ?: parseTokens(post(base, "exchange", fields("token" to token, "device" to device)))
+        } catch (error: HubbubException) {
+            if (error.temporary || error.code == "forbidden" || error.code == "login_revoked") throw error
+            throw HubbubException("callback_failed", "the token provider returned a token that the server refused", true, cause = error)
+        }
+    }
+
+    private suspend fun load(): SavedLogin? = store?.let { timing.callback("loading the login") { it.load() } }
+
+    private suspend fun save(login: SavedLogin?) {
+        if (store != null) timing.callback("saving the login") { store.save(login) }
+    }
+
+    private suspend fun post(base: HttpUrl, route: String, body: JsonObject): String {
+        val request = Request.Builder()
+            .url(base.newBuilder().addPathSegments("v1/auth/$route").build())
+            .header("Hubbub-Client", "native")
+            .post(body.toString().encodeToByteArray().toRequestBody("application/json".toMediaType()))
+            .build()
+        return withTimeoutOrNull(CALL_TIMEOUT_MS) { http.newCall(request).readBody() }
+            ?: throw HubbubException("timeout", "no response to the $route request", true)
+    }
+}
+
+internal fun Response.retryAfterMs(): Long? = header("Retry-After")?.toLongOrNull()?.coerceIn(0, 86_400)?.times(1000)
+
+private suspend fun Call.readBody(): String = suspendCancellableCoroutine { continuation ->
+    continuation.invokeOnCancellation { cancel() }
+    val callback = object : Callback {
+        override fun onFailure(call: Call, e: IOException) {
+            continuation.resumeWith(Result.failure(offline("the server is not reachable", cause = e)))
+        }
+
+        override fun onResponse(call: Call, response: Response) {
+            val text = try {
+                response.use { it.peekBody(RESPONSE_BYTES_MAX).string() }
+            } catch (error: IOException) {
+                return onFailure(call, error)
+            }
+            continuation.resumeWith(if (response.isSuccessful) Result.success(text) else Result.failure(refusal(response, text)))
+        }
+    }
+    enqueue(callback)
+}
+
+/** An error page that is not Hubbub's comes from a proxy or a captive portal, and says nothing about the credentials. */
+private fun refusal(response: Response, text: String): HubbubException {
+    val problem = runCatching { json.decodeFromString<Problem>(text) }.getOrNull()
+        ?: return offline("the server responded with HTTP ${response.code}", response.retryAfterMs())
+    return HubbubException(problem.code, problem.detail, problem.temporary, response.retryAfterMs())
+}
+
+private fun parseTokens(text: String): Tokens = runCatching { json.decodeFromString<Tokens>(text) }.getOrElse { throw badResponse() }
+
+/** Recognises an access token that Hubbub issued, without verifying it. Returns null for any other text. */
+private fun readAccessToken(token: String): Tokens? = runCatching {
+    val (header, claims) = token.split('.').take(2).map { json.parseToJsonElement(checkNotNull(it.decodeBase64()).utf8()).jsonObject }
+    check(header.getValue("typ").jsonPrimitive.content == "at+jwt" && claims.getValue("aud").jsonPrimitive.content == "hubbub")
+    check("login" in claims && "device" in claims)
+    Tokens(token, claims.getValue("exp").jsonPrimitive.long - claims.getValue("iat").jsonPrimitive.long)
+}.getOrNull()

@@ -1,0 +1,304 @@
+// Turns frames into each room's messages, once and in order, and decides which history to fetch. Performs no I/O.
+
+package hubbub
+
+import java.util.TreeMap
+
+internal const val PAGE_SIZE = 200
+internal const val FETCHES_MAX = 4
+
+/** Live messages are queued up to this length. Fetches stop at a far shorter queue, so catching up leaves space for other rooms. */
+internal const val QUEUE_MAX = 2_000
+
+/** Events that wait for an earlier one, in all rooms together. */
+internal const val HELD_MAX = 500
+
+/** As many positions as fit in a `hello` of 64 KiB. */
+internal const val RESUME_MAX = 800
+
+/** A room that refuses this many fetches in a row is left alone until it has news. */
+private const val REFUSALS_MAX = 5
+
+/** What the client knows about one room's stream. */
+internal class RoomStream(val id: String) {
+    /** Every event up to here is queued or delivered. Null until the starting point is known. */
+    var cursor: Long? = null
+    var head = 0L
+
+    /** The highest `seq` that the server will not send by itself. */
+    var wanted = 0L
+
+    /** The head at which the server last confirmed the user's membership, or null for a non-member. */
+    var memberAt: Long? = null
+    var isViewer = false
+
+    /** Whether the viewer's subscription exists on the current connection. */
+    var isSubscribed = false
+
+    /** Set by `behind`: live events stop until a page reaches the head. */
+    var isPaused = false
+
+    /** Whether a fetch is in flight or backing off. */
+    var isBusy = false
+    var failures = 0
+    var lastActive = 0L
+    var search: JoinSearch? = null
+    val held = TreeMap<Long, Event>()
+
+    val next: Long? get() = if (search == null) cursor?.plus(1) else null
+    val isFollowed: Boolean get() = memberAt != null || isViewer
+    val needsFetch: Boolean get() = !isBusy && (memberAt != null || isSubscribed) && (search != null || isPaused || wanted > (cursor ?: 0))
+}
+
+/** One `history` request: forwards from the cursor, or backwards for a [search]. */
+internal class Fetch(val room: RoomStream) {
+    val search: JoinSearch? = room.search
+    val after: Long? = room.cursor.takeIf { search == null }
+    val before: Long? = search?.before
+}
+
+/**
+ * Tracks every room's position, and queues messages for the collector. An event that does not fit in memory is dropped here and
+ * fetched later. Thread-safe, because the collector polls from its own thread.
+ */
+internal class Delivery(saved: Positions?) {
+    private val rooms = HashMap<String, RoomStream>()
+    private val queue = ArrayDeque<Message>()
+    private val due = LinkedHashSet<RoomStream>()
+    private var installation = saved?.installation
+    private var user: String? = null
+    private var resumed = emptySet<String>()
+    private var heldCount = 0
+    private var fetches = 0
+    private var eventCount = 0L
+
+    init {
+        for ((id, seq) in saved?.rooms.orEmpty()) {
+            room(id).cursor = seq
+            room(id).memberAt = seq
+        }
+    }
+
+    @Synchronized
+    fun poll(): Message? = queue.removeFirstOrNull()
+
+    @Synchronized
+    fun positions(): Positions? {
+        val positions = memberCursors(rooms.values)
+        for (message in queue.asReversed()) if (message.room in positions) positions[message.room] = message.seq - 1
+        return installation?.let { Positions(it, positions) }
+    }
+
+    @Synchronized
+    fun head(id: String): Long = rooms[id]?.head ?: 0
+
+    @Synchronized
+    fun cursor(id: String): Long? = rooms[id]?.next?.minus(1)
+
+    /** The positions for `hello`. The most recently active rooms are the likeliest to have news. */
+    @Synchronized
+    fun resume(): Map<String, Long> {
+        val recent = rooms.values.filter { it.memberAt != null }.sortedByDescending { it.lastActive }.take(RESUME_MAX)
+        return memberCursors(recent).also { resumed = it.keys }
+    }
+
+    /**
+     * Handles `ready`, and returns whether positions were reset.
+     *
+     * @param since A server time at which the previous connection was still alive.
+     */
+    @Synchronized
+    fun ready(ready: Ready, since: Long?): Boolean {
+        val startsAtHead = installation != ready.installation
+        val isReset = adopt(ready.installation)
+        user = ready.user
+        val listed = ready.rooms.mapTo(HashSet()) { it.room }
+        for (room in rooms.values) if (room.id !in listed) endMembership(room)
+        for (state in ready.rooms) {
+            val room = room(state.room)
+            if (startsAtHead) room.cursor = state.head else beginMembership(room, since)
+            room.memberAt = state.head
+            room.head = maxOf(room.head, state.head)
+            want(room, if (room.id in resumed) 0 else state.head)
+        }
+        return isReset
+    }
+
+    /** Handles a `room` frame. [since] is a server time before the user joined. */
+    @Synchronized
+    fun joined(state: RoomHead, since: Long?) {
+        val room = room(state.room)
+        beginMembership(room, since)
+        room.memberAt = state.head
+        want(room, state.head)
+    }
+
+    /** Handles `subscribed`, and returns whether positions were reset. */
+    @Synchronized
+    fun subscribed(frame: Subscribed, page: Page): Boolean {
+        val isReset = adopt(frame.installation)
+        val room = room(page.room)
+        if (!room.isFollowed) room.cursor = page.head
+        room.isViewer = true
+        room.isSubscribed = true
+        room.isPaused = false
+        if (frame.start == "resumed") page.events.forEach(::event)
+        want(room, page.head)
+        return isReset
+    }
+
+    @Synchronized
+    fun unsubscribed(id: String) {
+        val room = rooms[id] ?: return
+        room.isViewer = false
+        room.isSubscribed = false
+        if (room.isFollowed) return
+        flush(room)
+        room.cursor = null
+    }
+
+    @Synchronized
+    fun event(event: Event) {
+        val room = room(event.room)
+        room.lastActive = ++eventCount
+        if (event.seq == room.next && queue.size < QUEUE_MAX) {
+            advance(room, listOf(event))
+        } else if (event.seq > (room.cursor ?: 0) && heldCount < HELD_MAX && room.held.put(event.seq, event) == null) {
+            heldCount++
+        }
+        // A replayed removal is void if the user has joined again since.
+        if (event.seq > (room.memberAt ?: Long.MAX_VALUE) && event.membershipOf(user) == false) endMembership(room)
+        want(room, event.seq)
+    }
+
+    @Synchronized
+    fun gap(id: String, to: Long) = want(room(id), to)
+
+    @Synchronized
+    fun behind(id: String, head: Long) {
+        room(id).isPaused = true
+        want(room(id), head)
+    }
+
+    @Synchronized
+    fun canFetch(): Boolean = due.isNotEmpty() && fetches < FETCHES_MAX && queue.size < PAGE_SIZE
+
+    /** Rooms take turns, one page each. The caller must report the outcome to [fetched] or [failed], and then call [release]. */
+    @Synchronized
+    fun nextFetch(): Fetch? {
+        while (canFetch()) {
+            val room = due.first().also { due.remove(it) }
+            advance(room, emptyList())
+            if (!room.needsFetch) continue
+            room.isBusy = true
+            fetches++
+            return Fetch(room)
+        }
+        return null
+    }
+
+    /** Returns the delay before [release], which is 0 unless the page brought nothing new. */
+    @Synchronized
+    fun fetched(fetch: Fetch, page: Page): Long {
+        val room = fetch.room
+        if (fetch.search == null) {
+            advance(room, page.events)
+            if (page.to >= page.head) room.isPaused = false
+        } else if (fetch.search === room.search) {
+            fetch.search.read(page.events)?.let { start ->
+                room.search = null
+                room.cursor = start
+                advance(room, page.events)
+            }
+        }
+        fetches--
+        want(room, page.head)
+        if (page.events.isEmpty() || (fetch.search == null && room.cursor == fetch.after)) return requestDelay(room.failures++)
+        room.failures = 0
+        return 0
+    }
+
+    /** Returns the delay before [release]. */
+    @Synchronized
+    fun failed(fetch: Fetch, error: HubbubException): Long {
+        fetches--
+        return requestDelay(fetch.room.failures++, error)
+    }
+
+    @Synchronized
+    fun release(fetch: Fetch, error: HubbubException?) {
+        fetch.room.isBusy = false
+        if (error == null || error.temporary || fetch.room.failures < REFUSALS_MAX) want(fetch.room, 0)
+    }
+
+    @Synchronized
+    fun disconnected() {
+        fetches = 0
+        due.clear()
+        for (room in rooms.values) {
+            room.isBusy = false
+            room.isPaused = false
+            room.isSubscribed = false
+            room.failures = 0
+        }
+    }
+
+    private fun room(id: String): RoomStream = rooms.getOrPut(id) { RoomStream(id) }
+
+    private fun memberCursors(candidates: Collection<RoomStream>): MutableMap<String, Long> {
+        val cursors = LinkedHashMap<String, Long>()
+        for (room in candidates) if (room.memberAt != null) room.next?.let { cursors[room.id] = it - 1 }
+        return cursors
+    }
+
+    private fun adopt(current: String): Boolean {
+        val isReset = installation != null && installation != current
+        installation = current
+        if (isReset) {
+            rooms.clear()
+            queue.clear()
+            due.clear()
+            heldCount = 0
+        }
+        return isReset
+    }
+
+    private fun beginMembership(room: RoomStream, since: Long?) {
+        if (!room.isFollowed) room.search = JoinSearch(user, since, room.cursor ?: 0)
+    }
+
+    private fun endMembership(room: RoomStream) {
+        room.memberAt = null
+        if (!room.isFollowed) flush(room)
+    }
+
+    /** History is no longer readable, so this delivers what has arrived and follows without a hole. */
+    private fun flush(room: RoomStream) {
+        if (room.search != null && room.held.isNotEmpty()) room.cursor = room.held.firstKey() - 1
+        room.search = null
+        advance(room, emptyList())
+        heldCount -= room.held.size
+        room.held.clear()
+    }
+
+    private fun want(room: RoomStream, seq: Long) {
+        room.head = maxOf(room.head, seq)
+        room.wanted = maxOf(room.wanted, seq)
+        if (room.needsFetch) due.add(room)
+    }
+
+    /** Queues those of [events], and then those of the held events, that continue the room's stream. */
+    private fun advance(room: RoomStream, events: List<Event>) {
+        for (event in events) accept(room, event)
+        while (room.held.isNotEmpty() && room.held.firstKey() <= (room.next ?: 0)) {
+            heldCount--
+            accept(room, room.held.pollFirstEntry().value)
+        }
+    }
+
+    private fun accept(room: RoomStream, event: Event) {
+        if (event.seq != room.next) return
+        event.toMessage()?.let(queue::addLast)
+        room.cursor = event.seq
+    }
+}

@@ -1,0 +1,251 @@
+// The public client: checks arguments, and moves each call onto the client's own dispatcher.
+
+package hubbub
+
+import kotlinx.coroutines.CancellationException
+import kotlinx.coroutines.CoroutineScope
+import kotlinx.coroutines.Job
+import kotlinx.coroutines.SupervisorJob
+import kotlinx.coroutines.async
+import kotlinx.coroutines.cancelAndJoin
+import kotlinx.coroutines.currentCoroutineContext
+import kotlinx.coroutines.ensureActive
+import kotlinx.coroutines.flow.Flow
+import kotlinx.coroutines.flow.SharedFlow
+import kotlinx.coroutines.flow.StateFlow
+import kotlinx.coroutines.flow.asSharedFlow
+import kotlinx.coroutines.flow.asStateFlow
+import kotlinx.coroutines.flow.first
+import kotlinx.coroutines.flow.flow
+import kotlinx.coroutines.launch
+import kotlinx.coroutines.sync.Mutex
+import kotlinx.coroutines.sync.withLock
+import kotlinx.coroutines.withContext
+import kotlinx.serialization.json.JsonObject
+import okhttp3.Dispatcher
+import okhttp3.HttpUrl
+import okhttp3.HttpUrl.Companion.toHttpUrlOrNull
+import okhttp3.OkHttpClient
+import java.io.Closeable
+import java.util.concurrent.Executors
+
+/**
+ * A realtime connection to Hubbub for one user, or for an anonymous viewer. It reconnects by itself, and may be called from any thread.
+ *
+ * Suspending functions wait while the client is offline and retry temporary errors; wrap them in `withTimeout` to limit that. They throw
+ * [HubbubException] for a permanent error or a closed client, and [IllegalArgumentException] for an invalid argument.
+ */
+public class HubbubClient internal constructor(
+    parent: CoroutineScope,
+    urls: List<String>,
+    credentials: Credentials,
+    http: OkHttpClient,
+    resumeFrom: Positions?,
+    private val timing: Timing,
+) : Closeable {
+    /**
+     * Starts to connect.
+     *
+     * @param scope The client is a child of this scope: cancelling the scope closes it, and the scope completes only after [close].
+     * @param urls The HTTP base URLs of one or more nodes, which are tried in turn.
+     * @param credentials How to sign in.
+     * @param http The application's HTTP client, which is never shut down. Without one, all clients share a default.
+     * @param resumeFrom The result of an earlier client's [positions], for the same user. Without it, [messages] starts with the
+     *   messages that are posted after the first connection.
+     */
+    public constructor(
+        scope: CoroutineScope,
+        urls: List<String>,
+        credentials: Credentials,
+        http: OkHttpClient? = null,
+        resumeFrom: Positions? = null,
+    ) : this(scope, urls, credentials, http ?: defaultHttp, resumeFrom, Timing())
+
+    private val session = Session(credentials is Credentials.Anonymous, resumeFrom.takeIf { credentials !is Credentials.Anonymous }, timing)
+    private val authenticator = Authenticator(credentials, http, timing)
+    private val connection = Connection(parseUrls(urls), http, authenticator, session)
+    private val job = SupervisorJob(parent.coroutineContext[Job])
+    private val scope = CoroutineScope(parent.coroutineContext + job + timing.serial)
+    private val collecting = Mutex()
+
+    @Volatile
+    private var failure: HubbubException? = null
+
+    /** The state of the connection. */
+    public val state: StateFlow<ConnectionState> = session.state.asStateFlow()
+
+    /** Typing, read markers and other notices. A collector gets those after it started, and skips the oldest if it is 1,024 behind. */
+    public val notices: SharedFlow<Notice> = session.notices.asSharedFlow()
+
+    /**
+     * The new messages of the user's rooms and of subscribed rooms, including the user's own: each once, and in order within its room.
+     *
+     * A late or slow collector misses nothing, because what does not fit in memory is fetched when it is needed. The collector may call
+     * any function of the client. A second collector waits for the first to end, and continues with the next message.
+     * The flow completes after [close], and throws [HubbubException] if the client stops by itself.
+     */
+    public val messages: Flow<Message> = flow {
+        collecting.withLock {
+            do {
+                while (true) {
+                    currentCoroutineContext().ensureActive()
+                    val message = session.delivery.poll() ?: break
+                    if (session.delivery.canFetch()) scope.launch { session.pump() }
+                    emit(message)
+                }
+            } while (session.arrivals.receiveCatching().isSuccess)
+        }
+        failure?.let { throw it }
+    }
+
+    init {
+        job.invokeOnCompletion {
+            session.state.value = ConnectionState.Closed(failure)
+            session.arrivals.close()
+        }
+        scope.launch {
+            try {
+                connection.run()
+            } catch (error: HubbubException) {
+                failure = error
+            } finally {
+                job.cancel()
+            }
+        }
+    }
+
+    /** Waits for the first connection and returns the user's ID. Throws if signing in fails, for example with `wrong_password`. */
+    public suspend fun awaitUser(): String {
+        requireUser()
+        state.first { session.user != null || it is ConnectionState.Closed }
+        return session.user ?: throw closedError()
+    }
+
+    /**
+     * Posts a message and returns its `seq` once the server has stored it. Retries never duplicate it, and a room's messages are stored
+     * in the order of the calls. Cancelling the call withdraws the message, unless it was already transmitted.
+     *
+     * @param room The room's ID.
+     * @param text Markdown text of at most 16 KiB.
+     * @param reply The `seq` of the message to answer.
+     * @param thread The `seq` of the first message of the thread to post in.
+     * @param custom Application-defined data.
+     */
+    public suspend fun send(room: String, text: String, reply: Long? = null, thread: Long? = null, custom: JsonObject? = null): Long {
+        val id = roomId(room)
+        require((reply ?: 1) > 0 && (thread ?: 1) > 0) { "reply and thread must be the seq of a message" }
+        requireUser()
+        val content = fields("text" to text, "reply" to reply, "thread" to thread?.let { fields("root" to it) }, "custom" to custom)
+        if (content.toString().encodeToByteArray().size > CONTENT_BYTES_MAX) throw HubbubException("too_long", "the message is too large")
+        return call {
+            connection.hurry()
+            session.send(id, content)
+        }
+    }
+
+    /**
+     * Returns the latest messages of a room, or older ones.
+     *
+     * @param room The room's ID.
+     * @param before Only messages below this position, usually [HistoryPage.before] of the previous page.
+     * @param limit The number of messages, from 1 to 200.
+     */
+    public suspend fun history(room: String, before: Long? = null, limit: Int = 50): HistoryPage {
+        val id = roomId(room)
+        require(limit in 1..PAGE_SIZE) { "limit must be from 1 to $PAGE_SIZE" }
+        require(before == null || before > 0) { "before must be positive" }
+        return call { session.history(id, before, limit) }
+    }
+
+    /** Moves the user's read marker forward to [message], on all their devices. */
+    public suspend fun markRead(message: Message) {
+        requireUser()
+        call { session.markRead(message) }
+    }
+
+    /** Reports that the user is typing in [room], or has stopped. Call it on every keystroke: it is throttled, and skipped offline. */
+    public fun typing(room: String, on: Boolean = true) {
+        val id = roomId(room)
+        requireUser()
+        scope.launch { session.typing(id, on) }
+    }
+
+    /**
+     * Views an open room without joining it, and returns its recent messages. Later ones arrive in [messages], also across reconnects.
+     *
+     * @param room The room's ID. Pass either this or [name].
+     * @param name The room's `external_id`.
+     * @param token Returns a viewer token. It is called again when the last one has expired.
+     */
+    public suspend fun subscribe(room: String? = null, name: String? = null, token: (suspend () -> String)? = null): HistoryPage {
+        require((room == null) != (name == null)) { "pass either room or name" }
+        val subscription = Subscription(room?.let(::roomId), name, token)
+        return call { session.subscriptions.add(subscription) }
+    }
+
+    /** Stops viewing [room]. Its messages that have already arrived stay in [messages]. */
+    public suspend fun unsubscribe(room: String) {
+        val id = roomId(room)
+        call { session.subscriptions.remove(id) }
+    }
+
+    /**
+     * Returns how far [messages] has been collected in the user's rooms, including the message that the collector is handling.
+     * It is null before the first connection, unless the client was given positions.
+     */
+    public fun positions(): Positions? = session.delivery.positions()
+
+    /** Replaces the connection at once and resets the back-off. Call it when the device's network changes. */
+    public fun reconnectNow() {
+        scope.launch { connection.reconnectNow() }
+    }
+
+    /** Closes the client, revokes its password login and clears the [LoginStore]. If it throws, the login is still valid; call it again. */
+    public suspend fun signOut() {
+        job.cancelAndJoin()
+        withContext(timing.serial) { authenticator.signOut(connection.address) }
+    }
+
+    /** Disconnects permanently. Unfinished calls throw [HubbubException] with the code `closed`. The login stays valid. */
+    override fun close() {
+        job.cancel()
+    }
+
+    /** Runs [block] on the serial dispatcher, in the order of the calls, until it ends or either the caller or the client is cancelled. */
+    private suspend fun <T> call(block: suspend () -> T): T {
+        currentCoroutineContext().ensureActive()
+        val work = scope.async { block() }
+        try {
+            return work.await()
+        } catch (_: CancellationException) {
+            currentCoroutineContext().ensureActive()
+            throw closedError()
+        } finally {
+            work.cancel()
+        }
+    }
+
+    private fun closedError(): HubbubException = failure ?: HubbubException("closed", "the client is closed")
+
+    private fun requireUser() {
+        if (session.isAnonymous) throw HubbubException("unauthenticated", "an anonymous client can only view open rooms")
+    }
+}
+
+/** The protocol's 64 KiB for a frame, less the other fields of `post`. The server closes the connection over a larger frame. */
+private const val CONTENT_BYTES_MAX = 65_536 - 256
+
+private val UUID_PATTERN = Regex("[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
+
+/** Its threads are daemons, so that a program exits when its last client is closed. Each open socket counts as a request. */
+private val defaultHttp: OkHttpClient by lazy {
+    val threads = Executors.newCachedThreadPool { Thread(it, "hubbub-http").apply { isDaemon = true } }
+    OkHttpClient.Builder().dispatcher(Dispatcher(threads).apply { maxRequests = Int.MAX_VALUE }).build()
+}
+
+private fun roomId(room: String): String = room.lowercase().also { require(UUID_PATTERN.matches(it)) { "room must be a UUID" } }
+
+private fun parseUrls(urls: List<String>): List<HttpUrl> {
+    require(urls.isNotEmpty()) { "urls must not be empty" }
+    return urls.map { requireNotNull(it.toHttpUrlOrNull()) { "each URL must start with http:// or https:// and name a host" } }
+}

@@ -1,0 +1,25 @@
+// The client's one exception type.
+
+package hubbub
+
+/**
+ * A failed request or connection.
+ *
+ * @property code The server's error code, or one of the client's: `offline`, `timeout`, `bad_response`, `callback_failed`,
+ *   `user_changed`, `protocol_error` and `closed`.
+ * @property temporary Whether the same operation can succeed later. The client retries such failures itself.
+ * @property retryAfterMs The delay that the server asked for, in milliseconds.
+ */
+public class HubbubException internal constructor(
+    public val code: String,
+    detail: String,
+    public val temporary: Boolean = false,
+    public val retryAfterMs: Long? = null,
+    cause: Throwable? = null,
+) : Exception("$code: $detail", cause)
+
+internal fun offline(detail: String, retryAfterMs: Long? = null, cause: Throwable? = null): HubbubException =
+    HubbubException("offline", detail, true, retryAfterMs, cause)
+
+/** Has no cause, because a parser's message quotes its input, which can hold tokens and message text. */
+internal fun badResponse(): HubbubException = HubbubException("bad_response", "the server's response is not readable", true)

@@ -1,0 +1,142 @@
+// The values that the client hands to the application.
+
+package hubbub
+
+import kotlinx.serialization.Serializable
+import kotlinx.serialization.json.JsonObject
+
+/**
+ * A chat message.
+ *
+ * @property room The room's ID.
+ * @property seq The message's position in its room. Other events also take positions, so the numbers are not consecutive.
+ * @property ordinal The number of messages in the room up to and including this one.
+ * @property at When the server stored the message, in Unix milliseconds.
+ * @property user The author's ID.
+ * @property text Markdown text.
+ * @property reply The `seq` of the message that this one answers.
+ * @property thread The `seq` of the first message of the thread that this one belongs to.
+ * @property custom Application-defined data.
+ * @property attachments The attached files.
+ * @property encrypted Whether the content is end-to-end encrypted, in which case this SDK cannot read it.
+ */
+public data class Message(
+    val room: String,
+    val seq: Long,
+    val ordinal: Long,
+    val at: Long,
+    val user: String,
+    val text: String,
+    val reply: Long? = null,
+    val thread: Long? = null,
+    val custom: JsonObject? = null,
+    val attachments: List<Attachment> = emptyList(),
+    val encrypted: Boolean = false,
+)
+
+/**
+ * A file that is attached to a message.
+ *
+ * @property id The ID to pass to `GET /v1/files/{file}`.
+ * @property name The file's name.
+ * @property size The size in bytes.
+ * @property contentType The media type.
+ */
+public data class Attachment(val id: String, val name: String, val size: Long, val contentType: String)
+
+/**
+ * A page of a room's history.
+ *
+ * @property room The room's ID.
+ * @property messages Oldest first, with edits applied and without deleted messages.
+ * @property before The position to pass to [HubbubClient.history] for the next older page, or null at the start of the room.
+ * @property authors Display names by user ID.
+ */
+public data class HistoryPage(val room: String, val messages: List<Message>, val before: Long?, val authors: Map<String, String>)
+
+/**
+ * How far the application has collected [HubbubClient.messages]. Save it to continue after a restart.
+ *
+ * @property installation The server's data set. Positions from another one are discarded.
+ * @property rooms The last delivered `seq` by room ID.
+ */
+@Serializable
+public data class Positions(val installation: String, val rooms: Map<String, Long>)
+
+/** The state of the client's connection. */
+public sealed interface ConnectionState {
+    /** The client is anonymous and has no subscription, so it needs no connection. */
+    public data object Idle : ConnectionState
+
+    /**
+     * The client is connecting, or waiting to try again.
+     *
+     * @property cause Why the previous connection or attempt ended.
+     */
+    public data class Connecting(val cause: HubbubException? = null) : ConnectionState
+
+    /**
+     * The client is connected.
+     *
+     * @property user The signed-in user's ID, or null for an anonymous client.
+     * @property installation The server's data set. When it changes, as after a restore, discard all stored messages.
+     */
+    public data class Connected(val user: String?, val installation: String) : ConnectionState
+
+    /**
+     * The client has stopped permanently.
+     *
+     * @property cause The error that stopped it, or null if the application did.
+     */
+    public data class Closed(val cause: HubbubException? = null) : ConnectionState
+}
+
+/** A notification that is not stored and is not replayed after a reconnect. */
+public sealed interface Notice {
+    /**
+     * The users who are typing. It repeats every 3 s while they type; clear the indicator after 6 s without one.
+     *
+     * @property room The room's ID.
+     * @property users The IDs of up to three other users. Empty when typing has ended.
+     */
+    public data class Typing(val room: String, val users: List<String>) : Notice
+
+    /**
+     * A member's read marker moved.
+     *
+     * @property room The room's ID.
+     * @property user The member's ID, which may be the signed-in user's.
+     * @property seq The last position that the member has read.
+     */
+    public data class Read(val room: String, val user: String, val seq: Long) : Notice
+
+    /**
+     * The names of authors in a subscribed room.
+     *
+     * @property room The room's ID.
+     * @property names Display names by user ID.
+     */
+    public data class Authors(val room: String, val names: Map<String, String>) : Notice
+
+    /**
+     * The server ended a subscription, or refused to restore it.
+     *
+     * @property room The room's ID.
+     * @property reason `banned`, `closed` or an error code.
+     */
+    public data class Unsubscribed(val room: String, val reason: String) : Notice
+
+    /**
+     * The server holds a different data set, so all positions were reset.
+     *
+     * @property installation The new data set.
+     */
+    public data class Reset(val installation: String) : Notice
+
+    /**
+     * A connection attempt, token callback or catch-up request failed, and the client will retry it.
+     *
+     * @property cause The failure.
+     */
+    public data class Retrying(val cause: HubbubException) : Notice
+}

@@ -1,0 +1,213 @@
+// The state that outlives a connection. Routes frames to delivery and the outbox, and sends the requests that they decide on.
+
+package hubbub
+
+import kotlinx.coroutines.CompletableDeferred
+import kotlinx.coroutines.channels.BufferOverflow
+import kotlinx.coroutines.channels.Channel
+import kotlinx.coroutines.delay
+import kotlinx.coroutines.flow.MutableSharedFlow
+import kotlinx.coroutines.flow.MutableStateFlow
+import kotlinx.coroutines.flow.filterNotNull
+import kotlinx.coroutines.flow.first
+import kotlinx.coroutines.launch
+import kotlinx.serialization.json.JsonArray
+import kotlinx.serialization.json.JsonElement
+import kotlinx.serialization.json.JsonObject
+
+/** How long before its announcement a join may have happened. */
+private const val JOIN_MARGIN_MS = 60_000L
+private const val TYPING_INTERVAL_MS = 3_000L
+
+internal class Session(val isAnonymous: Boolean, saved: Positions?, private val timing: Timing) {
+    val state = MutableStateFlow<ConnectionState>(if (isAnonymous) ConnectionState.Idle else ConnectionState.Connecting())
+    val notices = MutableSharedFlow<Notice>(0, 1024, BufferOverflow.DROP_OLDEST)
+
+    /** Signals that [delivery] may have queued a message. */
+    val arrivals = Channel<Unit>(Channel.CONFLATED)
+    val delivery = Delivery(saved)
+    val outbox = Outbox()
+    val subscriptions = Subscriptions(delivery, timing, isAnonymous, ::report, ::subscribed)
+
+    /** The socket, once its handshake is complete. */
+    private val live = MutableStateFlow<Socket?>(null)
+    private val markers = HashMap<String, Pair<Long, JsonObject>>()
+    private var lastTyping: Pair<String, Long>? = null
+    private var clockOffset = 0L
+
+    /** A server time before any join that the client has not been told about. */
+    private var joinsSince: Long? = null
+
+    @Volatile
+    var user: String? = null
+        private set
+
+    fun report(notice: Notice) {
+        notices.tryEmit(notice)
+    }
+
+    /** Runs the protocol on [socket], and throws the reason when the connection ends. */
+    suspend fun serve(socket: Socket, token: String?, device: String): Nothing {
+        try {
+            if (token == null) {
+                subscriptions.connected(socket)
+            } else {
+                val resume = delivery.resume().map { (room, seq) -> fields("room" to room, "seq" to seq) }
+                socket.send("hello", fields("token" to token, "device" to device, "resume" to JsonArray(resume)))
+            }
+            socket.read { type, body -> receive(socket, type, body) }
+        } catch (error: HubbubException) {
+            // These closes concern one request: an anonymous connection's first `subscribe`, or a message over the operator's limit.
+            val isSettled = (isAnonymous && error.code == "bad_request") || (error.code == "too_long" && outbox.rejectLargest(error))
+            throw if (isSettled) offline("the server refused a request and closed the connection", cause = error) else error
+        } finally {
+            live.value = null
+            subscriptions.disconnected()
+            socket.close()
+            delivery.disconnected()
+            outbox.disconnected()
+        }
+    }
+
+    suspend fun send(room: String, content: JsonObject): Long {
+        val outcome = CompletableDeferred<Result<Long>>()
+        val send = Send(room, content) { outcome.complete(it) }
+        outbox.add(send)
+        pump()
+        try {
+            return outcome.await().getOrThrow()
+        } finally {
+            outbox.withdraw(send)
+        }
+    }
+
+    suspend fun history(room: String, before: Long?, limit: Int): HistoryPage {
+        var page = HistoryPage(room, emptyList(), before, emptyMap())
+        do {
+            val body = fields("room" to room, "before" to page.before, "limit" to limit - page.messages.size)
+            val older = request("messages", body) { it.decode<Page>().toHistory() }
+            page = older.copy(messages = older.messages + page.messages, authors = older.authors + page.authors)
+        } while (page.before != null && page.messages.size < limit)
+        return page
+    }
+
+    suspend fun markRead(message: Message) {
+        val body = fields("room" to message.room, "seq" to message.seq, "ordinal" to message.ordinal)
+        request("read", body) {}
+        if (message.seq > (markers[message.room]?.first ?: 0)) markers[message.room] = message.seq to body
+    }
+
+    fun typing(room: String, on: Boolean) {
+        val socket = live.value ?: return
+        if (on && lastTyping?.let { it.first == room && timing.now() - it.second < TYPING_INTERVAL_MS } == true) return
+        lastTyping = if (on) room to timing.now() else null
+        socket.send("typing", fields("room" to room, "on" to on))
+    }
+
+    /** Starts every fetch and send that is due, and wakes the collector. */
+    fun pump() {
+        val socket = live.value
+        if (socket != null) {
+            for (fetch in generateSequence { delivery.nextFetch() }) socket.scope.launch { fetch(socket, fetch) }
+            for (send in generateSequence { outbox.next(delivery::head) }) socket.scope.launch { post(socket, send) }
+        }
+        arrivals.trySend(Unit)
+    }
+
+    /** Repeats an idempotent request until it succeeds or fails permanently. */
+    private suspend fun <T> request(type: String, body: JsonObject, decode: (JsonElement) -> T): T {
+        var failures = 0
+        while (true) {
+            if (isAnonymous && subscriptions.isEmpty) throw HubbubException("not_found", "subscribe to the room first")
+            try {
+                return live.filterNotNull().first().call(type, body) { decode(it.getOrThrow()) }
+            } catch (error: HubbubException) {
+                if (!error.temporary) throw error
+                delay(requestDelay(failures++, error))
+            }
+        }
+    }
+
+    private suspend fun fetch(socket: Socket, fetch: Fetch) {
+        val body = fields("room" to fetch.room.id, "after" to fetch.after, "before" to fetch.before, "limit" to PAGE_SIZE)
+        val (waitMs, error) = socket.call("history", body) { response ->
+            val error = response.exceptionOrNull() as HubbubException?
+            if (error != null) return@call delivery.failed(fetch, error) to error
+            val page = response.getOrThrow().decode<Page>()
+            for (event in page.events) outbox.confirm(event.room, event.cmid, event.seq)
+            delivery.fetched(fetch, page) to null
+        }
+        if (error != null) report(Notice.Retrying(error))
+        pump()
+        delay(waitMs)
+        delivery.release(fetch, error)
+        pump()
+    }
+
+    private suspend fun post(socket: Socket, send: Send) {
+        val waitMs = socket.call("post", send.toRequest()) { response ->
+            response.onSuccess { outbox.confirm(send.room, send.cmid, it.decode<Reply>().seq) }
+            response.exceptionOrNull()?.let { outbox.failed(send, it as HubbubException) }
+        }
+        pump()
+        delay(waitMs ?: return)
+        outbox.release(send)
+        pump()
+    }
+
+    private fun receive(socket: Socket, type: String, body: JsonElement) {
+        if (type != "ready" && !isAnonymous && socket.isEstablished) joinsSince = timing.now() + clockOffset - JOIN_MARGIN_MS
+        when (type) {
+            "ready" -> ready(socket, body.decode())
+            "event" -> event(body.decode())
+            "events" -> body.decode<Page>().events.forEach(::event)
+            "room" -> delivery.joined(body.decode(), joinsSince)
+            "gap" -> body.decode<Page>().let { delivery.gap(it.room, it.to) }
+            "behind" -> body.decode<RoomHead>().let { delivery.behind(it.room, it.head) }
+            "typing" -> body.decode<TypingFrame>().let { report(Notice.Typing(it.room, it.users.filter { typist -> typist != user })) }
+            "read" -> body.decode<ReadFrame>().run { for (mark in marks) if (mark.seq > 0) report(Notice.Read(room, mark.user, mark.seq)) }
+            "authors" -> body.decode<Page>().let { report(Notice.Authors(it.room, it.names)) }
+            "unsubscribed" -> body.decode<UnsubscribedFrame>().let { subscriptions.ended(it.room, it.reason) }
+            "reconnect" -> throw HubbubException("draining", "the node is shutting down", true, body.decode<ReconnectFrame>().delayMs)
+        }
+        pump()
+    }
+
+    private fun event(event: Event) {
+        delivery.event(event)
+        outbox.confirm(event.room, event.cmid, event.seq)
+    }
+
+    private fun ready(socket: Socket, ready: Ready) {
+        // Queued messages must not be sent under another user's name.
+        if (user != null && user != ready.user) throw HubbubException("user_changed", "the token is another user's; create a new client")
+        user = ready.user
+        if (delivery.ready(ready, joinsSince)) reset(ready.installation)
+        clockOffset = ready.now - timing.now()
+        joinsSince = ready.now - JOIN_MARGIN_MS
+        establish(socket, ready.heartbeatMs, ready.installation)
+        subscriptions.connected(socket)
+        for (room in ready.rooms) {
+            // A node that crashes can lose recent read markers.
+            val (seq, body) = markers[room.room] ?: continue
+            if (room.readSeq < seq && room.unreadFrom == null) socket.scope.launch { socket.call("read", body) {} }
+        }
+    }
+
+    private fun subscribed(socket: Socket, frame: Subscribed, page: Page) {
+        if (delivery.subscribed(frame, page)) reset(frame.installation)
+        establish(socket, frame.heartbeatMs, frame.installation)
+        pump()
+    }
+
+    private fun reset(installation: String) {
+        markers.clear()
+        report(Notice.Reset(installation))
+    }
+
+    private fun establish(socket: Socket, heartbeatMs: Long, installation: String) {
+        socket.establish(heartbeatMs)
+        live.value = socket
+        state.value = ConnectionState.Connected(user, installation)
+    }
+}

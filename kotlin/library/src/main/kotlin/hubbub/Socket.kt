@@ -1,0 +1,178 @@
+// One WebSocket connection: frames, requests and their responses, heartbeats and deadlines.
+
+package hubbub
+
+import kotlinx.coroutines.CompletableDeferred
+import kotlinx.coroutines.CoroutineScope
+import kotlinx.coroutines.channels.Channel
+import kotlinx.coroutines.channels.trySendBlocking
+import kotlinx.coroutines.delay
+import kotlinx.coroutines.launch
+import kotlinx.coroutines.withTimeoutOrNull
+import kotlinx.coroutines.yield
+import kotlinx.serialization.json.JsonElement
+import kotlinx.serialization.json.JsonObject
+import okhttp3.HttpUrl
+import okhttp3.OkHttpClient
+import okhttp3.Request
+import okhttp3.Response
+import okhttp3.WebSocket
+import okhttp3.WebSocketListener
+import kotlin.random.Random
+
+private const val RESPONSE_TIMEOUT_MS = 30_000L
+private const val PONG_TIMEOUT_MS = 10_000L
+
+/**
+ * Opens a socket. Frames that are sent before it is open wait in OkHttp's queue.
+ *
+ * @property scope Is cancelled when the connection ends.
+ * @param handshakeMs The time within which [establish] must be called.
+ */
+internal class Socket(val scope: CoroutineScope, http: OkHttpClient, base: HttpUrl, handshakeMs: Long) {
+    /** A full buffer blocks OkHttp's reader thread, and TCP then slows the server down. */
+    private val incoming = Channel<String>(64)
+    private val pending = HashMap<Int, (Result<JsonElement>) -> Unit>()
+    private var lastId = 0
+    private var framesRead = 0L
+    private var isClosed = false
+
+    /** The `subscribe` in flight. Its real response is `subscribed`, which has no ID. */
+    private var subscribeId: Int? = null
+
+    /** The delay in the last frame, if that was an error. It applies to the reconnect if a close follows. */
+    var retryAfterMs: Long? = null
+        private set
+
+    var isEstablished = false
+        private set
+
+    private val listener = object : WebSocketListener() {
+        override fun onMessage(webSocket: WebSocket, text: String) {
+            incoming.trySendBlocking(text)
+        }
+
+        override fun onClosing(webSocket: WebSocket, code: Int, reason: String) {
+            incoming.close(closeError(code))
+        }
+
+        override fun onFailure(webSocket: WebSocket, t: Throwable, response: Response?) {
+            val detail = if (response == null) "the connection failed" else "the upgrade failed with HTTP ${response.code}"
+            incoming.close(offline(detail, response?.retryAfterMs(), t))
+        }
+    }
+
+    private val webSocket: WebSocket
+
+    init {
+        val url = base.newBuilder().addPathSegments("v1/ws").addQueryParameter("level", "4").build()
+        webSocket = http.newWebSocket(Request.Builder().url(url).header("Sec-WebSocket-Protocol", "hubbub.v1.json").build(), listener)
+        scope.launch {
+            delay(handshakeMs)
+            if (!isEstablished) abort(HubbubException("timeout", "the server did not accept the connection in time", true))
+        }
+    }
+
+    /** Marks the handshake as complete and starts heartbeats. */
+    fun establish(heartbeatMs: Long) {
+        if (isEstablished) return
+        isEstablished = true
+        val interval = heartbeatMs.coerceAtLeast(100)
+        scope.launch {
+            while (true) {
+                delay((interval * Random.nextDouble(0.75, 0.95)).toLong())
+                send("ping", fields("id" to ++lastId))
+                val before = framesRead
+                launch {
+                    delay(interval.coerceIn(PONG_TIMEOUT_MS / 2, PONG_TIMEOUT_MS))
+                    if (framesRead == before) abort(HubbubException("timeout", "the server did not respond to a heartbeat", true))
+                }
+            }
+        }
+    }
+
+    fun send(type: String, body: JsonObject) {
+        webSocket.send(fields(type to body).toString())
+    }
+
+    /** Sends a request. [handle] gets the outcome before the next frame is read, and its result or error is this function's. */
+    suspend fun <T> call(type: String, body: JsonObject, handle: (Result<JsonElement>) -> T): T {
+        if (isClosed) throw offline("the connection was lost")
+        val id = ++lastId
+        val outcome = CompletableDeferred<Result<T>>()
+        pending[id] = { response ->
+            try {
+                outcome.complete(Result.success(handle(response)))
+            } catch (error: HubbubException) {
+                outcome.complete(Result.failure(error))
+            }
+        }
+        if (type == "subscribe") subscribeId = id
+        send(type, JsonObject(fields("id" to id) + body))
+        if (withTimeoutOrNull(RESPONSE_TIMEOUT_MS) { outcome.join() } == null) {
+            abort(HubbubException("timeout", "no response to the $type request", true))
+        }
+        return outcome.await().getOrThrow()
+    }
+
+    /** Passes each frame that is not a response to [onFrame], and throws the reason when the connection ends. */
+    suspend fun read(onFrame: (String, JsonElement) -> Unit): Nothing {
+        while (true) {
+            val text = incoming.receive()
+            framesRead++
+            retryAfterMs = null
+            try {
+                for ((type, body) in (json.parseToJsonElement(text) as? JsonObject).orEmpty()) {
+                    if (!respond(type, body)) onFrame(type, body)
+                }
+            } catch (_: IllegalArgumentException) {
+                throw badResponse()
+            }
+            // A stream of frames must not starve heartbeats and requests.
+            yield()
+        }
+    }
+
+    /** Ends the connection without a closing handshake, which a dead peer would not answer. */
+    fun abort(reason: HubbubException) {
+        incoming.close(reason)
+        webSocket.cancel()
+    }
+
+    /** Releases the socket and fails the requests in flight. */
+    fun close() {
+        isClosed = true
+        incoming.cancel()
+        if (isEstablished) webSocket.close(1000, null) else webSocket.cancel()
+        for (id in pending.keys.toList()) complete(id, Result.failure(offline("the connection was lost")))
+    }
+
+    private fun respond(type: String, body: JsonElement): Boolean {
+        when (type) {
+            "ok", "history", "messages" -> body.decode<Reply>().id.let { if (it != subscribeId) complete(it, Result.success(body)) }
+            "subscribed" -> subscribeId?.let { complete(it, Result.success(body)) }
+            "error" -> {
+                val error = body.decode<ErrorFrame>().toException()
+                retryAfterMs = error.retryAfterMs
+                complete(body.decode<Reply>().id, Result.failure(error))
+            }
+            else -> return false
+        }
+        return true
+    }
+
+    /** If the handler cannot decode the response, the request stays pending and [close] fails it. */
+    private fun complete(id: Int, response: Result<JsonElement>) {
+        pending[id]?.invoke(response)
+        pending.remove(id)
+    }
+}
+
+private fun closeError(code: Int): HubbubException = when (code) {
+    4100 -> HubbubException("bad_request", "the server refused the connection's first request")
+    4101 -> HubbubException("token_expired", "the server refused the token", true)
+    4102 -> HubbubException("login_revoked", "this device was signed out; sign in again")
+    1009 -> HubbubException("too_long", "a request exceeds the server's size limit")
+    1002, 1003, 1007, 1008, in 4103..4199 -> HubbubException("protocol_error", "the server closed the connection with code $code")
+    else -> offline("the server closed the connection with code $code")
+}

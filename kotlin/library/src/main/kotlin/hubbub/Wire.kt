@@ -1,0 +1,164 @@
+// The parts of the `hubbub.v1.json` protocol that the client reads. Unknown fields are ignored.
+
+package hubbub
+
+import kotlinx.serialization.SerialName
+import kotlinx.serialization.Serializable
+import kotlinx.serialization.json.Json
+import kotlinx.serialization.json.JsonElement
+import kotlinx.serialization.json.JsonObject
+import kotlinx.serialization.json.JsonPrimitive
+import kotlinx.serialization.json.decodeFromJsonElement
+
+internal val json = Json { ignoreUnknownKeys = true }
+
+internal inline fun <reified T> JsonElement.decode(): T = json.decodeFromJsonElement(this)
+
+/** Builds an object from strings, numbers, booleans and JSON values. The protocol omits absent fields, so nulls are left out. */
+internal fun fields(vararg entries: Pair<String, Any?>): JsonObject {
+    val content = LinkedHashMap<String, JsonElement>()
+    for ((key, value) in entries) {
+        content[key] = when (value) {
+            null -> continue
+            is JsonElement -> value
+            is Number -> JsonPrimitive(value)
+            is Boolean -> JsonPrimitive(value)
+            else -> JsonPrimitive(value as String)
+        }
+    }
+    return JsonObject(content)
+}
+
+/** An entry in a room's history. [body] stays JSON, so that an unknown kind still advances `seq`. */
+@Serializable
+internal class Event(
+    val room: String,
+    val seq: Long,
+    val ordinal: Long,
+    val at: Long,
+    val user: String,
+    val cmid: String,
+    val body: JsonElement,
+) {
+    inline fun <reified T> bodyOf(kind: String): T? = (body as? JsonObject)?.get(kind)?.decode<T>()
+
+    /** Returns true if the event gives [member] a role, false if it removes them, and null otherwise. */
+    fun membershipOf(member: String?): Boolean? {
+        val changes = bodyOf<CreatedBody>("created")?.members ?: listOfNotNull(bodyOf<MemberBody>("member"))
+        return changes.find { it.user == member }?.let { it.role != null }
+    }
+
+    fun toMessage(): Message? = bodyOf<MessageBody>("message")?.run {
+        val files = attachments.map { Attachment(it.id, it.name, it.size, it.type) }
+        Message(room, seq, ordinal, at, user, text, reply, thread?.root, custom, files, encrypted != null)
+    }
+}
+
+@Serializable
+internal class MessageBody(
+    val text: String = "",
+    val reply: Long? = null,
+    val thread: ThreadField? = null,
+    val custom: JsonObject? = null,
+    val attachments: List<FileField> = emptyList(),
+    val encrypted: JsonElement? = null,
+)
+
+@Serializable
+internal class ThreadField(val root: Long)
+
+@Serializable
+internal class FileField(val id: String, val name: String, val size: Long, @SerialName("content_type") val type: String)
+
+@Serializable
+internal class CreatedBody(val members: List<MemberBody>)
+
+@Serializable
+internal class MemberBody(val user: String, val role: String? = null)
+
+/** The body of `edit` or `delete`. */
+@Serializable
+internal class ChangeBody(val target: Long, val text: String = "")
+
+@Serializable
+internal class Ready(
+    val user: String,
+    val installation: String,
+    val now: Long,
+    @SerialName("heartbeat_ms") val heartbeatMs: Long,
+    val rooms: List<RoomHead>,
+)
+
+/** A room in `ready`, or a `room` or `behind` frame. */
+@Serializable
+internal class RoomHead(
+    val room: String,
+    val head: Long,
+    @SerialName("read_seq") val readSeq: Long = 0,
+    @SerialName("unread_from") val unreadFrom: Long? = null,
+)
+
+/** A `history`, `messages` or `subscribed` frame, or the part of one that an `events`, `gap` or `authors` frame has. */
+@Serializable
+internal class Page(
+    val room: String,
+    val from: Long = 0,
+    val to: Long = 0,
+    val head: Long = 0,
+    val events: List<Event> = emptyList(),
+    val marks: List<Event> = emptyList(),
+    val authors: List<Author> = emptyList(),
+) {
+    val names: Map<String, String> get() = authors.associate { it.user to it.name }
+
+    /** Applies edits and deletions to the page's messages. */
+    fun toHistory(): HistoryPage {
+        val messages = events.mapNotNull { it.toMessage() }.associateByTo(LinkedHashMap<Long, Message>()) { it.seq }
+        val reachesStart = from <= 1 || messages.values.any { it.ordinal == 1L }
+        for (event in (events + marks).sortedBy { it.seq }) {
+            event.bodyOf<ChangeBody>("edit")?.let { edit -> messages[edit.target]?.let { messages[it.seq] = it.copy(text = edit.text) } }
+            event.bodyOf<ChangeBody>("delete")?.let { messages.remove(it.target) }
+        }
+        return HistoryPage(room, messages.values.toList(), from.takeUnless { reachesStart }, names)
+    }
+}
+
+@Serializable
+internal class Author(val user: String, val name: String)
+
+/** The fields of `subscribed` that are not in [Page]. */
+@Serializable
+internal class Subscribed(val installation: String, @SerialName("heartbeat_ms") val heartbeatMs: Long, val start: String)
+
+@Serializable
+internal class UnsubscribedFrame(val room: String, val reason: String)
+
+@Serializable
+internal class TypingFrame(val room: String, val users: List<String>)
+
+@Serializable
+internal class ReadFrame(val room: String, val marks: List<ReadMark>)
+
+@Serializable
+internal class ReadMark(val user: String, val seq: Long)
+
+@Serializable
+internal class ReconnectFrame(@SerialName("delay_ms") val delayMs: Long)
+
+/** The fields that responses have in common. */
+@Serializable
+internal class Reply(val id: Int = 0, val seq: Long = 0)
+
+@Serializable
+internal class ErrorFrame(val code: String, val message: String = "", @SerialName("retry_after_ms") val retryAfterMs: Long? = null) {
+    fun toException(): HubbubException = HubbubException(code, message, code in TEMPORARY_CODES, retryAfterMs)
+}
+
+private val TEMPORARY_CODES =
+    setOf("out_of_order", "busy", "rate_limited", "unavailable", "read_only", "draining", "too_many_connections", "internal")
+
+@Serializable
+internal class Problem(val code: String, val detail: String, val temporary: Boolean)
+
+@Serializable
+internal class Tokens(val access: String, @SerialName("expires_in_s") val expiresInS: Long, val refresh: String? = null)

@@ -1,0 +1,235 @@
+// Tokens, reconnects, cancellation and subscriptions of the whole client, in virtual time.
+
+package hubbub
+
+import kotlinx.coroutines.CoroutineScope
+import kotlinx.coroutines.Deferred
+import kotlinx.coroutines.Job
+import kotlinx.coroutines.async
+import kotlinx.coroutines.awaitCancellation
+import kotlinx.coroutines.cancel
+import kotlinx.coroutines.delay
+import kotlinx.coroutines.flow.first
+import kotlinx.coroutines.flow.toList
+import kotlinx.coroutines.launch
+import kotlinx.coroutines.test.StandardTestDispatcher
+import kotlinx.coroutines.test.TestScope
+import kotlinx.coroutines.test.runTest
+import kotlinx.serialization.json.JsonObject
+import kotlinx.serialization.json.jsonPrimitive
+import java.io.IOException
+import kotlin.test.Test
+import kotlin.test.assertEquals
+import kotlin.test.assertFailsWith
+import kotlin.test.assertNull
+import kotlin.test.assertTrue
+import kotlin.time.TimeSource
+
+class ClientTest {
+    private val server = FakeServer()
+    private val socket get() = server.sockets.last()
+    private var saved: SavedLogin? = null
+    private val store = object : LoginStore {
+        override suspend fun load() = saved
+
+        override suspend fun save(login: SavedLogin?) {
+            saved = login
+        }
+    }
+    private val password = Credentials.Password("ada", "secret", store)
+
+    private fun TestScope.client(credentials: Credentials = password, parent: CoroutineScope = backgroundScope): HubbubClient {
+        val dispatcher = StandardTestDispatcher(testScheduler)
+        val clock: TimeSource = testScheduler.timeSource
+        val start = clock.markNow()
+        val timing = Timing(dispatcher, dispatcher) { start.elapsedNow().inWholeMilliseconds }
+        return HubbubClient(parent, listOf("http://a.invalid", "http://b.invalid/chat/"), credentials, server, null, timing)
+    }
+
+    private suspend fun TestScope.connected(credentials: Credentials = password, parent: CoroutineScope = backgroundScope): HubbubClient {
+        val client = client(credentials, parent)
+        delay(1)
+        socket.ready()
+        assertEquals(ME, client.awaitUser())
+        return client
+    }
+
+    private fun TestScope.errorOf(block: suspend () -> Unit): Deferred<String> = async { assertFailsWith<HubbubException> { block() }.code }
+
+    private fun JsonObject.text(key: String) = get(key)?.jsonPrimitive?.content
+
+    @Test
+    fun `a refused token is refreshed, and a stored login continues`() = runTest {
+        val client = connected()
+        socket.closeWith(4101)
+        delay(1_000)
+        assertEquals("access 2", socket.sent("hello").single().text("token"))
+        assertEquals("http://b.invalid/chat/v1/ws?level=4", socket.request().url.toString())
+        client.close()
+        connected(Credentials.Stored(store)).signOut()
+        val expected = listOf("login" to null, "refresh" to "refresh 1", "refresh" to "refresh 2", "logout" to "refresh 3")
+        assertEquals(expected, server.calls.map { it.first to it.second.text("refresh") })
+        assertEquals(1, server.calls.mapNotNull { it.second.text("device") }.toSet().size)
+        assertNull(saved)
+        assertEquals("unauthenticated", errorOf { client(Credentials.Stored(store)).awaitUser() }.await())
+    }
+
+    @Test
+    fun `a proxy's error page is retried, but a wrong password is final`() = runTest {
+        server.responses += listOf(401 to "<html>", 200 to "<html>", 401 to """{"code":"wrong_password","detail":"","temporary":false}""")
+        assertEquals("wrong_password", errorOf { client().awaitUser() }.await())
+        assertEquals(3, server.calls.size)
+    }
+
+    @Test
+    fun `a token provider that hangs, throws or returns garbage is retried and reported`() = runTest {
+        server.responses += 401 to """{"code":"unauthenticated","detail":"","temporary":false}"""
+        val attempts = ArrayDeque<suspend () -> String>(listOf({ awaitCancellation() }, { throw IOException() }, { "<html>" }, { "jwt" }))
+        val client = client(Credentials.Token { attempts.removeAt(0)() })
+        val codes = ArrayList<String>()
+        backgroundScope.launch { client.notices.collect { codes.add((it as Notice.Retrying).cause.code) } }
+        delay(14_000)
+        assertEquals(listOf("timeout", "callback_failed", "callback_failed"), codes)
+        assertEquals("access 2", socket.sent("hello").single().text("token"))
+    }
+
+    @Test
+    fun `a revocation fails calls, ends the flow and clears the store`() = runTest {
+        val client = connected()
+        val errors = listOf(errorOf { client.send(ROOM, "text") }, errorOf { client.messages.toList() })
+        socket.closeWith(4102)
+        assertEquals(listOf("login_revoked", "login_revoked"), errors.map { it.await() })
+        assertEquals("login_revoked", (client.state.value as ConnectionState.Closed).cause?.code)
+        assertNull(saved)
+    }
+
+    @Test
+    fun `a queued message is not sent as another user`() = runTest {
+        val client = connected(Credentials.Token { "jwt" })
+        socket.closeWith(4101)
+        delay(1_000)
+        val error = errorOf { client.send(ROOM, "text") }
+        socket.ready("another")
+        assertEquals("user_changed", error.await())
+        assertEquals(emptyList(), socket.sent("post"))
+    }
+
+    @Test
+    fun `a silent socket is replaced and the send is repeated unchanged`() = runTest {
+        val client = connected()
+        delay(20_000)
+        val seq = async { client.send(ROOM, "text") }
+        client.state.first { it is ConnectionState.Connecting }
+        assertEquals(1, socket.sent("ping").size)
+        delay(1_000)
+        socket.ready()
+        delay(1)
+        val (first, second) = server.sockets.map { it.sent("post").single() }
+        assertEquals(first - "id", second - "id")
+        socket.message(2, checkNotNull(first.text("cmid")))
+        assertEquals(2, seq.await())
+    }
+
+    @Test
+    fun `Retry-After is honoured until the application asks to reconnect`() = runTest {
+        val client = client()
+        delay(1)
+        socket.listener.onFailure(socket, IOException(), response(socket.request(), 503).header("Retry-After", "60").build())
+        delay(59_000)
+        assertEquals(1, server.sockets.size)
+        repeat(2) {
+            client.reconnectNow()
+            delay(1)
+        }
+        assertEquals(listOf(true, true, false), server.sockets.map { it.isClosed })
+    }
+
+    @Test
+    fun `a send ends the delay of a draining node`() = runTest {
+        val client = connected()
+        socket.receive("""{"reconnect":{"delay_ms":60000}}""")
+        delay(30_000)
+        assertEquals(1, server.sockets.size)
+        backgroundScope.launch { client.send(ROOM, "text") }
+        delay(1)
+        assertEquals(2, server.sockets.size)
+    }
+
+    @Test
+    fun `a message over the operator's limit fails alone`() = runTest {
+        val client = connected()
+        val error = errorOf { client.send(ROOM, "text") }
+        delay(1)
+        socket.closeWith(1009)
+        assertEquals("too_long", error.await())
+        delay(1_000)
+        assertEquals(2, server.sockets.size)
+    }
+
+    @Test
+    fun `the next collector continues, and cancelling the scope closes the client`() = runTest {
+        val parent = CoroutineScope(Job())
+        val client = connected(parent = parent)
+        for (frame in listOf("\"future\"", """{"future":{"id":1}}""")) socket.receive(frame)
+        for (seq in 2..4) socket.message(seq)
+        assertEquals(2, client.messages.first().seq)
+        delay(1)
+        assertEquals(mapOf(ROOM to 2L), client.positions()?.rooms)
+        val error = errorOf { client.history(ROOM) }
+        parent.cancel()
+        assertEquals(listOf(3L, 4L), client.messages.toList().map { it.seq })
+        assertEquals("closed", error.await())
+        assertEquals(ConnectionState.Closed(), client.state.value)
+        assertTrue(socket.isClosed)
+    }
+
+    @Test
+    fun `an anonymous client survives a refusal, renews its viewer token and disconnects when idle`() = runTest {
+        val client = client(Credentials.Anonymous)
+        val error = errorOf { client.subscribe(name = "closed") }
+        delay(1)
+        socket.refuse("subscribe", "bad_request")
+        socket.closeWith(4100)
+        assertEquals("bad_request", error.await())
+        var tokens = 0
+        val recent = async { client.subscribe(name = "open") { "token ${++tokens}" } }
+        delay(1_000)
+        socket.subscribed()
+        assertEquals(ROOM, recent.await().room)
+        socket.closeWith(1001)
+        delay(1_000)
+        socket.refuse("subscribe", "token_expired")
+        socket.closeWith(4101)
+        delay(1_000)
+        assertEquals(listOf(ROOM, "token 2", "1"), listOf("room", "token", "after").map { socket.sent("subscribe").single().text(it) })
+        socket.subscribed()
+        delay(1)
+        client.unsubscribe(ROOM)
+        client.state.first { it is ConnectionState.Idle }
+        assertTrue(socket.isClosed)
+    }
+
+    @Test
+    fun `history applies edits and deletions`() {
+        val log = RoomLog(ROOM)
+        for (text in listOf("one", "two", "three")) log.post(text)
+        for (text in listOf("edited", "edited again")) log.add(fields("edit" to fields("target" to 3, "text" to text)))
+        log.add(fields("delete" to fields("target" to 4)))
+        val page = Page(ROOM, from = 3, events = log.events.subList(2, 4), marks = log.events.drop(4).asReversed()).toHistory()
+        assertEquals(listOf("edited again"), page.messages.map { it.text })
+        assertEquals(3, page.before)
+        assertNull(Page(ROOM, from = 2, events = log.events.subList(1, 4)).toHistory().before)
+    }
+
+    @Test
+    fun `invalid arguments are refused before they reach the server`() = runTest {
+        for (urls in listOf(emptyList(), listOf("ws://a.invalid"))) {
+            assertFailsWith<IllegalArgumentException> { HubbubClient(this, urls, password, server) }
+        }
+        val client = connected()
+        assertFailsWith<IllegalArgumentException> { client.send("general", "text") }
+        assertFailsWith<IllegalArgumentException> { client.history(ROOM, limit = 0) }
+        assertFailsWith<IllegalArgumentException> { client.subscribe(ROOM, "name") }
+        assertEquals("too_long", errorOf { client.send(ROOM, "\u0001".repeat(16_000)) }.await())
+    }
+}

@@ -1,0 +1,225 @@
+// Ordered delivery against a model of the server.
+
+package hubbub
+
+import kotlinx.serialization.json.JsonPrimitive
+import kotlin.random.Random
+import kotlin.test.Test
+import kotlin.test.assertEquals
+import kotlin.test.assertFalse
+import kotlin.test.assertNotNull
+import kotlin.test.assertNull
+import kotlin.test.assertTrue
+
+class DeliveryTest {
+    private val logs = LinkedHashMap<String, RoomLog>()
+    private var delivery = Delivery(null)
+    private val busy = HubbubException("busy", "", true)
+
+    private fun room(id: String, founder: String = ME) = RoomLog(id, founder).also { logs[id] = it }
+
+    private fun connect(since: Long? = null, installation: String = "one"): Boolean {
+        delivery.disconnected()
+        return delivery.ready(Ready(ME, installation, 0, 30_000, logs.values.map { RoomHead(it.id, it.head) }), since)
+    }
+
+    private fun answer(fetch: Fetch, size: Int = PAGE_SIZE) {
+        delivery.fetched(fetch, logs.getValue(fetch.room.id).page(fetch, size))
+        delivery.release(fetch, null)
+    }
+
+    /** Collects and fetches until nothing is left. */
+    private fun drain(size: Int = PAGE_SIZE): List<Message> {
+        val messages = ArrayList<Message>()
+        do {
+            messages += generateSequence { delivery.poll() }
+            delivery.nextFetch()?.let { answer(it, size) }
+            messages += generateSequence { delivery.poll() }
+        } while (delivery.canFetch())
+        return messages
+    }
+
+    private fun drainSeqs(size: Int = PAGE_SIZE) = drain(size).map { it.seq }
+
+    @Test
+    fun `delivers every message once and in order under random faults`() {
+        for (seed in 1..200) {
+            val random = Random(seed)
+            logs.clear()
+            delivery = Delivery(null)
+            val rooms = List(6) { room("room $it").apply { repeat(3) { _ -> post() } } }
+            val inFlight = ArrayList<Fetch>()
+            val received = ArrayList<Message>()
+            connect()
+            repeat(400) {
+                val log = rooms.random(random)
+                when (random.nextInt(20)) {
+                    in 0..4 -> delivery.event(log.post())
+                    5 -> delivery.event(log.add(if (random.nextBoolean()) JsonPrimitive("erased") else fields("future" to 1)))
+                    6, 7 -> log.post()
+                    8 -> delivery.event(log.events.random(random))
+                    9 -> delivery.behind(log.id, random.nextLong(log.head))
+                    10, 11, 12 -> delivery.nextFetch()?.let(inFlight::add)
+                    13, 14 -> inFlight.removeFirstOrNull()?.let { answer(it, random.nextInt(1, 5)) }
+                    15 -> inFlight.removeLastOrNull()?.let {
+                        delivery.failed(it, busy)
+                        delivery.release(it, busy)
+                    }
+                    16, 17, 18 -> delivery.poll()?.let(received::add)
+                    else -> {
+                        inFlight.clear()
+                        if (random.nextBoolean()) delivery = Delivery(delivery.positions())
+                        connect()
+                    }
+                }
+                assertTrue(inFlight.size <= FETCHES_MAX, "seed $seed")
+            }
+            inFlight.forEach { answer(it) }
+            for (log in rooms) delivery.event(log.post())
+            received += drain()
+            for (log in rooms) assertEquals(log.messagesAfter(4), received.filter { it.room == log.id }.map { it.seq }, "seed $seed")
+        }
+    }
+
+    @Test
+    fun `a late collector misses nothing while memory stays bounded`() {
+        val log = room("a")
+        connect()
+        repeat(5_000) { delivery.event(log.post()) }
+        assertNull(delivery.nextFetch())
+        val queued = generateSequence { delivery.poll() }.map { it.seq }.toList()
+        assertEquals(QUEUE_MAX, queued.size)
+        assertEquals(log.messagesAfter(0), queued + drainSeqs())
+    }
+
+    @Test
+    fun `a room that catches up does not hold up another`() {
+        val (slow, live) = listOf(room("slow"), room("live"))
+        connect()
+        repeat(5_000) { slow.post() }
+        delivery.gap(slow.id, slow.head)
+        repeat(1_000) { delivery.event(slow.post()) }
+        generateSequence { delivery.nextFetch() }.forEach { answer(it) }
+        delivery.event(live.post())
+        assertEquals(PAGE_SIZE, generateSequence { delivery.poll() }.indexOfFirst { it.room == live.id })
+    }
+
+    @Test
+    fun `a reconnect fetches only rooms that have news and were not resumed`() {
+        val rooms = List(10_000) { room("room $it") }
+        connect()
+        delivery.event(rooms[7].post())
+        val resumed = delivery.resume()
+        assertEquals(RESUME_MAX, resumed.size)
+        assertEquals(2, resumed[rooms[7].id])
+        val other = rooms.first { it.id !in resumed }
+        for (log in listOf(rooms[7], other)) log.post()
+        connect()
+        assertEquals(listOf(other.id), generateSequence { delivery.nextFetch() }.map { it.room.id }.toList())
+    }
+
+    @Test
+    fun `behind fetches until a page reaches the head`() {
+        val log = room("a")
+        connect()
+        delivery.behind(log.id, log.head)
+        repeat(5) { log.post() }
+        assertEquals(log.messagesAfter(0), drainSeqs(size = 2))
+    }
+
+    @Test
+    fun `a new room starts at the join and not at a role change or an earlier membership`() {
+        connect()
+        val log = room("a")
+        log.post()
+        log.setRole(null)
+        log.post()
+        val join = log.setRole("member")
+        log.post()
+        log.setRole("moderator")
+        delivery.event(log.post())
+        delivery.joined(RoomHead(log.id, log.head), 0)
+        assertEquals(log.messagesAfter(join.seq), drainSeqs(size = 2))
+    }
+
+    @Test
+    fun `the creation of a room is a join only for its first members`() {
+        connect()
+        val (own, foreign) = listOf(room("own"), room("foreign", "other"))
+        for (log in listOf(own, foreign)) log.post()
+        foreign.setRole("member")
+        foreign.post()
+        connect(since = 0)
+        assertEquals(setOf("own" to 2L, "foreign" to 4L), drain().map { it.room to it.seq }.toSet())
+    }
+
+    @Test
+    fun `without a recent join the latest membership event is the start`() {
+        for (since in listOf(null, 1_000L)) {
+            delivery = Delivery(Positions("one", emptyMap()))
+            val log = room("a")
+            log.post()
+            log.setRole("moderator")
+            val last = log.post()
+            connect(since)
+            assertEquals(listOf(last.seq), drainSeqs())
+        }
+    }
+
+    @Test
+    fun `a user who is removed and added again gets nothing from between`() {
+        val log = room("a")
+        connect()
+        delivery.event(log.post())
+        delivery.event(log.setRole(null))
+        assertEquals(emptyMap(), delivery.resume())
+        log.post()
+        delivery.event(log.setRole("member"))
+        delivery.event(log.post())
+        delivery.joined(RoomHead(log.id, log.head), 0)
+        assertEquals(listOf(2L, 6L), drainSeqs())
+    }
+
+    @Test
+    fun `a room that refuses history is retried a few times and again when it has news`() {
+        val log = room("a")
+        connect()
+        delivery.gap(log.id, log.post().seq)
+        val refusal = HubbubException("not_found", "")
+        repeat(5) {
+            val fetch = assertNotNull(delivery.nextFetch())
+            assertTrue(delivery.failed(fetch, refusal) > 0)
+            delivery.release(fetch, refusal)
+        }
+        assertNull(delivery.nextFetch())
+        delivery.event(log.post())
+        assertEquals(listOf(2L, 3L), drainSeqs())
+    }
+
+    @Test
+    fun `another installation resets positions`() {
+        val log = room("a")
+        assertFalse(connect())
+        delivery.event(log.post())
+        log.post()
+        assertTrue(connect(installation = "two"))
+        assertEquals(Positions("two", mapOf("a" to 3L)), delivery.positions())
+        assertEquals(emptyList(), drain())
+    }
+
+    @Test
+    fun `a viewer fetches what was skipped once it has subscribed again`() {
+        val log = room("a", "other")
+        log.post()
+        delivery.subscribed(Subscribed("one", 30_000, "recent"), Page(log.id, head = log.head, events = log.events.toList()))
+        log.post()
+        delivery.event(log.post())
+        delivery.disconnected()
+        assertNull(delivery.nextFetch())
+        delivery.subscribed(Subscribed("one", 30_000, "skipped"), Page(log.id, head = log.post().seq))
+        assertEquals(listOf(3L, 4L, 5L), drainSeqs())
+        delivery.unsubscribed(log.id)
+        delivery.event(log.post())
+        assertEquals(emptyList(), drain())
+    }
+}
