@@ -5,7 +5,7 @@ import type { Addresses } from './addresses';
 import { RequestError } from './codes';
 import { RecentSignIn } from './reauthentication';
 import { ask, type Asking } from './rest';
-import { defaultTokenStore, readAccessToken, type RefreshTokenStore } from './tokens';
+import { callForToken, defaultTokenStore, notAToken, readAccessToken, type RefreshTokenStore } from './tokens';
 import type { DeviceId, OidcFlow, OidcGrant, Tokens } from './types';
 
 export interface AuthOptions {
@@ -18,7 +18,8 @@ export interface AuthOptions {
   keep?: RefreshTokenStore;
   /**
    * Returns a JWT from your own issuer, or an access token from the server API. It is called whenever a token is needed.
-   * If it throws, the connection retries with back-off; throw a `RequestError` with the code `unauthenticated` to stop it.
+   * If it throws, takes over 10 s or returns something else, the client emits `error` and retries with back-off.
+   * Throw a `RequestError` with the code `unauthenticated` to stop it.
    */
   getToken?: () => string | Promise<string>;
 }
@@ -82,8 +83,16 @@ export class Auth {
 
   refresh(): Promise<Tokens> {
     const { getToken } = this.options;
-    this.refreshing ??= (getToken ? this.exchange(getToken) : this.exclusively(() => this.rotate())).finally(() => { this.refreshing = null; });
-    return this.refreshing;
+    if (this.refreshing) return this.refreshing;
+    const refreshing = (getToken ? this.exchange(getToken) : this.exclusively(() => this.rotate())).finally(() => { if (this.refreshing === refreshing) this.refreshing = null; });
+    return (this.refreshing = refreshing);
+  }
+
+  /** Makes the next request call `getToken` again, even if a call is pending. Does nothing without `getToken`. */
+  invalidate(): void {
+    if (!this.options.getToken) return;
+    this.expiresAt = 0;
+    this.refreshing = null;
   }
 
   private exclusively(act: () => Promise<Tokens>): Promise<Tokens> {
@@ -98,10 +107,19 @@ export class Auth {
     return this.take('/v1/auth/refresh', refresh ? { refresh, device } : { device });
   }
 
-  private async exchange(getToken: () => string | Promise<string>): Promise<Tokens> {
+  private async exchange(getToken: () => string | Promise<string>, isRetry = false): Promise<Tokens> {
     const { device, label } = this.options;
-    const token = await getToken();
-    const tokens = readAccessToken(token) ?? await ask<Tokens>(this.base, '/v1/auth/exchange', null, { method: 'POST', body: { token, device, label } });
+    const token = await callForToken(getToken);
+    let tokens: Tokens;
+    try {
+      tokens = readAccessToken(token) ?? await ask<Tokens>(this.base, '/v1/auth/exchange', null, { method: 'POST', body: { token, device, label } });
+    } catch (error) {
+      if (!(error instanceof RequestError) || error.temporary) throw error;
+      if (token.split('.').length !== 3) throw notAToken();
+      // The JWT may have expired on its way here.
+      if (isRetry || (error.code !== 'token_expired' && error.code !== 'unauthenticated')) throw error;
+      return this.exchange(getToken, true);
+    }
     // The outbox must not send one user's messages as another.
     if (this.tokens && this.tokens.user !== tokens.user) throw new RequestError('login_revoked', 'getToken returned a token for another user; create a new client');
     return this.adopt(tokens);
@@ -121,6 +139,7 @@ export class Auth {
     try {
       return await ask<T>(this.base, path, await this.access(), asking);
     } catch (error) {
+      if (error instanceof RequestError && error.code === 'login_revoked') this.invalidate();
       if (!(error instanceof RequestError) || (error.code !== 'token_expired' && error.code !== 'unauthenticated')) throw error;
       return ask<T>(this.base, path, await this.access(true), asking);
     }

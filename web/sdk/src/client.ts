@@ -2,8 +2,11 @@
 
 import { Addresses } from './addresses';
 import { Auth, type AuthOptions } from './auth';
+import { chatMessageOf, readHistory, type ChatMessage, type HistoryOptions, type HistoryPage } from './chat-message';
 import { RequestError } from './codes';
+import { Confirmations } from './confirmations';
 import { Connection } from './connection';
+import type { Positions } from './delivery';
 import { Emitter } from './emitter';
 import { LEVEL } from './generated/types';
 import { NIL, uuidv7 } from './ids';
@@ -16,14 +19,17 @@ import { fitHello, gapsOf } from './resume';
 import { Rooms } from './rooms';
 import { SharedLink, SHOWN_MAX, type Channel } from './shared';
 import type { Ticker } from './ticker';
-import type { Act, Done, Hello, Order, OutgoingMessage, Ready, Resume, RoomId, RoomKind, RoomSettings, ServerEvent, Status, UserId } from './types';
+import type { Act, Done, Event, Hello, Order, OutgoingMessage, Page, Ready, Resume, RoomId, RoomKind, RoomSettings, ServerEvent, Status, UserId } from './types';
 
 export interface ClientOptions extends Omit<AuthOptions, 'addresses'> {
   /** `http://…`; of several nodes a list: any of them will do. */
   base: string | readonly string[];
   /** `ws://…/v1/ws`; of several nodes a list, in the same order. */
   socket: string | readonly string[];
+  /** Keeps unsent messages across restarts. Pages that share one store must choose its sender with `outbox.hold`. */
   outbox?: OutboxStore;
+  /** A saved `client.positions`. Listeners then also get what was posted while no client was running. */
+  positions?: Positions;
   ticker?: Ticker;
   /** Opens a socket where there is no global `WebSocket`. */
   open?: (url: string, protocol: string) => WebSocket;
@@ -42,12 +48,18 @@ export type Encryptor = (order: Omit<Order, 'id'>, act: Extract<Act, { post: unk
 export interface ClientEvents {
   ready: Ready;
   said: ServerEvent;
+  /** Every message of each room, once and in seq order, including the user's own. */
+  message: ChatMessage;
+  /** A failure in the background, such as that of `getToken`. The client retries, unless `connection` then emits `stopped`. */
+  error: Error;
 }
 
 const READ_EVERY_MS = 800;
 const DELIVERED_EVERY_MS = 2_500;
 const TYPING_EVERY_MS = 3_000;
 const TRIES_MAX = 5;
+/** A node saves a status up to 10 s after confirming it. */
+const STATUS_SAVE_MS = 15_000;
 
 export class Client extends Emitter<ClientEvents> {
   readonly auth: Auth;
@@ -67,7 +79,12 @@ export class Client extends Emitter<ClientEvents> {
   private deliveredDue = new Map<RoomId, number>();
   private deliveredTimer: ReturnType<typeof setTimeout> | null = null;
   private typedAt = new Map<RoomId, number>();
-  private chosen: Status | null = null;
+  /** Sent again after a reconnect until the server has saved it. Sending it later could undo another device's choice. */
+  private chosen: { status: Status; savedAt: number } | null = null;
+  private watched: UserId[] = [];
+  private readyAt = 0;
+  private readonly confirmations = new Confirmations();
+  private readonly ownsStore: boolean;
   private encryptor: Encryptor | null = null;
   private shown?: RoomId[];
 
@@ -90,6 +107,8 @@ export class Client extends Emitter<ClientEvents> {
     this.connection = this.shared ?? direct;
     this.rooms = new Rooms({
       history: (query) => this.patient(() => this.connection.history(query)),
+      backlog: (query) => this.connection.history(query).then((page) => this.confirmPage(page)),
+      positions: options.positions,
       compactHistory: options.compactHistory ? this.rest.compactPage : undefined,
       stateHash: async (room, from, to) => {
         const answer = await this.connection.request('state_hash', { room, from, to });
@@ -103,13 +122,67 @@ export class Client extends Emitter<ClientEvents> {
       headOf: (room) => this.headOf(room),
     });
     // What was missed may come as a page: an event with our cmid is the answer there too.
-    this.rooms.on('page', (page) => { for (const event of [...page.events, ...page.marks]) if (event.user === this.rooms.me) this.outbox.seen(event.cmid); });
+    this.rooms.on('page', (page) => this.confirmPage(page));
+    this.rooms.on('error', (error) => this.emit('error', error));
+    this.connection.on('error', (error) => this.emit('error', error));
     this.connection.on('ready', (ready) => this.onReady(ready));
     this.connection.on('said', (said) => this.onSaid(said));
-    this.connection.on('state', (state) => { this.outbox.setOnline(state === 'open'); this.hurry(); });
-    this.outbox.on('change', () => this.hurry());
+    this.connection.on('state', (state) => {
+      if (state === 'open') return;
+      this.outbox.setOnline(false);
+      this.rooms.pause();
+      // The token may be revoked by the next start.
+      if (state === 'idle' || state === 'stopped') this.auth.invalidate();
+      this.hurry();
+    });
+    this.outbox.on('change', (entries) => { this.confirmations.update(entries); this.hurry(); });
+    // Another page may be the sender of a store that the application passed.
+    if (!options.outbox) this.outbox.holdByDefault();
+    this.ownsStore = Boolean(options.outbox && !share);
   }
 
+  /** Adds a listener, and returns a function that removes it. */
+  override on<Name extends keyof ClientEvents>(name: Name, listener: (value: ClientEvents[Name]) => void): () => void {
+    if (name !== 'message') return super.on(name, listener);
+    return this.rooms.on('event', (event) => {
+      const message = chatMessageOf(event);
+      if (message) listener(message as ClientEvents[Name]);
+    });
+  }
+
+  /**
+   * Connects, and keeps reconnecting until `stop`. It also works after the server has ended the session.
+   * With `outbox` and without `share`, it loads the store and sends its entries, unless `outbox.hold(false)` was called.
+   */
+  start(): void {
+    if (this.ownsStore) void this.outbox.reload().catch((error: Error) => this.emit('error', error)).then(() => this.outbox.holdByDefault());
+    this.connection.start();
+  }
+
+  /** Disconnects. Positions and unsent messages are kept for the next `start`. */
+  stop(): void {
+    this.connection.stop();
+  }
+
+  /** How far `message` has got. Inside a listener, this includes the current message. */
+  get positions(): Positions {
+    return this.rooms.positions;
+  }
+
+  /**
+   * Resolves when the server has stored the entry that `post` or a similar method returned. It waits through reconnects and `stop`.
+   * Rejects with a `RequestError` if the server refuses the entry, or if it is discarded first.
+   */
+  stored(entry: Entry): Promise<{ seq: number }> {
+    return this.confirmations.stored(entry);
+  }
+
+  /** Reads a page of messages over REST, so it needs no connection. It does not change the room's log. */
+  history(room: RoomId, options: HistoryOptions = {}): Promise<HistoryPage> {
+    return readHistory((query) => this.patient(() => this.rest.compactPage(room, query)), options);
+  }
+
+  /** Queues a message, and resolves once it is in the outbox. `stored` waits for the server. `reply` is the seq of a message to quote. */
   post(room: RoomId, text: string, reply?: number): Promise<Entry> {
     return this.outbox.add(room, { post: reply === undefined ? { text } : { text, reply } });
   }
@@ -225,14 +298,27 @@ export class Client extends Emitter<ClientEvents> {
     this.connection.tell('typing', { room, on });
   }
 
-  /** Said again where it cannot be taken now, unless another was chosen since. */
+  /** Sets the user's status on all devices. It can be called while offline, and survives reconnects. */
   presence(status: Status): void {
-    this.chosen = status;
-    this.patient(async () => { if (this.chosen === status) await this.connection.request('presence', { status }); }).catch(() => undefined);
+    const chosen = (this.chosen = { status, savedAt: Infinity });
+    this.whileOpen(async () => {
+      if (this.chosen !== chosen) return;
+      await this.connection.request('presence', { status });
+      chosen.savedAt = Date.now() + STATUS_SAVE_MS;
+    });
   }
 
+  /** Replaces the list of users whose presence arrives. The list survives reconnects. */
   watch(users: UserId[]): void {
-    this.connection.request('watch', { users: users.slice(0, this.ready?.limits.watch_max ?? 200) }).catch(() => undefined);
+    const watched = (this.watched = [...users]);
+    this.whileOpen(async () => { if (this.watched === watched) await this.connection.request('watch', { users: watched.slice(0, this.ready?.limits.watch_max ?? 200) }); });
+  }
+
+  /** For requests that `onReady` repeats. */
+  private whileOpen(request: () => Promise<void>): void {
+    const { ready } = this;
+    if (this.connection.state === 'moving') this.connection.probe();
+    this.patient(async () => { if (this.connection.state === 'open' && this.ready === ready) await request(); }).catch((error: Error) => this.emit('error', error));
   }
 
   /**
@@ -252,7 +338,7 @@ export class Client extends Emitter<ClientEvents> {
 
   private snapshot(): Ready | null {
     const rooms = [...this.rooms.all.values()].map(({ state, log }) => ({ ...state, head: Math.max(state.head, log.head), ordinal: Math.max(state.ordinal, log.ordinal) }));
-    return this.ready && { ...this.ready, rooms };
+    return this.ready && { ...this.ready, now: this.ready.now + Date.now() - this.readyAt, rooms };
   }
 
   private hello(token: string, device: string): Hello {
@@ -264,7 +350,12 @@ export class Client extends Emitter<ClientEvents> {
 
   private onReady(ready: Ready): void {
     this.ready = ready;
+    this.readyAt = Date.now();
     this.rooms.greet(ready);
+    // Only now are the heads known that a queued message needs for `after`.
+    this.outbox.setOnline(this.connection.state === 'open');
+    if (this.chosen) this.presence(this.chosen.status);
+    if (this.watched.length > 0) this.watch(this.watched);
     if (this.shown) this.show(this.shown);
     for (const state of ready.rooms) {
       const ours = this.rooms.all.get(state.room)?.state;
@@ -278,15 +369,26 @@ export class Client extends Emitter<ClientEvents> {
   }
 
   private onSaid(said: ServerEvent): void {
+    if (this.chosen && Date.now() > this.chosen.savedAt) this.chosen = null;
     this.rooms.hear(said);
     // Another of our devices marked it: what was read here before that, and not said yet, must not end the mark.
     if ('read' in said && said.read.marks.some((mark) => mark.user === this.rooms.me && mark.unread_from != null)) this.readDue.delete(said.read.room);
     // After the room has it: own text is in one place or the other at every moment.
     if ('event' in said) {
-      if (said.event.user === this.rooms.me) this.outbox.seen(said.event.cmid);
+      if (said.event.user === this.rooms.me) this.confirm(said.event);
       else this.noteDelivered(said.event.room);
     }
     this.emit('said', said);
+  }
+
+  private confirm({ cmid, seq }: Event): void {
+    this.confirmations.confirm(cmid, seq);
+    this.outbox.seen(cmid);
+  }
+
+  private confirmPage(page: Page): Page {
+    for (const event of [...page.events, ...page.marks]) if (event.user === this.rooms.me) this.confirm(event);
+    return page;
   }
 
   private noteDelivered(room: RoomId): void {

@@ -1,12 +1,16 @@
-// Which errors pass by themselves, and which closes invite back, by the generated tables.
+// Which errors pass by themselves, and which closes invite back.
 
-import { CLOSES, ERRORS } from './generated/types';
+import type { ErrorCode } from './generated/types';
+
+// The generated tables would add a kilobyte of descriptions to every bundle. A test compares these lists with them.
+const TEMPORARY: readonly string[] = ['out_of_order', 'busy', 'rate_limited', 'unavailable', 'read_only', 'draining', 'too_many_connections', 'internal'] satisfies ErrorCode[];
+const PROTOCOL_VIOLATIONS = [1002, 1003, 1007, 1008, 1009];
 
 /** Whether the same request, resent verbatim later, can succeed. A code from a higher level is final. */
-export const isTemporary = (code: string): boolean => (ERRORS as Record<string, { temporary: boolean }>)[code]?.temporary ?? false;
+export const isTemporary = (code: string): boolean => TEMPORARY.includes(code);
 
 /** Whether a client may connect again by itself after this close code. */
-export const mayReconnect = (code: number): boolean => CLOSES[code]?.reconnect ?? !(code >= 4100 && code <= 4199);
+export const mayReconnect = (code: number): boolean => !PROTOCOL_VIOLATIONS.includes(code) && !(code >= 4100 && code <= 4199);
 
 /** The access token was refused: refresh it before giving up. */
 export const isStaleToken = (code: number): boolean => code === 4101;

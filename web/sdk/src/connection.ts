@@ -5,8 +5,9 @@ import type { Addresses } from './addresses';
 import { backoff } from './backoff';
 import { isRevoked, isStaleToken, mayReconnect, RequestError } from './codes';
 import { Emitter } from './emitter';
+import { utf8 } from './encoding';
 import { decodeFrame } from './events';
-import { LEVEL } from './generated/types';
+import { LEVEL, LIMITS } from './generated/types';
 import type { Link } from './link';
 import { timerTicker, type Ticker } from './ticker';
 import type { Act, Done, Hello, Order, Page, Ready, Remarks, Requests, ServerEvent } from './types';
@@ -29,6 +30,8 @@ export interface ConnectionEvents {
   said: ServerEvent;
   /** Not coming back by itself: `revoked` needs a new login, `refused` a newer client or a person who looks. */
   stopped: 'revoked' | 'refused';
+  /** A token could not be obtained, or a socket could not be created. */
+  error: Error;
 }
 
 interface Waiting { resolve: (answer: ServerEvent) => void; reject: (error: Error) => void; sentAt: number }
@@ -41,6 +44,7 @@ const HELLO_MS = 12_000;
 const HELLO_STEP_MS = 3_000;
 /** What is under way when a node sends us away gets its answers first. */
 const LEAVE_MS = 4_000;
+const RETRY_AFTER_MAX_MS = 60_000;
 
 export class Connection extends Emitter<ConnectionEvents> implements Link {
   state: ConnectionState = 'idle';
@@ -59,6 +63,8 @@ export class Connection extends Emitter<ConnectionEvents> implements Link {
   private leaving: { delayMs: number } | null = null;
   private stale = false;
   private staleTries = 0;
+  /** The delay that the server asked for when it refused this attempt. */
+  private retryAfterMs?: number;
   private readonly options: ConnectionOptions;
 
   constructor(options: ConnectionOptions) {
@@ -103,7 +109,10 @@ export class Connection extends Emitter<ConnectionEvents> implements Link {
 
   async ordered(order: Omit<Order, 'id'>, act: Act): Promise<Done> {
     const [name, body] = Object.entries(act)[0]!;
-    const answer = await this.ask((id) => ({ [name]: { id, ...order, ...body } }));
+    const frame = (id: number) => ({ [name]: { id, ...order, ...body } });
+    // The server would close the socket, and again after every resend.
+    if (utf8(JSON.stringify(frame(0xffff_ffff))).length > LIMITS.MESSAGE_BYTES_MAX) throw new RequestError('too_long', "the request exceeds the server's size limit");
+    const answer = await this.ask(frame);
     if ('ok' in answer) return answer.ok;
     throw new RequestError('bad_answer', 'the node answered something else than ok');
   }
@@ -144,20 +153,25 @@ export class Connection extends Emitter<ConnectionEvents> implements Link {
     this.drop();
     const generation = ++this.generation;
     this.turn('connecting');
-    let hello: Hello;
-    try {
-      hello = await this.options.hello(this.stale);
-      this.stale = false;
-    } catch (error) {
-      if (generation !== this.generation) return;
-      if (error instanceof RequestError && !error.temporary) return this.halt('revoked');
-      this.options.addresses.next();
-      return this.wait();
-    }
     if (generation !== this.generation) return;
     const { addresses } = this.options;
-    const url = levelled(addresses.now.socket);
-    const socket = this.options.open?.(url, 'hubbub.v1.json') ?? new WebSocket(url, 'hubbub.v1.json');
+    let hello: Hello;
+    let socket: WebSocket & { retryAfterMs?: number };
+    try {
+      hello = await this.options.hello(this.stale);
+      if (generation !== this.generation) return;
+      this.stale = false;
+      const url = levelled(addresses.now.socket);
+      socket = this.options.open?.(url, 'hubbub.v1.json') ?? new WebSocket(url, 'hubbub.v1.json');
+    } catch (error) {
+      if (generation !== this.generation) return;
+      this.emit('error', error instanceof Error ? error : new Error(String(error)));
+      if (generation !== this.generation) return;
+      if (error instanceof RequestError && !error.temporary) return this.halt('revoked');
+      this.retryAfterMs = (error as Partial<RequestError> | null)?.retryAfterMs;
+      addresses.next();
+      return this.wait();
+    }
     this.socket = socket;
     const patienceMs = addresses.count > 1 ? Math.min(HELLO_MS, HELLO_STEP_MS * (1 + Math.floor(this.attempt / addresses.count))) : HELLO_MS;
     const patience = setTimeout(() => { if (generation === this.generation && this.state === 'connecting') this.lost(0); }, patienceMs);
@@ -165,7 +179,9 @@ export class Connection extends Emitter<ConnectionEvents> implements Link {
     socket.onmessage = (message) => { if (generation === this.generation) this.hear(String(message.data)); };
     socket.onclose = (close) => {
       clearTimeout(patience);
-      if (generation === this.generation) this.lost(close.code);
+      if (generation !== this.generation) return;
+      this.retryAfterMs ??= socket.retryAfterMs;
+      this.lost(close.code);
     };
   }
 
@@ -174,6 +190,7 @@ export class Connection extends Emitter<ConnectionEvents> implements Link {
     const said = decodeFrame(text);
     if ('ready' in said) return this.greet(said.ready);
     if ('reconnect' in said) this.leaveSoon(said.reconnect.delay_ms);
+    if ('error' in said && this.state !== 'open') this.retryAfterMs = said.error.retry_after_ms;
     const answer = answerOf(said);
     if (answer) {
       const waiting = this.inFlight.get(answer);
@@ -207,10 +224,11 @@ export class Connection extends Emitter<ConnectionEvents> implements Link {
     this.staleTries = 0;
     this.options.addresses.learn(ready.nodes ?? []);
     this.limit = Math.max(1, Math.min(REQUESTS_MAX, ready.limits.requests_in_flight_max));
-    this.turn('open');
-    this.emit('ready', ready);
+    // Before the listeners run, because one of them may stop the connection.
     const beat = Math.max(1_000, Math.min(ready.heartbeat_ms, 60_000));
     this.stopBeat = (this.options.ticker ?? timerTicker).every(Math.round(beat / 4), () => this.beat(beat));
+    this.turn('open');
+    if (this.state === 'open') this.emit('ready', ready);
     this.pump();
   }
 
@@ -230,19 +248,22 @@ export class Connection extends Emitter<ConnectionEvents> implements Link {
       if (++this.staleTries > 2) return this.halt('revoked');
     } else if (!mayReconnect(code)) return this.halt('refused');
     else if (!wasOpen) this.options.addresses.next();
-    this.wait();
+    this.wait(undefined, isStaleToken(code));
   }
 
   /** `askedMs`: by a node that goes away; nothing went wrong then, and 0 is at once. */
-  private wait(askedMs?: number): void {
+  private wait(askedMs?: number, atOnce = false): void {
     const random = (this.options.random ?? Math.random)();
     const { count } = this.options.addresses;
     // Each of the nodes is asked before the pauses become longer.
     const step = this.attempt % count === 0 ? this.attempt / count : 0;
-    const delay = askedMs ?? (this.stale ? 0 : backoff(step, random));
+    // Another node need not wait for the one that refused.
+    const least = count > 1 ? 0 : Math.min(this.retryAfterMs ?? 0, RETRY_AFTER_MAX_MS);
+    const delay = askedMs ?? (atOnce ? 0 : Math.max(least, backoff(step, random)));
+    this.retryAfterMs = undefined;
     this.attempt++;
-    this.turn(askedMs === undefined ? 'waiting' : 'moving');
     this.wake = setTimeout(() => void this.dial(), delay);
+    this.turn(askedMs === undefined ? 'waiting' : 'moving');
   }
 
   private halt(why: 'revoked' | 'refused'): void {

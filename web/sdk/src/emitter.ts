@@ -9,6 +9,10 @@ export class Emitter<Events extends object> {
     return () => set.delete(listener as (value: never) => void);
   }
 
+  protected hasListener(name: keyof Events): boolean {
+    return Boolean(this.listeners.get(name)?.size);
+  }
+
   protected emit<Name extends keyof Events>(name: Name, value: Events[Name]): void {
     for (const listener of this.listeners.get(name) ?? []) {
       try {

@@ -1,6 +1,8 @@
 // Attachments, profile and room pictures, custom emoji and stickers.
 
 import type { Auth } from './auth';
+import { percentEncode } from './encoding';
+import { readJson } from './http';
 import type { CustomEmoji, CustomEmojiList, FileId, FileInfo, Pictures, RoomId, SharedFiles, StorageUsage, UserId } from './types';
 import { binaryRequest, uploadResumably, type UploadOptions } from './upload';
 
@@ -60,8 +62,8 @@ export class FilesApi {
 
   /** With a `pack`, adds a sticker. */
   async addEmoji(workspace: RoomId, name: string, image: Blob, pack = ''): Promise<CustomEmoji> {
-    const path = `/v1/workspaces/${workspace}/emoji?${new URLSearchParams({ name, pack }).toString()}`;
-    return (await (await binaryRequest(this.auth, path, { method: 'POST', body: image })).json()) as CustomEmoji;
+    const path = `/v1/workspaces/${workspace}/emoji?name=${percentEncode(name)}&pack=${percentEncode(pack)}`;
+    return binaryRequest(this.auth, path, { method: 'POST', body: image }, readJson<CustomEmoji>);
   }
 
   removeEmoji(workspace: RoomId, file: FileId): Promise<void> {

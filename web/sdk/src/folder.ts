@@ -34,8 +34,8 @@ export class FolderApi {
   /** The latest version of every path, sorted by path. A deleted path has no `file`. */
   async list(): Promise<FileVersion[]> {
     const pages: FolderPage[] = [];
-    do pages.push(await this.auth.ask<FolderPage>(this.route, { query: { cursor: pages.at(-1)?.cursor } }));
-    while (pages.at(-1)?.cursor);
+    do pages.unshift(await this.auth.ask<FolderPage>(this.route, { query: { cursor: pages[0]?.cursor } }));
+    while (pages[0]?.cursor);
     return pages.flatMap(({ files }) => files).sort((a, b) => (a.path < b.path ? -1 : 1));
   }
 
@@ -50,7 +50,7 @@ export class FolderApi {
 
   /** Uploads the content unchanged and makes it the path's latest version. */
   async put(path: string, content: Blob, { replaces, ...options }: PutFileOptions = {}): Promise<FileVersion> {
-    const file = await uploadResumably(this.auth, this.room, content, { ...options, name: path.split('/').at(-1), exact: true });
+    const file = await uploadResumably(this.auth, this.room, content, { ...options, name: path.split('/').pop(), exact: true });
     return this.addVersion({ path, file, replaces });
   }
 

@@ -1,6 +1,8 @@
 // The SDK's face: what an application imports.
 export { Addresses, type Address } from './addresses';
 export { Client, type ClientInit, type ClientOptions } from './client';
+export type { ChatMessage, HistoryOptions, HistoryPage } from './chat-message';
+export type { Positions } from './delivery';
 export { AudienceApi } from './audience';
 export { Auth } from './auth';
 export { AnswerWatcher } from './answer-watcher';

@@ -20,13 +20,13 @@ export const EMPTY_LOG: RoomLog = { head: 0, ordinal: 0, spans: [], marks: new M
 
 /** The span that ends at the head: what is followed live. */
 export function liveSpan(log: RoomLog): Span | null {
-  const last = log.spans.at(-1);
+  const last = log.spans[log.spans.length - 1];
   return last && lastOf(last) >= log.head ? last : null;
 }
 
 /** Everything from here on is known: what `hello.resume` may claim. 0: nothing. */
 export const contiguousSeq = (log: RoomLog): number => {
-  const last = log.spans.at(-1);
+  const last = log.spans[log.spans.length - 1];
   return last ? lastOf(last) : 0;
 };
 
@@ -91,7 +91,7 @@ function mergeEvents(log: RoomLog, added: Span, later: readonly Event[], head: n
   const { events } = added;
   const spans = lastOf(added) >= added.from ? insert(log.spans, added) : log.spans;
   const marks = markAll(log.marks, events, later);
-  const top = events.at(-1);
+  const top = events[events.length - 1];
   const newest = Math.max(log.head, head, top?.seq ?? 0);
   const messages = Math.max(log.ordinal, ordinal, top?.ordinal ?? 0);
   if (spans === log.spans && marks === log.marks && newest === log.head && messages === log.ordinal) return log;

@@ -4,5 +4,10 @@ import NodeWebSocket from 'ws';
 
 export function open(url: string, protocol: string): WebSocket {
   // Without a listener, an error would end the process. The `close` event that follows causes a reconnect.
-  return new NodeWebSocket(url, protocol).on('error', () => undefined) as unknown as WebSocket;
+  const socket = new NodeWebSocket(url, protocol).on('error', () => undefined);
+  // The connection reads `retryAfterMs` when the socket closes. Browsers do not expose a refused upgrade's headers.
+  socket.on('unexpected-response', (_, { headers }) => {
+    Object.assign(socket, { retryAfterMs: Number(headers['retry-after']) * 1000 || undefined }).terminate();
+  });
+  return socket as unknown as WebSocket;
 }

@@ -22,7 +22,7 @@ export interface Entry {
   seq?: number;
   /** Set if the room was encrypted when the entry was made. It then never leaves as plaintext, even after a restart. */
   encrypt?: true;
-  error?: { code: string; message: string };
+  error?: { code: string; message: string; retryAfterMs?: number };
 }
 
 export interface OutboxStore {
@@ -63,7 +63,7 @@ export class Outbox extends Emitter<{ change: readonly Entry[]; failed: Entry }>
   private stale = false;
   private lastAt = 0;
   private online = false;
-  private holder = false;
+  private holder?: boolean;
   private readonly options: OutboxOptions;
 
   constructor(options: OutboxOptions) {
@@ -86,7 +86,7 @@ export class Outbox extends Emitter<{ change: readonly Entry[]; failed: Entry }>
   }
 
   private async readStore(): Promise<void> {
-    const before = this.entries;
+    const before = this.entries.filter((entry) => !this.writing.has(entry.cmid));
     const stored = await this.options.store.load();
     const isStored = (entry: Entry) => stored.some((each) => each.cmid === entry.cmid);
     const ours = this.entries.filter((entry) => entry.state === 'acked' || this.writing.has(entry.cmid) || this.sending.has(entry.cmid) || !before.includes(entry));
@@ -107,6 +107,11 @@ export class Outbox extends Emitter<{ change: readonly Entry[]; failed: Entry }>
     this.pump();
   }
 
+  /** Like `hold(true)`, unless `hold` has been called. */
+  holdByDefault(): void {
+    this.hold(this.holder ?? true);
+  }
+
   setOnline(online: boolean): void {
     this.online = online;
     this.resting.clear();
@@ -116,6 +121,9 @@ export class Outbox extends Emitter<{ change: readonly Entry[]; failed: Entry }>
 
   /** In the list at once; on its way once it is stored. */
   async add(room: RoomId, act: Act): Promise<Entry> {
+    // Entries that will not be sent again must not block new ones.
+    const finished = this.entries.length >= OUTBOX_MAX && this.entries.find(({ state }) => state === 'acked' || state === 'failed');
+    if (finished) this.discard(finished.cmid).catch(() => undefined);
     if (this.entries.length >= OUTBOX_MAX) throw new RequestError('busy', 'too much is waiting to be sent');
     const at = Math.max((this.options.now ?? Date.now)(), this.lastAt + 1);
     this.lastAt = at;
@@ -186,7 +194,7 @@ export class Outbox extends Emitter<{ change: readonly Entry[]; failed: Entry }>
     const entry = this.entries.find((each) => each.cmid === cmid);
     if (!entry) return;
     if (error instanceof RequestError && !error.temporary) {
-      const failed: Entry = { ...entry, state: 'failed', error: { code: error.code, message: error.message } };
+      const failed: Entry = { ...entry, state: 'failed', error: { code: error.code, message: error.message, ...(error.retryAfterMs ? { retryAfterMs: error.retryAfterMs } : {}) } };
       this.update(failed);
       await Promise.all([this.write(failed), this.unlink(failed)]);
       this.emit('failed', failed);

@@ -1,9 +1,9 @@
 // The REST side: one function that asks, with the access token, and turns problem+json into an error with the code of the one table.
 
-import { RequestError } from './codes';
 import { decodePage } from './events';
+import { queryString, readError, readJson, send } from './http';
 import type {
-  ChannelEntry, Device, MemberEntry, Problem, Profile, ReceiptEntry, RoomId, RoomState, RoomKind, RoomSettings, Tokens, UserId, Event, HistoryQuery, Page,
+  ChannelEntry, Device, MemberEntry, Profile, ReceiptEntry, RoomId, RoomState, RoomKind, RoomSettings, Tokens, UserId, Event, HistoryQuery, Page,
 } from './types';
 
 export interface Asking { method?: string; body?: unknown; key?: string; query?: Record<string, string | number | undefined>; native?: boolean; keepalive?: boolean; carriesProof?: boolean }
@@ -12,14 +12,12 @@ export type Ask = <T>(path: string, asking?: Asking) => Promise<T>;
 const TIMEOUT_MS = 15_000;
 
 export async function ask<T>(base: string, path: string, access: string | null, asking: Asking = {}): Promise<T> {
-  const query = new URLSearchParams();
-  for (const [name, value] of Object.entries(asking.query ?? {})) if (value !== undefined && value !== '') query.set(name, String(value));
-  const answer = await fetch(`${base}${path}${query.size > 0 ? `?${query}` : ''}`, {
+  return send(`${base}${path}${queryString(asking.query)}`, {
     method: asking.method ?? 'GET',
     credentials: 'same-origin',
-    cache: 'no-store',
+    // React Native's `fetch` has no cache modes. It would add a query parameter instead, which the server refuses.
+    cache: 'cache' in Request.prototype ? 'no-store' : undefined,
     keepalive: asking.keepalive,
-    signal: AbortSignal.timeout(TIMEOUT_MS),
     headers: {
       ...(access ? { authorization: `Bearer ${access}` } : {}),
       ...(asking.body === undefined ? {} : { 'content-type': 'application/json' }),
@@ -27,12 +25,10 @@ export async function ask<T>(base: string, path: string, access: string | null, 
       ...(asking.key ? { 'idempotency-key': asking.key } : {}),
     },
     ...(asking.body === undefined ? {} : { body: JSON.stringify(asking.body) }),
-  }).catch((error: unknown) => { throw new RequestError('offline', error instanceof Error ? error.message : 'no network'); });
-  if (answer.ok) return (answer.status === 204 ? undefined : await answer.json().catch(() => undefined)) as T;
-  const problem = (await answer.json().catch(() => ({}))) as Partial<Problem>;
-  const after = Number(answer.headers.get('retry-after'));
-  const code = problem.code ?? (answer.status >= 500 ? 'unavailable' : 'bad_request');
-  throw new RequestError(code, problem.detail ?? problem.title ?? `the node answered ${answer.status}`, after > 0 ? after * 1000 : undefined);
+  }, TIMEOUT_MS, async (response) => {
+    if (!response.ok) throw await readError(response);
+    return readJson<T>(response);
+  });
 }
 
 /** Every list and look-up that the app needs. `level` is the protocol level to request events at; older servers refuse it. */

@@ -2,9 +2,11 @@
 // Subscribe first (`hello` did), then fill the gap, then merge by seq.
 
 import { RequestError } from './codes';
+import { Delivery, type Positions } from './delivery';
 import { Emitter } from './emitter';
 import { isKnownKind, messageOf, SYSTEM_USER } from './events';
 import { eraseRemoved, skipExpired } from './expiry';
+import { roleGiven } from './join-search';
 import { apply, contiguousSeq, EMPTY_LOG, liveSpan, mergeCompactPage, mergePage, missing, noteHead, spanAt, trim, type RoomLog } from './log';
 import { indexAt, lastOf, withoutMarks } from './span';
 import { advance, raiseRead } from './unread';
@@ -26,12 +28,21 @@ export interface RoomsOptions {
   stateHash: (room: RoomId, from: number, to: number) => Promise<string>;
   /** Fetches a compact page. With this option, spans may leave out events that a timeline does not show. */
   compactHistory?: (room: RoomId, query: HistoryQuery) => Promise<Page>;
+  /** Fetches missed events for `event` listeners, without retries. Defaults to `history`. */
+  backlog?: RoomsOptions['history'];
+  /** Where `event` continues. */
+  positions?: Positions;
 }
 
 export interface RoomsEvents {
   change: RoomId;
   removed: RoomId;
+  /** Every event of each room, once and in seq order. Missed events are fetched while this has a listener; they do not enter the room's log. */
   event: Event;
+  /** An event as it arrives on the socket. Events can repeat or be missing, and none is fetched. */
+  live: Event;
+  /** Fetching missed events failed. */
+  error: Error;
   /** A page of history that was merged. */
   page: Page;
   /** Cached state was void: another data set answers. */
@@ -63,10 +74,36 @@ export class Rooms extends Emitter<RoomsEvents> {
   /** Events of unknown rooms. The server subscribes a connection before it sends the room's state, so events can overtake it. */
   private early: Event[] = [];
   private readonly options: RoomsOptions;
+  private readonly delivery: Delivery;
 
   constructor(options: RoomsOptions) {
     super();
     this.options = options;
+    this.installation = options.positions?.installation ?? '';
+    this.delivery = new Delivery({
+      history: async (query) => this.noteEncryption(await (options.backlog ?? options.history)(query)),
+      logOf: (room) => this.all.get(room)?.log ?? EMPTY_LOG,
+      hasListener: () => this.hasListener('event'),
+      onEvent: (event) => this.emit('event', event),
+      onError: (error) => this.emit('error', error),
+      saved: options.positions,
+    });
+  }
+
+  /** Adds a listener, and returns a function that removes it. */
+  override on<Name extends keyof RoomsEvents>(name: Name, listener: (value: RoomsEvents[Name]) => void): () => void {
+    if (name === 'event') this.delivery.onListener();
+    return super.on(name, listener);
+  }
+
+  /** How far `event` has got. Inside a listener, this includes the current event. */
+  get positions(): Positions {
+    return { installation: this.installation, rooms: this.delivery.positions };
+  }
+
+  /** The connection has ended: `event` pauses until the next `greet`. */
+  pause(): void {
+    this.delivery.pause();
   }
 
   /** What `hello` claims to have, the most recently active room first. */
@@ -80,6 +117,7 @@ export class Rooms extends Emitter<RoomsEvents> {
     this.me = me;
     for (const { state, log } of rooms) if (!this.all.has(state.room)) this.put(state.room, { ...NO_AUDIENCE, state, log });
     for (const { state, log } of rooms) if (log.spans[0]) this.staleAfter.set(state.room, lastOf(log.spans[0]));
+    for (const { state, log } of rooms) if (log.spans[0]) this.delivery.seed(state.room, contiguousSeq(log));
   }
 
   /** A hello was answered. Rooms that are not named any more are gone. */
@@ -95,6 +133,7 @@ export class Rooms extends Emitter<RoomsEvents> {
       if (before && state.head - contiguousSeq(before.log) > 100) this.away.set(state.room, contiguousSeq(before.log));
       this.take(state, { viewers: 0 });
     }
+    this.delivery.onReady(ready);
   }
 
   hear(said: ServerEvent): void {
@@ -107,6 +146,7 @@ export class Rooms extends Emitter<RoomsEvents> {
     else if ('viewers' in said) this.change(said.viewers.room, (room) => ({ ...room, viewers: said.viewers.count }));
     else if ('signal' in said && said.signal.user === SYSTEM_USER && said.signal.kind === 'expired') this.change(said.signal.room, (room) => ({ ...room, state: skipExpired(room.state, said.signal.data) }));
     else if ('draft' in said) this.change(said.draft.room, (room) => ({ ...room, state: { ...room.state, draft: said.draft.text } }));
+    this.delivery.onFrame();
   }
 
   /** Loads a page once, however many ask. Resolves when it is merged. */
@@ -171,10 +211,16 @@ export class Rooms extends Emitter<RoomsEvents> {
   }
 
   private merge(room: RoomId, page: Page, merge: typeof mergePage, keep: number): void {
-    const enabled = page.events.find(({ body }) => typeof body !== 'string' && 'encryption_enabled' in body);
-    if (enabled && !this.encrypted.has(room)) this.encrypted.set(room, enabled.seq);
+    this.noteEncryption(page);
     this.change(room, (was) => ({ ...was, log: this.bounded(eraseRemoved(merge(was.log, page), [...page.events, ...page.marks]), keep || page.from) }));
     this.emit('page', page);
+    this.delivery.advance(room);
+  }
+
+  private noteEncryption(page: Page): Page {
+    const enabled = page.events.find(({ body }) => typeof body !== 'string' && 'encryption_enabled' in body);
+    if (enabled && !this.encrypted.has(enabled.room)) this.encrypted.set(enabled.room, enabled.seq);
+    return page;
   }
 
   /** Where spans may be compact, edits and reactions are evicted before messages. */
@@ -208,7 +254,9 @@ export class Rooms extends Emitter<RoomsEvents> {
     const newer = this.early.filter(({ room, seq }) => room === state.room && seq > state.head);
     this.early = this.early.filter(({ room }) => room !== state.room);
     this.take(state);
+    this.delivery.add(state.room, state.head);
     for (const event of newer) this.onEvent(event);
+    this.delivery.advance(state.room);
   }
 
   private onEvent(event: Event): void {
@@ -217,13 +265,14 @@ export class Rooms extends Emitter<RoomsEvents> {
       this.early = [...this.early, event].slice(-EARLY_EVENTS_MAX);
       return;
     }
-    const { body } = event;
-    if (typeof body !== 'string' && 'member' in body && body.member.user === this.me && body.member.role === null) return this.remove(event.room);
+    // A removal below the head that the server reported for this member has been undone since.
+    if (roleGiven(event, this.me) === null && event.seq >= was.state.head) return this.remove(event.room);
     const state = advance(was.state, event, this.me);
     this.noteGap(event.room, event.seq - 1);
     const log = this.bounded(eraseRemoved(apply(was.log, event), [event]), event.seq);
     this.put(event.room, { ...was, state, log });
-    this.emit('event', event);
+    this.emit('live', event);
+    this.delivery.advance(event.room);
     if (was.log.spans.length > 0 && !spanAt(log, event.seq - 1) && event.seq > 1) this.mend(event.room);
     else if (this.away.has(event.room) && log.head === event.seq) void this.check(event.room);
   }
@@ -255,9 +304,9 @@ export class Rooms extends Emitter<RoomsEvents> {
     const span = liveSpan(this.all.get(room)?.log ?? EMPTY_LOG);
     if (!span || span.events.length < 2) return;
     const newest = span.events.slice(-HASHED_EVENTS_MAX);
-    const [from, to] = [newest[0]!.seq, newest.at(-1)!.seq];
-    // The hash needs every event of the range, and Web Crypto, which plain-HTTP origins lack.
-    if (to - from >= newest.length || !newest.every(isKnownKind) || !globalThis.crypto.subtle) return;
+    const [from, to] = [newest[0]!.seq, newest[newest.length - 1]!.seq];
+    // The hash needs every event of the range, and Web Crypto, which plain-HTTP origins and React Native lack. MessagePack needs `TextDecoder`.
+    if (to - from >= newest.length || !newest.every(isKnownKind) || !globalThis.crypto?.subtle || !globalThis.TextDecoder) return;
     try {
       const { asKept, foldOf, hashOf } = await import('./fold');
       const [theirs, ours] = await Promise.all([this.options.stateHash(room, from, to), hashOf(foldOf(room, asKept(newest)))]);
@@ -281,6 +330,7 @@ export class Rooms extends Emitter<RoomsEvents> {
   private note(room: RoomId, head: number): void {
     this.noteGap(room, head);
     this.change(room, (was) => ({ ...was, log: noteHead(was.log, head, was.log.ordinal) }));
+    this.delivery.advance(room);
   }
 
   private onRead(room: RoomId, marks: ReadMark[]): void {
@@ -303,6 +353,7 @@ export class Rooms extends Emitter<RoomsEvents> {
   }
 
   private reset(installation: string): void {
+    this.delivery.reset();
     for (const room of [...this.all.keys()]) this.remove(room);
     this.emit('reset', installation);
   }
@@ -320,6 +371,7 @@ export class Rooms extends Emitter<RoomsEvents> {
   }
 
   private remove(room: RoomId): void {
+    this.delivery.remove(room);
     this.all.delete(room);
     this.away.delete(room);
     this.staleAfter.delete(room);

@@ -52,6 +52,8 @@ export class SharedLink extends Emitter<ConnectionEvents> implements Link {
   /** The leader's: the rooms on each page's screen, the latest change first. */
   private shown: [page: string, rooms: RoomId[]][] = [];
   private online = new Map<RoomId, ServerEvent>();
+  /** The leader's: rooms whose live events the server has paused. */
+  private behind = new Set<RoomId>();
   private heardAt = 0;
   private readonly options: SharedOptions;
 
@@ -63,6 +65,7 @@ export class SharedLink extends Emitter<ConnectionEvents> implements Link {
     direct.on('ready', (ready) => { if (this.leading) { this.online.clear(); this.emit('ready', ready); this.tellAll({ ready }); } });
     direct.on('said', (said) => { if (this.leading) this.onSaid(said); });
     direct.on('stopped', (stopped) => { if (this.leading) { this.emit('stopped', stopped); this.tellAll({ stopped }); } });
+    direct.on('error', (error) => this.emit('error', error));
     channel.listen((word) => this.hear(word as Word));
   }
 
@@ -186,6 +189,12 @@ export class SharedLink extends Emitter<ConnectionEvents> implements Link {
 
   private onSaid(said: ServerEvent): void {
     this.emit('said', said);
+    if ('behind' in said) this.behind.add(said.behind.room);
+    // Live events resume after this page's head, so the other pages must learn it.
+    if ('history' in said && said.history.to >= said.history.head && this.behind.delete(said.history.room)) {
+      const { room, head } = said.history;
+      this.tellAll({ said: { gap: { room, from: head, to: head } } });
+    }
     if (answerOf(said)) return;
     if ('online' in said) this.online.set(said.online.room, said);
     // The leader catches up for this connection; the others need to know only that there is more.

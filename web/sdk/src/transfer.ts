@@ -2,6 +2,7 @@
 
 import type { Auth } from './auth';
 import { RequestError } from './codes';
+import { networkError, queryString } from './http';
 import type { RoomId, UserId } from './types';
 import { binaryRequest } from './upload';
 
@@ -53,6 +54,22 @@ export interface ImportReport {
 
 const TIMEOUT_MS = 24 * 3600 * 1000;
 
+/** Reads one report per line until the final one. React Native cannot stream a response, so there they all arrive at the end. */
+async function readReports(response: Response, onProgress?: (report: ImportReport) => void): Promise<ImportReport> {
+  const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
+  for (let rest = '', done = false; !done;) {
+    const next = reader?.read() ?? response.text().then((value) => ({ value, done: true }));
+    const chunk = await next.catch((error: unknown) => Promise.reject(networkError(error)));
+    const lines = (rest + (chunk.value ?? '')).split('\n');
+    [rest, done] = [lines.pop()!, chunk.done];
+    for (const report of lines.map((line) => JSON.parse(line) as ImportReport)) {
+      if (report.done) return report;
+      onProgress?.(report);
+    }
+  }
+  throw new RequestError('offline', 'the connection ended before the import did; run it again');
+}
+
 /** `new TransferApi(client.auth)`. */
 export class TransferApi {
   private readonly auth: Auth;
@@ -64,21 +81,11 @@ export class TransferApi {
   /** For administrators. Resolves to the final report. */
   async import(file: Blob, options: ImportOptions = {}, onProgress?: (report: ImportReport) => void): Promise<ImportReport> {
     const map = Object.entries(options.map ?? {}).flatMap(([author, username]) => (username ? `${author}=${username}` : []));
-    const query = new URLSearchParams();
-    for (const [name, value] of Object.entries({ ...options, map: map.join('\n') })) if (value) query.set(name, String(value));
-    const response = await this.auth.recentSignIn.run(() =>
-      binaryRequest(this.auth, `/v1/admin/imports?${query}`, { method: 'POST', body: file, timeoutMs: TIMEOUT_MS }),
+    const query = queryString(Object.fromEntries(Object.entries({ ...options, map: map.join('\n') }).filter(([, value]) => value)));
+    const request = { method: 'POST', body: file, timeoutMs: TIMEOUT_MS };
+    return this.auth.recentSignIn.run(() =>
+      binaryRequest(this.auth, `/v1/admin/imports${query}`, request, (response) => readReports(response, onProgress)),
     );
-    const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();
-    for (let rest = '', chunk = await reader.read(); !chunk.done; chunk = await reader.read()) {
-      const lines = (rest + chunk.value).split('\n');
-      rest = lines.pop()!;
-      for (const report of lines.map((line) => JSON.parse(line) as ImportReport)) {
-        if (report.done) return report;
-        onProgress?.(report);
-      }
-    }
-    throw new RequestError('offline', 'the connection ended before the import did; run it again');
   }
 
   /** Streams a zip of the room, or of your channels in a workspace. */

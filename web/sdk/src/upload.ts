@@ -3,7 +3,9 @@
 import type { Auth } from './auth';
 import { backoff } from './backoff';
 import { RequestError } from './codes';
-import type { FileId, Problem, RoomId } from './types';
+import { toBase64 } from './encoding';
+import { readError, send } from './http';
+import type { FileId, RoomId } from './types';
 
 export interface UploadOptions {
   /** Defaults to the name of a `File`. */
@@ -26,24 +28,27 @@ const CHUNK_BYTES_MAX = 32 << 20;
 const CHUNK_MS = 1000;
 const REQUEST_MS = 120_000;
 const RETRIES_MAX = 6;
+/** Responses to HEAD have no problem body. */
+const CODES_BY_STATUS = { 401: 'unauthenticated', 404: 'not_found', 413: 'too_long' };
+const CHUNK_TYPE = 'application/offset+octet-stream';
 
-/** Sends an authenticated request to the current node. A stale token is refreshed once. */
-export async function binaryRequest(auth: Auth, path: string, init: BinaryRequest, stale = false): Promise<Response> {
-  const headers = { ...init.headers, authorization: `Bearer ${await auth.access(stale)}` };
-  const signal = AbortSignal.any([AbortSignal.timeout(init.timeoutMs ?? REQUEST_MS), ...(init.signal ? [init.signal] : [])]);
-  const response = await fetch(auth.base + path, { ...init, headers, signal }).catch((error: unknown) => {
-    init.signal?.throwIfAborted();
-    throw new RequestError('offline', error instanceof Error ? error.message : 'no network');
-  });
-  const { status } = response;
-  if (response.ok) return response;
-  // Responses to HEAD and those of proxies have no problem body.
-  const problem = (await response.json().catch(() => ({}))) as Partial<Problem>;
-  if (status === 401 && !stale) return binaryRequest(auth, path, init, true);
-  const byStatus: Record<number, string> = { 401: 'unauthenticated', 404: 'not_found', 413: 'too_long', 429: 'rate_limited' };
-  const code = problem.code ?? byStatus[status] ?? (status >= 500 ? 'unavailable' : 'bad_request');
-  const retryAfterMs = Number(response.headers.get('retry-after')) * 1000 || undefined;
-  throw new RequestError(code, problem.detail ?? `the server returned status ${status}`, retryAfterMs);
+/** Sends an authenticated request to the current node, and returns what `read` makes of a success. A stale token is refreshed once. */
+export async function binaryRequest<T = Response>(
+  auth: Auth,
+  path: string,
+  init: BinaryRequest,
+  read: (response: Response) => T | Promise<T> = (response) => response as T,
+): Promise<T> {
+  for (let stale = false; ; stale = true) {
+    const headers = { ...init.headers, authorization: `Bearer ${await auth.access(stale)}` };
+    const result = await send(auth.base + path, { ...init, headers }, init.timeoutMs ?? REQUEST_MS, async (response) => {
+      if (response.ok) return { value: await read(response) };
+      const error = await readError(response, CODES_BY_STATUS);
+      if (response.status !== 401 || stale) throw error;
+      return null;
+    });
+    if (result) return result.value;
+  }
 }
 
 export async function uploadResumably(
@@ -53,13 +58,13 @@ export async function uploadResumably(
   options: UploadOptions,
 ): Promise<FileId> {
   const { name = content.name ?? 'file', signal, onProgress, exact = false } = options;
-  const tus = async (method: string, path: string, headers: Record<string, string> = {}, body?: ArrayBuffer): Promise<Headers> =>
+  const tus = async (method: string, path: string, headers: Record<string, string> = {}, body?: ArrayBuffer | Blob): Promise<Headers> =>
     (await binaryRequest(auth, `/v1/uploads${path}`, { method, headers: { ...headers, 'tus-resumable': '1.0.0' }, body, signal })).headers;
   let [id, offset, chunkBytes, failures] = [options.resume, null as number | null, CHUNK_BYTES_MIN, 0];
   while (!id || offset !== content.size) {
     try {
       if (!id) {
-        const metadata = `room ${base64(room)},filename ${base64(name)},filetype ${base64(content.type)},exact ${base64(String(exact))}`;
+        const metadata = `room ${toBase64(room)},filename ${toBase64(name)},filetype ${toBase64(content.type)},exact ${toBase64(String(exact))}`;
         const created = await tus('POST', '', { 'upload-length': String(content.size), 'upload-metadata': metadata });
         [id, offset] = [required(created, 'location').replace(/^.*\//, ''), 0];
       } else if (offset === null) {
@@ -67,9 +72,10 @@ export async function uploadResumably(
         if (Number(required(state, 'upload-length')) !== content.size) throw new RequestError('bad_request', 'the file has changed');
         offset = Number(required(state, 'upload-offset'));
       } else {
-        // Reading first tells an unreadable file from a network failure.
-        const [chunk, started] = [await content.slice(offset, offset + chunkBytes).arrayBuffer(), Date.now()];
-        const headers = { 'upload-offset': String(offset), 'content-type': 'application/offset+octet-stream' };
+        // Reading first tells an unreadable file from a network failure. React Native's blobs can only be sent.
+        const slice: Blob = content.slice(offset, offset + chunkBytes, CHUNK_TYPE);
+        const [chunk, started] = [(await slice.arrayBuffer?.()) ?? slice, Date.now()];
+        const headers = { 'upload-offset': String(offset), 'content-type': CHUNK_TYPE };
         [offset, failures] = [Number(required(await tus('PATCH', `/${id}`, headers, chunk), 'upload-offset')), 0];
         chunkBytes =
           Date.now() - started < CHUNK_MS ? Math.min(chunkBytes * 2, CHUNK_BYTES_MAX) : Math.max(chunkBytes / 2, CHUNK_BYTES_MIN);
@@ -90,5 +96,3 @@ function required(headers: Headers, name: string): string {
   if (!value) throw new RequestError('bad_request', `the response has no ${name} header; check the proxy`);
   return value;
 }
-
-const base64 = (text: string): string => btoa(String.fromCharCode(...new TextEncoder().encode(text)));

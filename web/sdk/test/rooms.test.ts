@@ -52,7 +52,7 @@ test('a log that differs from the node\'s is dropped and read anew', async () =>
 test('events that overtake the state of a new room are applied after it, once', () => {
   const rooms = new Rooms({ history: vi.fn(), stateHash: vi.fn() });
   const received: number[] = [];
-  rooms.on('event', ({ seq }) => received.push(seq));
+  rooms.on('live', ({ seq }) => received.push(seq));
   rooms.hear({ event: all[0]! });
   rooms.hear({ event: { ...all[1]!, body: { encryption_enabled: {} } } });
   rooms.hear({ room: stateAt(1) });

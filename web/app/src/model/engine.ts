@@ -206,7 +206,6 @@ export class Engine {
     this.flush();
     const online = Object.fromEntries(ready.rooms.flatMap(({ room, online: count }) => (count ? [[room, count]] : [])));
     setApp((was) => ({ me: ready.user, awaySince: 0, typing: {}, online: { ...was.online, ...online } }));
-    this.watch.again();
     const me = await this.client.rest.me().catch(() => null);
     // Signed out meanwhile: the session must not be stored again.
     if (getApp().phase !== 'in') return;

@@ -35,7 +35,7 @@ export class HiddenRooms {
     this.onChange = onChange;
     client.isConcealed = (room) => this.has(room);
     client.rooms.on('removed', (room) => this.leaving.delete(room));
-    client.rooms.on('event', ({ room, body }) => {
+    client.rooms.on('live', ({ room, body }) => {
       if (typeof body !== 'string' && 'room_deleted' in body) this.dismiss(room);
     });
     client.on('ready', () => void this.refresh());

@@ -27,12 +27,6 @@ export class Watch {
     };
   }
 
-  /** A new connection watches nobody. */
-  again(): void {
-    this.said = '';
-    this.soon();
-  }
-
   private soon(): void {
     this.timer ??= setTimeout(() => {
       this.timer = null;

@@ -32,7 +32,7 @@ export function usePins(room: Room) {
     };
     const look = () => void load().catch(() => undefined);
     look();
-    const stop = engine.client.rooms.on('event', ({ room: where, body }) => {
+    const stop = engine.client.rooms.on('live', ({ room: where, body }) => {
       if (where === id && body !== 'erased' && ('pin' in body || 'edit' in body || 'encrypted_edit' in body || 'delete' in body)) look();
     });
     return () => { over = true; stop(); };

@@ -69,7 +69,7 @@ function useCatchUp({ state: { room: id }, log }: Room): void {
 /** Messages that come while nobody looks get a "New" line of their own. */
 function useNewLine(id: string, setLine: (line: number | null) => void) {
   const engine = useEngine();
-  useEffect(() => engine.client.rooms.on('event', (event) => {
+  useEffect(() => engine.client.rooms.on('live', (event) => {
     if (event.room !== id || !messageOf(event) || event.user === getApp().me || (document.hasFocus() && document.visibilityState === 'visible')) return;
     if (event.ordinal - 1 === engine.client.rooms.all.get(id)?.state.read_ordinal) setLine(event.seq);
   }), [engine, id, setLine]);

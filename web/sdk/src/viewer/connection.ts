@@ -4,10 +4,12 @@ import { Addresses } from '../addresses';
 import { backoff } from '../backoff';
 import { isRevoked, isStaleToken, mayReconnect, RequestError } from '../codes';
 import { Emitter } from '../emitter';
+import { utf8 } from '../encoding';
 import { decodeFrame } from '../events';
 import { LEVEL, LIMITS } from '../generated/types';
 import { NIL } from '../ids';
 import { timerTicker, type Ticker } from '../ticker';
+import { checkToken } from '../tokens';
 import type { Ready, RoomId, ServerEvent, UserId } from '../types';
 
 /**
@@ -56,7 +58,9 @@ interface PendingRequest {
 
 const tooLarge = (): RequestError => new RequestError('too_long', "the request exceeds the server's size limit");
 
-export class ViewerConnection extends Emitter<{ state: ViewerState; frame: ServerEvent }> {
+const optionalToken = (value: string | undefined): string | undefined => (value === undefined ? value : checkToken(value));
+
+export class ViewerConnection extends Emitter<{ state: ViewerState; frame: ServerEvent; error: Error }> {
   state: ViewerState = 'idle';
   user: UserId | null = null;
   private readonly options: ViewerConnectionOptions;
@@ -119,7 +123,7 @@ export class ViewerConnection extends Emitter<{ state: ViewerState; frame: Serve
       if (this.state !== 'live') return reject(new RequestError('offline', 'not connected'));
       const id = this.nextId++;
       const frame = { [name]: { id, ...body } };
-      const bytes = new TextEncoder().encode(JSON.stringify(frame)).length;
+      const bytes = utf8(JSON.stringify(frame)).length;
       if (bytes > LIMITS.MESSAGE_BYTES_MAX) return reject(tooLarge());
       this.inFlight.set(id, { bytes, resolve, reject });
       this.send(frame);
@@ -140,18 +144,23 @@ export class ViewerConnection extends Emitter<{ state: ViewerState; frame: Serve
     const { generation, options, addresses } = this;
     const isCurrent = () => generation === this.generation;
     const timeoutMs = addresses.count > 1 ? Math.min(SUBSCRIBE_TIMEOUT_MS, FAILOVER_TIMEOUT_MS * (1 + this.round)) : SUBSCRIBE_TIMEOUT_MS;
-    this.timer = setTimeout(() => this.reconnect(), timeoutMs);
+    this.timer = setTimeout(() => {
+      if (!this.socket) this.emit('error', new RequestError('offline', 'the token callback timed out'));
+      if (isCurrent()) this.reconnect();
+    }, timeoutMs);
+    let socket: WebSocket & { retryAfterMs?: number };
     try {
-      this.accessToken ??= await options.getToken?.();
-      this.viewerToken ??= (await options.getViewerToken?.()) ?? options.token;
+      this.accessToken ??= optionalToken(await options.getToken?.());
+      this.viewerToken ??= optionalToken((await options.getViewerToken?.()) ?? undefined) ?? options.token;
+      if (!isCurrent()) return;
+      const url = `${addresses.now.socket}?level=${LEVEL}`;
+      socket = options.open?.(url, PROTOCOL) ?? new WebSocket(url, PROTOCOL);
     } catch (error) {
+      if (isCurrent()) this.emit('error', error instanceof Error ? error : new Error(String(error)));
       if (!isCurrent()) return;
       return error instanceof RequestError && !error.temporary ? this.stop('expired') : this.reconnect();
     }
-    if (!isCurrent()) return;
-    const url = `${addresses.now.socket}?level=${LEVEL}`;
     const token = this.accessToken;
-    const socket = options.open?.(url, PROTOCOL) ?? new WebSocket(url, PROTOCOL);
     this.socket = socket;
     socket.onopen = () => {
       if (!isCurrent()) return;
@@ -162,7 +171,9 @@ export class ViewerConnection extends Emitter<{ state: ViewerState; frame: Serve
       if (isCurrent()) this.onFrame(decodeFrame(String(data)));
     };
     socket.onclose = ({ code }) => {
-      if (isCurrent()) this.onClose(code);
+      if (!isCurrent()) return;
+      if (socket.retryAfterMs && addresses.count === 1) this.reconnect(Math.max(socket.retryAfterMs, this.backoffMs()));
+      else this.onClose(code);
     };
   }
 

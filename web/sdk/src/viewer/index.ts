@@ -1,5 +1,6 @@
 // `@hubbub/sdk/viewer`: follows an open room without joining it. It imports no other package.
 
+export type { ChatMessage } from '../chat-message';
 export { RequestError } from '../codes';
 export { messageOf } from '../events';
 export type { Reaction } from '../marks';

@@ -136,7 +136,7 @@ export class MessageList {
     const { event, message, marks, view } = entry;
     const author = this.names.get(event.user) ?? view?.author ?? '';
     if (view?.author === author) return view;
-    const edit = marks.edits.at(-1);
+    const edit = marks.edits[marks.edits.length - 1];
     return (entry.view = {
       seq: event.seq,
       user: event.user,

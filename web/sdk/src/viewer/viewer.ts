@@ -1,6 +1,7 @@
 // Follows one open room without joining it: its recent messages at once, then every event once and in order.
 
 import { backoff } from '../backoff';
+import { chatMessageOf, type ChatMessage } from '../chat-message';
 import { RequestError } from '../codes';
 import { Emitter } from '../emitter';
 import { decodePage } from '../events';
@@ -23,6 +24,10 @@ export interface RoomViewerEvents {
   change: undefined;
   /** Every event after the first subscription, once and in order. The recent messages before it are only in `messages`. */
   event: Event;
+  /** The messages among `event`. */
+  message: ChatMessage;
+  /** A token callback or a fetch of missed events failed. The viewer retries, unless its state becomes final. */
+  error: Error;
   state: ViewerState;
   /** Only with `skipAhead`: the events in this range, both ends included, are not emitted. */
   skipped: { from: number; to: number };
@@ -62,6 +67,7 @@ export class RoomViewer extends Emitter<RoomViewerEvents> {
     this.connection = new ViewerConnection(options, () => this.sequencer.seq);
     this.sender = new Sender(this.connection, () => this.sequencer.seq ?? 0);
     this.connection.on('frame', (frame) => this.onFrame(frame));
+    this.connection.on('error', (error) => this.emit('error', error));
     this.connection.on('state', (state) => {
       this.emit('state', state);
       this.changed();
@@ -184,6 +190,8 @@ export class RoomViewer extends Emitter<RoomViewerEvents> {
       if (targetOf(event) !== null) this.lateMarks?.push(event);
       if (event.user === this.me) this.sender.confirm(event);
       this.emit('event', event);
+      const message = chatMessageOf(event);
+      if (message) this.emit('message', message);
     }
   }
 
@@ -201,6 +209,7 @@ export class RoomViewer extends Emitter<RoomViewerEvents> {
       } catch (error) {
         const retryAfterMs = error instanceof RequestError ? error.retryAfterMs : undefined;
         if (this.state !== 'live') break;
+        this.emit('error', error as Error);
         await new Promise((resolve) => setTimeout(resolve, Math.max(retryAfterMs ?? 0, backoff(failures++, Math.random()))));
       }
     }

@@ -1,0 +1,55 @@
+// Messages as an application shows them: one flat object each, from an event or from pages of history.
+
+import { messageOf } from './events';
+import { LIMITS } from './generated/types';
+import { EMPTY_LOG, marksOf, mergeCompactPage } from './log';
+import type { Event, HistoryQuery, Message, Page } from './types';
+
+/** A message with its room, position, time and author. In an encrypted room, `text` is a placeholder and `encrypted` is set. */
+export type ChatMessage = Omit<Event, 'body'> & Message;
+
+/** Selects a page for `Client.history`. */
+export interface HistoryOptions {
+  /** Returns messages below this seq. Defaults to the newest messages. */
+  before?: number | null;
+  /** Defaults to 50. */
+  limit?: number;
+}
+
+/** A result of `Client.history`. */
+export interface HistoryPage {
+  /** Oldest first, with edits applied and without deleted messages. */
+  messages: ChatMessage[];
+  /** Pass it as `before` to get the next older page. Null at the start of the room. */
+  before: number | null;
+}
+
+/** Returns null for an event that is not a message. */
+export function chatMessageOf(event: Event): ChatMessage | null {
+  const message = messageOf(event);
+  const { room, seq, ordinal, at, user, cmid } = event;
+  return message && { ...message, room, seq, ordinal, at, user, cmid };
+}
+
+/** Reads compact pages backwards until it has `limit` messages or reaches the start of the room. */
+export async function readHistory(fetchPage: (query: HistoryQuery) => Promise<Page>, options: HistoryOptions): Promise<HistoryPage> {
+  const { limit = LIMITS.PAGE_DEFAULT } = options;
+  if (!Number.isInteger(limit) || limit < 1) throw new RangeError('`limit` must be a positive integer');
+  let before = options.before ?? undefined;
+  let messages: ChatMessage[] = [];
+  while (messages.length < limit) {
+    const page = await fetchPage({ before, limit: Math.min(limit - messages.length, LIMITS.PAGE_MAX) });
+    const log = mergeCompactPage(EMPTY_LOG, page);
+    const older = page.events.flatMap((event) => {
+      const message = chatMessageOf(event);
+      const { edits, deleted } = marksOf(log, event.seq);
+      const edit = edits[edits.length - 1];
+      // An encrypted edit has no text.
+      return !message || deleted ? [] : { ...message, text: edit && !edit.event ? edit.text : message.text };
+    });
+    messages = [...older, ...messages];
+    if (page.from <= 1 || page.from === before || messages[0]?.ordinal === 1) return { messages, before: null };
+    before = page.from;
+  }
+  return { messages, before: before ?? null };
+}

@@ -1,0 +1,51 @@
+// Turns the outcome of an outbox entry into a promise, which stays available after the entry has left the outbox.
+
+import { RequestError } from './codes';
+import type { Entry } from './outbox';
+
+interface Outcome {
+  promise: Promise<{ seq: number }>;
+  resolve: (stored: { seq: number }) => void;
+  reject: (error: Error) => void;
+}
+
+const gone = (): RequestError => new RequestError('not_found', 'the entry is no longer in the outbox');
+
+function newOutcome(): Outcome {
+  const outcome = {} as Outcome;
+  outcome.promise = new Promise((resolve, reject) => Object.assign(outcome, { resolve, reject }));
+  // The application may never ask for it.
+  outcome.promise.catch(() => undefined);
+  return outcome;
+}
+
+export class Confirmations {
+  /** For the entries in the outbox, by cmid. */
+  private current = new Map<string, Outcome>();
+  private readonly byEntry = new WeakMap<Entry, Outcome>();
+
+  stored(entry: Entry): Promise<{ seq: number }> {
+    return (this.byEntry.get(entry) ?? this.current.get(entry.cmid))?.promise ?? Promise.reject(gone());
+  }
+
+  /** Must be called before the entry leaves the outbox. */
+  confirm(cmid: string, seq: number): void {
+    this.current.get(cmid)?.resolve({ seq });
+  }
+
+  /** Must be called with every change of the outbox. */
+  update(entries: readonly Entry[]): void {
+    const previous = this.current;
+    this.current = new Map();
+    for (const entry of entries) {
+      const { cmid, seq, error } = entry;
+      const outcome = previous.get(cmid) ?? newOutcome();
+      previous.delete(cmid);
+      this.current.set(cmid, outcome);
+      this.byEntry.set(entry, outcome);
+      if (seq !== undefined) outcome.resolve({ seq });
+      else if (error) outcome.reject(new RequestError(error.code, error.message, error.retryAfterMs));
+    }
+    for (const { reject } of previous.values()) reject(gone());
+  }
+}
