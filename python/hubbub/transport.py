@@ -3,7 +3,7 @@
 import json
 import random
 import time
-from http.client import HTTPException
+from http.client import HTTPException, HTTPResponse
 from typing import Any
 from urllib.error import HTTPError
 from urllib.request import Request, urlopen
@@ -40,22 +40,37 @@ class Transport:
             request.add_header("Idempotency-Key", key)
         for attempt in range(self._retries if retry else 0):
             try:
-                return self._send(request)
+                return send_request(request, self._timeout)
             except ApiError as error:
                 if not error.temporary or error.retry_after > DELAY_MAX_S:
                     raise
                 time.sleep(max(error.retry_after, min(0.25 * 2**attempt, DELAY_MAX_S)) * random.uniform(1, 1.25))
-        return self._send(request)
+        return send_request(request, self._timeout)
 
-    def _send(self, request: Request) -> Any:
+
+def send_request(request: Request, timeout: float) -> Any:
+    """Make one attempt. Return the JSON body, or None if the response is complete and has no body."""
+    try:
         try:
-            with urlopen(request, timeout=self._timeout) as response:
-                return json.loads(response.read() or "null")
+            with urlopen(request, timeout=timeout) as response:
+                return _json_body(response)
         except HTTPError as error:
             with error:
                 raise _api_error(error) from None
-        except (OSError, HTTPException) as error:
-            raise ApiError(f"no response from {self._base_url}: {error}") from error
+    except (OSError, HTTPException) as error:
+        raise ApiError(f"no response from {request.type}://{request.host}: {error}") from error
+
+
+def _json_body(response: HTTPResponse) -> Any:
+    # Without a length or chunks, a response that was cut in its headers reads as an empty body.
+    is_delimited = response.length is not None or response.chunked
+    body = response.read()
+    if is_delimited and not body:
+        return None
+    try:
+        return json.loads(body)
+    except ValueError:
+        raise ApiError("the response was cut short or is not JSON", "unavailable", response.status) from None
 
 
 def _api_error(response: HTTPError) -> ApiError:
@@ -64,7 +79,7 @@ def _api_error(response: HTTPError) -> ApiError:
     try:
         problem = json.load(response)
         return ApiError(problem["detail"], problem["code"], response.code, problem["temporary"], retry_after)
-    except (ValueError, KeyError, TypeError, OSError, HTTPException):
+    except (ValueError, KeyError, TypeError):
         # The response came from a proxy.
         temporary = response.code >= 500 or response.code == 429
         return ApiError(f"HTTP {response.code}", "unavailable" if temporary else "bad_request", response.code, temporary, retry_after)
