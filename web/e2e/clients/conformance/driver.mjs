@@ -1,0 +1,125 @@
+// The conformance driver of the TypeScript SDK. It runs beside an installed `@hubbub/sdk`; see docs/integrate/conformance.md.
+
+import { createInterface } from 'node:readline';
+import { Client, RequestError } from '@hubbub/sdk';
+import { RoomViewer } from '@hubbub/sdk/viewer';
+
+/** The error codes behind the final states of a `RoomViewer`. */
+const VIEWER_ERRORS = { closed: 'not_found', banned: 'forbidden', expired: 'unauthenticated', refused: 'bad_request' };
+
+const write = (line) => process.stdout.write(`${JSON.stringify(line)}\n`);
+const fieldsOf = ({ seq, user, text, at }) => ({ seq, user, text, at });
+
+async function fetchToken(url) {
+  const response = await fetch(url);
+  if (response.status !== 200) throw new Error(`the token route answered ${response.status}`);
+  return response.text();
+}
+
+/** One client of the driver protocol. Each method is a command. */
+class Session {
+  #name;
+  #urls = [];
+  /** Null for an anonymous session. */
+  #client = null;
+  #viewers = new Map();
+  #ordinals = new Map();
+
+  constructor(name) {
+    this.#name = name;
+  }
+
+  async start({ urls, name, password, token_url }) {
+    this.#urls = urls;
+    if (!name && !token_url) return {};
+    const client = (this.#client = new Client({ base: urls, getToken: token_url && (() => fetchToken(token_url)) }));
+    const typists = new Map();
+    client.on('message', (message) => this.#onMessage(message));
+    client.on('said', ({ typing, read }) => {
+      for (const { user, seq } of read?.marks ?? []) {
+        if (user !== client.ready.user && seq > 0) this.#emit('read', { room: read.room, user, seq });
+      }
+      if (!typing) return;
+      const { room, users } = typing;
+      for (const user of new Set([...users, ...(typists.get(room) ?? [])])) this.#emit('typing', { room, user, on: users.includes(user) });
+      typists.set(room, users);
+    });
+    client.connection.on('stopped', (why) => this.#emit('closed', { code: why === 'revoked' ? 'login_revoked' : why }));
+    if (name) await client.auth.logIn(name, password);
+    const ready = new Promise((resolve) => client.on('ready', resolve));
+    client.start();
+    return { user: (await ready).user };
+  }
+
+  async send({ room, text }) {
+    const viewer = this.#viewers.get(room);
+    if (viewer) return { seq: await viewer.post(text) };
+    const { seq } = await this.#client.stored(await this.#client.post(room, text));
+    return { seq };
+  }
+
+  async history({ room, limit, before }) {
+    const page = await this.#client.history(room, { limit, before });
+    return { messages: page.messages.map(fieldsOf), before: page.before };
+  }
+
+  typing({ room, on }) {
+    this.#client.typing(room, on);
+  }
+
+  read({ room, seq }) {
+    this.#client.read(room, seq, this.#ordinals.get(`${room} ${seq}`));
+  }
+
+  async subscribe({ room, name, token }) {
+    const client = this.#client;
+    const viewer = new RoomViewer({ url: this.#urls, room, name, token, getToken: client ? () => client.auth.access() : undefined });
+    viewer.on('message', (message) => this.#onMessage(message));
+    await new Promise((resolve, reject) => {
+      viewer.on('state', (state) => {
+        const code = VIEWER_ERRORS[state];
+        if (state === 'live') resolve();
+        else if (code && viewer.room) this.#emit('closed', { code });
+        else if (code) reject(new RequestError(code, state));
+      });
+      viewer.start();
+    });
+    this.#viewers.set(viewer.room, viewer);
+    return { room: viewer.room };
+  }
+
+  unsubscribe({ room }) {
+    this.#viewers.get(room).stop();
+    this.#viewers.delete(room);
+  }
+
+  stop() {
+    this.#client?.stop();
+    for (const viewer of this.#viewers.values()) viewer.stop();
+  }
+
+  #onMessage(message) {
+    this.#ordinals.set(`${message.room} ${message.seq}`, message.ordinal);
+    this.#emit('message', { room: message.room, ...fieldsOf(message) });
+  }
+
+  #emit(event, fields) {
+    write({ client: this.#name, event, ...fields });
+  }
+}
+
+const sessions = new Map();
+
+async function execute({ id, client, op, ...fields }) {
+  if (op === 'start') sessions.set(client, new Session(client));
+  try {
+    write({ id, ok: (await sessions.get(client)[op](fields)) ?? {} });
+  } catch (error) {
+    if (!(error instanceof RequestError)) console.error(error);
+    write({ id, error: { code: error instanceof RequestError ? error.code : 'driver_failed' } });
+  }
+}
+
+createInterface({ input: process.stdin })
+  .on('line', (line) => void execute(JSON.parse(line)))
+  .on('close', () => process.exit());
