@@ -1,4 +1,4 @@
-"""Tests the installed package against a node. web/e2e/services/python-package.test.ts installs it and starts the node."""
+"""Tests the installed package against a node. web/e2e/clients/python-package.test.ts installs it and starts the node."""
 
 import os
 import socket

@@ -1,0 +1,118 @@
+"""Drives `hubbub.realtime` for the conformance suite: one JSON command per line in, one JSON object per line out."""
+
+import asyncio
+import json
+import sys
+from collections import defaultdict
+from contextlib import suppress
+from functools import partial
+from urllib.request import urlopen
+
+from hubbub.models import Json
+from hubbub.realtime import Credentials, Message, Password, ReadMarker, RealtimeClient, RealtimeError, Typing
+
+TOKEN_TIMEOUT_S = 3
+
+
+def write(line: Json) -> None:
+    print(json.dumps(line), flush=True)
+
+
+def describe(message: Message) -> Json:
+    return {"seq": message.seq, "user": message.user, "text": message.text, "at": message.at}
+
+
+def fetch_token(url: str) -> str:
+    with urlopen(url) as response:
+        return str(response.read().decode())
+
+
+def credentials_of(command: Json) -> Credentials | None:
+    if "password" in command:
+        return Password(command["name"], command["password"])
+    return partial(fetch_token, command["token_url"]) if "token_url" in command else None
+
+
+class Driver:
+    """One named client."""
+
+    def __init__(self, command: Json, tasks: asyncio.TaskGroup) -> None:
+        self.name = command["client"]
+        self.client = RealtimeClient(command["urls"], credentials_of(command), token_timeout=TOKEN_TIMEOUT_S)
+        self.received: dict[tuple[str, int], Message] = {}
+        self.tasks = tasks
+
+    async def execute(self, command: Json) -> None:
+        try:
+            write({"id": command["id"], "ok": await self.result(command)})
+        except RealtimeError as error:
+            write({"id": command["id"], "error": {"code": error.code}})
+
+    async def result(self, command: Json) -> Json:
+        client = self.client
+        match command["op"]:
+            case "start":
+                await client.__aenter__()
+                self.tasks.create_task(self.report_messages())
+                self.tasks.create_task(self.report_notices())
+                return {"user": client.user} if client.user else {}
+            case "send":
+                return {"seq": (await client.send(command["room"], command["text"])).seq}
+            case "history":
+                page = await client.history(command["room"], before=command.get("before"), limit=command["limit"])
+                return {"messages": [describe(message) for message in page.messages], "before": page.before}
+            case "subscribe":
+                return {"room": (await client.subscribe(command.get("room"), name=command.get("name"), token=command.get("token"))).room}
+            case "typing":
+                await client.typing(command["room"], command["on"])
+            case "read":
+                await client.mark_read(self.received[command["room"], command["seq"]])
+            case "unsubscribe":
+                await client.unsubscribe(command["room"])
+            case "stop":
+                await client.close()
+            case unknown:
+                raise ValueError(f"unknown op {unknown}")
+        return {}
+
+    def report(self, event: str, **fields: object) -> None:
+        write({"client": self.name, "event": event, **fields})
+
+    async def report_messages(self) -> None:
+        try:
+            async for message in self.client.messages():
+                self.received[message.room, message.seq] = message
+                self.report("message", room=message.room, **describe(message))
+        except RealtimeError as error:
+            self.report("closed", code=error.code)
+
+    async def report_notices(self) -> None:
+        typing: defaultdict[str, set[str]] = defaultdict(set)
+        with suppress(RealtimeError):
+            async for notice in self.client.notices():
+                match notice:
+                    case ReadMarker(room, user, seq):
+                        self.report("read", room=room, user=user, seq=seq)
+                    case Typing(room, users):
+                        for user in typing[room] ^ set(users):
+                            self.report("typing", room=room, user=user, on=user in users)
+                        typing[room] = set(users)
+
+
+async def main() -> None:
+    lines = asyncio.StreamReader(limit=1 << 24)
+    await asyncio.get_running_loop().connect_read_pipe(lambda: asyncio.StreamReaderProtocol(lines), sys.stdin)
+    drivers: dict[str, Driver] = {}
+    async with asyncio.TaskGroup() as tasks:
+        async for line in lines:
+            command = json.loads(line)
+            if command["op"] == "start":
+                drivers[command["client"]] = Driver(command, tasks)
+            # Tasks start in the order of their creation, which keeps consecutive sends in order.
+            tasks.create_task(drivers[command["client"]].execute(command))
+        for driver in drivers.values():
+            tasks.create_task(driver.client.close())
+
+
+if __name__ == "__main__":
+    asyncio.run(main())

@@ -1,0 +1,45 @@
+"""An asyncio client that receives and sends messages as one user or bot. It needs the `realtime` extra."""
+
+from importlib.util import find_spec
+
+if find_spec("websockets") is None:
+    raise ModuleNotFoundError('hubbub.realtime needs the websockets library: install "hubbub-chat[realtime]"', name="websockets")
+
+from .client import RealtimeClient
+from .credentials import BotKey, Credentials, Password, TokenCallback
+from .errors import RealtimeError
+from .models import (
+    Authors,
+    HistoryPage,
+    InstallationChanged,
+    Message,
+    Notice,
+    Positions,
+    ReadMarker,
+    Retrying,
+    RoomClosed,
+    Sent,
+    Subscription,
+    Typing,
+)
+
+__all__ = [
+    "Authors",
+    "BotKey",
+    "Credentials",
+    "HistoryPage",
+    "InstallationChanged",
+    "Message",
+    "Notice",
+    "Password",
+    "Positions",
+    "ReadMarker",
+    "RealtimeClient",
+    "RealtimeError",
+    "Retrying",
+    "RoomClosed",
+    "Sent",
+    "Subscription",
+    "TokenCallback",
+    "Typing",
+]

@@ -1,0 +1,235 @@
+"""The public interface of the realtime client."""
+
+import asyncio
+import json
+from collections.abc import AsyncIterator, Callable, Sequence, Sized
+from typing import Self, TypeVar
+from urllib.parse import urlsplit
+
+from ..models import Json
+from .credentials import Authenticator, Credentials, TokenCallback, checked_id
+from .delivery import PAGE_EVENTS
+from .errors import RealtimeError
+from .events import history_page
+from .link import encode
+from .models import HistoryPage, Message, Notice, Positions, Sent, Subscription
+from .outbox import uuid7
+from .session import Session
+
+T = TypeVar("T")
+
+REQUEST_BYTES_MAX = 65_536 - 64
+"""The server closes the connection on a larger frame. The margin is for `id` and `after`."""
+REQUEST_DEPTH_MAX = 32
+"""The server cannot read the `id` of a more deeply nested frame, so its error would not reach the caller."""
+
+
+class RealtimeClient:
+    """A connection as one user, bot or anonymous viewer. Use it once, with `async with`, in one event loop.
+
+    Entering the block waits until the client is signed in, and raises `RealtimeError` if the credentials are refused. The client then
+    reconnects and retries by itself, so methods wait through an outage; limit them with `asyncio.timeout`.
+
+    Args:
+        urls: The server's HTTP base URL, or several to fail over between.
+        credentials: How to sign in. Without any, the client can only subscribe to open rooms.
+        positions: Where an earlier client stopped. By default, delivery starts with the messages posted after signing in.
+        device: A UUID that identifies this installation of your program in the user's device list.
+        queue_size: How many messages may wait for `messages`. Further ones stay on the server until there is space. Pages that are
+            already being fetched can add up to 800.
+        token_timeout: Seconds after which a token callback counts as failed.
+    """
+
+    def __init__(
+        self,
+        urls: str | Sequence[str],
+        credentials: Credentials | None = None,
+        *,
+        positions: Positions | None = None,
+        device: str | None = None,
+        queue_size: int = 1000,
+        token_timeout: float = 10,
+    ) -> None:
+        bases = [_checked_url(url) for url in ([urls] if isinstance(urls, str) else urls)]
+        if not bases:
+            raise ValueError("urls must not be empty")
+        if queue_size < 1 or token_timeout <= 0:
+            raise ValueError("queue_size and token_timeout must be positive")
+        if positions:
+            rooms = {checked_id(room, "each room in positions"): _checked_seq(seq, "a position") for room, seq in positions.rooms.items()}
+            positions = Positions(positions.installation, rooms)
+        authenticator = None if credentials is None else Authenticator(credentials, device, token_timeout)
+        self._session = Session(bases, authenticator, positions, queue_size, token_timeout)
+        self._connection = self._session.connection
+        self._is_started = False
+
+    async def __aenter__(self) -> Self:
+        if self._is_started or self._connection.error:
+            raise RuntimeError("a RealtimeClient can be used only once")
+        self._is_started = True
+        self._connection.spawn(self._connection.run())
+        try:
+            await self._connection.until(lambda: self._connection.is_anonymous or self.user)
+        except BaseException:
+            await self.close()
+            raise
+        return self
+
+    async def __aexit__(self, *exception: object) -> None:
+        await self.close()
+
+    async def close(self) -> None:
+        """Disconnect and end all tasks, as leaving the `async with` block does. Iterators end, and waiting calls raise `closed`."""
+        self._connection.stop(RealtimeError("the client is closed", "closed"))
+        await self._connection.join()
+
+    @property
+    def user(self) -> str | None:
+        """The signed-in user's id, or None if anonymous or not yet connected."""
+        return self._session.delivery.user
+
+    @property
+    def positions(self) -> Positions | None:
+        """The position after the last message taken from `messages`, in each room of which the user is a member.
+
+        Save it after handling a message. It is None until the client has signed in, unless you passed positions.
+        """
+        return self._session.delivery.positions()
+
+    def messages(self) -> AsyncIterator[Message]:
+        """Iterate over the new messages of all rooms, including your own: each once, and in order within its room.
+
+        All iterators share one queue. If the client stops by itself, they yield what is queued and then raise `RealtimeError`.
+        """
+        return _Stream(self._session, self._session.delivery.queue, self._take_message)
+
+    def notices(self) -> AsyncIterator[Notice]:
+        """Iterate over typing, read markers, closed rooms and retried failures. Only the latest 1,000 are kept until you take them."""
+        return _Stream(self._session, self._session.notices, self._session.notices.popleft)
+
+    async def send(self, room: str, text: str, *, reply: int | None = None, thread: int | None = None, custom: Json | None = None) -> Sent:
+        """Post a message exactly once, and return when it is stored. Calls for one room are stored in the order in which they start.
+
+        A cancelled call posts nothing unless its request has already left.
+
+        Args:
+            room: The room's id.
+            text: Markdown of up to 16 KiB.
+            reply: The `seq` of the message to answer.
+            thread: The `seq` of a thread's first message.
+            custom: Your own data, as a JSON object.
+
+        Raises:
+            RealtimeError: The server refused the message. After `expired_id`, or if the client stops, it may have been stored.
+        """
+        self._require_user()
+        fields = {"text": text, "reply": reply, "thread": None if thread is None else {"root": thread}, "custom": custom}
+        frame = _checked_frame("post", {"room": checked_id(room, "room"), "cmid": uuid7(), **fields})
+        # Decoding copies `custom`, so that a retry is identical even if the caller changes it.
+        return await self._session.post(json.loads(frame)["post"])
+
+    async def history(self, room: str, *, before: int | None = None, limit: int = 50) -> HistoryPage:
+        """Return the latest `limit` messages, or those below the seq `before`. Each request for up to 200 counts towards the rate limit."""
+        if limit < 1:
+            raise ValueError("limit must be positive")
+        room, page = checked_id(room, "room"), HistoryPage((), None if before is None else _checked_seq(before, "before"), {})
+        while len(page.messages) < limit:
+            request = {"room": room, "before": page.before, "limit": min(limit - len(page.messages), PAGE_EVENTS)}
+            older = history_page(await self._session.request("messages", request))
+            page = HistoryPage(older.messages + page.messages, older.before, {**older.authors, **page.authors})
+            if page.before is None:
+                break
+        return page
+
+    async def typing(self, room: str, on: bool = True) -> None:
+        """Show or clear the typing indicator. It expires after 5 s, so repeat it every 3 s. While offline, nothing is sent."""
+        self._require_user()
+        body = {"room": checked_id(room, "room"), "on": bool(on)}
+        if (link := self._connection.link) and link.is_ready:
+            link.send("typing", body)
+
+    async def mark_read(self, message: Message | Sent) -> None:
+        """Move the user's read marker forward to this message."""
+        self._require_user()
+        marker, markers = {"room": message.room, "seq": message.seq, "ordinal": message.ordinal}, self._session.read_markers
+        await self._session.request("read", marker)
+        markers[message.room] = max(markers.get(message.room, marker), marker, key=lambda each: each["seq"])
+
+    async def subscribe(
+        self, room: str | None = None, *, name: str | None = None, token: str | TokenCallback | None = None
+    ) -> Subscription:
+        """Follow an open room without joining it. Its later messages arrive through `messages`, also across reconnects.
+
+        Args:
+            room: The room's id.
+            name: The room's `external_id`, instead of `room`.
+            token: A viewer token. Every reconnect needs a valid one, so pass a function that fetches it if the client may outlive it.
+        """
+        if (room is None) == (name is None):
+            raise ValueError("pass either room or name")
+        target = {"name": name} if room is None else {"room": checked_id(room, "room")}
+        _checked_frame("subscribe", {**target, "token": None if callable(token) else token})
+        frame = await self._session.subscriptions.add(target, token)
+        return Subscription(frame["room"], history_page(frame))
+
+    async def unsubscribe(self, room: str) -> None:
+        """Stop following an open room. Messages that are already queued are still delivered."""
+        await self._session.subscriptions.remove(checked_id(room, "room"))
+
+    def _take_message(self) -> Message:
+        self._connection.wake()
+        return self._session.delivery.take()
+
+    def _require_user(self) -> None:
+        if self._connection.error:
+            raise self._connection.error
+        if self._connection.is_anonymous:
+            raise RealtimeError("an anonymous client can only read; pass credentials", "unauthenticated")
+
+
+class _Stream(AsyncIterator[T]):
+    """Unlike a generator, this iterator stays usable and loses nothing when a wait for its next item is cancelled."""
+
+    def __init__(self, session: Session, queue: Sized, take: Callable[[], T]) -> None:
+        self._session = session
+        self._queue = queue
+        self._take = take
+
+    async def __anext__(self) -> T:
+        connection = self._session.connection
+        # A consumer that never suspends would starve the heartbeat while the queue has items.
+        await asyncio.sleep(0)
+        await self._session.has_output.until(lambda: self._queue or connection.error)
+        if connection.error and connection.error.code == "closed":
+            raise StopAsyncIteration
+        if connection.error and not self._queue:
+            raise connection.error
+        return self._take()
+
+
+def _checked_url(url: str) -> str:
+    parts = urlsplit(url)
+    if parts.scheme not in ("http", "https") or not parts.hostname or parts.port == 0 or parts.username or parts.query or parts.fragment:
+        raise ValueError("each URL must be an HTTP base URL, such as https://chat.example.org")
+    return parts.geturl().rstrip("/")
+
+
+def _checked_seq(seq: int, name: str) -> int:
+    if type(seq) is not int or not 0 <= seq < 2**53:
+        raise ValueError(f"{name} must be an integer from 0 to 2**53")
+    return seq
+
+
+def _is_deeper(value: object, levels: int) -> bool:
+    if not isinstance(value, dict | list | tuple):
+        return False
+    return levels == 0 or any(_is_deeper(item, levels - 1) for item in (value.values() if isinstance(value, dict) else value))
+
+
+def _checked_frame(kind: str, body: Json) -> bytes:
+    if _is_deeper({kind: body}, REQUEST_DEPTH_MAX):
+        raise RealtimeError("the request is nested too deeply", "bad_request")
+    frame = encode(kind, body)
+    if len(frame) > REQUEST_BYTES_MAX:
+        raise RealtimeError("the request exceeds 64 KiB", "too_long")
+    return frame

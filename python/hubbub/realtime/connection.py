@@ -1,0 +1,203 @@
+"""Keeps a link to one of the nodes, and owns the client's background tasks."""
+
+import asyncio
+import logging
+from collections.abc import Awaitable, Callable, Coroutine, Sequence
+from contextlib import suppress
+from itertools import cycle
+from typing import Any, Protocol, TypeVar
+
+from websockets.exceptions import ConnectionClosed, InvalidStatus
+
+from ..models import Json
+from .credentials import Authenticator
+from .errors import RealtimeError, backoff
+from .link import Link, open_socket
+from .models import Notice, Retrying
+
+T = TypeVar("T")
+
+LOGGER = logging.getLogger("hubbub.realtime")
+CALLS_MAX = 3
+"""With the posts, the fetches and a ping, this stays within the server's 16 requests in flight."""
+BAD_HELLO, BAD_TOKEN, REVOKED = 4100, 4101, 4102
+PROTOCOL_ERRORS = (1002, 1003, 1007, 1008, 1009, BAD_HELLO)
+
+
+class Signal:
+    """Wakes the tasks that wait for a condition."""
+
+    def __init__(self) -> None:
+        self._event = asyncio.Event()
+
+    def notify(self) -> None:
+        self._event.set()
+        self._event.clear()
+
+    async def until(self, condition: Callable[[], object]) -> None:
+        while not condition():
+            await self._event.wait()
+
+
+class Handler(Protocol):
+    """What the connection needs from the layer above it."""
+
+    def resume(self) -> list[Json]: ...
+    def has_posts(self) -> bool: ...
+    def receive(self, kind: str, frame: Json) -> None: ...
+    def pump(self, link: Link) -> None: ...
+    def notify(self, notice: Notice) -> None: ...
+    def disconnected(self) -> None: ...
+    def stopped(self, error: RealtimeError) -> None: ...
+
+
+class ReconnectRequested(Exception):
+    def __init__(self, delay: float) -> None:
+        self.delay = delay
+
+
+class Connection:
+    """Reconnects until `stop` is called or a permanent error occurs."""
+
+    def __init__(self, urls: Sequence[str], authenticator: Authenticator | None, handler: Handler) -> None:
+        self.link: Link | None = None
+        self.error: RealtimeError | None = None
+        """Why the connection stopped for good."""
+        self.changed = Signal()
+        self.is_anonymous = authenticator is None
+        self.viewers = 0
+        """Subscriptions that exist or are being made. An anonymous client connects only while there are any."""
+        self._urls = urls
+        self._authenticator = authenticator
+        self._handler = handler
+        self._tasks: set[asyncio.Task[None]] = set()
+        self._calls = asyncio.Semaphore(CALLS_MAX)
+
+    def spawn(self, job: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
+        """Run a task until the connection stops."""
+        task = asyncio.create_task(job)
+        self._tasks.add(task)
+        task.add_done_callback(self._tasks.discard)
+        if self.error:
+            task.cancel()
+        return task
+
+    def stop(self, error: RealtimeError) -> None:
+        if self.error is None:
+            self.error = error
+            for task in self._tasks:
+                task.cancel()
+            self._handler.stopped(error)
+            self.changed.notify()
+
+    async def join(self) -> None:
+        while self._tasks:
+            await asyncio.wait(self._tasks)
+
+    def wake(self) -> None:
+        if self.link:
+            self.link.wake.set()
+
+    async def until(self, condition: Callable[[], object], timeout: float | None = None) -> None:
+        """Wait for a condition that `changed` signals, or for the timeout. Raise if the connection stops."""
+        with suppress(TimeoutError):
+            async with asyncio.timeout(timeout):
+                await self.changed.until(lambda: self.error or condition())
+        if self.error:
+            raise self.error
+
+    async def call(self, attempt: Callable[[Link], Awaitable[T]], is_usable: Callable[[Link | None], bool]) -> T:
+        """Repeat an idempotent request, across links, until it succeeds or fails permanently."""
+        failures = 0
+        while True:
+            await self.until(lambda: is_usable(None if self.link and self.link.closed.is_set() else self.link))
+            assert self.link
+            try:
+                return await attempt(self.link)
+            except RealtimeError as error:
+                if not error.temporary:
+                    raise
+                await self.until(lambda: False, max(error.retry_after, backoff(failures)))
+                failures += 1
+
+    async def request(self, link: Link, kind: str, body: Json, on_response: Callable[[Json, bool], None] | None = None) -> Json:
+        """Send one request. `on_response` runs before the next frame is read, and learns whether the caller is still waiting."""
+        future: asyncio.Future[Json | RealtimeError] = asyncio.get_running_loop().create_future()
+
+        def on_reply(reply: Json | RealtimeError) -> None:
+            if not future.done():
+                future.set_result(reply)
+            if on_response and not isinstance(reply, RealtimeError):
+                on_response(reply, not future.cancelled())
+
+        async with self._calls:
+            link.request(kind, body, on_reply)
+            reply = await future
+        if isinstance(reply, RealtimeError):
+            raise reply
+        return reply
+
+    async def run(self) -> None:
+        failures = 0
+        for url in cycle(self._urls):
+            await self.changed.until(lambda: not self.is_anonymous or self.viewers)
+            self.link = None
+            try:
+                await self._serve(url)
+            except ReconnectRequested as request:
+                failures = 0
+                await self.until(self._handler.has_posts, request.delay)
+            except Exception as cause:
+                error = self._classify(cause)
+                if not error.temporary:
+                    LOGGER.error("stopped: %s (%s)", error, error.code)
+                    return self.stop(error)
+                if not self.is_anonymous or self.viewers:
+                    self._handler.notify(Retrying(error))
+                failures = 0 if self.link and self.link.was_served else failures
+                # The delay grows only after every address has failed.
+                await asyncio.sleep(max(error.retry_after, backoff(failures // len(self._urls), 0.5, 30)))
+                failures += 1
+
+    async def _serve(self, url: str) -> None:
+        token = await self._authenticator.access(url) if self._authenticator else None
+        link = self.link = Link(await open_socket(url), self._receive, self._handler.pump)
+        if self._authenticator:
+            link.send("hello", {"token": token, "device": self._authenticator.device, "resume": self._handler.resume()})
+        self.changed.notify()
+        try:
+            await link.run()
+        finally:
+            self._handler.disconnected()
+
+    def _receive(self, kind: str, frame: Json) -> None:
+        if kind == "reconnect":
+            raise ReconnectRequested(frame["delay_ms"] / 1000)
+        self._handler.receive(kind, frame)
+        if kind == "ready":
+            self.changed.notify()
+
+    def _classify(self, cause: Exception) -> RealtimeError:
+        if isinstance(cause, RealtimeError):
+            return cause
+        error = RealtimeError(f"the connection failed: {type(cause).__name__}")
+        if isinstance(cause, InvalidStatus):
+            header = next(iter(cause.response.headers.get_all("Retry-After")), "")
+            error = RealtimeError(
+                f"the upgrade got HTTP {cause.response.status_code}", retry_after=int(header) if header.isdecimal() else 0
+            )
+        elif isinstance(cause, ConnectionClosed) and cause.rcvd and self.link:
+            error = self._classify_close(cause.rcvd.code, self.link.retry_after)
+        error.__cause__ = cause
+        return error
+
+    def _classify_close(self, code: int, retry_after: float) -> RealtimeError:
+        if code == REVOKED:
+            return RealtimeError("this device was signed out", "login_revoked")
+        # An anonymous connection closes like a bad `hello` if its first `subscribe` fails, whose caller has the error.
+        if code in PROTOCOL_ERRORS and not (code == BAD_HELLO and self.is_anonymous):
+            return RealtimeError(f"the server closed the connection with code {code}", "protocol_error")
+        if code == BAD_TOKEN and self._authenticator:
+            self._authenticator.invalidate()
+            return RealtimeError("the server refused the access token", "unauthenticated", temporary=True)
+        return RealtimeError(f"the server closed the connection with code {code}", retry_after=retry_after)

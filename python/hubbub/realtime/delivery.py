@@ -1,0 +1,252 @@
+"""Pure. Turns frames and history pages into each room's messages: once, in order and without holes.
+
+An event is accepted only if it is the next of its room and the queue has space. Any other event merely raises the room's head, and is
+fetched from history later. Memory is therefore bounded although the socket is always read, so a full queue never delays an `ok`.
+"""
+
+from collections import defaultdict, deque
+from collections.abc import Callable
+from dataclasses import dataclass
+from itertools import islice
+
+from ..models import Json
+from .errors import RealtimeError, backoff
+from .events import membership_after, message_of
+from .join_search import JoinSearch
+from .models import InstallationChanged, Message, Notice, Positions, RoomClosed
+
+PAGE_EVENTS = 200
+FETCHES_MAX = 4
+RESUME_ROOMS_MAX = 200
+"""Keeps `hello` small. Other rooms with news are fetched."""
+JOIN_MARGIN_MS = 60_000
+REFUSALS_MAX = 4
+"""A node can refuse a new member for a moment, so one refusal does not prove a removal."""
+
+
+@dataclass(slots=True)
+class Room:
+    seq: int = 0
+    """Every event up to here was queued or skipped."""
+    head: int = 0
+    is_member: bool = False
+    member_at: int = 0
+    """The highest head at which the user is known to have been a member."""
+    is_absent: bool = False
+    """`seq` lies between a removal and a later return."""
+    is_viewer: bool = False
+    is_subscribed: bool = False
+    """The viewer's subscription exists on the current connection."""
+    must_fetch: bool = False
+    """After `behind`, the server withholds events until it has sent a page, even an empty one."""
+    search: JoinSearch | None = None
+    failures: int = 0
+    refusals: int = 0
+    retry_at: float = 0
+
+    @property
+    def needs_fetch(self) -> bool:
+        return (self.is_member or self.is_subscribed) and (self.search is not None or self.must_fetch or self.seq < self.head)
+
+
+class Delivery:
+    """Tracks each room's position and the messages that the application has not taken. `now` is monotonic time in seconds."""
+
+    def __init__(self, capacity: int, notify: Callable[[Notice], None], saved: Positions | None = None) -> None:
+        self.user: str | None = None
+        self.queue: deque[Message] = deque()
+        self._capacity = capacity
+        self._notify = notify
+        self._installation = saved.installation if saved else None
+        self._has_positions = saved is not None
+        saved_rooms = saved.rooms.items() if saved else ()
+        # Ordered by latest activity.
+        self._rooms = defaultdict(Room, {room: Room(seq, is_member=True) for room, seq in saved_rooms})
+        self._lagging: dict[str, None] = {}
+        self._fetching: dict[str, JoinSearch | None] = {}
+        self._paused_until = 0.0
+        self._clock_offset_ms = 0.0
+        self._last_frame_ms: float | None = None
+        # The number of queued messages that belong to an earlier installation.
+        self._outdated = 0
+
+    def take(self) -> Message:
+        self._outdated = max(self._outdated - 1, 0)
+        return self.queue.popleft()
+
+    def positions(self) -> Positions | None:
+        if self._installation is None or not self._has_positions:
+            return None
+        rooms = {key: room.seq for key, room in self._rooms.items() if room.is_member and not room.search and not room.is_absent}
+        for message in islice(self.queue, self._outdated, None):
+            if message.room in rooms:
+                rooms[message.room] = min(rooms[message.room], message.seq - 1)
+        return Positions(self._installation, rooms)
+
+    def resume(self) -> list[Json]:
+        """Return the positions for `hello`."""
+        rooms = ({"room": key, "seq": room.seq} for key, room in reversed(self._rooms.items()) if room.is_member and not room.search)
+        return list(islice(rooms, RESUME_ROOMS_MAX))
+
+    def viewer_position(self, key: str) -> int | None:
+        room = self._rooms.get(key)
+        return room.seq if room and room.is_viewer and not room.search else None
+
+    def head(self, key: str) -> int | None:
+        """Return the known head, or None while requests for the room must wait for its subscription to be restored."""
+        room = self._rooms.get(key) or Room()
+        return None if room.is_viewer and not room.is_subscribed and not room.is_member else room.head
+
+    def receive(self, kind: str, frame: Json, now: float) -> None:
+        """Apply a frame that is not a response."""
+        if kind == "ready":
+            self._ready(frame, now)
+        elif kind == "room":
+            self._joined(frame["room"], frame["head"], self._server_ms(now))
+        elif kind in ("event", "events"):
+            for event in frame["events"] if kind == "events" else [frame]:
+                self._accept(event, now, has_space=len(self.queue) < self._capacity)
+        elif kind == "gap":
+            self._raise_head(frame["room"], frame["to"])
+        elif kind == "behind":
+            self._rooms[frame["room"]].must_fetch = True
+            self._raise_head(frame["room"], frame["head"])
+        if self.user:
+            self._last_frame_ms = self._server_ms(now)
+
+    def subscribed(self, frame: Json, now: float) -> None:
+        self._check_installation(frame["installation"])
+        room = self._rooms[frame["room"]]
+        if not room.is_member and not room.is_viewer:
+            room.seq = max(room.seq, frame["head"])
+        room.is_viewer = room.is_subscribed = True
+        if frame["start"] == "resumed":
+            self.receive("events", frame, now)
+        self._raise_head(frame["room"], frame["head"])
+
+    def unsubscribed(self, key: str, reason: str | None = None) -> None:
+        """End a subscription. `reason` is None if the application ended it."""
+        room = self._rooms[key]
+        room.is_viewer = room.is_subscribed = False
+        self._update_lag(key)
+        if reason and not room.is_member:
+            self._notify(RoomClosed(key, room.seq, reason))
+
+    def disconnected(self) -> None:
+        """The next `ready` or `subscribed` shows which rooms lag."""
+        self._lagging.clear()
+        for room in self._rooms.values():
+            room.is_subscribed = room.must_fetch = False
+            room.retry_at = 0
+
+    def fetches(self, now: float) -> list[Json]:
+        """Return the `history` requests to send. The caller must pass the outcome of each to `fetched`."""
+        # Pages get half of the queue, so that other rooms' live events still find space.
+        if len(self.queue) * 2 >= self._capacity or now < self._paused_until:
+            return []
+        due = (key for key in self._lagging if key not in self._fetching and self._rooms[key].retry_at <= now)
+        requests = []
+        for key in list(islice(due, FETCHES_MAX - len(self._fetching))):
+            room = self._rooms[key]
+            room.must_fetch = False
+            self._fetching[key] = room.search
+            position = {"before": room.search.before} if room.search else {"after": room.seq}
+            requests.append({"room": key, "limit": PAGE_EVENTS, **position})
+            # A room that is still behind after its page goes to the back of the line.
+            del self._lagging[key]
+        return requests
+
+    def fetched(self, key: str, page: Json | RealtimeError, now: float) -> None:
+        room, search = self._rooms[key], self._fetching.pop(key)
+        if isinstance(page, RealtimeError):
+            self._fetch_failed(key, page, now)
+        elif (search and page["head"] < search.head) or (not page["events"] and room.seq < room.head):
+            self._fetch_failed(key, RealtimeError("the node lags behind", "unavailable", temporary=True), now)
+        else:
+            room.failures = room.refusals = 0
+            room.head = max(room.head, page["head"])
+            if search and search is room.search and (start := search.read(page)) is not None:
+                room.seq, room.search = start, None
+            for event in page["events"]:
+                self._accept(event, now, has_space=True)
+        self._update_lag(key)
+
+    def _fetch_failed(self, key: str, error: RealtimeError, now: float) -> None:
+        if error.code == "offline":
+            return
+        room = self._rooms[key]
+        room.must_fetch = True
+        room.retry_at = now + max(error.retry_after, backoff(room.failures))
+        room.failures += 1
+        room.refusals += not error.temporary
+        if error.code == "rate_limited":
+            self._paused_until = room.retry_at
+        if room.is_member and room.refusals >= REFUSALS_MAX and error.code in ("not_found", "not_member", "forbidden"):
+            self._removed(key)
+
+    def _ready(self, frame: Json, now: float) -> None:
+        self._check_installation(frame["installation"])
+        self.user, self._clock_offset_ms = frame["user"], frame["now"] - now * 1000
+        heads = {state["room"]: state["head"] for state in frame["rooms"]}
+        for key in [key for key, room in self._rooms.items() if room.is_member and key not in heads]:
+            self._removed(key)
+        for key, head in heads.items():
+            if not self._has_positions:
+                self._rooms[key] = Room(head, head, is_member=True)
+            self._joined(key, head, self._last_frame_ms)
+        self._has_positions = True
+
+    def _check_installation(self, installation: str) -> None:
+        if self._installation not in (None, installation):
+            self._rooms.clear()
+            self._lagging.clear()
+            self._has_positions, self._outdated = False, len(self.queue)
+            self._notify(InstallationChanged(installation))
+        self._installation = installation
+
+    def _joined(self, key: str, head: int, absent_ms: float | None) -> None:
+        """Record that the user is a member at `head`. If that is news, they were not one at the server time `absent_ms`."""
+        room = self._rooms[key]
+        if not room.is_member and not room.is_viewer:
+            room.search = JoinSearch(self.user, room.seq, head, None if absent_ms is None else absent_ms - JOIN_MARGIN_MS)
+        room.is_member, room.member_at, room.refusals = True, max(room.member_at, head), 0
+        self._raise_head(key, head)
+
+    def _removed(self, key: str) -> None:
+        room = self._rooms[key]
+        room.is_member, room.is_absent, room.search = False, False, None
+        self._update_lag(key)
+        if not room.is_viewer:
+            self._notify(RoomClosed(key, room.seq, "removed"))
+
+    def _accept(self, event: Json, now: float, *, has_space: bool) -> None:
+        key, seq = event["room"], event["seq"]
+        room = self._rooms[key] = self._rooms.pop(key) if key in self._rooms else Room()
+        is_member = membership_after(event, self.user)
+        if is_member and seq > room.seq:
+            self._joined(key, seq, self._server_ms(now))
+        if (room.is_member or room.is_viewer) and not room.search and seq == room.seq + 1:
+            message = message_of(event) if room.is_viewer or not room.is_absent else None
+            if has_space or not message:
+                room.seq = seq
+                if message:
+                    self.queue.append(message)
+                if is_member is not None:
+                    room.is_absent = not is_member
+                if room.is_absent and seq >= room.member_at:
+                    self._removed(key)
+        self._raise_head(key, seq)
+
+    def _raise_head(self, key: str, head: int) -> None:
+        room = self._rooms[key]
+        room.head = max(room.head, head)
+        self._update_lag(key)
+
+    def _update_lag(self, key: str) -> None:
+        if self._rooms[key].needs_fetch:
+            self._lagging[key] = None
+        else:
+            self._lagging.pop(key, None)
+
+    def _server_ms(self, now: float) -> float:
+        return now * 1000 + self._clock_offset_ms

@@ -1,0 +1,65 @@
+"""Converts the protocol's events, pages and ephemeral frames. Unknown bodies and fields are ignored."""
+
+from dataclasses import replace
+
+from ..models import Json
+from .models import Authors, HistoryPage, Message, Notice, ReadMarker, Typing
+
+
+def body_of(event: Json, kind: str) -> Json | None:
+    """Return the event's body if it is of this kind. A body without fields is a plain string."""
+    body = event["body"]
+    return body.get(kind) if isinstance(body, dict) else None
+
+
+def message_of(event: Json) -> Message | None:
+    body = body_of(event, "message")
+    if body is None:
+        return None
+    return Message(
+        **{name: event[name] for name in ("room", "seq", "ordinal", "at", "user", "cmid")},
+        text=body["text"],
+        reply=body.get("reply"),
+        thread=body.get("thread", {}).get("root"),
+        custom=body.get("custom"),
+        attachments=tuple(body.get("attachments", ())),
+        encrypted="encrypted" in body,
+    )
+
+
+def membership_after(event: Json, user: str | None) -> bool | None:
+    """Return whether the user is a member after this event, or None if the event does not concern them."""
+    if (member := body_of(event, "member")) and member["user"] == user:
+        return member.get("role") is not None
+    if (created := body_of(event, "created")) and any(each["user"] == user for each in created["members"]):
+        return True
+    return None
+
+
+def history_page(frame: Json) -> HistoryPage:
+    """Fold a `messages` frame, or a `subscribed` frame with recent messages."""
+    messages: dict[int, Message] = {}
+    for event in sorted(frame["events"] + frame["marks"], key=lambda event: event["seq"]):
+        if message := message_of(event):
+            messages[message.seq] = message
+        elif (edit := body_of(event, "edit")) and edit["target"] in messages:
+            messages[edit["target"]] = replace(messages[edit["target"]], text=edit["text"])
+        elif delete := body_of(event, "delete"):
+            messages.pop(delete["target"], None)
+    return HistoryPage(tuple(messages.values()), frame["from"] if frame["from"] > 1 else None, _names(frame))
+
+
+def notices_of(kind: str, frame: Json, user: str | None) -> list[Notice]:
+    """Return what an ephemeral frame tells about other users."""
+    if kind == "typing":
+        others = tuple(each for each in frame["users"] if each != user)
+        return [Typing(frame["room"], others, frame["count"] - (user in frame["users"]))]
+    if kind == "read":
+        return [ReadMarker(frame["room"], mark["user"], mark["seq"]) for mark in frame["marks"] if mark["user"] != user and mark["seq"]]
+    if kind == "authors":
+        return [Authors(frame["room"], _names(frame))]
+    return []
+
+
+def _names(frame: Json) -> dict[str, str]:
+    return {author["user"]: author["name"] for author in frame["authors"]}

@@ -1,0 +1,172 @@
+"""One WebSocket: matches responses to requests, sends heartbeats and detects a silent server."""
+
+import asyncio
+import json
+import logging
+import math
+import random
+import time
+from collections.abc import Callable
+from contextlib import suppress
+from dataclasses import dataclass
+from itertools import count
+
+from websockets.asyncio.client import ClientConnection, connect
+from websockets.exceptions import ConnectionClosed
+from websockets.typing import Subprotocol
+
+from ..models import Json
+from .errors import RealtimeError, error_of
+
+TICK_S = 0.25
+"""The resolution of retry delays and deadlines."""
+PONG_TIMEOUT_S = 5
+RESPONSE_TIMEOUT_S = 30
+INCOMING_BYTES_MAX = 128 << 20
+"""`ready` takes several megabytes for 10,000 rooms, more than the library's default limit."""
+
+# At the debug level the library logs frames, which contain tokens and messages.
+SOCKET_LOGGER = logging.getLogger("hubbub.realtime.websockets")
+SOCKET_LOGGER.setLevel(logging.INFO)
+
+OnReply = Callable[[Json | RealtimeError], None]
+
+
+def encode(kind: str, body: Json) -> bytes:
+    """Omit fields that are None. Raise ValueError or TypeError for a value that JSON in UTF-8 cannot hold."""
+    fields = {name: value for name, value in body.items() if value is not None}
+    return json.dumps({kind: fields}, ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode()
+
+
+async def open_socket(url: str) -> ClientConnection:
+    """Connect to the node at an HTTP base URL."""
+    return await connect(
+        f"ws{url.removeprefix('http')}/v1/ws?level=4",
+        subprotocols=[Subprotocol("hubbub.v1.json")],
+        compression=None,
+        ping_interval=None,
+        close_timeout=1,
+        max_size=INCOMING_BYTES_MAX,
+        logger=SOCKET_LOGGER,
+    )
+
+
+@dataclass(frozen=True, slots=True)
+class Pending:
+    kind: str
+    on_reply: OnReply
+    deadline: float
+
+
+class Link:
+    """Callbacks run in the order of the frames, before the next frame is read. They must not block."""
+
+    def __init__(self, socket: ClientConnection, on_frame: Callable[[str, Json], None], pump: Callable[["Link"], None]) -> None:
+        """`on_frame` gets every frame that is not a response. `pump` sends the requests that are due, once the link is ready."""
+        self.is_ready = False
+        """The server has accepted `hello`, or an anonymous connection's first `subscribe`."""
+        self.was_served = False
+        """The link became ready, or a request got a final answer. Either shows that the node works."""
+        self.retry_after = 0.0
+        """The delay that the server asked for when it refused the link."""
+        self.closed = asyncio.Event()
+        self.wake = asyncio.Event()
+        """Set it to run `pump` before the next tick."""
+        self._socket = socket
+        self._on_frame = on_frame
+        self._pump = pump
+        self._outgoing: asyncio.Queue[bytes] = asyncio.Queue()
+        self._ids = count(1)
+        self._pending: dict[int, Pending] = {}
+        self._subscribing: dict[str, int] = {}
+        self._heartbeat_s = 0.0
+        self._ping_at = math.inf
+        self._silence_deadline = time.monotonic() + RESPONSE_TIMEOUT_S
+
+    def send(self, kind: str, body: Json) -> None:
+        self._outgoing.put_nowait(encode(kind, body))
+
+    def request(self, kind: str, body: Json, on_reply: OnReply) -> None:
+        """Call `on_reply` once: with the response, or with `offline` if the link closes first. For `subscribe` that is `subscribed`."""
+        if self.closed.is_set():
+            return on_reply(RealtimeError("the connection closed"))
+        number = next(self._ids)
+        self.send(kind, {**body, "id": number})
+        self._pending[number] = Pending(kind, on_reply, time.monotonic() + RESPONSE_TIMEOUT_S)
+
+    async def run(self) -> None:
+        """Serve the socket until it fails, then close it and raise the cause."""
+        tasks = [asyncio.create_task(job) for job in (self._read(), self._write(), self._watch())]
+        try:
+            await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
+            next(task for task in tasks if task.done()).result()
+        finally:
+            self.is_ready = False
+            self.closed.set()
+            for task in tasks:
+                task.cancel()
+            while self._pending:
+                self._pending.popitem()[1].on_reply(RealtimeError("the connection closed"))
+            try:
+                await asyncio.gather(*tasks, return_exceptions=True)
+                with suppress(TimeoutError):
+                    async with asyncio.timeout(1):
+                        await self._socket.close()
+            finally:
+                self._socket.transport.abort()
+
+    async def _read(self) -> None:
+        while True:
+            frame = json.loads(await self._socket.recv())
+            self._silence_deadline = math.inf
+            for kind, body in frame.items() if isinstance(frame, dict) else ():
+                if isinstance(body, dict):
+                    self._dispatch(kind, body)
+            self.wake.set()
+
+    def _dispatch(self, kind: str, body: Json) -> None:
+        if kind in ("ready", "subscribed") and not self.is_ready:
+            self.is_ready = self.was_served = True
+            self._heartbeat_s = body["heartbeat_ms"] / 1000
+            self._schedule_ping()
+        if kind not in ("ok", "error", "history", "messages", "subscribed"):
+            return self._on_frame(kind, body)
+        number = self._subscribing.pop(body["room"], 0) if kind == "subscribed" else body["id"]
+        reply = error_of(body) if kind == "error" else body
+        if isinstance(reply, RealtimeError) and not self.is_ready:
+            self.retry_after = reply.retry_after
+        if number not in self._pending:
+            return
+        if kind == "ok" and self._pending[number].kind == "subscribe":
+            self._subscribing[body["room"]] = number
+        else:
+            self.was_served |= isinstance(reply, RealtimeError) and not reply.temporary
+            self._pending.pop(number).on_reply(reply)
+
+    async def _write(self) -> None:
+        # When the socket closes, the reader ends the link after the frames that it still has.
+        with suppress(ConnectionClosed):
+            while True:
+                await self._socket.send(await self._outgoing.get(), text=True)
+        await self.closed.wait()
+
+    async def _watch(self) -> None:
+        while True:
+            timer = asyncio.get_running_loop().call_later(TICK_S, self.wake.set)
+            try:
+                await self.wake.wait()
+            finally:
+                timer.cancel()
+            self.wake.clear()
+            now, oldest = time.monotonic(), next(iter(self._pending.values()), None)
+            if now > self._silence_deadline or (oldest and now > oldest.deadline):
+                raise RealtimeError("the server did not respond in time")
+            if now >= self._ping_at:
+                self.send("ping", {"id": next(self._ids)})
+                self._silence_deadline = min(self._silence_deadline, now + PONG_TIMEOUT_S)
+                self._schedule_ping()
+            if self.is_ready:
+                self._pump(self)
+
+    def _schedule_ping(self) -> None:
+        self._ping_at = time.monotonic() + self._heartbeat_s * random.uniform(0.75, 0.95)

@@ -1,0 +1,142 @@
+"""The values that the realtime client returns. Rooms and users are UUID strings, and times are Unix milliseconds."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+
+from ..models import Json
+from .errors import RealtimeError
+
+
+@dataclass(frozen=True, slots=True)
+class Message:
+    """A message in a room.
+
+    Attributes:
+        room: The room's id.
+        seq: The position among the room's events. Other events, such as reactions, take numbers too.
+        ordinal: The number of messages in the room up to this one.
+        at: When the server stored it, in Unix milliseconds.
+        user: The author's id.
+        cmid: The sender's idempotency key.
+        text: Markdown, or a placeholder if `encrypted`.
+        reply: The `seq` of the message that this one answers.
+        thread: The `seq` of the first message of its thread.
+        custom: The application's own data.
+        attachments: The attached files, as the protocol describes them.
+        encrypted: Whether it is end-to-end encrypted. This client cannot decrypt it.
+    """
+
+    room: str
+    seq: int
+    ordinal: int
+    at: int
+    user: str
+    cmid: str
+    text: str
+    reply: int | None = None
+    thread: int | None = None
+    custom: Json | None = field(default=None, hash=False)
+    attachments: tuple[Json, ...] = field(default=(), hash=False)
+    encrypted: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class Sent:
+    """Where and when a message was stored, with the same meanings as in `Message`."""
+
+    room: str
+    seq: int
+    ordinal: int
+    at: int
+
+
+@dataclass(frozen=True, slots=True)
+class HistoryPage:
+    """Messages with their edits applied, without deleted ones.
+
+    Attributes:
+        messages: Oldest first.
+        before: Pass it to `history` for the next older page. It is None at the start of the room.
+        authors: Display names by user id.
+    """
+
+    messages: tuple[Message, ...]
+    before: int | None
+    authors: Mapping[str, str]
+
+
+@dataclass(frozen=True, slots=True)
+class Subscription:
+    """An open room's id, and its `recent` messages. Later ones arrive through `messages`."""
+
+    room: str
+    recent: HistoryPage
+
+
+@dataclass(frozen=True, slots=True)
+class Positions:
+    """Where a later client can continue. Store `dataclasses.asdict(positions)` as JSON.
+
+    Attributes:
+        installation: Identifies the server's data set. Positions from another one are discarded.
+        rooms: For each room, the `seq` up to which the application has taken all messages.
+    """
+
+    installation: str
+    rooms: Mapping[str, int]
+
+
+@dataclass(frozen=True, slots=True)
+class Typing:
+    """Up to three other `users` who are typing in `room`, and the `count` of all others. It expires after 6 s unless repeated."""
+
+    room: str
+    users: tuple[str, ...]
+    count: int
+
+
+@dataclass(frozen=True, slots=True)
+class ReadMarker:
+    """Another `user` has read `room` up to `seq`."""
+
+    room: str
+    user: str
+    seq: int
+
+
+@dataclass(frozen=True, slots=True)
+class Authors:
+    """Display `names` by user id, for new authors in a subscribed `room`."""
+
+    room: str
+    names: Mapping[str, str]
+
+
+@dataclass(frozen=True, slots=True)
+class RoomClosed:
+    """A membership or subscription has ended, and the room's messages after `seq` are not delivered.
+
+    `reason` is `removed` for a membership. For a subscription it is `banned`, `closed` or the error code that refused its renewal.
+    """
+
+    room: str
+    seq: int
+    reason: str
+
+
+@dataclass(frozen=True, slots=True)
+class InstallationChanged:
+    """The server holds another data set, for example after a restore. Delivery restarts at the newest messages."""
+
+    installation: str
+
+
+@dataclass(frozen=True, slots=True)
+class Retrying:
+    """The connection or a token callback failed with `error`, and the client will try again."""
+
+    error: RealtimeError
+
+
+Notice = Typing | ReadMarker | Authors | RoomClosed | InstallationChanged | Retrying
+"""What `RealtimeClient.notices` yields. Later versions may add types."""

@@ -1,0 +1,142 @@
+"""Connects the pure delivery and outbox to the connection and to the tasks that wait for them."""
+
+import asyncio
+import time
+from collections import deque
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from functools import partial
+
+from ..models import Json
+from .connection import LOGGER, Connection, Signal
+from .credentials import Authenticator
+from .delivery import Delivery
+from .errors import RealtimeError
+from .events import notices_of
+from .link import Link
+from .models import InstallationChanged, Notice, Positions, Retrying, Sent
+from .outbox import Outbox, Post
+from .subscriptions import Subscriptions
+
+NOTICES_MAX = 1000
+
+
+class Session:
+    """The state of one client, which outlives its links."""
+
+    def __init__(
+        self, urls: Sequence[str], authenticator: Authenticator | None, saved: Positions | None, queue_size: int, token_timeout: float
+    ) -> None:
+        self.notices: deque[Notice] = deque(maxlen=NOTICES_MAX)
+        self.has_output = Signal()
+        """Signals new messages and notices, and the end of the session."""
+        self.delivery = Delivery(queue_size, self.notify, saved)
+        self.connection = Connection(urls, authenticator, self)
+        self.subscriptions = Subscriptions(self.connection, self.delivery, self._subscribed, self.notify, token_timeout)
+        self.read_markers: dict[str, Json] = {}
+        self._outbox = Outbox(self.delivery.head)
+        self._unsettled: set[Callable[[Sent | RealtimeError], None]] = set()
+
+    async def post(self, request: Json) -> Sent:
+        """Queue the post before the first suspension, so that concurrent calls keep their order."""
+        if self.connection.error:
+            raise self.connection.error
+        future: asyncio.Future[Sent | RealtimeError] = asyncio.get_running_loop().create_future()
+        post = Post(request, lambda outcome: None if future.done() else future.set_result(outcome))
+        self._outbox.add(post)
+        self._unsettled.add(post.settle)
+        self.connection.wake()
+        if not (self.connection.link and self.connection.link.is_ready):
+            self.connection.changed.notify()
+        try:
+            outcome = await future
+        finally:
+            self._unsettled.remove(post.settle)
+            self._outbox.withdraw(post)
+        if isinstance(outcome, RealtimeError):
+            raise outcome
+        return outcome
+
+    async def request(self, kind: str, body: Json) -> Json:
+        """Send an idempotent request about a room, once the room is accessible on the link."""
+        connection, room = self.connection, body["room"]
+
+        def is_usable(link: Link | None) -> bool:
+            if connection.is_anonymous and room not in self.subscriptions:
+                raise RealtimeError("an anonymous client must subscribe to the room first", "not_found")
+            return link is not None and link.is_ready and self.delivery.head(room) is not None
+
+        return await connection.call(lambda link: connection.request(link, kind, body), is_usable)
+
+    def resume(self) -> list[Json]:
+        return self.delivery.resume()
+
+    def has_posts(self) -> bool:
+        return bool(self._outbox)
+
+    def receive(self, kind: str, frame: Json) -> None:
+        self.delivery.receive(kind, frame, time.monotonic())
+        if kind in ("event", "events"):
+            self._received(frame["events"] if kind == "events" else [frame])
+        elif kind == "unsubscribed":
+            self.subscriptions.end(frame["room"], frame["reason"])
+        elif kind == "ready":
+            self._restore_read_markers(frame["rooms"])
+        for notice in notices_of(kind, frame, self.delivery.user):
+            self.notify(notice)
+
+    def pump(self, link: Link) -> None:
+        now = time.monotonic()
+        for request in self.delivery.fetches(now):
+            link.request("history", request, partial(self._fetched, request["room"]))
+        for post in self._outbox.due(now):
+            link.request("post", post.request, partial(self._answered, post))
+
+    def notify(self, notice: Notice) -> None:
+        if isinstance(notice, Retrying):
+            LOGGER.warning("retrying: %s", notice.error)
+        elif isinstance(notice, InstallationChanged):
+            LOGGER.warning("the server's installation has changed; delivery restarts at the newest messages")
+            self.read_markers.clear()
+        self.notices.append(notice)
+        self.has_output.notify()
+
+    def disconnected(self) -> None:
+        self.delivery.disconnected()
+
+    def stopped(self, error: RealtimeError) -> None:
+        for settle in self._unsettled:
+            settle(error)
+        self.has_output.notify()
+
+    def _fetched(self, room: str, reply: Json | RealtimeError) -> None:
+        self.delivery.fetched(room, reply, time.monotonic())
+        if not isinstance(reply, RealtimeError):
+            self._received(reply["events"])
+
+    def _answered(self, post: Post, reply: Json | RealtimeError) -> None:
+        self._outbox.answered(post, reply, time.monotonic())
+
+    def _subscribed(self, frame: Json) -> None:
+        self.delivery.subscribed(frame, time.monotonic())
+        self._received(frame["events"])
+
+    def _received(self, events: list[Json]) -> None:
+        for event in events:
+            self._outbox.seen(event)
+        self.has_output.notify()
+
+    def _restore_read_markers(self, rooms: list[Json]) -> None:
+        """A node that crashes can lose the latest markers."""
+        lost = [
+            marker
+            for state in rooms
+            if (marker := self.read_markers.get(state["room"])) and marker["seq"] > state["read_seq"] and "unread_from" not in state
+        ]
+        if lost:
+            self.connection.spawn(self._send_read_markers(lost))
+
+    async def _send_read_markers(self, markers: list[Json]) -> None:
+        for marker in markers:
+            with suppress(RealtimeError):
+                await self.request("read", marker)

@@ -1,0 +1,101 @@
+"""Subscribes to open rooms, and subscribes again on every new link."""
+
+import asyncio
+from collections.abc import Callable
+from contextlib import suppress
+from functools import partial
+
+from ..models import Json
+from .connection import Connection
+from .credentials import TokenCallback, call_token_callback
+from .delivery import Delivery
+from .errors import RealtimeError
+from .link import Link
+from .models import Notice, Retrying
+
+ViewerToken = str | TokenCallback | None
+
+
+class Subscriptions:
+    """Each subscription has a task that restores it when its link closes."""
+
+    def __init__(
+        self,
+        connection: Connection,
+        delivery: Delivery,
+        on_subscribed: Callable[[Json], None],
+        notify: Callable[[Notice], None],
+        token_timeout: float,
+    ) -> None:
+        self._connection = connection
+        self._delivery = delivery
+        self._on_subscribed = on_subscribed
+        self._notify = notify
+        self._token_timeout = token_timeout
+        self._tasks: dict[str, asyncio.Task[None]] = {}
+        # One request at a time, because a refused first `subscribe` closes an anonymous connection.
+        self._lock = asyncio.Lock()
+
+    def __contains__(self, room: str) -> bool:
+        return room in self._tasks
+
+    async def add(self, target: Json, token: ViewerToken) -> Json:
+        """Subscribe to the `room` or `name` in `target`, and return the `subscribed` frame."""
+        connection = self._connection
+        connection.viewers += 1
+        connection.changed.notify()
+        try:
+            return await connection.call(
+                partial(self._attempt, target, token), lambda link: link is not None and (link.is_ready or connection.is_anonymous)
+            )
+        finally:
+            connection.viewers -= 1
+
+    async def remove(self, room: str) -> None:
+        if room not in self._tasks:
+            return
+        self.end(room)
+        # The lock lets a `subscribe` in flight go first. A closed link has no subscriptions, so the request needs no retry.
+        async with self._lock:
+            if (link := self._connection.link) and link.is_ready and room not in self._tasks:
+                with suppress(RealtimeError):
+                    await self._connection.request(link, "unsubscribe", {"room": room})
+
+    def end(self, room: str, reason: str | None = None) -> None:
+        """Stop delivering and restoring. `reason` is None if the application asked for it."""
+        if task := self._tasks.pop(room, None):
+            task.cancel()
+            self._connection.viewers -= 1
+            self._delivery.unsubscribed(room, reason)
+            self._connection.changed.notify()
+
+    async def _attempt(self, target: Json, token: ViewerToken, link: Link) -> Json:
+        try:
+            value = await call_token_callback(token, self._token_timeout) if callable(token) else token
+            async with self._lock:
+                request = {**target, "token": value}
+                return await self._connection.request(link, "subscribe", request, partial(self._established, token, link))
+        except RealtimeError as error:
+            if callable(token) and error.code in ("token_callback", "unauthenticated", "token_expired"):
+                error.temporary = True
+                self._notify(Retrying(error))
+            raise
+
+    def _established(self, token: ViewerToken, link: Link, frame: Json, is_wanted: bool) -> None:
+        room = frame["room"]
+        if not is_wanted and room not in self._tasks:
+            return link.request("unsubscribe", {"room": room}, lambda _: None)
+        self._on_subscribed(frame)
+        if previous := self._tasks.get(room):
+            previous.cancel()
+        else:
+            self._connection.viewers += 1
+        self._tasks[room] = self._connection.spawn(self._restore(room, token, link))
+        self._connection.changed.notify()
+
+    async def _restore(self, room: str, token: ViewerToken, link: Link) -> None:
+        await link.closed.wait()
+        try:
+            await self.add({"room": room, "after": self._delivery.viewer_position(room)}, token)
+        except RealtimeError as error:
+            self.end(room, error.code)

@@ -1,0 +1,219 @@
+"""Ordered delivery, against a model of the server's rooms."""
+
+import random
+import unittest
+
+from hubbub.realtime import InstallationChanged, Positions, RealtimeError, RoomClosed
+from hubbub.realtime.delivery import FETCHES_MAX, PAGE_EVENTS, REFUSALS_MAX, Delivery
+from hubbub.realtime.events import history_page
+
+ME = "me"
+JOIN, LEAVE = {"member": {"user": ME, "role": "member"}}, {"member": {"user": ME, "role": None}}
+PROMOTION = {"member": {"user": ME, "role": "moderator"}}
+
+
+def created(*members):
+    return {"created": {"members": [{"user": user, "role": "member"} for user in members]}}
+
+
+def text(value):
+    return {"message": {"text": value}}
+
+
+class World:
+    """The rooms' logs, and one client's `Delivery`."""
+
+    def __init__(self, capacity=1000, page_size=PAGE_EVENTS):
+        self.logs, self.notices, self.now, self.page_size = {}, [], 1000.0, page_size
+        self.delivery = Delivery(capacity, self.notices.append)
+
+    def append(self, room, *bodies, live=False):
+        log = self.logs.setdefault(room, [])
+        for body in bodies:
+            log.append({"room": room, "seq": len(log) + 1, "ordinal": 0, "at": self.now * 1000, "user": "u", "cmid": "c", "body": body})
+            if live:
+                self.receive("event", log[-1])
+
+    def receive(self, kind, frame):
+        self.delivery.receive(kind, frame, self.now)
+
+    def ready(self, *rooms, installation="first"):
+        self.delivery.disconnected()
+        states = [{"room": room, "head": len(self.logs[room])} for room in rooms]
+        self.receive("ready", {"user": ME, "installation": installation, "now": self.now * 1000, "rooms": states})
+
+    def announce(self, room):
+        self.receive("room", {"room": room, "head": len(self.logs[room])})
+
+    def subscribed(self, room, start):
+        frame = {"room": room, "installation": "first", "head": len(self.logs[room]), "start": start, "events": self.logs[room][-1:]}
+        self.delivery.subscribed(frame, self.now)
+
+    def page(self, request):
+        log = self.logs[request["room"]]
+        if "after" in request:
+            start, end = request["after"], request["after"] + self.page_size
+        else:
+            end = (request["before"] or len(log) + 1) - 1
+            start = max(end - self.page_size, 0)
+        return {"from": start + 1, "head": len(log), "events": log[start:end]}
+
+    def drain(self):
+        """Answer all fetches, and return the texts that the application gets."""
+        texts = []
+        while True:
+            while self.delivery.queue:
+                texts.append(self.delivery.take().text)
+            requests = self.delivery.fetches(self.now)
+            if not requests:
+                return texts
+            for request in requests:
+                self.delivery.fetched(request["room"], self.page(request), self.now)
+
+
+class RandomFaultsTest(unittest.TestCase):
+    def test_each_message_of_a_membership_arrives_once_and_in_order(self):
+        for seed in range(200):
+            with self.subTest(seed=seed):
+                self.simulate(random.Random(seed))
+
+    def simulate(self, rng):
+        capacity = rng.choice([1, 4, 50])
+        world = World(capacity, page_size=rng.choice([1, 3, 20]))
+        expected, received, in_flight = {"r0": []}, [], []
+        world.append("r0", created(ME), text("old"))
+        world.ready("r0")
+        for step in range(300):
+            world.now += rng.random()
+            room, delivery = rng.choice(list(expected)), world.delivery
+            match rng.choices(["post", "other", "repeat", "join", "absence", "answer", "take", "reconnect"], [9, 2, 2, 1, 1, 9, 9, 1])[0]:
+                case "post":
+                    expected[room].append(f"{room} {step}")
+                    world.append(room, text(f"{room} {step}"), live=rng.random() < 0.8)
+                case "other":
+                    world.append(room, rng.choice(["erased", {"unknown": 1}]), live=True)
+                case "repeat":
+                    world.receive("events", {"room": room, "events": world.logs[room][-3:]})
+                case "join" if len(expected) < 8:
+                    room = f"r{len(expected)}"
+                    expected[room] = [f"{room} first"]
+                    world.append(room, created("u"), text("before the join"))
+                    world.append(room, JOIN, text(f"{room} first"), PROMOTION, live=rng.random() < 0.5)
+                    world.announce(room)
+                case "absence" if room in delivery.positions().rooms:
+                    world.append(room, LEAVE, text("while absent"), JOIN)
+                    world.announce(room)
+                case "answer" if in_flight:
+                    request, page = in_flight.pop(rng.randrange(len(in_flight)))
+                    delivery.fetched(request["room"], page if rng.random() < 0.8 else RealtimeError("", "busy", temporary=True), world.now)
+                case "take" if delivery.queue:
+                    received.append(delivery.take().text)
+                case "reconnect":
+                    while in_flight:
+                        delivery.fetched(in_flight.pop()[0]["room"], RealtimeError("closed"), world.now)
+                    world.ready(*expected)
+            in_flight += [(request, world.page(request)) for request in delivery.fetches(world.now)]
+            self.assertLessEqual(len(in_flight), FETCHES_MAX)
+            self.assertLessEqual(len(delivery.queue), capacity + FETCHES_MAX * world.page_size)
+        for request, page in in_flight:
+            world.delivery.fetched(request["room"], page, world.now)
+        world.ready(*expected)
+        received += world.drain()
+        self.assertEqual({room: [each for each in received if each.startswith(room)] for room in expected}, expected)
+        self.assertEqual(len(received), sum(map(len, expected.values())))
+
+
+class DeliveryTest(unittest.TestCase):
+    def setUp(self):
+        self.world = World()
+        self.world.append("a", created(ME), text("old"))
+        self.world.ready("a")
+
+    def test_a_reconnect_fetches_only_rooms_with_news(self):
+        world = World()
+        for room in range(10_000):
+            world.append(room, created(ME))
+        world.ready(*world.logs)
+        world.append(77, text("news"))
+        world.ready(*world.logs)
+        self.assertEqual([request["room"] for request in world.delivery.fetches(world.now)], [77])
+
+    def test_a_room_that_catches_up_does_not_hold_up_another(self):
+        world = self.world
+        world.append("b", created(ME), live=True)
+        world.drain()
+        world.append("a", *[text("gap")] * 5000)
+        world.receive("gap", {"room": "a", "from": 3, "to": 5002})
+        while requests := world.delivery.fetches(world.now):
+            world.delivery.fetched("a", world.page(requests[0]), world.now)
+        world.append("b", text("live"), live=True)
+        self.assertEqual(world.delivery.queue[-1].text, "live")
+
+    def test_behind_is_answered_even_if_nothing_is_missing(self):
+        self.world.receive("behind", {"room": "a", "head": 1})
+        self.assertEqual(self.world.delivery.fetches(self.world.now), [{"room": "a", "after": 2, "limit": PAGE_EVENTS}])
+
+    def test_an_old_role_change_is_not_taken_for_the_join_and_a_recent_one_hides_nothing(self):
+        world = self.world
+        world.append("b", created(ME), text("earlier membership"), PROMOTION, LEAVE, text("absent"), JOIN, text("1"), PROMOTION, text("2"))
+        world.now += 3600
+        world.ready("a", "b")
+        self.assertEqual(world.drain(), ["1", "2"])
+
+    def test_nothing_between_a_removal_and_a_return_is_delivered(self):
+        world = self.world
+        world.append("a", text("1"), LEAVE, live=True)
+        world.append("a", text("absent"), JOIN, text("2"))
+        world.announce("a")
+        self.assertEqual((world.drain(), world.notices), (["1", "2"], [RoomClosed("a", 4, "removed")]))
+
+    def test_a_room_that_keeps_refusing_is_reported(self):
+        world = self.world
+        world.receive("gap", {"room": "a", "from": 3, "to": 9})
+        for _ in range(REFUSALS_MAX):
+            self.assertEqual((len(world.delivery.fetches(world.now)), world.notices), (1, []))
+            world.delivery.fetched("a", RealtimeError("", "not_found"), world.now)
+            self.assertEqual(world.delivery.fetches(world.now), [])
+            world.now += 20
+        self.assertEqual((world.delivery.fetches(world.now), world.notices), ([], [RoomClosed("a", 2, "removed")]))
+
+    def test_positions_count_only_what_was_taken(self):
+        world = self.world
+        world.append("a", text("1"), text("2"), live=True)
+        world.delivery.take()
+        self.assertEqual(world.delivery.positions(), Positions("first", {"a": 3}))
+        world.append("b", created("u"), text("before the join"), JOIN, text("3"))
+        world.delivery = Delivery(10, world.notices.append, world.delivery.positions())
+        world.ready("a", "b")
+        self.assertEqual(world.drain(), ["2", "3"])
+
+    def test_another_installation_resets_the_positions(self):
+        world = self.world
+        world.append("a", text("queued"), live=True)
+        world.logs.clear()
+        world.append("a", created(ME), *[text("restored")] * 4)
+        world.ready("a", installation="second")
+        self.assertEqual((world.delivery.positions(), world.notices), (Positions("second", {"a": 5}), [InstallationChanged("second")]))
+        world.append("a", text("new"), live=True)
+        self.assertEqual(world.drain(), ["queued", "new"])
+
+    def test_a_viewer_fetches_what_was_skipped_once_it_is_subscribed_again(self):
+        world = self.world
+        world.append("open", created("u"), text("recent"))
+        world.subscribed("open", "recent")
+        world.append("open", text("1"))
+        world.append("open", text("2"), live=True)
+        world.ready("a")
+        self.assertEqual((world.drain(), world.delivery.head("open")), ([], None))
+        world.subscribed("open", "skipped")
+        self.assertEqual(world.drain(), ["1", "2"])
+        world.delivery.unsubscribed("open")
+        world.append("open", text("late"), live=True)
+        self.assertEqual(world.drain(), [])
+
+    def test_a_history_page_has_its_latest_edits_and_no_deleted_message(self):
+        edits = [{"edit": {"target": 3, "text": version}} for version in ("second", "third")]
+        self.world.append("a", text("first"), "erased", *edits, {"delete": {"target": 2}})
+        log = self.world.logs["a"]
+        page = history_page({"from": 2, "events": log[1:4], "marks": log[:3:-1], "authors": []})
+        self.assertEqual(([message.text for message in page.messages], page.before), (["third"], 2))

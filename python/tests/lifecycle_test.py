@@ -1,0 +1,145 @@
+"""Start, cancellation and failure of the realtime client, against a scripted WebSocket server."""
+
+import asyncio
+import base64
+import json
+import logging
+import subprocess
+import sys
+import threading
+import unittest
+from pathlib import Path
+from unittest import mock
+from uuid import uuid4
+
+import hubbub
+from hubbub.realtime import BotKey, Password, Positions, RealtimeClient, RealtimeError
+from websockets.asyncio.server import serve
+
+USER, ROOM = str(uuid4()), str(uuid4())
+
+
+def access_token(user=USER):
+    parts = [{"typ": "at+jwt"}, {"aud": "hubbub", "sub": user, "login": "login", "exp": 2**40}, "signature"]
+    return ".".join(base64.urlsafe_b64encode(json.dumps(part).encode()).decode().rstrip("=") for part in parts)
+
+
+def client_tasks():
+    return [task for task in asyncio.all_tasks() if "realtime" in task.get_coro().cr_code.co_filename]
+
+
+class LifecycleTest(unittest.IsolatedAsyncioTestCase):
+    async def asyncSetUp(self):
+        asyncio.get_running_loop().set_debug(False)
+        self.enterContext(mock.patch("hubbub.realtime.connection.backoff", return_value=0))
+        self.enterContext(mock.patch.object(logging.getLogger("hubbub.realtime"), "handlers", [logging.NullHandler()]))
+        self.sockets, self.rooms = asyncio.Queue(), [{"room": ROOM, "head": 1}]
+        quiet = logging.Logger("server", logging.CRITICAL)
+        server = await self.enterAsyncContext(serve(self.accept, "127.0.0.1", 0, logger=quiet))
+        self.url = f"http://127.0.0.1:{server.sockets[0].getsockname()[1]}"
+
+    async def asyncTearDown(self):
+        self.assertEqual(client_tasks(), [])
+
+    async def accept(self, socket):
+        await socket.recv()
+        ready = {"user": USER, "installation": "first", "now": 0, "heartbeat_ms": 600_000, "rooms": self.rooms}
+        await socket.send(json.dumps({"ready": ready}))
+        self.sockets.put_nowait(socket)
+        await socket.wait_closed()
+
+    async def post(self, socket, seq, text):
+        event = {"room": ROOM, "seq": seq, "ordinal": seq, "at": 2**41, "user": USER, "cmid": "", "body": {"message": {"text": text}}}
+        await socket.send(json.dumps({"event": event}))
+
+    async def test_ready_may_have_several_megabytes(self):
+        self.rooms = [{"room": str(uuid4()), "head": 1, "settings": {"topic": "t" * 500}} for _ in range(10_000)]
+        async with RealtimeClient(self.url, access_token) as client:
+            self.assertEqual(len(client.positions.rooms), 10_000)
+
+    async def test_cancellation_at_any_step_leaves_no_task(self):
+        async def token():
+            return access_token()
+
+        async def bot(connected):
+            async with RealtimeClient(self.url, token) as client:
+                connected.set()
+                await asyncio.gather(client.send(ROOM, "unanswered"), client.history(ROOM), anext(client.messages()))
+
+        steps, connected = 0, asyncio.Event()
+        while not connected.is_set():
+            task, steps = asyncio.create_task(bot(connected)), steps + 1
+            for _ in range(steps):
+                await asyncio.sleep(0)
+            task.cancel()
+            await asyncio.wait([task])
+            self.assertEqual((task.cancelled(), client_tasks()), (True, []))
+
+    async def test_close_ends_iterators_and_fails_waiting_calls(self):
+        async with RealtimeClient(self.url, access_token) as client:
+            calls = [client.send(ROOM, "1"), client.send(ROOM, "2"), client.history(ROOM), client.subscribe(name="stage")]
+            waiting = asyncio.gather(anext(client.messages(), None), *calls, return_exceptions=True)
+            await (await self.sockets.get()).recv()
+        message, *errors = await waiting
+        self.assertEqual((message, [error.code for error in errors]), (None, ["closed"] * 4))
+
+    async def test_an_iterator_survives_a_timeout_and_unknown_frames(self):
+        async with RealtimeClient(self.url, access_token) as client:
+            messages, socket = client.messages(), await self.sockets.get()
+            with self.assertRaises(TimeoutError):
+                await asyncio.wait_for(anext(messages), 0.01)
+            for unknown in ['"bare"', '{"new": 1}', '{"new": {"id": 1}}']:
+                await socket.send(unknown)
+            await self.post(socket, 2, "hello")
+            self.assertEqual((await anext(messages)).text, "hello")
+
+    async def test_a_revocation_is_raised_after_the_queued_messages_and_logs_no_secret(self):
+        with self.assertLogs(level="DEBUG") as logs, mock.patch.object(logging.getLogger("hubbub.realtime"), "handlers", []):
+            async with RealtimeClient(self.url, access_token) as client:
+                socket = await self.sockets.get()
+                await self.post(socket, 2, "confidential")
+                await socket.close(4102)
+                self.assertEqual((await anext(client.messages())).text, "confidential")
+                with self.assertRaises(RealtimeError) as raised:
+                    await anext(client.messages())
+        self.assertEqual((raised.exception.code, [record.name for record in logs.records]), ("login_revoked", ["hubbub.realtime"]))
+
+    async def test_a_token_callback_that_hangs_fails_or_returns_garbage_is_retried_and_reported(self):
+        released = threading.Event()
+        self.addCleanup(released.set)
+        attempts = [released.wait, lambda: 1 / 0, lambda: None, lambda: "<html> 502 </html>"]
+        async with RealtimeClient(self.url, lambda: (attempts.pop(0) if attempts else access_token)(), token_timeout=0.2) as client:
+            self.assertEqual([(await anext(client.notices())).error.code for _ in range(4)], ["token_callback"] * 4)
+
+    async def test_a_token_for_another_user_stops_the_client(self):
+        tokens = [access_token(str(uuid4())), access_token()]
+        async with RealtimeClient(self.url, tokens.pop) as client:
+            await (await self.sockets.get()).close(4101)
+            with self.assertRaisesRegex(RealtimeError, "another user"):
+                await client.send(ROOM, "not as somebody else")
+
+
+class ArgumentsTest(unittest.TestCase):
+    def test_bad_arguments_are_refused(self):
+        url = "http://127.0.0.1:1"
+        for arguments in [
+            {"urls": []},
+            {"urls": "127.0.0.1:1"},
+            {"urls": "http://127.0.0.1:port"},
+            {"urls": url, "queue_size": 0},
+            {"urls": url, "credentials": BotKey("key", "echo")},
+            {"urls": url, "credentials": BotKey("", USER)},
+            {"urls": url, "positions": Positions("first", {ROOM: "1"})},
+        ]:
+            with self.subTest(arguments), self.assertRaises(ValueError):
+                RealtimeClient(**arguments)
+        self.assertRaises(TypeError, RealtimeClient, url, "a token")
+
+    def test_credentials_do_not_print_their_secret(self):
+        self.assertNotIn("secret", repr([Password("ada", "secret"), BotKey("secret", USER)]))
+
+    def test_only_the_realtime_module_needs_the_extra(self):
+        script = "import sys; sys.modules['websockets'] = None; import hubbub; print('imported'); import hubbub.realtime"
+        result = subprocess.run([sys.executable, "-B", "-c", script], cwd=Path(hubbub.__file__).parents[1], capture_output=True, text=True)
+        self.assertEqual(result.stdout, "imported\n")
+        self.assertIn('install "hubbub-chat[realtime]"', result.stderr)
