@@ -1,0 +1,12 @@
+// `@hubbub/sdk/react`: hooks over a `Client` or a `RoomViewer`. They use no DOM, and connect only in effects.
+
+export { useConnection, type ConnectionStatus } from './connection';
+export { useMessages, type MessageActions, type MessagesOptions } from './messages';
+export { usePresence } from './presence';
+export { useDisplayName, useProfile } from './profiles';
+export { HubbubProvider, useClient, type HubbubProviderProps } from './provider';
+export { useRoom, useRooms, useTotalUnread, useUnreadCount, type RoomSummary } from './rooms';
+export type { TimelineState } from './timeline';
+export type { TimelineMessage } from './timeline-messages';
+export { useTyping, type TypingState } from './typing';
+export { useRoomViewer, type RoomViewerState } from './viewer';

@@ -1,0 +1,92 @@
+// A room's messages, and the actions on them, as a hook.
+
+import { useEffect, useMemo, useSyncExternalStore } from 'react';
+import type { Client } from '../client';
+import { messageOf } from '../events';
+import type { Entry } from '../outbox';
+import type { OutgoingMessage, RoomId } from '../types';
+import { storeOf, useClient } from './provider';
+import { useShown } from './shown';
+import { NOT_LOADED, Timeline, type TimelineState } from './timeline';
+
+/** The options of `useMessages`. */
+export interface MessagesOptions {
+  /** While true, the listed messages are marked as read. Pass whether the user can see the end of the list. */
+  autoRead?: boolean;
+}
+
+/** The functions that `useMessages` returns. They keep their identity until the room or the client changes. */
+export interface MessageActions {
+  /** Lists the message as `pending` and sends it, also after a reconnect. Resolves when it is queued; rejects if the outbox is full. */
+  readonly send: (message: string | OutgoingMessage) => Promise<void>;
+  /** Sends the failed message with this `key` again, as a new message with a new key. */
+  readonly retry: (key: string) => Promise<void>;
+  /** Removes the failed message with this `key`. */
+  readonly discard: (key: string) => Promise<void>;
+  /** Replaces a message's text. The list changes at once; a refusal undoes that, and rejects with a `RequestError`. */
+  readonly edit: (seq: number, text: string) => Promise<void>;
+  /** Deletes a message. A refusal is handled as in `edit`. */
+  readonly remove: (seq: number) => Promise<void>;
+  /** Adds a reaction, or removes it if `on` is false. A refusal is handled as in `edit`. */
+  readonly react: (seq: number, emoji: string, on?: boolean) => Promise<void>;
+  /** Prepends a page of messages. It never rejects: a failure sets `error`. */
+  readonly loadOlder: () => Promise<void>;
+  /** Marks the listed messages as read, on all the user's devices. */
+  readonly markRead: () => void;
+}
+
+/** The server counts a user's own messages as unread. This moves the marker over one that directly follows it. */
+class OwnMessageReader {
+  constructor(client: Client) {
+    client.on('said', (frame) => {
+      if (!('event' in frame) || frame.event.user !== client.rooms.me || !messageOf(frame.event)) return;
+      const { room, seq, ordinal } = frame.event;
+      const state = client.rooms.all.get(room)?.state;
+      if (state?.read_ordinal === ordinal - 1 && state.unread_from == null) client.read(room, seq, ordinal);
+    });
+  }
+}
+
+function actionsOf(client: Client, room: RoomId, { loadOlder, markRead }: Timeline): MessageActions {
+  const { outbox } = client;
+  const confirm = async (queued: Promise<Entry>): Promise<void> => {
+    const entry = await queued;
+    try {
+      await client.stored(entry);
+    } catch (error) {
+      await discard(entry.cmid);
+      throw error;
+    }
+  };
+  // A pending request may already be stored, so it cannot be withdrawn.
+  const discard = async (key: string): Promise<void> => {
+    if (outbox.entries.some(({ cmid, state }) => cmid === key && state === 'failed')) await outbox.discard(key);
+  };
+  return {
+    send: async (message) => {
+      storeOf(client, OwnMessageReader);
+      client.typing(room, false);
+      await client.send(room, typeof message === 'string' ? { text: message } : message);
+    },
+    retry: (key) => outbox.retry(key),
+    discard,
+    edit: (seq, text) => confirm(client.edit(room, seq, text)),
+    remove: (seq) => confirm(client.delete(room, seq)),
+    react: (seq, emoji, on = true) => confirm(client.react(room, seq, emoji, on)),
+    loadOlder,
+    markRead,
+  };
+}
+
+/** Returns a room's messages and the actions on them. It loads the newest page, and what was missed after a reconnect. */
+export function useMessages(room: RoomId, { autoRead = false }: MessagesOptions = {}): TimelineState & MessageActions {
+  const client = useClient();
+  const timeline = useMemo(() => new Timeline(client, room), [client, room]);
+  const actions = useMemo(() => actionsOf(client, room, timeline), [client, room, timeline]);
+  const state = useSyncExternalStore(timeline.subscribe, timeline.get, () => NOT_LOADED);
+  useShown(room);
+  useEffect(() => {
+    if (autoRead && !state.loading) timeline.markRead();
+  }, [autoRead, timeline, state.loading, state.messages]);
+  return useMemo(() => ({ ...state, ...actions }), [state, actions]);
+}
