@@ -1,12 +1,20 @@
 // Runs every conformance scenario for each SDK against one cluster. docs/integrate/conformance.md explains how to add a language.
 
-import { afterAll, beforeAll, describe, test, vi } from 'vitest';
+import { randomUUID } from 'node:crypto';
+import { once } from 'node:events';
+import { decode, encode } from '@msgpack/msgpack';
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
+import WebSocket from 'ws';
+import { until } from '../src/notified';
 import { Cluster } from './conformance/cluster';
 import type { Driver } from './conformance/driver-process';
 import { selectDrivers } from './conformance/languages';
+import { MUTANTS, withMutant } from './conformance/mutants';
+import { FaultProxy } from './conformance/proxy';
 import { SCENARIOS } from './conformance/scenarios';
 import { NodeKill } from './conformance/scenarios/node-kill';
 import { Scene, type Scenario } from './conformance/scene';
+import { TranscriptMismatch } from './conformance/transcript';
 
 // Scenarios mostly wait. The timeout allows for a first build; each step of a scenario has a shorter one.
 vi.setConfig({ maxConcurrency: 24, testTimeout: 540_000 });
@@ -32,6 +40,34 @@ describe('with all nodes running', () => {
   for (const [name, scenario] of Object.entries(SCENARIOS)) {
     for (const language of Object.keys(starters)) test.concurrent(`${language}: ${name}`, () => run(language, scenario));
   }
+
+  for (const mutant of 'typescript' in starters ? MUTANTS : []) {
+    test.concurrent(`a planted typescript bug is caught: ${mutant.bug}`, () =>
+      withMutant(mutant, (driver) => expect(Scene.run(cluster, driver, SCENARIOS[mutant.scenario]!)).rejects.toThrow(TranscriptMismatch)));
+  }
+
+  // No bundled driver uses this encoding.
+  test.concurrent('the proxy reads and rewrites MessagePack frames', async ({ onTestFinished }) => {
+    const [user, proxy] = await Promise.all([cluster.user(), FaultProxy.start(cluster.urls)]);
+    onTestFinished(() => proxy.stop());
+    const room = await cluster.room(user);
+    proxy.fromServer.add({
+      name: 'rewrote an event',
+      match: ({ event }) => event?.room === room,
+      action: ({ event }, socket) => socket.toClient({ event: { ...event!, body: { message: { text: room } } } }),
+    });
+    const socket = new WebSocket(`${proxy.urls[0]!.replace('http', 'ws')}/v1/ws?level=4`, 'hubbub.v1.msgpack');
+    const frames: unknown[] = [];
+    socket.on('message', (data: Buffer) => frames.push(decode(data)));
+    await once(socket, 'open');
+    socket.send(encode({ hello: { token: await cluster.accessToken(user), device: randomUUID() } }));
+    await until(() => expect(frames[0]).toMatchObject({ ready: { nodes: proxy.urls } }));
+    await cluster.post(room, user, 'original');
+    const { seq, at } = (await cluster.messages(room))[0]!;
+    const event = { room: Buffer.from(room.replaceAll('-', ''), 'hex'), seq, at, body: { message: { text: room } } };
+    await until(() => expect(frames).toContainEqual({ event: expect.objectContaining(event) }));
+    expect(proxy.requests[0]).toHaveProperty('hello.device');
+  });
 });
 
 // Last, because the node stays down.

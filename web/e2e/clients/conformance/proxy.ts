@@ -32,6 +32,8 @@ export class FaultProxy implements SocketHost {
   readonly fromServer = new Rules<ServerFrame, ProxySocket>();
   readonly http = new Rules<HttpResponse, ServerResponse>();
   readonly sockets: ProxySocket[] = [];
+  /** The path of every HTTP request for a node, in order of arrival. */
+  readonly paths: string[] = [];
   /** Every response of a node, including those that a fault took. */
   readonly responses: HttpResponse[] = [];
   /** The latest traffic, for a failure report. */
@@ -112,6 +114,7 @@ export class FaultProxy implements SocketHost {
     const path = incoming.url!.split('?')[0]!;
     const route = this.routes.get(path);
     if (route) return route(out);
+    this.paths.push(path);
     const upstream = request(this.nodes[node]!, { path: incoming.url, method: incoming.method, headers: incoming.headers, agent: false });
     upstream.on('error', () => out.destroy());
     const [reply] = (await once(incoming.pipe(upstream), 'response')) as [IncomingMessage];

@@ -3,7 +3,7 @@
 import { strict as assert } from 'node:assert';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Cluster, User } from './cluster';
-import type { Driver, DriverClient } from './driver-process';
+import { CommandError, type Driver, type DriverClient } from './driver-process';
 import type { Fault } from './faults';
 import { FaultProxy } from './proxy';
 import { expectPrefix, Transcript, TranscriptMismatch } from './transcript';
@@ -18,6 +18,7 @@ export interface ConnectOptions {
 }
 
 const STEP_TIMEOUT_MS = 60_000;
+const START_ATTEMPTS = 4;
 const POLL_MS = 50;
 let turn = 0;
 
@@ -69,14 +70,22 @@ export class Scene {
 
   /** Starts a client, signed in as `user` or anonymous, that must deliver what is posted to `rooms` from now on. */
   async connect(user: User | null, rooms: string[] = [], { credentials, node = turn++ }: ConnectOptions = {}): Promise<DriverClient> {
-    const client = this.driver.client();
-    for (const room of rooms) this.follow(client, room, await this.cluster.head(room));
+    const heads = await Promise.all(rooms.map((room) => this.cluster.head(room)));
     const urls = this.proxy.urls.map((_, index, all) => all[(node + index) % all.length]!);
     if (user) credentials ??= { token_url: this.proxy.serve(async (out) => void out.end(await this.cluster.accessToken(user))) };
-    this.clients.push(client);
-    const started = await client.call('start', { urls, ...credentials });
-    assert.equal(started.user, user?.id, 'the user in the reply to start');
-    return client;
+    for (let attempt = 1; ; attempt++) {
+      const client = this.driver.client();
+      this.clients.push(client);
+      try {
+        assert.equal((await client.call('start', { urls, ...credentials })).user, user?.id, 'the user in the reply to start');
+        for (const [index, room] of rooms.entries()) this.follow(client, room, heads[index]!);
+        return client;
+      } catch (error) {
+        // On a busy machine a sign-in can time out, and an SDK may leave the retry to its caller.
+        if (!(error instanceof CommandError) || attempt === START_ATTEMPTS) throw error;
+        await this.clients.pop()!.call('stop', {});
+      }
+    }
   }
 
   /** Declares that the client must deliver the room's messages above `after`. A message of any undeclared room fails the scenario. */

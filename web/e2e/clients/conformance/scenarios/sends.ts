@@ -75,7 +75,7 @@ export const sends: Record<string, Scenario> = {
     await scene.post(room, 'reveals the hole');
   },
 
-  async 'temporary errors'(scene) {
+  async 'temporary errors and their delay'(scene) {
     const { proxy } = scene;
     const room = await scene.room();
     const client = await scene.connect(scene.user, [room]);
@@ -97,9 +97,13 @@ export const sends: Record<string, Scenario> = {
     const [first, second] = attempts;
     const waitedMs = Math.round(second!.at - first!.at);
     assert.ok(second!.socket !== first!.socket || waitedMs >= RETRY_AFTER_MS - TIMER_TOLERANCE_MS, `resent after only ${waitedMs} ms`);
+  },
 
+  async 'a temporary error among pipelined sends'(scene) {
+    const room = await scene.room();
+    const client = await scene.connect(scene.user, [room]);
     // The later sends reach the server first, unless they wait or name their predecessor.
-    proxy.fromClient.add({
+    scene.proxy.fromClient.add({
       name: 'refused one of several sends',
       times: 1,
       match: ({ post }) => post?.text === 'pipelined 2',

@@ -12,12 +12,18 @@ const CLOSE_INVALID_TOKEN = 4101;
 const CLOSE_SIGNED_OUT = 4102;
 
 const isRefresh = ({ path, status }: HttpResponse): boolean => path === '/v1/auth/refresh' && status === 200;
-const countResponses = (scene: Scene, path: string): number =>
-  scene.proxy.responses.filter((response) => response.path === path && response.status === 200).length;
+const countRefreshes = (scene: Scene): number => scene.proxy.responses.filter(isRefresh).length;
 
-function signIn(scene: Scene, room: string): Promise<DriverClient> {
-  const { name, password } = scene.user;
-  return scene.connect(scene.user, [room], { credentials: { name, password } });
+/** A scenario with a client that signs in with a password, and must not use that password again. */
+function withPassword(scenario: (scene: Scene, client: DriverClient, room: string) => Promise<void>): Scenario {
+  return async (scene) => {
+    const { name, password } = scene.user;
+    const room = await scene.room();
+    const client = await scene.connect(scene.user, [room], { credentials: { name, password } });
+    const earlier = scene.proxy.paths.length;
+    await scenario(scene, client, room);
+    assert.ok(!scene.proxy.paths.includes('/v1/auth/login', earlier), 'the client signed in again');
+  };
 }
 
 /**
@@ -42,21 +48,19 @@ async function expireToken(scene: Scene, client: DriverClient, room: string, ren
 /** The token route works at first, gives each of the `failures` once when the token has expired, and then works again. */
 async function renewThroughCallback(scene: Scene, token: () => Promise<string>, failures: TokenResponse[]): Promise<void> {
   const room = await scene.room();
-  const due: TokenResponse[] = [];
-  let issued = 0;
+  let due: TokenResponse[] | undefined;
+  let renewed = false;
   const url = scene.proxy.serve(async (out) => {
-    const failure = due.shift();
+    const failure = due?.shift();
     scene.proxy.log(`token callback${failure ? ' (fault)' : ''}`);
     if (failure) return failure(out);
-    const body = await token();
-    issued++;
-    out.end(body);
+    renewed = due !== undefined;
+    out.end(await token());
   });
   const client = await scene.connect(scene.user, [room], { credentials: { token_url: url } });
-  const before = issued;
-  due.push(...failures);
-  await expireToken(scene, client, room, () => issued > before);
-  assert.equal(due.length, 0, 'the token callback did not meet every failure');
+  due = [...failures];
+  await expireToken(scene, client, room, () => renewed);
+  assert.ok(renewed, 'the token callback did not meet every failure');
 }
 
 async function expectSignedOut(scene: Scene, client: DriverClient, room: string): Promise<void> {
@@ -66,7 +70,6 @@ async function expectSignedOut(scene: Scene, client: DriverClient, room: string)
   await scene.connect(scene.peer, [room]);
   await scene.proxy.outage(() => scene.post(room, 'after the revocation'));
   await scene.caughtUp();
-  assert.equal(countResponses(scene, '/v1/auth/login'), 1, 'the client signed in again');
 }
 
 export const tokens: Record<string, Scenario> = {
@@ -87,18 +90,13 @@ export const tokens: Record<string, Scenario> = {
     );
   },
 
-  async 'an expired access token'(scene) {
-    const room = await scene.room();
-    const client = await signIn(scene, room);
+  'an expired access token': withPassword(async (scene, client, room) => {
     // The second refresh works only with the token that the first one returned.
-    for (const round of [1, 2]) await expireToken(scene, client, room, () => countResponses(scene, '/v1/auth/refresh') >= round);
-    assert.equal(countResponses(scene, '/v1/auth/login'), 1, 'the client signed in again instead of refreshing');
-  },
+    for (const round of [1, 2]) await expireToken(scene, client, room, () => countRefreshes(scene) >= round);
+  }),
 
-  async 'a refresh whose response is lost or cut short'(scene) {
+  'a refresh whose response is lost or cut short': withPassword(async (scene, client, room) => {
     const { http } = scene.proxy;
-    const room = await scene.room();
-    const client = await signIn(scene, room);
     http.add({ name: 'lost the response to a refresh', times: 1, match: isRefresh, action: (_, out) => out.destroy() });
     http.add({
       name: 'cut the response to a refresh',
@@ -107,24 +105,19 @@ export const tokens: Record<string, Scenario> = {
       action: ({ status, headers, body }, out) =>
         out.writeHead(status, { ...headers, 'content-length': body.length }).write(body.subarray(0, body.length / 2), () => out.destroy()),
     });
-    for (const count of [3, 4]) await expireToken(scene, client, room, () => countResponses(scene, '/v1/auth/refresh') >= count);
-    assert.equal(countResponses(scene, '/v1/auth/login'), 1, 'the client signed in again instead of refreshing');
-  },
+    for (const count of [3, 4]) await expireToken(scene, client, room, () => countRefreshes(scene) >= count);
+  }),
 
-  async 'revocation while connected'(scene) {
-    const room = await scene.room();
-    const client = await signIn(scene, room);
+  'revocation while connected': withPassword(async (scene, client, room) => {
     await scene.expectRevocation(client);
     await scene.cluster.request('POST', `/v1/server/users/${scene.user.id}/disconnect`);
     await scene.until('close code 4102', () => scene.proxy.sockets.some(({ serverCloseCode }) => serverCloseCode === CLOSE_SIGNED_OUT));
     await expectSignedOut(scene, client, room);
-  },
+  }),
 
-  async 'revocation while away'(scene) {
-    const room = await scene.room();
-    const client = await signIn(scene, room);
+  'revocation while away': withPassword(async (scene, client, room) => {
     await scene.expectRevocation(client);
     await scene.proxy.outage(() => scene.cluster.request('POST', `/v1/server/users/${scene.user.id}/disconnect`));
     await expectSignedOut(scene, client, room);
-  },
+  }),
 };
