@@ -1,6 +1,6 @@
 // The site's use of the Hubbub server API.
 
-import { ServerClient } from '@hubbub/sdk';
+import { ServerClient } from '@hubbub/server';
 
 const { CHAT_URL = 'http://127.0.0.1:8080', CHAT_API_KEY: apiKey = '', CHAT_ROOM = 'launch' } = process.env;
 export const nodes = CHAT_URL.split(' ');

@@ -4,9 +4,15 @@ import { readFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { WebhookVerificationError } from '@hubbub/sdk';
+import { WebhookVerificationError } from '@hubbub/server';
 import { customerOf, logIn } from './accounts.js';
 import { chatSession, subscribe } from './support.js';
+
+const ASSETS = new Map([
+  ['/', { file: 'page/index.html', type: 'text/html' }],
+  ['/style.css', { file: 'page/style.css', type: 'text/css' }],
+  ['/main.js', { file: 'dist/main.js', type: 'text/javascript' }],
+]);
 
 const port = Number(process.env.PORT ?? 3000);
 const origin = `http://127.0.0.1:${port}`;
@@ -28,9 +34,8 @@ async function route(request) {
     await onWebhook(await text(request), request.headers);
     return [204];
   }
-  const isScript = /^\/(public|node_modules)\/.*\.m?js$/.test(pathname);
-  const file = await readFile(join(import.meta.dirname, isScript ? pathname : 'public/index.html'), 'utf8').catch(() => null);
-  return file === null ? [404] : [200, { 'content-type': isScript ? 'text/javascript' : 'text/html' }, file];
+  const asset = ASSETS.get(pathname);
+  return asset ? [200, { 'content-type': asset.type }, await readFile(join(import.meta.dirname, asset.file), 'utf8')] : [404];
 }
 
 createServer(async (request, response) => {

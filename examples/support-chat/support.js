@@ -1,6 +1,6 @@
 // The shop's use of the Hubbub server API.
 
-import { ServerClient, verifyWebhook } from '@hubbub/sdk';
+import { ServerClient, verifyWebhook } from '@hubbub/server';
 
 const { CHAT_URL: base = 'http://127.0.0.1:8080', CHAT_API_KEY: apiKey = '', CHAT_AGENT: agent } = process.env;
 const hubbub = new ServerClient({ base, apiKey });
@@ -22,7 +22,7 @@ export async function chatSession(customer) {
   });
   // A guest cannot invite anyone into the conversation.
   await hubbub.changeMembers(room.id, { add: [{ user: user.id, role: 'guest' }] });
-  return { base, room: room.id, token: (await hubbub.issueToken(user.id)).access };
+  return { base, room: room.id, agent, token: (await hubbub.issueToken(user.id)).access };
 }
 
 /**

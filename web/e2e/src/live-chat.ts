@@ -4,7 +4,7 @@ import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { basename, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import type { Browser, Locator } from 'playwright-core';
 import { onTestFinished } from 'vitest';
@@ -21,15 +21,17 @@ export class LiveChatSite {
     readonly url: string,
   ) {}
 
-  /** Unpacks the SDK and links the one dependency that its entry points load, which is faster than `npm install`. */
+  /** Unpacks both packages and links the one dependency that their entry points load, which is faster than `npm install`. */
   static async install(): Promise<LiveChatSite> {
     const site = new LiveChatSite(mkdtempSync(join(tmpdir(), 'hubbub-live-chat-')), `http://127.0.0.1:${await freePort()}`);
     const filter = (path: string) => !/(node_modules|-lock\.json)$/.test(path);
     cpSync(join(repository, 'examples/live-chat'), site.directory, { recursive: true, filter });
-    const sdk = join(site.directory, 'node_modules/@hubbub/sdk');
-    mkdirSync(sdk, { recursive: true });
     const { stdout } = await site.run(process.execPath, join(repository, 'web/sdk/pack.mjs'), site.directory);
-    await site.run('tar', '-xzf', stdout.trim(), '-C', sdk, '--strip-components=1');
+    for (const archive of stdout.trim().split('\n')) {
+      const target = join(site.directory, 'node_modules/@hubbub', basename(archive).split('-')[1]!);
+      mkdirSync(target, { recursive: true });
+      await site.run('tar', '-xzf', archive, '-C', target, '--strip-components=1');
+    }
     symlinkSync(join(WEB_MODULES, 'ws'), join(site.directory, 'node_modules/ws'));
     return site;
   }

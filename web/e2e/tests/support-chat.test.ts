@@ -5,9 +5,12 @@ import { once } from 'node:events';
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
+import { LIMITS } from '@hubbub/sdk';
+import type { Locator } from 'playwright-core';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { Backend } from '../src/backend';
 import { eventually, openBrowser, Tab } from '../src/browser';
+import { picture, serious } from '../src/look';
 import { freePort } from '../src/node';
 
 const repository = resolve(import.meta.dirname, '../../..');
@@ -23,6 +26,10 @@ function start(script: string) {
   return once(child.stdout, 'data').then(String);
 }
 
+/** A typing indicator expires, so this keeps typing until it has been seen. */
+const typeUntilVisible = (input: Locator, indicator: Locator) =>
+  eventually(() => input.press('a').then(() => indicator.isVisible())).toBe(true);
+
 beforeAll(async () => {
   const port = await freePort();
   shop = `http://127.0.0.1:${port}`;
@@ -32,11 +39,12 @@ beforeAll(async () => {
   options = { cwd: join(directory, 'examples/support-chat'), env };
   cpSync(join(repository, 'examples/support-chat'), options.cwd, {
     recursive: true,
-    filter: (path) => !/(node_modules|-lock\.json)$/.test(path),
+    filter: (path) => !/(node_modules|dist|-lock\.json)$/.test(path),
   });
   mkdirSync(join(directory, 'web'));
   await run(process.execPath, join(repository, 'web/sdk/pack.mjs'), join(directory, 'web'));
   await run('npm', 'install', '--prefer-offline', '--ignore-scripts', '--no-audit', '--no-fund');
+  await run('npm', 'run', 'build');
 }, 240_000);
 afterAll(() => backend.stop());
 
@@ -52,12 +60,14 @@ test("the package's types resolve under Node's rules, and the example passes the
   const modules = join(repository, 'web/node_modules');
   writeFileSync(
     join(options.cwd, 'typed.ts'),
-    "import { ServerClient } from '@hubbub/sdk';\n// @ts-expect-error\nnew ServerClient({ base: '', apiKey: '' }).upsertUser({});\n",
+    "import { ServerClient } from '@hubbub/server';\n// @ts-expect-error\nnew ServerClient({ base: '', apiKey: '' }).upsertUser({});\n",
   );
   const flags = [
     '--noEmit',
     '--strict',
     '--checkJs',
+    '--jsx',
+    'react-jsx',
     '--skipLibCheck',
     '--module',
     'nodenext',
@@ -66,19 +76,21 @@ test("the package's types resolve under Node's rules, and the example passes the
     '--typeRoots',
     join(modules, '@types'),
   ];
-  const result = await run(join(modules, '.bin/tsc'), ...flags, 'typed.ts', 'server.js', 'public/chat.js').catch((error: unknown) => error);
+  const result = await run(join(modules, '.bin/tsc'), ...flags, 'typed.ts', 'server.js', 'page/main.tsx').catch((error: unknown) => error);
   expect(result).toEqual({ stdout: '', stderr: '' });
 });
 
-test('a customer logs in to the shop and chats with a bot and an agent', { timeout: 120_000 }, async () => {
+test('a customer logs in to the shop and chats with a bot and an agent', { timeout: 240_000 }, async () => {
   await start('server.js');
   expect((await fetch(`${shop}/chat-session`)).status).toBe(401);
   const browser = await openBrowser();
   onTestFinished(() => browser.close());
-  const { page } = await Tab.open(browser, shop);
+  const customer = await Tab.open(browser, shop);
+  const { page } = customer;
   await page.goto(shop);
   await page.getByLabel('Name').fill('Ada');
   await page.getByLabel('Password').fill('shop password');
+  await picture(customer, 'support-chat-login');
   await page.getByRole('button', { name: 'Log in' }).click();
   await page.getByLabel('Message').fill('Where is my <b>parcel</b>?');
   await page.getByRole('button', { name: 'Send' }).click();
@@ -93,4 +105,22 @@ test('a customer logs in to the shop and chats with a bot and an agent', { timeo
   await eventually(shown).toEqual(conversation);
   await page.reload();
   await eventually(shown).toEqual(conversation);
+  await eventually(() => page.getByRole('status').innerText()).toBe('Alex Admin is online');
+  await eventually(() => page.locator('article bdi').allInnerTexts()).toEqual(['You', 'Support bot', 'Alex Admin']);
+  await eventually(() => page.title()).toBe('Example Shop support');
+
+  await typeUntilVisible(page.getByLabel('Message'), agent.page.locator('[data-typing]').filter({ hasText: 'Ada' }));
+  await page.getByLabel('Message').fill('Great, thank you!');
+  await page.getByRole('button', { name: 'Send' }).click();
+  await agent.message('thank you').waitFor();
+  await typeUntilVisible(agent.composer, page.getByText('Alex Admin is typing'));
+  await picture(customer, 'support-chat');
+
+  await page.getByLabel('Message').fill('too long '.repeat(LIMITS.TEXT_BYTES_MAX / 8));
+  await page.getByRole('button', { name: 'Send' }).click();
+  await page.getByRole('alert').filter({ hasText: 'Not sent' }).waitFor();
+  await picture(customer, 'support-chat-failed');
+  expect(await serious(customer)).toEqual([]);
+  await page.getByRole('button', { name: 'Discard' }).click();
+  await eventually(shown).toEqual([...conversation, 'Great, thank you!']);
 });
