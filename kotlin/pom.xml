@@ -81,6 +81,14 @@
             <arg>-Xjdk-release=1.8</arg>
           </args>
         </configuration>
+        <!-- Only the library uses this. With equal dependencies in all modules, Maven loads the compiler once. -->
+        <dependencies>
+          <dependency>
+            <groupId>org.jetbrains.kotlin</groupId>
+            <artifactId>kotlin-maven-serialization</artifactId>
+            <version>${kotlin.version}</version>
+          </dependency>
+        </dependencies>
         <executions>
           <execution>
             <id>compile</id>

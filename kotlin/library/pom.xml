@@ -53,13 +53,6 @@
             <plugin>kotlinx-serialization</plugin>
           </compilerPlugins>
         </configuration>
-        <dependencies>
-          <dependency>
-            <groupId>org.jetbrains.kotlin</groupId>
-            <artifactId>kotlin-maven-serialization</artifactId>
-            <version>${kotlin.version}</version>
-          </dependency>
-        </dependencies>
         <executions>
           <execution>
             <id>compile</id>

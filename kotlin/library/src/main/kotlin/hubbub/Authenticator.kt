@@ -22,6 +22,8 @@ import okio.ByteString.Companion.decodeBase64
 import java.io.IOException
 import java.util.UUID
 
+/** A busy server queues password checks, and an early retry would only lengthen that queue. */
+internal const val LOGIN_TIMEOUT_MS = 60_000L
 private const val EXPIRY_MARGIN_MS = 30_000L
 private const val RESPONSE_BYTES_MAX = 65_536L
 
@@ -39,8 +41,7 @@ internal class Authenticator(private val credentials: Credentials, private val h
     suspend fun accessToken(base: HttpUrl): String? {
         if (credentials is Credentials.Anonymous) return null
         if (access == null || timing.now() >= expiresAt) {
-            // An interrupted refresh would lose the only valid refresh token.
-            val tokens = if (credentials is Credentials.Token) fetch(base, credentials) else withContext(NonCancellable) { renew(base) }
+            val tokens = if (credentials is Credentials.Token) fetch(base, credentials) else renew(base)
             access = tokens.access
             expiresAt = timing.now() + tokens.expiresInS * 1000 - EXPIRY_MARGIN_MS
         }
@@ -78,15 +79,17 @@ internal class Authenticator(private val credentials: Credentials, private val h
             device = saved?.device ?: device
             if (credentials is Credentials.Stored) refresh = saved?.refreshToken
         }
-        val tokens = when {
-            refresh != null -> rotate(base)
-            credentials is Credentials.Password -> with(credentials) {
-                parseTokens(post(base, "login", fields("name" to name, "password" to password, "code" to code, "device" to device)))
-            }
-            else -> throw HubbubException("unauthenticated", "the store holds no login; sign in with a password")
-        }
-        refresh = tokens.refresh
-        save(SavedLogin(device, tokens.refresh ?: throw badResponse()))
+        // An interrupted refresh would lose the only valid refresh token.
+        if (refresh != null) return withContext(NonCancellable) { keep(rotate(base)) }
+        if (credentials !is Credentials.Password) throw HubbubException("unauthenticated", "no login is stored; sign in with a password")
+        val body = fields("name" to credentials.name, "password" to credentials.password, "code" to credentials.code, "device" to device)
+        return keep(parseTokens(post(base, "login", body, LOGIN_TIMEOUT_MS)))
+    }
+
+    private suspend fun keep(tokens: Tokens): Tokens {
+        val token = tokens.refresh ?: throw badResponse()
+        refresh = token
+        save(SavedLogin(device, token))
         return tokens
     }
 
@@ -115,13 +118,13 @@ internal class Authenticator(private val credentials: Credentials, private val h
         if (store != null) timing.callback("saving the login") { store.save(login) }
     }
 
-    private suspend fun post(base: HttpUrl, route: String, body: JsonObject): String {
+    private suspend fun post(base: HttpUrl, route: String, body: JsonObject, timeoutMs: Long = CALL_TIMEOUT_MS): String {
         val request = Request.Builder()
             .url(base.newBuilder().addPathSegments("v1/auth/$route").build())
             .header("Hubbub-Client", "native")
             .post(body.toString().encodeToByteArray().toRequestBody("application/json".toMediaType()))
             .build()
-        return withTimeoutOrNull(CALL_TIMEOUT_MS) { http.newCall(request).readBody() }
+        return withTimeoutOrNull(timeoutMs) { http.newCall(request).readBody() }
             ?: throw HubbubException("timeout", "no response to the $route request", true)
     }
 }

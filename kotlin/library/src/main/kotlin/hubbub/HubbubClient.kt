@@ -28,6 +28,7 @@ import okhttp3.HttpUrl.Companion.toHttpUrlOrNull
 import okhttp3.OkHttpClient
 import java.io.Closeable
 import java.util.concurrent.Executors
+import java.util.concurrent.TimeUnit
 
 /**
  * A realtime connection to Hubbub for one user, or for an anonymous viewer. It reconnects by itself, and may be called from any thread.
@@ -237,10 +238,13 @@ private const val CONTENT_BYTES_MAX = 65_536 - 256
 
 private val UUID_PATTERN = Regex("[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
 
-/** Its threads are daemons, so that a program exits when its last client is closed. Each open socket counts as a request. */
+/** Its threads are daemons, so that a program exits when its last client is closed. Every client's socket counts as a request. */
 private val defaultHttp: OkHttpClient by lazy {
     val threads = Executors.newCachedThreadPool { Thread(it, "hubbub-http").apply { isDaemon = true } }
-    OkHttpClient.Builder().dispatcher(Dispatcher(threads).apply { maxRequests = Int.MAX_VALUE }).build()
+    val dispatcher = Dispatcher(threads)
+    dispatcher.maxRequests = Int.MAX_VALUE
+    dispatcher.maxRequestsPerHost = Int.MAX_VALUE
+    OkHttpClient.Builder().dispatcher(dispatcher).readTimeout(LOGIN_TIMEOUT_MS, TimeUnit.MILLISECONDS).build()
 }
 
 private fun roomId(room: String): String = room.lowercase().also { require(UUID_PATTERN.matches(it)) { "room must be a UUID" } }

@@ -82,6 +82,17 @@ class ClientTest {
     }
 
     @Test
+    fun `a slow sign-in is not repeated, and does not delay closing`() = runTest {
+        server.isResponding = false
+        val client = client()
+        delay(30_000)
+        assertEquals(1, server.calls.size)
+        client.close()
+        delay(1)
+        assertEquals(ConnectionState.Closed(), client.state.value)
+    }
+
+    @Test
     fun `a token provider that hangs, throws or returns garbage is retried and reported`() = runTest {
         server.responses += 401 to """{"code":"unauthenticated","detail":"","temporary":false}"""
         val attempts = ArrayDeque<suspend () -> String>(listOf({ awaitCancellation() }, { throw IOException() }, { "<html>" }, { "jwt" }))

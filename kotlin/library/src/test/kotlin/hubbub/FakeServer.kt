@@ -27,6 +27,8 @@ internal class FakeServer : OkHttpClient() {
     /** Statuses and bodies for the next REST requests. After them, the nth request gets the tokens `access n` and `refresh n`. */
     val responses = ArrayDeque<Pair<Int, String>>()
 
+    var isResponding = true
+
     override fun newWebSocket(request: Request, listener: WebSocketListener): WebSocket =
         FakeSocket(request, listener).also { sockets.add(it) }
 
@@ -36,6 +38,7 @@ internal class FakeServer : OkHttpClient() {
             override fun enqueue(responseCallback: Callback) {
                 val body = Buffer().also { request.body?.writeTo(it) }.readUtf8()
                 calls.add(request.url.pathSegments.last() to json.parseToJsonElement(body).jsonObject)
+                if (!isResponding) return
                 val tokens = fields("access" to "access ${calls.size}", "refresh" to "refresh ${calls.size}", "expires_in_s" to 600)
                 val (status, text) = responses.removeFirstOrNull() ?: (200 to tokens.toString())
                 responseCallback.onResponse(this, response(request, status).body(text.toResponseBody()).build())
