@@ -352,6 +352,8 @@ export class Client extends Emitter<ClientEvents> {
     this.ready = ready;
     this.readyAt = Date.now();
     this.rooms.greet(ready);
+    // A listener may have stopped the client.
+    if (this.connection.state !== 'open') this.rooms.pause();
     // Only now are the heads known that a queued message needs for `after`.
     this.outbox.setOnline(this.connection.state === 'open');
     if (this.chosen) this.presence(this.chosen.status);

@@ -33,6 +33,8 @@ interface Cursor {
   search?: JoinSearch;
   failures: number;
   fetching?: boolean;
+  /** The server has paused live events until a page reaches the head, which may be above `head`. */
+  behind?: boolean;
 }
 
 const PAGE = 200;
@@ -122,6 +124,11 @@ export class Delivery {
     if (this.options.saved && this.me) void Promise.resolve().then(() => this.cursors.forEach(({ room }) => this.advance(room)));
   }
 
+  onBehind(room: RoomId): void {
+    const cursor = this.cursors.get(room);
+    if (cursor) cursor.behind = true;
+  }
+
   /** Starts a room at the user's join, unless it has a position. */
   add(room: RoomId, head: number): void {
     if (this.cursors.has(room)) return;
@@ -165,7 +172,7 @@ export class Delivery {
 
   private needsFetch(cursor: Cursor): boolean {
     if (this.paused || cursor.fetching || this.delays.has(cursor) || this.cursors.get(cursor.room) !== cursor) return false;
-    return this.options.hasListener() && (cursor.search !== undefined || cursor.seq < cursor.head);
+    return this.options.hasListener() && Boolean(cursor.search || cursor.behind || cursor.seq < cursor.head);
   }
 
   private pump(): void {
@@ -183,8 +190,9 @@ export class Delivery {
     this.fetches++;
     try {
       const page = await this.options.history({ room, limit: PAGE, ...(search ? { before: search.before } : { after: seq }) });
-      if (page.events.length === 0 || (!search && page.from !== seq + 1))
-        throw new RequestError('unavailable', 'history is not readable yet');
+      const isUsable = page.events.length > 0 ? search || page.from === seq + 1 : cursor.behind && page.head === seq;
+      if (!isUsable) throw new RequestError('unavailable', 'history is not readable yet');
+      if (page.to >= page.head) cursor.behind = false;
       cursor.head = Math.max(cursor.head, page.head);
       cursor.failures = 0;
       const start = cursor.search && findJoin(cursor.search, page, this.me, seq);

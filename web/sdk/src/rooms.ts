@@ -137,6 +137,7 @@ export class Rooms extends Emitter<RoomsEvents> {
   }
 
   hear(said: ServerEvent): void {
+    if ('behind' in said) this.delivery.onBehind(said.behind.room);
     if ('event' in said) this.onEvent(said.event);
     else if ('room' in said) this.onRoom(said.room);
     else if ('gap' in said) this.note(said.gap.room, said.gap.to);
@@ -290,7 +291,8 @@ export class Rooms extends Emitter<RoomsEvents> {
     this.note(room, head);
     for (let page = 0; page < CATCH_UP_PAGES_MAX; page++) {
       const log = this.all.get(room)?.log;
-      if (!log || log.head <= contiguousSeq(log)) return;
+      // The head in `behind` can be stale, and only a page makes the server resume live events.
+      if (!log || (page > 0 && log.head <= contiguousSeq(log))) return;
       const known = contiguousSeq(log);
       if (known === 0 || log.head - known > PAGE * CATCH_UP_PAGES_MAX) break;
       await this.load(room, { after: known, limit: 200 });
