@@ -22,7 +22,11 @@ export default defineConfig({
   },
   build: {
     target: 'es2023', assetsInlineLimit: 0, sourcemap: false, modulePreload: { polyfill: false }, reportCompressedSize: false,
-    rolldownOptions: { output: { chunkFileNames: ({ facadeModuleId }) => `assets/${/\/src\/words\/\w+\.ts$/.test(facadeModuleId ?? '') ? 'words-' : ''}[name]-[hash].js` } },
+    rolldownOptions: { output: {
+      // One file compresses better than the small ones that lazy chunks would split off the first load.
+      codeSplitting: { groups: [{ name: 'index', tags: ['$initial'] }] },
+      chunkFileNames: ({ facadeModuleId }) => `assets/${/\/src\/words\/\w+\.ts$/.test(facadeModuleId ?? '') ? 'words-' : ''}[name]-[hash].js`,
+    } },
   },
   // Pre-bundling would move the library away from its WebAssembly file.
   optimizeDeps: { exclude: ['@matrix-org/matrix-sdk-crypto-wasm'] },
