@@ -1,0 +1,99 @@
+// The packed npm packages outside the checkout: the guide's programs, the backend package on its own, and the size of the browser core.
+
+import { spawn } from 'node:child_process';
+import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
+import { Client } from '@hubbub/sdk';
+import { build } from 'rolldown';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { Backend } from '../src/backend';
+import { eventually } from '../src/browser';
+import { REPOSITORY, run } from './packages/cache';
+import { installNpm, npmInstall } from './packages/npm';
+
+const CORE_BYTES_MAX = 18_000;
+
+let packages: string;
+let backend: Backend;
+beforeAll(async () => {
+  [packages, backend] = await Promise.all([installNpm(), Backend.start()]);
+}, 400_000);
+afterAll(() => backend?.stop());
+
+async function firstProgram(page: string): Promise<string> {
+  const text = await readFile(join(REPOSITORY, page), 'utf8');
+  return /```[jt]s\n(.*?)```/s.exec(text)![1]!.replace('http://127.0.0.1:8080', backend.node.url);
+}
+
+async function scratch(parent: string): Promise<string> {
+  const directory = await mkdtemp(join(parent, 'hubbub-typescript-'));
+  onTestFinished(() => rm(directory, { recursive: true }));
+  return directory;
+}
+
+test("the guide's quick start runs in plain Node", async () => {
+  const { admin } = backend;
+  const program = (await firstProgram('docs/integrate/typescript.md')).replace(
+    "'ann', 'a long password'",
+    `'${admin.name}', '${admin.password}'`,
+  );
+  const child = spawn(process.execPath, ['--input-type=module', '-e', program], { cwd: packages, stdio: ['ignore', 'pipe', 'inherit'] });
+  onTestFinished(() => void child.kill());
+  let output = '';
+  child.stdout.on('data', (chunk) => (output += chunk));
+  await eventually(() => output, 60_000).toContain(`${admin.id} hello`);
+  await eventually(() => output).toContain('stored as 2');
+});
+
+test('@hubbub/server installs nothing else, has types, and runs its README', async () => {
+  const cwd = await scratch(tmpdir());
+  await npmInstall(cwd, [join(packages, 'hubbub-server-0.3.0.tgz')]);
+  expect((await readdir(join(cwd, 'node_modules'), { recursive: true })).filter((path) => path.endsWith('package.json'))).toEqual([
+    '@hubbub/server/package.json',
+  ]);
+  const program = `${await firstProgram('web/server/README.md')}
+    import { verifyWebhook, WebhookVerificationError } from '@hubbub/server';
+    const refusal = await verifyWebhook('whsec_AAAA', '{}', {}).catch((error) => error);
+    console.log(JSON.stringify([room.id, typeof access, refusal instanceof WebhookVerificationError]));`;
+  const output = await run(process.execPath, ['--input-type=module', '-e', program], { cwd, env: { CHAT_API_KEY: backend.apiKey } });
+  const [room, ...rest] = JSON.parse(output) as [string, ...unknown[]];
+  expect([await backend.texts(room), ...rest]).toEqual([['Hello'], 'string', true]);
+
+  const typed = `import { ServerClient, type ServerUser } from '@hubbub/server';
+    const server = new ServerClient({ base: '', apiKey: '' });
+    export const user: ServerUser = await server.upsertUser({ external_id: '' });
+    // @ts-expect-error
+    await server.upsertUser({});`;
+  await writeFile(join(cwd, 'typed.ts'), typed);
+  await run(join(REPOSITORY, 'web/node_modules/.bin/tsc'), ['--noEmit', '--strict', '--module', 'nodenext', 'typed.ts'], { cwd });
+});
+
+test('a client that the backend has disconnected starts again, and gets what it missed', async () => {
+  const user = await backend.user();
+  const room = await backend.room(user);
+  const client = new Client({ base: backend.node.url, getToken: async () => (await backend.server.issueToken(user.id)).access });
+  onTestFinished(() => client.stop());
+  const texts: string[] = [];
+  client.on('message', ({ text }) => texts.push(text));
+  client.start();
+  await eventually(() => client.rooms.all.has(room)).toBe(true);
+  await backend.server.disconnect(user.id);
+  await eventually(() => client.connection.state).toBe('stopped');
+  await backend.server.post({ room, user: user.id, text: 'missed' });
+  client.start();
+  await eventually(() => texts).toEqual(['missed']);
+});
+
+test('the browser core is under 18 KB, minified and compressed', async () => {
+  const input = join(await scratch(packages), 'core.js');
+  await writeFile(input, "export { Client } from '@hubbub/sdk';");
+  const { output } = await build({ input, platform: 'browser', write: false, output: { minify: true } });
+  const loaded = [output[0].fileName, ...output[0].imports];
+  const chunks = output.flatMap((chunk) => (chunk.type === 'chunk' && loaded.includes(chunk.fileName) ? gzipSync(chunk.code).length : []));
+  const bytes = chunks.reduce((sum, size) => sum + size);
+  console.log(`browser core: ${bytes} bytes`);
+  expect([chunks.length, output[0].exports]).toEqual([loaded.length, ['Client']]);
+  expect(bytes).toBeLessThan(CORE_BYTES_MAX);
+});
