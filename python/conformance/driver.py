@@ -11,8 +11,6 @@ from urllib.request import urlopen
 from hubbub.models import Json
 from hubbub.realtime import Credentials, Message, Password, ReadMarker, RealtimeClient, RealtimeError, Typing
 
-TOKEN_TIMEOUT_S = 3
-
 
 def write(line: Json) -> None:
     print(json.dumps(line), flush=True)
@@ -38,7 +36,7 @@ class Driver:
 
     def __init__(self, command: Json, tasks: asyncio.TaskGroup) -> None:
         self.name = command["client"]
-        self.client = RealtimeClient(command["urls"], credentials_of(command), token_timeout=TOKEN_TIMEOUT_S)
+        self.client = RealtimeClient(command["urls"], credentials_of(command))
         self.received: dict[tuple[str, int], Message] = {}
         self.tasks = tasks
 
