@@ -43,11 +43,12 @@ function fields(schema) {
 
 /** What a value of the schema could look like. */
 function example(schema, all, depth = 0) {
+  if (schema.examples) return schema.examples[0];
   if (schema.$ref) return depth > 5 ? {} : example(all[named(schema.$ref)], all, depth + 1);
   if (schema.const !== undefined) return schema.const;
   if (schema.enum) return schema.enum[0];
   const choices = schema.oneOf ?? schema.anyOf;
-  if (choices) return example(choices.find((choice) => choice.properties?.message) ?? choices[0], all, depth + 1);
+  if (choices) return example(choices.find((choice) => choice.$ref?.endsWith('/EventBodyMessage')) ?? choices[0], all, depth + 1);
   if (schema.items) return depth > 4 ? [] : [example(schema.items, all, depth + 1)];
   if (schema.properties) {
     const required = schema.required ?? Object.keys(schema.properties);
@@ -77,13 +78,13 @@ function operation(path, method, spec, shared, api) {
     el('tr', {}, el('td', {}, el('code', {}, p.name), p.required ? '' : ' ?'), el('td', { class: 'type' }, `${p.in}, `, type(p.schema)), el('td', {}, words(p.description))));
   const title = [el('span', { class: `method ${method}` }, method.toUpperCase()), ' ', el('span', { class: 'path' }, path)];
   return entry(`rest-${spec.operationId}`, title, spec.summary,
-    spec.security?.length === 0 ? el('span', { class: 'mark' }, 'without signing in') : '',
+    spec.security?.length === 0 && path.startsWith('/') ? el('span', { class: 'mark' }, 'without signing in') : '',
     spec.description ? el('p', {}, words(spec.description)) : '',
     rows.length ? [el('h4', {}, 'Parameters'), el('table', {}, el('tbody', {}, rows))] : [],
     body ? [el('h4', {}, 'Body'), el('p', { class: 'type' }, type(body)), shown(body, api.components.schemas)] : [],
     el('h4', {}, `Answer ${answer?.[0] ?? ''}`),
     schema ? [el('p', { class: 'type' }, type(schema)), shown(schema, api.components.schemas)] : el('p', { class: 'none' }, 'No body.'),
-    el('details', {}, el('summary', {}, 'May refuse with'),
+    refused.length === 0 ? '' : el('details', {}, el('summary', {}, 'May refuse with'),
       el('ul', { class: 'codes' }, refused.flatMap((r) => r.description.split('\n')).map((line) => el('li', {}, words(line.replace(/^- /, '')))))));
 }
 
@@ -155,6 +156,7 @@ try {
   const sections = [
     section('REST', rest.info.description.replaceAll('\n\n', ' '), []),
     ...restSections(rest),
+    section('Webhook requests', 'The server sends these to your endpoints.', Object.entries(rest.webhooks).map(([name, item]) => operation(name, 'post', item.post, [], rest))),
     section('Socket', socket.info.description.replaceAll('\n\n', ' '), []),
     socketSection('Socket: a client says', 'One object with one key, the event\'s name.', 'client', socket),
     socketSection('Socket: a node says', 'Ignore what you do not know.', 'node', socket),

@@ -1,6 +1,10 @@
-"""Skips bodies with an unknown field that is null: the schema forbids them, but the server treats null as an omitted field."""
+"""Skips two kinds of request that the document forbids but the server accepts.
+
+The server treats an unknown field that is null as omitted, and reads unsigned 64-bit integers where the document says `int64`.
+"""
 
 import json
+import re
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -23,7 +27,15 @@ def fields(value: object) -> Iterator[tuple[str, Any]]:
 KNOWN = {name for key, value in fields(json.loads(DOCUMENT.read_text())) if key == "properties" for name in value}
 
 
+def needs_unsigned_64_bits(value: object) -> bool:
+    return re.fullmatch("[0-9]{19,20}", str(value)) is not None and 2**63 <= int(str(value)) < 2**64
+
+
 def filter_case(context: object, case: schemathesis.Case) -> bool:
+    parts = [case.path_parameters, case.query, case.body]
+    values = [item for _, value in fields(parts) for item in (value if isinstance(value, list) else [value])]
+    if any(map(needs_unsigned_64_bits, values)):
+        return False
     return all(value is not None or name in KNOWN for name, value in fields(case.body))
 
 

@@ -7,6 +7,13 @@ fn bytes(media_type: &str) -> Value {
     json!({ media_type: { "schema": { "type": "string", "format": "binary" } } })
 }
 
+/// A response of any media type. Some generators skip `*/*`, so the specific type is listed too.
+fn download(description: &str) -> Value {
+    let mut content = bytes("application/octet-stream");
+    content["*/*"] = content["application/octet-stream"].clone();
+    json!({ "description": description, "content": content })
+}
+
 fn required_header(name: &str, schema: Value) -> Value {
     json!({ "name": name, "in": "header", "required": true, "schema": schema })
 }
@@ -22,10 +29,10 @@ pub fn describe(route: &Route, operation: &mut Value) {
         operation["requestBody"] = json!({ "content": bytes("application/octet-stream") });
     }
     if route.response.is_none() {
-        operation["responses"]["200"] = json!({ "description": "Success.", "content": { "*/*": {} } });
+        operation["responses"]["200"] = if route.method == "put" { json!({ "description": "Success." }) } else { download("Success.") };
     }
     if route.description.contains("`Range`") {
-        operation["responses"]["206"] = json!({ "description": "The requested range.", "content": { "*/*": {} } });
+        operation["responses"]["206"] = download("The requested range.");
         operation["responses"]["304"] = json!({ "description": "Not modified." });
         operation["responses"]["416"] = json!({ "description": "The range is outside the content." });
     }

@@ -7,13 +7,15 @@ use std::collections::BTreeMap;
 use schema::limits::*;
 use serde_json::{Value, json};
 
+pub const USERNAME_PATTERN: &str = "^[A-Za-z0-9][A-Za-z0-9._-]+$";
+
 fn bytes(min: usize, max: usize) -> Value {
     json!({ "minLength": min, "maxLength": max, "description": format!("At most {max} bytes of UTF-8.") })
 }
 
 /// Schema keywords, each with the `Type.field` names that they apply to.
 fn limits() -> Vec<(&'static str, Value)> {
-    let username = json!({ "minLength": 2, "maxLength": USERNAME_BYTES_MAX, "pattern": "^[A-Za-z0-9][A-Za-z0-9._-]+$" });
+    let username = json!({ "minLength": 2, "maxLength": USERNAME_BYTES_MAX, "pattern": USERNAME_PATTERN });
     vec![
         ("SignUp.name ChangeProfile.name CreateBot.name", username),
         ("SignUp.password ChangePassword.new ResetPassword.password", bytes(PASSWORD_BYTES_MIN, PASSWORD_BYTES_MAX)),
@@ -74,13 +76,8 @@ fn add_keywords(property: &mut Value, keywords: &Value) {
 }
 
 fn bound_integer(property: &mut Value) {
-    let maximum = match property["format"].as_str() {
-        Some("uint32") => u64::from(u32::MAX),
-        Some("uint64") => u64::MAX,
-        _ => return,
-    };
-    if property.get("maximum").is_none() {
-        property["maximum"] = maximum.into();
+    if property["format"] == "uint32" && property.get("maximum").is_none() {
+        property["maximum"] = u32::MAX.into();
     }
 }
 

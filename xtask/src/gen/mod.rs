@@ -7,14 +7,20 @@ mod asyncapi;
 mod binary;
 mod chart;
 mod constraints;
+#[cfg(test)]
+mod document_tests;
+mod examples;
 mod openapi;
 mod parameters;
+mod portable;
 mod protocol;
 mod tables;
 mod types;
 mod typescript;
+mod unions;
 #[cfg(test)]
 mod validate;
+mod webhooks;
 
 use std::fs;
 use std::path::Path;
@@ -95,11 +101,12 @@ pub fn run(check: bool) -> Result<()> {
 
 fn outputs(root: &Path) -> Result<Vec<(String, String)>> {
     let types = types::Types::collect();
+    let examples = examples::Examples::read(root, &types)?;
     let protocol_page = fs::read_to_string(root.join(PROTOCOL)).with_context(|| format!("cannot read {PROTOCOL}"))?;
     let mut outputs = vec![
         ("web/sdk/src/generated/types.ts".to_owned(), typescript::render(&types)),
-        ("docs/api/openapi.json".to_owned(), pretty(openapi::render(&types))?),
-        ("docs/api/asyncapi.json".to_owned(), pretty(asyncapi::render(&types))?),
+        ("docs/api/openapi.json".to_owned(), pretty(openapi::render(&types, &examples))?),
+        ("docs/api/asyncapi.json".to_owned(), pretty(asyncapi::render(&types, &examples))?),
         (PROTOCOL.to_owned(), protocol::fill(&protocol_page, &types)?),
     ];
     outputs.extend(Monitoring::read(root)?.outputs()?);

@@ -6,15 +6,17 @@ use schema::ErrorCode;
 use schema::routes::{ROUTES, Route, TAGS};
 use serde_json::{Map, Value, json};
 
-use super::types::{Direction, Types, body_name, reference, with_dependencies};
-use super::{binary, constraints, parameters};
+use super::examples::Examples;
+use super::types::{Direction, Schemas, Types, body_name, reference, with_dependencies};
+use super::{binary, constraints, parameters, portable, webhooks};
 
 const ABOUT: &str = "The REST API uses the same types as the WebSocket protocol. Live events (new messages, typing, presence) \
 arrive only over the WebSocket: see the AsyncAPI document.\n\n\
 Errors are `application/problem+json` with a stable `code`. If `temporary` is true, retry the same request with the same \
-`Idempotency-Key` after `Retry-After`.\n\nLater versions may add response fields; ignore those you do not know.";
+`Idempotency-Key` after `Retry-After`.\n\nLater versions may add response fields, enum values and event kinds; ignore \
+those you do not know. The server refuses unknown fields in a request.";
 
-pub fn render(types: &Types) -> Value {
+pub fn render(types: &Types, examples: &Examples) -> Value {
     let mut paths: BTreeMap<&str, Map<String, Value>> = BTreeMap::new();
     for route in ROUTES.iter() {
         paths.entry(route.path).or_default().insert(route.method.to_owned(), operation(types, route));
@@ -26,7 +28,7 @@ pub fn render(types: &Types) -> Value {
         }
     }
     let tags: Vec<Value> = TAGS.iter().map(|(name, description)| json!({ "name": name, "description": description })).collect();
-    json!({
+    let mut document = json!({
         "openapi": "3.1.0",
         "info": {
             "title": "Hubbub",
@@ -39,8 +41,8 @@ pub fn render(types: &Types) -> Value {
         "tags": tags,
         "security": [{ "access": [] }],
         "paths": paths,
+        "webhooks": webhooks::operations(),
         "components": {
-            "schemas": schemas(types),
             "responses": refusals(),
             "parameters": {
                 "HubbubClient": {
@@ -70,19 +72,30 @@ pub fn render(types: &Types) -> Value {
                 },
             },
         },
-    })
+    });
+    portable::rewrite_inline(&mut document);
+    document["components"]["schemas"] = json!(schemas(types, examples));
+    document
 }
 
-/// Returns the schemas of the REST bodies and of the types that they reference.
-fn schemas(types: &Types) -> BTreeMap<String, Value> {
+/// Returns the schemas of the REST and webhook bodies, and of the types that they reference.
+fn schemas(types: &Types, examples: &Examples) -> Schemas {
     let mut all = types.all.clone();
     all.insert("StateHash".into(), state_hash(types));
     let mut wanted: BTreeSet<String> = ["Problem", "ErrorCode"].map(str::to_owned).into();
     wanted.extend(ROUTES.iter().filter_map(|route| response_name(types, route)));
+    for (name, schema) in webhooks::schemas(types) {
+        assert!(all.insert(name.clone(), schema).is_none(), "the webhook body {name} has the name of another type");
+        wanted.insert(name);
+    }
     let requests = ROUTES.iter().filter_map(|route| route.request).map(|body| types.name(Direction::ToServer, &body_name(body)));
     let mut requests = with_dependencies(&all, requests.collect());
     constraints::apply(&mut requests);
-    with_dependencies(&all, wanted).into_iter().chain(requests).collect()
+    let mut schemas = with_dependencies(&all, wanted.clone());
+    schemas.extend(requests);
+    portable::rewrite(&mut schemas, wanted);
+    examples.add_to(&mut schemas);
+    schemas
 }
 
 fn response_name(types: &Types, route: &Route) -> Option<String> {

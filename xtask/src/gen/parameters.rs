@@ -30,7 +30,7 @@ pub fn query(operation: &str, query: &Parameter) -> Value {
     let schema = match (query.name, query.kind) {
         ("limit", "integer") => json!({ "type": "integer", "minimum": 1, "maximum": stated_maximum(query).unwrap_or(PAGE_MAX) }),
         ("level", "integer") => json!({ "type": "integer", "minimum": 0, "maximum": u16::MAX }),
-        (_, "integer") => json!({ "type": "integer", "minimum": 0, "maximum": u64::MAX }),
+        (_, "integer") => json!({ "type": "integer", "minimum": 0 }),
         ("workspace" | "user", "string") if !query.description.contains("name") => json!({ "type": "string", "format": "uuid" }),
         ("reason", "string") => json!({ "type": "string", "maxLength": REASON_BYTES_MAX }),
         ("kind" | "type", _) if matches!(operation, "activity" | "search") => json!({ "type": "string", "enum": stated_values(query) }),

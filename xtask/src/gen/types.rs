@@ -16,8 +16,11 @@ pub const REF_PREFIX: &str = "#/components/schemas/";
 /// Types that keep their name in the server's direction, where the prefix would suggest the server API.
 const UNPREFIXED_TO_CLIENT: [&str; 1] = ["RoomAccess"];
 
+/// JSON schemas by name.
+pub type Schemas = BTreeMap<String, Value>;
+
 pub struct Types {
-    pub all: BTreeMap<String, Value>,
+    pub all: Schemas,
     /// The names that get a direction prefix.
     split: BTreeSet<String>,
 }
@@ -192,7 +195,7 @@ fn references(schema: &Value) -> BTreeSet<String> {
 }
 
 /// Returns the wanted schemas and all that they reference, transitively.
-pub fn with_dependencies(all: &BTreeMap<String, Value>, wanted: BTreeSet<String>) -> BTreeMap<String, Value> {
+pub fn with_dependencies(all: &Schemas, wanted: BTreeSet<String>) -> Schemas {
     let mut found = BTreeMap::new();
     let mut pending: Vec<String> = wanted.into_iter().collect();
     while let Some(name) = pending.pop() {

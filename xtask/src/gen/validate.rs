@@ -2,20 +2,17 @@
 //!
 //! It supports only the keywords that our types use and rejects all others, so that nothing goes unchecked.
 
-use std::collections::BTreeMap;
-
 use serde_json::Value;
 
-use super::types::ref_name;
-
-type Schemas = BTreeMap<String, Value>;
+use super::constraints::USERNAME_PATTERN;
+use super::types::{Schemas, ref_name};
 
 /// Validates `value` against `schema`. `path` is its location from the root, for error messages.
 pub fn check(all: &Schemas, schema: &Value, value: &Value, path: &str) -> Result<(), String> {
     let keywords = schema.as_object().ok_or_else(|| format!("{path}: a schema is an object"))?;
     for (keyword, rule) in keywords {
         let result = match keyword.as_str() {
-            "description" | "default" | "required" | "additionalProperties" => Ok(()),
+            "description" | "default" | "examples" | "required" | "additionalProperties" => Ok(()),
             "$ref" => check(all, &all[ref_name(rule.as_str().unwrap_or_default())], value, path),
             "type" => kind(rule, value),
             "format" => format(rule, value),
@@ -27,7 +24,11 @@ pub fn check(all: &Schemas, schema: &Value, value: &Value, path: &str) -> Result
             "maxLength" | "maxItems" => at_most(rule, &length(value)),
             "items" => items(all, rule, value, path),
             "properties" => properties(all, schema, value, path),
+            "propertyNames" => property_names(all, rule, value, path),
+            "not" => check(all, rule, value, path).err().map(drop).ok_or_else(|| format!("is {rule}")),
+            "pattern" => pattern(rule, value),
             "oneOf" => one_of(all, rule, value, path),
+            "allOf" => rule.as_array().into_iter().flatten().try_for_each(|part| check(all, part, value, path)),
             "anyOf" => any_of(all, rule, value, path),
             other => Err(format!("unsupported keyword {other:?}; add it to the validator")),
         };
@@ -56,9 +57,24 @@ fn format(rule: &Value, value: &Value) -> Result<(), String> {
         Some("uint16") => value.as_u64().is_some_and(|number| number <= u64::from(u16::MAX)),
         Some("uint32") => value.as_u64().is_some_and(|number| number <= u64::from(u32::MAX)),
         Some("uint64") => value.as_u64().is_some(),
+        Some("int32") => value.as_i64().is_some_and(|number| i32::try_from(number).is_ok()),
+        Some("int64") => value.is_i64(),
+        Some("uri") => value.as_str().is_some_and(|text| text.contains("://")),
+        Some("date-time") => {
+            value.as_str().is_some_and(|text| text.replace(|c: char| c.is_ascii_digit(), "0") == "0000-00-00T00:00:00.000Z")
+        }
         _ => return Err(format!("has an unsupported format: {rule}")),
     };
     if is_valid || value.is_null() { Ok(()) } else { Err(format!("is no {rule}")) }
+}
+
+/// xtask has no regular expressions, so this knows only the pattern of a username.
+fn pattern(rule: &Value, value: &Value) -> Result<(), String> {
+    if rule != USERNAME_PATTERN {
+        return Err(format!("has an unsupported pattern: {rule}"));
+    }
+    let is_allowed = |(index, c): (usize, char)| c.is_ascii_alphanumeric() || (index > 0 && "._-".contains(c));
+    if value.as_str().is_none_or(|text| text.char_indices().all(is_allowed)) { Ok(()) } else { Err(format!("does not match {rule}")) }
 }
 
 fn length(value: &Value) -> Value {
@@ -66,7 +82,7 @@ fn length(value: &Value) -> Value {
 }
 
 fn at_least(rule: &Value, value: &Value) -> Result<(), String> {
-    if value.as_u64() >= rule.as_u64() { Ok(()) } else { Err(format!("is below {rule}")) }
+    if value.is_null() || value.as_u64() >= rule.as_u64() { Ok(()) } else { Err(format!("is below {rule}")) }
 }
 
 fn at_most(rule: &Value, value: &Value) -> Result<(), String> {
@@ -92,6 +108,10 @@ fn properties(all: &Schemas, schema: &Value, value: &Value, path: &str) -> Resul
     }
 }
 
+fn property_names(all: &Schemas, rule: &Value, value: &Value, path: &str) -> Result<(), String> {
+    value.as_object().into_iter().flatten().try_for_each(|(name, _)| check(all, rule, &name.as_str().into(), &format!("{path}.{name}")))
+}
+
 fn one_of(all: &Schemas, rule: &Value, value: &Value, path: &str) -> Result<(), String> {
     let variants = rule.as_array().map_or(&[][..], Vec::as_slice);
     let results: Vec<Result<(), String>> = variants.iter().map(|variant| check(all, variant, value, path)).collect();
@@ -109,21 +129,14 @@ fn any_of(all: &Schemas, rule: &Value, value: &Value, path: &str) -> Result<(), 
 
 #[cfg(test)]
 mod tests {
-    use std::fs;
-
     use serde_json::json;
 
     use super::super::types::Types;
+    use super::super::{examples, root};
     use super::*;
 
-    /// Returns the names and contents of the golden files of one kind.
     fn golden(kind: &str) -> Vec<(String, Value)> {
-        let folder = super::super::root().unwrap().join("schema/golden").join(kind);
-        let mut files: Vec<_> = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()).collect();
-        files.retain(|file| file.extension().is_some_and(|extension| extension == "json"));
-        files.sort();
-        let read = |file: &std::path::PathBuf| serde_json::from_str(&fs::read_to_string(file).unwrap()).unwrap();
-        files.iter().map(|file| (file.file_stem().unwrap().to_str().unwrap().to_owned(), read(file))).collect()
+        examples::golden(&root().unwrap(), kind).unwrap()
     }
 
     fn assert_valid(types: &Types, name: &str, file: &str, value: &Value) {
@@ -143,11 +156,8 @@ mod tests {
     #[test]
     fn golden_bodies_match_their_schemas() {
         let types = Types::collect();
-        let squashed = |name: &str| name.replace('_', "").to_lowercase();
         for (file, value) in golden("rest") {
-            // A file's type is the longest type name that its name starts with: `tokens_of_a_browser` is a `Tokens`.
-            let names = types.all.keys().filter(|name| squashed(&file).starts_with(&squashed(name)));
-            let name = names.max_by_key(|name| name.len()).unwrap_or_else(|| panic!("{file} has no schema"));
+            let name = examples::body_type(&types, &file).unwrap_or_else(|| panic!("{file} has no schema"));
             assert_valid(&types, name, &file, &value);
         }
     }

@@ -1,0 +1,147 @@
+//! The requests that the server sends to an application's endpoints, as OpenAPI `webhooks`.
+//!
+//! The features crate builds these bodies without named types. `web/e2e/clients/generated.test.ts` checks real ones against this file.
+
+use serde_json::{Value, json};
+
+use super::types::{Schemas, Types, reference};
+
+const SIGNED: &str = "The request is signed as Standard Webhooks defines. Verify the signature before you parse the body.";
+
+pub fn operations() -> Value {
+    let room_event = "Delivery is at least once, and in order within a room. A failed attempt is retried until it succeeds.";
+    let mut room_event = operation("onRoomEvent", "A room event was stored", room_event, "WebhookPayload");
+    room_event["responses"] = json!({
+        "200": { "description": "Any 2xx status acknowledges the event." },
+        "410": { "description": "Pauses the webhook." },
+    });
+    let before_send = "Sent for each post and edit, except those of the server API, imports and encrypted rooms.";
+    let mut before_send = operation("onBeforeSend", "A message is about to be stored", before_send, "BeforeSendPayload");
+    before_send["responses"] = responses("BeforeSendVerdict", "Allows the message.");
+    let command = "Respond within 5 seconds. The server does not retry.";
+    let mut command = operation("onSlashCommand", "A user ran a slash command", command, "SlashCommandPayload");
+    command["responses"] = responses("SlashCommandReply", "Shows nothing.");
+    json!({ "roomEvent": { "post": room_event }, "beforeSend": { "post": before_send }, "slashCommand": { "post": command } })
+}
+
+/// It has no tag, because OpenAPI Generator would overwrite that tag's client class with it.
+fn operation(id: &str, summary: &str, description: &str, payload: &str) -> Value {
+    let headers = [
+        ("webhook-id", "string", "Identifies the request. A room event has the same id in every attempt."),
+        ("webhook-timestamp", "integer", "When this attempt was made, as Unix time in seconds."),
+        ("webhook-signature", "string", "One signature for each valid secret, separated by spaces."),
+    ];
+    let header = |(name, kind, description): (&str, &str, &str)| json!({ "name": name, "in": "header", "required": true, "description": description, "schema": { "type": kind } });
+    json!({
+        "operationId": id,
+        "summary": summary,
+        "description": format!("{description} {SIGNED}"),
+        "security": [],
+        "parameters": headers.map(header),
+        "requestBody": { "required": true, "content": { "application/json": { "schema": reference(payload) } } },
+    })
+}
+
+fn responses(body: &str, without_body: &str) -> Value {
+    json!({
+        "200": { "description": "The endpoint's answer.", "content": { "application/json": { "schema": reference(body) } } },
+        "204": { "description": without_body },
+    })
+}
+
+/// The bodies of [`operations`], without the schema crate's types that they reference.
+pub fn schemas(types: &Types) -> Schemas {
+    let schemas = [
+        ("WebhookPayload", payload("The body of a webhook request.", reference("WebhookEventType"), "WebhookEvent")),
+        ("WebhookEvent", webhook_event(types)),
+        ("BeforeSendPayload", payload("The body of a before-send request.", literal("message.before_send"), "BeforeSendData")),
+        ("BeforeSendData", before_send_data()),
+        ("BeforeSendVerdict", before_send_verdict()),
+        ("SlashCommandPayload", payload("The body of a slash command request.", literal("command.invoked"), "SlashCommandData")),
+        ("SlashCommandData", slash_command_data()),
+        ("SlashCommandReply", slash_command_reply()),
+    ];
+    schemas.into_iter().map(|(name, schema)| (name.to_owned(), schema)).collect()
+}
+
+fn literal(text: &str) -> Value {
+    json!({ "type": "string", "enum": [text] })
+}
+
+fn payload(description: &str, kind: Value, data: &str) -> Value {
+    json!({
+        "description": description,
+        "type": "object",
+        "properties": { "type": kind, "timestamp": { "type": "string", "format": "date-time" }, "data": reference(data) },
+        "required": ["type", "timestamp", "data"],
+    })
+}
+
+fn webhook_event(types: &Types) -> Value {
+    let mut event = types.all["Event"].clone();
+    event["description"] = "An `Event`, with two more fields.".into();
+    event["properties"]["room_external_id"] = json!({ "type": "string", "description": "The room's id in your system, if it has one." });
+    event["properties"]["replay"] = json!({ "type": "boolean", "description": "Whether a replay sent the event." });
+    event["required"].as_array_mut().expect("an event has required fields").push("replay".into());
+    event
+}
+
+fn nullable_external_id() -> Value {
+    json!({ "type": ["string", "null"], "description": "The room's id in your system, or null." })
+}
+
+fn before_send_data() -> Value {
+    json!({
+        "description": "A post or edit that is not yet stored or authorised.",
+        "type": "object",
+        "properties": {
+            "room": reference("RoomId"),
+            "room_external_id": nullable_external_id(),
+            "user": reference("UserId"),
+            "message": reference("Message"),
+            "target": { "type": ["integer", "null"], "minimum": 0, "description": "The seq of the edited message, or null for a post." },
+        },
+        "required": ["room", "user", "message"],
+    })
+}
+
+fn before_send_verdict() -> Value {
+    json!({
+        "description": "The response to a before-send request. `rewrite` needs `text` or `custom`.",
+        "type": "object",
+        "properties": {
+            "action": { "type": "string", "enum": ["allow", "reject", "rewrite"] },
+            "reason": { "type": "string", "description": "For `reject`: shown to the author." },
+            "text": { "type": "string", "description": "For `rewrite`: replaces the text." },
+            "custom": reference("Custom"),
+        },
+        "required": ["action"],
+    })
+}
+
+fn slash_command_data() -> Value {
+    json!({
+        "description": "One use of a slash command.",
+        "type": "object",
+        "properties": {
+            "command": { "type": "string", "description": "The name, without the slash." },
+            "text": { "type": "string", "description": "Everything after the name." },
+            "user": reference("UserId"),
+            "room": reference("RoomId"),
+            "room_external_id": nullable_external_id(),
+            "thread": { "anyOf": [reference("Thread"), { "type": "null" }] },
+        },
+        "required": ["command", "text", "user", "room"],
+    })
+}
+
+fn slash_command_reply() -> Value {
+    json!({
+        "description": "The response to a slash command request.",
+        "type": "object",
+        "properties": {
+            "text": { "type": "string", "description": "Markdown." },
+            "response_type": { "type": "string", "description": "`in_channel` posts the text. Otherwise only the caller sees it." },
+        },
+    })
+}
