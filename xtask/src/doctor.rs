@@ -60,6 +60,14 @@ pub const FOR_TESTS: &[Tool] = &[
         hint: "run `apt-get install python3 python3-venv` (3.11 or newer)",
     },
     Tool { name: "git", programs: &["git"], args: &["--version"], min_version: &[2], hint: "run `apt-get install git`" },
+    Tool { name: "Go", programs: &["go"], args: &["version"], min_version: &[1, 19], hint: "run `apt-get install golang-go`" },
+    Tool {
+        name: "javac",
+        programs: &["javac"],
+        args: &["--version"],
+        min_version: &[17],
+        hint: "run `apt-get install default-jdk-headless`",
+    },
     Tool { name: "ffmpeg", programs: &["ffmpeg"], args: &["-version"], min_version: &[], hint: "run `apt-get install ffmpeg`" },
     Tool { name: "coturn", programs: &["turnserver"], args: &["--version"], min_version: &[], hint: "run `apt-get install coturn`" },
     Tool { name: "nginx", programs: &["nginx"], args: &["-v"], min_version: &[], hint: "run `apt-get install nginx`" },
@@ -216,6 +224,7 @@ mod tests {
     fn versions_are_compared_numerically() {
         assert!(new_enough("v20.19.0", &[20, 19]));
         assert!(new_enough("cargo 1.100.0 (abc 2027-01-01)", &[1, 95]));
+        assert!(new_enough("go version go1.22.2 linux/amd64", &[1, 19]));
         assert!(!new_enough("v20.9.1", &[20, 19]));
         assert!(!new_enough("cargo 1.94.1", &[1, 95]));
         assert!(new_enough("no number at all", &[]));

@@ -67,6 +67,7 @@ pub struct Stage {
 
 const CASSANDRA: Tools = &["Java", "Maven"];
 const SERVICES: Tools = &["Java", "Maven", "Redis", "Python", "Chromium", "ffmpeg", "coturn"];
+const CLIENTS: Tools = &["Chromium", "Python", "Java", "javac", "Maven", "Go", "git"];
 const DEPLOY: Tools = &["Chromium", "Python", "nginx", "HAProxy", "OpenSSL", "systemd"];
 const OBSERVE: Tools = &["Prometheus", "Redis", "Java", "Maven"];
 
@@ -97,6 +98,7 @@ pub const STAGES: &[Stage] = &[
         SERVICES,
         || cassandra::e2e("services"),
     ),
+    Services.stage(Suite(&[Server, Client]), "clients", "the packaged SDKs and generated clients", CLIENTS, suites::clients),
     Services.stage(Suite(&[ServiceTests]), "cassandra", "the store on one and three Cassandra nodes", CASSANDRA, cassandra::run_stage),
     Services.stage(Suite(&[Server, Client]), "deploy", "the files in deploy/", DEPLOY, suites::deploy),
     Services.stage(Suite(&[Server, Client]), "up-cassandra", "`cargo xtask up` on Cassandra", CASSANDRA, || {

@@ -53,6 +53,10 @@ pub fn browser() -> Result<Tally> {
     run_and_tally(browser_suite("tests")?.args(TWO_WORKERS).env("HUBBUB_BIN", build::server()?))
 }
 
+pub fn clients() -> Result<Tally> {
+    run_and_tally(browser_suite("clients")?.env("HUBBUB_BIN", build::server()?))
+}
+
 pub fn deploy() -> Result<Tally> {
     let (node, python) = (build::server()?, venv::python("tests/deploy/requirements.txt")?);
     let mut tally = run_and_tally(browser_suite("deploy")?.env("HUBBUB_BIN", &node))?;

@@ -6,7 +6,7 @@ use crate::repo::Source;
 pub fn check(source: &Source) -> Vec<Finding> {
     let markers: &[&str] = match source.extension() {
         "rs" => &["//! "],
-        "ts" | "tsx" | "js" | "mjs" | "css" => &["//", "/*"],
+        "ts" | "tsx" | "js" | "mjs" | "css" | "kt" | "java" | "go" => &["//", "/*"],
         "py" => &["\"\"\"", "#"],
         _ => return Vec::new(),
     };
@@ -30,6 +30,8 @@ mod tests {
         assert_eq!(check(&source_file("src/a.rs", "//! What it is for.\n")), []);
         assert_eq!(check(&source_file("web/a.tsx", "import x from 'y'\n")).len(), 1);
         assert_eq!(check(&source_file("web/a.tsx", "/** What it shows. */\n")), []);
+        assert_eq!(check(&source_file("kotlin/A.kt", "package hubbub\n")).len(), 1);
+        assert_eq!(check(&source_file("kotlin/A.kt", "// What it does.\npackage hubbub\n")), []);
         assert_eq!(check(&source_file("tests/a.py", "#!/usr/bin/env python3\n\"\"\"What.\"\"\"\n")), []);
     }
 }
