@@ -167,6 +167,20 @@ class DeliveryTest(unittest.TestCase):
         world.announce("a")
         self.assertEqual((world.drain(), world.notices), (["1", "2"], [RoomClosed("a", 4, "removed")]))
 
+    def test_positions_in_the_middle_of_an_absence_lose_nothing_and_skip_it(self):
+        for taken, expected in [(0, ["1", "2"]), (1, ["2"])]:
+            world = World(page_size=3)
+            world.append("a", created(ME))
+            world.ready("a")
+            world.append("a", text("1"), LEAVE, text("absent"), text("absent"), JOIN, text("2"))
+            world.ready("a")
+            world.delivery.fetched("a", world.page(world.delivery.fetches(world.now)[0]), world.now)
+            for _ in range(taken):
+                world.delivery.take()
+            world.delivery = Delivery(10, world.notices.append, world.delivery.positions())
+            world.ready("a")
+            self.assertEqual(world.drain(), expected)
+
     def test_a_room_that_keeps_refusing_is_reported(self):
         world = self.world
         world.receive("gap", {"room": "a", "from": 3, "to": 9})

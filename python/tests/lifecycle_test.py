@@ -111,6 +111,41 @@ class LifecycleTest(unittest.IsolatedAsyncioTestCase):
         async with RealtimeClient(self.url, lambda: (attempts.pop(0) if attempts else access_token)(), token_timeout=0.2) as client:
             self.assertEqual([(await anext(client.notices())).error.code for _ in range(4)], ["token_callback"] * 4)
 
+    async def test_a_token_callback_that_raises_cancelled_error_is_retried(self):
+        abandoned = asyncio.get_running_loop().create_future()
+        abandoned.cancel()
+        async with RealtimeClient(self.url, [access_token(), abandoned].pop) as client:
+            self.assertEqual((await anext(client.notices())).error.code, "token_callback")
+
+    async def test_a_message_over_a_lowered_size_limit_fails_alone(self):
+        async with RealtimeClient(self.url, access_token) as client:
+            small, large = (asyncio.create_task(client.send(room, text)) for room, text in [(ROOM, "small"), (str(uuid4()), "large" * 99)])
+            socket = await self.sockets.get()
+            for _ in range(2):
+                await socket.recv()
+            await socket.close(1009)
+            with self.assertRaises(RealtimeError) as raised:
+                await large
+            self.assertEqual(raised.exception.code, "too_long")
+            socket = await self.sockets.get()
+            post = json.loads(await socket.recv())["post"]
+            await socket.send(json.dumps({"ok": {"id": post["id"], "seq": 2, "ordinal": 1, "at": 0}}))
+            self.assertEqual((post["text"], (await small).seq), ("small", 2))
+
+    async def test_a_final_close_code_stops_the_client(self):
+        for code in (1009, 4100, 4199):
+            async with RealtimeClient(self.url, access_token) as client:
+                await (await self.sockets.get()).close(code)
+                with self.assertRaises(RealtimeError) as raised:
+                    await anext(client.notices())
+            self.assertEqual(raised.exception.code, "protocol_error")
+
+    async def test_a_password_check_gets_a_minute(self):
+        tokens = {"user": USER, "access": "access", "expires_in_s": 600}
+        with mock.patch("hubbub.realtime.credentials.send_request", return_value=tokens) as send_request:
+            async with RealtimeClient(self.url, Password("ada", "secret")):
+                send_request.assert_called_once_with(mock.ANY, 60)
+
     async def test_a_token_for_another_user_stops_the_client(self):
         tokens = [access_token(str(uuid4())), access_token()]
         async with RealtimeClient(self.url, tokens.pop) as client:

@@ -27,7 +27,7 @@ REQUEST_DEPTH_MAX = 32
 class RealtimeClient:
     """A connection as one user, bot or anonymous viewer. Use it once, with `async with`, in one event loop.
 
-    Entering the block waits until the client is signed in, and raises `RealtimeError` if the credentials are refused. The client then
+    Entering the block waits until the client is signed in, and raises `RealtimeError` if a password or key is refused. The client then
     reconnects and retries by itself, so methods wait through an outage; limit them with `asyncio.timeout`.
 
     Args:
@@ -121,6 +121,7 @@ class RealtimeClient:
 
         Raises:
             RealtimeError: The server refused the message. After `expired_id`, or if the client stops, it may have been stored.
+            ValueError: JSON cannot hold an argument, such as NaN or a lone surrogate.
         """
         self._require_user()
         fields = {"text": text, "reply": reply, "thread": None if thread is None else {"root": thread}, "custom": custom}

@@ -20,8 +20,8 @@ T = TypeVar("T")
 LOGGER = logging.getLogger("hubbub.realtime")
 CALLS_MAX = 3
 """With the posts, the fetches and a ping, this stays within the server's 16 requests in flight."""
-BAD_HELLO, BAD_TOKEN, REVOKED = 4100, 4101, 4102
-PROTOCOL_ERRORS = (1002, 1003, 1007, 1008, 1009, BAD_HELLO)
+TOO_BIG, BAD_HELLO, BAD_TOKEN, REVOKED = 1009, 4100, 4101, 4102
+PROTOCOL_ERRORS = (1002, 1003, 1007, 1008, TOO_BIG, BAD_HELLO, *range(4103, 4200))
 
 
 class Signal:
@@ -44,6 +44,7 @@ class Handler(Protocol):
 
     def resume(self) -> list[Json]: ...
     def has_posts(self) -> bool: ...
+    def reject_largest_post(self) -> bool: ...
     def receive(self, kind: str, frame: Json) -> None: ...
     def pump(self, link: Link) -> None: ...
     def notify(self, notice: Notice) -> None: ...
@@ -194,6 +195,8 @@ class Connection:
     def _classify_close(self, code: int, retry_after: float) -> RealtimeError:
         if code == REVOKED:
             return RealtimeError("this device was signed out", "login_revoked")
+        if code == TOO_BIG and self._handler.reject_largest_post():
+            return RealtimeError("the server closed the connection over a message's size")
         # An anonymous connection closes like a bad `hello` if its first `subscribe` fails, whose caller has the error.
         if code in PROTOCOL_ERRORS and not (code == BAD_HELLO and self.is_anonymous):
             return RealtimeError(f"the server closed the connection with code {code}", "protocol_error")

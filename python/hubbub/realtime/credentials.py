@@ -21,6 +21,8 @@ from .errors import RealtimeError
 T = TypeVar("T")
 
 HTTP_TIMEOUT_S = 10
+LOGIN_TIMEOUT_S = 60
+"""A busy server queues password checks, and an early retry would only lengthen that queue."""
 EXPIRY_MARGIN_S = 30
 DEVICE_LABEL = "Python client"
 
@@ -86,6 +88,7 @@ class Authenticator:
             return await self._refresh(url) or await self._post(
                 f"{url}/v1/auth/login",
                 {"name": credentials.name, "password": credentials.password, "device": self.device, "label": DEVICE_LABEL},
+                timeout=LOGIN_TIMEOUT_S,
             )
         token = await call_token_callback(credentials, self._callback_timeout)
         try:
@@ -107,13 +110,13 @@ class Authenticator:
                 return None
             raise
 
-    async def _post(self, url: str, body: Json, api_key: str | None = None) -> Json:
+    async def _post(self, url: str, body: Json, api_key: str | None = None, timeout: float = HTTP_TIMEOUT_S) -> Json:
         request = Request(url, json.dumps(body).encode(), {"Content-Type": "application/json", "Hubbub-Client": "native"})
         if api_key:
             request.add_unredirected_header("Authorization", f"Bearer {api_key}")
         try:
-            async with asyncio.timeout(2 * HTTP_TIMEOUT_S):
-                return cast(Json, await _in_thread(lambda: send_request(request, HTTP_TIMEOUT_S)))
+            async with asyncio.timeout(2 * timeout):
+                return cast(Json, await _in_thread(lambda: send_request(request, timeout)))
         except ApiError as error:
             # Credentials that worked before are well-formed, so `bad_request` then is a proxy's error page.
             temporary = error.temporary or (error.code == "bad_request" and bool(self._tokens))
@@ -134,7 +137,10 @@ async def call_token_callback(callback: TokenCallback, timeout: float) -> str:
         async with asyncio.timeout(timeout):
             result = callback() if inspect.iscoroutinefunction(callback) else await _in_thread(callback)
             token = await result if inspect.isawaitable(result) else result
-    except Exception as error:
+    except (Exception, asyncio.CancelledError) as error:
+        # A callback that awaits a cancelled task raises CancelledError too, which must not end the caller.
+        if isinstance(error, asyncio.CancelledError) and (task := asyncio.current_task()) and task.cancelling():
+            raise
         # The exception's text stays out of the message, which is logged: it may contain a secret.
         raise RealtimeError(f"the token callback failed with {type(error).__name__}", "token_callback", temporary=True) from error
     if not isinstance(token, str) or not re.fullmatch(r"[!-~]{1,16384}", token.strip()):

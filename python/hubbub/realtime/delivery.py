@@ -32,8 +32,8 @@ class Room:
     is_member: bool = False
     member_at: int = 0
     """The highest head at which the user is known to have been a member."""
-    is_absent: bool = False
-    """`seq` lies between a removal and a later return."""
+    removed_at: int = 0
+    """The user's removal while `seq` lies between it and their return, and otherwise 0."""
     is_viewer: bool = False
     is_subscribed: bool = False
     """The viewer's subscription exists on the current connection."""
@@ -77,7 +77,9 @@ class Delivery:
     def positions(self) -> Positions | None:
         if self._installation is None or not self._has_positions:
             return None
-        rooms = {key: room.seq for key, room in self._rooms.items() if room.is_member and not room.search and not room.is_absent}
+        members = ((key, room) for key, room in self._rooms.items() if room.is_member and not room.search)
+        # A client that continues during an absence has to see the removal again.
+        rooms = {key: room.removed_at - 1 if room.removed_at else room.seq for key, room in members}
         for message in islice(self.queue, self._outdated, None):
             if message.room in rooms:
                 rooms[message.room] = min(rooms[message.room], message.seq - 1)
@@ -214,7 +216,7 @@ class Delivery:
 
     def _removed(self, key: str) -> None:
         room = self._rooms[key]
-        room.is_member, room.is_absent, room.search = False, False, None
+        room.is_member, room.removed_at, room.search = False, 0, None
         self._update_lag(key)
         if not room.is_viewer:
             self._notify(RoomClosed(key, room.seq, "removed"))
@@ -226,14 +228,14 @@ class Delivery:
         if is_member and seq > room.seq:
             self._joined(key, seq, self._server_ms(now))
         if (room.is_member or room.is_viewer) and not room.search and seq == room.seq + 1:
-            message = message_of(event) if room.is_viewer or not room.is_absent else None
+            message = message_of(event) if room.is_viewer or not room.removed_at else None
             if has_space or not message:
                 room.seq = seq
                 if message:
                     self.queue.append(message)
                 if is_member is not None:
-                    room.is_absent = not is_member
-                if room.is_absent and seq >= room.member_at:
+                    room.removed_at = 0 if is_member else seq
+                if room.removed_at and seq >= room.member_at:
                     self._removed(key)
         self._raise_head(key, seq)
 

@@ -9,6 +9,7 @@ from uuid import UUID
 
 from ..models import Json
 from .errors import RealtimeError, backoff
+from .link import encode
 from .models import Sent
 
 POSTS_IN_FLIGHT_MAX = 8
@@ -39,6 +40,8 @@ class Outbox:
         self._head = head
         self._rooms: dict[str, deque[Post]] = {}
         self._in_flight: set[Post] = set()
+        # The posts that were in flight when the connection closed, until the next one takes posts.
+        self._interrupted: list[Post] = []
         self._paused_until = 0.0
 
     def __bool__(self) -> bool:
@@ -54,6 +57,7 @@ class Outbox:
 
     def due(self, now: float) -> list[Post]:
         """Return the posts to send. The caller must pass the outcome of each to `answered`."""
+        self._interrupted.clear()
         posts: list[Post] = []
         for room, queue in self._rooms.items():
             if len(self._in_flight) >= POSTS_IN_FLIGHT_MAX or now < self._paused_until:
@@ -71,12 +75,22 @@ class Outbox:
         self._in_flight.remove(post)
         if not isinstance(reply, RealtimeError) or not reply.temporary:
             self._settle(post, reply)
-        elif reply.code != "offline":
+        elif reply.code == "offline":
+            self._interrupted.append(post)
+        else:
             post.retry_at = now + max(reply.retry_after, backoff(post.failures))
             post.failures += 1
             if reply.code == "rate_limited":
                 # The limit is per user, so posts to other rooms would fail too.
                 self._paused_until = max(self._paused_until, now + reply.retry_after)
+
+    def reject_largest(self) -> bool:
+        """Fail the largest interrupted post, after the server closed the connection over its size. Return whether there was one."""
+        post = max(self._interrupted, key=lambda each: len(encode("post", each.request)), default=None)
+        self._interrupted.clear()
+        if post:
+            self._settle(post, RealtimeError("the message exceeds the server's size limit", "too_long"))
+        return post is not None
 
     def seen(self, event: Json) -> None:
         """Confirm the post that produced this event, if any."""
@@ -86,6 +100,8 @@ class Outbox:
 
     def _settle(self, post: Post, reply: Json | RealtimeError) -> None:
         self._in_flight.discard(post)
+        if post in self._interrupted:
+            self._interrupted.remove(post)
         self._remove(post)
         post.settle(reply if isinstance(reply, RealtimeError) else Sent(post.request["room"], reply["seq"], reply["ordinal"], reply["at"]))
 

@@ -74,6 +74,9 @@ class Session:
     def has_posts(self) -> bool:
         return bool(self._outbox)
 
+    def reject_largest_post(self) -> bool:
+        return self._outbox.reject_largest()
+
     def receive(self, kind: str, frame: Json) -> None:
         self.delivery.receive(kind, frame, time.monotonic())
         if kind in ("event", "events"):
