@@ -2,6 +2,7 @@
 
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
+import { availableParallelism, loadavg } from 'node:os';
 import { decode, encode } from '@msgpack/msgpack';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import WebSocket from 'ws';
@@ -16,8 +17,10 @@ import { NodeKill } from './conformance/scenarios/node-kill';
 import { Scene, type Scenario } from './conformance/scene';
 import { TranscriptMismatch } from './conformance/transcript';
 
-// Scenarios mostly wait. The timeout allows for a first build; each step of a scenario has a shorter one.
-vi.setConfig({ maxConcurrency: 24, testTimeout: 540_000 });
+// Scenarios mostly wait, but on an overloaded machine too many at once push the cluster's latency beyond the clients' own timeouts.
+const isOverloaded = loadavg()[0]! > 4 * availableParallelism();
+// The timeout allows for a first build; each step of a scenario has a shorter one.
+vi.setConfig({ maxConcurrency: isOverloaded ? 8 : 24, testTimeout: 540_000 });
 
 const starters = selectDrivers(process.env);
 const drivers = new Map<string, Promise<Driver>>();
