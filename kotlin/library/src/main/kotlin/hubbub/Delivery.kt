@@ -32,6 +32,9 @@ internal class RoomStream(val id: String) {
     var memberAt: Long? = null
     var isViewer = false
 
+    /** The user's removal, while [cursor] lies between it and their return. */
+    var removedAt: Long? = null
+
     /** Whether the viewer's subscription exists on the current connection. */
     var isSubscribed = false
 
@@ -89,8 +92,12 @@ internal class Delivery(saved: Positions?) {
         return installation?.let { Positions(it, positions) }
     }
 
+    /** Returns the known head, or null while requests for the room must wait for its subscription to be restored. */
     @Synchronized
-    fun head(id: String): Long = rooms[id]?.head ?: 0
+    fun head(id: String): Long? {
+        val room = rooms[id] ?: return 0
+        return room.head.takeUnless { room.isViewer && !room.isSubscribed && room.memberAt == null }
+    }
 
     @Synchronized
     fun cursor(id: String): Long? = rooms[id]?.next?.minus(1)
@@ -138,7 +145,10 @@ internal class Delivery(saved: Positions?) {
     fun subscribed(frame: Subscribed, page: Page): Boolean {
         val isReset = adopt(frame.installation)
         val room = room(page.room)
-        if (!room.isFollowed) room.cursor = page.head
+        if (!room.isFollowed) {
+            room.cursor = page.head
+            room.removedAt = null
+        }
         room.isViewer = true
         room.isSubscribed = true
         room.isPaused = false
@@ -247,7 +257,8 @@ internal class Delivery(saved: Positions?) {
 
     private fun memberCursors(candidates: Collection<RoomStream>): MutableMap<String, Long> {
         val cursors = LinkedHashMap<String, Long>()
-        for (room in candidates) if (room.memberAt != null) room.next?.let { cursors[room.id] = it - 1 }
+        // A client that continues during an absence has to see the removal again.
+        for (room in candidates) if (room.memberAt != null) room.next?.let { cursors[room.id] = (room.removedAt ?: it) - 1 }
         return cursors
     }
 
@@ -264,7 +275,9 @@ internal class Delivery(saved: Positions?) {
     }
 
     private fun beginMembership(room: RoomStream, since: Long?) {
-        if (!room.isFollowed) room.search = JoinSearch(user, since, room.cursor ?: 0)
+        if (room.isFollowed) return
+        room.search = JoinSearch(user, since, room.cursor ?: 0)
+        room.removedAt = null
     }
 
     private fun endMembership(room: RoomStream) {
@@ -298,7 +311,9 @@ internal class Delivery(saved: Positions?) {
 
     private fun accept(room: RoomStream, event: Event) {
         if (event.seq != room.next) return
-        event.toMessage()?.let(queue::addLast)
+        if (room.removedAt == null || room.isViewer) event.toMessage()?.let(queue::addLast)
+        val isMember = event.membershipOf(user)
+        if (isMember != null) room.removedAt = if (isMember) null else event.seq
         room.cursor = event.seq
     }
 }

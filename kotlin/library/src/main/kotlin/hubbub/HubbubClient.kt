@@ -21,7 +21,10 @@ import kotlinx.coroutines.launch
 import kotlinx.coroutines.sync.Mutex
 import kotlinx.coroutines.sync.withLock
 import kotlinx.coroutines.withContext
+import kotlinx.serialization.json.JsonArray
+import kotlinx.serialization.json.JsonElement
 import kotlinx.serialization.json.JsonObject
+import kotlinx.serialization.json.JsonPrimitive
 import okhttp3.Dispatcher
 import okhttp3.HttpUrl
 import okhttp3.HttpUrl.Companion.toHttpUrlOrNull
@@ -130,12 +133,13 @@ public class HubbubClient internal constructor(
      * @param text Markdown text of at most 16 KiB.
      * @param reply The `seq` of the message to answer.
      * @param thread The `seq` of the first message of the thread to post in.
-     * @param custom Application-defined data.
+     * @param custom Application-defined data of at most 4 KiB and 8 levels.
      */
     public suspend fun send(room: String, text: String, reply: Long? = null, thread: Long? = null, custom: JsonObject? = null): Long {
         val id = roomId(room)
         require((reply ?: 1) > 0 && (thread ?: 1) > 0) { "reply and thread must be the seq of a message" }
         requireUser()
+        if (custom != null) checkReadable(custom, CUSTOM_DEPTH_MAX)
         val content = fields("text" to text, "reply" to reply, "thread" to thread?.let { fields("root" to it) }, "custom" to custom)
         if (content.toString().encodeToByteArray().size > CONTENT_BYTES_MAX) throw HubbubException("too_long", "the message is too large")
         return call {
@@ -180,6 +184,7 @@ public class HubbubClient internal constructor(
      */
     public suspend fun subscribe(room: String? = null, name: String? = null, token: (suspend () -> String)? = null): HistoryPage {
         require((room == null) != (name == null)) { "pass either room or name" }
+        require(name.orEmpty().length <= NAME_LENGTH_MAX) { "name is too long" }
         val subscription = Subscription(room?.let(::roomId), name, token)
         return call { session.subscriptions.add(subscription) }
     }
@@ -236,6 +241,10 @@ public class HubbubClient internal constructor(
 /** The protocol's 64 KiB for a frame, less the other fields of `post`. The server closes the connection over a larger frame. */
 private const val CONTENT_BYTES_MAX = 65_536 - 256
 
+/** The server's 32 levels for a frame, less the two around `custom`. */
+private const val CUSTOM_DEPTH_MAX = 30
+
+private val JSON_LITERAL = Regex("null|true|false|-?(0|[1-9][0-9]*)([.][0-9]+)?([eE][+-]?[0-9]+)?")
 private val UUID_PATTERN = Regex("[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
 
 /** Its threads are daemons, so that a program exits when its last client is closed. Every client's socket counts as a request. */
@@ -245,6 +254,17 @@ private val defaultHttp: OkHttpClient by lazy {
     dispatcher.maxRequests = Int.MAX_VALUE
     dispatcher.maxRequestsPerHost = Int.MAX_VALUE
     OkHttpClient.Builder().dispatcher(dispatcher).readTimeout(LOGIN_TIMEOUT_MS, TimeUnit.MILLISECONDS).build()
+}
+
+/** The server cannot read the `id` of a frame that is too deep or not JSON, so the request would be repeated for ever. */
+private fun checkReadable(value: JsonElement, levels: Int) {
+    if (value is JsonPrimitive) {
+        require(value.isString || JSON_LITERAL.matches(value.content)) { "custom holds a value that is not JSON, such as NaN" }
+        return
+    }
+    if (levels == 0) throw HubbubException("bad_request", "custom is nested too deeply")
+    val children: Collection<JsonElement> = if (value is JsonObject) value.values else value as JsonArray
+    for (child in children) checkReadable(child, levels - 1)
 }
 
 private fun roomId(room: String): String = room.lowercase().also { require(UUID_PATTERN.matches(it)) { "room must be a UUID" } }

@@ -34,10 +34,11 @@ internal class Outbox {
         if (send.after == null) remove(send)
     }
 
-    /** Returns the next send to transmit. The caller must report the outcome to [confirm] or [failed]. */
-    fun next(headOf: (String) -> Long): Send? {
+    /** Returns the next send to transmit; a room without a head waits. The caller must report the outcome to [confirm] or [failed]. */
+    fun next(headOf: (String) -> Long?): Send? {
         if (inFlight.size >= SENDS_MAX) return null
-        val send = rooms.values.firstOrNull { it.first() !in inFlight && it.first() !in backingOff }?.first() ?: return null
+        val oldest = rooms.values.asSequence().map { it.first() }
+        val send = oldest.firstOrNull { it !in inFlight && it !in backingOff && headOf(it.room) != null } ?: return null
         send.after = send.after ?: headOf(send.room)
         inFlight.add(send)
         return send

@@ -27,7 +27,7 @@ internal class Session(val isAnonymous: Boolean, saved: Positions?, private val 
     val arrivals = Channel<Unit>(Channel.CONFLATED)
     val delivery = Delivery(saved)
     val outbox = Outbox()
-    val subscriptions = Subscriptions(delivery, timing, isAnonymous, ::report, ::subscribed)
+    val subscriptions = Subscriptions(delivery, timing, isAnonymous, ::report, ::subscribed, ::pump)
 
     /** The socket, once its handshake is complete. */
     private val live = MutableStateFlow<Socket?>(null)
@@ -85,7 +85,7 @@ internal class Session(val isAnonymous: Boolean, saved: Positions?, private val 
         var page = HistoryPage(room, emptyList(), before, emptyMap())
         do {
             val body = fields("room" to room, "before" to page.before, "limit" to limit - page.messages.size)
-            val older = request("messages", body) { it.decode<Page>().toHistory() }
+            val older = request(room, "messages", body) { it.decode<Page>().toHistory() }
             page = older.copy(messages = older.messages + page.messages, authors = older.authors + page.authors)
         } while (page.before != null && page.messages.size < limit)
         return page
@@ -93,7 +93,7 @@ internal class Session(val isAnonymous: Boolean, saved: Positions?, private val 
 
     suspend fun markRead(message: Message) {
         val body = fields("room" to message.room, "seq" to message.seq, "ordinal" to message.ordinal)
-        request("read", body) {}
+        request(message.room, "read", body) {}
         if (message.seq > (markers[message.room]?.first ?: 0)) markers[message.room] = message.seq to body
     }
 
@@ -115,12 +115,14 @@ internal class Session(val isAnonymous: Boolean, saved: Positions?, private val 
     }
 
     /** Repeats an idempotent request until it succeeds or fails permanently. */
-    private suspend fun <T> request(type: String, body: JsonObject, decode: (JsonElement) -> T): T {
+    private suspend fun <T> request(room: String, type: String, body: JsonObject, decode: (JsonElement) -> T): T {
         var failures = 0
         while (true) {
             if (isAnonymous && subscriptions.isEmpty) throw HubbubException("not_found", "subscribe to the room first")
             try {
-                return live.filterNotNull().first().call(type, body) { decode(it.getOrThrow()) }
+                val socket = live.filterNotNull().first()
+                if (delivery.head(room) == null) throw offline("the subscription is not restored yet")
+                return socket.call(type, body) { decode(it.getOrThrow()) }
             } catch (error: HubbubException) {
                 if (!error.temporary) throw error
                 delay(requestDelay(failures++, error))

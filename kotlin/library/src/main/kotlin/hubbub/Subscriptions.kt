@@ -11,6 +11,10 @@ import kotlinx.coroutines.sync.Mutex
 import kotlinx.coroutines.sync.withLock
 import kotlinx.serialization.json.JsonElement
 
+/** These keep a `subscribe` below the size at which the server closes the connection, even if every character is escaped. */
+internal const val NAME_LENGTH_MAX = 1_024
+private const val TOKEN_LENGTH_MAX = 8_192
+
 /** A request to view a room. [room] is filled in by the first `subscribed` if only [name] was given. */
 internal class Subscription(var room: String?, val name: String?, val tokenProvider: (suspend () -> String)?) {
     val recent = CompletableDeferred<HistoryPage>()
@@ -26,6 +30,7 @@ internal class Subscriptions(
     private val isAnonymous: Boolean,
     private val notify: (Notice) -> Unit,
     private val onSubscribed: (Socket, Subscribed, Page) -> Unit,
+    private val onEnded: () -> Unit,
 ) {
     private val all = MutableStateFlow(emptyList<Subscription>())
     private var socket: Socket? = null
@@ -65,6 +70,7 @@ internal class Subscriptions(
         drop { it.room == room }
         delivery.unsubscribed(room)
         release(room)
+        onEnded()
     }
 
     /** Handles the end of a subscription that had started. */
@@ -72,6 +78,7 @@ internal class Subscriptions(
         drop { it.room == room && it.recent.isCompleted }
         delivery.unsubscribed(room)
         notify(Notice.Unsubscribed(room, reason))
+        onEnded()
     }
 
     private fun drop(matches: (Subscription) -> Boolean) {
@@ -97,6 +104,7 @@ internal class Subscriptions(
     /** Throws if the request must be repeated. */
     private suspend fun request(socket: Socket, subscription: Subscription) {
         val token = subscription.token ?: subscription.tokenProvider?.let { timing.callback("the viewer token provider", it).trim() }
+        if (token.orEmpty().length > TOKEN_LENGTH_MAX) throw HubbubException("callback_failed", "the viewer token is too long", true)
         turn.withLock {
             val room = subscription.room
             val after = room?.takeIf { subscription.recent.isCompleted }?.let(delivery::cursor)

@@ -221,6 +221,42 @@ class ClientTest {
     }
 
     @Test
+    fun `a viewer's requests wait until its subscription is restored or refused`() = runTest {
+        val client = connected()
+        backgroundScope.launch { client.subscribe(OPEN_ROOM) }
+        delay(1)
+        socket.subscribed(OPEN_ROOM)
+        delay(1)
+        socket.closeWith(1001)
+        delay(1_000)
+        backgroundScope.launch { client.send(OPEN_ROOM, "text") }
+        backgroundScope.launch { client.history(OPEN_ROOM) }
+        for (isRestored in listOf(true, false)) {
+            socket.ready()
+            delay(1_000)
+            assertEquals(emptyList(), socket.sent("post") + socket.sent("messages"))
+            if (isRestored) socket.subscribed(OPEN_ROOM) else socket.refuse("subscribe", "not_found")
+            delay(16_000)
+            assertEquals(listOf(1, 1), listOf("post", "messages").map { socket.sent(it).size })
+            socket.closeWith(1001)
+            delay(1_000)
+        }
+    }
+
+    @Test
+    fun `a frame that the server could not answer is never sent`() = runTest {
+        val client = connected()
+        val deep = (1..30).fold(fields()) { inner, _ -> fields("a" to inner) }
+        assertEquals("bad_request", errorOf { client.send(ROOM, "text", custom = deep) }.await())
+        assertFailsWith<IllegalArgumentException> { client.send(ROOM, "text", custom = fields("a" to Double.NaN)) }
+        assertFailsWith<IllegalArgumentException> { client.subscribe(name = "n".repeat(70_000)) }
+        backgroundScope.launch { client.subscribe(name = "open") { "t".repeat(70_000) } }
+        backgroundScope.launch { client.send(ROOM, "text", custom = fields("a" to -1.5e-20, "b" to true, "c" to "NaN")) }
+        delay(1)
+        assertEquals(listOf(1, 0), listOf("post", "subscribe").map { socket.sent(it).size })
+    }
+
+    @Test
     fun `history applies edits and deletions`() {
         val log = RoomLog(ROOM)
         for (text in listOf("one", "two", "three")) log.post(text)

@@ -181,6 +181,26 @@ class DeliveryTest {
     }
 
     @Test
+    fun `an absence while offline is skipped, also by a client that continues in the middle of it`() {
+        for (restarts in listOf(false, true)) {
+            delivery = Delivery(null)
+            val log = room("a")
+            connect()
+            log.post()
+            log.setRole(null)
+            repeat(2) { log.post() }
+            log.setRole("member")
+            log.post()
+            connect()
+            answer(assertNotNull(delivery.nextFetch()), size = 3)
+            assertEquals(2L, delivery.poll()?.seq)
+            if (restarts) delivery = Delivery(delivery.positions())
+            connect()
+            assertEquals(listOf(7L), drainSeqs())
+        }
+    }
+
+    @Test
     fun `a room that refuses history is retried a few times and again when it has news`() {
         val log = room("a")
         connect()

@@ -17,6 +17,7 @@ import okio.Buffer
 import okio.ByteString
 
 internal const val ROOM = "01920000-0000-7000-8000-000000000001"
+internal const val OPEN_ROOM = "01920000-0000-7000-8000-000000000002"
 
 internal class FakeServer : OkHttpClient() {
     val sockets = ArrayList<FakeSocket>()
@@ -65,9 +66,9 @@ internal class FakeSocket(private val request: Request, val listener: WebSocketL
         receive("""{"event":{"room":"$ROOM","seq":$seq,"ordinal":1,"at":1,"user":"u","cmid":"$cmid","body":{"message":{"text":"t"}}}}""")
 
     /** Accepts the last `subscribe`. */
-    fun subscribed() {
+    fun subscribed(room: String = ROOM) {
         receive("""{"ok":{"id":${sent("subscribe").last()["id"]}}}""")
-        receive("""{"subscribed":{"room":"$ROOM","installation":"one","heartbeat_ms":30000,"head":1,"start":"recent"}}""")
+        receive("""{"subscribed":{"room":"$room","installation":"one","heartbeat_ms":30000,"head":1,"start":"recent"}}""")
     }
 
     fun refuse(type: String, code: String) = receive("""{"error":{"id":${sent(type).last()["id"]},"code":"$code"}}""")
