@@ -219,3 +219,18 @@ test("the user's own message is read, unless an unread one precedes it", async (
   await send('second');
   expect(unread.current).toBe(2);
 });
+
+test('a post that leaves the outbox before a gap is filled stays in the list', async () => {
+  const { server, list } = await openRoom(2);
+  await step(() => list.current.send('mine'));
+  const { cmid } = server.requests('post')[0]!;
+  server.store({ message: { text: 'mine' } }, { user: ME, cmid });
+  server.historyError = 'unavailable';
+  await step(() => server.publish({ message: { text: 'live' } }));
+  // As the fetch for a `message` listener does.
+  await step(() => server.client.outbox.seen(cmid));
+  expect(texts(list.current)).toContain('mine');
+  server.historyError = undefined;
+  await step(undefined, 30_000);
+  expect(texts(list.current)).toEqual(['2', '3', 'mine', 'live']);
+});

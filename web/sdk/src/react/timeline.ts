@@ -3,6 +3,7 @@
 import { backoff } from '../backoff';
 import type { Client } from '../client';
 import { RequestError } from '../codes';
+import type { Entry } from '../outbox';
 import type { RoomId } from '../types';
 import { storeOf } from './provider';
 import { RoomStore } from './rooms';
@@ -37,6 +38,7 @@ export class Timeline {
   private snapshot = NOT_LOADED;
   /** What `snapshot.messages` was built from. */
   private inputs?: unknown[];
+  private entries: readonly Entry[] = [];
   private error: Error | null = null;
   /** `refused` lasts until the next connection. */
   private phase: 'idle' | 'running' | 'waiting' | 'refused' = 'idle';
@@ -69,9 +71,9 @@ export class Timeline {
   };
 
   readonly get = (): TimelineState => {
-    const { rooms, outbox, ready } = this.client;
+    const { rooms, ready } = this.client;
     const { log, spans, isComplete, hasOlder } = this.loader;
-    const entries = outbox.entries.filter(({ room }) => room === this.room);
+    const entries = (this.entries = this.listedEntries());
     const inputs = reuse(this.inputs, [log, spans[0], rooms.me, ...entries]);
     let { messages } = this.snapshot;
     if (inputs !== this.inputs) messages = reuse(messages, timelineMessages(log, spans, entries, rooms.me));
@@ -96,6 +98,15 @@ export class Timeline {
     const last = isComplete ? { seq: log.head, ordinal: log.ordinal } : spans[0]?.events.slice(-1)[0];
     if (last) this.client.read(this.room, last.seq, last.ordinal);
   };
+
+  /** A `message` listener's fetch confirms a post without adding it to the log, so the post stays listed until the gap is filled. */
+  private listedEntries(): Entry[] {
+    const current = this.client.outbox.entries.filter(({ room }) => room === this.room);
+    if (this.loader.spans.length === 0 || this.loader.isComplete) return current;
+    const isConfirmed = ({ act, state, cmid }: Entry): boolean =>
+      'post' in act && state !== 'failed' && !current.some((entry) => entry.cmid === cmid);
+    return [...this.entries.filter(isConfirmed), ...current];
+  }
 
   private restart(): void {
     clearTimeout(this.retryTimer);
