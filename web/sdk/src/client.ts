@@ -349,6 +349,7 @@ export class Client extends Emitter<ClientEvents> {
   }
 
   private onReady(ready: Ready): void {
+    if (this.ready && this.ready.user !== ready.user) this.chosen = null;
     this.ready = ready;
     this.readyAt = Date.now();
     this.rooms.greet(ready);

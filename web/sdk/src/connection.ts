@@ -5,9 +5,9 @@ import type { Addresses } from './addresses';
 import { backoff } from './backoff';
 import { isRevoked, isStaleToken, mayReconnect, RequestError } from './codes';
 import { Emitter } from './emitter';
-import { utf8 } from './encoding';
 import { decodeFrame } from './events';
-import { LEVEL, LIMITS } from './generated/types';
+import { checkFrame } from './frame-check';
+import { LEVEL } from './generated/types';
 import type { Link } from './link';
 import { timerTicker, type Ticker } from './ticker';
 import type { Act, Done, Hello, Order, Page, Ready, Remarks, Requests, ServerEvent } from './types';
@@ -110,8 +110,7 @@ export class Connection extends Emitter<ConnectionEvents> implements Link {
   async ordered(order: Omit<Order, 'id'>, act: Act): Promise<Done> {
     const [name, body] = Object.entries(act)[0]!;
     const frame = (id: number) => ({ [name]: { id, ...order, ...body } });
-    // The server would close the socket, and again after every resend.
-    if (utf8(JSON.stringify(frame(0xffff_ffff))).length > LIMITS.MESSAGE_BYTES_MAX) throw new RequestError('too_long', "the request exceeds the server's size limit");
+    checkFrame(frame(0xffff_ffff));
     const answer = await this.ask(frame);
     if ('ok' in answer) return answer.ok;
     throw new RequestError('bad_answer', 'the node answered something else than ok');

@@ -53,7 +53,7 @@ export class Outbox extends Emitter<{ change: readonly Entry[]; failed: Entry }>
   entries: readonly Entry[] = [];
   private sending = new Set<string>();
   /** Rooms that wait before the next try, and how often each was put off in a row. */
-  private resting = new Set<RoomId>();
+  private resting = new Map<RoomId, ReturnType<typeof setTimeout>>();
   private putOff = new Map<RoomId, number>();
   /** Not in the store yet, or newer here than there. */
   private writing = new Set<string>();
@@ -114,6 +114,7 @@ export class Outbox extends Emitter<{ change: readonly Entry[]; failed: Entry }>
 
   setOnline(online: boolean): void {
     this.online = online;
+    this.resting.forEach((timer) => clearTimeout(timer));
     this.resting.clear();
     this.putOff.clear();
     this.pump();
@@ -213,14 +214,13 @@ export class Outbox extends Emitter<{ change: readonly Entry[]; failed: Entry }>
   }
 
   private rest(room: RoomId, ms: number | undefined): void {
-    if (this.resting.has(room)) return;
+    if (!this.online || this.resting.has(room)) return;
     const times = (this.putOff.get(room) ?? 0) + 1;
     this.putOff.set(room, times);
-    this.resting.add(room);
-    setTimeout(() => {
+    this.resting.set(room, setTimeout(() => {
       this.resting.delete(room);
       this.pump();
-    }, Math.max(ms ?? 0, backoff(times, Math.random())));
+    }, Math.max(ms ?? 0, backoff(times, Math.random()))));
   }
 
   private async write(entry: Entry): Promise<void> {

@@ -1,7 +1,7 @@
 // Which client sends an outbox, and what `stored` reports.
 
-import { beforeEach, expect, test } from 'vitest';
-import { MemoryOutbox, OUTBOX_MAX } from '../src';
+import { beforeEach, expect, test, vi } from 'vitest';
+import { MemoryOutbox, OUTBOX_MAX, type Custom } from '../src';
 import { advance, listen, newClient, range } from './fake-client';
 import { FakeServer, LATENCY_MS } from './fake-server';
 
@@ -88,4 +88,31 @@ test('an outbox full of refused entries accepts a new one', { timeout: 60_000 },
   await client.post('a', 'good');
   await advance(1_000);
   expect([sent(), outbox.entries.size]).toEqual([['good'], OUTBOX_MAX - 1]);
+});
+
+test('entries that the server could not parse reject without being sent, and block nothing', async () => {
+  const { client } = await listen(server);
+  const nested = (levels: number): Custom => (levels === 1 ? {} : { inner: nested(levels - 1) });
+  const circular: Custom = {};
+  circular.self = circular;
+  // The frame and the request are two of the 32 levels.
+  const customs = [nested(31), circular, { big: 1n }, nested(30)];
+  const entries = await Promise.all(customs.map((custom, index) => client.send('a', { text: String(index), custom })));
+  await advance(5_000);
+  expect(sent()).toEqual(['3']);
+  const outcomes = await Promise.all(entries.map((entry) => client.stored(entry).catch((error: unknown) => error)));
+  expect(outcomes).toMatchObject([{ code: 'bad_request' }, { code: 'bad_request' }, { code: 'bad_request' }, { seq: 2 }]);
+});
+
+test('`stop` cancels the timer of a postponed send', async () => {
+  const { client } = await listen(server);
+  server.refuse = (name) => (name === 'post' ? 'busy' : undefined);
+  await client.post('a', 'later');
+  await advance(60_000);
+  vi.spyOn(Math, 'random').mockReturnValue(1);
+  for (const count = sent().length; sent().length === count;) await advance(100);
+  await advance(1_000);
+  client.stop();
+  await advance(1_000);
+  expect(vi.getTimerCount()).toBe(0);
 });

@@ -143,3 +143,14 @@ test('the lists of retryable codes agree with the generated tables', () => {
   for (const [code, { temporary }] of Object.entries(ERRORS)) expect([code, isTemporary(code)]).toEqual([code, temporary]);
   for (const [code, { reconnect }] of Object.entries(CLOSES)) expect([code, mayReconnect(Number(code))]).toEqual([code, reconnect]);
 });
+
+test("a user's status is not sent for the next user of the client", async () => {
+  const { client } = await listen(server);
+  client.presence('busy');
+  await advance(1_000);
+  client.stop();
+  client.ready = { ...client.ready!, user: 'previous' };
+  client.start();
+  await advance(1_000);
+  expect([client.connection.state, server.all('presence').length]).toEqual(['open', 1]);
+});

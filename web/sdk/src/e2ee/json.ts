@@ -1,13 +1,12 @@
 // Helpers for JSON that other clients wrote, and for fitting lists into requests. Pure.
 
+import { isShallow } from '../frame-check';
+
 export type Json = Record<string, unknown>;
 
 export const isObject = (value: unknown): value is Json => typeof value === 'object' && value !== null && !Array.isArray(value);
 
 const DEPTH_MAX = 32;
-
-const isShallow = (value: unknown, levels: number): boolean =>
-  typeof value !== 'object' || value === null || (levels > 0 && Object.values(value).every((each) => isShallow(each, levels - 1)));
 
 /** Replaces unpaired surrogates, which the library's JSON parser refuses. */
 export const wellFormedJson = (value: unknown): string =>

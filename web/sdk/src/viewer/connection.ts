@@ -4,9 +4,9 @@ import { Addresses } from '../addresses';
 import { backoff } from '../backoff';
 import { isRevoked, isStaleToken, mayReconnect, RequestError } from '../codes';
 import { Emitter } from '../emitter';
-import { utf8 } from '../encoding';
 import { decodeFrame } from '../events';
-import { LEVEL, LIMITS } from '../generated/types';
+import { checkFrame, tooLarge } from '../frame-check';
+import { LEVEL } from '../generated/types';
 import { NIL } from '../ids';
 import { timerTicker, type Ticker } from '../ticker';
 import { checkToken } from '../tokens';
@@ -55,8 +55,6 @@ interface PendingRequest {
   resolve: (frame: ServerEvent) => void;
   reject: (error: Error) => void;
 }
-
-const tooLarge = (): RequestError => new RequestError('too_long', "the request exceeds the server's size limit");
 
 const optionalToken = (value: string | undefined): string | undefined => (value === undefined ? value : checkToken(value));
 
@@ -123,8 +121,7 @@ export class ViewerConnection extends Emitter<{ state: ViewerState; frame: Serve
       if (this.state !== 'live') return reject(new RequestError('offline', 'not connected'));
       const id = this.nextId++;
       const frame = { [name]: { id, ...body } };
-      const bytes = utf8(JSON.stringify(frame)).length;
-      if (bytes > LIMITS.MESSAGE_BYTES_MAX) return reject(tooLarge());
+      const bytes = checkFrame(frame);
       this.inFlight.set(id, { bytes, resolve, reject });
       this.send(frame);
     });
