@@ -35,13 +35,17 @@ export async function send<T>(url: string, init: RequestInit, timeoutMs: number,
   }
 }
 
-/** Returns undefined for a response without content. A truncated body, or a proxy's page, is a temporary error. */
+/**
+ * Returns undefined for a response without content, and for a download that is not JSON.
+ * A truncated body, or a proxy's page, is a temporary error.
+ */
 export async function readJson<T>(response: Response): Promise<T> {
   const text = await response.text().catch(throwNetworkError);
   if (response.status === 204 || (!text && !response.headers.get('content-type')?.includes('json'))) return undefined as T;
   try {
     return JSON.parse(text) as T;
   } catch {
+    if (response.headers.has('content-disposition')) return undefined as T;
     throw new RequestError('unavailable', 'the response is truncated or is not JSON');
   }
 }
