@@ -18,6 +18,10 @@ impl FeatureLevel {
     pub const WORKSPACES: Self = Self(1);
     /// Open rooms, and receipts that go only to the authors they concern.
     pub const OPEN_ROOMS: Self = Self(2);
+    /// Tables that spread features' writes over the cluster, and history that retention can drop.
+    pub const SCALABLE_FEATURES: Self = Self(2);
+    /// Tenants, edits of custom data, system messages and streamed answers from bots.
+    pub const APPLICATIONS: Self = Self(2);
     /// The highest level that this build supports.
     pub const CURRENT: Self = Self::OPEN_ROOMS;
 
