@@ -1,30 +1,47 @@
-// The shop's own accounts and sessions. Hubbub never sees a password.
+// The shops' own accounts and sessions. Hubbub never sees a password.
 
 import { randomUUID, scryptSync, timingSafeEqual } from 'node:crypto';
-
-/** @typedef {{ id: string, name: string, hash: Buffer }} Customer */
-
-/** @type {Map<string, Customer>} */
-const customers = new Map();
-/** @type {Map<string, Customer>} */
-const sessions = new Map();
+import { SHOPS } from './shops.js';
 
 /**
- * Registers an unknown name. Returns a session cookie, or null if the password is wrong.
- * @type {(name: string, password: string) => string | null}
+ * `id` is unique only within its shop.
+ * @typedef {{ shop: import('./shops.js').Shop, id: string, name: string, hash: Buffer }} Account
  */
-export function logIn(name, password) {
-  const id = customers.get(name)?.id ?? randomUUID();
-  const hash = scryptSync(password, id, 32);
-  const customer = customers.get(name) ?? { id, name, hash };
-  if (!name || !password || !timingSafeEqual(hash, customer.hash)) return null;
-  const session = randomUUID();
-  customers.set(name, customer);
-  sessions.set(session, customer);
+
+export const AGENT_ID = 'agent';
+export const agentPassword = process.env.AGENT_PASSWORD ?? randomUUID();
+
+/** Keeps a new customer from getting the conversation of an earlier run. */
+const run = Date.now();
+/** @type {Account[]} */
+const accounts = SHOPS.map((shop) => ({ shop, id: AGENT_ID, name: shop.agent, hash: hashOf(shop.id, AGENT_ID, agentPassword) }));
+/** @type {Map<string, Account>} */
+const sessions = new Map();
+
+/** @type {(shop: string, id: string, password: string) => Buffer} */
+function hashOf(shop, id, password) {
+  return scryptSync(password, `${shop}/${id}`, 32);
+}
+
+/**
+ * Registers an unknown name as a customer. Returns a session cookie, or null if the password is wrong.
+ * @type {(shopId: string, name: string, password: string) => string | null}
+ */
+export function logIn(shopId, name, password) {
+  const shop = SHOPS.find(({ id }) => id === shopId);
+  if (!shop || !name || !password) return null;
+  const inShop = accounts.filter((account) => account.shop === shop);
+  const known = inShop.find((account) => account.name === name);
+  const id = known?.id ?? `customer-${run}-${inShop.length}`;
+  const hash = hashOf(shop.id, id, password);
+  if (known && !timingSafeEqual(hash, known.hash)) return null;
+  const [account, session] = [known ?? { shop, id, name, hash }, randomUUID()];
+  if (!known) accounts.push(account);
+  sessions.set(session, account);
   return `shop_session=${session}; HttpOnly; SameSite=Strict; Path=/`;
 }
 
-/** @type {(cookies?: string) => Customer | undefined} */
-export function customerOf(cookies = '') {
+/** @type {(cookies?: string) => Account | undefined} */
+export function accountOf(cookies = '') {
   return sessions.get(/shop_session=([\w-]+)/.exec(cookies)?.[1] ?? '');
 }

@@ -1,11 +1,11 @@
-// The shop's HTTP server.
+// The marketplace's HTTP server.
 
 import { readFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { WebhookVerificationError } from '@hubbub/server';
-import { customerOf, logIn } from './accounts.js';
+import { accountOf, agentPassword, logIn } from './accounts.js';
 import { chatSession, subscribe } from './support.js';
 
 const ASSETS = new Map([
@@ -23,12 +23,12 @@ async function route(request) {
   const { pathname } = new URL(request.url ?? '/', origin);
   if (pathname === '/login') {
     const form = new URLSearchParams(await text(request));
-    const cookie = logIn(form.get('name') ?? '', form.get('password') ?? '');
+    const cookie = logIn(form.get('shop') ?? '', form.get('name') ?? '', form.get('password') ?? '');
     return cookie ? [303, { 'set-cookie': cookie, location: '/' }] : [303, { location: '/#wrong' }];
   }
   if (pathname === '/chat-session') {
-    const customer = customerOf(request.headers.cookie);
-    return customer ? [200, { 'cache-control': 'no-store' }, JSON.stringify(await chatSession(customer))] : [401];
+    const account = accountOf(request.headers.cookie);
+    return account ? [200, { 'cache-control': 'no-store' }, JSON.stringify(await chatSession(account))] : [401];
   }
   if (pathname === '/webhook') {
     await onWebhook(await text(request), request.headers);
@@ -46,4 +46,4 @@ createServer(async (request, response) => {
     console.error(error);
     response.writeHead(error instanceof WebhookVerificationError ? 401 : 500).end();
   }
-}).listen(port, '127.0.0.1', () => console.log(`Support chat: ${origin}`));
+}).listen(port, '127.0.0.1', () => console.log(`Support chat: ${origin} (the agents' password is ${agentPassword})`));

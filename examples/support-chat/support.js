@@ -1,28 +1,43 @@
-// The shop's use of the Hubbub server API.
+// The marketplace's use of the Hubbub server API.
 
 import { ServerClient, verifyWebhook } from '@hubbub/server';
+import { AGENT_ID } from './accounts.js';
+import { greet } from './bot.js';
+import { SHOPS } from './shops.js';
 
-const { CHAT_URL: base = 'http://127.0.0.1:8080', CHAT_API_KEY: apiKey = '', CHAT_AGENT: agent } = process.env;
+const { CHAT_URL: base = 'http://127.0.0.1:8080', CHAT_API_KEY: apiKey = '' } = process.env;
 const hubbub = new ServerClient({ base, apiKey });
 
 const bots = await Promise.all((await hubbub.bots.list()).map((id) => hubbub.user(id)));
 const bot = bots.find(({ name }) => name === 'support-bot') ?? (await hubbub.bots.create({ name: 'support-bot', display: 'Support bot' }));
+const tenants = await Promise.all(SHOPS.map(openTenant));
+
+/** @param {import('./shops.js').Shop} shop */
+async function openTenant(shop) {
+  const workspace = await hubbub.ensureRoom({ external_id: shop.id, kind: 'workspace', settings: { name: shop.name }, members: [bot.id] });
+  // This client reaches only the shop's users and rooms, so a mistaken id cannot touch another shop.
+  const api = new ServerClient({ base, apiKey, workspace: workspace.id });
+  const agent = await api.upsertUser({ external_id: AGENT_ID, display: shop.agent });
+  return { shop, api, workspace: workspace.id, agent: agent.id };
+}
 
 /**
- * Returns what a signed-in customer's browser needs to connect.
- * @param {import('./accounts.js').Customer} customer
+ * Returns what a signed-in browser needs to connect.
+ * @param {import('./accounts.js').Account} account
  */
-export async function chatSession(customer) {
-  const user = await hubbub.upsertUser({ external_id: customer.id, display: customer.name });
-  const room = await hubbub.ensureRoom({
-    external_id: `support/${customer.id}`,
+export async function chatSession(account) {
+  const { shop, api, agent } = tenants[SHOPS.indexOf(account.shop)];
+  const user = await api.upsertUser({ external_id: account.id, display: account.name });
+  const session = { base, shop: shop.name, agent, token: (await api.issueToken(user.id)).access };
+  if (user.id === agent) return session;
+  const room = await api.ensureRoom({
+    external_id: `support/${account.id}`,
     settings: { name: user.display },
     owner: agent,
-    members: [bot.id],
+    members: [bot.id, user.id],
+    custom: { customer: user.id },
   });
-  // A guest cannot invite anyone into the conversation.
-  await hubbub.changeMembers(room.id, { add: [{ user: user.id, role: 'guest' }] });
-  return { base, room: room.id, agent, token: (await hubbub.issueToken(user.id)).access };
+  return { ...session, room: room.id };
 }
 
 /**
@@ -38,7 +53,7 @@ export async function subscribe(url) {
   return async (body, headers) => {
     const { type, data } = await verifyWebhook(secret, body, headers);
     if (type !== 'message.created' || data.ordinal !== 1 || !data.room_external_id?.startsWith('support/')) return;
-    // An event can arrive twice. The key makes the bot answer once.
-    await hubbub.post({ room: data.room, user: bot.id, text: 'Thanks! An agent will be with you shortly.', key: 'acknowledgement' });
+    const tenant = tenants.find(({ workspace }) => workspace === data.room_tenant);
+    if (tenant) await greet(hubbub.as(bot.id).ask, data.room, tenant.shop);
   };
 }

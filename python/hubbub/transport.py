@@ -6,6 +6,7 @@ import time
 from http.client import HTTPException, HTTPResponse
 from typing import Any
 from urllib.error import HTTPError
+from urllib.parse import quote, urlencode
 from urllib.request import Request, urlopen
 
 from .models import Json
@@ -16,6 +17,9 @@ DELAY_MAX_S = 10
 class ApiError(Exception):
     """A failed request. If the server did not respond, `code` is "offline" and `status` is None."""
 
+    reason: str | None = None
+    """Which restriction caused a `forbidden`, such as `banned`, `timed_out` or `slow_mode`."""
+
     def __init__(self, detail: str, code: str = "offline", status: int | None = None, temporary: bool = True, retry_after: int = 0) -> None:
         super().__init__(detail)
         self.code = code
@@ -25,17 +29,28 @@ class ApiError(Exception):
 
 
 class Transport:
-    def __init__(self, base_url: str, api_key: str, *, timeout: float = 30, retries: int = 5) -> None:
+    def __init__(self, base_url: str, api_key: str, *, timeout: float = 30, retries: int = 5, workspace: str | None = None) -> None:
+        """`workspace` limits every request to one tenant: a workspace's id, or its external id as it is."""
+        self._workspace = workspace
         self._base_url = base_url.rstrip("/")
         self._api_key = api_key.strip()
         self._timeout = timeout
         self._retries = retries
 
-    def request(self, method: str, path: str, body: Json | None = None, *, key: str | None = None, retry: bool = False) -> Any:
-        """Call any route. `key` is the Idempotency-Key. Set `retry` only if repeating the request is safe."""
-        data = None if body is None else json.dumps({name: value for name, value in body.items() if value is not None}).encode()
-        request = Request(self._base_url + path, data, {"Content-Type": "application/json"}, method=method)
+    def request(
+        self, method: str, path: str, body: Json | bytes | None = None, *, key: str | None = None, retry: bool = False, user: str | None = None
+    ) -> Any:
+        """Call any route. `key` is the Idempotency-Key, and `user` is Hubbub-User. Set `retry` only if repeating the request is safe."""
+        if isinstance(body, bytes):
+            request = Request(self._base_url + path, body, {"Content-Type": "application/octet-stream"}, method=method)
+        else:
+            data = None if body is None else json.dumps({name: value for name, value in body.items() if value is not None}).encode()
+            request = Request(self._base_url + path, data, {"Content-Type": "application/json"}, method=method)
+        if user is not None:
+            request.add_header("Hubbub-User", user)
         request.add_unredirected_header("Authorization", f"Bearer {self._api_key}")
+        if self._workspace is not None:
+            request.add_header("Hubbub-Workspace", quote(self._workspace, safe=""))
         if key:
             request.add_header("Idempotency-Key", key)
         for attempt in range(self._retries if retry else 0):
@@ -46,6 +61,12 @@ class Transport:
                     raise
                 time.sleep(max(error.retry_after, min(0.25 * 2**attempt, DELAY_MAX_S)) * random.uniform(1, 1.25))
         return send_request(request, self._timeout)
+
+
+def with_query(path: str, **parameters: str | int | None) -> str:
+    """Append the parameters that are not None."""
+    given = {name: str(value).lower() if isinstance(value, bool) else value for name, value in parameters.items() if value is not None}
+    return f"{path}?{urlencode(given)}"
 
 
 def send_request(request: Request, timeout: float) -> Any:
@@ -78,7 +99,9 @@ def _api_error(response: HTTPError) -> ApiError:
     retry_after = int(header) if header.isdecimal() else 0
     try:
         problem = json.load(response)
-        return ApiError(problem["detail"], problem["code"], response.code, problem["temporary"], retry_after)
+        error = ApiError(problem["detail"], problem["code"], response.code, problem["temporary"], retry_after)
+        error.reason = problem.get("reason")
+        return error
     except (ValueError, KeyError, TypeError):
         # The response came from a proxy.
         temporary = response.code >= 500 or response.code == 429

@@ -4,7 +4,7 @@ use actors::Node;
 use features::Host;
 use features::integrations::Registry;
 use features::server_api::ApiKeys;
-use schema::rest::CreateApiKey;
+use schema::rest::{CreateApiKey, NewApiKey};
 use schema::{ErrorCode, IntegrationId};
 use serde::{Deserialize, Serialize};
 
@@ -19,6 +19,8 @@ pub enum ApiKeyAdminCommand {
     Create(CreateApiKey),
     List,
     Revoke(IntegrationId),
+    /// A variant of its own, so that an older node refuses it instead of creating an unlimited key.
+    CreateLimited(NewApiKey),
 }
 
 pub async fn execute(auth: &Auth, node: &Node, command: ApiKeyAdminCommand) -> Result<AdminResponse, Refused> {
@@ -31,6 +33,10 @@ pub async fn execute(auth: &Auth, node: &Node, command: ApiKeyAdminCommand) -> R
             ApiKeys::validate(&request).map_err(refused)?;
             auth.close_setup().await?;
             keys.create(request).await.map(AdminResponse::CreatedApiKey).map_err(refused)
+        }
+        ApiKeyAdminCommand::CreateLimited(request) => {
+            auth.close_setup().await?;
+            keys.issue(request).await.map(AdminResponse::CreatedApiKey).map_err(refused)
         }
         ApiKeyAdminCommand::List => keys.list().await.map(|keys| AdminResponse::ApiKeys { keys }).map_err(refused),
         ApiKeyAdminCommand::Revoke(id) => keys.revoke(id).await.map(|()| AdminResponse::Done {}).map_err(refused),

@@ -1,8 +1,9 @@
 //! `hubbub apikey`.
 
 use clap::Subcommand;
+use clap::builder::ArgPredicate;
 use schema::IntegrationId;
-use schema::rest::{ApiKey, ApiScope, CreateApiKey};
+use schema::rest::{ApiKey, ApiScope, CreateApiKey, NewApiKey};
 
 use super::connection::{AdminConnection, DataPolicy};
 use super::output;
@@ -20,7 +21,11 @@ pub enum ApiKeyCommand {
         name: String,
         /// Comma-separated: users, tokens, rooms, messages, webhooks, bots, moderation, privacy
         #[arg(long, alias = "scope", value_delimiter = ',', value_parser = scope, default_value = "users,tokens,rooms,messages,webhooks,bots")]
+        #[arg(default_value_if("workspace", ArgPredicate::IsPresent, "users,tokens,rooms,messages"))]
         scopes: Vec<ApiScope>,
+        /// Limit the key to one workspace, by id or external id. The default scopes then omit webhooks and bots
+        #[arg(long)]
+        workspace: Option<String>,
     },
     /// List keys, without their secrets
     List,
@@ -39,7 +44,12 @@ fn scope(name: &str) -> Result<ApiScope, String> {
 pub async fn run(command: ApiKeyCommand, config: &Config, json: bool) -> anyhow::Result<()> {
     logs::start(&config.log.quiet())?;
     let (key_command, policy) = match command {
-        ApiKeyCommand::Create { name, scopes } => (ApiKeyAdminCommand::Create(CreateApiKey { name, scopes }), DataPolicy::CreateIfMissing),
+        ApiKeyCommand::Create { name, scopes, workspace: workspace @ Some(_) } => {
+            (ApiKeyAdminCommand::CreateLimited(NewApiKey { name, scopes, workspace }), DataPolicy::MustExist)
+        }
+        ApiKeyCommand::Create { name, scopes, workspace: None } => {
+            (ApiKeyAdminCommand::Create(CreateApiKey { name, scopes }), DataPolicy::CreateIfMissing)
+        }
         ApiKeyCommand::List => (ApiKeyAdminCommand::List, DataPolicy::MustExist),
         ApiKeyCommand::Revoke { id } => (ApiKeyAdminCommand::Revoke(id), DataPolicy::MustExist),
     };
@@ -58,5 +68,6 @@ pub async fn run(command: ApiKeyCommand, config: &Config, json: bool) -> anyhow:
 pub fn line(key: &ApiKey) -> String {
     let scopes: Vec<&str> = key.scopes.iter().map(|scope| scope.name()).collect();
     let state = if key.revoked_at.is_some() { "revoked" } else { "active" };
-    format!("{}  {}  {state:7}  {}  {}", key.id, &date_time(key.created_at)[..10], key.name, scopes.join(","))
+    let limit = key.workspace.map(|workspace| format!("  workspace {workspace}")).unwrap_or_default();
+    format!("{}  {}  {state:7}  {}  {}{limit}", key.id, &date_time(key.created_at)[..10], key.name, scopes.join(","))
 }

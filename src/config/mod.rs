@@ -25,10 +25,12 @@ mod spelling;
 mod trace;
 
 use std::collections::BTreeMap;
+use std::collections::HashMap;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 use std::time::Duration;
 
+use features::tenants::{Contacts, Permission, Policy};
 use ipnet::IpNet;
 use schema::rest::DirectoryScope;
 use schemars::JsonSchema;
@@ -126,9 +128,14 @@ pub struct Auth {
     pub signup: SignUpPolicy,
     /// Which users a search finds: `all`, or `workspace` for those who share a workspace with the caller.
     ///
-    /// Administrators always find all users. Look-ups by user id are not restricted.
+    /// Administrators always find all users. `auth.contacts` also restricts look-ups by user id.
     #[schemars(with = "String")]
     pub directory: DirectoryScope,
+    /// Whom a user can contact and look up: `all`, or `workspace` for those who share a workspace.
+    ///
+    /// It covers direct rooms, groups, invitations, searches, profiles and public keys. API keys and administrators can add any user.
+    #[schemars(with = "String")]
+    pub contacts: Contacts,
     /// The `iss` claim of access tokens. Changing it invalidates existing ones.
     pub issuer: String,
     /// Days of inactivity after which a device must sign in again.
@@ -210,12 +217,25 @@ impl Default for Listen {
     }
 }
 
+impl Config {
+    /// What users may do. The server API's users follow `jwt.deny`, unless their issuer has its own entry.
+    pub(crate) fn user_policy(&self) -> Policy {
+        let mut denied: HashMap<String, Vec<Permission>> = HashMap::new();
+        let single_sign_on = Some((self.oidc.issuer.clone(), self.oidc.deny.clone())).filter(|(issuer, _)| !issuer.is_empty());
+        for (issuer, deny) in self.jwt.all().into_iter().map(|entry| (entry.issuer, entry.deny)).chain(single_sign_on) {
+            denied.entry(issuer).or_default().extend(deny);
+        }
+        Policy { contacts: self.auth.contacts, denied, denied_by_default: self.jwt.deny.clone() }
+    }
+}
+
 impl Default for Auth {
     fn default() -> Self {
         let auth = auth::Config::default();
         Self {
             signup: auth.signup,
             directory: DirectoryScope::All,
+            contacts: Contacts::All,
             issuer: auth.issuer,
             refresh_days: auth.refresh_days,
             refresh_grace_s: u32::try_from(auth.refresh_grace_ms / 1000).unwrap_or(u32::MAX),

@@ -22,6 +22,7 @@ fn problem_json(code: ErrorCode, detail: Option<&str>, request: Option<&RequestI
         number: code.number(),
         detail: detail.unwrap_or(code.sentence()).to_owned(),
         temporary: code.is_temporary(),
+        reason: None,
         request: request.map(ToString::to_string),
     })
 }

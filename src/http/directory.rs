@@ -2,9 +2,11 @@
 
 use std::collections::HashSet;
 
+use features::tenants::Permission;
 use schema::rest::DirectoryScope;
 use schema::{ErrorCode, RoomId, RoomKind, UserId};
 
+use super::tenants::tenants_of;
 use super::{Http, Problem};
 use crate::auth::Identity;
 
@@ -14,11 +16,18 @@ const MEMBERS_PAGE: usize = 1_000;
 pub async fn visible_users(http: &Http, who: Identity, workspace: Option<RoomId>) -> Result<Option<HashSet<UserId>>, Problem> {
     let caller = who.user;
     let mut users = HashSet::from([caller]);
+    let mut is_confined = http.0.directory == DirectoryScope::Workspace;
+    if let Some(tenants) = tenants_of(http) {
+        if !tenants.permits(caller, Permission::SearchDirectory).await? {
+            return Ok(Some(users));
+        }
+        is_confined |= tenants.is_confined(caller).await?;
+    }
     if let Some(workspace) = workspace {
         add_members(http, caller, workspace, &mut users).await?;
         return Ok(Some(users));
     }
-    if http.0.directory == DirectoryScope::All || http.0.auth.is_admin_session(who).await? {
+    if !is_confined || http.0.auth.is_admin_session(who).await? {
         return Ok(None);
     }
     for room in http.0.node.rooms(caller).await? {

@@ -5,6 +5,7 @@
 use actors::error::Refused;
 use axum::http::{HeaderValue, Response, StatusCode, header};
 use axum::response::IntoResponse;
+use schema::refusal::Reason;
 use schema::server::Refusal;
 use schema::{ErrorCode, rest};
 
@@ -36,6 +37,7 @@ impl Problem {
             status: status.as_u16(),
             code: code.text().to_owned(),
             number: code.number(),
+            reason: Reason::of(code, &detail),
             detail,
             temporary: code.is_temporary(),
             request: Some(request.to_string()),

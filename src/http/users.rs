@@ -2,12 +2,13 @@
 
 use axum::Json;
 use axum::extract::State;
+use features::tenants::Permission;
 use schema::rest::{Profile, UpdateProfile, UserProfile, UserProfiles};
 use schema::{ErrorCode, RoomId, UserId, limits};
 use serde::Deserialize;
 
 use super::request::{Body, Caller, QueryParams};
-use super::{Http, Problem, directory};
+use super::{Http, Problem, directory, tenants};
 use crate::auth::{Identity, UserOrder, UserQuery, profile_of};
 
 const LIMIT_DEFAULT: usize = 20;
@@ -45,9 +46,17 @@ pub async fn users(
     QueryParams(query): QueryParams<UsersQuery>,
 ) -> Result<Json<UserProfiles>, Problem> {
     let found = match (query.ids, query.q) {
-        (Some(ids), None) => http.0.auth.profiles(&parse_ids(&ids)?).await?,
+        (Some(ids), None) => {
+            let mut ids = parse_ids(&ids)?;
+            let visible = tenants::visible(&http, who, &ids).await?;
+            ids.retain(|id| visible.contains(id));
+            http.0.auth.profiles(&ids).await?
+        }
         (None, Some(text)) if text.trim().is_empty() && query.workspace.is_none() => Vec::new(),
         (None, Some(text)) => {
+            if let Some(tenants) = tenants::tenants_of(&http) {
+                tenants.require(who.user, Permission::SearchDirectory).await?;
+            }
             let among = directory::visible_users(&http, who, query.workspace).await?;
             let limit = query.limit.unwrap_or(LIMIT_DEFAULT).min(limits::PAGE_MAX);
             let users = http.0.auth.search(UserQuery { text, among, order: UserOrder::Relevance, limit }).await?;

@@ -1,6 +1,6 @@
 // The support conversation: header, messages and composer.
 
-import { useConnection, useDisplayName, useMessages, usePresence, useTyping, useUnreadCount } from '@hubbub/sdk/react';
+import { useConnection, useDisplayName, useMessages, usePresence, useStreams, useTyping, useUnreadCount } from '@hubbub/sdk/react';
 import { useEffect, useRef, useState, useSyncExternalStore, type ReactElement } from 'react';
 import { Bubble } from './Bubble.js';
 
@@ -12,12 +12,22 @@ function subscribeToVisibility(listener: () => void): () => void {
   return () => document.removeEventListener('visibilitychange', listener);
 }
 
-export function Chat({ room, agent }: { room: string; agent?: string }): ReactElement {
+interface ChatProps {
+  room: string;
+  title: string;
+  /** The user whose presence the header shows. */
+  peer?: string;
+  /** Set for an agent, who came from the inbox. */
+  onBack?: () => void;
+}
+
+export function Chat({ room, ...header }: ChatProps): ReactElement {
   const list = useRef<HTMLDivElement>(null);
   const [atEnd, setAtEnd] = useState(true);
   const visible = useSyncExternalStore(subscribeToVisibility, () => !document.hidden);
   const chat = useMessages(room, { autoRead: visible && atEnd });
   const { messages, retry, discard } = chat;
+  const streams = useStreams(room);
 
   // The list is a reversed column, so its end is at `scrollTop` 0.
   const send = (text: string): Promise<void> => {
@@ -26,7 +36,7 @@ export function Chat({ room, agent }: { room: string; agent?: string }): ReactEl
   };
   return (
     <>
-      <Header room={room} agent={agent} />
+      <Header room={room} {...header} />
       <div className="messages" ref={list} tabIndex={0} onScroll={(event) => setAtEnd(event.currentTarget.scrollTop > -END_SLACK_PX)}>
         <div role="log" aria-label="Conversation">
           {messages.map((message, index) => (
@@ -38,7 +48,11 @@ export function Chat({ room, agent }: { room: string; agent?: string }): ReactEl
               discard={discard}
             />
           ))}
-        </div>
+          {streams.map(({ id, text }) => (
+            <article key={id} aria-busy="true">
+              <p dir="auto">{text}…</p>
+            </article>
+          ))}        </div>
         {chat.hasOlder && (
           <button className="link" disabled={chat.loadingOlder} onClick={chat.loadOlder}>
             Show earlier messages
@@ -52,20 +66,25 @@ export function Chat({ room, agent }: { room: string; agent?: string }): ReactEl
   );
 }
 
-function Header({ room, agent }: { room: string; agent?: string }): ReactElement {
+function Header({ room, title, peer, onBack }: ChatProps): ReactElement {
   const { state } = useConnection();
-  const name = useDisplayName(agent) || 'Your agent';
-  const online = usePresence(agent)?.status === 'online' && state === 'open';
+  const name = useDisplayName(peer) || 'Your agent';
+  const online = usePresence(peer)?.status === 'online' && state === 'open';
   const unread = useUnreadCount(room);
   useEffect(() => {
-    document.title = `${unread > 0 ? `(${unread}) ` : ''}Example Shop support`;
-  }, [unread]);
+    document.title = `${unread > 0 ? `(${unread}) ` : ''}${title}`;
+  }, [unread, title]);
 
-  let status = online ? `${name} is online` : 'Write to us, and we will reply here';
+  let status = online ? `${name} is online` : onBack ? `${name} is offline` : 'Write to us, and we will reply here';
   if (state !== 'open') status = state === 'stopped' ? 'Disconnected. Reload the page to log in.' : 'Connecting…';
   return (
     <header>
-      <h1>Example Shop support</h1>
+      {onBack && (
+        <button className="link" onClick={onBack}>
+          Back to inbox
+        </button>
+      )}
+      <h1>{title}</h1>
       <p role="status" className={online ? 'online' : undefined}>
         {status}
       </p>

@@ -5,13 +5,15 @@ import { HubbubProvider } from '@hubbub/sdk/react';
 import { StrictMode, type ReactElement } from 'react';
 import { createRoot } from 'react-dom/client';
 import { Chat } from './Chat.js';
+import { Inbox } from './Inbox.js';
 import { Login } from './Login.js';
 
 interface Session {
   base: string;
-  room: string;
-  agent?: string;
-  token: string;
+  shop: string;
+  /** A customer's conversation. An agent has the inbox instead. */
+  room?: string;
+  agent: string;  token: string;
 }
 
 /** Null if the customer is not logged in to the shop. */
@@ -35,7 +37,7 @@ async function loadPage(): Promise<ReactElement> {
   const client = new Client({ base: session.base, getToken });
   return (
     <HubbubProvider client={client}>
-      <Chat room={session.room} agent={session.agent} />
+      {session.room ? <Chat room={session.room} title={`${session.shop} support`} peer={session.agent} /> : <Inbox shop={session.shop} />}
     </HubbubProvider>
   );
 }

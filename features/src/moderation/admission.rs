@@ -1,4 +1,5 @@
-//! Checks the users whom another user adds to a room: their room list must have space, and a stranger's room becomes a request.
+//! Checks the users whom another user adds to a room: the sender must be allowed to, their room list must have space,
+//! and a stranger's room becomes a request.
 
 use std::time::Duration;
 
@@ -11,11 +12,12 @@ use tokio::time::Instant;
 use super::Blocks;
 use super::blocks::Lists;
 use crate::platform::cache::Expiring;
+use crate::tenants::{Entry, Tenants};
 use crate::{Error, now_ms};
 
-/// The length of a user's room list.
+/// A user who is in this many rooms cannot create another.
 const ROOMS_MAX: usize = 10_000;
-/// Other users cannot fill the list, so none of them can push a room off it.
+/// Lower, so that other users cannot keep a user from creating rooms.
 const ADDED_ROOMS_MAX: usize = 9_000;
 /// A node counts a user's rooms again after admitting this fraction of the free space.
 const RECOUNT_DIVISOR: usize = 128;
@@ -31,11 +33,12 @@ pub struct Addition {
     pub workspace: Option<RoomId>,
     /// Without the sender.
     pub users: Vec<UserId>,
-    pub creates_room: bool,
+    /// The kind of the room, if the sender creates it.
+    pub creates: Option<RoomKind>,
 }
 
 /// The error is the text of the refusal.
-pub type Verdict = Result<(), &'static str>;
+pub type Verdict = Result<(), String>;
 
 #[derive(Clone, Copy)]
 enum Space {
@@ -46,13 +49,14 @@ enum Space {
 
 pub struct Admission {
     blocks: Blocks,
+    tenants: Tenants,
     verdicts: Expiring<Addition, Verdict>,
     space: Cache<(UserId, usize), Space>,
 }
 
 impl Admission {
-    pub fn new(blocks: Blocks) -> Self {
-        Self { blocks, verdicts: Expiring::new(CACHED, Duration::from_millis(REMEMBER_MS)), space: Cache::new(CACHED) }
+    pub fn new(blocks: Blocks, tenants: Tenants) -> Self {
+        Self { blocks, tenants, verdicts: Expiring::new(CACHED, Duration::from_millis(REMEMBER_MS)), space: Cache::new(CACHED) }
     }
 
     /// The result of [`Self::screen`]. Each can be taken once.
@@ -71,11 +75,15 @@ impl Admission {
         let (host, Addition { sender, room, workspace, .. }) = (&self.blocks.host, addition);
         // Rooms of the server API and of imports have derived ids.
         let is_managed = !room.is_client_generated() && !room.is_direct();
-        if addition.creates_room && is_managed {
+        if addition.creates.is_some() && is_managed {
             return Ok(Ok(()));
         }
-        if addition.creates_room && !self.has_space(*sender, ROOMS_MAX).await? {
-            return Ok(Err("you are in too many rooms; leave some first"));
+        let entry = Entry { sender: *sender, room: *room, workspace: *workspace, users: &addition.users, creates: addition.creates };
+        if let Some(refusal) = Box::pin(self.tenants.screen(entry)).await? {
+            return Ok(Err(refusal));
+        }
+        if addition.creates.is_some() && !self.has_space(*sender, ROOMS_MAX).await? {
+            return Ok(Err("you are in too many rooms; leave some first".to_owned()));
         }
         let needs_consent = needs_consent && !is_managed && !addition.users.is_empty() && !host.is_bot(*sender).await?;
         let senders_rooms = if needs_consent { host.joined_rooms(*sender).await? } else { Vec::new() };
@@ -86,7 +94,7 @@ impl Admission {
             for (user, outcome) in users.iter().zip(try_join_all(checks).await?) {
                 match outcome {
                     Ok(is_request) => strangers.extend(is_request.then_some(*user)),
-                    Err(refusal) => return Ok(Err(refusal)),
+                    Err(refusal) => return Ok(Err(refusal.to_owned())),
                 }
             }
         }
@@ -94,7 +102,7 @@ impl Admission {
         for users in strangers.chunks(USERS_AT_ONCE) {
             let writes: Vec<_> = users.iter().map(|user| self.blocks.add_request(*user, request)).collect();
             if try_join_all(writes).await?.contains(&false) {
-                return Ok(Err("this user has too many unanswered requests"));
+                return Ok(Err("this user has too many unanswered requests".to_owned()));
             }
         }
         Ok(Ok(()))

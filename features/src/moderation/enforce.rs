@@ -5,6 +5,7 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use quick_cache::sync::Cache;
 use schema::record::RequestState;
+use schema::refusal::Reason;
 use schema::rest::{AuditActor, ModerationRule, PutSanction, RuleAction, SanctionKind};
 use schema::{Cmid, EventBody, RoomId, RoomKind, UserId};
 
@@ -16,6 +17,7 @@ use super::scope::Scope;
 use super::{Blocks, SERVER, Settings};
 use crate::audit::Audit;
 use crate::platform::host::access::{Candidate, Explanation, Load, Policy, Review};
+use crate::tenants::Tenants;
 use crate::{Error, Host, now_ms};
 
 const SENDERS_TRACKED: usize = 50_000;
@@ -32,6 +34,9 @@ pub struct Enforcer {
     admission: Arc<Admission>,
     audit: Audit,
     flags: Flags,
+    tenants: Tenants,
+    /// Whether an open room belongs to another tenant than a viewer who writes to it.
+    foreign_viewers: Arc<Cache<(RoomId, UserId), bool>>,
     /// The time and id of each user's last post in a room with slow mode.
     pub(super) last_posts: Cache<(RoomId, UserId), (u64, Cmid)>,
     /// By scope and sender, where the scope has flood rules.
@@ -50,27 +55,41 @@ impl Policy for Enforcer {
 }
 
 impl Enforcer {
-    pub fn new(host: Host, settings: Settings, blocks: Blocks, audit: Audit, flags: Flags) -> Self {
-        let (admission, last_posts) = (Arc::new(Admission::new(blocks.clone())), Cache::new(SENDERS_TRACKED));
-        Self { host, settings, blocks, admission, audit, flags, last_posts, histories: Cache::new(SENDERS_TRACKED) }
+    pub fn new(host: Host, settings: Settings, blocks: Blocks, audit: Audit, flags: Flags, tenants: Tenants) -> Self {
+        let (admission, last_posts) = (Arc::new(Admission::new(blocks.clone(), tenants.clone())), Cache::new(SENDERS_TRACKED));
+        let foreign_viewers = Arc::new(Cache::new(SENDERS_TRACKED));
+        Self {
+            host,
+            settings,
+            blocks,
+            admission,
+            audit,
+            flags,
+            tenants,
+            foreign_viewers,
+            last_posts,
+            histories: Cache::new(SENDERS_TRACKED),
+        }
     }
 
     fn check(&self, candidate: &Candidate<'_>, now: u64) -> Check {
         let Candidate { event, room, .. } = *candidate;
         let scopes = self.scopes(room.settings.workspace, now).map_err(Review::Wait)?;
         let needs_consent = scopes[1].as_ref().is_some_and(|(_, server)| server.message_requests);
-        let added = |workspace, users, creates_room| Addition { sender: event.user, room: event.room, workspace, users, creates_room };
+        let added = |workspace, users, creates| Addition { sender: event.user, room: event.room, workspace, users, creates };
         match &event.body {
-            EventBody::Created { settings, members, .. } => {
+            EventBody::Created { kind, settings, members, .. } => {
                 let users = members.iter().map(|member| member.user).filter(|user| *user != event.user).collect();
-                self.admit(added(settings.workspace, users, true), needs_consent)?;
+                self.admit(added(settings.workspace, users, Some(*kind)), needs_consent)?;
             }
             EventBody::Member { user, role: Some(_), .. } if *user != event.user && room.members.role(*user).is_none() => {
-                self.admit(added(room.settings.workspace, vec![*user], false), needs_consent)?;
+                self.admit(added(room.settings.workspace, vec![*user], None), needs_consent)?;
             }
             EventBody::Member { user, role: None, .. } if *user == event.user && needs_consent => {
                 self.answer_request(event.room, event.user, RequestState::Declined, now)?;
             }
+            EventBody::Member { .. } => {}
+            _ if room.access.admits_signed_in() && room.members.role(event.user).is_none() => self.admit_viewer(event.room, event.user)?,
             _ => {}
         }
         if let Some(post) = Post::of(event, now) {
@@ -99,10 +118,21 @@ impl Enforcer {
 
     fn admit(&self, addition: Addition, needs_consent: bool) -> Check {
         match self.admission.take_verdict(&addition) {
-            Some(verdict) => verdict.map_err(|message| Review::Deny(Explanation { message: message.to_owned(), retry_after_ms: None })),
+            Some(verdict) => verdict.map_err(|message| Review::Deny(Explanation { message, retry_after_ms: None })),
             None => {
                 let admission = self.admission.clone();
                 Err(wait(async move { admission.screen(addition, needs_consent).await }))
+            }
+        }
+    }
+
+    fn admit_viewer(&self, room: RoomId, user: UserId) -> Check {
+        match self.foreign_viewers.get(&(room, user)) {
+            Some(false) => Ok(()),
+            Some(true) => Err(Review::Deny(Explanation { message: "this room is in another workspace".to_owned(), retry_after_ms: None })),
+            None => {
+                let (tenants, known) = (self.tenants.clone(), self.foreign_viewers.clone());
+                Err(wait(async move { tenants.is_foreign(user, room).await.map(|is_foreign| known.insert((room, user), is_foreign)) }))
             }
         }
     }
@@ -138,8 +168,7 @@ impl Enforcer {
             }
             Some(&(_, rule)) if rule.action != RuleAction::Flag => {
                 super::telemetry::refused("rule").increment(u64::from(!candidate.is_provisional));
-                // Clients recognise the refusal by the text before the colon.
-                let message = format!("blocked by a moderation rule: {}", reason_of(rule));
+                let message = format!("{}: {}", Reason::RULE_MESSAGE, reason_of(rule));
                 return Err(Review::Deny(Explanation { message, retry_after_ms: None }));
             }
             _ => {}

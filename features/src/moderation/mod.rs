@@ -9,6 +9,7 @@ mod admission;
 mod alerts;
 mod blocks;
 mod bulk_delete;
+mod carryover;
 mod dry_run;
 mod enforce;
 mod evidence;
@@ -34,6 +35,7 @@ pub use self::requests::waive_request;
 pub use self::settings::Settings;
 use crate::audit::Audit;
 pub use crate::platform::SERVER;
+use crate::tenants::Tenants;
 use crate::{Error, Host};
 
 const READ_EVENTS: u64 = 500;
@@ -44,19 +46,26 @@ pub struct Moderation {
     pub settings: Settings,
     pub reports: Reports,
     pub blocks: Blocks,
+    pub tenants: Tenants,
     _enforcer: Arc<Enforcer>,
 }
 
 impl Moderation {
     /// The node's rooms enforce moderation for as long as the result or a clone of it exists.
     pub fn start(host: &Host) -> Self {
+        Self::start_with(host, Tenants::new(host.clone()))
+    }
+
+    /// Like `start`. The rooms also enforce the policy of `tenants`.
+    pub fn start_with(host: &Host, tenants: Tenants) -> Self {
         telemetry::register();
         let (settings, reports, blocks) = (Settings::new(host.clone()), Reports::new(host.clone()), Blocks::new(host.clone()));
         let flags = flags::start(host.clone(), reports.clone());
-        let enforcer = Arc::new(Enforcer::new(host.clone(), settings.clone(), blocks.clone(), Audit::new(host.clone()), flags));
+        let enforcer =
+            Arc::new(Enforcer::new(host.clone(), settings.clone(), blocks.clone(), Audit::new(host.clone()), flags, tenants.clone()));
         host.set_policy(Arc::<Enforcer>::downgrade(&enforcer));
         host.set_restriction_source(Arc::<Enforcer>::downgrade(&enforcer));
-        Self { host: host.clone(), settings, reports, blocks, _enforcer: enforcer }
+        Self { host: host.clone(), settings, reports, blocks, tenants, _enforcer: enforcer }
     }
 
     #[deprecated(since = "0.3.0", note = "use `Host::permit`")]

@@ -7,7 +7,7 @@ use schema::authz::Action;
 use schema::id::RuleId;
 use schema::level::FeatureLevel;
 use schema::limits::REASON_BYTES_MAX;
-use schema::record::{ModerationItem, ModerationRow};
+use schema::record::{ModerationItem, ModerationRow, SanctionedIn};
 use schema::rest::{
     ModerationRule, PostingLimits, PostingStatus, PutSanction, Sanction, SanctionKind, ServerSettings, UpdateServerSettings,
 };
@@ -143,6 +143,7 @@ impl Settings {
             Some(current) if current.kind > kind => Err(invalid("this user is banned; lift the ban first")),
             _ => Ok(ModerationRow { scope, item: ModerationItem::Sanction(sanction.clone()) }),
         };
+        self.index_sanction(user, scope).await?;
         rows::update(&self.host, ModerationRow::sanction_key(scope, user, channel), change).await?;
         self.cache.invalidate(scope.0);
         self.host.signal_user(user, SIGNAL, "");
@@ -152,6 +153,14 @@ impl Settings {
             self.host.end_viewing(user, room);
         }
         Ok(sanction)
+    }
+
+    /// Lets an erasure find the user's sanctions. It always checks the server scope.
+    pub(super) async fn index_sanction(&self, user: UserId, scope: RoomId) -> Result<(), Error> {
+        if scope != SERVER && self.host.has_level(FeatureLevel::APPLICATIONS) {
+            self.host.records().store(&SanctionedIn { user, scope }, Expect::Absent).await?;
+        }
+        Ok(())
     }
 
     pub async fn lift(&self, scope: RoomId, sanction: Sanction) -> Result<(), Error> {
@@ -214,7 +223,7 @@ impl Settings {
         Ok(if view.kind == RoomKind::Group { Some(SERVER) } else { view.settings.workspace })
     }
 
-    async fn store(&self, scope: RoomId, item: ModerationItem) -> Result<(), Error> {
+    pub(super) async fn store(&self, scope: RoomId, item: ModerationItem) -> Result<(), Error> {
         self.host.records().store(&ModerationRow { scope, item }, Expect::Any).await?;
         self.cache.invalidate(scope.0);
         Ok(())
@@ -228,7 +237,7 @@ fn rules_of(row: Option<ModerationRow>) -> Vec<ModerationRule> {
     }
 }
 
-fn active_sanction(row: Option<ModerationRow>) -> Option<Sanction> {
+pub(super) fn active_sanction(row: Option<ModerationRow>) -> Option<Sanction> {
     match row?.item {
         ModerationItem::Sanction(sanction) if ends_at(&sanction) > now_ms() => Some(sanction),
         _ => None,

@@ -2,13 +2,14 @@
 
 use std::sync::Arc;
 
-use schema::record::{ApiKeyRecord, Record};
-use schema::rest::{ApiKey, CreateApiKey, CreatedApiKey};
-use schema::{ErrorCode, IntegrationId};
+use schema::record::{ApiKeyRecord, Record, TenancyKind};
+use schema::rest::{ApiKey, ApiScope, CreateApiKey, CreatedApiKey, NewApiKey};
+use schema::{ErrorCode, IntegrationId, RoomId};
 use store::{Expect, RecordsExt};
 
 use crate::integrations::{Registry, secret, validate};
 use crate::platform::rows;
+use crate::tenants::{self, Tenants};
 use crate::{Error, now_ms};
 
 /// Tells a key from an access token, and lets secret scanners find a leaked one.
@@ -19,11 +20,12 @@ const KEYS_MAX: usize = 1_000;
 #[derive(Clone)]
 pub struct ApiKeys {
     registry: Registry,
+    tenants: Tenants,
 }
 
 impl ApiKeys {
     pub fn new(registry: Registry) -> Self {
-        Self { registry }
+        Self { tenants: Tenants::new(registry.host.clone()), registry }
     }
 
     pub fn validate(request: &CreateApiKey) -> Result<(), Error> {
@@ -32,6 +34,26 @@ impl ApiKeys {
     }
 
     pub async fn create(&self, request: CreateApiKey) -> Result<CreatedApiKey, Error> {
+        self.create_in(None, request).await
+    }
+
+    /// Like `create`, for a key that may be limited to a workspace.
+    pub async fn issue(&self, request: NewApiKey) -> Result<CreatedApiKey, Error> {
+        let NewApiKey { name, scopes, workspace } = request;
+        let Some(workspace) = workspace else { return self.create(CreateApiKey { name, scopes }).await };
+        validate::require(
+            !scopes.iter().any(|scope| matches!(scope, ApiScope::Webhooks | ApiScope::Bots)),
+            "field `scopes`: `webhooks` and `bots` apply to the whole server, so a key that is limited to a workspace cannot have them",
+        )?;
+        self.create_in(Some(self.tenants.find(&workspace).await?), CreateApiKey { name, scopes }).await
+    }
+
+    /// The workspace that the key is limited to.
+    pub async fn workspace_of(&self, key: IntegrationId) -> Result<Option<RoomId>, Error> {
+        self.tenants.of_key(key).await
+    }
+
+    async fn create_in(&self, workspace: Option<RoomId>, request: CreateApiKey) -> Result<CreatedApiKey, Error> {
         Self::validate(&request)?;
         self.make_room().await?;
         let CreateApiKey { name, mut scopes } = request;
@@ -40,9 +62,12 @@ impl ApiKeys {
         let secret = secret::bearer(KEY_PREFIX)?;
         let (id, hash) = secret::identify(&secret);
         let record = ApiKeyRecord { id, hash, name: name.trim().to_owned(), scopes, created_at: now_ms(), revoked_at: None };
+        if let Some(workspace) = workspace {
+            tenants::assign(&self.registry.host, TenancyKind::ApiKey, id.0, workspace).await?;
+        }
         self.registry.host.records().store(&record, Expect::Absent).await?;
         self.registry.publish().await?;
-        Ok(CreatedApiKey { key: describe(record), secret })
+        Ok(CreatedApiKey { key: describe(record, workspace), secret })
     }
 
     async fn make_room(&self) -> Result<(), Error> {
@@ -58,7 +83,12 @@ impl ApiKeys {
     pub async fn list(&self) -> Result<Vec<ApiKey>, Error> {
         let mut keys = self.stored().await?;
         keys.sort_by_key(|key| (key.revoked_at.is_some(), key.created_at));
-        Ok(keys.into_iter().map(describe).collect())
+        let mut described = Vec::with_capacity(keys.len());
+        for key in keys {
+            let workspace = self.workspace_of(key.id).await?;
+            described.push(describe(key, workspace));
+        }
+        Ok(described)
     }
 
     pub async fn revoke(&self, id: IntegrationId) -> Result<(), Error> {
@@ -90,6 +120,6 @@ impl ApiKeys {
     }
 }
 
-fn describe(ApiKeyRecord { id, hash: _, name, scopes, created_at, revoked_at }: ApiKeyRecord) -> ApiKey {
-    ApiKey { id, name, scopes, created_at, revoked_at }
+fn describe(ApiKeyRecord { id, hash: _, name, scopes, created_at, revoked_at }: ApiKeyRecord, workspace: Option<RoomId>) -> ApiKey {
+    ApiKey { id, name, scopes, created_at, revoked_at, workspace }
 }

@@ -17,19 +17,21 @@ class RealtimeError(Exception):
             `token_callback` for a failed token callback, and `protocol_error` if the server rejected the connection's frames.
         temporary: Whether the client retries. Methods raise only permanent errors; temporary ones arrive in `Retrying` notices.
         retry_after: The delay that the server asked for, in seconds.
-    """
+        reason: Which restriction caused a `forbidden`, such as `banned`, `timed_out` or `slow_mode`.    """
 
-    def __init__(self, detail: str, code: str = "offline", *, temporary: bool = False, retry_after: float = 0) -> None:
+    def __init__(
+        self, detail: str, code: str = "offline", *, temporary: bool = False, retry_after: float = 0, reason: str | None = None
+    ) -> None:
         super().__init__(detail)
         self.code = code
         self.temporary = temporary or code == "offline"
         self.retry_after = retry_after
-
+        self.reason = reason
 
 def error_of(frame: Json) -> RealtimeError:
     """Convert an `error` frame. An unknown code is permanent."""
-    code = frame["code"]
-    return RealtimeError(frame["message"], code, temporary=code in TEMPORARY_CODES, retry_after=frame.get("retry_after_ms", 0) / 1000)
+    code, retry_after = frame["code"], frame.get("retry_after_ms", 0) / 1000
+    return RealtimeError(frame["message"], code, temporary=code in TEMPORARY_CODES, retry_after=retry_after, reason=frame.get("reason"))
 
 
 def backoff(failures: int, first: float = 0.2, longest: float = 10) -> float:

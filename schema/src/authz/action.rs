@@ -40,6 +40,8 @@ pub enum Action {
     Pin,
     Upload,
     RunCommand,
+    /// Click a button of a bot's message.
+    ClickButton,
     /// Create, edit, rename or restore a document.
     EditDocument,
     DeleteDocument {
@@ -151,6 +153,7 @@ impl Action {
                 }
             }
             Join | View => Impact::Entry,
+            ClickButton => Impact::Visible,
             Signal | AnnounceDevices | React | UseAssistant | MentionAll | EnableEncryption => Impact::Visible,
             CreateRoom | CreateChannel | Invite { .. } | Remove { .. } | ChangeRole { .. } | Recover | DeleteRoom => Impact::Visible,
             ChangeSettings | Archive | SetPicture | ManageEmoji | ManageAssistant | SetRetention | SetTimer | SetAccess => Impact::Visible,
@@ -169,7 +172,7 @@ impl Action {
         let reads = matches!(self, Read | View | Export | Report | UseAssistant);
         let deletes = matches!(self, DeleteMessage { own: true } | DeleteDocument { own: true } | PurgeVersions { own: true });
         let posts = matches!(self, Signal | AnnounceDevices | Post | React | RemoveReaction | EditMessage { .. } | Upload | RunCommand);
-        !(reads || deletes || posts || matches!(self, Leave | EditDocument | WriteFolder | DeleteFile { .. } | JoinCall))
+        !(reads || deletes || posts || matches!(self, ClickButton | Leave | EditDocument | WriteFolder | DeleteFile { .. } | JoinCall))
     }
 
     /// An archived room can be read, moderated, restored and deleted, and access to it can be revoked.

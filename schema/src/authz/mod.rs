@@ -128,6 +128,7 @@ fn role_allows(action: Action, role: Role, is_manager: bool, has_peer: bool, kin
         Post | Upload | RunCommand | EditDocument | WriteFolder | JoinCall => !is(RoomKind::Workspace),
         MentionAll | PresentStream if is(RoomKind::Channel) => is_moderator,
         MentionAll | PresentStream | Pin | BrowseChannels | CreateChannel => is_member,
+        ClickButton => true,
         EditMessage { own } => own,
         DeleteMessage { own } | DeleteDocument { own } | PurgeVersions { own } => own || is_moderator,
         // A folder is shared: every member may delete any path, and its versions remain.

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use actors::ViewerRequest;
-use features::server_api::room_id;
 use schema::client::{Messages, Subscribe};
 use schema::server::Refusal;
 use schema::{ClientEvent, ConnectionId, ErrorCode, ServerEvent, UserId};
@@ -37,11 +36,17 @@ impl Dispatcher {
     async fn subscribe(&self, connection: ConnectionId, user: Option<UserId>, request: Subscribe) -> Result<(), Refusal> {
         let Subscribe { id, room, name, token, after } = request;
         let refusal = |code, message: &str| Refusal { message: message.to_owned(), ..Refusal::new(id, code) };
+        let failed = |error: features::Error| Refusal::new(id, error.code);
         let room = match (room, name) {
             (Some(room), None) => room,
-            (None, Some(name)) => room_id(&name),
+            (None, Some(name)) => self.tenants.room_named(user, &name).await.map_err(failed)?,
             _ => return Err(refusal(ErrorCode::BadRequest, "fields `room`, `name`: specify exactly one")),
         };
+        if let Some(user) = user.filter(|_| token.is_none())
+            && self.tenants.hides(user, room).await.map_err(failed)?
+        {
+            return Err(Refusal::new(id, ErrorCode::NotFound));
+        }
         match token.as_deref().map(|token| self.auth.check_viewer_token(token)) {
             Some(Ok(granted)) if granted != room => Err(refusal(ErrorCode::Unauthenticated, "field `token`: it is for another room")),
             Some(Err(code)) => Err(refusal(code, "field `token`: the viewer token is invalid or has expired; request a new one")),

@@ -2,10 +2,14 @@
 
 use std::sync::Arc;
 
+use anyhow::Context;
+use features::moderation::Moderation;
 use features::personal::{BoxFuture, PersonalData};
 use features::platform::attempts::SharedAttempts;
+use features::{Host, tenants};
 use schema::UserId;
-use schema::rest::SingleSignOn;
+use schema::record::TenancyKind;
+use schema::rest::{LinkedIdentity, SingleSignOn};
 use serde_json::{Value, json};
 
 use super::context::Wiring;
@@ -22,7 +26,10 @@ pub async fn start(cx: &mut Wiring<'_>) -> anyhow::Result<()> {
     }
     cx.provide(Arc::new(JwtIssuers::new(&config.jwt, &client)));
     cx.auth.set_policy(SignInPolicy { has_jwt_issuer: !config.jwt.all().is_empty(), sso });
-    cx.personal_data.push(Arc::new(SignInData(cx.auth.clone())));
+    let moderation = cx.get::<Moderation>().context("moderation is not running")?;
+    let (host, inheriting) = (cx.host.clone(), moderation.clone());
+    cx.auth.on_new_identity(Box::new(move |user, identity| Box::pin(prepare_account(host.clone(), inheriting.clone(), user, identity))));
+    cx.personal_data.push(Arc::new(SignInData { auth: cx.auth.clone(), host: cx.host.clone(), moderation }));
     cx.room_data.push(Arc::new(LinkData(cx.auth.clone())));
     if !config.cluster.listen.is_empty() && config.redis.url.is_empty() {
         cx.auth.share_attempts(SharedAttempts::start(cx.host.clone(), cx.ephemeral.clone()));
@@ -30,7 +37,19 @@ pub async fn start(cx: &mut Wiring<'_>) -> anyhow::Result<()> {
     Ok(())
 }
 
-struct SignInData(Auth);
+/// Gives a new account its tenant and its identity's earlier sanctions. Returns whether it is banned from the server.
+async fn prepare_account(host: Host, moderation: Moderation, user: UserId, identity: LinkedIdentity) -> Result<bool, features::Error> {
+    if let (Some(workspace), _) = tenants::split_issuer(&identity.issuer) {
+        tenants::assign(&host, TenancyKind::User, user.0, workspace).await?;
+    }
+    moderation.inherit_sanctions(user, &identity).await
+}
+
+struct SignInData {
+    auth: Auth,
+    host: Host,
+    moderation: Moderation,
+}
 
 impl PersonalData for SignInData {
     fn name(&self) -> &'static str {
@@ -39,18 +58,21 @@ impl PersonalData for SignInData {
 
     fn export(&self, user: UserId) -> BoxFuture<'_, anyhow::Result<Value>> {
         Box::pin(async move {
-            let (identities, totp) = (self.0.identities(user).await?, self.0.has_totp(user).await?);
+            let (identities, totp) = (self.auth.identities(user).await?, self.auth.has_totp(user).await?);
             Ok(json!({ "identities": identities, "totp": totp }))
         })
     }
 
     fn erase(&self, user: UserId) -> BoxFuture<'_, anyhow::Result<()>> {
         Box::pin(async move {
-            for identity in self.0.identities(user).await? {
-                self.0.unlink_identity(user, &identity).await?;
+            let identities = self.auth.identities(user).await?;
+            let rooms = if identities.is_empty() { Vec::new() } else { features::privacy::rooms_ever_joined(&self.host, user).await? };
+            self.moderation.hold_sanctions(user, &identities, &rooms).await?;
+            for identity in &identities {
+                self.auth.unlink_identity(user, identity).await?;
             }
-            self.0.mark_managed(user).await?;
-            Ok(self.0.remove_totp(user).await?)
+            self.auth.mark_managed(user).await?;
+            Ok(self.auth.remove_totp(user).await?)
         })
     }
 }

@@ -16,6 +16,7 @@ pub async fn start(cx: &mut Wiring<'_>) -> anyhow::Result<()> {
     let moderation = cx.get::<Moderation>().context("moderation is not running")?;
     cx.personal_data.push(Arc::new(moderation.blocks.clone()));
     cx.provide(moderation.blocks.clone());
+    cx.provide(moderation.tenants.clone());
     cx.room_data.push(Arc::new(moderation));
 
     let audit = Audit::new(cx.host.clone());

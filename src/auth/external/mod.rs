@@ -5,6 +5,7 @@
 mod names;
 mod placeholders;
 
+use futures_util::future::BoxFuture;
 use schema::UserId;
 use schema::record::{ExternalIdentity, ManagedAccount, User};
 use schema::rest::LinkedIdentity;
@@ -30,7 +31,15 @@ pub struct ExternalUser {
     pub display: Option<String>,
 }
 
+/// Prepares an account that is about to be created for an identity, and returns whether it is banned from the server. It must be
+/// idempotent, because an interrupted creation is repeated.
+pub(crate) type OnNewIdentity = Box<dyn Fn(UserId, LinkedIdentity) -> BoxFuture<'static, Result<bool, features::Error>> + Send + Sync>;
+
 impl Auth {
+    /// Must be called at most once, before the node serves requests.
+    pub(crate) fn on_new_identity(&self, prepare: OnNewIdentity) {
+        let _ = self.0.on_new_identity.set(prepare);
+    }
     /// Returns the identity's user, and whether this call created it. Errors: `Rule`.
     pub async fn upsert_external(&self, external: ExternalUser) -> Result<(User, bool), Error> {
         let identity = LinkedIdentity { issuer: external.issuer.clone(), subject: external.subject.clone() };
@@ -66,12 +75,18 @@ impl Auth {
             return Ok((user, false));
         }
         self.list_identity(id, identity).await?;
+        if let Some(prepare) = self.0.on_new_identity.get()
+            && prepare(id, identity.clone()).await.map_err(|error| Error::Refused(error.code, error.detail))?
+        {
+            Box::pin(self.set_banned(id, true)).await?;
+        }
         for name in names::candidates(external, id) {
             if self.claim(&name, id).await?.is_none() {
                 continue;
             }
             let display = names::display(external).unwrap_or_else(|| name.clone());
             let user = User { id, name, display, admin: false, created_at: self.now(), last_seen: None };
+            self.announce(id, features::webhooks::AccountChange::Created).await?;
             self.index_new_user(&user).await?;
             if let Put::Conflict { .. } = self.put(&user, Expect::Absent).await? {
                 self.reindex_user(id).await?;

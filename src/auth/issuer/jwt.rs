@@ -28,8 +28,15 @@ impl JwtIssuers {
         Self(settings.all().into_iter().map(issuer).collect())
     }
 
-    /// Several entries may name one issuer, for example while its secret is rotated. Any of them can accept the token.
+    /// Like `verify_with_workspace`, for issuers without a workspace claim.
     pub async fn verify(&self, token: &str) -> Result<ExternalUser, Error> {
+        Ok(self.verify_with_workspace(token).await?.0)
+    }
+
+    /// Returns the user, and the value of the issuer's workspace claim if it has one.
+    ///
+    /// Several entries may name one issuer, for example while its secret is rotated. Any of them can accept the token.
+    pub async fn verify_with_workspace(&self, token: &str) -> Result<(ExternalUser, Option<String>), Error> {
         if self.0.is_empty() {
             return Err(invalid("no issuer is configured; set `jwt.issuer` and its key"));
         }
@@ -41,7 +48,7 @@ impl JwtIssuers {
                 continue;
             }
             match issuer.verify(token).await {
-                Ok(claims) => return user_of(&issuer.settings.issuer, &claims),
+                Ok(claims) => return Ok((user_of(&issuer.settings.issuer, &claims)?, issuer.workspace(&claims)?)),
                 Err(error) => first_error = first_error.or(Some(error)),
             }
         }
@@ -50,6 +57,15 @@ impl JwtIssuers {
 }
 
 impl Issuer {
+    fn workspace(&self, claims: &Value) -> Result<Option<String>, Error> {
+        let claim = &self.settings.workspace_claim;
+        match &claims[claim.as_str()] {
+            _ if claim.is_empty() => Ok(None),
+            Value::String(name) if !name.is_empty() => Ok(Some(name.clone())),
+            Value::Number(name) if !name.is_f64() => Ok(Some(name.to_string())),
+            _ => Err(invalid(&format!("`{claim}` is missing or has the wrong type"))),
+        }
+    }
     async fn verify(&self, token: &str) -> Result<Value, Error> {
         let IssuerSettings { issuer, audience, jwks_url, .. } = &self.settings;
         let expected = Expected { issuer, audience };

@@ -1,5 +1,6 @@
 //! The `[jwt]` and `[oidc]` configuration sections.
 
+use features::tenants::Permission;
 use jsonwebtoken::DecodingKey;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -25,6 +26,15 @@ pub struct JwtSettings {
     pub public_key: String,
     /// Shared HMAC secret of at least 32 bytes.
     pub secret: String,
+    /// The claim that holds the id or external id of the user's workspace. If set, every token needs it.
+    ///
+    /// The user belongs to that tenant and joins it. The tenant is part of each user's identity, so setting this creates new users.
+    pub workspace_claim: String,
+    /// What this issuer's users may not do: `create_rooms`, `invite`, `search_directory`, `edit_profile`, `delete_account`.
+    ///
+    /// It also applies to the users of the server API, even without `jwt.issuer`.
+    #[schemars(with = "Vec<String>")]
+    pub deny: Vec<Permission>,
     /// More issuers, as `[[jwt.issuers]]` tables with the same keys. Not available as a variable.
     pub issuers: Vec<IssuerSettings>,
 }
@@ -38,6 +48,9 @@ pub struct IssuerSettings {
     pub jwks_url: String,
     pub public_key: String,
     pub secret: String,
+    pub workspace_claim: String,
+    #[schemars(with = "Vec<String>")]
+    pub deny: Vec<Permission>,
 }
 
 /// Single sign-on with an OpenID Connect provider.
@@ -60,6 +73,9 @@ pub struct OidcSettings {
     pub create_users: bool,
     /// Admit only users with a verified e-mail address in one of these domains. Empty admits all of the provider's users.
     pub allowed_domains: Vec<String>,
+    /// What the provider's users may not do. It takes the same values as `jwt.deny`.
+    #[schemars(with = "Vec<String>")]
+    pub deny: Vec<Permission>,
 }
 
 impl Default for OidcSettings {
@@ -73,14 +89,16 @@ impl Default for OidcSettings {
             only: false,
             create_users: true,
             allowed_domains: Vec::new(),
+            deny: Vec::new(),
         }
     }
 }
 
 impl JwtSettings {
     fn primary(&self) -> Option<IssuerSettings> {
-        let Self { issuer, audience, jwks_url, public_key, secret, issuers: _ } = self.clone();
-        Some(IssuerSettings { issuer, audience, jwks_url, public_key, secret }).filter(|primary| *primary != IssuerSettings::default())
+        let Self { issuer, audience, jwks_url, public_key, secret, workspace_claim, deny, issuers: _ } = self.clone();
+        let primary = IssuerSettings { issuer, audience, jwks_url, public_key, secret, workspace_claim, deny: Vec::new() };
+        (primary != IssuerSettings::default()).then_some(IssuerSettings { deny, ..primary })
     }
 
     pub fn all(&self) -> Vec<IssuerSettings> {

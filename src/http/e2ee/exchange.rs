@@ -1,20 +1,31 @@
 //! What users exchange: public keys, signatures and to-device messages.
 
 use axum::Json;
+use axum::extract::State;
 use axum::http::StatusCode;
 use features::e2ee::KeyServer;
-use schema::rest::{ClaimKeys, ClaimedKeys, PutKeyIdentity, QueriedKeys, QueryKeys, SendToDevices, SentToDevices, UploadSignature};
+use schema::ErrorCode;
+use schema::rest::{
+    ClaimKeys, ClaimedKeys, PutKeyIdentity, QueriedKeys, QueryKeys, SendToDevices, SentToDevices, UploadSignature, UserKeys,
+};
 
-use crate::http::Problem;
 use crate::http::request::{Body, Caller};
 use crate::http::service::Service;
+use crate::http::{Http, Problem, tenants};
 
+/// A user whom the caller may not look up appears to have no keys.
 pub async fn query(
+    State(http): State<Http>,
     Caller(who): Caller,
     Service(keys): Service<KeyServer>,
     Body(body): Body<QueryKeys>,
 ) -> Result<Json<QueriedKeys>, Problem> {
-    Ok(Json(QueriedKeys { users: keys.query(who.user, body.users).await? }))
+    let mut users = keys.query(who.user, body.users.clone()).await?;
+    let visible = tenants::visible(&http, who, &body.users).await?;
+    for hidden in users.iter_mut().filter(|keys| !visible.contains(&keys.user)) {
+        *hidden = UserKeys { user: hidden.user, devices: Vec::new(), master: None, self_signing: None, user_signing: None };
+    }
+    Ok(Json(QueriedKeys { users }))
 }
 
 pub async fn claim(
@@ -43,10 +54,14 @@ pub async fn put_identity(
 }
 
 pub async fn sign(
+    State(http): State<Http>,
     Caller(who): Caller,
     Service(keys): Service<KeyServer>,
     Body(body): Body<UploadSignature>,
 ) -> Result<StatusCode, Problem> {
+    if tenants::visible(&http, who, &[body.user]).await?.is_empty() {
+        return Err(ErrorCode::NotFound.into());
+    }
     keys.add_signature(who.user, body).await?;
     Ok(StatusCode::NO_CONTENT)
 }

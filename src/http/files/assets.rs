@@ -9,14 +9,15 @@ use features::files::Files;
 use futures_util::future::try_join_all;
 use schema::authz::Action;
 use schema::record::AssetScope;
-use schema::rest::{CustomEmoji, CustomEmojiList, PictureLink, Pictures};
+use schema::rest::{ApiScope, CustomEmoji, CustomEmojiList, PictureLink, Pictures};
 use schema::{ErrorCode, FileId, RoomId, RoomKind, UserId};
 use serde::Deserialize;
 
 use super::transfer::FileBody;
+use crate::http::integration::ServerKey;
 use crate::http::request::{Caller, Params, QueryParams};
 use crate::http::service::Service;
-use crate::http::{Http, Problem};
+use crate::http::{Http, Problem, tenants};
 
 const IDS_MAX: usize = 100;
 const PARALLEL_READS: usize = 16;
@@ -35,7 +36,10 @@ pub async fn pictures(
     QueryParams(query): QueryParams<PictureQuery>,
 ) -> Result<Json<Pictures>, Problem> {
     let mut pictures = Pictures { users: Vec::new(), rooms: Vec::new() };
-    for (user, url) in look_up::<UserId>(&files, &query.users, AssetScope::UserPicture).await? {
+    let found = look_up::<UserId>(&files, &query.users, AssetScope::UserPicture).await?;
+    let users: Vec<UserId> = found.iter().map(|(user, _)| *user).collect();
+    let visible = tenants::visible(&http, who, &users).await?;
+    for (user, url) in found.into_iter().filter(|(user, _)| visible.contains(user)) {
         pictures.users.push(PictureLink { id: user.to_string(), url });
     }
     for (room, url) in look_up::<RoomId>(&files, &query.rooms, AssetScope::RoomPicture).await? {
@@ -91,6 +95,31 @@ pub async fn remove_room(
     Params(room): Params<RoomId>,
 ) -> Result<StatusCode, Problem> {
     http.permit(who.user, room, Action::SetPicture).await?;
+    files.remove_picture(AssetScope::RoomPicture(room)).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+pub async fn set_room_by_key(
+    State(http): State<Http>,
+    key: ServerKey,
+    Service(files): Service<Files>,
+    Params(room): Params<RoomId>,
+    body: FileBody,
+) -> Result<StatusCode, Problem> {
+    key.require(ApiScope::Rooms)?;
+    http.permit(UserId::SYSTEM, room, Action::SetPicture).await?;
+    files.set_unowned_picture(room, body.length, body.content).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+pub async fn remove_room_by_key(
+    State(http): State<Http>,
+    key: ServerKey,
+    Service(files): Service<Files>,
+    Params(room): Params<RoomId>,
+) -> Result<StatusCode, Problem> {
+    key.require(ApiScope::Rooms)?;
+    http.permit(UserId::SYSTEM, room, Action::SetPicture).await?;
     files.remove_picture(AssetScope::RoomPicture(room)).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -6,16 +6,25 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
-use schema::rest::{ExchangeToken, Tokens};
+use features::tenants::{Tenants, issuer_in};
+use schema::ErrorCode;
+use schema::authz::Denial;
+use schema::rest::{ExchangeToken, SanctionKind, Tokens};
 
 use crate::auth::issuer::JwtIssuers;
 use crate::http::auth::ClientInfo;
 use crate::http::request::Body;
-use crate::http::{Http, Problem};
+use crate::http::{Http, Problem, tenants};
 
 pub async fn exchange(State(http): State<Http>, client: ClientInfo, Body(body): Body<ExchangeToken>) -> Result<Json<Tokens>, Problem> {
-    let external = http.service::<Arc<JwtIssuers>>()?.verify(&body.token).await?;
+    let (mut external, claimed) = http.service::<Arc<JwtIssuers>>()?.verify_with_workspace(&body.token).await?;
+    let workspace = if let Some(name) = claimed { Some(http.service::<Tenants>()?.find(&name).await?) } else { None };
+    external.issuer = issuer_in(workspace, &external.issuer);
     let (user, _) = http.0.auth.upsert_external(external).await?;
+    // A disabled account may be in the middle of its erasure, so it must not join. It gets no token either.
+    if workspace.is_some() && !http.0.auth.is_disabled(user.id).await? && !tenants::join(&http, workspace, user.id).await? {
+        return Err(Problem::new(ErrorCode::Forbidden, Denial::Sanctioned(SanctionKind::Ban).message()));
+    }
     Ok(Json(http.0.auth.issue_access(user.id, client.origin(body.device.unwrap_or_default(), body.label)).await?))
 }
 

@@ -6,19 +6,24 @@ use axum::extract::FromRequestParts;
 use axum::http::HeaderMap;
 use axum::http::request::Parts;
 use features::server_api::KEY_PREFIX;
+use features::tenants::Tenants;
 use schema::authz::{Action, Context, Facts, Principal, decide};
 use schema::record::{ApiKeyRecord, Ceiling, Issuer};
 use schema::rest::{ApiScope, AuditActor};
-use schema::{ErrorCode, UserId};
+use schema::{ErrorCode, RoomId, UserId};
 
 use super::ServerApi;
 use crate::auth::Delegation;
 use crate::http::moderation::audit;
 use crate::http::request::{Admin, bearer};
-use crate::http::{Http, Problem};
+use crate::http::{Http, Problem, tenants};
+
+/// Limits one request of an unlimited key to a workspace.
+const WORKSPACE_HEADER: &str = "hubbub-workspace";
 
 /// A valid API key. The handler must call `require`.
-pub struct ServerKey(pub Arc<ApiKeyRecord>);
+#[derive(Clone)]
+pub struct ServerKey(pub Arc<ApiKeyRecord>, Option<RoomId>);
 
 /// A server administrator or an API key. The handler must call `require`.
 pub enum Operator {
@@ -34,17 +39,59 @@ impl FromRequestParts<Http> for ServerKey {
     type Rejection = Problem;
 
     async fn from_request_parts(parts: &mut Parts, http: &Http) -> Result<Self, Problem> {
-        let missing = || Problem::new(ErrorCode::Unauthenticated, "this route requires an API key; create one with `hubbub apikey create`");
-        let secret = api_key(&parts.headers).ok_or_else(missing)?;
+        if let Some(confined) = parts.extensions.get::<Self>() {
+            return Ok(confined.clone());
+        }
+        let key = Self::authenticate(http, &parts.headers).await?;
+        if key.workspace().is_some() {
+            return Err(Problem::new(ErrorCode::Forbidden, "a key that is limited to a workspace cannot make this request"));
+        }
+        Ok(key)
+    }
+}
+
+impl ServerKey {
+    /// Verifies the key and counts the request. The caller must confine a key that has a `workspace`.
+    pub async fn authenticate(http: &Http, headers: &HeaderMap) -> Result<Self, Problem> {
+        let key = Self::identify(http, headers).await?;
         let api = http.service::<Arc<ServerApi>>()?;
-        let key = api.keys.verify(secret).await?;
         if let Some(budget) = api.budget
-            && let Ok(Err(ms)) = api.ephemeral.count(budget, key.hash).await
+            && let Ok(Err(ms)) = api.ephemeral.count(budget, key.0.hash).await
         {
             return Err(Problem::new(ErrorCode::RateLimited, "this API key exceeded its rate limit; retry later").after_ms(ms));
         }
-        audit::actor(AuditActor::ApiKey(key.id.to_string()));
-        Ok(Self(key))
+        audit::actor(AuditActor::ApiKey(key.0.id.to_string()));
+        Ok(key)
+    }
+
+    /// Like `authenticate`, without counting the request.
+    pub async fn identify(http: &Http, headers: &HeaderMap) -> Result<Self, Problem> {
+        let missing = || Problem::new(ErrorCode::Unauthenticated, "this route requires an API key; create one with `hubbub apikey create`");
+        let secret = api_key(headers).ok_or_else(missing)?;
+        let api = http.service::<Arc<ServerApi>>()?;
+        let key = api.keys.verify(secret).await?;
+        let limit = api.keys.workspace_of(key.id).await?;
+        let Some(name) = headers.get(WORKSPACE_HEADER) else { return Ok(Self(key, limit)) };
+        let name = percent_encoding::percent_decode(name.as_bytes()).decode_utf8_lossy().into_owned();
+        let found = http.service::<Tenants>()?.find(name.strip_prefix("ext:").unwrap_or(&name)).await;
+        match found {
+            Ok(workspace) if limit.is_none_or(|limit| limit == workspace) => Ok(Self(key, Some(workspace))),
+            Err(error) if limit.is_none() || error.code.is_temporary() => Err(error.into()),
+            _ => Err(Problem::new(ErrorCode::Forbidden, "header `Hubbub-Workspace`: this key is limited to another workspace")),
+        }
+    }
+
+    /// The tenant that this request is limited to.
+    pub fn workspace(&self) -> Option<RoomId> {
+        self.1
+    }
+
+    /// Errors: `not_found` if the request is limited to a tenant that does not own the account.
+    pub async fn check_user(&self, http: &Http, user: UserId) -> Result<(), Problem> {
+        if self.1.is_some() && http.service::<Tenants>()?.of_user(user).await? != self.1 {
+            return Err(tenants::no_user());
+        }
+        Ok(())
     }
 }
 
@@ -84,7 +131,7 @@ impl Operator {
     pub fn delegation(&self) -> Delegation {
         match self {
             Self::Admin(_) => Delegation { issuer: Issuer::Server, ceiling: Ceiling::Chat },
-            Self::Key(key) => ServerKey(key.clone()).delegation(),
+            Self::Key(key) => ServerKey(key.clone(), None).delegation(),
         }
     }
 

@@ -4,7 +4,7 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use schema::IntegrationId;
-use schema::rest::{ApiKeys, CreateApiKey, CreatedApiKey};
+use schema::rest::{ApiKeys, CreatedApiKey, NewApiKey};
 
 use super::Api;
 use crate::http::moderation::audit;
@@ -20,11 +20,14 @@ pub async fn create(
     State(http): State<Http>,
     _: Admin,
     Service(api): Api,
-    Body(body): Body<CreateApiKey>,
+    Body(body): Body<NewApiKey>,
 ) -> Result<Json<CreatedApiKey>, Problem> {
     http.0.auth.close_setup().await?;
-    let created = api.keys.create(body).await?;
+    let created = api.keys.issue(body).await?;
     audit::target("key", created.key.id);
+    if let Some(workspace) = created.key.workspace {
+        audit::target("workspace", workspace);
+    }
     Ok(Json(created))
 }
 

@@ -4,6 +4,7 @@ use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use features::moderation::SERVER;
 use features::server_api::KEY_PREFIX;
+use features::tenants::Tenants;
 use schema::authz::{Action, Context, Facts, Principal, decide};
 use schema::rest::ApiScope;
 use schema::{ErrorCode, RoomId, RoomKind, UserId};
@@ -19,11 +20,13 @@ pub struct Moderator {
     pub user: UserId,
     /// `None` for an API key.
     session: Option<Identity>,
+    /// The workspace that an API key is limited to.
+    limit: Option<RoomId>,
 }
 
 impl From<Identity> for Moderator {
     fn from(who: Identity) -> Self {
-        Self { user: who.user, session: Some(who) }
+        Self { user: who.user, session: Some(who), limit: None }
     }
 }
 
@@ -32,8 +35,9 @@ impl FromRequestParts<Http> for Moderator {
 
     async fn from_request_parts(parts: &mut Parts, http: &Http) -> Result<Self, Problem> {
         if bearer(&parts.headers).is_some_and(|token| token.starts_with(KEY_PREFIX)) {
-            ServerKey::from_request_parts(parts, http).await?.require(ApiScope::Moderation)?;
-            return Ok(Self { user: UserId::SYSTEM, session: None });
+            let key = ServerKey::from_request_parts(parts, http).await?;
+            key.require(ApiScope::Moderation)?;
+            return Ok(Self { user: UserId::SYSTEM, session: None, limit: key.workspace() });
         }
         Ok(Caller::from_request_parts(parts, http).await?.0.into())
     }
@@ -42,6 +46,12 @@ impl FromRequestParts<Http> for Moderator {
 impl Moderator {
     /// Decides the action in a room. On the server, every moderation action is `ModerateServer`.
     pub async fn check(self, http: &Http, target: RoomId, action: Action) -> Result<(), Problem> {
+        if self.limit.is_some() && target == SERVER {
+            return Err(Problem::new(ErrorCode::Forbidden, "a key that is limited to a workspace cannot moderate the server"));
+        }
+        if self.limit.is_some() && http.service::<Tenants>()?.of_room(target).await? != self.limit {
+            return Err(ErrorCode::NotFound.into());
+        }
         if target != SERVER {
             return http.permit(self.user, target, action).await;
         }

@@ -9,13 +9,14 @@ use schema::rest::BlockedUsers;
 
 use crate::http::request::{Caller, Params};
 use crate::http::service::Service;
-use crate::http::{Http, Problem};
+use crate::http::{Http, Problem, tenants};
 
 pub async fn list(Caller(who): Caller, Service(blocks): Service<Blocks>) -> Result<Json<BlockedUsers>, Problem> {
     Ok(Json(BlockedUsers { users: blocks.list(who.user).await? }))
 }
 
 pub async fn block(State(http): State<Http>, Caller(who): Caller, Params(other): Params<UserId>) -> Result<StatusCode, Problem> {
+    tenants::require_visible(&http, who, other).await?;
     set(&http, who.user, other, true).await
 }
 

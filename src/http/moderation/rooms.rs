@@ -5,9 +5,10 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use features::moderation::Moderation;
-use schema::RoomId;
+use features::tenants::Tenants;
 use schema::authz::Action;
 use schema::rest::{BulkDelete, BulkDeleted, PostingLimits, PostingStatus};
+use schema::{ErrorCode, RoomId};
 
 use super::access::Moderator;
 use super::audit;
@@ -22,7 +23,9 @@ pub async fn posting(
     Params(room): Params<RoomId>,
 ) -> Result<Json<PostingStatus>, Problem> {
     let node = &http.0.node;
-    // The policy decides for viewers, rather than `Action::View`, so that a banned viewer can read the reason.
+    if http.service::<Tenants>()?.hides(who.user, room).await? {
+        return Err(ErrorCode::NotFound.into());
+    } // The policy decides for viewers, rather than `Action::View`, so that a banned viewer can read the reason.
     if node.authorize(who.user, room, Action::Read).await.is_err() && !node.reader().access(room).await.map_err(code_of)?.admits_signed_in()
     {
         node.authorize(who.user, room, Action::ReviewModeration).await?;

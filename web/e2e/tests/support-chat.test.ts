@@ -6,7 +6,7 @@ import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { LIMITS } from '@hubbub/sdk';
-import type { Locator } from 'playwright-core';
+import type { Browser, Locator } from 'playwright-core';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { Backend } from '../src/backend';
 import { eventually, openBrowser, Tab } from '../src/browser';
@@ -14,6 +14,8 @@ import { picture, serious } from '../src/look';
 import { freePort } from '../src/node';
 
 const repository = resolve(import.meta.dirname, '../../..');
+const DENIED = 'create_rooms,invite,search_directory,edit_profile,delete_account';
+const AGENT_PASSWORD = 'agent password';
 let backend: Backend;
 let shop: string;
 let options: { cwd: string; env: NodeJS.ProcessEnv };
@@ -33,9 +35,9 @@ const typeUntilVisible = (input: Locator, indicator: Locator) =>
 beforeAll(async () => {
   const port = await freePort();
   shop = `http://127.0.0.1:${port}`;
-  backend = await Backend.start({ HUBBUB_EDGE_ORIGINS: shop });
+  backend = await Backend.start({ HUBBUB_EDGE_ORIGINS: shop, HUBBUB_AUTH_CONTACTS: 'workspace', HUBBUB_JWT_DENY: DENIED });
   const { directory, url } = backend.node;
-  const env = { ...process.env, PORT: String(port), CHAT_URL: url, CHAT_API_KEY: backend.apiKey, CHAT_AGENT: backend.admin.id };
+  const env = { ...process.env, PORT: String(port), CHAT_URL: url, CHAT_API_KEY: backend.apiKey, AGENT_PASSWORD };
   options = { cwd: join(directory, 'examples/support-chat'), env };
   cpSync(join(repository, 'examples/support-chat'), options.cwd, {
     recursive: true,
@@ -80,44 +82,67 @@ test("the package's types resolve under Node's rules, and the example passes the
   expect(result).toEqual({ stdout: '', stderr: '' });
 });
 
-test('a customer logs in to the shop and chats with a bot and an agent', { timeout: 240_000 }, async () => {
+/** Opens the example in a browser context of its own, and logs in to a shop. */
+async function logIn(browser: Browser, shopName: string, name: string, password: string): Promise<Tab> {
+  const tab = await Tab.open(browser, shop);
+  await tab.page.goto(shop);
+  await tab.page.getByLabel('Shop').selectOption({ label: shopName });
+  await tab.page.getByLabel('Name').fill(name);
+  await tab.page.getByLabel('Password').fill(password);
+  if (name === 'Sam') await picture(tab, 'support-chat-login');
+  await tab.page.getByRole('button', { name: 'Log in' }).click();
+  return tab;
+}
+
+async function write({ page }: Tab, text: string): Promise<void> {
+  await page.getByLabel('Message').fill(text);
+  await page.getByRole('button', { name: 'Send' }).click();
+}
+
+test('customers of two shops chat with a streaming bot and with their own agent', { timeout: 240_000 }, async () => {
   await start('server.js');
   expect((await fetch(`${shop}/chat-session`)).status).toBe(401);
   const browser = await openBrowser();
   onTestFinished(() => browser.close());
-  const customer = await Tab.open(browser, shop);
+  const customer = await logIn(browser, 'Acorn Books', 'Ada', 'shop password');
   const { page } = customer;
-  await page.goto(shop);
-  await page.getByLabel('Name').fill('Ada');
-  await page.getByLabel('Password').fill('shop password');
-  await picture(customer, 'support-chat-login');
-  await page.getByRole('button', { name: 'Log in' }).click();
-  await page.getByLabel('Message').fill('Where is my <b>parcel</b>?');
-  await page.getByRole('button', { name: 'Send' }).click();
+  const streaming = page.locator('article[aria-busy]').filter({ hasText: 'Thanks' }).waitFor();
+  await write(customer, 'Where is my <b>parcel</b>?');
+  await streaming;
   const shown = () => page.getByRole('log').locator('p').allInnerTexts();
-  const conversation = ['Where is my <b>parcel</b>?', 'Thanks! An agent will be with you shortly.', 'It arrives today.'];
+  const greeting = 'Thanks for writing to Acorn Books! Sam has your message and will be with you shortly.';
+  const conversation = ['Where is my <b>parcel</b>?', greeting, 'It arrives today.'];
   await eventually(shown).toEqual(conversation.slice(0, 2));
 
-  const agent = await Tab.signedIn(browser, backend.node.url, backend.admin);
-  await agent.page.locator('[data-room]').filter({ hasText: 'Ada' }).click();
-  await agent.message('parcel').waitFor();
-  await agent.say('It arrives today.');
+  // The other shop has a customer and a conversation with the same external ids.
+  const namesake = await logIn(browser, 'Bolt Bikes', 'Ada', 'another password');
+  await write(namesake, 'My bell is broken');
+  const otherAgent = await logIn(browser, 'Bolt Bikes', 'Kim', AGENT_PASSWORD);
+  await eventually(() => otherAgent.page.getByRole('listitem').allInnerTexts()).toEqual([expect.stringContaining('Bolt Bikes! Kim')]);
+  expect(await namesake.page.getByRole('log').innerText()).not.toContain('parcel');
+
+  const agent = await logIn(browser, 'Acorn Books', 'Sam', AGENT_PASSWORD);
+  await eventually(() => agent.page.getByRole('listitem').allInnerTexts()).toEqual([expect.stringMatching(/^Ada\s+2 unread\s+Thanks/)]);
+  await picture(agent, 'support-chat-inbox');
+  expect(await serious(agent)).toEqual([]);
+  await agent.page.getByRole('button', { name: 'Ada' }).click();
+  await write(agent, 'It arrives today.');
   await eventually(shown).toEqual(conversation);
   await page.reload();
   await eventually(shown).toEqual(conversation);
-  await eventually(() => page.getByRole('status').innerText()).toBe('Alex Admin is online');
-  await eventually(() => page.locator('article bdi').allInnerTexts()).toEqual(['You', 'Support bot', 'Alex Admin']);
-  await eventually(() => page.title()).toBe('Example Shop support');
+  await eventually(() => page.getByRole('status').innerText()).toBe('Sam is online');
+  await eventually(() => page.locator('article bdi').allInnerTexts()).toEqual(['You', 'Support bot', 'Sam']);
+  await eventually(() => page.title()).toBe('Acorn Books support');
 
-  await typeUntilVisible(page.getByLabel('Message'), agent.page.locator('[data-typing]').filter({ hasText: 'Ada' }));
-  await page.getByLabel('Message').fill('Great, thank you!');
-  await page.getByRole('button', { name: 'Send' }).click();
-  await agent.message('thank you').waitFor();
-  await typeUntilVisible(agent.composer, page.getByText('Alex Admin is typing'));
+  await typeUntilVisible(page.getByLabel('Message'), agent.page.getByText('Ada is typing'));
+  await write(customer, 'Great, thank you!');
+  await agent.page.getByText('Great, thank you!').waitFor();
+  await typeUntilVisible(agent.page.getByLabel('Message'), page.getByText('Sam is typing'));
   await picture(customer, 'support-chat');
+  await agent.page.getByRole('button', { name: 'Back to inbox' }).click();
+  await eventually(() => agent.page.getByRole('listitem').allInnerTexts()).toEqual([expect.stringMatching(/^Ada\s+Great, thank you!$/)]);
 
-  await page.getByLabel('Message').fill('too long '.repeat(LIMITS.TEXT_BYTES_MAX / 8));
-  await page.getByRole('button', { name: 'Send' }).click();
+  await write(customer, 'too long '.repeat(LIMITS.TEXT_BYTES_MAX / 8));
   await page.getByRole('alert').filter({ hasText: 'Not sent' }).waitFor();
   await picture(customer, 'support-chat-failed');
   expect(await serious(customer)).toEqual([]);

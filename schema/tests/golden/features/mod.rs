@@ -12,6 +12,7 @@ mod notify;
 mod privacy;
 mod rules;
 mod search;
+mod tenants;
 
 pub fn records() {
     moderation::records();
@@ -26,4 +27,5 @@ pub fn records() {
     calls::records();
     privacy::records();
     rules::records();
+    tenants::records();
 }

@@ -78,7 +78,7 @@ internal class MemberBody(val user: String, val role: String? = null)
 
 /** The body of `edit` or `delete`. */
 @Serializable
-internal class ChangeBody(val target: Long, val text: String = "")
+internal class ChangeBody(val target: Long, val text: String = "", val custom: JsonObject? = null)
 
 @Serializable
 internal class Ready(
@@ -117,6 +117,7 @@ internal class Page(
         val reachesStart = from <= 1 || messages.values.any { it.ordinal == 1L }
         for (event in (events + marks).sortedBy { it.seq }) {
             event.bodyOf<ChangeBody>("edit")?.let { edit -> messages[edit.target]?.let { messages[it.seq] = it.copy(text = edit.text) } }
+            event.bodyOf<ChangeBody>("edit_custom")?.let { edit -> messages[edit.target]?.let { messages[it.seq] = it.copy(custom = edit.custom) } }
             event.bodyOf<ChangeBody>("delete")?.let { messages.remove(it.target) }
         }
         return HistoryPage(room, messages.values.toList(), from.takeUnless { reachesStart }, names)
@@ -150,8 +151,13 @@ internal class ReconnectFrame(@SerialName("delay_ms") val delayMs: Long)
 internal class Reply(val id: Int = 0, val seq: Long = 0)
 
 @Serializable
-internal class ErrorFrame(val code: String, val message: String = "", @SerialName("retry_after_ms") val retryAfterMs: Long? = null) {
-    fun toException(): HubbubException = HubbubException(code, message, code in TEMPORARY_CODES, retryAfterMs)
+internal class ErrorFrame(
+    val code: String,
+    val message: String = "",
+    @SerialName("retry_after_ms") val retryAfterMs: Long? = null,
+    val reason: String? = null,
+) {
+    fun toException(): HubbubException = HubbubException(code, message, code in TEMPORARY_CODES, retryAfterMs, reason = reason)
 }
 
 private val TEMPORARY_CODES =

@@ -1,0 +1,73 @@
+//! Checks a user who creates a room or adds users to one. The room asks, so the rules hold for every transport.
+//!
+//! Invariant: a user can add a tenant's user only to that tenant's rooms.
+
+use futures_util::future::try_join_all;
+use schema::record::{InviteLink, TenancyKind, User};
+use schema::refusal::Reason;
+use schema::{InviteId, RoomId, RoomKind, UserId};
+
+use super::{Permission, Tenants, assign};
+use crate::Error;
+use crate::platform::rows;
+
+const READS_AT_ONCE: usize = 32;
+
+pub(crate) struct Entry<'a> {
+    pub sender: UserId,
+    pub room: RoomId,
+    /// A channel's workspace.
+    pub workspace: Option<RoomId>,
+    /// Without the sender.
+    pub users: &'a [UserId],
+    /// The kind of the room, if the sender creates it.
+    pub creates: Option<RoomKind>,
+}
+
+impl Tenants {
+    /// Returns the text of the refusal, if any. A new room with a tenant's user is assigned to that tenant.
+    pub(crate) async fn screen(&self, entry: Entry<'_>) -> Result<Option<String>, Error> {
+        let Entry { sender, room, workspace, creates, .. } = entry;
+        let users: Vec<UserId> = entry.users.iter().copied().filter(|user| *user != UserId::ASSISTANT).collect();
+        let own = self.of_user(sender).await?;
+        let creates_second_workspace = own.is_some() && creates == Some(RoomKind::Workspace);
+        if creates_second_workspace || creates.is_some() && !self.permits(sender, Permission::CreateRooms).await? {
+            return Ok(Some(Permission::CreateRooms.refusal()));
+        }
+        if !users.is_empty() && creates != Some(RoomKind::Direct) && !self.permits(sender, Permission::Invite).await? {
+            return Ok(Some(Permission::Invite.refusal()));
+        }
+
+        let mut tenants: Vec<RoomId> = Vec::new();
+        for users in users.chunks(READS_AT_ONCE) {
+            tenants.extend(try_join_all(users.iter().map(|user| self.of_user(*user)).collect::<Vec<_>>()).await?.into_iter().flatten());
+        }
+        tenants.extend(own.filter(|_| creates.is_some()));
+        let tenant = match creates {
+            _ if tenants.is_empty() => None,
+            None => self.of_room(room).await?,
+            Some(RoomKind::Workspace) => None,
+            Some(_) => workspace.or(tenants.first().copied()),
+        };
+        if tenants.iter().any(|other| Some(*other) != tenant) || !self.are_contacts(&entry, users).await? {
+            return Ok(Some(Reason::NOT_A_CONTACT_MESSAGE.to_owned()));
+        }
+        if let Some(tenant) = tenant.filter(|_| creates.is_some()) {
+            assign(&self.host, TenancyKind::Room, room.0, tenant).await?;
+        }
+        Ok(None)
+    }
+
+    async fn are_contacts(&self, entry: &Entry<'_>, users: Vec<UserId>) -> Result<bool, Error> {
+        if users.is_empty() || !self.is_confined(entry.sender).await? {
+            return Ok(true);
+        }
+        let strangers = self.outside(&self.workspaces_of(entry.sender).await?, users).await?;
+        if strangers.is_empty() || rows::get::<User>(&self.host, User::key_of(entry.sender)).await?.is_some_and(|user| user.admin) {
+            return Ok(true);
+        }
+        // A stranger who uses an invitation link is added on behalf of its creator.
+        let links = rows::list::<InviteLink>(&self.host, InviteLink::key_of(entry.room, InviteId::default())).await?;
+        Ok(strangers.iter().all(|user| links.iter().any(|link| link.created_by == entry.sender && link.used_by.contains(user))))
+    }
+}

@@ -1,0 +1,97 @@
+//! Decides whom a confined user may contact, and whose profile they may see.
+
+use std::collections::HashSet;
+
+use futures_util::future::try_join_all;
+use schema::access::ViewerPolicy;
+use schema::limits::PAGE_MAX;
+use schema::record::{AuthorSpan, Record};
+use schema::{RoomId, UserId};
+use store::{Range, RecordsExt};
+
+use super::{Contacts, Tenants};
+use crate::Error;
+
+const READS_AT_ONCE: usize = 32;
+
+impl Tenants {
+    /// A tenant's users are confined whatever the policy, because their tenant's key can obtain their tokens.
+    pub async fn is_confined(&self, user: UserId) -> Result<bool, Error> {
+        Ok(self.policy.contacts == Contacts::Workspace || self.of_user(user).await?.is_some())
+    }
+
+    /// Those of `users` whose profile, picture and keys `viewer` may read.
+    ///
+    /// Besides contacts, a confined user sees the authors in their rooms: other members, and former members of their workspaces.
+    pub async fn visible(&self, viewer: UserId, users: &[UserId]) -> Result<HashSet<UserId>, Error> {
+        let mut visible: HashSet<UserId> = users.iter().copied().collect();
+        let others: Vec<UserId> = visible.iter().copied().filter(|user| ![viewer, UserId::ASSISTANT].contains(user)).collect();
+        if others.is_empty() || !self.is_confined(viewer).await? {
+            return Ok(visible);
+        }
+        let workspaces = self.workspaces_of(viewer).await?;
+        let strangers = self.outside(&workspaces, others).await?;
+        let rooms = if strangers.is_empty() { Vec::new() } else { self.host.joined_rooms(viewer).await? };
+        for users in strangers.chunks(READS_AT_ONCE) {
+            let checks: Vec<_> = users.iter().map(|user| self.has_met(*user, &workspaces, &rooms)).collect();
+            for (user, has_met) in users.iter().zip(try_join_all(checks).await?) {
+                if !has_met {
+                    visible.remove(user);
+                }
+            }
+        }
+        Ok(visible)
+    }
+
+    /// Whether the room is in another workspace than the user's tenant. For such a room, the user does not count as signed in.
+    pub async fn is_foreign(&self, user: UserId, room: RoomId) -> Result<bool, Error> {
+        let Some(tenant) = self.of_user(user).await? else { return Ok(false) };
+        Ok(self.of_room(room).await?.is_some_and(|workspace| workspace != tenant))
+    }
+
+    /// Whether tenancy keeps a signed-in user without a viewer token from viewing the room.
+    pub async fn hides(&self, user: UserId, room: RoomId) -> Result<bool, Error> {
+        Ok(self.is_foreign(user, room).await?
+            && self.host.room_access(room).await?.viewers != ViewerPolicy::Anyone
+            && self.host.roles(room, &[user]).await? == [None])
+    }
+
+    /// The workspaces that give the user contacts. For a tenant's user, only the tenant counts.
+    pub async fn workspaces_of(&self, user: UserId) -> Result<Vec<RoomId>, Error> {
+        if let Some(tenant) = self.of_user(user).await? {
+            return Ok(if self.host.roles(tenant, &[user]).await? == [None] { Vec::new() } else { vec![tenant] });
+        }
+        let (mut rooms, mut workspaces) = (self.host.joined_rooms(user).await?, Vec::new());
+        rooms.retain(|room| !room.is_direct());
+        for rooms in rooms.chunks(READS_AT_ONCE) {
+            let owners = try_join_all(rooms.iter().map(|room| self.of_room(*room)).collect::<Vec<_>>()).await?;
+            workspaces.extend(rooms.iter().zip(owners).filter(|(room, owner)| *owner == Some(**room)).map(|(room, _)| *room));
+        }
+        Ok(workspaces)
+    }
+
+    /// Those of `users` who are members of none of the workspaces.
+    pub async fn outside(&self, workspaces: &[RoomId], mut users: Vec<UserId>) -> Result<Vec<UserId>, Error> {
+        for workspace in workspaces {
+            let mut remaining = Vec::new();
+            for page in users.chunks(PAGE_MAX) {
+                let roles = self.host.roles(*workspace, page).await?;
+                remaining.extend(page.iter().zip(roles).filter(|(_, role)| role.is_none()).map(|(user, _)| *user));
+            }
+            users = remaining;
+        }
+        Ok(users)
+    }
+
+    /// `rooms` is sorted.
+    async fn has_met(&self, user: UserId, workspaces: &[RoomId], rooms: &[RoomId]) -> Result<bool, Error> {
+        for &room in workspaces {
+            let first = AuthorSpan { user, room, span: 0 }.key();
+            let spans = self.host.records().list::<AuthorSpan>(Range::all(first.clone(), 1).from(first.sort)).await?;
+            if spans.first().is_some_and(|(span, _)| span.room == room) {
+                return Ok(true);
+            }
+        }
+        Ok(self.host.joined_rooms(user).await?.iter().any(|room| rooms.binary_search(room).is_ok()))
+    }
+}

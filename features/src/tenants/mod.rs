@@ -1,0 +1,145 @@
+//! Tenants, and the limits that an application puts on its users.
+//!
+//! A tenant is a workspace with users, rooms and API keys of its own. Its external ids form a namespace, so they cannot collide with or
+//! reveal those of another tenant.
+//!
+//! Invariant: a user, room or key gets its tenant before it exists, and keeps it. Answers can therefore be cached without invalidation.
+
+mod additions;
+mod contacts;
+mod names;
+mod policy;
+
+use std::sync::Arc;
+
+pub(crate) use additions::Entry;
+pub use names::{issuer_in, room_id_in, split_issuer};
+pub use policy::{Contacts, Permission, Policy};
+use quick_cache::sync::Cache;
+use schema::level::FeatureLevel;
+use schema::record::{Record, Tenancy, TenancyKind, TenantEntry};
+use schema::{ErrorCode, IntegrationId, RoomId, RoomKind, UserId};
+use store::{Expect, Range, RecordsExt};
+use uuid::Uuid;
+
+use crate::platform::rows;
+use crate::{Error, Host};
+
+const CACHED: usize = 100_000;
+
+#[derive(Clone)]
+pub struct Tenants {
+    host: Host,
+    policy: Arc<Policy>,
+    owners: Arc<Cache<(TenancyKind, Uuid), Option<RoomId>>>,
+}
+
+impl Tenants {
+    /// With the default policy, which is enough to look up tenants.
+    pub fn new(host: Host) -> Self {
+        Self::with_policy(host, Policy::default())
+    }
+
+    pub fn with_policy(host: Host, policy: Policy) -> Self {
+        Self { host, policy: Arc::new(policy), owners: Arc::new(Cache::new(CACHED)) }
+    }
+
+    /// The tenant that owns the account. Joining a workspace does not make a user its property.
+    pub async fn of_user(&self, user: UserId) -> Result<Option<RoomId>, Error> {
+        self.cached(TenancyKind::User, user.0).await
+    }
+
+    /// The workspace that the key is limited to.
+    pub async fn of_key(&self, key: IntegrationId) -> Result<Option<RoomId>, Error> {
+        self.cached(TenancyKind::ApiKey, key.0).await
+    }
+
+    /// A workspace itself, a channel's workspace, or the tenant of a group or direct room. `None` also if the room does not exist.
+    pub async fn of_room(&self, room: RoomId) -> Result<Option<RoomId>, Error> {
+        let key = (TenancyKind::Room, room.0);
+        if let Some(workspace) = self.owners.get(&key) {
+            return Ok(workspace);
+        }
+        let Some(view) = self.host.room(room).await? else { return Ok(None) };
+        let own = if view.kind == RoomKind::Workspace { Some(room) } else { view.settings.workspace };
+        if own.is_none() {
+            return self.cached(TenancyKind::Room, room.0).await;
+        }
+        self.owners.insert(key, own);
+        Ok(own)
+    }
+
+    /// Finds a workspace by its external id or its id. Errors: `NotFound`; `Unavailable` during a rolling upgrade.
+    pub async fn find(&self, name: &str) -> Result<RoomId, Error> {
+        require_level(&self.host)?;
+        for room in [Some(room_id_in(None, name)), name.parse().ok()].into_iter().flatten() {
+            if self.of_room(room).await? == Some(room) && !self.host.is_deleted(room).await? {
+                return Ok(room);
+            }
+        }
+        Err(Error::new(ErrorCode::NotFound, "no workspace has this id or external id; create it with `POST /v1/server/rooms`"))
+    }
+
+    /// The room that an external id means to a user: their tenant's if it exists, and otherwise the server's.
+    pub async fn room_named(&self, user: Option<UserId>, external_id: &str) -> Result<RoomId, Error> {
+        let tenant = if let Some(user) = user { self.of_user(user).await? } else { None };
+        let own = room_id_in(tenant, external_id);
+        Ok(if tenant.is_none() || self.of_room(own).await?.is_some() { own } else { room_id_in(None, external_id) })
+    }
+
+    /// A page of the tenant's users, ordered by id. An interrupted creation can leave an id without an account.
+    pub async fn users(&self, workspace: RoomId, after: Option<UserId>, limit: usize) -> Result<Vec<UserId>, Error> {
+        Ok(self.page(TenancyKind::User, workspace, after.map(|user| user.0), limit).await?.into_iter().map(UserId).collect())
+    }
+
+    /// Like `users`, for the rooms that were created by the tenant's keys or with its users.
+    pub async fn rooms(&self, workspace: RoomId, after: Option<RoomId>, limit: usize) -> Result<Vec<RoomId>, Error> {
+        Ok(self.page(TenancyKind::Room, workspace, after.map(|room| room.0), limit).await?.into_iter().map(RoomId).collect())
+    }
+
+    async fn page(&self, kind: TenancyKind, workspace: RoomId, after: Option<Uuid>, limit: usize) -> Result<Vec<Uuid>, Error> {
+        let last = TenantEntry(Tenancy { kind, id: after.unwrap_or_default(), workspace }).key();
+        let from = [&last.sort[..], &[0]].concat();
+        let entries = self.host.records().list::<TenantEntry>(Range::all(last, limit).from(from)).await?;
+        Ok(entries.into_iter().map(|(entry, _)| entry.0.id).collect())
+    }
+
+    async fn cached(&self, kind: TenancyKind, id: Uuid) -> Result<Option<RoomId>, Error> {
+        if let Some(workspace) = self.owners.get(&(kind, id)) {
+            return Ok(workspace);
+        }
+        if !self.host.has_level(FeatureLevel::APPLICATIONS) {
+            return Ok(None);
+        }
+        let workspace = rows::get::<Tenancy>(&self.host, Tenancy::key_of(kind, id)).await?.map(|row| row.workspace);
+        self.owners.insert((kind, id), workspace);
+        Ok(workspace)
+    }
+}
+
+/// Gives a user, room or key its tenant. It must run before the subject is created, and can be repeated.
+pub async fn assign(host: &Host, kind: TenancyKind, id: Uuid, workspace: RoomId) -> Result<(), Error> {
+    require_level(host)?;
+    let tenancy = Tenancy { kind, id, workspace };
+    if rows::update(host, tenancy.key(), move |stored: Option<Tenancy>| Ok(stored.unwrap_or(tenancy))).await? != tenancy {
+        return Err(ErrorCode::IdConflict.into());
+    }
+    host.records().store(&TenantEntry(tenancy), Expect::Absent).await?;
+    Ok(())
+}
+
+/// Must run before an API key creates a room. `workspace` is the key's limit.
+pub async fn prepare_room(host: &Host, workspace: Option<RoomId>, room: RoomId, kind: RoomKind) -> Result<(), Error> {
+    match workspace {
+        None => Ok(()),
+        Some(_) if kind == RoomKind::Workspace => Err(Error::new(ErrorCode::Forbidden, "a tenant cannot create another workspace")),
+        Some(workspace) => assign(host, TenancyKind::Room, room.0, workspace).await,
+    }
+}
+
+fn require_level(host: &Host) -> Result<(), Error> {
+    if host.has_level(FeatureLevel::APPLICATIONS) {
+        return Ok(());
+    }
+    Err(Error::new(ErrorCode::Unavailable, "tenants become available once every node of the cluster is upgraded"))
+}

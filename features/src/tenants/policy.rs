@@ -1,0 +1,97 @@
+//! What the users of each issuer may do.
+
+use std::collections::HashMap;
+
+use schema::record::ManagedAccount;
+use schema::refusal::Reason;
+use schema::{ErrorCode, UserId};
+use serde::{Deserialize, Serialize};
+
+use super::{Tenants, split_issuer};
+use crate::Error;
+use crate::platform::rows;
+
+/// Whom a user may contact and look up.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Contacts {
+    #[default]
+    All,
+    /// Users who share a workspace.
+    Workspace,
+}
+
+/// What an issuer can deny its users.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Permission {
+    CreateRooms,
+    Invite,
+    SearchDirectory,
+    EditProfile,
+    DeleteAccount,
+}
+
+impl Permission {
+    pub(super) fn refusal(self) -> String {
+        let action = match self {
+            Self::CreateRooms => "creating rooms",
+            Self::Invite => "inviting users",
+            Self::SearchDirectory => "searching for users",
+            Self::EditProfile => "editing your profile",
+            Self::DeleteAccount => "deleting your account",
+        };
+        format!("{}: {action}", Reason::NOT_PERMITTED_MESSAGE)
+    }
+}
+
+#[derive(Clone, Debug, Default)]
+pub struct Policy {
+    pub contacts: Contacts,
+    /// By issuer.
+    pub denied: HashMap<String, Vec<Permission>>,
+    /// For all other issuers, which the server API can name freely.
+    pub denied_by_default: Vec<Permission>,
+}
+
+impl Policy {
+    fn denies(&self, stored_issuer: &str, permission: Permission) -> bool {
+        self.denied.get(split_issuer(stored_issuer).1).unwrap_or(&self.denied_by_default).contains(&permission)
+    }
+
+    fn ever_denies(&self, permission: Permission) -> bool {
+        self.denied_by_default.contains(&permission) || self.denied.values().any(|denied| denied.contains(&permission))
+    }
+}
+
+impl Tenants {
+    /// An account with several identities needs the permission from the issuer of each. One without any has all permissions.
+    pub async fn permits(&self, user: UserId, permission: Permission) -> Result<bool, Error> {
+        if !self.policy.ever_denies(permission) || !self.host.is_upgraded() {
+            return Ok(true);
+        }
+        let account = rows::get::<ManagedAccount>(&self.host, ManagedAccount::key_of(user)).await?;
+        Ok(!account.iter().flat_map(|account| &account.identities).any(|identity| self.policy.denies(&identity.issuer, permission)))
+    }
+
+    /// Errors: `Forbidden`.
+    pub async fn require(&self, user: UserId, permission: Permission) -> Result<(), Error> {
+        if self.permits(user, permission).await? { Ok(()) } else { Err(Error::new(ErrorCode::Forbidden, permission.refusal())) }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::tenants::{issuer_in, room_id_in};
+
+    #[test]
+    fn an_unlisted_issuer_gets_the_default_and_a_tenant_gets_its_issuers_rules() {
+        let denied = HashMap::from([("staff".to_owned(), vec![Permission::DeleteAccount])]);
+        let policy = Policy { denied, denied_by_default: vec![Permission::Invite], ..Policy::default() };
+        let in_tenant = issuer_in(Some(room_id_in(None, "a")), "staff");
+        assert!(policy.denies("invented", Permission::Invite) && !policy.denies("staff", Permission::Invite));
+        assert!(policy.denies(&in_tenant, Permission::DeleteAccount) && !policy.denies(&in_tenant, Permission::Invite));
+        assert!(policy.ever_denies(Permission::DeleteAccount) && !policy.ever_denies(Permission::EditProfile));
+    }
+}

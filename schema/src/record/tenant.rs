@@ -1,0 +1,110 @@
+//! Records for tenants, and for sanctions that outlast an erased account.
+
+use serde::{Deserialize, Serialize};
+use uuid::Uuid;
+
+use super::account::hash_bytes;
+use super::{Key, Record, Table};
+use crate::{RoomId, UserId};
+
+/// The workspace that a user, a room or an API key belongs to. It is stored before its subject exists, and never changes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Tenancy {
+    pub kind: TenancyKind,
+    pub id: Uuid,
+    pub workspace: RoomId,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum TenancyKind {
+    User = 0,
+    Room = 1,
+    ApiKey = 2,
+}
+
+impl Tenancy {
+    pub fn key_of(kind: TenancyKind, id: Uuid) -> Key {
+        Key::new(Self::TABLE, &[b"of", &[kind as u8], id.as_bytes()], &[])
+    }
+}
+
+impl Record for Tenancy {
+    const TABLE: Table = Table::Tenants;
+    codec!();
+    fn key(&self) -> Key {
+        Self::key_of(self.kind, self.id)
+    }
+}
+
+/// A [`Tenancy`] in the list of its workspace, ordered by id.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TenantEntry(pub Tenancy);
+
+impl Record for TenantEntry {
+    const TABLE: Table = Table::Tenants;
+    codec!();
+    fn key(&self) -> Key {
+        Key::new(Self::TABLE, &[b"in", &[self.0.kind as u8], self.0.workspace.as_bytes()], &[self.0.id.as_bytes()])
+    }
+}
+
+/// A workspace in which the user has had a sanction.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SanctionedIn {
+    pub user: UserId,
+    pub scope: RoomId,
+}
+
+impl Record for SanctionedIn {
+    const TABLE: Table = Table::SanctionCarryover;
+    codec!();
+    fn key(&self) -> Key {
+        Key::new(Self::TABLE, &[b"user", self.user.as_bytes()], &[self.scope.as_bytes()])
+    }
+}
+
+/// Points from an external identity to the sanctions of its erased account.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FormerAccount {
+    /// HMAC-SHA256 of the issuer and the subject, under the [`CarryoverKey`].
+    #[serde(with = "hash_bytes")]
+    pub identity: [u8; 32],
+    /// The erased account, with each scope in which it had a sanction.
+    pub sanctioned: Vec<SanctionedIn>,
+}
+
+impl FormerAccount {
+    pub fn key_of(identity: &[u8; 32]) -> Key {
+        Key::new(Self::TABLE, &[b"former", identity], &[])
+    }
+}
+
+impl Record for FormerAccount {
+    const TABLE: Table = Table::SanctionCarryover;
+    codec!();
+    fn key(&self) -> Key {
+        Self::key_of(&self.identity)
+    }
+}
+
+/// The installation's random key for [`FormerAccount::identity`]. It is a row so that it survives a restore.
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CarryoverKey {
+    #[serde(with = "hash_bytes")]
+    pub secret: [u8; 32],
+}
+
+impl CarryoverKey {
+    pub fn key_of() -> Key {
+        Key::new(Self::TABLE, &[b"key"], &[])
+    }
+}
+
+impl Record for CarryoverKey {
+    const TABLE: Table = Table::SanctionCarryover;
+    codec!();
+    fn key(&self) -> Key {
+        Self::key_of()
+    }
+}

@@ -1,0 +1,18 @@
+//! Record samples for tenants and for sanctions that outlast an erasure.
+
+use schema::UserId;
+use schema::record::{CarryoverKey, FormerAccount, SanctionedIn, Tenancy, TenancyKind, TenantEntry};
+
+use crate::golden::record::check;
+use crate::golden::sample::*;
+
+pub fn records() {
+    let user = UserId::from_bytes([7; 16]);
+    let tenancy = Tenancy { kind: TenancyKind::User, id: user.0, workspace: workspace() };
+    check("tenancy", &tenancy);
+    check("tenant_entry", &TenantEntry(tenancy));
+    let sanctioned = SanctionedIn { user, scope: workspace() };
+    check("sanctioned_in", &sanctioned);
+    check("former_account", &FormerAccount { identity: [8; 32], sanctioned: vec![sanctioned] });
+    check("carryover_key", &CarryoverKey { secret: [9; 32] });
+}

@@ -1,0 +1,123 @@
+// Tenants: keys that are limited to a workspace, the workspace claim, and contacts.
+
+import { uuidv7 } from '@hubbub/sdk';
+import { SignJWT } from 'jose';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { HubbubNode } from '../src/node';
+import { until } from '../src/notified';
+import { Actor, anonymous } from './support/actor';
+import { appRoom, appUser, appWorkspace, createKey, createTenant, outcome, RequestSocket, send } from './support/tenant';
+
+const SECRET = 'a shared secret of at least 32 bytes';
+let node: HubbubNode, root: Actor, admin: Actor;
+let a: { workspace: string; key: Actor }, b: typeof a;
+
+beforeAll(async () => {
+  const jwt = { HUBBUB_JWT_ISSUER: 'app', HUBBUB_JWT_SECRET: SECRET, HUBBUB_JWT_WORKSPACE_CLAIM: 'org' };
+  node = await HubbubNode.start([], { ...jwt, HUBBUB_AUTH_CONTACTS: 'workspace' });
+  root = createKey(node);
+  admin = await Actor.signUp(node.url, 'Admin');
+  node.command(['user', 'promote', admin.name]);
+  [a, b] = [await createTenant(node, root, 'a'), await createTenant(node, root, 'b')];
+});
+afterAll(() => node.stop());
+
+async function exchange(claims: object): Promise<Actor> {
+  const token = await new SignJWT({ iss: 'app', ...claims })
+    .setExpirationTime('5m')
+    .setProtectedHeader({ alg: 'HS256' })
+    .sign(Buffer.from(SECRET));
+  const { user, access } = await anonymous(node.url).ask<{ user: string; access: string }>('POST /auth/exchange', { token });
+  return new Actor(node.url, { id: user, access });
+}
+
+const direct = async (by: Actor, other: Actor) => outcome(await send(by, 'POST /rooms', { kind: 'direct', members: [other.id] }));
+const sees = async (by: Actor, other: Actor) => (await by.read(`/users?ids=${other.id}`)).includes(other.id);
+
+test('each tenant has its own external ids', async () => {
+  const users = await Promise.all([a.key, b.key, root].map((key) => appUser(key, 'ann')));
+  const rooms = await Promise.all([a.key, b.key, root].map((key) => appRoom(key, 'ticket-42')));
+  expect(new Set([...users.map(({ id }) => id), ...rooms]).size).toBe(6);
+  expect(await a.key.ask('GET /server/users/ext:ann')).toMatchObject({ id: users[0]!.id, external_id: 'ann' });
+  expect(await b.key.ask('GET /server/rooms/ext:ticket-42')).toMatchObject({ id: rooms[1], external_id: 'ticket-42' });
+  expect((await send(root, 'GET /server/users/ext:ann', undefined, { 'hubbub-workspace': 'b' })).text).toContain(users[1]!.id);
+  expect(await users[0]!.rooms()).toEqual([a.workspace]);
+  expect(await a.key.status(`POST /server/users/${users[2]!.id}/tokens`, {})).toBe(404);
+});
+
+test("a limited key manages its tenant's rooms, also those that users create, and nothing of the server", async () => {
+  const [amy, art] = [await appUser(a.key, 'amy'), await appUser(a.key, 'art')];
+  const room = await amy.direct(art);
+  await a.key.ask('POST /server/messages', { room, user: art.id, text: 'hello' });
+  expect(await a.key.read(`/server/rooms/${room}/messages`)).toContain('hello');
+  await a.key.sanction(a.workspace, art, 'timeout');
+  for (const route of ['GET /moderation/server/sanctions', 'GET /reports', 'GET /webhooks', 'GET /bots']) {
+    expect(await a.key.status(route), route).toBe(403);
+  }
+  expect(await a.key.status('POST /server/rooms', { external_id: 'second', kind: 'workspace', settings: { name: 'x' } })).toBe(403);
+  await expect(amy.create('workspace')).rejects.toThrow('not_permitted');
+});
+
+test('a limited key can add a shared member of its workspace to rooms, but cannot act for them', async () => {
+  const staff = await appUser(root, 'staff');
+  for (const { workspace } of [a, b]) await root.ask(`POST /server/rooms/${workspace}/members`, { add: [{ user: staff.id }] });
+  const room = await appRoom(a.key, 'with staff', [staff]);
+  expect(await a.key.status('POST /server/messages', { room, user: staff.id, text: 'forged' })).toBe(404);
+  expect((await send(a.key, 'GET /me', undefined, { 'hubbub-user': staff.id })).status).toBe(404);
+  const [ann, bob] = [await appUser(a.key, 'ann'), await appUser(b.key, 'bob')];
+  expect([await direct(staff, ann), await direct(staff, bob)]).toEqual(['ok', 'ok']);
+  await expect(staff.create('group', [ann, bob])).rejects.toThrow('not_a_contact');
+  expect(outcome(await send(staff, `PUT /rooms/${room}/members/${bob.id}`, {}))).toBe('not_a_contact');
+});
+
+test('an administrator creates limited keys, which cannot have server-wide scopes', async () => {
+  const create = (fields: object) => admin.ask('POST /admin/api-keys', { name: 'tenant', scopes: ['rooms'], workspace: 'a', ...fields });
+  expect(await create({})).toMatchObject({ key: { workspace: a.workspace } });
+  await expect(create({ scopes: ['webhooks'] })).rejects.toThrow('apply to the whole server');
+  await expect(create({ workspace: 'missing' })).rejects.toThrow('no workspace has this id');
+  createKey(node, 'defaults', '--workspace', b.workspace);
+  expect(node.command(['apikey', 'list'])).toContain(`defaults  users,tokens,rooms,messages  workspace ${b.workspace}`);
+});
+
+test("a token's claim places the user in a tenant, as the account that the tenant's key manages", async () => {
+  const [inA, inB] = [await exchange({ sub: 'joe', org: 'a' }), await exchange({ sub: 'joe', org: b.workspace })];
+  expect([await inA.rooms(), await inB.rooms()]).toEqual([[a.workspace], [b.workspace]]);
+  expect((await appUser(a.key, 'joe')).id).toBe(inA.id);
+  await expect(exchange({ sub: 'joe' })).rejects.toThrow('`org` is missing');
+  await expect(exchange({ sub: 'joe', org: 'missing' })).rejects.toThrow('no workspace has this id');
+  await a.key.sanction(a.workspace, inA, 'ban');
+  await expect(exchange({ sub: 'joe', org: 'a' })).rejects.toThrow('"reason":"banned"');
+});
+
+test('users reach only those who share a workspace, over REST and the WebSocket', async () => {
+  const [eve, fay, gus] = [await appUser(root, 'eve'), await appUser(root, 'fay'), await appUser(root, 'gus')];
+  const workspace = await appWorkspace(root, 'office', [eve, fay]);
+  expect([await direct(eve, fay), await direct(eve, gus), await direct(gus, eve)]).toEqual(['ok', 'not_a_contact', 'not_a_contact']);
+  expect([await sees(eve, fay), await sees(eve, gus), await sees(admin, gus)]).toEqual([true, false, true]);
+  expect(await eve.status(`GET /users/${gus.id}/custom`)).toBe(404);
+  const [socket, own] = [await RequestSocket.open(gus), await gus.create('workspace')];
+  expect(await socket.command('create', uuidv7(), { kind: 'group', members: [eve.id] })).toBe('not_a_contact');
+  expect(await socket.command('invite', own, { user: eve.id })).toBe('not_a_contact');
+  expect(await socket.command('role', own, { user: eve.id, role: 'guest' })).toBe('not_a_contact');
+
+  // The backend can introduce strangers, who then see each other's names.
+  await appRoom(root, 'introduction', [fay, gus]);
+  expect([await sees(gus, fay), await direct(gus, fay)]).toEqual([true, 'not_a_contact']);
+  // A former member's messages still need a name.
+  const former = await appUser(root, 'former');
+  await root.ask(`POST /server/rooms/${workspace}/members`, { add: [{ user: former.id }] });
+  await root.ask(`POST /server/rooms/${workspace}/members`, { remove: [former.id] });
+  await until(async () => expect(await sees(eve, former)).toBe(true));
+  expect(await direct(eve, former)).toBe('not_a_contact');
+});
+
+test("an invitation link admits a stranger, but not a tenant's user", async () => {
+  const [host, guest, owned] = [await appUser(root, 'host'), await appUser(root, 'guest'), await appUser(a.key, 'owned')];
+  const workspace = await host.create('workspace');
+  const { code } = await host.ask<{ code: string }>(`POST /workspaces/${workspace}/invites`, {});
+  await guest.ask('POST /invites/accept', { code });
+  expect(await direct(guest, host)).toBe('ok');
+  expect(outcome(await send(owned, 'POST /invites/accept', { code }))).toBe('not_a_contact');
+  await a.key.ask(`POST /server/rooms/${a.workspace}/members`, { add: [{ user: owned.id, role: 'owner' }] });
+  expect(outcome(await send(owned, `POST /workspaces/${a.workspace}/invites`, {}))).toBe('not_permitted');
+});
