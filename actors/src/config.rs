@@ -43,6 +43,13 @@ pub struct Config {
     pub nodes: Vec<String>,
 }
 
+impl Config {
+    /// The limits of a slot's tail on a store with a write barrier, where an event stays in the tail for up to two barriers and the writes
+    /// before them. They hold 60 s of 2,000 events a second, at 1 KiB each.
+    pub const BARRIER_TAIL_EVENTS_MAX: usize = 128 << 10;
+    pub const BARRIER_TAIL_BYTES_MAX: usize = 128 << 20;
+}
+
 impl Default for Config {
     fn default() -> Self {
         Self {

@@ -163,7 +163,7 @@ impl Index {
         }
     }
 
-    /// Deletes an author's documents, and rewrites the segments that hold them.
+    /// Deletes an author's documents. The embedded index also rewrites the segments that hold them; OpenSearch does in [`Self::maintain`].
     pub async fn erase_author(&self, author: Uuid) -> Result<()> {
         self.buffer.lock().erased_authors.insert(author);
         self.commit().await?;
@@ -173,11 +173,20 @@ impl Index {
         }
     }
 
-    /// Removes the terms of deleted documents from the embedded index's files. OpenSearch merges on its own schedule.
+    /// Removes the terms of deleted documents from the embedded index's files.
     pub async fn purge(&self) -> Result<()> {
         match &self.backend {
             Backend::Embedded(index) => blocking(index, Embedded::purge).await,
             Backend::OpenSearch(_) => Ok(()),
+        }
+    }
+
+    /// Rolls OpenSearch over to a new index and removes the terms of deleted documents, when each is due. One node should call this
+    /// regularly, and only once every node can write to several indices.
+    pub async fn maintain(&self, now_ms: u64) -> Result<()> {
+        match &self.backend {
+            Backend::Embedded(_) => Ok(()),
+            Backend::OpenSearch(index) => index.maintain(now_ms).await,
         }
     }
 }

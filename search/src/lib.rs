@@ -14,6 +14,6 @@ mod tokenizer;
 pub use document::{Change, Document, Has, Lookup, Position};
 pub use embedded::{Embedded, count_terms};
 pub use index::{Backend, Index};
-pub use opensearch::{OpenSearch, OpenSearchConfig};
+pub use opensearch::{IndexPolicy, OpenSearch, OpenSearchConfig};
 pub use query::{Phrase, Query};
 pub use tokenizer::normalize;

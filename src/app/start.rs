@@ -69,7 +69,8 @@ pub async fn start(config: &Config) -> anyhow::Result<Running> {
     let (Wiring { tasks: features, services, .. }, gate) = startup.start_features(&actors, &auth, prepared.queues()).await?;
     let Actors { node, active, engagement, .. } = actors;
 
-    let sink = dispatch::event_sink(node.clone(), gate, auth.clone(), active.clone(), prepared.queues(), Handle::current());
+    let streams = services.get().cloned().expect("wiring provides streams");
+    let sink = dispatch::event_sink(node.clone(), gate, streams, auth.clone(), active.clone(), prepared.queues(), Handle::current());
     let workers = Arc::new(prepared.start(sink)?);
     propagate_revocations(&auth, &node);
     features::task::spawn(auth.clone().run_maintenance());
@@ -131,13 +132,18 @@ impl<'a> Startup<'a> {
         let Self { config, store, cluster: ClusterHandle { member, alone, .. }, .. } = self;
         let cache_secret = config.redis.settings(store.installation).map(|_| member.derive_secret("hubbub shared pages")).transpose()?;
         let cache = cache_secret.map(|secret| Arc::new(Cache::new(self.ephemeral.clone(), &secret)));
-        let settings = actors::Config { cache, ..configured::actors(config, store.installation, store.slots) };
+        // Only a store that has barriers can fail to provide one.
+        let has_barrier = !matches!(store.records.write_barrier().await, Ok(None));
+        let (tail_events_max, tail_bytes_max) = config.rooms.tail_limits(has_barrier);
+        let settings =
+            actors::Config { cache, tail_events_max, tail_bytes_max, ..configured::actors(config, store.installation, store.slots) };
         let (context, initial_table) = (placement::cluster_context(member, peers, *alone), member.ring().table());
         let node = Node::spawn_in_cluster(context, settings, store.journal.clone(), self.records.clone(), queues).await?;
         let host = features::Host::new(node.clone());
         let active = ActiveUserTracker::new(member.derive_secret("hubbub active users")?, self.records.clone());
         // Other nodes forward posts as soon as the first slot is served.
-        let (moderation, engagement) = (Moderation::start(&host), Engagement::new(host, active.clone()));
+        let tenants = features::tenants::Tenants::with_policy(host.clone(), config.user_policy());
+        let (moderation, engagement) = (Moderation::start_with(&host, tenants), Engagement::new(host, active.clone()));
         placement::watch_tables(member.clone(), node.clone(), initial_table);
         node.wait_until_serving().await?;
         let (projecting, trimming) = (node.clone(), node.clone());

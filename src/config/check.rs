@@ -101,8 +101,8 @@ impl Config {
             ("rooms.slot_bytes_waiting_max", rooms.slot_bytes_waiting_max as u64, MIB),
             ("rooms.node_bytes_waiting_max", rooms.node_bytes_waiting_max as u64, MIB),
             ("rooms.node_tail_bytes_max", rooms.node_tail_bytes_max as u64, MIB),
-            ("rooms.tail_events_max", rooms.tail_events_max as u64, 2 * schema::limits::BLOCK_EVENTS_MAX as u64),
-            ("rooms.tail_bytes_max", rooms.tail_bytes_max as u64, MIB),
+            ("rooms.tail_events_max", rooms.tail_limits(false).0 as u64, 2 * schema::limits::BLOCK_EVENTS_MAX as u64),
+            ("rooms.tail_bytes_max", rooms.tail_limits(false).1 as u64, MIB),
         ] {
             reject_if(value < minimum, key, &format!("must be at least {minimum}"))?;
         }

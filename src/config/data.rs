@@ -66,9 +66,9 @@ pub struct Rooms {
     pub slot_bytes_waiting_max: usize,
     /// Request bytes in flight per node. Beyond it: `busy`.
     pub node_bytes_waiting_max: usize,
-    /// Unprojected journal events per slot. Beyond it, appends wait, then `busy`.
+    /// Unprojected journal events per slot. Beyond it, appends wait, then `busy`. 0: 8192, or 131072 on a periodic commit log.
     pub tail_events_max: usize,
-    /// Unprojected journal bytes per slot. Beyond it, appends wait, then `busy`.
+    /// Unprojected journal bytes per slot. Beyond it, appends wait, then `busy`. 0: 8 MiB, or 128 MiB on a periodic commit log.
     pub tail_bytes_max: usize,
     /// Unprojected journal bytes per node. Beyond it, appends wait, then `busy`.
     pub node_tail_bytes_max: usize,
@@ -129,8 +129,8 @@ impl Default for Rooms {
             bytes_waiting_max: rooms.room_bytes_max,
             slot_bytes_waiting_max: rooms.slot_bytes_max,
             node_bytes_waiting_max: rooms.node_bytes_max,
-            tail_events_max: rooms.tail_events_max,
-            tail_bytes_max: rooms.tail_bytes_max,
+            tail_events_max: 0,
+            tail_bytes_max: 0,
             node_tail_bytes_max: rooms.node_tail_bytes_max,
             pages_bytes_max: rooms.pages_bytes_max,
             room_idle_ms: ms(rooms.room_idle),
@@ -141,8 +141,21 @@ impl Default for Rooms {
 }
 
 impl Rooms {
+    /// The events and bytes that a slot's tail may hold. `has_barrier` tells whether the store syncs on its own schedule.
+    pub fn tail_limits(&self, has_barrier: bool) -> (usize, usize) {
+        let default = actors::Config::default();
+        let (events, bytes) = if has_barrier {
+            (actors::Config::BARRIER_TAIL_EVENTS_MAX, actors::Config::BARRIER_TAIL_BYTES_MAX)
+        } else {
+            (default.tail_events_max, default.tail_bytes_max)
+        };
+        let or = |configured, automatic| if configured == 0 { automatic } else { configured };
+        (or(self.tail_events_max, events), or(self.tail_bytes_max, bytes))
+    }
+
     pub fn settings(&self, installation: InstallationId, slots: u16, heartbeat_ms: u32) -> actors::Config {
         let ms = |ms: u32| Duration::from_millis(ms.into());
+        let (tail_events_max, tail_bytes_max) = self.tail_limits(false);
         actors::Config {
             installation,
             slots,
@@ -150,8 +163,8 @@ impl Rooms {
             room_bytes_max: self.bytes_waiting_max,
             slot_bytes_max: self.slot_bytes_waiting_max,
             node_bytes_max: self.node_bytes_waiting_max,
-            tail_events_max: self.tail_events_max,
-            tail_bytes_max: self.tail_bytes_max,
+            tail_events_max,
+            tail_bytes_max,
             node_tail_bytes_max: self.node_tail_bytes_max,
             pages_bytes_max: self.pages_bytes_max,
             room_idle: ms(self.room_idle_ms),
@@ -160,5 +173,18 @@ impl Rooms {
             heartbeat: ms(heartbeat_ms),
             ..actors::Config::default()
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_default_tail_grows_with_a_barrier_and_a_configured_one_does_not() {
+        let (events, bytes) = Rooms::default().tail_limits(true);
+        assert!(events >= 60 * 2_000 && bytes / events >= 1 << 10 && bytes <= Rooms::default().node_tail_bytes_max);
+        assert_eq!(Rooms::default().tail_limits(false), (8_192, 8 << 20));
+        assert_eq!(Rooms { tail_events_max: 500, ..Rooms::default() }.tail_limits(true), (500, bytes));
     }
 }

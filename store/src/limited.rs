@@ -105,6 +105,9 @@ impl Records for LimitedRecords {
     fn scan_all(&self, ranges: Vec<Range>) -> StoreFuture<'_, Result<Vec<Vec<Row>>, Error>> {
         Box::pin(self.run(self.records.scan_all(ranges)))
     }
+    fn partitions(&self, after: Key, limit: usize) -> StoreFuture<'_, Result<Vec<Key>, Error>> {
+        self.records.partitions(after, limit)
+    }
     fn put(&self, key: Key, value: Bytes, expect: Expect) -> StoreFuture<'_, Result<Put, Error>> {
         Box::pin(self.run(self.records.put(key, value, expect)))
     }

@@ -24,6 +24,14 @@ pub trait Records: Send + Sync + 'static {
         Box::pin(try_join_all(ranges.into_iter().map(|range| self.scan(range))))
     }
 
+    /// Lists up to `limit` partitions of `after.table` that follow `after.partition`, in an order that the backend chooses. An empty
+    /// partition starts the listing, and only an empty result ends it. Partitions whose rows were all deleted may be included.
+    ///
+    /// This reads a whole table, so it is meant for migrations. A decorator must forward this call.
+    fn partitions(&self, _after: Key, _limit: usize) -> StoreFuture<'_, Result<Vec<Key>, Error>> {
+        Box::pin(async { Err(Error::Unusable("this store cannot list the partitions of a table".into())) })
+    }
+
     /// Conditional tables only.
     fn put(&self, key: Key, value: Bytes, expect: Expect) -> StoreFuture<'_, Result<Put, Error>>;
 
@@ -128,6 +136,16 @@ impl Write {
     pub fn delete(key: Key, stamp: u64) -> Self {
         Self { key, stamp, value: None }
     }
+    /// Deletes a row for good and frees its space. Unlike other deletions it leaves no marker in the embedded store, so a late write can
+    /// create the row again. The caller must never reuse the key, and must not rely on the row's absence.
+    pub fn purge(key: Key) -> Self {
+        Self::delete(key, Self::PURGE_STAMP)
+    }
+    pub(crate) fn is_purge(&self) -> bool {
+        self.stamp == Self::PURGE_STAMP && self.value.is_none()
+    }
+    /// Above every seq, erasure stamp and time in milliseconds.
+    const PURGE_STAMP: u64 = 1 << 48;
 }
 
 /// Typed access.

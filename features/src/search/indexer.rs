@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use schema::level::FeatureLevel;
 use schema::rest::SearchBackend;
 use schema::{Event, EventBody, RoomId};
 use search::{Change, Index};
@@ -11,7 +12,9 @@ use tokio::time::{sleep, timeout};
 use super::Search;
 use super::document::document_of;
 use crate::feed::{self, Consumer};
+use crate::platform::SERVER;
 use crate::platform::current::message_of;
+use crate::platform::host::now_ms;
 
 const CHECK_EVERY: Duration = Duration::from_secs(5);
 /// Soon after start-up, so that frequent restarts cannot postpone it forever.
@@ -34,7 +37,14 @@ impl Consumer for Indexer {
     }
 
     fn wants(&self, event: &Event) -> bool {
-        matches!(event.body, EventBody::Message(_) | EventBody::Edit { .. } | EventBody::EncryptedEdit { .. } | EventBody::Delete { .. })
+        matches!(
+            event.body,
+            EventBody::Message(_)
+                | EventBody::Edit { .. }
+                | EventBody::EncryptedEdit { .. }
+                | EventBody::Delete { .. }
+                | EventBody::HistoryDropped { .. }
+        )
     }
 
     async fn handle(&self, room: RoomId, events: &[Arc<Event>]) -> anyhow::Result<()> {
@@ -44,6 +54,11 @@ impl Consumer for Indexer {
                 EventBody::Message(message) if message.encrypted.is_some() => None,
                 EventBody::Delete { target, .. } | EventBody::EncryptedEdit { target, .. } => {
                     changes.push(Change::Delete { room: room.0, seq: *target });
+                    continue;
+                }
+                EventBody::HistoryDropped { .. } => {
+                    let dropped = self.service.0.host.dropped_messages(event).await?;
+                    changes.extend(dropped.into_iter().map(|seq| Change::Delete { room: room.0, seq }));
                     continue;
                 }
                 EventBody::Edit { target, text } => {
@@ -76,7 +91,7 @@ impl Search {
     /// Maintains the index until the future is dropped.
     pub async fn run(self) {
         let Some(index) = &self.0.index else { return };
-        tokio::join!(self.follow_feed(index), self.purge_regularly(index), self.0.progress.listen());
+        tokio::join!(self.follow_feed(index), self.purge_regularly(index), self.maintain_regularly(index), self.0.progress.listen());
     }
 
     async fn follow_feed(&self, index: &Arc<Index>) {
@@ -116,6 +131,23 @@ impl Search {
                 Err(error) => tracing::warn!(error = format!("{error:#}"), "search index is unavailable; retrying"),
             }
             let _ = timeout(CHECK_EVERY, self.0.check_generation.notified()).await;
+        }
+    }
+
+    /// Runs on one node. Nodes of an earlier release would delete documents only from the newest index.
+    async fn maintain_regularly(&self, index: &Index) {
+        if self.0.backend != SearchBackend::Opensearch {
+            return;
+        }
+        let host = &self.0.host;
+        loop {
+            sleep(CHECK_EVERY).await;
+            if host.has_level(FeatureLevel::SCALABLE_FEATURES)
+                && host.owns(SERVER)
+                && let Err(error) = index.maintain(now_ms()).await
+            {
+                tracing::warn!(error = format!("{error:#}"), "cannot roll over or purge the OpenSearch index; retrying");
+            }
         }
     }
 

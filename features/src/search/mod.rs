@@ -14,7 +14,7 @@ use std::time::Duration;
 use schema::rest::{SearchBackend, SearchStatus};
 use schema::{ErrorCode, UserId};
 use search::{Backend, Embedded, Index, OpenSearch};
-pub use search::{Has, OpenSearchConfig, Position, Query, normalize};
+pub use search::{Has, IndexPolicy, OpenSearchConfig, Position, Query, normalize};
 use tokio::sync::{Notify, Semaphore};
 
 pub use self::find::{Found, Request};
@@ -55,7 +55,11 @@ impl Search {
     }
 
     pub fn opensearch(host: Host, client: reqwest::Client, config: OpenSearchConfig) -> Self {
-        let backend = Backend::OpenSearch(Box::new(OpenSearch::new(client, config)));
+        Self::opensearch_with_policy(host, client, config, IndexPolicy::default())
+    }
+
+    pub fn opensearch_with_policy(host: Host, client: reqwest::Client, config: OpenSearchConfig, policy: IndexPolicy) -> Self {
+        let backend = Backend::OpenSearch(Box::new(OpenSearch::new(client, config).with_policy(policy)));
         Self::new(host, SearchBackend::Opensearch, Some(backend), Duration::ZERO)
     }
 

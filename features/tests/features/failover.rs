@@ -1,4 +1,5 @@
-//! The scenario that every store backend must pass: no event and no job is lost when slots move and a node is killed.
+//! The scenario that every store backend must pass: no event and no job is lost when the feature level rises, slots move and a node is
+//! killed.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -7,6 +8,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use features::feed::{self, Consumer, Limits};
 use features::jobs::{self, Handler, Job, Queue};
 use parking_lot::Mutex;
+use schema::level::FeatureLevel;
 use schema::{Event, RoomId};
 use tokio::sync::watch;
 
@@ -65,6 +67,7 @@ pub fn run(connect: impl Fn() -> Store) {
     let (mut cluster, clock) = (Cluster::start(3, connect), Arc::new(AtomicU64::new(0)));
     let (healthy, stuck) = (Recorder::new("healthy", false), Recorder::new("stuck", true));
     for node in &cluster.nodes {
+        node.ring.set_feature_level(FeatureLevel::WORKSPACES);
         // The stuck consumer tracks fewer rooms than there are, so its backlog overflows.
         for (recorder, limits) in [(&healthy, Limits::default()), (&stuck, Limits { concurrency: 2, rooms: 8 })] {
             node.runtime.spawn(feed::run(node.host.clone(), recorder.clone(), limits));
@@ -87,6 +90,8 @@ pub fn run(connect: impl Fn() -> Store) {
     // From here on some rooms are quiet, and only their stored heads show that they are behind.
     cluster.project();
     cluster.assign([0, 0, 1, 2]);
+    // The first node, which schedules the jobs, dies before it hears of the new level.
+    cluster.nodes[1..].iter().for_each(|node| node.ring.set_feature_level(FeatureLevel::CURRENT));
     traffic(&cluster, &rooms[..12]);
     cluster.kill(0);
     cluster.assign([1, 2, 1, 2]);

@@ -1,4 +1,4 @@
-//! Due times, retries, clean-up and clock differences.
+//! Due times, retries, clean-up, clock differences, and the jobs of an earlier feature level.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -6,11 +6,34 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use features::jobs::{self, Handler, Job, PAYLOAD_BYTES_MAX};
 use parking_lot::Mutex;
 use schema::SlotId;
-use schema::record::JobRow;
-use store::{Range, SimStore};
+use schema::level::FeatureLevel;
+use schema::record::{JobIndex, JobMigration, Key, Record, Table};
+use store::{RecordsExt, SimStore};
 
 use crate::failover::{Recorder, queue};
-use crate::fixture::{Cluster, store, until};
+use crate::fixture::{Cluster, Process, store, until};
+
+/// No test could read every 10 s of it.
+const MILLENNIUM_MS: u64 = 1_000 * 365 * 24 * 3_600_000;
+
+/// Whether no job row and no listed bucket is left.
+fn is_empty(node: &Process) -> bool {
+    node.runtime.block_on(async {
+        let records = node.host.records();
+        for slot in (0..4).map(SlotId) {
+            if records.fetch::<JobIndex>(JobIndex::empty(slot).key()).await.unwrap().is_some_and(|(index, _)| !index.buckets.is_empty()) {
+                return false;
+            }
+        }
+        records.partitions(Key::new(Table::Jobs, &[], &[]), 1).await.unwrap().is_empty()
+    })
+}
+
+fn sorted(recorder: &Recorder) -> Vec<u8> {
+    let mut jobs = recorder.jobs.lock().clone();
+    jobs.sort_unstable();
+    jobs
+}
 
 #[test]
 fn jobs_run_when_due_and_finished_buckets_are_removed() {
@@ -25,14 +48,79 @@ fn jobs_run_when_due_and_finished_buckets_are_removed() {
     assert!(!recorder.jobs.lock().contains(&200));
 
     clock.store(60_000, Ordering::Relaxed);
-    let rows = |slot| node.runtime.block_on(node.host.records().scan(Range::all(JobRow::partition("timers", SlotId(slot), 0), 1))).unwrap();
-    until("the first bucket is empty", || (0..4).all(|slot| rows(slot).is_empty()));
+    until("the first bucket is removed", || is_empty(node));
 
-    // This scheduler's clock is still in the bucket that has been closed.
+    // This scheduler's clock is still in the bucket that has been removed.
     node.runtime.block_on(queue(&node.host, "timers", &Arc::default()).schedule(0, vec![201].into())).unwrap();
     until("the late job has run", || recorder.jobs.lock().contains(&201));
-    recorder.jobs.lock().sort_unstable();
-    assert_eq!(*recorder.jobs.lock(), (0..=201).collect::<Vec<_>>());
+    assert_eq!(sorted(&recorder), (0..=201).collect::<Vec<_>>());
+}
+
+#[test]
+fn every_node_runs_the_jobs_of_its_slots_after_a_power_cut() {
+    let shared = Arc::<SimStore>::default();
+    let (mut cluster, clock) = (Cluster::start(4, || store(shared.clone())), Arc::new(AtomicU64::new(0)));
+    cluster.assign([0, 1, 2, 3]);
+    for job in 0..100 {
+        let node = &cluster.nodes[0];
+        node.runtime.block_on(queue(&node.host, "timers", &clock).schedule(0, vec![job].into())).unwrap();
+    }
+    shared.with(|core| core.crash(|_| false));
+    let recorders: Vec<Recorder> = cluster.nodes.iter().map(|_| Recorder::default()).collect();
+    for (node, recorder) in cluster.nodes.iter().zip(&recorders) {
+        node.runtime.spawn(jobs::run(queue(&node.host, "timers", &clock), recorder.clone()));
+    }
+    until("all jobs have run", || recorders.iter().flat_map(sorted).count() == 100);
+    assert!(recorders.iter().all(|recorder| !sorted(recorder).is_empty()));
+}
+
+/// Schedules jobs that are due now, in a minute, and in one and two millennia, and starts the worker after the first millennium.
+fn skips_empty_time(scheduled_at: FeatureLevel) {
+    let cluster = Cluster::start(1, || store(Arc::<SimStore>::default()));
+    let (node, recorder, clock) = (&cluster.nodes[0], Recorder::default(), Arc::new(AtomicU64::new(0)));
+    let timers = queue(&node.host, "timers", &clock);
+    node.ring.set_feature_level(scheduled_at);
+    for (job, due) in (0..).zip([0, 60_000, MILLENNIUM_MS, 2 * MILLENNIUM_MS]) {
+        node.runtime.block_on(timers.schedule(due, vec![job].into())).unwrap();
+    }
+    node.ring.set_feature_level(FeatureLevel::CURRENT);
+    clock.store(MILLENNIUM_MS, Ordering::Relaxed);
+    node.runtime.spawn(jobs::run(timers, recorder.clone()));
+    until("the due jobs have run", || sorted(&recorder).len() >= 3);
+    assert_eq!(sorted(&recorder), [0, 1, 2]);
+    clock.store(3 * MILLENNIUM_MS, Ordering::Relaxed);
+    until("everything is removed", || is_empty(node));
+    assert_eq!(sorted(&recorder), [0, 1, 2, 3]);
+}
+
+#[test]
+fn empty_time_is_not_read() {
+    skips_empty_time(FeatureLevel::CURRENT);
+}
+
+#[test]
+fn jobs_of_the_previous_level_are_migrated_without_reading_empty_time() {
+    skips_empty_time(FeatureLevel::WORKSPACES);
+}
+
+#[test]
+fn jobs_run_at_the_previous_level_and_from_a_node_that_missed_the_migration() {
+    let shared = Arc::<SimStore>::default();
+    let (cluster, recorder, clock) = (Cluster::start(2, || store(shared.clone())), Recorder::default(), Arc::new(AtomicU64::new(0)));
+    let (owner, late) = (&cluster.nodes[0], &cluster.nodes[1]);
+    let schedule = |job| late.runtime.block_on(queue(&late.host, "timers", &clock).schedule(0, vec![job].into())).unwrap();
+    let migration = || owner.runtime.block_on(owner.host.records().fetch::<JobMigration>(JobMigration::key_of())).unwrap();
+    cluster.nodes.iter().for_each(|node| node.ring.set_feature_level(FeatureLevel::WORKSPACES));
+    schedule(0);
+    owner.runtime.spawn(jobs::run(queue(&owner.host, "timers", &clock), recorder.clone()));
+    until("the first job has run", || sorted(&recorder).contains(&0));
+    assert!(shared.with(|core| core.partitions(&Key::new(Table::JobIndexes, &[], &[]), 1)).is_empty());
+
+    owner.ring.set_feature_level(FeatureLevel::CURRENT);
+    until("the migration is done", || migration().is_some_and(|(state, _)| state.is_done));
+    // These nodes have no link, so the hint is lost and the owner has to find the job in the index.
+    schedule(1);
+    until("the second job has run", || sorted(&recorder).contains(&1));
 }
 
 struct FailsOnce(Arc<Mutex<Vec<Job>>>);

@@ -31,6 +31,7 @@ fn state(head: u64) -> RoomState {
         at: 0,
         read_seq: 0,
         read_ordinal: 0,
+        unread: None,
         unread_from: None,
         mentions: Vec::new(),
         draft: String::new(),

@@ -131,6 +131,9 @@ impl Client {
 
     /// Queues an ordered request in the outbox. The receiver gets its final outcome.
     pub async fn submit(&self, room: RoomId, act: RoomCommand) -> Result<oneshot::Receiver<Outcome>, Error> {
+        if matches!(act, RoomCommand::EditCustom { .. } | RoomCommand::UpdateSettings(_)) {
+            return Err(Error::Refused("this command has only a REST route".to_owned()));
+        }
         if matches!(act, RoomCommand::SetAccess(_)) {
             return Err(Error::Refused("a room's access is set through REST".to_owned()));
         }

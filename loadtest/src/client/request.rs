@@ -7,7 +7,7 @@ pub use crate::deprecated::client_request::*;
 
 /// Builds the frame for a request. The `origin` of imported messages is dropped, because clients cannot send it.
 ///
-/// Panics on `SetAccess`, which has only a REST route.
+/// Panics on a command that has only a REST route.
 pub fn frame(header: RequestHeader, act: RoomCommand) -> ClientEvent {
     let RequestHeader { id, room, cmid, after, prev } = header;
     match act {
@@ -52,7 +52,9 @@ pub fn frame(header: RequestHeader, act: RoomCommand) -> ClientEvent {
             ClientEvent::Create(client::Create { id, room, cmid, after, prev, kind, settings, members })
         }
         RoomCommand::Settings { settings } => ClientEvent::Settings(client::Settings { id, room, cmid, after, prev, settings }),
+        RoomCommand::ExpireMessage { .. } | RoomCommand::DropHistory { .. } => panic!("only the server applies retention"),
         RoomCommand::SetAccess(_) => panic!("a room's access cannot be set over the socket"),
+        RoomCommand::EditCustom { .. } | RoomCommand::UpdateSettings(_) => panic!("this command has only a REST route"),
     }
 }
 

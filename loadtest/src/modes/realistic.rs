@@ -13,7 +13,7 @@ use crate::realistic::{self, Clients, Feature};
 use crate::report::judge;
 use crate::scenario::Span;
 
-/// A push has a follow-up job that is due after 2 s, and job queues poll once a second.
+/// A job that a push schedules is due after 2 s, and job queues poll once a second.
 const DRAIN: Duration = Duration::from_secs(3);
 /// All cost trials share one set of access tokens, which expire after ten minutes.
 const SECONDS_MAX: u64 = 60;
@@ -47,22 +47,35 @@ pub struct Options {
     /// Exit with 99 if a trial makes more socket writes per delivered message than this
     #[arg(long, value_name = "N")]
     writes_max: Option<f64>,
+    /// Instead of measuring CPU time, count the statements per post of a cluster on this Cassandra or ScyllaDB; the run creates a keyspace
+    /// and keeps it
+    #[arg(long, value_name = "HOST:PORT", value_delimiter = ',', conflicts_with_all = ["alone", "steps", "released_clients", "writes_max"])]
+    cql: Vec<String>,
+    /// Number of nodes in that cluster
+    #[arg(long, default_value_t = 3, value_name = "N", requires = "cql", value_parser = value_parser!(u8).range(1..=16))]
+    nodes: u8,
+    /// OpenSearch for that cluster, which has no search index without one; the run creates an index and keeps it
+    #[arg(long, value_name = "URL", requires = "cql")]
+    opensearch: Option<String>,
     /// Also write the results to this JSON file
     #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
 }
 
 pub async fn realistic(options: &Options) -> Result<u8> {
+    if let Some(file) = &options.json {
+        // A path that cannot be written must fail now, not after the run.
+        output::write(file, b"")?;
+    }
+    if !options.cql.is_empty() {
+        return on_database(options).await;
+    }
     let allowed = sched_getaffinity(None)?;
     let cores: Vec<_> = (0..CpuSet::MAX_CPU).filter(|core| allowed.is_set(*core)).collect();
     let [server_core, .., generator_core] = cores[..] else {
         bail!("this benchmark needs two cores: one for the server, one for the load")
     };
     process::pin(&[generator_core]).context("cannot pin the generator to one core")?;
-    if let Some(file) = &options.json {
-        // A path that cannot be written must fail now, not after the run.
-        output::write(file, b"")?;
-    }
     let benchmark = realistic::Options {
         server: options.server.clone(),
         server_core: Some(server_core),
@@ -90,4 +103,24 @@ pub async fn realistic(options: &Options) -> Result<u8> {
         return Ok(judge::THRESHOLD_MISSED);
     }
     Ok(if options.steps > 0 && report.users_per_core.is_none() { judge::THRESHOLD_MISSED } else { judge::GREEN })
+}
+
+async fn on_database(options: &Options) -> Result<u8> {
+    let benchmark = realistic::ClusterOptions {
+        server: options.server.clone(),
+        nodes: options.nodes.into(),
+        contact_points: options.cql.clone(),
+        opensearch: options.opensearch.clone(),
+        users: options.users,
+        duration: Span::from_us(options.seconds * 1_000_000),
+    };
+    let report = tokio::select! {
+        report = realistic::count_statements(&benchmark) => report?,
+        _ = tokio::signal::ctrl_c() => bail!("interrupted"),
+    };
+    output::print(&report.to_string());
+    if let Some(file) = &options.json {
+        output::write(file, &serde_json::to_vec_pretty(&report)?)?;
+    }
+    Ok(judge::GREEN)
 }

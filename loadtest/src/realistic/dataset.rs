@@ -1,4 +1,4 @@
-//! A data directory with the accounts and rooms of a workload. Each trial runs on its own copy.
+//! The accounts and rooms of a workload. On a single node, each trial runs on its own copy of their data directory.
 
 use std::path::Path;
 use std::{fs, io};
@@ -16,6 +16,7 @@ use super::progress::Progress;
 use super::workload::Workload;
 use super::{Options, server};
 use crate::client::{Api, Target};
+use crate::process::Process;
 use crate::users::{TestUser, provision};
 
 /// Enough concurrent requests to share each fsync.
@@ -30,35 +31,42 @@ pub struct Dataset {
     pub admin: TestUser,
     /// Each room with its head, in the order of the plan.
     pub rooms: Vec<(RoomId, u64)>,
-    folder: TempDir,
+    /// `None` if the data is in a database.
+    folder: Option<TempDir>,
 }
 
 impl Dataset {
     pub async fn create(workload: Workload, options: &Options, progress: &Progress) -> Result<Self> {
         let folder = tempfile::tempdir()?;
         let mut node = server::start(options, folder.path(), vec![("search", "index", "false".to_owned())]).await?;
+        let dataset = Self::create_on(&node, node.target(), workload, progress).await?;
+        node.terminate().await?;
+        Ok(Self { folder: Some(folder), ..dataset })
+    }
+
+    /// Creates the data on a running node, which clients reach at `target`.
+    pub async fn create_on(node: &Process, target: Target, workload: Workload, progress: &Progress) -> Result<Self> {
         progress.stage("creating accounts");
-        let online = provision(&node, "online-", workload.scenario.people.users, &|_| {}).await?;
-        let offline = provision(&node, "offline-", workload.offline_rooms.len() as u32, &|_| {}).await?;
-        let admin = provision(&node, "operator-", 1, &|_| {}).await?.remove(0);
+        let online = provision(node, "online-", workload.scenario.people.users, &|_| {}).await?;
+        let offline = provision(node, "offline-", workload.offline_rooms.len() as u32, &|_| {}).await?;
+        let admin = provision(node, "operator-", 1, &|_| {}).await?.remove(0);
         let promoted = tokio::process::Command::from(node.command(&["user", "promote", &admin.name])).output().await?;
         ensure!(promoted.status.success(), "cannot create an administrator: {}", String::from_utf8_lossy(&promoted.stderr).trim());
 
         progress.stage("creating rooms");
-        let target = node.target();
         let requests = workload.population.rooms.iter().enumerate().map(|(number, room)| {
             let offline = workload.offline_rooms.binary_search(&number).ok().map(|index| &offline[index]);
             let others = room.members[1..].iter().map(|account| &online[*account as usize]).chain(offline);
             create_room(target, &online[room.members[0] as usize], others.map(|user| user.tokens.user).collect(), number)
         });
         let rooms = stream::iter(requests).buffered(CONCURRENT_REQUESTS).try_collect().await?;
-        node.terminate().await?;
-        Ok(Self { workload, online, offline, admin, rooms, folder })
+        Ok(Self { workload, online, offline, admin, rooms, folder: None })
     }
 
     /// Copies the data to where a node that is started in `folder` expects it.
     pub fn copy_to(&self, folder: &Path) -> Result<()> {
-        copy_directory(&self.folder.path().join("data"), &folder.join("data")).context("cannot copy the prepared data")
+        let source = self.folder.as_ref().context("the data has no directory")?;
+        copy_directory(&source.path().join("data"), &folder.join("data")).context("cannot copy the prepared data")
     }
 }
 

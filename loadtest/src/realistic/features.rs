@@ -1,4 +1,4 @@
-//! Enables features on a running node, waits for their background work, and collects evidence of it.
+//! Enables features on running nodes, waits for their background work, and collects evidence of it.
 
 use std::time::{Duration, Instant};
 
@@ -31,7 +31,7 @@ const JOB_LAG_S_MAX: f64 = 2.0;
 pub struct Features<'a> {
     pub enabled: &'a [Feature],
     pub dataset: &'a Dataset,
-    pub node: &'a Process,
+    pub nodes: Vec<&'a Process>,
     pub target: Target,
     pub receiver: &'a Receiver,
 }
@@ -116,13 +116,22 @@ impl Features<'_> {
         if self.search_status().await?.pending > 0 {
             return Ok(false);
         }
-        let scans = self.node.metric_by_labels("hubbub_feed_pending_scans").await?;
+        for node in &self.nodes {
+            if !self.is_node_idle(node).await? {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
+    async fn is_node_idle(&self, node: &Process) -> Result<bool> {
+        let scans = node.metric_by_labels("hubbub_feed_pending_scans").await?;
         let has_started = |feature, consumer| !self.enabled.contains(&feature) || scans.iter().any(|(labels, _)| labels.contains(consumer));
         Ok(has_started(Feature::Search, "search")
             && has_started(Feature::Webhook, "webhook")
             && scans.iter().all(|(_, slots)| *slots == 0.0)
-            && self.node.metric("hubbub_feed_lag_seconds").await? == 0.0
-            && self.node.metric_by_labels("hubbub_jobs_lag_seconds").await?.iter().all(|(_, lag)| *lag <= JOB_LAG_S_MAX))
+            && node.metric("hubbub_feed_lag_seconds").await? == 0.0
+            && node.metric_by_labels("hubbub_jobs_lag_seconds").await?.iter().all(|(_, lag)| *lag <= JOB_LAG_S_MAX))
     }
 
     async fn search_status(&self) -> Result<SearchStatus> {
@@ -145,7 +154,7 @@ impl Features<'_> {
         let words: Vec<_> = message.text.split(' ').skip(1).take(3).map(|word| word.trim_end_matches('.')).collect();
         let query = format!("/v1/search?type=messages&q={}", words.join("%20"));
         let found: SearchResults = member.call(Method::GET, &query, None).await.context("the search failed")?;
-        let search_hit = found.backend == SearchBackend::Embedded
+        let search_hit = found.backend != SearchBackend::Scan
             && found.messages.iter().any(|hit| (hit.message.room, hit.message.seq) == (room, head + 1));
 
         let probe = json!({ "text": format!("claim your {BLOCKED_PHRASE} today") });

@@ -7,6 +7,7 @@ mod progress;
 mod receiver;
 mod report;
 mod server;
+mod statements;
 mod trial;
 mod variant;
 mod workload;
@@ -19,6 +20,7 @@ use serde::Serialize;
 
 pub use capacity::Limit;
 pub use report::{Report, Trial};
+pub use statements::{ClusterOptions, StatementReport, Statements, count_statements};
 pub use variant::{Evidence, Feature};
 
 use crate::process;

@@ -12,6 +12,7 @@ use super::report::Trial;
 use super::variant::{self, Feature};
 use super::{Clients, Options, server};
 use crate::client::{Target, Trust};
+use crate::process::Process;
 use crate::report::{RunReport, Verdict, screen};
 use crate::run::{self, Connected, Prepared};
 use crate::scenario::Scenario;
@@ -32,16 +33,23 @@ pub async fn run(dataset: &Dataset, enabled: &[Feature], options: &Options, clie
     let receiver = Receiver::start().await?;
     let node = server::start(options, folder.path(), keys).await?;
     let tls = trust.as_ref().map(Trust::build).transpose().map_err(anyhow::Error::msg)?;
-    let features = Features { enabled, dataset, node: &node, target: Target { tls, ..node.target() }, receiver: &receiver };
-    measure(&features, trust, clients, options.drain, progress).await.map_err(|error| {
+    let features = Features { enabled, dataset, nodes: vec![&node], target: Target { tls, ..node.target() }, receiver: &receiver };
+    measure(&features, &node, trust, clients, options.drain, progress).await.map_err(|error| {
         let (name, users, log) = (variant::name(enabled), dataset.online.len(), node.log_tail());
         let log = if log.trim().is_empty() { String::new() } else { format!("\nend of the node's log:\n{log}") };
         anyhow!("the trial with {users} users and features `{name}` failed: {error:#}{log}")
     })
 }
 
-async fn measure(features: &Features<'_>, trust: Option<Trust>, clients: Clients, drain: Duration, progress: &Progress) -> Result<Trial> {
-    let Features { enabled, dataset, node, target, .. } = features;
+async fn measure(
+    features: &Features<'_>,
+    node: &Process,
+    trust: Option<Trust>,
+    clients: Clients,
+    drain: Duration,
+    progress: &Progress,
+) -> Result<Trial> {
+    let Features { enabled, dataset, target, .. } = features;
     let scenario = Scenario { tls: trust.is_some(), ..dataset.workload.scenario.clone() };
     let options = run::Options { trust, ..run::Options::new("realistic", target.node) };
     let mut prepared = Prepared::existing(dataset.online.clone(), dataset.rooms.clone(), &options);
@@ -99,7 +107,7 @@ async fn measure(features: &Features<'_>, trust: Option<Trust>, clients: Clients
 }
 
 /// The median and the 99th percentile, from the scheduled send time.
-fn delivery_latency_ms(report: &RunReport) -> Result<(f64, f64)> {
+pub fn delivery_latency_ms(report: &RunReport) -> Result<(f64, f64)> {
     let latency = report.action("deliver").and_then(|action| action.from_intended.as_ref());
     let latency = latency.ok_or_else(|| anyhow!("nothing was delivered in the measured phase; increase the users or the duration"))?;
     Ok((latency.p50_us as f64 / 1000.0, latency.p99_us as f64 / 1000.0))

@@ -38,11 +38,12 @@ fn configured(cx: &Wiring<'_>) -> Search {
     if config.opensearch_url.is_empty() {
         return Search::embedded(host, &cx.config.node.data_dir, cx.data_key("search"), Duration::from_millis(config.commit_ms.into()));
     }
+    let policy = config.index_policy();
     let opensearch = OpenSearchConfig {
         url: config.opensearch_url,
         index: config.opensearch_index,
         username: config.opensearch_username,
         password: config.opensearch_password,
     };
-    Search::opensearch(host, cx.outbound.trusted().clone(), opensearch)
+    Search::opensearch_with_policy(host, cx.outbound.trusted().clone(), opensearch, policy)
 }

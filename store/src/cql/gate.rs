@@ -1,5 +1,8 @@
 //! An adaptive concurrency limit for conditional statements. Beyond some concurrency a database only gets slower, and then collapses.
 //! Appends that queue here form larger blocks instead.
+//!
+//! Callers queue in their [`Lane`], and only the head of each lane waits for a permit. An append therefore overtakes any backlog of other
+//! statements, which still get a share of the permits.
 
 use std::future::Future;
 use std::time::Duration;
@@ -16,6 +19,15 @@ const LIMIT_MIN: usize = 4;
 const LIMIT_MAX: usize = 64;
 /// A slower response indicates that the statement queued in the database behind our other statements.
 const SLOW_THRESHOLD: Duration = Duration::from_millis(100);
+/// While both lanes have a queue, this many journal statements start for each other statement.
+const JOURNAL_SHARE: usize = 4;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Lane {
+    /// Statements that a post waits for.
+    Journal,
+    Other,
+}
 
 /// Pure. The limit rises by one after a fast response while callers are queued, falls by a fifth after a slow response, and halves after an
 /// unknown outcome. It changes at most once per round (Chiu and Jain, 1989: additive increase, multiplicative decrease).
@@ -55,6 +67,8 @@ impl Limit {
 
 pub struct Gate {
     permits: Semaphore,
+    /// The callers of each lane that may wait for a permit.
+    heads: [Semaphore; 2],
     state: Mutex<State>,
     metrics: Metrics,
 }
@@ -70,15 +84,16 @@ impl Gate {
     pub fn new(metrics: Metrics) -> Self {
         metrics.conditional_max.set(LIMIT_INITIAL as f64);
         let state = State { limit: Limit::new(), permits: LIMIT_INITIAL, waiting: 0 };
-        Self { permits: Semaphore::new(LIMIT_INITIAL), state: state.into(), metrics }
+        Self { permits: Semaphore::new(LIMIT_INITIAL), heads: [JOURNAL_SHARE, 1].map(Semaphore::new), state: state.into(), metrics }
     }
 
     /// Runs a statement once a permit is free. Cancelling the call releases the permit.
-    pub async fn run<T>(&self, statement: impl Future<Output = Result<T, Error>>) -> Result<T, Error> {
+    pub async fn run<T>(&self, lane: Lane, statement: impl Future<Output = Result<T, Error>>) -> Result<T, Error> {
         let waiting = WaitGuard::new(self);
-        // The semaphore is never closed.
+        // The semaphores are never closed.
+        let head = self.heads[lane as usize].acquire().await;
         let permit = self.permits.acquire().await;
-        drop(waiting);
+        drop((head, waiting));
         let started = Instant::now();
         let result = statement.await;
         let elapsed = started.elapsed();
@@ -151,14 +166,46 @@ mod tests {
         assert_eq!(limit_after(20, Sample::Unknown), LIMIT_MIN);
     }
 
+    /// Queues the statements in order at a gate with one free permit, and returns the order in which they start.
+    async fn start_order(lanes: Vec<Lane>) -> Vec<Lane> {
+        let (gate, started) = (Gate::new(Metrics::new()), Mutex::new(Vec::new()));
+        let mut held = gate.permits.acquire_many(LIMIT_INITIAL as u32).await.unwrap();
+        let statement = |lane| {
+            let started = &started;
+            gate.run(lane, async move {
+                started.lock().push(lane);
+                tokio::task::yield_now().await;
+                Ok(())
+            })
+        };
+        let mut all = std::pin::pin!(futures_util::future::join_all(lanes.into_iter().map(statement)));
+        assert!(futures_util::FutureExt::now_or_never(all.as_mut()).is_none());
+        drop(held.split(1));
+        all.await;
+        started.lock().clone()
+    }
+
+    #[tokio::test]
+    async fn an_append_overtakes_a_backlog_of_other_statements() {
+        let order = start_order([vec![Lane::Other; 20], vec![Lane::Journal]].concat()).await;
+        assert_eq!(order.iter().position(|lane| *lane == Lane::Journal), Some(1));
+    }
+
+    #[tokio::test]
+    async fn other_statements_get_their_share_during_a_backlog_of_appends() {
+        let order = start_order([vec![Lane::Journal; 20], vec![Lane::Other; 5]].concat()).await;
+        let others = order[..3 * (JOURNAL_SHARE + 1)].iter().filter(|lane| **lane == Lane::Other).count();
+        assert_eq!(others, 3, "{order:?}");
+    }
+
     #[tokio::test]
     async fn permits_follow_the_limit_and_do_not_leak() {
         let gate = Gate::new(Metrics::new());
         for _ in 0..200 {
-            let _ = gate.run(async { Err::<(), _>(Error::Unknown(String::new())) }).await;
+            let _ = gate.run(Lane::Journal, async { Err::<(), _>(Error::Unknown(String::new())) }).await;
         }
         assert_eq!((gate.state.lock().permits, gate.permits.available_permits()), (LIMIT_MIN, LIMIT_MIN));
-        let cancelled = gate.run(std::future::pending::<Result<(), Error>>());
+        let cancelled = gate.run(Lane::Other, std::future::pending::<Result<(), Error>>());
         drop(crate::conformance::lose_response(cancelled));
         assert_eq!(gate.permits.available_permits(), LIMIT_MIN);
     }

@@ -187,6 +187,9 @@ impl Records for Cql {
     fn scan_all(&self, ranges: Vec<Range>) -> StoreFuture<'_, Result<Vec<Vec<Row>>, Error>> {
         Box::pin(stream::iter(ranges).map(|range| self.scan_rows(range)).buffered(SCANS_IN_FLIGHT_MAX).try_collect())
     }
+    fn partitions(&self, after: Key, limit: usize) -> StoreFuture<'_, Result<Vec<Key>, Error>> {
+        Box::pin(self.list_partitions(after, limit))
+    }
     fn put(&self, key: Key, value: Bytes, expect: Expect) -> StoreFuture<'_, Result<Put, Error>> {
         Box::pin(async move {
             Op::Put { key: key.clone(), value: value.clone(), expect }.check()?;

@@ -1,11 +1,12 @@
 //! Range reads, as a series of statements that each cross a bounded number of tombstones.
 
 use bytes::Bytes;
+use schema::cql::table_name;
 use schema::record::Key;
 
 use super::Cql;
 use super::records::row;
-use super::reply::is_tombstone_overflow;
+use super::reply::{is_tombstone_overflow, root_message};
 use crate::op::fits;
 use crate::{Error, Range, Row};
 
@@ -50,6 +51,19 @@ impl Cql {
         }
         rows.truncate(limit);
         Ok(rows)
+    }
+
+    /// In token order. The statement is prepared on demand, because only migrations use it.
+    pub(super) async fn list_partitions(&self, after: Key, limit: usize) -> Result<Vec<Key>, Error> {
+        let Key { table, partition, .. } = after;
+        let filter = if partition.is_empty() { "" } else { " WHERE token(partition_key) > token(?)" };
+        let (name, limit) = (self.config.table(&table_name(table)), limit.clamp(1, self.statements.paging.rows));
+        let text = format!("SELECT DISTINCT partition_key FROM {name}{filter} LIMIT {limit}");
+        let mut statement = self.session.prepare(text).await.map_err(|error| Error::Unknown(root_message(&error)))?;
+        statement.set_is_idempotent(true);
+        let found: Vec<(Bytes,)> =
+            if partition.is_empty() { self.select(&statement, ()).await? } else { self.select(&statement, (partition,)).await? };
+        Ok(found.into_iter().map(|(partition,)| Key { table, partition, sort: Bytes::new() }).collect())
     }
 
     async fn scan_page(&self, range: Range) -> Result<Vec<RawRow>, Error> {

@@ -11,6 +11,7 @@ use scylla::serialize::row::SerializeRow;
 use scylla::statement::prepared::PreparedStatement;
 
 use super::Cql;
+use super::gate::Lane;
 use super::reply::{Refusal, decode_error, refusal, to_store_error};
 use super::statements::TableStatements;
 use crate::Error;
@@ -23,12 +24,21 @@ impl Cql {
 
     /// Waits for a permit from the gate. Returns `Ok(None)` if the statement was applied.
     pub(super) async fn conditional(&self, statement: &PreparedStatement, values: impl SerializeRow) -> Result<Option<Refusal>, Error> {
+        self.conditional_in(Lane::Other, statement, values).await
+    }
+
+    /// Like [`Self::conditional`], for a statement that posts wait for. It goes first at the gate.
+    pub(super) async fn urgent(&self, statement: &PreparedStatement, values: impl SerializeRow) -> Result<Option<Refusal>, Error> {
+        self.conditional_in(Lane::Journal, statement, values).await
+    }
+
+    async fn conditional_in(&self, lane: Lane, statement: &PreparedStatement, values: impl SerializeRow) -> Result<Option<Refusal>, Error> {
         let sent = async {
             self.metrics.conditional.increment(1);
             let result = self.session.execute_unpaged(statement, values).await.map_err(|error| self.record_error(error))?;
             refusal(result)
         };
-        self.gate.run(sent).await
+        self.gate.run(lane, sent).await
     }
 
     pub(super) async fn write(&self, statement: &PreparedStatement, values: impl SerializeRow) -> Result<(), Error> {

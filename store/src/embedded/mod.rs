@@ -233,6 +233,10 @@ impl Records for Embedded {
         ranges.iter().for_each(|range| self.reads.count(range.partition.table));
         Box::pin(self.readers.read(move |tables| ranges.iter().map(|range| read::scan(tables, range)).collect()))
     }
+    fn partitions(&self, after: Key, limit: usize) -> StoreFuture<'_, Result<Vec<Key>, Error>> {
+        self.reads.count(after.table);
+        Box::pin(self.readers.read(move |tables| read::partitions(tables, &after, limit)))
+    }
     fn put(&self, key: Key, value: Bytes, expect: Expect) -> StoreFuture<'_, Result<Put, Error>> {
         Box::pin(async move { Ok(self.queue.submit(Op::Put { key, value, expect }).await?.put()) })
     }

@@ -46,6 +46,21 @@ pub fn scan(tables: &Tables, range: &Range) -> Result<Vec<Row>, Error> {
     Ok(found)
 }
 
+/// Seeks from each partition to the next, so a large partition costs no more than a small one.
+pub fn partitions(tables: &Tables, after: &Key, limit: usize) -> Result<Vec<Key>, Error> {
+    let mut found: Vec<Key> = Vec::new();
+    while found.len() < limit && fits(after) {
+        let start = layout::after_prefix(&layout::partition_prefix(found.last().unwrap_or(after)));
+        let Some(row) = tables.records.range::<Vec<u8>, _>((Bound::Included(start), Bound::Unbounded)).next() else { break };
+        let key = row.key().map_err(|error| storage_error("listing partitions", error))?;
+        if key.first() != Some(&(after.table as u8)) {
+            break;
+        }
+        found.push(layout::partition_of(&key)?);
+    }
+    Ok(found)
+}
+
 /// Returns rows of all partitions, in storage order.
 pub fn rows(tables: &Tables, after: Option<&Key>, limit: usize) -> Result<Vec<Row>, Error> {
     let start = after.map_or(Bound::Unbounded, |key| Bound::Excluded(layout::record_key(key)));

@@ -44,7 +44,12 @@ impl RowWriter {
     }
 
     pub fn put_stamped(&mut self, batch: &mut Batch, write: &Write) -> Result<(), Error> {
-        if cell::stamped_wins(self.select(&write.key)?.as_ref(), write.stamp, write.value.is_none()) {
+        if write.is_purge() {
+            if self.select(&write.key)?.is_some() {
+                let key = self.record_write(None);
+                batch.rows.remove(&self.records, key);
+            }
+        } else if cell::stamped_wins(self.select(&write.key)?.as_ref(), write.stamp, write.value.is_none()) {
             self.store(batch, write.stamp, write.value.as_deref());
         }
         Ok(())

@@ -74,6 +74,9 @@ impl<S: Records + ?Sized> Records for Encrypted<S> {
         let results = self.inner.scan_all(ranges);
         Box::pin(async move { results.await?.into_iter().map(|rows| self.decrypt_all(rows)).collect() })
     }
+    fn partitions(&self, after: Key, limit: usize) -> StoreFuture<'_, Result<Vec<Key>, Error>> {
+        self.inner.partitions(after, limit)
+    }
     fn put(&self, key: Key, value: Bytes, expect: Expect) -> StoreFuture<'_, Result<Put, Error>> {
         let value = self.encrypt(&key, value);
         self.inner.put(key, value, expect)

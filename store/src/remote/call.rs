@@ -27,11 +27,12 @@ pub enum Work {
     Read { slot: SlotId, from: u64, limit: usize },
     Get(Key),
     Scan(Range),
+    Partitions { after: Key, limit: usize },
 }
 
 impl Call {
     pub fn is_read(&self) -> bool {
-        matches!(self, Self::Read { .. } | Self::Get { .. } | Self::Scan { .. })
+        matches!(self, Self::Read { .. } | Self::Get { .. } | Self::Scan { .. } | Self::Partitions { .. })
     }
     /// See `Op::is_plain`.
     pub fn is_plain(&self) -> bool {
@@ -46,7 +47,7 @@ impl Call {
             Self::Put { key, value, .. } | Self::PutMax { key, value, .. } => row(key, value.len()),
             Self::PutMany { writes } => writes.iter().map(|write| row(&write.key, write.value.as_ref().map_or(0, Bytes::len))).sum(),
             Self::Delete { key } => row(key, 0),
-            Self::Read { .. } | Self::Get { .. } | Self::Scan { .. } => READ_BYTES,
+            Self::Read { .. } | Self::Get { .. } | Self::Scan { .. } | Self::Partitions { .. } => READ_BYTES,
             Self::Fence { .. } | Self::Trim { .. } => 0,
         }
     }
@@ -59,6 +60,9 @@ impl Call {
             Self::Scan { partition, from, to, limit, newest_first } => {
                 let limit = (limit as usize).min(PAGE_ROWS);
                 return Ok(Work::Scan(Range { partition: decode_key(partition)?, from, to, limit, newest_first }));
+            }
+            Self::Partitions { after, limit } => {
+                return Ok(Work::Partitions { after: decode_key(after)?, limit: (limit as usize).min(PAGE_ROWS) });
             }
             Self::Fence { slot, epoch } => Op::Fence { slot, epoch },
             Self::Append { slot, epoch, head, batch, block } => Op::Append(Append { slot, epoch, head, batch, block }),
@@ -157,6 +161,10 @@ impl Response {
         let (blocks, _) = page(blocks, |block| block.block.len());
         Self::Blocks { blocks: blocks.into_iter().map(|StoredBlock { number, block }| NumberedBlock { number, block }).collect() }
     }
+    pub fn from_partitions(keys: Vec<Key>) -> Self {
+        let (keys, _) = page(keys, |key| key.partition.len());
+        Self::Partitions { partitions: keys.into_iter().map(|key| key.partition).collect() }
+    }
     pub fn from_row(row: Option<Row>) -> Self {
         Self::Row { row: row.map(to_found_row) }
     }
@@ -177,7 +185,7 @@ impl Response {
             Self::Put { version } => Done::Put(Put::Done { version }),
             Self::Conflict { version } => Done::Put(Put::Conflict { version }),
             Self::Written {} => Done::Written,
-            Self::Blocks { .. } | Self::Row { .. } | Self::Rows { .. } | Self::Failed(_) => return None,
+            Self::Blocks { .. } | Self::Row { .. } | Self::Rows { .. } | Self::Partitions { .. } | Self::Failed(_) => return None,
         })
     }
 }

@@ -235,6 +235,17 @@ impl Records for Remote {
             Ok(found)
         })
     }
+    fn partitions(&self, after: Key, limit: usize) -> StoreFuture<'_, Result<Vec<Key>, Error>> {
+        Box::pin(async move {
+            let (table, limit) = (after.table, u32::try_from(limit).unwrap_or(u32::MAX));
+            match self.query(Call::Partitions { after: after.into(), limit }, Instant::now() + self.urgent_timeout).await? {
+                Response::Partitions { partitions } => {
+                    Ok(partitions.into_iter().map(|partition| Key { table, partition, sort: Bytes::new() }).collect())
+                }
+                _ => Err(unexpected_response()),
+            }
+        })
+    }
     fn put(&self, key: Key, value: Bytes, expect: Expect) -> StoreFuture<'_, Result<Put, Error>> {
         Box::pin(async move { Ok(self.submit(Op::Put { key, value, expect }).await?.put()) })
     }

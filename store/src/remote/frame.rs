@@ -95,6 +95,7 @@ pub enum Call {
     PutMany { writes: Vec<RowWrite> },
     PutMax { key: RowKey, value: Bytes, stamp: u64 },
     Delete { key: RowKey },
+    Partitions { after: RowKey, limit: u32 },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -143,6 +144,10 @@ pub enum Response {
     },
     Row {
         row: Option<FoundRow>,
+    },
+    /// As many partition keys as fit. An empty list means that there are no more.
+    Partitions {
+        partitions: Vec<Bytes>,
     },
     /// `more` means that further rows may follow the last one.
     Rows {

@@ -235,6 +235,7 @@ impl<S: Journal + Records> Service<S> {
         let done = match work {
             Work::Read { slot, from, limit } => return store.read(slot, from, limit).await.map(Response::from_blocks),
             Work::Get(key) => return store.get(key).await.map(Response::from_row),
+            Work::Partitions { after, limit } => return store.partitions(after, limit).await.map(Response::from_partitions),
             Work::Scan(range) => {
                 let limit = range.limit;
                 return store.scan(range).await.map(|rows| Response::from_rows(rows, limit));

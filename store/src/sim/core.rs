@@ -161,6 +161,15 @@ impl SimCore {
         rows
     }
 
+    pub fn partitions(&self, after: &Key, limit: usize) -> Vec<Key> {
+        let start = Key::new(after.table, &[&after.partition[..], &[0]], &[]);
+        let keys = self.rows.range(start..).map(|(key, _)| key).take_while(|key| key.table == after.table);
+        let mut partitions: Vec<Key> = keys.map(|key| Key { sort: Bytes::new(), ..key.clone() }).collect();
+        partitions.dedup();
+        partitions.truncate(limit);
+        partitions
+    }
+
     fn hold(&mut self, op: Op) -> Ticket {
         self.last_ticket += 1;
         self.held.insert(self.last_ticket, op);

@@ -147,6 +147,9 @@ impl Records for SimStore {
     fn scan(&self, range: Range) -> StoreFuture<'_, Result<Vec<Row>, Error>> {
         Box::pin(async move { self.run_read(|core| core.scan(&range)).await })
     }
+    fn partitions(&self, after: Key, limit: usize) -> StoreFuture<'_, Result<Vec<Key>, Error>> {
+        Box::pin(async move { self.run_read(|core| core.partitions(&after, limit)).await })
+    }
     fn put(&self, key: Key, value: Bytes, expect: Expect) -> StoreFuture<'_, Result<Put, Error>> {
         Box::pin(async move { Ok(self.submit(Op::Put { key, value, expect }).await?.put()) })
     }

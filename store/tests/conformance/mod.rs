@@ -3,9 +3,10 @@
 use std::future::Future;
 use std::sync::{Arc, LazyLock};
 
+use schema::record::{Key, Table};
 use store::conformance::Subject;
 use store::remote::{Secret, Server, ServerConfig};
-use store::{Embedded, EmbeddedConfig, Remote, RemoteConfig, SimStore};
+use store::{Embedded, EmbeddedConfig, Expect, Records, Remote, RemoteConfig, SimStore};
 use tempfile::TempDir;
 use tokio::net::TcpListener;
 use tokio::runtime::Runtime;
@@ -113,3 +114,33 @@ store::conformance!(embedded, OnDisk::new());
 store::conformance!(simulated, Simulated(Arc::default()));
 store::conformance!(remote, Served::new(OnDisk::new()));
 store::conformance!(remote_of_simulated, Served::new(Simulated(Arc::default())));
+
+async fn lists_each_partition_of_one_table_once(subject: impl Subject) {
+    let store = subject.store();
+    let partitions = [&[1_u8][..], &[1, 0], &[2], &[255], &[255, 255]];
+    for (table, sort) in [(Table::JobCursors, 0_u8), (Table::Jobs, 0), (Table::Jobs, 1), (Table::WorkspaceInvites, 0)] {
+        for partition in partitions {
+            store.put(Key::new(table, &[partition], &[&[sort]]), "row".into(), Expect::Absent).await.unwrap();
+        }
+    }
+    let (mut after, mut listed) = (Key::new(Table::Jobs, &[], &[]), Vec::new());
+    loop {
+        let page = store.partitions(after, 2).await.unwrap();
+        assert!(page.len() <= 2);
+        let Some(last) = page.last().cloned() else { break };
+        listed.extend(page);
+        after = last;
+    }
+    listed.sort();
+    assert_eq!(listed, partitions.map(|partition| Key::new(Table::Jobs, &[partition], &[])));
+}
+
+/// Not part of the suite, whose checks share the tables of a database.
+#[test]
+fn partitions_are_listed_in_pages() {
+    store::conformance::run(async {
+        lists_each_partition_of_one_table_once(Simulated(Arc::default())).await;
+        lists_each_partition_of_one_table_once(OnDisk::new()).await;
+        lists_each_partition_of_one_table_once(Served::new(OnDisk::new())).await;
+    });
+}

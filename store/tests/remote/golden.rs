@@ -42,6 +42,7 @@ fn frames() -> Vec<(String, Frame)> {
         ("put_many", Call::PutMany { writes }),
         ("put_max", Call::PutMax { key: key(), value: bytes("row"), stamp: 5 }),
         ("delete", Call::Delete { key: key() }),
+        ("partitions", Call::Partitions { after: partition(), limit: 100 }),
     ];
     frames.extend(calls.map(|(name, call)| (name, Frame::Ask { id: 5, within_ms: 5_000, call })));
     let row = || FoundRow { sort: bytes("ann"), value: bytes("row"), stamp: 5 };
@@ -56,6 +57,7 @@ fn frames() -> Vec<(String, Frame)> {
         ("answer_row", Response::Row { row: Some(row()) }),
         ("answer_no_row", Response::Row { row: None }),
         ("answer_rows", Response::Rows { rows: vec![row()], more: true }),
+        ("answer_partitions", Response::Partitions { partitions: vec![bytes("room")] }),
         ("answer_put", Response::Put { version: 4 }),
         ("answer_conflict", Response::Conflict { version: 3 }),
         ("answer_written", Response::Written {}),

@@ -1,24 +1,29 @@
 //! Durable jobs: work that runs at or after a given time, at least once, across restarts and slot moves.
 //!
-//! A queue is spread over a few slots, whose owners poll it. Each slot keeps its jobs in time buckets. A past bucket is closed,
-//! drained and never read again, so reads do not cross the tombstones of finished jobs. Scheduling wakes the owner with a
-//! best-effort hint, so an idle slot is read rarely.
+//! Jobs are spread over all slots and kept in time buckets. One row per slot lists the buckets of all queues, so the slot's owner never
+//! reads empty time. It reads that index at a takeover, and afterwards learns of new jobs from best-effort hints.
 
+mod agenda;
+mod bucket;
+mod legacy;
 mod queue;
+mod runner;
 mod worker;
 
 use std::time::Duration;
 
 use bytes::Bytes;
+use schema::level::FeatureLevel;
 use schema::{Cmid, JobId};
 
+pub(crate) use agenda::Agenda;
 pub use queue::{PAYLOAD_BYTES_MAX, Queue};
-pub use worker::run;
+use runner::Runner;
 
-/// The width of a time bucket. It is part of the stored format.
+/// The width of the narrowest time bucket. It is part of the stored format.
 const BUCKET_MS: u64 = 10_000;
-/// The broadcast topic of wake-up hints.
-const HINTS: &str = "jobs.scheduled";
+/// How often a worker looks at the clock.
+const POLL: Duration = Duration::from_secs(1);
 
 #[derive(Clone, PartialEq, Eq)]
 pub struct Job {
@@ -43,4 +48,17 @@ pub trait Handler: Send + Sync + 'static {
 
     /// Must be idempotent. An error is logged and the job is retried with back-off; return `Ok` to give up.
     fn run(&self, job: &Job) -> impl Future<Output = anyhow::Result<()>> + Send;
+}
+
+/// Runs the queue's jobs until the future is dropped. Every node must run the same queues.
+pub async fn run<H: Handler>(queue: Queue, handler: H) {
+    let runner = Runner::new(queue, handler);
+    let host = &runner.queue.host;
+    host.until_level(FeatureLevel::WORKSPACES).await;
+    tokio::select! {
+        biased;
+        () = host.until_level(FeatureLevel::SCALABLE_FEATURES) => {}
+        () = legacy::run(&runner) => {}
+    }
+    tokio::join!(agenda::watch(&runner.queue), worker::run(&runner));
 }

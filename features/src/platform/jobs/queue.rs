@@ -3,17 +3,19 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use schema::record::{JobCursor, JobRow, Record};
+use schema::level::FeatureLevel;
+use schema::record::{JobIndex, JobRow, Record};
 use schema::{JobId, SlotId};
 use store::{Error, Expect, RecordsExt};
 use uuid::Uuid;
 
-use super::{BUCKET_MS, HINTS};
+use super::agenda::{self, SlotBucket};
+use super::bucket::{self, Bucket};
+use super::legacy;
 use crate::platform::host::{Host, now_ms};
+use crate::platform::rows;
 
 pub const PAYLOAD_BYTES_MAX: usize = 32 * 1024;
-/// Each slot of a queue is polled separately, so a queue uses only the first few. Lowering this would strand stored jobs.
-const SLOTS_MAX: u16 = 8;
 
 /// A named queue. Any node can schedule jobs on it.
 #[derive(Clone)]
@@ -39,46 +41,30 @@ impl Queue {
             return Err(Error::Unusable(format!("the job payload has {} bytes; the limit is {PAYLOAD_BYTES_MAX}", payload.len())));
         }
         let id = JobId(Uuid::new_v4());
-        let slot = SlotId(u16::from(id.as_bytes()[0]) % self.slots());
-        self.insert(JobRow { queue: self.name.into(), slot, bucket: 0, due: due.max(self.now()), id, attempt: 0, payload }).await?;
+        let due = due.max(self.now());
+        self.insert(JobRow { queue: self.name.into(), slot: SlotId(0), bucket: 0, due, id, attempt: 0, payload }).await?;
         Ok(id)
     }
 
-    /// The worker closes a bucket and then reads it. This writes the row and then checks that the bucket is open. One of the two
-    /// therefore sees the other, however slow the write and however far the clocks differ.
+    /// Chooses the row's slot and bucket. The row must be written before its bucket is listed; see the worker's `retire`.
     pub(super) async fn insert(&self, mut row: JobRow) -> Result<(), Error> {
-        let records = self.host.records();
-        row.bucket = row.due / BUCKET_MS;
+        if !self.host.has_level(FeatureLevel::SCALABLE_FEATURES) && legacy::insert(self, row.clone()).await? {
+            return Ok(());
+        }
+        let (records, now, [high, low, ..]) = (self.host.records(), self.now(), *row.id.as_bytes());
+        let (slot, mut bucket) = (SlotId(u16::from_be_bytes([high, low]) % self.host.slots()), Bucket::of(row.due, now));
         loop {
+            (row.slot, row.bucket) = (slot, bucket.0);
             records.store(&row, Expect::Absent).await?;
-            let (cursor, _) = self.cursor(row.slot).await?;
-            if row.bucket >= cursor.open {
-                self.host.send_to_slot_owner(row.slot, HINTS, &self.hint(row.slot));
+            let (name, seal) = (row.queue.as_str(), rand::random::<u64>());
+            let list = move |index: &mut JobIndex| Ok::<_, Error>(bucket::list(index, name, bucket, now, seal));
+            let Some(other) = rows::modify(&self.host, JobIndex::empty(slot), list).await? else {
+                agenda::send_hint(&self.host, name, SlotBucket { slot, bucket }, row.due);
                 return Ok(());
-            }
+            };
             records.delete(row.key()).await?;
-            row.bucket = cursor.open;
+            bucket = other;
         }
-    }
-
-    /// The slot's cursor and its version. It is created on first use.
-    async fn cursor(&self, slot: SlotId) -> Result<(JobCursor, u64), Error> {
-        loop {
-            if let Some(stored) = self.host.records().fetch(JobCursor::key_of(self.name, slot)).await? {
-                return Ok(stored);
-            }
-            let bucket = self.now() / BUCKET_MS;
-            let first = JobCursor { queue: self.name.into(), slot, open: bucket, bucket, from: Bytes::new() };
-            self.host.records().store(&first, Expect::Absent).await?;
-        }
-    }
-
-    pub(super) fn hint(&self, slot: SlotId) -> String {
-        format!("{}/{}", self.name, slot.0)
-    }
-
-    pub(super) fn slots(&self) -> u16 {
-        self.host.slots().min(SLOTS_MAX)
     }
 
     pub(super) fn now(&self) -> u64 {

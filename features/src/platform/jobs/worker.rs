@@ -1,206 +1,158 @@
-//! Polls the slots of a queue that this node serves, and runs the jobs that are due.
+//! Runs a queue's jobs in the slots that this node serves. A bucket is read only when it has work.
 
-use std::collections::HashSet;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::cmp::Reverse;
+use std::collections::HashMap;
+use std::pin::pin;
 use std::time::Duration;
 
-use anyhow::{Context, bail};
+use anyhow::{Result, ensure};
 use bytes::Bytes;
-use futures_util::future::{join_all, try_join_all};
-use metrics::{counter, gauge};
-use schema::level::FeatureLevel;
-use schema::record::{JobCursor, JobRow, Record};
-use schema::{JobId, SlotId};
-use store::{Expect, Put, Range, RecordsExt};
-use tokio::sync::broadcast::Receiver;
-use tokio::sync::broadcast::error::RecvError;
-use tokio::time::{Instant, timeout};
+use futures_util::StreamExt;
+use futures_util::stream::FuturesUnordered;
+use schema::record::{JobIndex, JobRow, Record};
+use store::{Range, RecordsExt};
 
-use super::{BUCKET_MS, HINTS, Handler, Job, Queue};
+use super::agenda::SlotBucket;
+use super::runner::{Finished, Runner, next_page};
+use super::{BUCKET_MS, POLL, bucket};
 use crate::platform::host::tick;
-use crate::platform::retry::{back_off, catch_panic};
+use crate::platform::rows;
 
-const POLL: Duration = Duration::from_secs(1);
-/// An idle slot is polled in full this often, which bounds the delay after a lost hint.
-const IDLE_POLL: Duration = Duration::from_secs(30);
-/// Jobs of one slot that are read together and run concurrently.
-const PAGE: usize = 32;
-/// While catching up after downtime, the cursor is stored once in this many empty buckets.
-const EMPTY_BUCKETS_PER_SAVE: u64 = 360;
-const RETRY_FIRST: Duration = Duration::from_secs(1);
-const RETRY_MAX: Duration = Duration::from_secs(3_600);
+/// Buckets of one queue that a node works on at a time.
+const VISITS_MAX: usize = 16;
+/// Jobs of one bucket that are read together and run concurrently.
+const PAGE: usize = 16;
+/// A bucket that still has jobs after its end is read this often, which bounds the delay after a lost hint.
+const OVERDUE_POLL_MS: u64 = 30_000;
 
-/// Runs the queue's jobs until the future is dropped. Every node must run the same queues.
-pub async fn run<H: Handler>(queue: Queue, handler: H) {
-    queue.host.until_level(FeatureLevel::WORKSPACES).await;
-    let progress: Vec<AtomicU64> = (0..queue.slots()).map(|_| AtomicU64::new(queue.now())).collect();
-    let hints = queue.host.subscribe(HINTS);
-    let woken: Vec<AtomicBool> = (0..queue.slots()).map(|_| AtomicBool::new(false)).collect();
-    let mut workers = Vec::new();
-    for ((slot, done_until), woken) in (0..).zip(&progress).zip(&woken) {
-        workers.push(
-            Worker { queue: &queue, handler: &handler, slot: SlotId(slot), done_until, woken, idle: None, finished: HashSet::new() }.run(),
-        );
-    }
-    tokio::join!(join_all(workers), report_lag(&queue, &progress), receive_hints(&queue, hints, &woken));
+/// What this node knows about a bucket. Losing it only repeats work.
+struct Progress {
+    at: SlotBucket,
+    /// The time of the next visit.
+    next: u64,
+    /// The jobs due before this time are deleted. Reads start here, so that they do not cross those tombstones.
+    from: u64,
+    finished: Finished,
 }
 
-async fn receive_hints(queue: &Queue, mut hints: Receiver<String>, woken: &[AtomicBool]) {
-    let names: Vec<String> = (0..queue.slots()).map(|slot| queue.hint(SlotId(slot))).collect();
+pub(super) async fn run(runner: &Runner) {
+    let (queue, lag) = (&runner.queue, runner.lag());
+    let mut waiting: HashMap<SlotBucket, Progress> = HashMap::new();
+    // The time at which each visit in flight was due.
+    let mut visiting: HashMap<SlotBucket, u64> = HashMap::new();
+    let mut visits = FuturesUnordered::new();
     loop {
-        let hint = match hints.recv().await {
-            Ok(hint) => Some(hint),
-            Err(RecvError::Lagged(_)) => None,
-            Err(RecvError::Closed) => return,
-        };
-        for (name, woken) in names.iter().zip(woken) {
-            woken.fetch_or(hint.as_ref().is_none_or(|hint| hint == name), Ordering::SeqCst);
+        for (at, due) in queue.host.agenda.take(queue.name, |at| visiting.contains_key(at)) {
+            let start = at.bucket.start();
+            let progress = waiting.entry(at).or_insert_with(|| Progress { at, next: start, from: 0, finished: Finished::new() });
+            (progress.next, progress.from) = (progress.next.min(due.max(start)), progress.from.min(due));
         }
-    }
-}
+        let now = queue.now();
+        let mut ready: Vec<(u64, SlotBucket)> = waiting.values().filter(|it| it.next <= now).map(|it| (it.next, it.at)).collect();
+        ready.sort_unstable_by_key(|(next, _)| Reverse(*next));
+        let oldest = visiting.values().chain(ready.last().map(|(next, _)| next)).copied().min();
+        lag.set(Duration::from_millis(now.saturating_sub(oldest.unwrap_or(now))));
 
-/// The state of a slot whose last full poll left no job in the current bucket.
-#[derive(Clone, Copy)]
-struct Idle {
-    since: Instant,
-    /// The newest bucket that was seen empty. `None` if the slot has never had a job.
-    bucket: Option<u64>,
-}
-
-async fn report_lag(queue: &Queue, progress: &[AtomicU64]) {
-    let lag = gauge!(
-        description: "How far a job queue is behind its schedule. About one second is normal; if it keeps growing, jobs are slow or the store is failing.",
-        "hubbub_jobs_lag_seconds",
-        "queue" => queue.name
-    );
-    loop {
-        let done_until = progress.iter().map(|slot| slot.load(Ordering::Relaxed)).min().unwrap_or(u64::MAX);
-        lag.set(Duration::from_millis(queue.now().saturating_sub(done_until)));
-        tick::sleep(POLL).await;
-    }
-}
-
-struct Worker<'a, H> {
-    queue: &'a Queue,
-    handler: &'a H,
-    slot: SlotId,
-    /// Every job that was due before this time has been attempted.
-    done_until: &'a AtomicU64,
-    woken: &'a AtomicBool,
-    idle: Option<Idle>,
-    /// Attempts that have run and whose rows are still stored. The slot's next owner repeats them.
-    finished: HashSet<(JobId, u32)>,
-}
-
-impl<H: Handler> Worker<'_, H> {
-    async fn run(mut self) {
+        let mut next_tick = pin!(tick::sleep(POLL));
         loop {
-            let now = self.queue.now();
-            match self.poll(now).await {
-                Ok(()) => self.done_until.store(now, Ordering::Relaxed),
-                Err(error) => tracing::warn!(queue = self.queue.name, slot = self.slot.0, %error, "cannot poll the job queue; retrying"),
+            while visiting.len() < VISITS_MAX
+                && let Some((next, at)) = ready.pop()
+            {
+                if let Some(progress) = waiting.remove(&at).filter(|_| queue.host.serves(at.slot)) {
+                    visiting.insert(at, next);
+                    visits.push(progress.visit(runner));
+                }
             }
-            tick::sleep(POLL).await;
-        }
-    }
-
-    async fn poll(&mut self, now: u64) -> anyhow::Result<()> {
-        let (idle, is_woken) = (self.idle.take(), self.woken.swap(false, Ordering::SeqCst));
-        if !self.queue.host.serves(self.slot) {
-            self.finished.clear();
-            return Ok(());
-        }
-        if let Some(idle) = idle.filter(|idle| !is_woken && idle.since.elapsed() < IDLE_POLL) {
-            let bucket = now / BUCKET_MS;
-            if idle.bucket.is_none_or(|seen| seen == bucket) || (idle.bucket == bucket.checked_sub(1) && self.is_empty(bucket).await?) {
-                self.idle = Some(Idle { bucket: idle.bucket.and(Some(bucket)), ..idle });
-                return Ok(());
+            tokio::select! {
+                () = &mut next_tick => break,
+                Some((progress, is_listed)) = visits.next() => {
+                    visiting.remove(&progress.at);
+                    if is_listed {
+                        waiting.insert(progress.at, progress);
+                    }
+                }
             }
         }
-        self.poll_in_full(now).await
-    }
-
-    async fn is_empty(&self, bucket: u64) -> anyhow::Result<bool> {
-        Ok(self.queue.host.records().scan(Range { limit: 1, ..self.range(bucket) }).await?.is_empty())
-    }
-
-    async fn poll_in_full(&mut self, now: u64) -> anyhow::Result<()> {
-        let stored = self.queue.host.records().fetch::<JobCursor>(JobCursor::key_of(self.queue.name, self.slot)).await?;
-        let Some((mut cursor, mut version)) = stored else {
-            self.idle = Some(Idle { since: Instant::now(), bucket: None });
-            return Ok(());
-        };
-        if cursor.open < now / BUCKET_MS {
-            cursor.open = now / BUCKET_MS;
-            version = self.save(&cursor, version).await?;
-        }
-        while cursor.bucket < cursor.open {
-            let had_jobs = self.drain_page(&mut cursor).await?;
-            if had_jobs || cursor.bucket == cursor.open || cursor.bucket % EMPTY_BUCKETS_PER_SAVE == 0 {
-                version = self.save(&cursor, version).await?;
-            }
-        }
-        if self.is_empty(cursor.open).await? {
-            self.idle = Some(Idle { since: Instant::now(), bucket: Some(cursor.open) });
-            return Ok(());
-        }
-        // Rows of the open bucket stay, because it is read again on the next poll.
-        let (bucket, mut from) = (self.range(cursor.open).to((now + 1).to_be_bytes().to_vec()), Some(Bytes::new()));
-        while let Some(start) = from {
-            from = next_page(&self.run_page(bucket.clone().from(start)).await?);
-        }
-        Ok(())
-    }
-
-    /// Runs and deletes one page of a closed bucket, and moves the cursor past it. Returns whether the page had jobs.
-    async fn drain_page(&mut self, cursor: &mut JobCursor) -> anyhow::Result<bool> {
-        let rows = self.run_page(self.range(cursor.bucket).from(cursor.from.clone())).await?;
-        // One at a time: conditional writes to one partition contend with each other.
-        for row in &rows {
-            self.queue.host.records().delete(row.key()).await?;
-            self.finished.remove(&(row.id, row.attempt));
-        }
-        (cursor.bucket, cursor.from) = next_page(&rows).map_or((cursor.bucket + 1, Bytes::new()), |from| (cursor.bucket, from));
-        Ok(!rows.is_empty())
-    }
-
-    async fn run_page(&mut self, range: Range) -> anyhow::Result<Vec<JobRow>> {
-        let rows: Vec<JobRow> = self.queue.host.records().list(range).await?.into_iter().map(|(row, _)| row).collect();
-        let due: Vec<&JobRow> = rows.iter().filter(|row| !self.finished.contains(&(row.id, row.attempt))).collect();
-        if let Some(oldest) = due.first() {
-            self.done_until.store(oldest.due, Ordering::Relaxed);
-        }
-        let attempts: Vec<_> = due.iter().map(|row| self.attempt(row)).collect();
-        try_join_all(attempts).await?;
-        self.finished.extend(due.iter().map(|row| (row.id, row.attempt)));
-        Ok(rows)
-    }
-
-    /// Succeeds once the job has succeeded or its next attempt is stored.
-    async fn attempt(&self, row: &JobRow) -> Result<(), store::Error> {
-        let job = Job { id: row.id, attempt: row.attempt, payload: row.payload.clone() };
-        let outcome = catch_panic(async { timeout(H::TIMEOUT, self.handler.run(&job)).await.context("the job timed out")? }).await;
-        let Err(error) = outcome else { return Ok(()) };
-        let (queue, delay) = (self.queue.name, back_off(row.attempt, RETRY_FIRST, RETRY_MAX));
-        tracing::warn!(queue, job = %row.id, retry_in_s = delay.as_secs(), error = format!("{error:#}"), "job failed");
-        counter!(description: "Job attempts that failed and will be retried.", "hubbub_jobs_failures_total", "queue" => queue).increment(1);
-        let due = self.queue.now().max(row.due) + delay.as_millis() as u64;
-        self.queue.insert(JobRow { due, attempt: row.attempt.saturating_add(1), ..row.clone() }).await
-    }
-
-    async fn save(&self, cursor: &JobCursor, version: u64) -> anyhow::Result<u64> {
-        match self.queue.host.records().store(cursor, Expect::Version(version)).await? {
-            Put::Done { version } => Ok(version),
-            Put::Conflict { .. } => bail!("another node moved the cursor"),
-        }
-    }
-
-    fn range(&self, bucket: u64) -> Range {
-        Range::all(JobRow::partition(self.queue.name, self.slot, bucket), PAGE)
     }
 }
 
-/// The sort key at which the page after a full one starts.
-fn next_page(rows: &[JobRow]) -> Option<Bytes> {
-    rows.last().filter(|_| rows.len() == PAGE).map(|last| [&last.key().sort[..], &[0]].concat().into())
+impl Progress {
+    /// Also returns whether the bucket needs another visit.
+    async fn visit(mut self, runner: &Runner) -> (Self, bool) {
+        let (queue, slot) = (&runner.queue, self.at.slot);
+        match self.work(runner).await {
+            Ok(None) => (self, false),
+            Ok(Some(next)) => (Self { next, ..self }, true),
+            Err(error) => {
+                if queue.host.serves(slot) {
+                    tracing::warn!(queue = queue.name, slot = slot.0, %error, "cannot poll the job queue; retrying");
+                }
+                (self, true)
+            }
+        }
+    }
+
+    /// Returns the time of the next visit, or `None` once the bucket has left the index.
+    async fn work(&mut self, runner: &Runner) -> Result<Option<u64>> {
+        let (queue, end) = (&runner.queue, self.at.bucket.end());
+        let next = self.run_due(runner).await?;
+        let now = queue.now();
+        if now < end {
+            return Ok(Some(next.unwrap_or(end).min(end)));
+        }
+        if let Some(next) = next {
+            return Ok(Some(next.min(now + OVERDUE_POLL_MS)));
+        }
+        Ok(self.retire(runner).await?.map(|next| next.min(now + OVERDUE_POLL_MS)))
+    }
+
+    /// The worker seals the bucket and then reads it. A scheduler writes its row and then clears the seal. One of the two therefore sees
+    /// the other, however slow the write and however far the clocks differ.
+    async fn retire(&mut self, runner: &Runner) -> Result<Option<u64>> {
+        let (queue, SlotBucket { slot, bucket }, fresh) = (&runner.queue, self.at, rand::random::<u64>());
+        let name = queue.name;
+        let seal = move |index: &mut JobIndex| Ok::<_, store::Error>(bucket::seal(index, name, bucket, fresh));
+        let Some(seal) = rows::modify(&queue.host, JobIndex::empty(slot), seal).await? else { return Ok(None) };
+        self.from = 0;
+        if let Some(next) = self.run_due(runner).await? {
+            return Ok(Some(next));
+        }
+        let unlist = move |index: &mut JobIndex| Ok::<_, store::Error>(bucket::unlist(index, name, bucket, seal));
+        let is_unlisted = rows::modify(&queue.host, JobIndex::empty(slot), unlist).await?;
+        Ok((!is_unlisted).then(|| queue.now()))
+    }
+
+    /// Runs the jobs that are due. Returns when there will be more to do, or `None` if no row is left.
+    ///
+    /// A finished job keeps its row until the end of the 10 s in which it was due. A backup that misses a job which has just been
+    /// scheduled then usually still has the job that scheduled it.
+    async fn run_due(&mut self, runner: &Runner) -> Result<Option<u64>> {
+        let (queue, SlotBucket { slot, bucket }) = (&runner.queue, self.at);
+        let (records, now) = (queue.host.records(), queue.now());
+        let delete_before = now - now % BUCKET_MS;
+        let (mut from, mut next) = (Some(Bytes::copy_from_slice(&self.from.to_be_bytes())), u64::MAX);
+        let mut has_rows = false;
+        while let Some(start) = from {
+            ensure!(queue.host.serves(slot), "the slot moved");
+            let range = Range::all(JobRow::partition(queue.name, slot, bucket.0), PAGE).from(start);
+            let rows: Vec<JobRow> = records.list(range).await?.into_iter().map(|(row, _)| row).collect();
+            let (due, later) = rows.split_at(rows.partition_point(|row| row.due <= now));
+            runner.attempt_all(due, &mut self.finished).await?;
+            let (old, recent) = due.split_at(due.partition_point(|row| row.due < delete_before));
+            // One at a time: conditional writes to one partition contend with each other.
+            for row in old {
+                records.delete(row.key()).await?;
+                self.finished.remove(&(row.id, row.attempt));
+            }
+            if !recent.is_empty() {
+                (has_rows, next) = (true, next.min(delete_before + BUCKET_MS));
+            }
+            if let Some(first) = later.first() {
+                (has_rows, next) = (true, next.min(first.due));
+            }
+            from = next_page(due, PAGE);
+        }
+        self.from = delete_before;
+        Ok(has_rows.then_some(next))
+    }
 }

@@ -115,6 +115,7 @@ fn ready(head: u64) -> Ready {
         at: 0,
         read_seq: 0,
         read_ordinal: 0,
+        unread: None,
         unread_from: None,
         mentions: Vec::new(),
         draft: String::new(),

@@ -58,7 +58,7 @@ impl Cql {
         let Append { slot, epoch, head, batch, block } = append;
         let number = signed(head + 1);
         let values = (number, batch, seals, block, column(*slot), signed(segment), number, signed(*epoch), signed(*head), batch);
-        self.conditional(&self.statements.journal.append, values).await
+        self.urgent(&self.statements.journal.append, values).await
     }
 
     /// Returns the slot's append position, which is usually cached from the fence. `None` means that the slot was never fenced.

@@ -1,6 +1,9 @@
 //! The OpenSearch backend. It needs no plugin or module, and stores no source text.
 //!
-//! Writes go through an alias and require it, so that they cannot recreate a deleted index with the wrong mapping.
+//! Writes go through an alias and require it, so that they cannot recreate a deleted index with the wrong mapping. They land in the
+//! newest index. A deletion does not say where its message is, so it goes to every index, as does the removal of an edited text.
+
+mod indices;
 
 use std::time::Duration;
 
@@ -9,16 +12,16 @@ use reqwest::{Client, Method, RequestBuilder};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
+pub use self::indices::IndexPolicy;
 use crate::document::{Change, Lookup, Position, document_id};
 
-const FORMAT: u32 = 1;
 const BULK_CHANGES_MAX: usize = 5_000;
 const READ_TIMEOUT: Duration = Duration::from_secs(5);
 const WRITE_TIMEOUT: Duration = Duration::from_secs(120);
 
 pub struct OpenSearchConfig {
     pub url: String,
-    /// The alias. The index has this name with a format suffix.
+    /// The alias. The indices have this name with a suffix.
     pub index: String,
     /// Empty: no authentication.
     pub username: String,
@@ -28,65 +31,58 @@ pub struct OpenSearchConfig {
 pub struct OpenSearch {
     client: Client,
     config: OpenSearchConfig,
+    policy: IndexPolicy,
 }
 
 impl OpenSearch {
     pub fn new(client: Client, config: OpenSearchConfig) -> Self {
-        Self { client, config }
+        Self { client, config, policy: IndexPolicy::default() }
+    }
+
+    pub fn with_policy(self, policy: IndexPolicy) -> Self {
+        Self { policy, ..self }
     }
 
     /// `suffix` follows the alias in the URL.
     fn request(&self, method: Method, suffix: &str) -> RequestBuilder {
-        let OpenSearchConfig { url, index, username, password } = &self.config;
-        let request = self.client.request(method, format!("{}/{index}{suffix}", url.trim_end_matches('/'))).timeout(WRITE_TIMEOUT);
+        self.request_to(method, &format!("{}{suffix}", self.config.index))
+    }
+
+    fn request_to(&self, method: Method, path: &str) -> RequestBuilder {
+        let OpenSearchConfig { url, username, password, .. } = &self.config;
+        let request = self.client.request(method, format!("{}/{path}", url.trim_end_matches('/'))).timeout(WRITE_TIMEOUT);
         if username.is_empty() { request } else { request.basic_auth(username, Some(password)) }
     }
 
-    pub(crate) async fn generation(&self) -> Result<String> {
-        if let Some(uuid) = self.index_uuid().await? {
-            return Ok(uuid);
-        }
-        let tag = json!({ "type": "keyword", "doc_values": false });
-        let definition = json!({
-            "aliases": { self.config.index.as_str(): {} },
-            "settings": {
-                "refresh_interval": "500ms",
-                "auto_expand_replicas": "0-1",
-                "merge.policy.expunge_deletes_allowed": 0,
-                "sort.field": ["at", "room", "seq"],
-                "sort.order": ["desc", "desc", "desc"],
-            },
-            "mappings": {
-                "_source": { "enabled": false },
-                "properties": {
-                    "tokens": { "type": "text", "analyzer": "whitespace", "norms": false },
-                    "at": { "type": "long" },
-                    "room": { "type": "keyword" },
-                    "seq": { "type": "long", "index": false },
-                    "author": tag,
-                    "has": tag,
-                },
-            },
-        });
-        send(self.request(Method::PUT, &format!("-v{FORMAT}")).json(&definition), &["resource_already_exists_exception"]).await?;
-        self.index_uuid().await?.context("the OpenSearch index has no alias; delete the index to rebuild it")
-    }
-
-    async fn index_uuid(&self) -> Result<Option<String>> {
-        let settings = send(self.request(Method::GET, "/_settings/index.uuid"), &["index_not_found_exception"]).await?;
-        Ok(settings[format!("{}-v{FORMAT}", self.config.index)]["settings"]["index"]["uuid"].as_str().map(str::to_owned))
-    }
-
-    pub(crate) async fn clear(&self) -> Result<()> {
-        send(self.request(Method::DELETE, &format!("-v{FORMAT}")), &["index_not_found_exception"]).await.map(drop)
-    }
-
     pub(crate) async fn apply(&self, changes: &[&Change]) -> Result<()> {
-        for chunk in changes.chunks(BULK_CHANGES_MAX) {
-            let body: String = chunk.iter().copied().map(bulk_lines).collect();
-            self.bulk(body).await?;
+        if changes.iter().all(|change| replaced_id(change).is_none()) {
+            return self.write(changes, &[]).await;
         }
-        Ok(())
+        let mut indices = self.indices().await?;
+        loop {
+            self.write(changes, &indices[..indices.len().saturating_sub(1)]).await?;
+            // After a rollover in between, one older index was missed.
+            let current = self.indices().await?;
+            if current == indices {
+                return Ok(());
+            }
+            indices = current;
+        }
+    }
+
+    async fn write(&self, changes: &[&Change], older_indices: &[String]) -> Result<()> {
+        let (mut body, mut actions) = (String::new(), 0);
+        for change in changes {
+            for lines in bulk_actions(change, older_indices) {
+                body += &lines;
+                actions += 1;
+            }
+            if actions >= BULK_CHANGES_MAX {
+                self.bulk(std::mem::take(&mut body)).await?;
+                actions = 0;
+            }
+        }
+        if body.is_empty() { Ok(()) } else { self.bulk(body).await }
     }
 
     async fn bulk(&self, body: String) -> Result<()> {
@@ -112,8 +108,18 @@ impl OpenSearch {
             }
             filters.extend(phrase.prefix.iter().map(|prefix| json!({ "prefix": { "tokens": prefix } })));
         }
-        let Position { at, room, seq } = lookup.before;
-        self.search(json!({ "query": { "bool": { "filter": filters } }, "size": lookup.limit, "search_after": [at, room, seq] })).await
+        // A message that was indexed again after a rollover is in two indices.
+        let mut found: Vec<Position> = Vec::new();
+        loop {
+            let (Position { at, room, seq }, size) = (found.last().copied().unwrap_or(lookup.before), lookup.limit - found.len());
+            let query = json!({ "query": { "bool": { "filter": filters } }, "size": size, "search_after": [at, room, seq] });
+            let page = self.search(query).await?;
+            found.extend(page.iter().copied().take(size));
+            found.dedup();
+            if page.len() < size || found.len() == lookup.limit {
+                return Ok(found);
+            }
+        }
     }
 
     async fn search(&self, mut body: Value) -> Result<Vec<Position>> {
@@ -138,13 +144,32 @@ impl OpenSearch {
             send(self.request(Method::POST, "/_refresh"), &[]).await?;
             let found = self.search(json!({ "query": { "term": { "author": author } }, "size": BULK_CHANGES_MAX })).await?;
             if found.is_empty() {
-                break;
+                return Ok(());
             }
-            let body: String = found.iter().map(|hit| bulk_lines(&Change::Delete { room: hit.room, seq: hit.seq })).collect();
-            self.bulk(body).await?;
+            let deletions: Vec<Change> = found.iter().map(|hit| Change::Delete { room: hit.room, seq: hit.seq }).collect();
+            let deletions: Vec<&Change> = deletions.iter().collect();
+            self.apply(&deletions).await?;
         }
-        send(self.request(Method::POST, "/_forcemerge?only_expunge_deletes=true"), &[]).await.map(drop)
     }
+}
+
+/// The document that the change deletes or replaces, which may be in any index.
+fn replaced_id(change: &Change) -> Option<String> {
+    match change {
+        Change::Delete { room, seq } => Some(document_id(*room, *seq)),
+        Change::Put(document) => {
+            let Position { room, seq, .. } = document.position;
+            (document.version > seq).then(|| document_id(room, seq))
+        }
+    }
+}
+
+fn bulk_actions(change: &Change, older_indices: &[String]) -> Vec<String> {
+    let mut actions = vec![bulk_lines(change)];
+    if let Some(id) = replaced_id(change) {
+        actions.extend(older_indices.iter().map(|index| format!("{}\n", json!({ "delete": { "_index": index, "_id": id } }))));
+    }
+    actions
 }
 
 /// The version keeps a slot's former owner from overwriting a newer edit.

@@ -1,0 +1,75 @@
+//! Runs one attempt of a job, and schedules the next after a failure.
+
+use std::collections::HashSet;
+use std::time::Duration;
+
+use anyhow::Context;
+use bytes::Bytes;
+use futures_util::future::{BoxFuture, try_join_all};
+use metrics::{Gauge, counter, gauge};
+use schema::JobId;
+use schema::record::{JobRow, Record};
+use tokio::time::timeout;
+
+use super::{Handler, Job, Queue};
+use crate::platform::retry::{back_off, catch_panic};
+
+const RETRY_FIRST: Duration = Duration::from_secs(1);
+const RETRY_MAX: Duration = Duration::from_secs(3_600);
+
+/// Attempts that have run and whose rows are still stored. The slot's next owner repeats them.
+pub(super) type Finished = HashSet<(JobId, u32)>;
+
+/// A [`Handler`] as a trait object, so that the workers are compiled once.
+trait AnyHandler: Send + Sync {
+    fn run_timed<'a>(&'a self, job: &'a Job) -> BoxFuture<'a, anyhow::Result<()>>;
+}
+
+impl<H: Handler> AnyHandler for H {
+    fn run_timed<'a>(&'a self, job: &'a Job) -> BoxFuture<'a, anyhow::Result<()>> {
+        Box::pin(catch_panic(async move { timeout(H::TIMEOUT, self.run(job)).await.context("the job timed out")? }))
+    }
+}
+
+pub(super) struct Runner {
+    pub queue: Queue,
+    handler: Box<dyn AnyHandler>,
+}
+
+impl Runner {
+    pub fn new(queue: Queue, handler: impl Handler) -> Self {
+        Self { queue, handler: Box::new(handler) }
+    }
+
+    pub fn lag(&self) -> Gauge {
+        gauge!(
+            description: "How far a job queue is behind its schedule. About one second is normal; if it keeps growing, jobs are slow or the store is failing.",
+            "hubbub_jobs_lag_seconds",
+            "queue" => self.queue.name
+        )
+    }
+
+    /// Concurrently attempts the rows that are not finished, and adds them to `finished`.
+    pub async fn attempt_all(&self, rows: &[JobRow], finished: &mut Finished) -> Result<(), store::Error> {
+        let attempts: Vec<_> = rows.iter().filter(|row| !finished.contains(&(row.id, row.attempt))).map(|row| self.attempt(row)).collect();
+        try_join_all(attempts).await?;
+        finished.extend(rows.iter().map(|row| (row.id, row.attempt)));
+        Ok(())
+    }
+
+    /// Succeeds once the job has succeeded or its next attempt is stored.
+    async fn attempt(&self, row: &JobRow) -> Result<(), store::Error> {
+        let job = Job { id: row.id, attempt: row.attempt, payload: row.payload.clone() };
+        let Err(error) = self.handler.run_timed(&job).await else { return Ok(()) };
+        let (queue, delay) = (self.queue.name, back_off(row.attempt, RETRY_FIRST, RETRY_MAX));
+        tracing::warn!(queue, job = %row.id, retry_in_s = delay.as_secs(), error = format!("{error:#}"), "job failed");
+        counter!(description: "Job attempts that failed and will be retried.", "hubbub_jobs_failures_total", "queue" => queue).increment(1);
+        let due = self.queue.now().max(row.due) + delay.as_millis() as u64;
+        self.queue.insert(JobRow { due, attempt: row.attempt.saturating_add(1), ..row.clone() }).await
+    }
+}
+
+/// The sort key at which the next page starts, if this one is full.
+pub(super) fn next_page(rows: &[JobRow], limit: usize) -> Option<Bytes> {
+    rows.last().filter(|_| rows.len() == limit).map(|last| [&last.key().sort[..], &[0]].concat().into())
+}

@@ -1,0 +1,58 @@
+// Posts at a fixed rate to one room on Cassandra, while the proxy reports ScyllaDB's default periodic commit log, and finds the longest
+// pause between acknowledgements. RATE and LOAD_SECONDS set the load; the tail is fullest after about 45 s.
+
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Client, uuidv7 } from '@hubbub/sdk';
+import { expect, onTestFinished, test } from 'vitest';
+import { Actor } from '../api/support/actor';
+import { CountedNode } from '../services/cassandra/counted';
+import { exchange, pooled } from '../src/exchange';
+import { summary } from './usage';
+
+const RATE = Number(process.env.RATE ?? 2_000);
+const SECONDS = Number(process.env.LOAD_SECONDS ?? 65);
+const SENDERS = 4;
+/** Below the limits of the connections and of the room, so that a stall shows as a pause and not as refusals. */
+const IN_FLIGHT_MAX = 600;
+const TEXT = 'x'.repeat(128);
+
+test('one busy room on a periodic commit log', { timeout: 900_000 }, async () => {
+  const counted = await CountedNode.start('periodic', { HUBBUB_LIMITS_REQUESTS_IN_FLIGHT_MAX: '255' });
+  onTestFinished(() => counted.stop());
+  const { url, admin } = counted.node;
+  const users = await pooled(SENDERS, 1, async () => new Actor(url, await exchange(url)));
+  const room = await users[0]!.create('group', users.slice(1));
+  const clients = await pooled(SENDERS, 1, async (index) => {
+    const client = new Client({ base: url, getToken: () => users[index]!.access });
+    onTestFinished(() => client.connection.stop());
+    client.connection.start();
+    await new Promise((resolve) => client.on('ready', resolve));
+    return client;
+  });
+
+  const [start, latencies, failures] = [performance.now(), [] as number[], [] as unknown[]];
+  let [sent, lastAck, longestPause, tailBytes] = [0, start, 0, 0];
+  const post = async (number: number) => {
+    await clients[number % SENDERS]!.connection.ordered({ room, cmid: uuidv7(), after: 1 }, { post: { text: TEXT } });
+    const now = performance.now();
+    latencies.push(now - start - (number * 1000) / RATE);
+    [longestPause, lastAck] = [Math.max(longestPause, now - lastAck), now];
+  };
+  const sampleTail = async () => {
+    const metrics = await (await fetch(`${admin}/metrics`)).text();
+    tailBytes = Math.max(tailBytes, Number(/^hubbub_actors_tail_slot_bytes (\S+)/m.exec(metrics)?.[1] ?? 0));
+  };
+  const sampler = setInterval(() => void sampleTail(), 2_000);
+  onTestFinished(() => clearInterval(sampler));
+  while (sent < RATE * SECONDS) {
+    const due = Math.min(RATE * SECONDS, ((performance.now() - start) * RATE) / 1000, latencies.length + failures.length + IN_FLIGHT_MAX);
+    while (sent < due) post(sent++).catch((error: unknown) => failures.push(error));
+    await sleep(5);
+  }
+  await expect.poll(() => latencies.length + failures.length, { timeout: 120_000 }).toBe(sent);
+
+  console.log(`${latencies.length} of ${sent} acknowledged, ${((latencies.length * 1000) / (lastAck - start)).toFixed(0)} a second`);
+  console.log(`longest pause ${longestPause.toFixed(0)} ms; largest tail ${(tailBytes / 2 ** 20).toFixed(1)} MiB`);
+  console.log('from the scheduled time to the acknowledgement:', summary(latencies));
+  expect(failures.slice(0, 3)).toEqual([]);
+});
