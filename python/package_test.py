@@ -8,7 +8,7 @@ from http.server import BaseHTTPRequestHandler, HTTPServer
 from importlib import metadata, resources
 from unittest import mock
 
-from hubbub import ApiError, Client, WebhookVerificationError, models, verify_webhook
+from hubbub import ApiError, Client, WebhookVerificationError, ext, models, verify_webhook
 
 URL = os.environ["CHAT_URL"]
 client = Client(URL + "/", os.environ["CHAT_API_KEY"])
@@ -50,6 +50,24 @@ class PackageTest(unittest.TestCase):
         with self.assertRaises(ApiError) as raised:
             Client(URL, tokens["access"]).request("GET", "/v1/me")
         self.assertEqual((raised.exception.code, raised.exception.status), ("login_revoked", 401))
+
+    def test_manages_a_room_by_external_ids(self):
+        seller = client.upsert_user("shop/7 & co", display="Quinn Seller")["id"]
+        room_id, room = client.ensure_room("listing/7", members=[seller])["id"], ext("listing/7")
+        self.assertEqual([user["id"] for user in client.users(q="quinn", disabled=False)], [seller])
+        self.assertEqual([each["id"] for each in client.rooms(member=ext("shop/7 & co"), archived=False)], [room_id])
+        acting = client.as_user(ext("shop/7 & co"))
+        offer = acting.post(room, "40?", attachments=[acting.upload(room, "offer.txt", b"40 euros")["attachment"]], custom={"open": True})
+        client.edit_message(room, offer["seq"], custom={"open": False})
+        client.post_system_message(room, "Sold")
+        client.signal_room(room, "app.sold")
+        messages = client.transcript(room)["messages"]
+        self.assertEqual([(message["text"], message.get("custom")) for message in messages], [("40?", {"open": False}), ("Sold", None)])
+        self.assertEqual([each["unread"] for each in acting.unread()["rooms"]], [1])
+        self.assertEqual(acting.inbox(unread=True)["rooms"][0]["external_id"], "listing/7")
+        self.assertEqual(client.update_room(room, name="Sold", archived=True)["settings"], {"name": "Sold", "archived": True})
+        client.delete_room(room)
+        self.assertRaises(ApiError, client.room, room)
 
     def test_open_rooms_and_viewer_tokens(self):
         room = client.ensure_room("webinar")["id"]

@@ -7,10 +7,11 @@ import os
 import sys
 import unittest
 from pathlib import Path
+from urllib.request import Request, urlopen
 from uuid import uuid4
 
 from hubbub import Client
-from hubbub.realtime import BotKey, Password, Positions, RealtimeClient, RealtimeError, RoomClosed
+from hubbub.realtime import BotKey, ButtonClick, Password, Positions, RealtimeClient, RealtimeError, RoomClosed
 
 URL, API_KEY = os.environ["CHAT_URL"], os.environ["CHAT_API_KEY"]
 PAGE = Path(__file__).parents[1] / "docs/integrate/python.md"
@@ -63,6 +64,26 @@ class RealtimeTest(unittest.IsolatedAsyncioTestCase):
                     break
         self.assertEqual(seen, questions + [f"answer to {question}" for question in questions])
 
+    async def test_a_bot_streams_one_message_and_receives_a_click(self):
+        async with RealtimeClient(URL, self.key) as client:
+            with self.assertRaises(ZeroDivisionError):
+                async with client.stream(self.room) as discarded:
+                    await discarded.append("never stored")
+                    await discarded.append(str(1 / 0))
+            async with client.stream(self.room, key="answer") as stream:
+                await stream.append("grüß ")
+                # The server loses the stream, as it does when a node dies.
+                async with client.stream(self.room, key="answer"):
+                    pass
+                await stream.append("👋")
+                await stream.finish(buttons=[{"id": "yes", "label": "Yes"}])
+            [message] = await take(client, 1)
+            self.assertEqual((message.seq, message.text, stream.outcome), (stream.seq, "grüß 👋", "complete"))
+            headers = {"Authorization": f"Bearer {backend.issue_token(self.user)['access']}", "Content-Type": "application/json"}
+            urlopen(Request(f"{URL}/v1/rooms/{self.room}/messages/{message.seq}/clicks", b'{"button": "yes"}', headers)).close()
+            click = await anext(notice async for notice in client.notices() if isinstance(notice, ButtonClick))
+        self.assertEqual((click.room, click.seq, click.button, click.user), (self.room, message.seq, "yes", self.user))
+
     async def test_saved_positions_continue_after_the_last_message_taken(self):
         async with RealtimeClient(URL, self.key) as client:
             self.post("1", "2")
@@ -81,6 +102,21 @@ class RealtimeTest(unittest.IsolatedAsyncioTestCase):
             newer = await client.history(self.room, before=sent.seq, limit=230)
             older = await client.history(self.room, before=newer.before)
         self.assertEqual((texts(older.messages + newer.messages), older.before), (list(map(str, range(250))), None))
+
+    async def test_the_inbox_pages_rooms_and_counts_only_the_messages_of_others(self):
+        quiet = backend.ensure_room(uuid4().hex, members=[self.bot])["id"]
+        self.post("question")
+        async with RealtimeClient(URL, self.key) as client:
+            await client.send(self.room, "answer")
+            first = await client.inbox(limit=1)
+            second = await client.inbox(cursor=first.cursor)
+            self.assertEqual((await client.inbox(unread=True)).rooms, first.rooms)
+            with self.assertRaises(RealtimeError):
+                await client.inbox(cursor="wrong")
+        [busy], [other] = first.rooms, second.rooms
+        self.assertEqual((busy.room, busy.unread, busy.last_message.text), (self.room, 1, "answer"))
+        self.assertEqual({each.user for each in busy.participants}, {self.user, self.bot})
+        self.assertEqual((other.room, other.last_message, second.cursor), (quiet, None, None))
 
     async def test_a_bad_message_fails_and_does_not_block_the_next(self):
         async with RealtimeClient(URL, self.key) as client:

@@ -75,7 +75,8 @@ impl Gate {
         }
         for command in commands {
             let queue = (command.user, command.order.room);
-            let must_wait = (is_enabled && command.act.text().is_some()) || self.queues.lock().contains_key(&queue);
+            let has_content = command.act.text().is_some() || matches!(command.act, RoomCommand::EditCustom { .. });
+            let must_wait = (is_enabled && has_content) || self.queues.lock().contains_key(&queue);
             if !must_wait {
                 self.node.command(command);
             } else if let Some(position) = self.enqueue(queue) {
@@ -104,7 +105,7 @@ impl Gate {
 
     async fn process(self: Arc<Self>, command: Command, mut position: Position) {
         let Command { user, order: header, act, reply } = command;
-        let edited = if let RoomCommand::Edit { target, .. } = act { Some(target) } else { None };
+        let edited = if let RoomCommand::Edit { target, .. } | RoomCommand::EditCustom { target, .. } = act { Some(target) } else { None };
         let verdict = self.hook.review(user, header, &act).await;
         let (act, rejection) = match verdict {
             Verdict::Allow => (act, None),
@@ -123,7 +124,10 @@ impl Gate {
         let unavailable = || Refusal::new(0, ErrorCode::Unavailable);
         let result = match (response.await.unwrap_or_else(|_| Err(unavailable())), rejection, edited) {
             (Err(refused), _, Some(target)) if refused.code == ErrorCode::IdConflict => match self.find_committed(user, header).await {
-                Ok(Some(event)) if event.user == user && matches!(event.body, EventBody::Edit { target: t, .. } if t == target) => {
+                Ok(Some(event))
+                    if event.user == user
+                        && matches!(event.body, EventBody::Edit { target: t, .. } | EventBody::EditCustom { target: t, .. } if t == target) =>
+                {
                     Ok(Committed { room: event.room, cmid: event.cmid, seq: event.seq, ordinal: event.ordinal, at: event.at })
                 }
                 Ok(_) => Err(refused),

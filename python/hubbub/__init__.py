@@ -1,7 +1,8 @@
 """Server API client and webhook verification for the Hubbub chat server."""
 
+from .acting import ActingUser, ext
 from .client import Client
 from .transport import ApiError
 from .webhooks import WebhookVerificationError, verify_webhook
 
-__all__ = ["ApiError", "Client", "WebhookVerificationError", "verify_webhook"]
+__all__ = ["ActingUser", "ApiError", "Client", "WebhookVerificationError", "ext", "verify_webhook"]

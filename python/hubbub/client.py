@@ -1,9 +1,11 @@
 """The routes of the server API. `user` and `room` are the ids that `upsert_user` and `ensure_room` return."""
 
-from collections.abc import Sequence
-from typing import Literal, cast
+from collections.abc import Iterator, Sequence
+from typing import Any, Literal, cast
+from urllib.parse import unquote
 from uuid import uuid4
 
+from .acting import ActingUser
 from .models import (
     BatchResults,
     Bot,
@@ -16,11 +18,12 @@ from .models import (
     Room,
     RoomAccess,
     Tokens,
+    Transcript,
     User,
     ViewerPolicy,
     ViewerToken,
 )
-from .transport import Transport
+from .transport import Transport, with_query
 
 
 class Client(Transport):
@@ -44,6 +47,18 @@ class Client(Transport):
 
     def user(self, user: str) -> User:
         return cast(User, self.request("GET", f"/v1/server/users/{user}", retry=True))
+
+    def users(self, *, q: str | None = None, disabled: bool | None = None) -> Iterator[User]:
+        """Yield every matching user. `q` is part of a username or display name."""
+        return self._entries("users", q=q, disabled=disabled)
+
+    def as_user(self, user: str) -> ActingUser:
+        """Act as a user or bot on the routes of users: files, pictures, the inbox and more."""
+        return ActingUser(self, user)
+
+    def signal_user(self, user: str, kind: str, data: str = "") -> None:
+        """Reach the user's open connections, at most once. `kind` must start with "app."."""
+        self.request("POST", f"/v1/server/users/{user}/signals", {"kind": kind, "data": data})
 
     def issue_token(self, user: str, *, refresh: bool = False) -> Tokens:
         return cast(Tokens, self.request("POST", f"/v1/server/users/{user}/tokens", {"refresh": refresh}, retry=True))
@@ -70,6 +85,39 @@ class Client(Transport):
 
     def room(self, room: str) -> Room:
         return cast(Room, self.request("GET", f"/v1/server/rooms/{room}", retry=True))
+
+    def rooms(
+        self,
+        *,
+        q: str | None = None,
+        kind: Literal["direct", "group", "channel", "workspace"] | None = None,
+        archived: bool | None = None,
+        workspace: str | None = None,
+        member: str | None = None,
+    ) -> Iterator[Room]:
+        """Yield every matching room. `q` is part of the name."""
+        # `ext` has already encoded an external id, and the query encodes it again.
+        workspace, member = workspace and unquote(workspace), member and unquote(member)
+        return self._entries("rooms", q=q, kind=kind, archived=archived, workspace=workspace, member=member)
+
+    def update_room(
+        self, room: str, *, name: str | None = None, topic: str | None = None, public: bool | None = None, archived: bool | None = None
+    ) -> Room:
+        """Rename, archive or restore a room. Omitted fields keep their values."""
+        body = {"name": name, "topic": topic, "public": public, "archived": archived}
+        return cast(Room, self.request("PATCH", f"/v1/server/rooms/{room}", body, retry=True))
+
+    def delete_room(self, room: str) -> Position:
+        """Delete a room and its messages for good. Its external id cannot be used again."""
+        return cast(Position, self.request("DELETE", f"/v1/server/rooms/{room}", key=uuid4().hex, retry=True))
+
+    def set_room_picture(self, room: str, image: bytes | None) -> None:
+        """Set the picture from a JPEG, PNG, WebP or GIF image. None removes it."""
+        self.request("DELETE" if image is None else "PUT", f"/v1/server/rooms/{room}/picture", image, retry=True)
+
+    def signal_room(self, room: str, kind: str, data: str = "") -> None:
+        """Reach those who are connected to the room, at most once. `kind` must start with "app."."""
+        self.request("POST", f"/v1/server/rooms/{room}/signals", {"kind": kind, "data": data})
 
     def set_room_custom(self, room: str, custom: Json) -> None:
         self.request("PUT", f"/v1/server/rooms/{room}/custom", {"custom": custom}, retry=True)
@@ -117,6 +165,21 @@ class Client(Transport):
         """Return the events after a seq, oldest first."""
         return cast(Page, self.request("GET", f"/v1/server/rooms/{room}/messages?after={after}&limit={limit}", retry=True))
 
+    def transcript(self, room: str, *, before: int | None = None, after: int | None = None, limit: int = 50) -> Transcript:
+        """Return messages with their edits and reactions applied, oldest first. Without `before` and `after`, the newest ones."""
+        path = with_query(f"/v1/server/rooms/{room}/transcript", before=before, after=after, limit=limit)
+        return cast(Transcript, self.request("GET", path, retry=True))
+
+    def post_system_message(self, room: str, text: str, *, custom: Json | None = None, key: str | None = None) -> Position:
+        """Post a message without a member as its author. Calls with the same `key` post once."""
+        body = {"text": text, "custom": custom}
+        return cast(Position, self.request("POST", f"/v1/server/rooms/{room}/messages", body, key=key or uuid4().hex, retry=True))
+
+    def edit_message(self, room: str, seq: int, *, text: str | None = None, custom: Json | None = None) -> Position:
+        """Replace any message's text, its custom data, or both."""
+        body = {"text": text, "custom": custom}
+        return cast(Position, self.request("PATCH", f"/v1/server/rooms/{room}/messages/{seq}", body, key=uuid4().hex, retry=True))
+
     def delete_message(self, room: str, seq: int) -> Position:
         return cast(Position, self.request("DELETE", f"/v1/server/rooms/{room}/messages/{seq}", key=uuid4().hex, retry=True))
 
@@ -126,3 +189,11 @@ class Client(Transport):
     def create_webhook(self, url: str, *, events: Sequence[str] = (), rooms: Sequence[str] = ()) -> CreatedWebhook:
         """Store the returned secret: it cannot be retrieved later."""
         return cast(CreatedWebhook, self.request("POST", "/v1/webhooks", {"url": url, "events": list(events), "rooms": list(rooms)}))
+
+    def _entries(self, name: str, **filters: str | bool | None) -> Iterator[Any]:
+        cursor = None
+        while True:
+            page = self.request("GET", with_query(f"/v1/server/{name}", **filters, cursor=cursor, limit=200), retry=True)
+            yield from page[name]
+            if not (cursor := page.get("cursor")):
+                return

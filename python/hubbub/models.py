@@ -77,6 +77,33 @@ class Page(TypedDict):
     marks: list[Event]
 
 
+class Transcript(TypedDict):
+    messages: list[Json]
+    head: int
+    before: NotRequired[int]
+    after: NotRequired[int]
+
+
+class InboxPage(TypedDict):
+    rooms: list[Json]
+    cursor: NotRequired[str]
+
+
+class UnreadCount(TypedDict):
+    room: str
+    head: int
+    unread: int
+
+
+class UnreadCounts(TypedDict):
+    rooms: list[UnreadCount]
+    cursor: NotRequired[str]
+
+
+class UploadedFile(TypedDict):
+    attachment: Json
+
+
 class BatchError(TypedDict):
     code: str
     detail: str

@@ -225,6 +225,12 @@ class DeliveryTest(unittest.TestCase):
         world.append("open", text("late"), live=True)
         self.assertEqual(world.drain(), [])
 
+    def test_a_history_page_has_the_latest_custom_data(self):
+        self.world.append("a", text("offer"), *[{"edit_custom": {"target": 1, "custom": {"price": price}}} for price in (40, 35)])
+        log = self.world.logs["a"]
+        page = history_page({"from": 1, "events": log[:1], "marks": log[:0:-1], "authors": []})
+        self.assertEqual([(message.text, message.custom) for message in page.messages], [("offer", {"price": 35})])
+
     def test_a_history_page_has_its_latest_edits_and_no_deleted_message(self):
         edits = [{"edit": {"target": 3, "text": version}} for version in ("second", "third")]
         self.world.append("a", text("first"), "erased", *edits, {"delete": {"target": 2}})

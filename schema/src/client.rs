@@ -48,6 +48,13 @@ pub enum RoomCommand {
     AnnounceDevices { user: UserId },
     EditEncrypted { target: u64, encrypted: Ciphertext },
     SetAccess(RoomAccess),
+    // Retention only. Deletes `target`, which the sender found to be a message when the room's head was at least `as_of`.
+    ExpireMessage { target: u64, as_of: u64 },
+    // Retention only. Raises the floor. The `DroppedEvents` rows up to `through` must be durable.
+    DropHistory { through: u64, ordinal: u64 },
+    EditCustom { target: u64, custom: Custom },
+    // Unlike `Settings`, it cannot undo a concurrent change of another field.
+    UpdateSettings(Box<crate::rest::UpdateRoom>),
 }
 
 impl RoomCommand {

@@ -70,8 +70,13 @@ pub enum EventBody {
     DevicesChanged { user: UserId },
     /// The text of the message at `target` was replaced, in an encrypted room. Requires level 3.
     EncryptedEdit { target: u64, encrypted: Ciphertext },
+    /// The custom data of the message at `target` was replaced. Requires level 4.
+    EditCustom { target: u64, custom: Custom },
     /// The room's policy for viewers was replaced. Requires level 4.
     AccessChanged(RoomAccess),
+    /// Retention raised the room's floor from `after` to `through`: no message up to that seq remains. `ordinal` is the number of messages
+    /// up to it. Requires level 4.
+    HistoryDropped { after: u64, through: u64, ordinal: u64 },
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -188,6 +193,17 @@ fn is_false(flag: &bool) -> bool {
 impl EventBody {
     pub fn is_message(&self) -> bool {
         matches!(self, Self::Message(_))
+    }
+    /// The seq of the message whose content this event replaces. The event must be erased with that message.
+    pub fn edited(&self) -> Option<u64> {
+        match self {
+            Self::Edit { target, .. } | Self::EncryptedEdit { target, .. } | Self::EditCustom { target, .. } => Some(*target),
+            _ => None,
+        }
+    }
+    /// Whether the event keeps its history row below the room's floor.
+    pub fn outlives_floor(&self) -> bool {
+        self.changes_room() || matches!(self, Self::DevicesChanged { .. } | Self::HistoryDropped { .. })
     }
     /// The user that this event removes from the room, who must not see any later event.
     pub fn removed(&self) -> Option<UserId> {

@@ -89,6 +89,8 @@ impl RoomFold {
             | EventBody::EncryptionEnabled {}
             | EventBody::DevicesChanged { .. }
             | EventBody::EncryptedEdit { .. }
+            | EventBody::EditCustom { .. }
+            | EventBody::HistoryDropped { .. }
             | EventBody::AccessChanged(_) => {}
         }
     }

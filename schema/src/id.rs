@@ -112,6 +112,8 @@ id!(/// A shared document.
 impl UserId {
     /// The author of events that the server creates itself. No account has this id.
     pub const SYSTEM: Self = Self::from_bytes([0xff; 16]);
+    /// The name of [`Self::SYSTEM`] as the author of a message, where the server has to supply one.
+    pub const SYSTEM_NAME: &str = "System";
     /// The bot account of the AI assistant.
     pub const ASSISTANT: Self = Self(Uuid::from_u128(0xaaaa_aaaa_aaaa_8aaa_aaaa_aaaa_aaaa_aaaa));
 }

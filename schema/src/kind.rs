@@ -4,11 +4,18 @@
 use crate::client::RoomCommand;
 use crate::event::{Message, Origin};
 use crate::level::FeatureLevel;
-use crate::{Event, EventBody, RoomSettings, UserId};
+use crate::{Event, EventBody, RoomSettings, UserId, limits};
 
 /// The wire name and protocol level of each event kind above level 1. The golden tests compare it with `protocol_level`.
-pub(crate) const NEWER_KINDS: &[(&str, u16)] =
-    &[("room_deleted", 3), ("encryption_enabled", 3), ("devices_changed", 3), ("encrypted_edit", 3), ("access_changed", 4)];
+pub(crate) const NEWER_KINDS: &[(&str, u16)] = &[
+    ("room_deleted", 3),
+    ("encryption_enabled", 3),
+    ("devices_changed", 3),
+    ("encrypted_edit", 3),
+    ("edit_custom", 4),
+    ("access_changed", 4),
+    ("history_dropped", 4),
+];
 
 impl EventBody {
     /// The lowest protocol level that can decode this kind. Older clients receive a placeholder.
@@ -23,8 +30,9 @@ impl EventBody {
             | Self::Member { .. }
             | Self::Settings(_)
             | Self::Erased => 1,
+            Self::EditCustom { .. } => 4,
             Self::RoomDeleted { .. } | Self::EncryptionEnabled {} | Self::DevicesChanged { .. } | Self::EncryptedEdit { .. } => 3,
-            Self::AccessChanged(_) => 4,
+            Self::AccessChanged(_) | Self::HistoryDropped { .. } => 4,
         }
     }
 
@@ -33,6 +41,7 @@ impl EventBody {
         match self {
             Self::Edit { target, .. }
             | Self::EncryptedEdit { target, .. }
+            | Self::EditCustom { target, .. }
             | Self::Delete { target, .. }
             | Self::React { target, .. }
             | Self::Pin { target, .. } => Some(*target),
@@ -44,6 +53,7 @@ impl EventBody {
             | Self::RoomDeleted { .. }
             | Self::EncryptionEnabled {}
             | Self::DevicesChanged { .. }
+            | Self::HistoryDropped { .. }
             | Self::AccessChanged(_) => None,
         }
     }
@@ -64,6 +74,8 @@ impl EventBody {
             | Self::Pin { .. }
             | Self::Erased
             | Self::DevicesChanged { .. }
+            | Self::EditCustom { .. }
+            | Self::HistoryDropped { .. }
             | Self::EncryptedEdit { .. } => false,
         }
     }
@@ -77,6 +89,7 @@ impl Event {
             + match &self.body {
                 EventBody::Message(message) => message_bytes(message) + 48,
                 EventBody::Edit { text, .. } => text.len() + 24,
+                EventBody::EditCustom { custom, .. } => crate::wire::to_msgpack(custom).len() + 48,
                 EventBody::EncryptedEdit { encrypted, .. } => encrypted.payload.len() + 96,
                 EventBody::Delete { reason, .. } => reason.as_ref().map_or(0, String::len) + 24,
                 EventBody::React { emoji, .. } => emoji.len() + 32,
@@ -89,6 +102,7 @@ impl Event {
                 | EventBody::EncryptionEnabled {}
                 | EventBody::DevicesChanged { .. }
                 | EventBody::AccessChanged(_) => 64,
+                EventBody::HistoryDropped { .. } => 96,
             }
     }
 
@@ -96,6 +110,7 @@ impl Event {
     pub fn annotation_key(&self) -> Option<(u64, Vec<u8>)> {
         match &self.body {
             EventBody::Edit { target, .. } | EventBody::EncryptedEdit { target, .. } => Some((*target, b"e".into())),
+            EventBody::EditCustom { target, .. } => Some((*target, b"c".into())),
             EventBody::Delete { target, .. } => Some((*target, b"d".into())),
             EventBody::Pin { target, .. } => Some((*target, b"p".into())),
             EventBody::React { target, emoji, .. } => Some((*target, [b"r", self.user.as_bytes().as_slice(), emoji.as_bytes()].concat())),
@@ -107,6 +122,7 @@ impl Event {
             | EventBody::RoomDeleted { .. }
             | EventBody::EncryptionEnabled {}
             | EventBody::DevicesChanged { .. }
+            | EventBody::HistoryDropped { .. }
             | EventBody::AccessChanged(_) => None,
         }
     }
@@ -116,6 +132,9 @@ impl RoomCommand {
     /// The level that the cluster needs for this command. The patterns name every field, because an older node would drop a new one.
     pub fn feature_level(&self) -> FeatureLevel {
         match self {
+            // An older node that took the room over would refuse every later change of these settings.
+            Self::Create { settings, .. } | Self::Settings { settings } if fits_only_in_characters(settings) => FeatureLevel::APPLICATIONS,
+            Self::EditCustom { target: _, custom: _ } | Self::UpdateSettings(_) => FeatureLevel::APPLICATIONS,
             Self::Post { text: _, reply: _, origin: _ }
             | Self::Edit { target: _, text: _ }
             | Self::Delete { target: _, reason: _ }
@@ -134,6 +153,7 @@ impl RoomCommand {
             | Self::AnnounceDevices { user: _ }
             | Self::EditEncrypted { target: _, encrypted: _ } => FeatureLevel::WORKSPACES,
             Self::SetAccess(_) => FeatureLevel::OPEN_ROOMS,
+            Self::ExpireMessage { target: _, as_of: _ } | Self::DropHistory { through: _, ordinal: _ } => FeatureLevel::SCALABLE_FEATURES,
         }
     }
 
@@ -145,6 +165,9 @@ impl RoomCommand {
                 Self::Post { text, origin, .. } => text.len() + origin_bytes(origin.as_ref()),
                 Self::PostMessage(message) => message_bytes(message),
                 Self::Edit { text, .. } => text.len(),
+                Self::EditCustom { custom, .. } => crate::wire::to_msgpack(custom).len(),
+                // The event repeats the fields that the update leaves out.
+                Self::UpdateSettings(_) => (limits::NAME_CHARS_MAX + limits::TOPIC_CHARS_MAX) * size_of::<char>(),
                 Self::EditEncrypted { encrypted, .. } => encrypted.payload.len(),
                 Self::Delete { reason, .. } => reason.as_ref().map_or(0, String::len),
                 Self::React { emoji, .. } => emoji.len(),
@@ -159,6 +182,8 @@ impl RoomCommand {
                 | Self::EnableEncryption
                 | Self::AnnounceDevices { .. }
                 | Self::SetAccess(_)
+                | Self::ExpireMessage { .. }
+                | Self::DropHistory { .. }
                 | Self::DeleteRoom => 0,
             }
     }
@@ -179,7 +204,14 @@ impl RoomCommand {
             Self::Post { text, reply, .. } => matches!(body, EventBody::Message(m) if m.text == *text && m.reply == *reply),
             Self::PostMessage(message) => matches!(body, EventBody::Message(m) if *m == **message),
             Self::Edit { target, text } => matches!(body, EventBody::Edit { target: t, text: x } if t == target && x == text),
-            Self::Delete { target, .. } => matches!(body, EventBody::Delete { target: t, .. } if t == target),
+            Self::EditCustom { target, custom } => {
+                matches!(body, EventBody::EditCustom { target: t, custom: c } if t == target && c == custom)
+            }
+            Self::UpdateSettings(update) => matches!(body, EventBody::Settings(s) if update.apply(s) == *s),
+            Self::DropHistory { through, .. } => matches!(body, EventBody::HistoryDropped { through: t, .. } if t == through),
+            Self::Delete { target, .. } | Self::ExpireMessage { target, .. } => {
+                matches!(body, EventBody::Delete { target: t, .. } if t == target)
+            }
             Self::React { target, emoji, on } => {
                 matches!(body, EventBody::React { target: t, emoji: e, on: o } if t == target && crate::emoji::same(e, emoji) && o == on)
             }
@@ -195,6 +227,13 @@ impl RoomCommand {
             Self::DeleteRoom => matches!(body, EventBody::RoomDeleted { .. }),
         }
     }
+}
+
+/// Whether the name and the topic are within their limits, but not within the byte limits of release 0.2.0.
+fn fits_only_in_characters(RoomSettings { name, topic, .. }: &RoomSettings) -> bool {
+    (name.len() > limits::NAME_BYTES_MAX || topic.len() > limits::TOPIC_BYTES_MAX)
+        && name.chars().count() <= limits::NAME_CHARS_MAX
+        && topic.chars().count() <= limits::TOPIC_CHARS_MAX
 }
 
 fn settings_bytes(settings: &RoomSettings) -> usize {

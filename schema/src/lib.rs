@@ -23,6 +23,7 @@ pub mod mention;
 pub mod peer;
 pub mod placeholder;
 pub mod record;
+pub mod refusal;
 pub mod rest;
 pub mod routes;
 pub mod server;

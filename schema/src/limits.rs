@@ -15,7 +15,12 @@ pub const REASON_BYTES_MAX: usize = 500;
 pub const EMOJI_BYTES_MAX: usize = 64;
 /// Different reactions with text that one user can ever add to one message.
 pub const TEXT_REACTIONS_MAX: usize = 50;
+/// Room names and display names, in Unicode code points.
+pub const NAME_CHARS_MAX: usize = 80;
+pub const TOPIC_CHARS_MAX: usize = 500;
+/// The kind of a signal. Below `FeatureLevel::APPLICATIONS`, also a room name.
 pub const NAME_BYTES_MAX: usize = 80;
+/// A topic below `FeatureLevel::APPLICATIONS`.
 pub const TOPIC_BYTES_MAX: usize = 500;
 pub const USERNAME_BYTES_MAX: usize = 32;
 pub const PASSWORD_BYTES_MIN: usize = 8;
@@ -30,6 +35,10 @@ pub const SHOWN_ROOMS_MAX: usize = 32;
 pub const SUBSCRIPTIONS_MAX: usize = 100;
 /// Above this many members, a room's receipts go only to the authors they concern.
 pub const RECEIPT_MEMBERS_MAX: u32 = 100;
+/// The rooms of a user who connects. The IDs of that many rooms fit one frame between nodes, as presence requires.
+pub const CONNECTED_ROOMS_MAX: usize = 55_000;
+/// An unread count examines this many of a room's newest events.
+pub const UNREAD_EVENTS_MAX: u64 = 200;
 pub const PAGE_MAX: usize = 200;
 pub const PAGE_DEFAULT: usize = 50;
 /// Limits on the replay after `hello`: events per room, events in total and bytes in total.

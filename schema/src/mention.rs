@@ -34,7 +34,9 @@ impl Mentions {
             | EventBody::EncryptionEnabled {}
             | EventBody::DevicesChanged { .. }
             | EventBody::EncryptedEdit { .. }
+            | EventBody::EditCustom { .. }
             | EventBody::AccessChanged(_)
+            | EventBody::HistoryDropped { .. }
             | EventBody::Erased => return None,
         };
         let (users, channel) = (mentions(text, USERS_MAX), !is_imported && mentions_channel(text));

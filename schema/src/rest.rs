@@ -40,6 +40,7 @@ mod e2ee;
 mod files;
 mod folder;
 mod identity;
+mod inbox;
 mod integration;
 mod moderation;
 mod notify;
@@ -47,6 +48,7 @@ mod previews;
 mod privacy;
 mod rules;
 mod search;
+mod tenants;
 mod workspaces;
 
 pub use crate::deprecated::rest::*;
@@ -59,6 +61,7 @@ pub use e2ee::*;
 pub use files::*;
 pub use folder::*;
 pub use identity::*;
+pub use inbox::*;
 pub use integration::*;
 pub use moderation::*;
 pub use notify::*;
@@ -66,6 +69,7 @@ pub use previews::*;
 pub use privacy::*;
 pub use rules::*;
 pub use search::*;
+pub use tenants::*;
 pub use workspaces::*;
 
 fn default_invite_uses() -> u32 {
@@ -263,6 +267,7 @@ response_bodies! {
         detail: String,
         temporary: bool,
         #[serde(default, skip_serializing_if = "Option::is_none")]
+        reason: Option<crate::refusal::Reason>,        #[serde(default, skip_serializing_if = "Option::is_none")]
         request: Option<String>,
     }
 }

@@ -6,6 +6,7 @@ use crate::client::Status;
 use crate::code::ErrorCode;
 use crate::event::{Event, Role, RoomKind, RoomSettings};
 use crate::id::{DeviceId, InstallationId, LoginId, RoomId, UserId};
+pub use crate::refusal::Refusal;
 use crate::viewer::{Authors, MessagePage, ReadCounts, Subscribed, Unsubscribed, Viewers};
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -84,7 +85,7 @@ server_events! {
         watch_max: u16,
         page_max: u16,
     }
-    /// A room as one member sees it. Unread messages = `ordinal` − `read_ordinal`, unless `unread_from` is set.
+    /// A room as one member sees it. `ordinal` − `read_ordinal` messages lie above the read marker, including own and deleted ones.
     RoomState {
         room: RoomId,
         kind: RoomKind,
@@ -96,6 +97,10 @@ server_events! {
         at: u64,
         read_seq: u64,
         read_ordinal: u64,
+        /// Unread messages, without own and deleted ones. Only REST responses have it. It is exact if the marker is within the room's
+        /// newest 200 events, and can be too high otherwise.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        unread: Option<u64>,
         #[serde(default, skip_serializing_if = "Option::is_none")]
         unread_from: Option<u64>,
         /// Seqs above `read_seq` that mention this user by name; at most 100, the oldest first.
@@ -125,16 +130,6 @@ server_events! {
         ordinal: Option<u64>,
         #[serde(default, skip_serializing_if = "Option::is_none")]
         at: Option<u64>,
-    }
-    /// The request failed.
-    Refusal {
-        /// The request's id, or 0 if it could not be parsed.
-        id: u32,
-        code: ErrorCode,
-        /// An explanation for the client's developer.
-        message: String,
-        #[serde(default, skip_serializing_if = "Option::is_none")]
-        retry_after_ms: Option<u32>,
     }
     /// A batch of consecutive events of one room, equivalent to separate `event`s. Requires protocol level 2.
     Events { room: RoomId, events: Vec<Event> }

@@ -21,6 +21,7 @@ impl Entry {
         let action = match command {
             AdminCommand::ListUsers { .. }
             | AdminCommand::ListRooms {}
+            | AdminCommand::ListRoomsPage { .. }
             | AdminCommand::Measured {}
             | AdminCommand::Top {}
             | AdminCommand::Trace { .. }
@@ -34,6 +35,7 @@ impl Entry {
             }
             AdminCommand::ErasureReceipt { .. } => return None,
             AdminCommand::ApiKey(ApiKeyAdminCommand::List) => return None,
+            AdminCommand::ApiKey(ApiKeyAdminCommand::CreateLimited(_)) => "api_key.create".to_owned(),
             AdminCommand::ApiKey(command) => format!("api_key.{}", variant_name(command)?.to_lowercase()),
             AdminCommand::Transfer(TransferCommand::Read { .. }) => return None,
             AdminCommand::Transfer(command) => variant_name(command)?,

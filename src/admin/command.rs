@@ -75,7 +75,11 @@ pub enum AdminCommand {
     RemoveOtherMasterKeys {
         current: [u8; 32],
     },
+    /// Returns all rooms in one response, for the command line of earlier releases.
     ListRooms {},
+    ListRoomsPage {
+        cursor: Option<String>,
+    },
     Import(Batch),
     Transfer(super::transfer::TransferCommand),
     /// Returns a page of the room's stored events after the seq `after`.
@@ -178,6 +182,11 @@ pub enum AdminResponse {
     },
     Rooms {
         rooms: Vec<RoomEntry>,
+    },
+    RoomPage {
+        rooms: Vec<RoomEntry>,
+        /// The cursor of the next page; `None` at the end.
+        next: Option<String>,
     },
     Imported(Progress),
     Transfer(super::transfer::Chunk),

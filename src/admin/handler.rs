@@ -7,13 +7,13 @@ use std::sync::Arc;
 
 use actors::{Command, Node, Reply};
 use features::privacy::Erasures;
+use features::room_list::{self, ListedRoom};
 use futures_util::FutureExt;
 use schema::peer::trace::TraceTarget;
-use schema::record::{RoomHead, RoomRow, RoomSize, SettingsRow};
-use schema::{Cmid, DeviceId, ErrorCode, RoomId, RoomKind, RoomSettings, SlotId, UserId, client, rest};
+use schema::{Cmid, DeviceId, ErrorCode, RoomId, RoomKind, RoomSettings, UserId, client, rest};
+use store::Records;
 use store::embedded::BackupSummary;
 use store::encryption::keyring;
-use store::{Range, Records, RecordsExt};
 use tokio::sync::oneshot;
 use uuid::Uuid;
 
@@ -29,7 +29,6 @@ use crate::telemetry::logs;
 pub use crate::deprecated::admin_handler::*;
 
 const USERS_PAGE_MAX: usize = 1000;
-const ROOMS_PAGE: usize = 1000;
 /// Events per response, which limits its text to 64 × 16 KiB.
 const EXPORT_PAGE: u64 = 64;
 
@@ -126,6 +125,10 @@ impl AdminHandler {
                 transfers.execute(command).await.map(AdminResponse::Transfer).map_err(|error| Refused::new(error.code, error.detail))
             }
             AdminCommand::ListRooms {} => Ok(AdminResponse::Rooms { rooms: self.list_rooms().await? }),
+            AdminCommand::ListRoomsPage { cursor } => {
+                let (rooms, next) = self.room_page(cursor).await?;
+                Ok(AdminResponse::RoomPage { rooms, next })
+            }
             AdminCommand::Import(batch) => {
                 let importer = Importer { auth: &self.auth, node: &self.node, records: &*self.records };
                 Ok(AdminResponse::Imported(importer.import(batch).await?))
@@ -236,34 +239,25 @@ impl AdminHandler {
         })
     }
 
-    /// Reads the projections, which may lag slightly behind the latest events.
     async fn list_rooms(&self) -> Result<Vec<RoomEntry>, Refused> {
-        let mut rooms = Vec::new();
-        for slot in (0..self.slots).map(SlotId) {
-            let mut from = bytes::Bytes::new();
-            loop {
-                let page = Range::all(RoomHead::key_of(slot, schema::RoomId::default()), ROOMS_PAGE).from(from);
-                let heads = self.records.list::<RoomHead>(page).await?;
-                for (head, _) in &heads {
-                    rooms.extend(self.room_entry(*head).await?);
-                }
-                match heads.last() {
-                    Some((last, _)) if heads.len() == ROOMS_PAGE => from = [last.room.as_bytes(), &[0][..]].concat().into(),
-                    _ => break,
-                }
-            }
+        let (mut rooms, mut next) = self.room_page(None).await?;
+        while next.is_some() {
+            let (page, cursor) = self.room_page(next).await?;
+            rooms.extend(page);
+            next = cursor;
         }
         Ok(rooms)
     }
 
-    async fn room_entry(&self, head: RoomHead) -> Result<Option<RoomEntry>, Refused> {
-        let row = self.records.fetch::<RoomRow>(RoomRow::key_of(head.room)).await?;
-        let size = self.records.fetch::<RoomSize>(RoomSize::key_of(head.room)).await?;
-        let settings = self.records.fetch::<SettingsRow>(SettingsRow::key_of(head.room)).await?;
-        let members = size.map_or(0, |(size, _)| size.members);
-        let name = settings.map_or_else(String::new, |(row, _)| row.settings.name);
-        Ok(row.map(|(row, _)| RoomEntry { room: row.room, kind: row.kind, name, messages: head.ordinal, members, at: head.at }))
+    async fn room_page(&self, cursor: Option<String>) -> Result<(Vec<RoomEntry>, Option<String>), Refused> {
+        let page = room_list::page(&features::Host::new(self.node.clone()), cursor.as_deref(), room_list::PAGE_MAX).await?;
+        Ok((page.rooms.into_iter().map(room_entry).collect(), page.next))
     }
+}
+
+fn room_entry(room: ListedRoom) -> RoomEntry {
+    let ListedRoom { row, settings, members, messages, at, .. } = room;
+    RoomEntry { room: row.room, kind: row.kind, name: settings.name, messages, members, at }
 }
 
 fn user_entry(user: schema::record::User) -> UserEntry {

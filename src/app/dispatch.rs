@@ -48,6 +48,7 @@ const DEFERRED_BATCH: Range<usize> = 2..64;
 struct Dispatcher {
     node: Node,
     gate: Arc<Gate>,
+    streams: Arc<features::streams::Streams>,
     auth: Auth,
     active: ActiveUserTracker,
     queues: Vec<WorkerQueue>,
@@ -59,6 +60,7 @@ struct Dispatcher {
     waiting: Mutex<HashSet<ConnectionId>>,
     reads: Arc<Semaphore>,
     rpc_rate: Users,
+    tenants: features::tenants::Tenants,
     started: Instant,
 }
 
@@ -66,6 +68,7 @@ struct Dispatcher {
 pub fn event_sink(
     node: Node,
     gate: Arc<Gate>,
+    streams: Arc<features::streams::Streams>,
     auth: Auth,
     active: ActiveUserTracker,
     queues: Vec<WorkerQueue>,
@@ -73,8 +76,10 @@ pub fn event_sink(
 ) -> WorkerEventSink {
     let dispatcher = Arc::new(Dispatcher {
         pending: queues.iter().map(|_| Mutex::default()).collect(),
+        tenants: features::tenants::Tenants::new(features::Host::new(node.clone())),
         node,
         gate,
+        streams,
         auth,
         active,
         queues,
@@ -195,7 +200,7 @@ impl Dispatcher {
     fn reject_hello(&self, connection: ConnectionId, refusal: Refusal) {
         tracing::debug!(code = refusal.code.text(), "hello rejected");
         let code = match refusal.code {
-            ErrorCode::BadRequest => CloseCode::BadHello,
+            ErrorCode::BadRequest | ErrorCode::TooLong => CloseCode::BadHello,
             ErrorCode::LoginRevoked => CloseCode::Revoked,
             code if code.is_temporary() || code == ErrorCode::Internal => CloseCode::Busy,
             _ => CloseCode::Unauthenticated,
@@ -232,7 +237,9 @@ impl Dispatcher {
 
     fn handle_rpc(self: &Arc<Self>, connection: ConnectionId, user: UserId, request: Rpc) {
         let Rpc { id, room, service, data } = request;
-        if let Err(delay_ms) = self.rpc_rate.admit(user, None, self.started.elapsed().as_millis() as u64) {
+        if !self.streams.limits(user, &service)
+            && let Err(delay_ms) = self.rpc_rate.admit(user, None, self.started.elapsed().as_millis() as u64)
+        {
             let refusal = Refusal { retry_after_ms: Some(delay_ms), ..Refusal::new(id, ErrorCode::RateLimited) };
             return self.send(connection, ServerEvent::Error(refusal));
         }

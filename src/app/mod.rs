@@ -84,6 +84,14 @@ pub async fn offline_handler_with(config: &Config, opened: Opened) -> anyhow::Re
     ring.set_feature_level(level);
     let cx = ClusterContext { ring, peers: Arc::default() };
     let node = Node::start_in_cluster(cx, configured::actors(config, installation, slots), journal, records.clone(), Vec::new()).await?;
+    if auth.is_upgraded() {
+        // Webhooks receive the account changes of an offline command once a node runs.
+        let registry = features::integrations::Registry::with_issuer(features::Host::new(node.clone()), config.jwt.issuer.clone());
+        if let Err(error) = registry.reload().await {
+            tracing::warn!(%error, "cannot load webhooks; they will not receive this command's account changes");
+        }
+        auth.announce_to(features::webhooks::Notices::new(registry));
+    }
     let observer = Observer::new(node.clone(), None);
     let backup = file_transfer::with_files(backup, config);
     Ok(AdminHandler { auth, records, node, backup, group: None, observer, watch: None, transfers: None, slots })

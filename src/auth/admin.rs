@@ -4,7 +4,7 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use schema::UserId;
 use schema::authz::{Action, Context, Facts, Principal, decide};
 use schema::record::{Credential, User};
-use schema::rest::{AdminUser, UpdateUser};
+use schema::rest::{AdminUser, AdminUsers, UpdateUser};
 
 use super::{Auth, Error, READS_IN_FLIGHT, UserQuery};
 
@@ -18,6 +18,13 @@ impl Auth {
 
     pub async fn accounts(&self, query: UserQuery) -> Result<Vec<AdminUser>, Error> {
         stream::iter(self.search(query).await?).map(|user| self.account(user)).buffered(READS_IN_FLIGHT).try_collect().await
+    }
+
+    /// The accounts of [`Self::search_page`].
+    pub async fn accounts_page(&self, text: &str, after: &str, limit: usize) -> Result<AdminUsers, Error> {
+        let page = self.search_page(text, after, limit).await?;
+        let users = stream::iter(page.users).map(|user| self.account(user)).buffered(READS_IN_FLIGHT).try_collect().await?;
+        Ok(AdminUsers { users, cursor: page.next })
     }
 
     /// `by` must be an administrator. Errors: `NotFound`, `Forbidden`.

@@ -28,10 +28,15 @@ impl Auth {
     /// Returns the version of the new claim, or `None` if the name is taken.
     pub(super) async fn claim(&self, name: &str, user: UserId) -> Result<Option<u64>, Error> {
         let claim = Username { name: name.to_owned(), user };
-        if let Put::Done { version } = self.put(&claim, Expect::Absent).await? {
-            return Ok(Some(version));
+        // Read first: every sign-up asks for `FIRST_USER`, and refused conditional writes to one row would queue behind each other.
+        let mut stored = self.records().fetch::<Username>(Username::key_of(name)).await?;
+        if stored.is_none() {
+            if let Put::Done { version } = self.put(&claim, Expect::Absent).await? {
+                return Ok(Some(version));
+            }
+            stored = self.records().fetch::<Username>(Username::key_of(name)).await?;
         }
-        let (held, version) = self.records().fetch::<Username>(Username::key_of(name)).await?.ok_or(Error::Again)?;
+        let (held, version) = stored.ok_or(Error::Again)?;
         if held.user != user && !self.is_abandoned(&held).await? {
             return Ok(None);
         }

@@ -2,6 +2,7 @@
 //! and each can undo only its own decision.
 
 use features::platform::SERVER;
+use features::webhooks::AccountChange;
 use schema::UserId;
 use schema::record::{DisabledAccount, DisabledCause, Extended, LastDisabled, ModerationItem, ModerationRow};
 use schema::rest::{Sanction, SanctionKind};
@@ -29,6 +30,13 @@ impl Auth {
         if self.is_banned(user).await? {
             return Err(Error::Forbidden("this account is banned; lift the ban to enable it"));
         }
+        self.enable(user).await
+    }
+
+    async fn enable(&self, user: UserId) -> Result<(), Error> {
+        if self.is_disabled(user).await? {
+            self.announce(user, AccountChange::Enabled).await?;
+        }
         Ok(self.records().delete(DisabledAccount::key_of(user)).await?)
     }
 
@@ -39,7 +47,7 @@ impl Auth {
         }
         let row = self.records().fetch::<Row>(DisabledAccount::key_of(user)).await?;
         if row.is_some_and(|(row, _)| row.extra.ban_only != Some(false)) && !self.is_erased(user).await? {
-            self.records().delete(DisabledAccount::key_of(user)).await?;
+            self.enable(user).await?;
         }
         Ok(())
     }
@@ -53,6 +61,9 @@ impl Auth {
 
     /// Signs the devices out last, so that a concurrent sign-in finds the account disabled when it checks again.
     async fn disable(&self, user: UserId, by_ban: bool) -> Result<(), Error> {
+        if !self.is_disabled(user).await? {
+            self.announce(user, AccountChange::Disabled).await?;
+        }
         self.put(&LastDisabled { user, at: self.next_epoch(user).await? }, Expect::Any).await?;
         let disable = |row: Option<Row>| {
             let ban_only = Some(by_ban && row.is_none_or(|row| row.extra.ban_only == Some(true)));

@@ -3,17 +3,24 @@
 use features::platform::rows;
 use features::privacy::Erasures;
 use schema::UserId;
-use schema::record::{
-    Credential, DirectoryEntry, ERASURE_STAMP, ErasureRow, FormerName, Invite, Login, PasswordReset, Record, User, UserSettings, Username,
-};
+use schema::record::{Credential, ErasureRow, FormerName, Invite, Login, PasswordReset, Record, User, UserSettings, Username};
 use schema::rest::{ErasureReceipt, ErasureRequester};
-use store::{Expect, Range, RecordsExt, Write};
+use store::{Expect, Range, RecordsExt};
 use uuid::Uuid;
 
 use super::{Auth, Error};
 
 const DISPLAY: &str = "Deleted user";
 const PAGE: usize = 500;
+
+fn anonymous_name(id: UserId) -> String {
+    format!("deleted-{}", &id.0.simple().to_string()[20..])
+}
+
+/// Whether the row is what remains of an erased user.
+pub(super) fn is_anonymous(user: &User) -> bool {
+    user.created_at == 0 && user.name == anonymous_name(user.id)
+}
 
 impl Auth {
     /// Starts the erasure and signs the account out at once. The caller must have authorised it.
@@ -40,14 +47,14 @@ impl Auth {
     /// Disables the account, signs it out, and removes its names, password, settings and sign-up invitations. Idempotent.
     pub async fn anonymize(&self, id: UserId) -> Result<(), Error> {
         self.set_disabled_by_id(id, true).await?;
-        let name = format!("deleted-{}", &id.0.simple().to_string()[20..]);
+        self.unindex_user(id).await?;
+        let name = anonymous_name(id);
         if let Some(user) = self.user(id).await?.filter(|user| user.name != name) {
             self.remember_name(&user).await?;
+            self.announce(id, features::webhooks::AccountChange::Erased).await?;
         }
         let anonymous = User { id, name, display: DISPLAY.to_owned(), admin: false, created_at: 0, last_seen: None };
         self.update(User::key_of(id), |_: Option<User>| Ok(anonymous.clone())).await?;
-        self.records().put_many(vec![Write::delete(DirectoryEntry::key_of(id), ERASURE_STAMP)]).await?;
-        self.raise_shard_version(id).await?;
         for key in [Credential::key_of(id), PasswordReset::key_of(id), UserSettings::key_of(id)] {
             self.records().delete(key).await?;
         }

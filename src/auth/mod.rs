@@ -5,6 +5,7 @@
 
 mod account_data;
 mod admin;
+mod announce;
 mod claims;
 mod directory;
 mod disable;
@@ -57,7 +58,7 @@ use store::Records;
 use store::ephemeral::{Budget, Clock, Ephemeral, Memory};
 
 pub use account_data::{DeviceData, ProfileData};
-pub use directory::{UserOrder, UserQuery};
+pub use directory::{UserOrder, UserPage, UserQuery};
 pub use error::Error;
 pub use external::ExternalUser;
 pub use grants::{Delegation, SERVER_API_LABEL};
@@ -183,6 +184,8 @@ struct Inner {
     revoked: Mutex<Revoked>,
     on_revoked: OnceLock<OnRevoked>,
     on_signed_out: OnceLock<OnSignedOut>,
+    on_new_identity: OnceLock<external::OnNewIdentity>,
+    notices: OnceLock<features::webhooks::Notices>,
     directory: directory::Directory,
     creations: rows::StripedLock,
     shared_attempts: OnceLock<Arc<SharedAttempts>>,
@@ -218,6 +221,8 @@ impl Auth {
             revoked: Mutex::default(),
             on_revoked: OnceLock::new(),
             on_signed_out: OnceLock::new(),
+            on_new_identity: OnceLock::new(),
+            notices: OnceLock::new(),
             directory: directory::Directory::default(),
             creations: rows::StripedLock::default(),
             shared_attempts: OnceLock::new(),
@@ -253,7 +258,12 @@ impl Auth {
 
     /// Whether every node supports renames, user settings, invitation links and password resets. Callers must check it before use.
     pub fn is_upgraded(&self) -> bool {
-        self.0.feature_level.get().is_none_or(|level| level() >= FeatureLevel::WORKSPACES)
+        self.has_level(FeatureLevel::WORKSPACES)
+    }
+
+    /// Whether every node supports the level.
+    pub fn has_level(&self, level: FeatureLevel) -> bool {
+        self.0.feature_level.get().is_none_or(|current| current() >= level)
     }
 
     pub fn signup_policy(&self) -> SignUpPolicy {
@@ -295,6 +305,7 @@ impl Auth {
 
     /// Reloads keys and revocations periodically until the future is dropped.
     pub async fn run_maintenance(self) {
+        self.start_backfill();
         loop {
             actors::tick::sleep(Duration::from_secs(30)).await;
             if let Err(error) = self.maintain().await {
@@ -305,7 +316,7 @@ impl Auth {
 
     /// Runs one iteration of `run_maintenance`.
     pub async fn maintain(&self) -> Result<(), Error> {
-        self.index_deferred_users();
+        self.start_backfill();
         self.reload_keys().await?;
         self.refresh_revocations().await
     }

@@ -1,6 +1,6 @@
 //! Pure. Validates usernames, passwords, display names and labels. It does not check whether a username is taken.
 
-use schema::limits::{NAME_BYTES_MAX, PASSWORD_BYTES_MAX, PASSWORD_BYTES_MIN, USERNAME_BYTES_MAX};
+use schema::limits::{NAME_CHARS_MAX, PASSWORD_BYTES_MAX, PASSWORD_BYTES_MIN, USERNAME_BYTES_MAX};
 
 use super::{Error, unicode};
 
@@ -55,8 +55,8 @@ pub fn check_status_text(text: &str) -> Result<String, Error> {
 /// Returns the trimmed display name. Characters that hide, reorder or spoof text are rejected.
 pub fn check_display(display: &str) -> Result<String, Error> {
     let display = display.trim();
-    if display.len() > NAME_BYTES_MAX {
-        return rule(format!("display name must have at most {NAME_BYTES_MAX} bytes"));
+    if display.chars().count() > NAME_CHARS_MAX {
+        return rule(format!("display name must have at most {NAME_CHARS_MAX} characters"));
     }
     match display.chars().find(|c| is_deceptive_char(*c)) {
         Some(c) => rule(format!("display name must not contain the invisible character U+{:04X}", u32::from(c))),
@@ -64,12 +64,9 @@ pub fn check_display(display: &str) -> Result<String, Error> {
     }
 }
 
-/// Removes deceptive characters from a label and truncates it to `NAME_BYTES_MAX`.
+/// Removes deceptive characters from a label and truncates it to `NAME_CHARS_MAX`.
 pub fn clean_label(label: &str) -> String {
-    let mut clean: String = label.chars().filter(|c| !is_deceptive_char(*c)).collect();
-    while clean.len() > NAME_BYTES_MAX {
-        clean.pop();
-    }
+    let clean: String = label.chars().filter(|c| !is_deceptive_char(*c)).take(NAME_CHARS_MAX).collect();
     clean.trim().to_owned()
 }
 
@@ -100,7 +97,7 @@ mod tests {
 
     #[test]
     fn a_display_name_cannot_reorder_or_hide_text() {
-        for display in ["a\u{202e}gpj.exe", "a\nb", "x\u{2066}y", "\u{0}", "a\u{200b}b", "\u{FEFF}a", &"é".repeat(41)] {
+        for display in ["a\u{202e}gpj.exe", "a\nb", "x\u{2066}y", "\u{0}", "a\u{200b}b", "\u{FEFF}a", &"é".repeat(81)] {
             assert!(check_display(display).is_err(), "{display:?}");
         }
         assert_eq!(check_display("  Zoë 👩‍👩‍👧 محمد ").unwrap(), "Zoë 👩‍👩‍👧 محمد");
@@ -109,6 +106,6 @@ mod tests {
     #[test]
     fn a_device_label_is_cleaned_and_truncated_at_a_character_boundary() {
         assert_eq!(clean_label("Fire\u{202e}fox\r\n on Linux\0"), "Firefox on Linux");
-        assert_eq!(clean_label(&"é".repeat(60)).len(), NAME_BYTES_MAX);
+        assert_eq!(clean_label(&"é".repeat(90)), "é".repeat(NAME_CHARS_MAX));
     }
 }

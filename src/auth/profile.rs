@@ -59,8 +59,12 @@ impl Auth {
                 None if user.display == user.name => name.clone(),
                 None => user.display.clone(),
             };
-            if let Put::Done { .. } = self.put(&User { name, display, ..user }, Expect::Version(version)).await? {
-                return Ok(());
+            let renamed = User { name, display, ..user.clone() };
+            if renamed != user {
+                self.announce(id, features::webhooks::AccountChange::Updated(version)).await?;
+            }
+            if let Put::Done { version } = self.put(&renamed, Expect::Version(version)).await? {
+                return self.unindex_previous_names(&user, &renamed, version).await;
             }
             back_off(attempt).await;
         }

@@ -1,59 +1,96 @@
 //! Stored revocations, from which every node learns of logins whose access tokens must be refused.
 //!
-//! Rows are partitioned by expiry time, so a node reads only partitions in which nothing has been deleted yet. Nodes of the base
-//! feature level know only one legacy partition, which is always read and is written until the cluster is upgraded.
+//! Rows are partitioned by expiry time (the bucket) and by login (the shard), so a node reads only partitions in which nothing has been
+//! deleted yet. A bucket's root partition holds a marker once the bucket is in use. Without it, a node does not read the shards.
+//!
+//! Nodes of feature level 1 keep their rows in the root partition, and those of the base level in one legacy partition. Both are always
+//! read, and are written until the cluster is upgraded.
 
 use std::time::Duration;
 
-use bytes::Bytes;
+use futures_util::future::try_join_all;
+use schema::level::FeatureLevel;
 use schema::record::{Key, Record, Revocation, Table};
 use serde::{Deserialize, Serialize};
-use store::{Expect, Range, RecordsExt};
+use store::records::decode;
+use store::{Expect, Put, Range, Row};
 
 use super::{Auth, Error, token};
 
-/// Both constants are part of the stored format. Partitions are reused after 28 days: their tombstones are gone by then, and rows
+/// These constants are part of the stored format. Partitions are reused after 28 days: their tombstones are gone by then, and rows
 /// that expired while no node ran are deleted on that next pass.
 const BUCKET_MS: u64 = 5 * 60_000;
 const BUCKETS: u64 = 8_192;
+const SHARDS: u8 = 32;
+const MARKER: &[u8] = b"shards";
 const PAGE: usize = 1_000;
 /// Deleting must not hold up the next reload.
 const SWEEP_TIME_MAX: Duration = Duration::from_secs(10);
+const SWEEP_LEASE_MS: u64 = 20_000;
 
+/// Says that the bucket's shards have rows. It is written before them and deleted after them.
 #[derive(Serialize, Deserialize)]
-#[serde(transparent)]
-struct Bucketed(Revocation);
+struct Marker {
+    bucket: u64,
+    /// Until this time, the node that wrote it deletes the bucket's rows and the others leave them alone.
+    sweeping_until: u64,
+}
 
-impl Record for Bucketed {
+impl Record for Marker {
     const TABLE: Table = Table::Revocations;
     fn key(&self) -> Key {
-        Key { sort: self.0.key().sort, ..partition(self.0.until / BUCKET_MS) }
+        Key { sort: MARKER.into(), ..root(self.bucket) }
     }
 }
 
-fn partition(bucket: u64) -> Key {
+fn root(bucket: u64) -> Key {
     Key::new(Table::Revocations, &[b"until", &(bucket % BUCKETS).to_be_bytes()], &[])
 }
 
+fn shard(bucket: u64, shard: u8) -> Key {
+    Key::new(Table::Revocations, &[&root(bucket).partition, &[shard]], &[])
+}
+
+fn is_marker(row: &Row) -> bool {
+    row.key.sort == MARKER
+}
+
 impl Auth {
+    /// A conditional write, which survives a power cut on every backend.
     pub(super) async fn store_revocation(&self, revocation: Revocation) -> Result<(), Error> {
-        if self.is_upgraded() {
-            self.put(&Bucketed(revocation), Expect::Any).await.map(drop)
+        let bucket = revocation.until / BUCKET_MS;
+        let partition = if self.has_level(FeatureLevel::SCALABLE_FEATURES) {
+            let marker = Marker { bucket, sweeping_until: 0 };
+            if self.records().get(marker.key()).await?.is_none() {
+                self.put(&marker, Expect::Absent).await?;
+            }
+            shard(bucket, revocation.login.as_bytes()[15] % SHARDS)
+        } else if self.is_upgraded() {
+            root(bucket)
         } else {
-            self.put(&revocation, Expect::Any).await.map(drop)
-        }
+            Revocation::partition()
+        };
+        let key = Key { sort: revocation.key().sort, ..partition };
+        features::platform::rows::put(self.records(), key, revocation.encode_row(), Expect::Any).await?;
+        Ok(())
     }
 
     pub(super) async fn load_revocations(&self) -> Result<(), Error> {
         let now = self.now();
+        let mut rows = self.revocation_rows(Revocation::partition()).await?;
         // One bucket more, for nodes whose clocks are ahead.
-        let mut partitions: Vec<Key> = (now / BUCKET_MS..=(now + token::ACCEPTED_FOR_MS) / BUCKET_MS + 1).map(partition).collect();
-        partitions.push(Revocation::partition());
-        for partition in partitions {
-            for Revocation { login, user, until } in self.revocations_in(&partition).await? {
-                if until >= now && self.revoke_until(login, until) {
-                    self.notify_revoked(user, login);
-                }
+        for bucket in now / BUCKET_MS..=(now + token::ACCEPTED_FOR_MS) / BUCKET_MS + 1 {
+            let (markers, unsharded): (Vec<Row>, Vec<Row>) = self.revocation_rows(root(bucket)).await?.into_iter().partition(is_marker);
+            rows.extend(unsharded);
+            if !markers.is_empty() {
+                let reads: Vec<_> = (0..SHARDS).map(|number| self.revocation_rows(shard(bucket, number))).collect();
+                rows.extend(try_join_all(reads).await?.into_iter().flatten());
+            }
+        }
+        for row in &rows {
+            let Revocation { login, user, until } = decode(row)?;
+            if until >= now && self.revoke_until(login, until) {
+                self.notify_revoked(user, login);
             }
         }
         Ok(())
@@ -63,27 +100,49 @@ impl Auth {
         let now = self.now();
         self.0.revoked.lock().remove_expired(now);
         self.load_revocations().await?;
-        tokio::time::timeout(SWEEP_TIME_MAX, self.delete_expired_revocations(now)).await.unwrap_or(Ok(()))
+        tokio::time::timeout(SWEEP_TIME_MAX, self.sweep_revocations(now)).await.unwrap_or(Ok(()))
     }
 
-    async fn delete_expired_revocations(&self, now: u64) -> Result<(), Error> {
-        for partition in [partition((now / BUCKET_MS).saturating_sub(2)), Revocation::partition()] {
-            for revocation in self.revocations_in(&partition).await? {
-                if revocation.until < now {
-                    self.records().delete(Key { sort: revocation.key().sort, ..partition.clone() }).await?;
-                }
+    async fn sweep_revocations(&self, now: u64) -> Result<(), Error> {
+        let bucket = (now / BUCKET_MS).saturating_sub(2);
+        let (markers, unsharded): (Vec<Row>, Vec<Row>) = self.revocation_rows(root(bucket)).await?.into_iter().partition(is_marker);
+        self.delete_expired(unsharded, now).await?;
+        self.delete_expired(self.revocation_rows(Revocation::partition()).await?, now).await?;
+        let Some(stored) = markers.into_iter().next() else { return Ok(()) };
+        if decode::<Marker>(&stored)?.sweeping_until > now {
+            return Ok(());
+        }
+        // Nodes that compete at the same time write different leases, so that only one can take a lost response for its own success.
+        let lease = Marker { bucket, sweeping_until: now + SWEEP_LEASE_MS + rand::random_range(0..1_000_u64) };
+        if let Put::Done { .. } = self.put(&lease, Expect::Version(stored.stamp)).await? {
+            let sweeps: Vec<_> = (0..SHARDS).map(|number| self.sweep_shard(shard(bucket, number), now)).collect();
+            try_join_all(sweeps).await?;
+            self.records().delete(stored.key).await?;
+        }
+        Ok(())
+    }
+
+    async fn sweep_shard(&self, shard: Key, now: u64) -> Result<(), Error> {
+        self.delete_expired(self.revocation_rows(shard).await?, now).await
+    }
+
+    async fn delete_expired(&self, rows: Vec<Row>, now: u64) -> Result<(), Error> {
+        for row in rows {
+            if decode::<Revocation>(&row)?.until < now {
+                self.records().delete(row.key).await?;
             }
         }
         Ok(())
     }
 
-    async fn revocations_in(&self, partition: &Key) -> Result<Vec<Revocation>, Error> {
-        let (mut found, mut from) = (Vec::new(), Bytes::new());
+    async fn revocation_rows(&self, partition: Key) -> Result<Vec<Row>, Error> {
+        let (mut found, mut from) = (Vec::new(), Vec::new());
         loop {
-            let rows = self.records().list::<Revocation>(Range::all(partition.clone(), PAGE).from(from)).await?;
-            found.extend(rows.iter().map(|(revocation, _)| *revocation));
-            let Some((last, _)) = rows.get(PAGE - 1) else { return Ok(found) };
-            from = [&last.key().sort[..], &[0]].concat().into();
+            let rows = self.records().scan(Range::all(partition.clone(), PAGE).from(from)).await?;
+            let next = rows.get(PAGE - 1).map(|last| [&last.key.sort[..], &[0]].concat());
+            found.extend(rows);
+            let Some(next) = next else { return Ok(found) };
+            from = next;
         }
     }
 }

@@ -67,6 +67,7 @@ impl Auth {
         let first = self.claim(FIRST_USER, id).await?;
         let user =
             User { id, name: new.name, display, admin: new.admin || (promote_first && first.is_some()), created_at, last_seen: None };
+        self.announce(id, features::webhooks::AccountChange::Created).await?;
         self.put(&Credential { user: id, password_hash, changed_at: created_at }, Expect::Absent).await?;
         self.index_new_user(&user).await?;
         self.put(&user, Expect::Absent).await?;
@@ -122,6 +123,7 @@ impl Auth {
         let created_at = self.now();
         let Some(claim_version) = self.claim(&name, id).await? else { return Ok(None) };
         let user = User { id, name, display, admin: false, created_at, last_seen: None };
+        self.announce(id, features::webhooks::AccountChange::Created).await?;
         self.index_new_user(&user).await?;
         self.put(&user, Expect::Absent).await?;
         if self.confirm(&user.name, id, claim_version).await? {

@@ -2,14 +2,18 @@
 
 use std::collections::HashSet;
 
+use bytes::Bytes;
 use schema::client::Status;
 use schema::record::{User, Username};
 use schema::{UserId, rest};
+use store::records::decode;
 use store::{Range, RecordsExt};
 
 use super::{Auth, Error, name};
 
 pub const PROFILES_MAX: usize = 200;
+const PARTITIONS_AT_ONCE: usize = 32;
+const USERS_AT_ONCE: usize = 256;
 
 impl Auth {
     /// Errors: `NotFound`.
@@ -59,24 +63,54 @@ impl Auth {
         self.profile(user).await
     }
 
-    /// Usernames are partitioned by their first two bytes. This scans only the partitions that `prefix` and `after` can match.
     pub(super) async fn scan_names(&self, prefix: &[u8], after: &[u8], limit: usize) -> Result<Vec<User>, Error> {
-        let mut users = Vec::new();
-        for head in
-            partition_prefixes().filter(|head| head.starts_with(&prefix[..prefix.len().min(2)]) && head[..] >= after[..after.len().min(2)])
-        {
-            let mut from = prefix.max(&successor(after)).to_vec();
-            while users.len() < limit {
-                let partition = Username::key_of(std::str::from_utf8(&head).unwrap_or_default());
-                let page = Range::all(partition, limit - users.len()).from(from.clone()).to(prefix_end(prefix));
-                let rows = self.records().list::<Username>(page).await?;
-                let Some((last, _)) = rows.last() else { break };
-                from = successor(last.name.to_lowercase().as_bytes());
-                for (claim, _) in &rows {
-                    // The claim of an unfinished sign-up has no user yet, and a stale claim points to a user with another name.
-                    let user = self.user(claim.user).await?;
-                    users.extend(user.filter(|user| user.name.eq_ignore_ascii_case(&claim.name)));
-                }
+        Ok(self.scan_versioned_names(prefix, after, limit).await?.into_iter().map(|(user, _)| user).collect())
+    }
+
+    /// Returns users with the versions of their rows.
+    pub(super) async fn scan_versioned_names(&self, prefix: &[u8], after: &[u8], limit: usize) -> Result<Vec<(User, u64)>, Error> {
+        let (mut users, mut after) = (Vec::new(), after.to_vec());
+        while users.len() < limit {
+            let wanted = limit - users.len();
+            let claims = self.scan_claims(prefix, &after, wanted).await?;
+            let holders = self.versioned_users(&claims.iter().map(|claim| claim.user).collect::<Vec<_>>()).await?;
+            for (claim, holder) in claims.iter().zip(holders) {
+                // The claim of an unfinished sign-up has no user yet, and a stale claim points to a user with another name.
+                users.extend(holder.filter(|(user, _)| user.name.eq_ignore_ascii_case(&claim.name)));
+            }
+            let Some(last) = claims.get(wanted - 1) else { break };
+            after = last.name.to_lowercase().into_bytes();
+        }
+        Ok(users)
+    }
+
+    /// Usernames are partitioned by their first two bytes. This scans only the partitions that `prefix` and `after` can match, and more of
+    /// them at once while they turn out to be small.
+    async fn scan_claims(&self, prefix: &[u8], after: &[u8], limit: usize) -> Result<Vec<Username>, Error> {
+        let can_match = |head: &[u8; 2]| head.starts_with(&prefix[..prefix.len().min(2)]) && head[..] >= after[..after.len().min(2)];
+        let mut heads = partition_prefixes().filter(can_match).collect::<Vec<_>>().into_iter();
+        let (from, to) = (Bytes::from(prefix.max(&successor(after)).to_vec()), Bytes::from(prefix_end(prefix)));
+        let (mut claims, mut width) = (Vec::new(), 1);
+        while claims.len() < limit && !heads.as_slice().is_empty() {
+            let wanted = limit - claims.len();
+            let range =
+                |head: [u8; 2]| Range::all(Username::key_of(&String::from_utf8_lossy(&head)), wanted).from(from.clone()).to(to.clone());
+            let ranges: Vec<Range> = heads.by_ref().take(width).map(range).collect();
+            for row in self.records().scan_all(ranges).await?.into_iter().flatten().take(wanted) {
+                claims.push(decode::<Username>(&row)?);
+            }
+            width = (2 * width).min(PARTITIONS_AT_ONCE);
+        }
+        Ok(claims)
+    }
+
+    /// Each user with the version of the row, in the order of `ids`.
+    pub(super) async fn versioned_users(&self, ids: &[UserId]) -> Result<Vec<Option<(User, u64)>>, Error> {
+        let mut users = Vec::with_capacity(ids.len());
+        for batch in ids.chunks(USERS_AT_ONCE) {
+            let ranges: Vec<Range> = batch.iter().map(|id| Range::one(User::key_of(*id))).collect();
+            for rows in self.records().scan_all(ranges).await? {
+                users.push(rows.first().map(|row| decode::<User>(row).map(|user| (user, row.stamp))).transpose()?);
             }
         }
         Ok(users)

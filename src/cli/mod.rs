@@ -16,6 +16,7 @@ mod health;
 mod import;
 mod output;
 mod plan;
+mod room_list;
 mod scan;
 mod schema;
 mod scrub;
@@ -36,7 +37,7 @@ use crate::app::store_process::{self, Options};
 use crate::config::{self, Loaded};
 use crate::telemetry::logs;
 
-use args::{Cli, Command, ConfigCommand, StoreCommand, UserCommand};
+use args::{Cli, Command, ConfigCommand, RoomCommand, StoreCommand, UserCommand};
 use connection::{AdminConnection, DataPolicy};
 
 /// The exit code of a node that was removed from its cluster. Restarting it does not help.
@@ -130,6 +131,11 @@ async fn execute(cli: Cli) -> anyhow::Result<()> {
             let connection = connect_quietly(&loaded, DataPolicy::MustExist).await?;
             let deleted = erasure::delete_user(&connection, user, yes, cli.json).await;
             return connection.close().await.and(deleted);
+        }
+        Command::Room { command: RoomCommand::List } => {
+            let connection = connect_quietly(&loaded, DataPolicy::MustExist).await?;
+            let listed = room_list::list(&connection, cli.json).await;
+            return connection.close().await.and(listed);
         }
         Command::Store { command: StoreCommand::Scan { words } } => {
             let connection = connect_quietly(&loaded, DataPolicy::MustExist).await?;

@@ -51,7 +51,7 @@ fn as_text(response: &AdminResponse, generated_password: Option<&str>) -> String
             let (uses, until) = (created.invite.uses_max, date(created.invite.expires_at));
             format!("code     {}\nlink     /?invite={}\nvalid for {uses} sign-ups until {until} UTC\n", created.code, created.code)
         }
-        AdminResponse::Rooms { rooms } => lines(rooms.iter().map(room_line).collect()),
+        AdminResponse::Rooms { rooms } | AdminResponse::RoomPage { rooms, .. } => lines(rooms.iter().map(room_line).collect()),
         AdminResponse::Room { room } => format!("{room}\n"),
         AdminResponse::Imported(progress) => format!("imported {} lines into room {}\n", progress.lines, progress.room),
         AdminResponse::Exported(page) => format!("{} events of {}\n", page.events.len(), page.head),
@@ -68,7 +68,7 @@ fn user_line(user: &UserEntry) -> String {
     format!("{}  {}  {:5}  {:32}  {}", user.id, date(user.created_at), admin, user.name, user.display)
 }
 
-fn room_line(room: &RoomEntry) -> String {
+pub fn room_line(room: &RoomEntry) -> String {
     let kind = format!("{:?}", room.kind).to_lowercase();
     format!("{}  {:9}  {}  {:8} messages  {:6} members  {}", room.room, kind, date(room.at), room.messages, room.members, room.name)
 }

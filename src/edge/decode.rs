@@ -111,10 +111,10 @@ fn overlong_field(event: &ClientEvent) -> Option<&'static str> {
 }
 
 fn overlong_settings(settings: &RoomSettings) -> Option<&'static str> {
-    if settings.name.len() > limits::NAME_BYTES_MAX {
+    if settings.name.chars().count() > limits::NAME_CHARS_MAX {
         return Some("`name`");
     }
-    (settings.topic.len() > limits::TOPIC_BYTES_MAX).then_some("`topic`")
+    (settings.topic.chars().count() > limits::TOPIC_CHARS_MAX).then_some("`topic`")
 }
 
 #[cfg(test)]

@@ -56,7 +56,8 @@ impl Subscriptions {
         }
     }
     fn remove(&mut self, room: u32) -> Option<Subscription> {
-        let index = self.as_slice().iter().position(|subscription| subscription.room == room)?;
+        // A closing connection leaves its rooms from last to first.
+        let index = self.as_slice().iter().rposition(|subscription| subscription.room == room)?;
         let subscription = self.as_slice()[index];
         match self {
             Self::Many(subscriptions) if subscriptions.len() > 2 => {
@@ -138,8 +139,14 @@ impl Rooms {
 
     /// The connection's entry in the room, if it subscribes to it.
     pub fn find(&mut self, slab: &mut Slab, index: u32, room: u32) -> Option<&mut Subscriber> {
-        let subscription = slab.at(index).subscriptions.as_slice().iter().find(|subscription| subscription.room == room)?;
-        Some(self.subscriber(*subscription))
+        let (subscriptions, members) = (slab.at(index).subscriptions.as_slice(), &mut self.rooms[room as usize].members);
+        // Searches the shorter list, so that connecting with many rooms does not take quadratic time.
+        let position = if members.len() < subscriptions.len() {
+            members.iter().position(|member| member.index() == index)?
+        } else {
+            subscriptions.iter().find(|subscription| subscription.room == room)?.position as usize
+        };
+        Some(&mut members[position])
     }
     pub fn subscriber(&mut self, subscription: Subscription) -> &mut Subscriber {
         &mut self.rooms[subscription.room as usize].members[subscription.position as usize]

@@ -10,7 +10,6 @@ use serde::Deserialize;
 use super::request::{Admin, Body, Params, QueryParams, page_limit};
 use super::service::Service;
 use super::{Http, Problem};
-use crate::auth::{UserOrder, UserQuery};
 
 #[derive(Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
@@ -21,12 +20,7 @@ pub struct Filter {
 }
 
 pub async fn users(State(http): State<Http>, _: Admin, QueryParams(filter): QueryParams<Filter>) -> Result<Json<AdminUsers>, Problem> {
-    let limit = page_limit(filter.limit)?;
-    let query = UserQuery { text: filter.q, among: None, order: UserOrder::NameAfter(filter.cursor), limit: limit + 1 };
-    let mut users = http.0.auth.accounts(query).await?;
-    let cursor = (users.len() > limit).then(|| users[limit - 1].name.to_lowercase());
-    users.truncate(limit);
-    Ok(Json(AdminUsers { users, cursor }))
+    Ok(Json(http.0.auth.accounts_page(&filter.q, &filter.cursor, page_limit(filter.limit)?).await?))
 }
 
 pub async fn update_user(

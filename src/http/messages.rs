@@ -1,10 +1,11 @@
 //! `/v1/rooms/{room}/messages`: posts, edits, deletes and pins messages.
 
 use axum::extract::State;
-use schema::RoomId;
 use schema::client::RoomCommand;
 use schema::event::Message;
-use schema::rest::{EditMessage, PostMessage};
+use schema::level::FeatureLevel;
+use schema::rest::{PostMessage, UpdateMessage};
+use schema::{ErrorCode, RoomId};
 use serde::Deserialize;
 
 use super::request::{Body, Caller, Key, Params, QueryParams};
@@ -26,9 +27,38 @@ pub async fn edit(
     Caller(who): Caller,
     Params((room, target)): Params<(RoomId, u64)>,
     key: Key,
-    Body(body): Body<EditMessage>,
+    Body(body): Body<UpdateMessage>,
 ) -> Result<Ack, Problem> {
-    http.commit(who, room, key, None, RoomCommand::Edit { target, text: body.text }).await
+    let (first, (last_key, last)) = edit_commands(&http, target, key, body)?;
+    if let Some((key, act)) = first {
+        let _ = http.commit(who, room, key, None, act).await?;
+    }
+    http.commit(who, room, last_key, None, last).await
+}
+
+type Step = (Key, RoomCommand);
+
+/// The one or two commands of an update, in order. Each has a key of its own, so a retry completes an interrupted request.
+pub(super) fn edit_commands(http: &Http, target: u64, key: Key, update: UpdateMessage) -> Result<(Option<Step>, Step), Problem> {
+    if update.custom.is_some() {
+        require_applications(http)?;
+    }
+    let text = update.text.map(|text| RoomCommand::Edit { target, text });
+    match (text, update.custom.map(|custom| RoomCommand::EditCustom { target, custom })) {
+        (Some(text), Some(custom)) => {
+            let last = (key.step("custom"), custom);
+            Ok((Some((key, text)), last))
+        }
+        (Some(act), None) | (None, Some(act)) => Ok((None, (key, act))),
+        (None, None) => Err(Problem::new(ErrorCode::BadRequest, "fields `text`, `custom`: at least one is required")),
+    }
+}
+
+pub(super) fn require_applications(http: &Http) -> Result<(), Problem> {
+    if http.0.node.feature_level() >= FeatureLevel::APPLICATIONS {
+        return Ok(());
+    }
+    Err(Problem::new(ErrorCode::Unavailable, "this feature becomes available once every node of the cluster is upgraded"))
 }
 
 #[derive(Deserialize)]

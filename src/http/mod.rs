@@ -22,6 +22,7 @@ mod e2ee;
 mod files;
 mod history;
 mod identity;
+mod inbox;
 mod integration;
 mod invite_accept;
 mod invite_links;
@@ -46,6 +47,7 @@ mod rooms;
 mod search;
 mod server;
 mod service;
+mod tenants;
 mod transfer;
 mod users;
 
@@ -168,11 +170,14 @@ impl Http {
             .merge(schema::with_privacy_routes!(mount))
             .merge(schema::with_e2ee_routes!(mount))
             .merge(schema::with_transfer_routes!(mount))
+            .merge(schema::with_inbox_routes!(mount))
             .merge(schema::with_audience_routes!(mount));
         let guarded = axum::middleware::from_fn_with_state(self.clone(), middleware::handle);
+        let api = api.layer(axum::middleware::from_fn_with_state(self.clone(), tenants::enforce));
         let audited = axum::middleware::from_fn_with_state(self.clone(), moderation::audit::record);
         let limited = axum::middleware::from_fn_with_state(self.clone(), limits::enforce);
-        api.layer(audited).layer(limited).fallback(pages::serve).layer(guarded).with_state(self.clone())
+        let acting = axum::middleware::from_fn_with_state(self.clone(), integration::acting::authenticate);
+        api.layer(audited).layer(limited).layer(acting).fallback(pages::serve).layer(guarded).with_state(self.clone())
     }
 
     /// Applies the same rule as the WebSocket handshake: `Origin` must be absent, the node's own, or exactly a configured one.

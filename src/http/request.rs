@@ -18,7 +18,7 @@ use crate::telemetry::traces::traceparent;
 
 const KEY_BYTES_MAX: usize = 128;
 
-/// A user with a valid access token.
+/// A user with a valid access token, or one as whom an API key acts.
 pub struct Caller(pub Identity);
 
 impl FromRequestParts<Http> for Caller {
@@ -30,7 +30,10 @@ impl FromRequestParts<Http> for Caller {
         }
         let token = bearer(&parts.headers).ok_or(ErrorCode::Unauthenticated)?;
         if token.starts_with(features::server_api::KEY_PREFIX) {
-            return Err(Problem::new(ErrorCode::Unauthenticated, "this route requires a user's access token, not an API key"));
+            return Err(Problem::new(
+                ErrorCode::Unauthenticated,
+                "this route requires a user's access token, or `Hubbub-User` with an API key",
+            ));
         }
         Ok(Self(http.0.auth.check(token)?))
     }
@@ -60,10 +63,17 @@ pub fn bearer(headers: &HeaderMap) -> Option<&str> {
 /// Path parameters. A malformed id is reported as `not_found`.
 pub struct Params<T>(pub T);
 
+/// The parameters of a path with external ids, after those were resolved: one value, or an array of several.
+#[derive(Clone)]
+pub struct ResolvedParams(pub serde_json::Value);
+
 impl<T: DeserializeOwned + Send> FromRequestParts<Http> for Params<T> {
     type Rejection = Problem;
 
     async fn from_request_parts(parts: &mut Parts, http: &Http) -> Result<Self, Problem> {
+        if let Some(ResolvedParams(params)) = parts.extensions.get::<ResolvedParams>() {
+            return T::deserialize(params).map(Self).map_err(|_| ErrorCode::NotFound.into());
+        }
         let path = Path::<T>::from_request_parts(parts, http).await;
         path.map(|Path(ids)| Self(ids)).map_err(|_| ErrorCode::NotFound.into())
     }

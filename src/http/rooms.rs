@@ -14,7 +14,9 @@ use super::request::{Body, Caller, Key, Params};
 use super::{Ack, Http, Problem};
 
 pub async fn list(State(http): State<Http>, Caller(who): Caller) -> Result<Json<Rooms>, Problem> {
-    Ok(Json(Rooms { rooms: http.0.node.rooms(who.user).await? }))
+    let mut rooms = http.0.node.rooms(who.user).await?;
+    http.0.node.set_unread(who.user, &mut rooms).await;
+    Ok(Json(Rooms { rooms }))
 }
 
 pub async fn create(State(http): State<Http>, Caller(who): Caller, key: Key, Body(body): Body<CreateRoom>) -> Result<Ack, Problem> {
@@ -28,7 +30,9 @@ pub async fn create(State(http): State<Http>, Caller(who): Caller, key: Key, Bod
 }
 
 pub async fn show(State(http): State<Http>, Caller(who): Caller, Params(room): Params<RoomId>) -> Result<Json<RoomState>, Problem> {
-    Ok(Json(http.0.node.room(who.user, room).await?))
+    let mut state = http.0.node.room(who.user, room).await?;
+    http.0.node.set_unread(who.user, std::slice::from_mut(&mut state)).await;
+    Ok(Json(state))
 }
 
 #[derive(Deserialize)]

@@ -70,6 +70,7 @@ async fn taking_over_the_claim_of_a_stalled_rename_fences_it() {
 async fn any_part_of_a_name_matches_regardless_of_case_and_accents() {
     let node = TestAuth::new().await;
     let other = node.restarted().await;
+    other.build_user_index().await.unwrap();
     for (name, display, queries) in [
         ("u1", "Renée Großmann", &["renee", "RENE\u{301}E", "ossm", "mann ren", " @U1 "][..]),
         ("u2", "Łukasz Sørby", &["lukasz", "sorb", "ＳＯＲ"]),
@@ -95,12 +96,13 @@ async fn any_part_of_a_name_matches_regardless_of_case_and_accents() {
 async fn users_stored_before_the_directory_are_found() {
     let node = TestAuth::new().await;
     for n in 0..1_100 {
-        // All in one shard, so that both the backfill and the cache read several pages.
         let (id, name) = (UserId(Uuid::from_u128((n + 1) << 8)), format!("old{n}"));
         node.records.store(&Username { name: name.clone(), user: id }, Expect::Absent).await.unwrap();
         let user = User { id, name, display: "José Núñez".into(), admin: false, created_at: 1, last_seen: None };
         node.records.store(&user, Expect::Absent).await.unwrap();
     }
+    assert_eq!(search(&node.auth, "nunez").await.len(), 1_100, "before the index is built");
+    node.auth.build_user_index().await.unwrap();
     assert_eq!(search(&node.auth, "nunez").await.len(), 1_100);
 }
 
@@ -110,7 +112,7 @@ async fn a_node_that_learns_of_the_upgrade_late_indexes_its_users() {
     let (late, level) = (node.restarted().await, Arc::new(AtomicU16::new(0)));
     let seen = level.clone();
     late.set_feature_level_source(move || FeatureLevel(seen.load(Ordering::SeqCst)));
-    assert!(search(&node.auth, "race").await.is_empty());
+    node.auth.build_user_index().await.unwrap();
     late.ensure_imported_user("grace").await.unwrap();
     assert_eq!(search(&late, "gr").await, ["grace"]);
     level.store(FeatureLevel::CURRENT.0, Ordering::SeqCst);

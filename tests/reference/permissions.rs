@@ -40,6 +40,7 @@ const ROOM_ACTIONS: &[(Action, &str, &str)] = &[
     (Action::GiveReason, "dgc", "Give a reason for a deletion"),
     (Action::BulkDelete, "dgc", "Delete in bulk"),
     (Action::React, "dgc", "React"),
+    (Action::ClickButton, "dgc", "Click a bot's button"),
     (Action::RemoveReaction, "dgc", "Remove your reaction"),
     (Action::Pin, "dgc", "Pin or unpin"),
     (Action::Signal, "dgcw", "Send typing notices and signals"),

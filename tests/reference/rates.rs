@@ -21,6 +21,7 @@ fn the_page_is_current() {
         let [per_minute, burst] = match (rate, rate.limit()) {
             (_, Some((per_minute, burst))) => [per_minute.to_string(), burst.to_string()],
             (Rate::ApiKey, None) => ["`api_keys.requests_per_minute`".into(), "`api_keys.burst`".into()],
+            (Rate::Stream, None) => ["12000 for each bot and room".into(), "1000".into()],
             (_, None) => ["`limits.user_events_per_minute`".into(), "`limits.user_events_burst`".into()],
         };
         [format!("{rate:?}"), per_minute, burst, names(&|route| route.rate == rate)]

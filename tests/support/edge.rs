@@ -82,6 +82,7 @@ fn state(room: RoomId, head: u64) -> RoomState {
         at: 0,
         read_seq: 0,
         read_ordinal: 0,
+        unread: None,
         unread_from: None,
         mentions: Vec::new(),
         draft: String::new(),

@@ -89,6 +89,7 @@ pub const FOR_TESTS: &[Tool] = &[
         min_version: &[],
         hint: "run `apt-get install faketime`",
     },
+    Tool { name: "buildah", programs: &["buildah"], args: &["--version"], min_version: &[], hint: "run `apt-get install buildah`" },
     Tool {
         name: "actionlint",
         programs: &["actionlint"],

@@ -11,7 +11,7 @@ use std::time::Duration;
 use futures_util::future::try_join_all;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use schema::client::Resume;
-use schema::peer::{PeerMessage, PeerRequest, PeerResponse};
+use schema::peer::{PeerMessage, PeerRequest};
 use schema::server::{ClientLimits, Gap, Ready, Refusal, RoomState};
 use schema::{ConnectionId, ErrorCode, Event, RoomId, ServerEvent, UserId, limits};
 use tokio::sync::oneshot;
@@ -69,6 +69,11 @@ pub async fn attach_at_session_owner(
 async fn build_initial_sync(ctx: &Arc<Connector>, request: ConnectRequest) -> Result<Vec<EncodedEvent>, Refusal> {
     let ConnectRequest { user, device, login, connection, resume } = request;
     let mut session_rooms = attach(ctx, user, Attachment { connection, login }, false).await.map_err(|code| Refusal::new(0, code))?;
+    if session_rooms.len() > limits::CONNECTED_ROOMS_MAX {
+        let (rooms, max) = (session_rooms.len(), limits::CONNECTED_ROOMS_MAX);
+        let message = format!("this user is in {rooms} rooms, but a connection supports at most {max}; leave some, or use webhooks");
+        return Err(Refusal { message, ..Refusal::new(0, ErrorCode::TooLong) });
+    }
     session_rooms.extend(unlisted(ctx, user, &session_rooms, &resume).await.map_err(|error| Refusal::new(0, code_of(error)))?);
     if ctx.router.session_owner(user).is_some() {
         ctx.delivery.update_online_counts(ctx.presence.set_rooms(&ctx.subscribers, user, session_rooms.iter().map(|entry| entry.room)));
@@ -127,7 +132,7 @@ pub async fn attach(ctx: &Arc<Connector>, user: UserId, attachment: Attachment, 
                 response => return response,
             },
             Some(owner) => {
-                if let Some(PeerResponse::Rooms { rooms }) = ctx.peers.rpc(owner, &request).await {
+                if let Some(rooms) = ctx.sessions.fetch_rooms(owner, user, &request).await {
                     // The connection may have closed, and its detach may have reached the session owner before this attach.
                     if !ctx.presence.has(user, attachment.connection) {
                         ctx.peers.send(owner, &PeerMessage::Detached { user, connection: attachment.connection });

@@ -152,6 +152,7 @@ pub fn room_state(user: UserId, session_room: &SessionRoom, view: &View) -> Room
         at: view.at,
         read_seq: session_room.mark.seq.min(view.head),
         read_ordinal: session_room.mark.ordinal.min(view.ordinal),
+        unread: None,
         unread_from: session_room.unread_from,
         mentions: session_room.mentions.clone(),
         draft: session_room.draft.clone(),

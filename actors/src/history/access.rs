@@ -35,11 +35,16 @@ impl Reader {
 
     /// The author of the room's current settings.
     pub async fn settings_author(&self, room: RoomId) -> Result<Option<UserId>, Error> {
+        Ok(self.settings_request(room).await?.map(|(author, _)| author))
+    }
+
+    /// The author and the request id of the room's current settings.
+    pub async fn settings_request(&self, room: RoomId) -> Result<Option<(UserId, schema::Cmid)>, Error> {
         let tail = self.tail(room).await?;
         if let Some(event) = tail.iter().rfind(|event| matches!(event.body, EventBody::Created { .. } | EventBody::Settings(_))) {
-            return Ok(Some(event.user));
+            return Ok(Some((event.user, event.cmid)));
         }
         let Some(row) = self.records.get(SettingsRow::key_of(room)).await? else { return Ok(None) };
-        Ok(self.events(room, row.stamp, row.stamp).await?.first().map(|event| event.user))
+        Ok(self.events(room, row.stamp, row.stamp).await?.first().map(|event| (event.user, event.cmid)))
     }
 }

@@ -81,6 +81,19 @@ impl Reader {
         Ok(messages)
     }
 
+    /// Up to `limit` messages from one end of `range`, in scan order. Also returns the part of the range that is left to scan.
+    pub(super) async fn scan_messages(
+        &self,
+        room: RoomId,
+        range: RangeInclusive<u64>,
+        is_newest_first: bool,
+        limit: usize,
+    ) -> Result<(Vec<Event>, RangeInclusive<u64>), Error> {
+        let direction = if is_newest_first { Direction::Older } else { Direction::Newer };
+        let expired = self.expired_ranges(room).await?;
+        self.scan(room, &expired, range, direction, limit, only_messages).await
+    }
+
     /// The seq of the first message at or after `at`, or `head`. Only messages are compared: other events carry the time of the import.
     pub(super) async fn first_at(&self, room: RoomId, head: u64, at: u64) -> Result<u64, Error> {
         let expired = self.expired_ranges(room).await?;
@@ -170,6 +183,7 @@ impl Reader {
 fn in_timeline(body: &EventBody) -> Relevance {
     match body {
         EventBody::Member { .. } | EventBody::DevicesChanged { .. } => Relevance::Optional,
+        EventBody::HistoryDropped { .. } => Relevance::Omitted,
         _ if body.target().is_some() || *body == EventBody::Erased => Relevance::Omitted,
         _ => Relevance::Counted,
     }

@@ -5,23 +5,35 @@
 use cluster::{Kind, NodeId};
 use futures_util::future::{join, join_all};
 use schema::peer::{PeerRequest, PeerResponse};
-use schema::{SlotId, UserId};
+use schema::{RoomId, SlotId, UserId};
 use tokio::time::timeout;
 
-use super::rooms::MEMBERSHIPS_TIMEOUT;
+use super::rooms::{MEMBERSHIPS_TIMEOUT, room_list, rooms_in};
 use super::{Confirmation, Reader};
 use crate::journal::MembershipChange;
 
 impl Reader {
     /// Asks every owner only if the session owner gives no complete answer in time.
     pub(super) async fn lookup_memberships(&self, user: UserId) -> Vec<MembershipChange> {
-        if self.is_upgraded()
-            && self.has_remote_slots()
-            && let Ok(Some(changes)) = timeout(MEMBERSHIPS_TIMEOUT, self.memberships_via_session_owner(user)).await
-        {
-            return changes;
+        match self.routed_memberships(user).await {
+            Some(changes) => changes,
+            None => self.recent_memberships(user, false).await,
         }
-        self.recent_memberships(user, false).await
+    }
+
+    /// The user's rooms according to the session owner, who may not yet know of a change that was just acknowledged through a third node.
+    /// `None` if this node has all slots, or the session owner gives no complete answer in time.
+    pub async fn routed_rooms_of(&self, user: UserId) -> Result<Option<Vec<RoomId>>, store::Error> {
+        let Some(recent) = self.routed_memberships(user).await else { return Ok(None) };
+        let rows = self.records.scan(room_list(user)).await?;
+        Ok(Some(rooms_in(&rows, recent)?.into_keys().collect()))
+    }
+
+    async fn routed_memberships(&self, user: UserId) -> Option<Vec<MembershipChange>> {
+        if !self.is_upgraded() || !self.has_remote_slots() {
+            return None;
+        }
+        timeout(MEMBERSHIPS_TIMEOUT, self.memberships_via_session_owner(user)).await.ok()?
     }
 
     /// `None` if this node does not own the session, or a slot did not answer.

@@ -3,11 +3,13 @@
 //! Invariant: the tail is read first. An event that leaves it between the two reads is in history by then; the other order would miss it.
 
 mod access;
+mod activity;
 mod annotations;
 mod cache;
 mod channels;
 mod compact;
 mod expired;
+mod floor;
 mod heads;
 mod lookup;
 mod mentions;
@@ -16,16 +18,20 @@ mod page;
 mod permit;
 mod pins;
 pub mod project;
+mod purge;
 mod redact;
 mod rooms;
 mod selected;
+mod transcript;
+mod unread;
 mod view;
 mod viewers;
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::HashSet;
 use std::sync::Arc;
 
 use cluster::{Kind, NodeId, Ring};
+use futures_util::future::try_join;
 use schema::record::HistoryRow;
 use schema::{Event, EventBody, RoomId, SlotId, limits};
 use store::ephemeral::Cache;
@@ -42,7 +48,9 @@ pub use owner::Confirmation;
 use owner::{FetchedTail, TailSource};
 pub use page::{EncodedPage, PageQuery};
 pub use pins::Pinned;
-pub(crate) use rooms::{ROOMS_MAX, room_list, rooms_in};
+pub(crate) use rooms::{ROOMS_PAGE, room_list, rooms_in, with_remaining_rows};
+pub use transcript::{AnnotatedMessages, PageStart};
+pub use unread::Unread;
 pub use view::View;
 pub(crate) use viewers::{access_after, read_authors};
 
@@ -63,6 +71,7 @@ pub struct Reader {
     cache: Arc<PageCache>,
     commits: Arc<Commits>,
     mentions: Arc<mentions::MentionCache>,
+    activity: Arc<activity::ActivityCache>,
     pub(crate) restrictions: SharedSource,
 }
 
@@ -83,6 +92,7 @@ impl Reader {
             cache,
             commits: Arc::default(),
             mentions: Arc::default(),
+            activity: Arc::default(),
         }
     }
     /// Sets the peers from which the tails of remote slots are fetched.
@@ -134,26 +144,50 @@ impl Reader {
         (owner != self.ring.node()).then_some(owner)
     }
 
-    /// Returns the contiguous events `from..=to`, with deleted content erased. `to` must not exceed the applied head. Fails with the
-    /// store's error, or with `Corrupt` if a gap persists.
+    /// Returns the contiguous events `from..=to`, with deleted content erased and placeholders for dropped events. `to` must not exceed the
+    /// applied head. Fails with the store's error, or with `Corrupt` if a gap persists.
     pub async fn events(&self, room: RoomId, from: u64, to: u64) -> Result<Vec<Arc<Event>>, store::Error> {
         for _ in 0..READS_MAX {
             let tail = self.tail(room).await?;
-            let mut events = BTreeMap::new();
-            let history_end = tail.first().map_or(to, |e| to.min(e.seq - 1));
-            for event in self.stored_events(room, from, history_end).await? {
-                events.insert(event.seq, Arc::new(event));
+            let (floor, mut events) = try_join(self.floor_for(room, from, &tail), self.contiguous_events(room, from, to, &tail)).await?;
+            if (1..=floor.min(to)).contains(&from) {
+                // Boxed, so that the future of the common case is small.
+                let dropped = Box::pin(self.dropped_events(room, from, floor.min(to), &tail)).await?;
+                events = self.contiguous_events(room, floor + 1, to, &tail).await?.map(|later| [dropped, later].concat());
             }
-            for event in tail.iter().filter(|e| (from..=to).contains(&e.seq)) {
-                events.entry(event.seq).or_insert_with(|| event.clone());
-            }
-            let is_contiguous = events.keys().zip(from..).all(|(seq, expected)| *seq == expected);
-            if is_contiguous && events.len() as u64 == (to + 1).saturating_sub(from) {
-                return Ok(erase_deleted(events, &tail));
+            if let Some(events) = events {
+                return Ok(erase_deleted(events, &tail, floor));
             }
             tokio::task::yield_now().await;
         }
-        Err(store::Error::Corrupt(format!("history of room {room} is missing events in {from}..={to}")))
+        Err(missing_events(room, from, to))
+    }
+
+    /// Like `events`, but ignores the floor and so never returns placeholders. The range must lie above the stored floor or in the tail.
+    pub(crate) async fn original_events(&self, room: RoomId, from: u64, to: u64) -> Result<Vec<Arc<Event>>, store::Error> {
+        for _ in 0..READS_MAX {
+            let tail = self.tail(room).await?;
+            if let Some(events) = self.contiguous_events(room, from, to, &tail).await? {
+                return Ok(erase_deleted(events, &tail, 0));
+            }
+            tokio::task::yield_now().await;
+        }
+        Err(missing_events(room, from, to))
+    }
+
+    /// `None` if history and the tail have a gap in the range.
+    async fn contiguous_events(
+        &self,
+        room: RoomId,
+        from: u64,
+        to: u64,
+        tail: &[Arc<Event>],
+    ) -> Result<Option<Vec<Arc<Event>>>, store::Error> {
+        let history_end = tail.first().map_or(to, |event| to.min(event.seq - 1));
+        let mut events: Vec<Arc<Event>> = self.stored_events(room, from, history_end).await?.into_iter().map(Arc::new).collect();
+        events.extend(tail.iter().filter(|event| (from..=to).contains(&event.seq)).cloned());
+        let is_contiguous = events.iter().zip(from..).all(|(event, expected)| event.seq == expected);
+        Ok((is_contiguous && events.len() as u64 == (to + 1).saturating_sub(from)).then_some(events))
     }
 
     /// Reads history rows only, up to the first incomplete bucket.
@@ -178,8 +212,12 @@ impl Reader {
     }
 }
 
-/// Erases the messages, and their edits, that an unprojected deletion targets.
-fn erase_deleted(events: BTreeMap<u64, Arc<Event>>, tail: &[Arc<Event>]) -> Vec<Arc<Event>> {
+fn missing_events(room: RoomId, from: u64, to: u64) -> store::Error {
+    store::Error::Corrupt(format!("history of room {room} is missing events in {from}..={to}"))
+}
+
+/// Erases the messages, and their edits, that an unprojected deletion targets, and the edits of messages below the floor.
+fn erase_deleted(events: Vec<Arc<Event>>, tail: &[Arc<Event>], floor: u64) -> Vec<Arc<Event>> {
     let deleted: HashSet<u64> = tail
         .iter()
         .filter_map(|e| match e.body {
@@ -187,12 +225,11 @@ fn erase_deleted(events: BTreeMap<u64, Arc<Event>>, tail: &[Arc<Event>]) -> Vec<
             _ => None,
         })
         .collect();
-    let is_erased = |event: &Event| match &event.body {
-        EventBody::Message(_) => deleted.contains(&event.seq),
-        EventBody::Edit { target, .. } | EventBody::EncryptedEdit { target, .. } => deleted.contains(target),
-        _ => false,
+    let is_erased = |event: &Event| {
+        let message = event.body.is_message().then_some(event.seq).or(event.body.edited());
+        message.is_some_and(|seq| seq <= floor || deleted.contains(&seq))
     };
-    events.into_values().map(|event| if is_erased(&event) { Arc::new(erased(&event)) } else { event }).collect()
+    events.into_iter().map(|event| if is_erased(&event) { Arc::new(erased(&event)) } else { event }).collect()
 }
 
 /// Returns the event without its body. The author, time and cmid remain, so that a late retry cannot restore it.

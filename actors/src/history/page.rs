@@ -4,8 +4,9 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use schema::authz::{Action, Context, Facts, Principal, decide};
+use schema::record::RoomFloor;
 use schema::wire::Format;
-use schema::{ErrorCode, Event, RoomId, UserId, limits, rest};
+use schema::{ErrorCode, Event, EventBody, RoomId, UserId, limits, rest};
 
 use super::{Reader, View};
 use crate::error::{Refused, code_of};
@@ -101,7 +102,12 @@ impl Reader {
         let events = trim_to_fit(&events, focus);
         page.from = events.first().map_or(from, |e| e.seq);
         page.to = events.last().map_or(from - 1, |e| e.seq);
-        page.marks = self.annotations(room, page.from, page.to, &tail).await?;
+        // Every message below the floor is erased, so other pages need not read it.
+        let has_erased = events.iter().any(|event| event.body == EventBody::Erased);
+        let floor = if has_erased { self.floor(room).await? } else { RoomFloor::default() };
+        page.marks = self.annotations(room, page.from.max(floor.through + 1), page.to, &tail).await?;
+        page.marks.extend(self.floor_marks(floor, page.from, page.to).await?);
+        page.marks.sort_by_key(|mark| mark.seq);
         page.events = events.iter().map(|event| (**event).clone()).collect();
         Ok(page)
     }

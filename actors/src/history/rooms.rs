@@ -12,7 +12,7 @@ use schema::peer::{PeerRequest, PeerResponse};
 use schema::record::RoomListEntry;
 use schema::{Role, RoomId, SlotId, UserId};
 use store::records::decode;
-use store::{Range, Row};
+use store::{Range, Records, Row};
 use tokio::sync::oneshot;
 use tokio::time::{Instant, timeout_at};
 
@@ -20,8 +20,8 @@ use super::Reader;
 use crate::journal::{MembershipChange, SlotSet};
 use crate::routing::RecentMemberships;
 
-/// Maximum rooms per user.
-pub const ROOMS_MAX: usize = 10_000;
+/// Rows per store call, for the tables in which a user has a row per room.
+pub const ROOMS_PAGE: usize = 10_000;
 const CONCURRENT_ROLE_CHECKS: usize = 64;
 /// How long to wait for slots that are between owners. It must be shorter than the RPC timeout of a node that waits for this lookup.
 pub(super) const MEMBERSHIPS_TIMEOUT: Duration = Duration::from_secs(1);
@@ -137,14 +137,14 @@ impl Reader {
     pub async fn rooms_of(&self, user: UserId) -> Result<BTreeMap<RoomId, (Role, u64)>, store::Error> {
         // Tails are read first: a change that leaves a tail between the reads is in the room list by then.
         let recent = self.lookup_memberships(user).await;
-        let rows = self.records.scan(room_list(user)).await?;
+        let rows = self.room_list_rows(user).await?;
         rooms_in(&rows, recent)
     }
 
     /// Like `rooms_of`, but asks every owner. It repairs sessions that may have missed notifications, so it must not rely on them.
     pub(crate) async fn rooms_from_all_owners(&self, user: UserId) -> Result<BTreeMap<RoomId, (Role, u64)>, store::Error> {
         let recent = self.recent_memberships(user, false).await;
-        let rows = self.records.scan(room_list(user)).await?;
+        let rows = self.room_list_rows(user).await?;
         rooms_in(&rows, recent)
     }
 
@@ -154,14 +154,32 @@ impl Reader {
         if !is_complete {
             return Err(store::Error::Unknown("a slot did not report its recent memberships".into()));
         }
-        let rows = self.records.scan(room_list(user)).await?;
+        let rows = self.room_list_rows(user).await?;
         Ok(rooms_in(&rows, recent)?.into_keys().collect())
+    }
+
+    async fn room_list_rows(&self, user: UserId) -> Result<Vec<Row>, store::Error> {
+        let first_page = self.records.scan(room_list(user)).await?;
+        with_remaining_rows(&*self.records, first_page).await
     }
 }
 
-/// Returns the range of the user's stored room list, which lacks unprojected changes.
+/// Completes the scan of a partition. `rows` is its first page, read with the limit `ROOMS_PAGE`.
+pub async fn with_remaining_rows(records: &dyn Records, mut rows: Vec<Row>) -> Result<Vec<Row>, store::Error> {
+    let mut page_len = rows.len();
+    while page_len == ROOMS_PAGE {
+        let last = &rows[rows.len() - 1].key;
+        let range = Range::all(last.clone(), ROOMS_PAGE).from([&last.sort[..], &[0]].concat());
+        let page = records.scan(range).await?;
+        page_len = page.len();
+        rows.extend(page);
+    }
+    Ok(rows)
+}
+
+/// Returns the first page of the user's stored room list, which lacks unprojected changes.
 pub fn room_list(user: UserId) -> Range {
-    Range::all(RoomListEntry::key_of(user, RoomId::default()), ROOMS_MAX)
+    Range::all(RoomListEntry::key_of(user, RoomId::default()), ROOMS_PAGE)
 }
 
 /// Merges room list rows with `recent`, which must have been read before the rows. Fails with `Corrupt` if a row cannot be decoded.

@@ -17,6 +17,7 @@ impl Reader {
     /// The undeleted messages among `seqs`, in that order, and their latest edits, reactions and pins.
     pub async fn messages_at(&self, room: RoomId, seqs: &[u64]) -> Result<(Vec<Event>, Vec<Event>), store::Error> {
         let tail = self.tail(room).await?;
+        let floor = self.floor_for(room, seqs.iter().copied().min().unwrap_or(u64::MAX), &tail).await?;
         let (mut messages, mut annotations) = (Vec::new(), Vec::new());
         for chunk in seqs.chunks(CHUNK) {
             let ranges: Vec<Range> = chunk.iter().map(|seq| Range::one(HistoryRow::key_of(room, *seq))).collect();
@@ -27,7 +28,7 @@ impl Reader {
                     Some(row) => Some(decode::<HistoryRow>(row)?.0),
                     None => tail.iter().find(|event| event.seq == *seq).map(|event| Event::clone(event)),
                 };
-                if let Some(event) = event.filter(|event| event.body.is_message()) {
+                if let Some(event) = event.filter(|event| event.body.is_message() && event.seq > floor) {
                     messages.push(event);
                     reads.push(self.all_annotations(room, *seq, *seq, &tail));
                 }

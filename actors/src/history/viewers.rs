@@ -23,7 +23,7 @@ impl Reader {
         if let Some(changed) = tail.iter().rev().find_map(|event| Some((event.seq, access_after(event)?))) {
             return Ok(changed);
         }
-        let rows = self.records.scan(Range::all(RoomRow::key_of(room), 4)).await?;
+        let rows = self.records.scan(Range::all(RoomRow::key_of(room), 5)).await?;
         if let Some(tombstone) = rows.iter().find(|row| row.key == RoomTombstone::key_of(room)) {
             return Ok((tombstone.stamp, RoomAccess::default()));
         }
@@ -51,10 +51,12 @@ pub(crate) fn access_after(event: &Event) -> Option<RoomAccess> {
 
 /// Reads display names in one store call. Users without an account are omitted.
 pub(crate) async fn read_authors(records: &dyn Records, users: impl IntoIterator<Item = UserId>) -> Result<Vec<Author>, Error> {
+    let (system, users): (Vec<UserId>, Vec<UserId>) = users.into_iter().partition(|user| *user == UserId::SYSTEM);
+    let system = system.first().map(|user| Author { user: *user, name: UserId::SYSTEM_NAME.to_owned() });
     let ranges: Vec<Range> = users.into_iter().map(|user| Range::one(User::key_of(user))).collect();
     if ranges.is_empty() {
-        return Ok(Vec::new());
+        return Ok(Vec::from_iter(system));
     }
     let author = |user: User| Author { user: user.id, name: if user.display.is_empty() { user.name } else { user.display } };
-    records.scan_all(ranges).await?.iter().flatten().map(|row| decode::<User>(row).map(author)).collect()
+    records.scan_all(ranges).await?.iter().flatten().map(|row| decode::<User>(row).map(author)).chain(system.map(Ok)).collect()
 }

@@ -3,6 +3,7 @@
 mod access;
 mod client_events;
 mod health;
+mod inbox;
 mod load;
 mod observe;
 mod queries;
@@ -42,6 +43,7 @@ use crate::telemetry::metrics::metrics;
 
 pub use crate::connect::ConnectRequest;
 pub use crate::deprecated::node::*;
+pub use inbox::{InboxEntry, InboxPosition, InboxQuery, UnreadFilter};
 pub use load::Load;
 pub use observe::NodeMetrics;
 

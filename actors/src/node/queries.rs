@@ -58,7 +58,7 @@ impl Node {
     }
 
     /// Returns the room's view, from local subscribers if theirs is current and otherwise through the reader. `None`: no such room.
-    async fn view(&self, room: RoomId) -> Result<Option<View>, ErrorCode> {
+    pub(super) async fn view(&self, room: RoomId) -> Result<Option<View>, ErrorCode> {
         let (reader, subscribers) = (&self.services.reader, &self.services.subscribers);
         let broadcast_view = match reader.owner(room) {
             None if reader.ensure_ownership_confirmed(reader.slot(room)).await.map_err(code_of)? => subscribers.view(room),
@@ -96,13 +96,7 @@ impl Node {
 
     /// Reads no view for rooms that `filter` rejects.
     async fn rooms_matching(&self, user: UserId, filter: impl Fn(RoomId) -> bool) -> Result<Vec<RoomState>, ErrorCode> {
-        let listed = match self.services.router.session_owner(user) {
-            None => self.services.sessions.session_rooms(user).await?,
-            Some(owner) => match self.services.peers.rpc(owner, &PeerRequest::Rooms { user }).await {
-                Some(PeerResponse::Rooms { rooms }) => rooms,
-                _ => return Err(ErrorCode::Unavailable),
-            },
-        };
+        let listed = self.services.sessions.rooms_of(user).await?;
         let listed = listed.into_iter().filter(|listed| filter(listed.room));
         let rooms = stream::iter(listed).map(async |entry| {
             let Some(view) = self.view(entry.room).await? else { return Ok::<_, ErrorCode>(None) };

@@ -59,18 +59,27 @@ pub async fn handle_request(ctx: &Arc<Inbound>, from: NodeId, table: u64, reques
             Some(changes) => PeerResponse::Memberships { changes, served: None, others: Vec::new(), named: None },
             None => PeerResponse::Unavailable,
         },
-        PeerRequest::Attach { user, .. } | PeerRequest::Rooms { user } if ctx.router.session_owner(user).is_some() => {
+        PeerRequest::Attach { user, .. } | PeerRequest::Rooms { user } | PeerRequest::RoomsAfter { user, .. }
+            if ctx.router.session_owner(user).is_some() =>
+        {
             PeerResponse::Elsewhere
         }
         PeerRequest::Attach { user, connection, login, again } => {
             let attachment = Attachment { connection: ctx.peers.local_connection_id(from, connection), login };
             match crate::connect::initial_sync::attach_at_session_owner(&ctx.connector, user, attachment, again).await {
-                Ok(rooms) => PeerResponse::Rooms { rooms },
+                Ok(rooms) => ctx.sessions.rooms_response(rooms, None),
                 Err(_) => PeerResponse::Unavailable,
             }
         }
         PeerRequest::Rooms { user } => {
-            ctx.sessions.session_rooms(user).await.map_or(PeerResponse::Unavailable, |rooms| PeerResponse::Rooms { rooms })
+            ctx.sessions.session_rooms(user).await.map_or(PeerResponse::Unavailable, |rooms| ctx.sessions.rooms_response(rooms, None))
+        }
+        PeerRequest::RoomsAfter { user, after } => {
+            let rooms = ctx.sessions.session_rooms(user).await;
+            rooms.map_or(PeerResponse::Unavailable, |rooms| ctx.sessions.rooms_response(rooms, Some(after)))
+        }
+        PeerRequest::Activity { rooms } => {
+            ctx.reader.local_activity(&rooms).await.map_or(PeerResponse::Unavailable, |rooms| PeerResponse::Activity { rooms })
         }
         PeerRequest::Trace { message } => PeerResponse::Trace { trace: ctx.subscribers.tracer.find(message) },
         PeerRequest::Traces { max } => PeerResponse::Traces { traces: ctx.subscribers.tracer.newest(max.into()) },

@@ -41,6 +41,8 @@ pub enum Fact {
     People { users: Vec<UserId>, known: bool },
     /// History was searched up to `upto`. `found` is the event with the request's cmid, and `prev_found` tells whether its `prev` was seen.
     Searched { upto: u64, found: Option<Arc<Event>>, prev_found: bool },
+    /// An earlier attempt of the request lies below the room's floor, or history no longer tells whether one does.
+    BelowFloor,
     /// The store confirmed this node's ownership after the request arrived.
     Ours,
     /// The sender's access to the channel's workspace, and whether that room is a workspace.
@@ -324,6 +326,9 @@ impl Core {
             })
         };
         let found = self.state.find(request.order.cmid).or_else(|| searches().find_map(|(_, found, _)| found.as_ref()));
+        if facts.contains(&Fact::BelowFloor) || found.is_some_and(|event| exactly_once::is_dropped(event, self.state.floor)) {
+            return Decision::Done(Outcome::Refused(ErrorCode::ExpiredId.into()));
+        }
         if let Some(event) = found {
             let outcome = if exactly_once::is_same(event, request) {
                 committed_outcome(event)

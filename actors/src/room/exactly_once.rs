@@ -45,6 +45,11 @@ pub fn look_up(state: &State, request: &RoomRequest, searched: Option<u64>) -> L
     }
 }
 
+/// Whether a retry of the event's request gets `expired_id`. An idempotency key keeps its result in a row of its own.
+pub fn is_dropped(event: &Event, floor: u64) -> bool {
+    event.seq <= floor && !event.body.outlives_floor() && event.cmid.0.get_version_num() != 8
+}
+
 /// Whether the event is the one that the request would produce. An erased event matches, because it keeps its cmid but not its body.
 pub fn is_same(event: &Event, request: &RoomRequest) -> bool {
     event.user == request.user && (event.body == EventBody::Erased || request.act.produces(request.user, &event.body))

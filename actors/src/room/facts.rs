@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::try_join_all;
-use schema::record::{RequestKey, User};
+use schema::record::{DroppedRequests, RequestKey, User};
 use schema::{Cmid, Event, RoomId};
 use store::RecordsExt;
 
@@ -60,7 +60,10 @@ pub async fn fetch_fact(reader: &Reader, room: RoomId, need: Need) -> Result<Fac
             }
             let row = reader.records.fetch::<RequestKey>(RequestKey::key_of(room, user, cmid)).await?;
             let found = match row {
-                Some((row, _)) => reader.events(room, row.seq, row.seq).await?.pop(),
+                // Below the floor the event is a placeholder, which has only its position.
+                Some((RequestKey { seq, at, .. }, _)) => {
+                    reader.events(room, seq, seq).await?.pop().map(|event| Arc::new(Event { user, cmid, at, ..Event::clone(&event) }))
+                }
                 None => None,
             };
             Ok(Fact::Searched { upto, found, prev_found: false })
@@ -81,6 +84,15 @@ async fn search(reader: &Reader, room: RoomId, from: u64, upto: u64, cmid: Cmid,
             }
         }
         next = end + 1;
+    }
+    // The floor is read last, so that it covers every placeholder above. A room's first event is never dropped.
+    let (first, floor) = (from.max(2), reader.floor(room).await?.through);
+    if first <= floor.min(upto) && found.as_ref().is_none_or(|event| event.seq <= floor && !event.body.outlives_floor()) {
+        let Some(dropped) = reader.dropped_fingerprints(room, first, floor.min(upto)).await? else { return Ok(Fact::BelowFloor) };
+        if found.is_some() || dropped.contains(&DroppedRequests::fingerprint(cmid)) {
+            return Ok(Fact::BelowFloor);
+        }
+        prev_found |= prev.is_some_and(|prev| dropped.contains(&DroppedRequests::fingerprint(prev)));
     }
     Ok(Fact::Searched { upto, found, prev_found })
 }

@@ -1,7 +1,7 @@
 //! Loads a room on activation: from the previous owner's snapshot if there is one, otherwise from the tail and then from history. A gap
 //! fails the load so that it is retried; a room with a gap is never served.
 
-use schema::record::{MemberRow, RoomAccessRow, RoomEncryption, RoomHead, RoomRow, RoomTombstone, SettingsRow};
+use schema::record::{MemberRow, RoomAccessRow, RoomEncryption, RoomFloor, RoomHead, RoomRow, RoomTombstone, SettingsRow};
 use schema::{RoomId, UserId};
 use store::records::decode;
 use store::{Range, RecordsExt, Row};
@@ -27,8 +27,8 @@ pub async fn load_room(reader: &Reader, room: RoomId) -> Result<Option<State>, s
     metrics().rooms_activated.increment(1);
     // These rows can be read in any order, because the events replayed below repeat every change since the tail was read.
     let rows = [SettingsRow::key_of(room), RoomHead::key_of(reader.slot(room), room)].map(Range::one);
-    // The room's row is followed by its tombstone, encryption marker and viewer policy, where it has them.
-    let rows = [Range::all(RoomRow::key_of(room), 4)].into_iter().chain(rows).chain([members_range(room)]).collect();
+    // The room's row is followed by its tombstone, encryption marker, floor and viewer policy, where it has them.
+    let rows = [Range::all(RoomRow::key_of(room), 5)].into_iter().chain(rows).chain([members_range(room)]).collect();
     let found = reader.records.scan_all(rows).await?;
     let [row, settings, head, page] = &found[..] else {
         return Err(store::Error::Unknown("store returned an unexpected number of results".into()));
@@ -38,6 +38,8 @@ pub async fn load_room(reader: &Reader, room: RoomId) -> Result<Option<State>, s
     state.encrypted_since = marker.map(decode::<RoomEncryption>).transpose()?.map(|marker| marker.since);
     let access = row.iter().find(|row| row.key == RoomAccessRow::key_of(room));
     state.access = access.map(decode::<RoomAccessRow>).transpose()?.map(|row| row.access).unwrap_or_default();
+    let floor = row.iter().find(|row| row.key == RoomFloor::key_of(room));
+    state.floor = floor.map(decode::<RoomFloor>).transpose()?.map_or(0, |floor| floor.through);
     state.kind = row.iter().find(|row| row.key.sort.is_empty()).map(decode::<RoomRow>).transpose()?.map(|row| row.kind);
     state.settings = settings.first().map(decode::<SettingsRow>).transpose()?.map(|row| row.settings).unwrap_or_default();
     load_members(reader, room, page, &mut state).await?;
@@ -46,9 +48,10 @@ pub async fn load_room(reader: &Reader, room: RoomId) -> Result<Option<State>, s
     if head == 0 {
         return Ok(Some(state));
     }
-    let from = tail.first().map_or(head, |event| event.seq).min(head.saturating_sub(RECENT_EVENTS - 1)).max(1);
+    // Deduplication trusts the recent events, so they must not include placeholders.
+    let from = tail.first().map_or(head, |event| event.seq).min(head.saturating_sub(RECENT_EVENTS - 1).max(state.floor + 1));
     state.recipients_changed = from - 1;
-    for event in reader.events(room, from, head).await? {
+    for event in reader.original_events(room, from, head).await? {
         state.push_event(event, head);
     }
     Ok(Some(state))

@@ -3,6 +3,7 @@
 use schema::authz::{self, Action, Context, Denial, Impact, Principal, Restrictions, Workspace};
 use schema::client::RoomCommand;
 use schema::event::{Member, Message};
+use schema::record::EXPIRED_REASON;
 use schema::{ErrorCode, EventBody, Role, RoomId, RoomKind, RoomSettings, UserId, limits, mention};
 
 use super::core::{Fact, Facts, Need, RoomRequest};
@@ -83,8 +84,14 @@ impl Evaluation<'_> {
                 self.allow(Action::EditMessage { own: true })?;
                 encryption::check(state, None)?;
                 self.typed_text(text)?;
-                self.allow(Action::EditMessage { own: message_author(state, facts, *target)? == sender })?;
+                self.allow_edit_of(*target)?;
                 Ok(EventBody::Edit { target: *target, text: text.clone() })
+            }
+            RoomCommand::EditCustom { target, custom } => {
+                self.allow(Action::EditMessage { own: true })?;
+                encryption::check(state, None)?;
+                self.allow_edit_of(*target)?;
+                Ok(EventBody::EditCustom { target: *target, custom: custom.clone() })
             }
             RoomCommand::EditEncrypted { target, encrypted } => {
                 self.allow(Action::EditMessage { own: true })?;
@@ -114,6 +121,23 @@ impl Evaluation<'_> {
                 let keeps_reason = reason.is_some() && self.is_allowed(Action::GiveReason)?;
                 Ok(EventBody::Delete { target: *target, reason: reason.clone().filter(|_| keeps_reason) })
             }
+            RoomCommand::ExpireMessage { target, as_of } => {
+                self.require_system()?;
+                // The recent events must show every deletion since `as_of`. Otherwise the target is read as for any deletion.
+                let is_known = *target <= *as_of && *as_of <= state.head && state.recent_first().is_some_and(|first| first <= as_of + 1);
+                if !is_known || state.is_deleted(*target) {
+                    message_author(state, facts, *target)?;
+                }
+                Ok(EventBody::Delete { target: *target, reason: Some(EXPIRED_REASON.to_owned()) })
+            }
+            RoomCommand::DropHistory { through, ordinal } => {
+                self.require_system()?;
+                require(*through <= state.head && *ordinal <= state.ordinal, "the floor must not exceed the room's head")?;
+                if *through <= state.floor {
+                    return refuse(Refused { code: ErrorCode::OutOfOrder, why: "the floor has risen; read it again" });
+                }
+                Ok(EventBody::HistoryDropped { after: state.floor, through: *through, ordinal: *ordinal })
+            }
             RoomCommand::React { target, emoji, on } => self.react(*target, emoji, *on),
             RoomCommand::Pin { target, on } => {
                 self.allow(Action::Pin)?;
@@ -139,6 +163,7 @@ impl Evaluation<'_> {
             }
             RoomCommand::Role { user, role } => self.set_role(*user, *role),
             RoomCommand::Settings { settings } => self.change_settings(settings),
+            RoomCommand::UpdateSettings(update) => self.change_settings(&update.apply(&state.settings)),
             RoomCommand::SetAccess(access) => {
                 self.allow(Action::SetAccess)?;
                 validate::access(*access, state.encrypted_since.is_some())?;
@@ -151,8 +176,18 @@ impl Evaluation<'_> {
         }
     }
 
+    fn require_system(&self) -> Check<()> {
+        if self.user == UserId::SYSTEM { self.kind().map(drop) } else { refuse(ErrorCode::NotFound) }
+    }
+
     fn allow(&self, action: Action) -> Check<()> {
         self.require(action, self.context()?, &[])
+    }
+
+    /// The system user edits for the server API, which has an author's rights over every message.
+    fn allow_edit_of(&self, target: u64) -> Check<()> {
+        let author = message_author(self.state, self.facts, target)?;
+        self.allow(Action::EditMessage { own: author == self.user || self.user == UserId::SYSTEM })
     }
 
     /// Whether the sender is a non-member whom the room admits as a signed-in viewer.
@@ -312,7 +347,8 @@ impl Evaluation<'_> {
             return refuse(Refused { code: ErrorCode::Forbidden, why: "field `settings.workspace`: must repeat the room's current value" });
         }
         // The cascade only toggles `archived`. Any other difference is a user's concurrent change, which it must not overwrite.
-        if self.user == UserId::SYSTEM && *settings != (RoomSettings { archived: !current.archived, ..current.clone() }) {
+        let is_cascade = self.user == UserId::SYSTEM && matches!(self.request.act, RoomCommand::Settings { .. });
+        if is_cascade && *settings != (RoomSettings { archived: !current.archived, ..current.clone() }) {
             return refuse(Refused { code: ErrorCode::OutOfOrder, why: "the settings have changed; read them again" });
         }
         validate::settings(self.kind()?, settings)?;

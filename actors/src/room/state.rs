@@ -33,6 +33,8 @@ pub struct State {
     pub recipients_changed: u64,
     /// What non-members may do.
     pub access: RoomAccess,
+    /// No message at or below this seq remains.
+    pub floor: u64,
     recent: Recent,
     /// Invariant: holds (seq, target) of each deletion in `recent`. History records the older ones.
     deletions: VecDeque<(u64, u64)>,
@@ -51,7 +53,7 @@ impl State {
         self.recent.first()
     }
     pub fn is_deleted(&self, seq: u64) -> bool {
-        self.deleted.contains(&seq)
+        seq <= self.floor || self.deleted.contains(&seq)
     }
     /// Adds the next event, either newly admitted or read during activation.
     pub fn push_event(&mut self, event: Arc<Event>, applied: u64) {
@@ -65,10 +67,12 @@ impl State {
             EventBody::RoomDeleted { .. } => self.room_deleted = true,
             EventBody::EncryptionEnabled {} => (self.encrypted_since, self.recipients_changed) = (Some(event.seq), event.seq),
             EventBody::AccessChanged(access) => self.access = *access,
+            EventBody::HistoryDropped { through, .. } => self.floor = self.floor.max(*through),
             EventBody::Member { .. } | EventBody::DevicesChanged { .. } => self.recipients_changed = event.seq,
             EventBody::Message(_)
             | EventBody::Edit { .. }
             | EventBody::EncryptedEdit { .. }
+            | EventBody::EditCustom { .. }
             | EventBody::Delete { .. }
             | EventBody::React { .. }
             | EventBody::Pin { .. }
@@ -85,10 +89,11 @@ impl State {
             self.deleted.remove(&target);
         }
     }
-    /// The state at `applied`. `None` if a later event changed more than messages, or the room is deleted, encrypted, open or large.
+    /// The state at `applied`. `None` if a later event changed more than messages, or the room is deleted, encrypted, open or large, or
+    /// has a floor.
     pub fn snapshot_at(&self, applied: u64) -> Option<RoomSnapshot> {
         let has_changed = (applied + 1..=self.head).any(|seq| self.recent(seq).is_none_or(|event| event.body.changes_room()));
-        let has_marker = self.room_deleted || self.encrypted_since.is_some() || self.access.is_open();
+        let has_marker = self.room_deleted || self.encrypted_since.is_some() || self.access.is_open() || self.floor > 0;
         if has_changed || has_marker || self.members.count() > SNAPSHOT_MEMBERS_MAX {
             return None;
         }

@@ -27,11 +27,15 @@ pub fn affected_users(sender: UserId, act: &RoomCommand) -> Vec<UserId> {
         | RoomCommand::PostMessage(_)
         | RoomCommand::Edit { .. }
         | RoomCommand::EditEncrypted { .. }
+        | RoomCommand::EditCustom { .. }
+        | RoomCommand::UpdateSettings(_)
         | RoomCommand::Delete { .. }
         | RoomCommand::React { .. }
         | RoomCommand::Pin { .. }
         | RoomCommand::Settings { .. }
         | RoomCommand::SetAccess(_)
+        | RoomCommand::ExpireMessage { .. }
+        | RoomCommand::DropHistory { .. }
         | RoomCommand::DeleteRoom
         | RoomCommand::EnableEncryption
         | RoomCommand::AnnounceDevices { .. } => Vec::new(),

@@ -11,7 +11,7 @@ use store::{Error, Range, Row, Write};
 
 use super::core::{DraftState, Loaded, UserState};
 use super::markers::ReadMarker;
-use crate::history::{ROOMS_MAX, room_list, rooms_in};
+use crate::history::{ROOMS_PAGE, room_list, rooms_in, with_remaining_rows};
 use crate::session::Sessions;
 use crate::telemetry::metrics::metrics;
 
@@ -30,11 +30,15 @@ pub async fn load(ctx: &Arc<Sessions>, user: UserId, snapshot: Option<SessionSna
     let mentions = Range::all(MentionRow::key_of(user, any_room, 0), MENTIONS_MAX);
     let personal = [
         Range::one(ChosenStatus::key_of(user)),
-        Range::all(Marker::key_of(user, any_room), ROOMS_MAX),
-        Range::all(DraftRow::key_of(user, any_room), ROOMS_MAX),
+        Range::all(Marker::key_of(user, any_room), ROOMS_PAGE),
+        Range::all(DraftRow::key_of(user, any_room), ROOMS_PAGE),
     ];
     let ranges = [mentions].into_iter().chain(personal.into_iter().filter(|_| cached.is_none())).collect();
-    let (mut loaded, found) = load_with(ctx, user, ranges).await?;
+    let (mut loaded, mut found) = load_with(ctx, user, ranges).await?;
+    // Markers and drafts have a row per room.
+    for rows in found.iter_mut().skip(2) {
+        *rows = with_remaining_rows(&*ctx.reader.records, std::mem::take(rows)).await?;
+    }
     for row in found.first().into_iter().flatten() {
         let row: MentionRow = decode(row)?;
         loaded.mentions.entry(row.room).or_default().insert(row.seq);
@@ -100,7 +104,8 @@ async fn load_with(ctx: &Arc<Sessions>, user: UserId, ranges: Vec<Range>) -> Res
     let recent = ctx.reader.recent_memberships(user, true).await;
     let ranges = [room_list(user)].into_iter().chain(ranges).collect();
     let mut found = ctx.reader.records.scan_all(ranges).await?.into_iter();
-    let rooms = rooms_in(&found.next().unwrap_or_default(), recent)?;
+    let rows = with_remaining_rows(&*ctx.reader.records, found.next().unwrap_or_default()).await?;
+    let rooms = rooms_in(&rows, recent)?;
     Ok((Loaded { rooms, ..local }, found.collect()))
 }
 

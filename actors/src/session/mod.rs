@@ -14,6 +14,7 @@ mod passivation;
 pub mod pending_response;
 mod presence;
 mod replay;
+mod room_list;
 mod rooms;
 mod service;
 pub(crate) mod unsaved;

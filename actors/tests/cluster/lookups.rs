@@ -98,3 +98,16 @@ async fn a_cluster_with_older_nodes_asks_every_owner() {
     cluster.node(2).ring.set_feature_level(FeatureLevel::BASE);
     assert_eq!(cost(&cluster, 2, user).await, 4);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_routed_lookup_asks_only_the_session_owner_and_never_answers_incompletely() {
+    let (mut cluster, user) = stable_cluster(6).await;
+    let room = cluster.create_group(3, 3, user, &[]).await;
+    tokio::time::sleep(Duration::from_millis(10)).await; // poll: paused time, until the notification has arrived
+    let total = |cluster: &TestCluster| cluster.nodes.iter().map(ClusterNode::rpc_count).sum::<usize>();
+    let before = total(&cluster);
+    assert_eq!(cluster.node(2).node.reader().routed_rooms_of(user).await.unwrap(), Some(vec![room]));
+    assert_eq!(total(&cluster) - before, 2, "the session owner, and the owner of the new room");
+    cluster.crash(1);
+    assert_eq!(cluster.node(2).node.reader().routed_rooms_of(user).await.unwrap(), None);
+}

@@ -272,7 +272,7 @@ fn malformed_request_is_rejected_with_the_field_and_reason() {
         (react("a b"), "field `emoji`: must not contain spaces or control characters"),
         (react(&"x".repeat(65)), "field `emoji`: exceeds `emoji_bytes_max`"),
         ((RoomKind::Group, RoomCommand::Delete { target: 2, reason: Some("x".repeat(501)) }), "field `reason`: exceeds `reason_bytes_max`"),
-        (set(RoomKind::Group, named(&"x".repeat(81))), "field `settings.name`: exceeds `name_bytes_max`"),
+        (set(RoomKind::Group, named(&"x".repeat(81))), "field `settings.name`: exceeds `name_chars_max`"),
         (set(RoomKind::Workspace, named(" ")), "field `settings.name`: required for channels and workspaces"),
         (set(RoomKind::Group, named("a\u{202e}b")), "field `settings.name`: must not contain control characters"),
         (set(RoomKind::Group, RoomSettings { public: true, ..named("a") }), "field `settings.public`: only allowed for channels"),

@@ -60,6 +60,32 @@ async fn deleted_text_is_unreadable_once_the_deletion_is_acknowledged() {
 }
 
 #[tokio::test]
+async fn a_deletion_erases_every_version_of_the_custom_data() {
+    for is_projected in [false, true] {
+        let fixture = TestNode::new().await;
+        let (room, _) = post_and_edit(&fixture).await;
+        for version in 1..=2 {
+            let custom = schema::wire::from_json(format!(r#"{{"note{version}":"{EDITED}"}}"#).as_bytes()).unwrap();
+            fixture.execute(user(1), header(room, 3 + version), RoomCommand::EditCustom { target: 2, custom }).await.unwrap();
+        }
+        if is_projected {
+            fixture.node.flush().await.unwrap();
+        }
+        let marks = fixture.node.compact_page(user(2), PageQuery { room, ..PageQuery::default() }).await.unwrap().marks;
+        assert_eq!(marks.iter().map(|mark| mark.seq).collect::<Vec<_>>(), [3, 6], "the latest text and the latest custom data");
+        fixture.execute(user(1), header(room, 6), RoomCommand::Delete { target: 2, reason: None }).await.unwrap();
+        assert_erased(&read_everything(&fixture, room, 1).await);
+        fixture.node.flush().await.unwrap();
+        assert_erased(&read_everything(&fixture, room, 2).await);
+        let annotations = store::Range::all(schema::record::Annotation::partition(room, 2), 100);
+        for row in fixture.node.reader().records.scan(annotations).await.unwrap() {
+            let schema::record::Annotation(event) = store::records::decode(&row).unwrap();
+            assert!(!format!("{event:?}").contains(EDITED), "{event:?}");
+        }
+    }
+}
+
+#[tokio::test]
 async fn journal_replay_does_not_restore_deleted_text() {
     let fixture = TestNode::new().await;
     let (room, _) = post_and_edit(&fixture).await;

@@ -9,6 +9,7 @@ mod erasure;
 mod exactly_once;
 mod full_disk;
 mod handover;
+mod inbox;
 mod initial_sync;
 mod limits;
 mod ownership;

@@ -128,7 +128,7 @@ impl Assistant {
             users.extend(mention::mentions(&message.text, mention::USERS_MAX));
         }
         let users: Vec<UserId> = users.into_iter().take(NAMES_MAX).collect();
-        let mut names = HashMap::new();
+        let mut names = HashMap::from([(UserId::SYSTEM, UserId::SYSTEM_NAME.to_owned())]);
         for chunk in users.chunks(NAMES_PER_READ) {
             let ranges: Vec<Range> = chunk.iter().map(|user| Range::one(User::key_of(*user))).collect();
             let rows = self.host.records().scan_all(ranges).await?;

@@ -6,16 +6,15 @@ use schema::UserId;
 use schema::rest::AssistantOutcome as Outcome;
 use sha2::{Digest, Sha256};
 use store::ephemeral::Budget;
-use tokio::time::{Instant, sleep, sleep_until, timeout};
+use tokio::time::{sleep, timeout};
 
 use super::live::LiveAnswer;
 use super::model::Completion;
 use super::prompt::Context;
 use super::{Assistant, output};
 use crate::Error;
+use crate::streams::live::TextSource;
 
-/// The first text is sent at once, and later text in batches, so that a fast model cannot flood a large room.
-const SIGNAL_INTERVAL: Duration = Duration::from_millis(80);
 const RECHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// The prompt is halved each time the endpoint finds it too long.
 const PROMPT_ATTEMPTS: usize = 4;
@@ -51,7 +50,7 @@ impl Assistant {
 
     /// Returns when the room has moved to another node, or the assistant or the reader of a summary has been removed from it.
     async fn until_abandoned(&self, live: &LiveAnswer) {
-        let members = [UserId::ASSISTANT, if live.is_private { live.asker } else { UserId::ASSISTANT }];
+        let members = [UserId::ASSISTANT, if live.is_private { live.user } else { UserId::ASSISTANT }];
         loop {
             sleep(RECHECK_INTERVAL).await;
             if !self.host.owns(live.room) || self.host.roles(live.room, &members).await.is_ok_and(|roles| roles.contains(&None)) {
@@ -71,7 +70,7 @@ impl Assistant {
             live.limit_coverage(prompt.history);
             generated.sources.clone_from(&prompt.sources);
             let outcome = match self.model.complete(&prompt).await {
-                Ok(completion) => self.relay(live, completion, &mut generated.text).await,
+                Ok(mut completion) => live.relay(&self.moderation, UserId::ASSISTANT, &mut completion, &mut generated.text).await,
                 Err(outcome) => outcome,
             };
             if outcome != Outcome::ContextOverflow || !generated.text.is_empty() {
@@ -84,29 +83,13 @@ impl Assistant {
         }
         Outcome::ContextOverflow
     }
+}
 
-    async fn relay(&self, live: &LiveAnswer, mut completion: Completion, text: &mut String) -> Outcome {
-        let (mut checked, mut next_signal) = (0, Instant::now());
-        loop {
-            let has_new_text = text.len() > checked;
-            let output = tokio::select! {
-                output = completion.read() => output,
-                () = sleep_until(next_signal), if has_new_text => Ok(String::new()),
-            };
-            let fits = match output {
-                Ok(output) => output::append(text, &output),
-                Err(outcome) => return outcome,
-            };
-            if !fits {
-                return Outcome::Truncated;
-            }
-            if text.len() > checked && Instant::now() >= next_signal {
-                // A match only pauses the stream, because an unfinished word can match a rule that the whole word does not.
-                if live.is_private || self.moderation.allows_text(UserId::ASSISTANT, live.room, text.as_str()).await.unwrap_or(false) {
-                    live.publish(text.as_str(), None);
-                }
-                (checked, next_signal) = (text.len(), Instant::now() + SIGNAL_INTERVAL);
-            }
-        }
+impl TextSource for Completion {
+    type End = Outcome;
+
+    async fn read_into(&mut self, text: &mut String) -> Result<(), Outcome> {
+        let piece = self.read().await?;
+        if output::append(text, &piece) { Ok(()) } else { Err(Outcome::Truncated) }
     }
 }

@@ -21,7 +21,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use schema::UserId;
-use schema::rest::AssistantInfo;
+use schema::rest::{AssistantAnswer, AssistantInfo};
 use store::Ephemeral;
 use tokio::sync::Semaphore;
 
@@ -31,6 +31,7 @@ pub use self::summary::Summarize;
 pub use self::telemetry::register as register_metrics;
 use crate::moderation::Moderation;
 use crate::search::Search;
+use crate::streams::live::LiveSet;
 use crate::{Error, Host, feed};
 
 /// Rooms that can wait for a model request on one node. Further rooms wait in the feed.
@@ -55,7 +56,7 @@ pub struct Assistant {
     moderation: Moderation,
     ephemeral: Arc<dyn Ephemeral>,
     permits: Semaphore,
-    answers: live::Answers,
+    answers: LiveSet<AssistantAnswer>,
 }
 
 impl Assistant {
@@ -67,7 +68,7 @@ impl Assistant {
         moderation: Moderation,
         ephemeral: Arc<dyn Ephemeral>,
     ) -> Arc<Self> {
-        let (permits, answers) = (Semaphore::new(settings.concurrency), live::Answers::default());
+        let (permits, answers) = (Semaphore::new(settings.concurrency), LiveSet::default());
         let assistant = Arc::new(Self { host, settings, model, search, moderation, ephemeral, permits, answers });
         assistant.host.serve(&assistant);
         assistant

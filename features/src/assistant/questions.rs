@@ -65,7 +65,7 @@ impl Assistant {
         let quoted = message.reply.filter(|seq| Some(*seq) != root);
         let Some(context) = self.prepare(event, quoted, cmid).await? else { return Ok(()) };
         let is_admitted = self.admit(event.user).await?;
-        let registration = self.answers.start(&self.host, room, event.user, root, Subject::Question(question));
+        let registration = self.start_answer(room, event.user, root, Subject::Question(question));
         let (generated, outcome) =
             if is_admitted { self.generate(&registration.live, &context).await } else { (Generated::default(), Outcome::RateLimited) };
         ensure!(outcome != Outcome::Interrupted || self.host.owns(room), "the room moved; its new owner answers the question");

@@ -49,7 +49,7 @@ impl Assistant {
 
     async fn stop_local(&self, user: UserId, room: RoomId, id: JobId) -> Result<(), Error> {
         let Some(live) = self.answers.visible_to(user, room).into_iter().find(|live| live.id == id) else { return Ok(()) };
-        if live.asker != user {
+        if live.user != user {
             self.authorize_manager(user, room).await?;
         }
         if live.snapshot().outcome.is_some() {

@@ -55,7 +55,7 @@ impl Assistant {
             previous.stop.notify_one();
         }
         let coverage = SummaryCoverage { scope, messages: messages.len() as u32, partial };
-        let registration = self.answers.start(&self.host, room, user, request.thread, Subject::Summary(coverage));
+        let registration = self.start_answer(room, user, request.thread, Subject::Summary(coverage));
         let started = registration.live.snapshot();
         crate::task::spawn(self.run_summary(registration, context));
         Ok(started)

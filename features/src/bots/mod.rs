@@ -1,5 +1,6 @@
-//! Bot accounts and their incoming webhooks.
+//! Bot accounts, their incoming webhooks and their buttons.
 
+mod buttons;
 mod incoming;
 pub mod slack;
 

@@ -58,7 +58,9 @@ impl Commands {
     pub(super) async fn call(&self, record: &CommandRecord, invocation: Invocation) -> Result<Reply, Error> {
         let (Invocation { id, user, room, thread, text }, name) = (invocation, &record.command.name);
         let external_id = self.data.external_id(room).await?;
-        let data = json!({ "command": name, "text": text, "user": user, "room": room, "room_external_id": external_id, "thread": thread });
+        let mut data =
+            json!({ "command": name, "text": text, "user": user, "room": room, "room_external_id": external_id, "thread": thread });
+        self.registry.external_ids.complete(&mut data, user, room).await?;
         let failed = |error: Failure| {
             tracing::warn!(command = %name, %error, "slash command failed");
             Error::new(ErrorCode::Unavailable, format!("/{name} failed: {error}"))

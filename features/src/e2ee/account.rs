@@ -14,6 +14,8 @@ use crate::{Error, now_ms};
 
 /// When a job completes the work of a request that failed or whose node died.
 const RECOVERY_DELAY_MS: u64 = 10_000;
+/// By then a session owner has received its notifications, or has noticed that their sender is unreachable.
+const RECHECK_DELAY: std::time::Duration = std::time::Duration::from_secs(30);
 
 fn empty(user: UserId) -> KeyAccount {
     KeyAccount { user, ..KeyAccount::default() }
@@ -24,7 +26,8 @@ impl KeyServer {
         Ok(rows::load(&self.host, empty(user)).await?)
     }
 
-    /// On success, no encrypted room of the user accepts ciphertext for the previous devices.
+    /// On success, no encrypted room of the user accepts ciphertext for a removed device. Other changes reach a room that the user joined
+    /// at the same moment within `RECHECK_DELAY`.
     pub(super) async fn change_account<F>(&self, user: UserId, change: F) -> Result<(), Error>
     where
         F: Fn(&mut KeyAccount) -> Result<(), Error>,
@@ -49,7 +52,15 @@ impl KeyServer {
     async fn settle(&self, user: UserId) -> Result<(), Error> {
         let KeyAccount { revision, announced, retired, .. } = self.account(user).await?;
         if announced < revision {
-            let rooms = self.host.all_rooms_of(user).await?;
+            // A removal must reach every room at once, so only then is every node asked.
+            let routed = if retired.is_empty() { self.host.routed_rooms_of(user).await? } else { None };
+            let rooms = match routed {
+                Some(rooms) => {
+                    self.recheck_later(user, rooms.clone());
+                    rooms
+                }
+                None => self.host.all_rooms_of(user).await?,
+            };
             let calls: Vec<_> = rooms.into_iter().map(|room| self.announce(user, room)).collect();
             batches::in_batches(calls).await?;
         }
@@ -62,6 +73,24 @@ impl KeyServer {
             Ok(())
         };
         rows::modify(&self.host, empty(user), finish).await
+    }
+
+    fn recheck_later(&self, user: UserId, announced: Vec<RoomId>) {
+        let server = self.clone();
+        crate::task::spawn(async move {
+            tokio::time::sleep(RECHECK_DELAY).await;
+            if let Err(error) = server.announce_to_others(user, &announced).await {
+                tracing::warn!(%user, %error, "failed to announce a user's devices in recently joined rooms");
+            }
+        });
+    }
+
+    /// `announced` must be sorted.
+    async fn announce_to_others(&self, user: UserId, announced: &[RoomId]) -> Result<(), Error> {
+        let mut rooms = self.host.joined_rooms(user).await?;
+        rooms.retain(|room| announced.binary_search(room).is_err());
+        let calls: Vec<_> = rooms.into_iter().map(|room| self.announce(user, room)).collect();
+        batches::in_batches(calls).await.map(drop)
     }
 
     async fn announce(&self, user: UserId, room: RoomId) -> Result<(), Error> {

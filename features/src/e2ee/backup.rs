@@ -4,7 +4,7 @@ use schema::record::{KeyAccount, KeyLogId};
 use schema::rest::{AppendKeyBackup, CreateKeyBackup, KeyBackup, KeyBackupPage};
 use schema::{ErrorCode, UserId};
 
-use super::log::{Log, Quota, check_entry};
+use super::log::{Entry, Log, Quota, check_entry};
 use super::{KeyServer, check_bytes, signed};
 use crate::Error;
 
@@ -43,7 +43,8 @@ impl KeyServer {
 
     pub async fn append_backup(&self, user: UserId, version: u64, request: AppendKeyBackup) -> Result<(), Error> {
         check_entry(&request.id, &request.data)?;
-        let is_stored = self.backup_log(user, version).await?.append(user, &request.id, &request.data, QUOTA).await?;
+        let entry = Entry { sender: user, request: request.id, data: request.data };
+        let is_stored = self.backup_log(user, version).await?.append(entry, QUOTA).await?;
         if is_stored {
             Ok(())
         } else {

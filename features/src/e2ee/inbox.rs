@@ -4,12 +4,10 @@ use schema::UserId;
 use schema::record::KeyLogId;
 use schema::rest::{DeviceAddress, DeviceInbox, DeviceMessage, SendToDevices, SentToDevices};
 
-use super::log::{Quota, check_entry};
+use super::log::{Entry, check_entry};
+use super::writer::Change;
 use super::{ADDRESSES_MAX, KeyServer, OwnDevice, SIGNAL, batches, check_count};
 use crate::Error;
-
-/// One sender cannot fill an inbox and so keep out the keys of others.
-const QUOTA: Quota = Quota { total: 32 << 20, per_sender: 4 << 20 };
 
 impl KeyServer {
     pub async fn send(&self, caller: UserId, request: SendToDevices) -> Result<SentToDevices, Error> {
@@ -28,7 +26,8 @@ impl KeyServer {
     /// Returns the address if its inbox is full.
     async fn deliver(&self, sender: UserId, request: &str, message: DeviceMessage) -> Result<Option<DeviceAddress>, Error> {
         let DeviceMessage { to, data } = message;
-        if !self.log(to.user, KeyLogId::Inbox(to.device)).append(sender, request, &data, QUOTA).await? {
+        let entry = Entry { sender, request: request.to_owned(), data };
+        if !self.inboxes.change(to.user, to.device, Change::Append(entry)).await? {
             return Ok(Some(to));
         }
         self.host.signal_user(to.user, SIGNAL, to.device.to_string());
@@ -43,6 +42,7 @@ impl KeyServer {
 
     pub async fn acknowledge(&self, own: OwnDevice, seq: u64) -> Result<(), Error> {
         self.check_registered(own).await?;
-        self.log(own.user, KeyLogId::Inbox(own.device)).acknowledge(seq).await
+        let deleted = self.log(own.user, KeyLogId::Inbox(own.device)).delete_segments(seq).await?;
+        self.inboxes.change(own.user, own.device, Change::Trim { seq, deleted }).await.map(drop)
     }
 }

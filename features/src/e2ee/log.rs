@@ -1,13 +1,14 @@
 //! A durable, ordered log for inboxes and key backups.
 //!
-//! One conditional write to the head row appends an entry. A full tail first moves to a segment with a partition of its own, so
-//! no read crosses tombstones. A segment is named by its last seq, so concurrent writers store the same entries under it.
+//! One conditional write to the head row appends a batch of entries. A full tail first moves to a segment with a partition of its
+//! own, so no read crosses tombstones. A segment is named by its last seq, so concurrent writers store the same entries under it.
 
 use std::collections::BTreeMap;
 
 use schema::UserId;
 use schema::record::{KeyLog, KeyLogId, KeyLogSegment, Record};
 use schema::rest::KeyLogEntry;
+use serde::{Deserialize, Serialize};
 use store::{Expect, RecordsExt};
 
 use super::{batches, check_bytes};
@@ -29,6 +30,14 @@ pub struct Quota {
     pub per_sender: usize,
 }
 
+#[derive(Serialize, Deserialize)]
+pub struct Entry {
+    pub sender: UserId,
+    /// An entry with the sender and ID of a recent one is not stored again.
+    pub request: String,
+    pub data: String,
+}
+
 #[derive(Clone, Copy)]
 pub struct Log<'a> {
     pub host: &'a Host,
@@ -43,24 +52,25 @@ pub fn check_entry(request: &str, data: &str) -> Result<(), Error> {
 
 impl Log<'_> {
     /// Returns `false` if the entry exceeds the quota.
-    pub async fn append(self, sender: UserId, request: &str, data: &str, quota: Quota) -> Result<bool, Error> {
-        let request = &(sender, request.to_owned());
-        let append = |stored: Option<_>| async move {
+    pub async fn append(self, entry: Entry, quota: Quota) -> Result<bool, Error> {
+        Ok(self.append_all(&[entry], quota).await?[0])
+    }
+
+    /// Like `append` for each entry, with one write. The caller must limit the entries to [`batch_len`].
+    pub async fn append_all(self, entries: &[Entry], quota: Quota) -> Result<Vec<bool>, Error> {
+        let append = |stored: Option<KeyLog>| async move {
             let mut head = stored.unwrap_or_else(|| self.empty());
-            if head.requests.contains(request) {
-                return Ok((None, true));
+            // Split before the batch, because a segment must hold committed entries only.
+            let (last, segment) = (head.last, split_full_tail(&mut head));
+            let accepted: Vec<bool> = entries.iter().map(|entry| push(&mut head, entry, quota)).collect();
+            if head.last == last {
+                return Ok((None, accepted));
             }
-            if !fits(&head, sender, weight(data), quota) {
-                return Ok((None, false));
-            }
-            if let Some(segment) = split_full_tail(&mut head) {
+            if let Some(segment) = segment {
                 self.host.records().store(&segment, Expect::Any).await?;
             }
-            head.last += 1;
-            head.tail.push(KeyLogEntry { seq: head.last, sender, data: data.to_owned() });
-            head.requests.push(request.clone());
             batches::keep_last(&mut head.requests, REQUESTS_REMEMBERED);
-            Ok::<_, Error>((Some(head), true))
+            Ok::<_, Error>((Some(head), accepted))
         };
         rows::transact(self.host.records(), self.empty().key(), append).await
     }
@@ -88,9 +98,8 @@ impl Log<'_> {
         Ok((entries, false))
     }
 
-    /// Deletes the entries up to and including the seq.
-    pub async fn acknowledge(self, seq: u64) -> Result<(), Error> {
-        let deleted = self.delete_segments(seq).await?;
+    /// Completes the deletion of the entries up to and including `seq`. `deleted` is the result of `delete_segments(seq)`.
+    pub async fn trim(self, seq: u64, deleted: u64) -> Result<(), Error> {
         let change = |head: &mut KeyLog| {
             head.acknowledged = head.acknowledged.max(seq.min(head.last));
             head.segments.retain(|(last, _)| *last > deleted);
@@ -106,7 +115,7 @@ impl Log<'_> {
     }
 
     /// Returns the last seq of the last deleted segment.
-    async fn delete_segments(self, up_to: u64) -> Result<u64, Error> {
+    pub async fn delete_segments(self, up_to: u64) -> Result<u64, Error> {
         let head = rows::load(self.host, self.empty()).await?;
         let calls: Vec<_> = head.segments.iter().filter(|(last, _)| *last <= up_to).map(|(last, _)| self.delete_segment(*last)).collect();
         Ok(batches::in_batches(calls).await?.pop().unwrap_or(0))
@@ -120,6 +129,32 @@ impl Log<'_> {
     fn empty(self) -> KeyLog {
         KeyLog::new(self.user, self.id)
     }
+}
+
+/// How many of the first entries one write can take. It is at least one, if there is one.
+pub fn batch_len<'a>(entries: impl Iterator<Item = &'a Entry>) -> usize {
+    let mut bytes = 0;
+    let has_space = |entry: &&Entry| {
+        let is_first = bytes == 0;
+        bytes += weight(&entry.data);
+        is_first || bytes <= SEGMENT_BYTES
+    };
+    entries.take_while(has_space).count()
+}
+
+/// Returns `false` if the entry exceeds the quota.
+fn push(head: &mut KeyLog, Entry { sender, request, data }: &Entry, quota: Quota) -> bool {
+    let request = (*sender, request.clone());
+    if head.requests.contains(&request) {
+        return true;
+    }
+    if !fits(head, *sender, weight(data), quota) {
+        return false;
+    }
+    head.last += 1;
+    head.tail.push(KeyLogEntry { seq: head.last, sender: *sender, data: data.clone() });
+    head.requests.push(request);
+    true
 }
 
 fn weight(data: &str) -> usize {

@@ -1,6 +1,6 @@
 //! Key distribution for end-to-end encrypted rooms. The server stores and forwards; clients do all cryptography.
 //!
-//! Every write is conditional, so any node can serve any request.
+//! Every write is conditional, so any node can serve any request. Changes of an inbox go through one node, to avoid conflicts.
 
 mod account;
 mod backup;
@@ -14,6 +14,9 @@ mod pre_keys;
 mod recipients;
 pub(crate) mod revealed;
 mod signed;
+mod writer;
+
+use std::sync::Arc;
 
 use futures_util::FutureExt;
 use schema::{DeviceId, ErrorCode, LoginId, UserId};
@@ -30,6 +33,7 @@ const ADDRESSES_MAX: usize = 250;
 pub struct KeyServer {
     host: Host,
     jobs: jobs::Queue,
+    inboxes: Arc<writer::InboxWriter>,
 }
 
 /// A device as its own client addresses it.
@@ -42,7 +46,7 @@ pub struct OwnDevice {
 
 impl KeyServer {
     pub fn start(host: Host, tasks: &mut JoinSet<()>) -> Self {
-        let server = Self { jobs: jobs::Queue::new(host.clone(), "keys"), host };
+        let server = Self { jobs: jobs::Queue::new(host.clone(), "keys"), inboxes: writer::InboxWriter::start(host.clone()), host };
         tasks.spawn(jobs::run(server.jobs.clone(), server.clone()).boxed());
         server
     }

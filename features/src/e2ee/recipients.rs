@@ -61,12 +61,23 @@ impl KeyServer {
             self.host.authorize(caller, room, Action::Read).await?;
             return Ok(self.host.roles(room, users).await?.iter().map(Option::is_some).collect());
         }
-        let own: BTreeSet<RoomId> = self.host.all_rooms_of(caller).await?.into_iter().collect();
+        let own: BTreeSet<RoomId> = self.host.routed_rooms_of(caller).await?.into_iter().flatten().collect();
         let calls: Vec<_> = users.iter().map(|user| self.is_in_any(*user, &own)).collect();
-        batches::in_batches(calls).await
+        let mut shared = batches::in_batches(calls).await?;
+        if shared.contains(&false) {
+            // The session owners may not yet know of a room that was just created, so every node is asked before a refusal.
+            let own: BTreeSet<RoomId> = self.host.all_rooms_of(caller).await?.into_iter().collect();
+            let calls: Vec<_> = users.iter().zip(shared).map(|(user, is_known)| self.confirm_in_any(*user, &own, is_known)).collect();
+            shared = batches::in_batches(calls).await?;
+        }
+        Ok(shared)
     }
 
     async fn is_in_any(&self, user: UserId, rooms: &BTreeSet<RoomId>) -> Result<bool, Error> {
-        Ok(self.host.all_rooms_of(user).await?.iter().any(|room| rooms.contains(room)))
+        Ok(!rooms.is_empty() && self.host.routed_rooms_of(user).await?.iter().flatten().any(|room| rooms.contains(room)))
+    }
+
+    async fn confirm_in_any(&self, user: UserId, rooms: &BTreeSet<RoomId>, is_known: bool) -> Result<bool, Error> {
+        Ok(is_known || self.host.all_rooms_of(user).await?.iter().any(|room| rooms.contains(room)))
     }
 }

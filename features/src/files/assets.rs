@@ -1,13 +1,13 @@
 //! Images outside messages: profile and room pictures, and a workspace's custom emoji and stickers.
 
-use schema::limits::NAME_BYTES_MAX;
+use schema::limits::NAME_CHARS_MAX;
 use schema::record::{AssetEntry, AssetList, AssetScope, Record};
 use schema::rest::CustomEmoji;
 use schema::{ErrorCode, FileId, RoomId, UserId};
 use store::RecordsExt;
 
 use super::{ByteStream, Destination, Files, NewUpload};
-use crate::Error;
+use crate::{Error, derive_cmid};
 
 const EMOJI_MAX: usize = 5000;
 const EMOJI_NAME_MAX: usize = 48;
@@ -28,6 +28,12 @@ impl Files {
             }
         }
         Ok(())
+    }
+
+    /// Sets a picture that no user uploaded. Each room has an owner id of its own, so that rooms share no storage quota.
+    pub async fn set_unowned_picture(&self, room: RoomId, length: u64, body: ByteStream) -> Result<(), Error> {
+        let owner = UserId(derive_cmid(&[b"room picture", room.as_bytes()]).0);
+        self.set_picture(owner, AssetScope::RoomPicture(room), length, body).await
     }
 
     pub async fn remove_picture(&self, scope: AssetScope) -> Result<(), Error> {
@@ -117,8 +123,8 @@ fn validate_names(name: &str, pack: Option<&str>) -> Result<(String, Option<Stri
         return Err(Error::new(ErrorCode::BadRequest, format!("`name` must have 1 to {EMOJI_NAME_MAX} of a-z, 0-9, _, + and -")));
     }
     let pack = pack.map(str::trim).filter(|pack| !pack.is_empty());
-    if pack.is_some_and(|pack| pack.len() > NAME_BYTES_MAX || pack.contains(char::is_control)) {
-        return Err(Error::new(ErrorCode::BadRequest, format!("`pack` must be one line of at most {NAME_BYTES_MAX} bytes")));
+    if pack.is_some_and(|pack| pack.chars().count() > NAME_CHARS_MAX || pack.contains(char::is_control)) {
+        return Err(Error::new(ErrorCode::BadRequest, format!("`pack` must be one line of at most {NAME_CHARS_MAX} characters")));
     }
     Ok((name, pack.map(str::to_owned)))
 }

@@ -38,7 +38,7 @@ impl Consumer for Tracker {
     fn wants(&self, event: &Event) -> bool {
         let ids = attached(event);
         if ids.is_empty() {
-            return matches!(event.body, EventBody::Delete { .. } | EventBody::RoomDeleted { .. });
+            return matches!(event.body, EventBody::Delete { .. } | EventBody::RoomDeleted { .. } | EventBody::HistoryDropped { .. });
         }
         self.unhandled.insert((event.room, event.seq), (event.user, ids));
         true
@@ -54,6 +54,10 @@ impl Consumer for Tracker {
         for event in events {
             if matches!(event.body, EventBody::RoomDeleted { .. }) {
                 self.files.clear_folder(room).await?;
+            }
+            if let EventBody::HistoryDropped { after, through, .. } = event.body {
+                self.files.detach_range(room, after + 1, through).await?;
+                continue;
             }
             let seq = if let EventBody::Delete { target, .. } = event.body {
                 if let Some((author, ids)) = self.unhandled.get(&(room, target)) {
@@ -111,6 +115,20 @@ impl Files {
                 }
             };
             self.update(id, keep).await?;
+        }
+        Ok(())
+    }
+
+    async fn detach_range(&self, room: RoomId, mut from: u64, to: u64) -> Result<(), Error> {
+        while from <= to {
+            let end = (to + 1).min(FileBucket::of(room, from).first_seq + FileBucket::SEQS);
+            let range = Range::all(MessageFiles::key_of(room, from), (end - from) as usize)
+                .from(from.to_be_bytes().to_vec())
+                .to(end.to_be_bytes().to_vec());
+            for (row, _) in self.0.host.records().list::<MessageFiles>(range).await? {
+                self.detach(room, row.seq).await?;
+            }
+            from = end;
         }
         Ok(())
     }

@@ -5,10 +5,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use schema::level::FeatureLevel;
-use schema::record::{ApiKeyRecord, BeforeSendRecord, BotRecord, CommandRecord, WebhookRecord};
-use schema::{IntegrationId, UserId};
+use schema::record::{ApiKeyRecord, BeforeSendRecord, BotRecord, CommandRecord, StoredWebhook, WebhookRecord};
+use schema::{ErrorCode, IntegrationId, UserId};
 use tokio::sync::{Mutex, watch};
 
+use super::external_ids::ExternalIds;
 use crate::platform::rows;
 use crate::{Error, Host};
 
@@ -20,7 +21,7 @@ const RETRY: Duration = Duration::from_secs(1);
 #[derive(Default, PartialEq)]
 pub(crate) struct Snapshot {
     pub keys: HashMap<IntegrationId, Arc<ApiKeyRecord>>,
-    pub webhooks: HashMap<IntegrationId, Arc<WebhookRecord>>,
+    pub webhooks: HashMap<IntegrationId, Arc<StoredWebhook>>,
     pub before_send: Option<BeforeSendRecord>,
     pub bots: Vec<UserId>,
     pub commands: Vec<CommandRecord>,
@@ -29,6 +30,7 @@ pub(crate) struct Snapshot {
 #[derive(Clone)]
 pub struct Registry {
     pub(crate) host: Host,
+    pub(crate) external_ids: Arc<ExternalIds>,
     snapshot: watch::Sender<Arc<Snapshot>>,
     /// Keeps a slow reload from overwriting a later one.
     reloading: Arc<Mutex<()>>,
@@ -37,7 +39,25 @@ pub struct Registry {
 impl Registry {
     /// The registry is empty until the first `reload`.
     pub fn new(host: Host) -> Self {
-        Self { host, snapshot: watch::Sender::new(Arc::default()), reloading: Arc::default() }
+        Self::with_issuer(host, String::new())
+    }
+
+    /// Like `new`. Payloads name a user's issuer only if it is not `default_issuer`.
+    pub fn with_issuer(host: Host, default_issuer: String) -> Self {
+        let external_ids = Arc::new(ExternalIds::new(host.clone(), default_issuer));
+        Self { host, external_ids, snapshot: watch::Sender::new(Arc::default()), reloading: Arc::default() }
+    }
+
+    pub(crate) fn is_bot(&self, user: UserId) -> bool {
+        self.snapshot.borrow().bots.contains(&user)
+    }
+
+    /// Refuses what nodes of release 0.2.0 do not know. `what` is a plural.
+    pub(crate) fn require_level(&self, what: &str) -> Result<(), Error> {
+        if self.host.has_level(FeatureLevel::APPLICATIONS) {
+            return Ok(());
+        }
+        Err(Error::new(ErrorCode::Unavailable, format!("{what} are available once every node is upgraded")))
     }
 
     pub(crate) fn current(&self) -> Arc<Snapshot> {
@@ -58,14 +78,14 @@ impl Registry {
         let _reloading = self.reloading.lock().await;
         let (keys, webhooks, before_send, bots, commands) = tokio::try_join!(
             rows::list::<ApiKeyRecord>(&self.host, ApiKeyRecord::partition()),
-            rows::list::<WebhookRecord>(&self.host, WebhookRecord::partition()),
+            rows::list::<StoredWebhook>(&self.host, WebhookRecord::partition()),
             rows::get::<BeforeSendRecord>(&self.host, BeforeSendRecord::key_of()),
             rows::list::<BotRecord>(&self.host, BotRecord::partition()),
             rows::list::<CommandRecord>(&self.host, CommandRecord::partition()),
         )?;
         let snapshot = Snapshot {
             keys: keys.into_iter().map(|key| (key.id, Arc::new(key))).collect(),
-            webhooks: webhooks.into_iter().map(|record| (record.webhook.id, Arc::new(record))).collect(),
+            webhooks: webhooks.into_iter().map(|stored| (stored.record.webhook.id, Arc::new(stored))).collect(),
             before_send,
             bots: bots.into_iter().map(|bot| bot.user).collect(),
             commands,

@@ -27,6 +27,14 @@ impl Notifier {
         change: impl Fn(&mut NotifyAccount) -> Result<(), Error> + Send,
     ) -> Result<NotifyAccount, Error> {
         let empty = NotifyAccount { user, ..NotifyAccount::default() };
-        rows::modify(&self.host, empty, move |account| change(account).map(|()| account.clone())).await
+        let apply = move |account: &mut NotifyAccount| {
+            let before = account.clone();
+            change(account).map(|()| (account.clone(), *account != before))
+        };
+        let (account, is_changed) = rows::modify(&self.host, empty, apply).await?;
+        if is_changed {
+            self.revise(user).await?;
+        }
+        Ok(account)
     }
 }

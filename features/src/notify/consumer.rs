@@ -9,11 +9,12 @@ use parking_lot::Mutex;
 use schema::client::Status;
 use schema::event::Message;
 use schema::{Event, EventBody, RoomId, UserId};
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 
 use super::decide::Subject;
+use super::dispatch::Cause;
 use super::watchers::Watcher;
-use super::{Notifier, preview};
+use super::{Notifier, preview, send};
 use crate::feed::{Consumer, last_seq_before};
 
 pub const NAME: &str = "notify";
@@ -69,23 +70,25 @@ impl Consumer for Events {
     }
 
     async fn handle(&self, room: RoomId, events: &[Arc<Event>]) -> anyhow::Result<()> {
+        let first_new = self.notifier.attempted.begin(room, events);
         self.notifier.index_members(room, &joined(events)).await?;
         let has_posts = events.iter().any(|event| event.body.is_message());
         let watchers = if has_posts { self.notifier.watchers.get(room.0).await? } else { Arc::default() };
         for chunk in triggers(events, &watchers).chunks(CONCURRENT_MESSAGES) {
-            let work: Vec<_> = chunk.iter().map(|&(seq, trigger)| self.notify(room, seq, trigger, &watchers)).collect();
+            let work: Vec<_> = chunk.iter().map(|&(seq, trigger)| self.notify(room, seq, trigger, seq >= first_new, &watchers)).collect();
             try_join_all(work).await?;
         }
         self.notifier.record_reactions(room, events).await
     }
 
     async fn flush(&self) -> anyhow::Result<bool> {
-        let mut flushed_at = self.flushed_at.lock();
-        let is_due = flushed_at.elapsed() >= CURSORS_EVERY;
-        if is_due {
-            *flushed_at = Instant::now();
+        let is_due = self.flushed_at.lock().elapsed() >= CURSORS_EVERY;
+        // A push is stored soon after `PROMPT`, unless the store fails.
+        let is_durable = is_due && timeout(2 * send::PROMPT, self.notifier.unstored.settled()).await.is_ok();
+        if is_durable {
+            *self.flushed_at.lock() = Instant::now();
         }
-        Ok(is_due)
+        Ok(is_durable)
     }
 }
 
@@ -94,7 +97,8 @@ impl Events {
         Self { notifier, since, flushed_at: Mutex::new(Instant::now()) }
     }
 
-    async fn notify(&self, room: RoomId, seq: u64, trigger: Trigger, watchers: &[Watcher]) -> anyhow::Result<()> {
+    async fn notify(&self, room: RoomId, seq: u64, trigger: Trigger, is_new: bool, watchers: &[Watcher]) -> anyhow::Result<()> {
+        let cause = if is_new && trigger == Trigger::Post { Cause::NewMessage } else { Cause::Revisit };
         let Some(subject) = self.notifier.subject(room, seq).await? else { return Ok(()) };
         let mut users: BTreeSet<UserId> = subject.mentioned.iter().copied().collect();
         if trigger == Trigger::Post {
@@ -104,15 +108,15 @@ impl Events {
         users.remove(&subject.author);
         let listed: Vec<UserId> = users.iter().copied().collect();
         for page in listed.chunks(USERS_PER_PAGE) {
-            self.notifier.dispatch(&subject, page).await?;
+            self.notifier.dispatch(&subject, page, cause).await?;
         }
         if trigger == Trigger::Post && (subject.mentions_channel || subject.mentions_here) {
-            self.notify_members(&subject, &users).await?;
+            self.notify_members(&subject, &users, cause).await?;
         }
         Ok(())
     }
 
-    async fn notify_members(&self, subject: &Subject, done: &BTreeSet<UserId>) -> anyhow::Result<()> {
+    async fn notify_members(&self, subject: &Subject, done: &BTreeSet<UserId>, cause: Cause) -> anyhow::Result<()> {
         let (host, mut after) = (&self.notifier.host, None);
         loop {
             let started = Instant::now();
@@ -122,7 +126,7 @@ impl Events {
                 let mut statuses = host.presence_in(subject.room, &users).await.into_iter();
                 users.retain(|_| statuses.next() != Some(Status::Offline));
             }
-            self.notifier.dispatch(subject, &users).await?;
+            self.notifier.dispatch(subject, &users, cause).await?;
             let Some((last, _)) = members.get(USERS_PER_PAGE - 1) else { return Ok(()) };
             after = Some(*last);
             // Leaves at least half of the time to other rooms, and slows down with the store.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use futures_util::future::try_join_all;
-use schema::record::{InboxRow, NOTIFY_WEEK_MS, NotifiedUser, NotifyAccount, Record};
+use schema::record::{InboxRow, NOTIFY_WEEK_MS, NotifyAccount, Record};
 use schema::rest::{ActivityItem, ActivityKind, ActivityPage};
 use schema::{Event, EventBody, RoomId, UserId};
 use store::{Range, RecordsExt, Write};
@@ -138,9 +138,9 @@ impl Notifier {
                 continue;
             }
             let emoji = if schema::emoji::is_text(emoji) { format!("{BY_SEQ}{}", event.seq) } else { emoji.clone() };
-            self.schedule_expiry(week).await?;
+            self.index_for_expiry(week, &[user]).await?;
             let row = InboxRow { user, at, kind: ActivityKind::Reaction, room, seq: *target, actor: event.user, emoji: Some(emoji) };
-            writes.extend([Write::put(&NotifiedUser { week, user }, 1), Write::put(&row, at)]);
+            writes.push(Write::put(&row, at));
             authors.push(user);
         }
         if writes.is_empty() {

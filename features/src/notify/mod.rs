@@ -1,9 +1,10 @@
 //! Notifications: who is told about a message, and a record of why.
 //!
-//! The feed `consumer` finds a message's candidates. `dispatch` applies `decide` to each, stores the outcome and a follow-up job, and
-//! only then starts the pushes. Neither the feed nor a job waits for a push service.
+//! The feed `consumer` finds a message's candidates. `dispatch` applies `decide` to each, and `send` pushes in the background. A
+//! follow-up job is stored only for a push that is held, slow or failing. Neither the feed nor a job waits for a push service.
 
 mod accounts;
+mod attempted;
 mod clear;
 mod consumer;
 mod decide;
@@ -19,11 +20,14 @@ mod personal;
 mod plan;
 mod preferences;
 mod preview;
+mod profiles;
 mod quiet_hours;
 mod recipients;
 mod ring;
+mod send;
 mod subject;
 mod tasks;
+mod unstored;
 mod watchers;
 
 use std::sync::Arc;
@@ -32,7 +36,7 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use quick_cache::sync::Cache;
 use schema::level::FeatureLevel;
-use schema::record::VapidKey;
+use schema::record::{User, VapidKey};
 use schema::{ErrorCode, UserId};
 use store::{Expect, RecordsExt};
 use tokio::sync::OnceCell;
@@ -41,7 +45,7 @@ use tokio::task::JoinSet;
 use crate::mail::Mailer;
 use crate::moderation::Blocks;
 use crate::outbound::Outbound;
-use crate::platform::cache;
+use crate::platform::cache::{self, Expiring};
 use crate::push::{Gateway, Mobile, WebPush};
 use crate::{Error, Host, feed, jobs, now_ms};
 
@@ -50,6 +54,8 @@ pub use inbox::InboxQuery;
 /// Covers events committed, on any node's clock, just before the first node stored the VAPID key.
 const START_MARGIN_MS: u64 = 60_000;
 const CACHE_ENTRIES: usize = 100_000;
+/// A user takes about 1 KiB.
+const CACHED_USERS: usize = 50_000;
 
 pub struct Config {
     pub outbound: Outbound,
@@ -69,12 +75,19 @@ pub struct Notifier {
     jobs: jobs::Queue,
     mail_jobs: jobs::Queue,
     /// The gateway, and the time from which events notify. They need the stored VAPID key.
-    ready: OnceCell<(Gateway, u64)>,
+    ready: OnceCell<(Arc<Gateway>, u64)>,
     watchers: Arc<cache::Cache<watchers::Watchers>>,
     /// The digests that this node has scheduled, by user and interval.
     digests: Cache<(UserId, u64), ()>,
-    /// The weeks whose expiry this node has scheduled.
-    expiries: Cache<u64, ()>,
+    /// The weeks whose expiry this node has scheduled, and whether for the sharded index.
+    expiries: Cache<(u64, bool), ()>,
+    /// The expiry rows that this node has stored, by week and user.
+    indexed: Expiring<(u64, UserId), ()>,
+    profiles: Expiring<UserId, Arc<profiles::Profile>>,
+    /// The users that pushes name.
+    names: Expiring<UserId, Option<Arc<User>>>,
+    attempted: Arc<attempted::Attempted>,
+    unstored: unstored::Unstored,
 }
 
 impl Notifier {
@@ -83,17 +96,22 @@ impl Notifier {
             jobs: jobs::Queue::new(host.clone(), "notify"),
             mail_jobs: jobs::Queue::new(host.clone(), "mail"),
             watchers: cache::Cache::new(host.clone(), watchers::Watchers),
+            attempted: attempted::Attempted::new(&host),
             host,
             config,
             blocks,
             ready: OnceCell::new(),
             digests: Cache::new(CACHE_ENTRIES),
             expiries: Cache::new(64),
+            indexed: Expiring::new(CACHE_ENTRIES, expiry::REINDEX_AFTER),
+            profiles: Expiring::new(CACHED_USERS, profiles::LIFETIME),
+            names: Expiring::new(CACHED_USERS, preview::NAME_LIFETIME),
+            unstored: unstored::Unstored::new(),
         });
         for result in ["sent", "failed"] {
             crate::mail::messages(result).increment(0);
         }
-        dispatch::register_metrics();
+        send::register_metrics();
         tasks.spawn(notifier.clone().consume().boxed());
         tasks.spawn(clear::run(notifier.clone()).boxed());
         tasks.spawn(jobs::run(notifier.jobs.clone(), tasks::Runner(notifier.clone())).boxed());
@@ -114,22 +132,22 @@ impl Notifier {
         feed::run(self.host.clone(), consumer::Events::new(self, since), feed::Limits::default()).await;
     }
 
-    async fn gateway(&self) -> Result<&Gateway, Error> {
+    async fn gateway(&self) -> Result<&Arc<Gateway>, Error> {
         Ok(&self.ready().await?.0)
     }
 
-    async fn ready(&self) -> Result<&(Gateway, u64), Error> {
+    async fn ready(&self) -> Result<&(Arc<Gateway>, u64), Error> {
         self.ready.get_or_try_init(|| self.open_gateway()).await.map_err(|error| {
             tracing::warn!(%error, "cannot load the VAPID key; retrying");
             Error::from(ErrorCode::Unavailable)
         })
     }
 
-    async fn open_gateway(&self) -> anyhow::Result<(Gateway, u64)> {
+    async fn open_gateway(&self) -> anyhow::Result<(Arc<Gateway>, u64)> {
         loop {
             if let Some((key, _)) = self.host.records().fetch::<VapidKey>(VapidKey::key_of()).await? {
                 let web = WebPush::new(self.config.outbound.clone(), &key.pkcs8, self.config.contact.clone())?;
-                return Ok((Gateway::new(web, self.config.mobile.clone()), key.created_at.saturating_sub(START_MARGIN_MS)));
+                return Ok((Arc::new(Gateway::new(web, self.config.mobile.clone())), key.created_at.saturating_sub(START_MARGIN_MS)));
             }
             let key = VapidKey { pkcs8: WebPush::generate_key()?, created_at: now_ms() };
             self.host.records().store(&key, Expect::Absent).await?;

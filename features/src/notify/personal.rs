@@ -1,7 +1,7 @@
 //! Export and erasure of a user's notification data.
 
 use schema::UserId;
-use schema::record::{Attention, NOTIFY_WEEK_MS, NotifyAccount, Record};
+use schema::record::{Attention, NOTIFY_WEEK_MS, NotifyAccount, NotifyRevision, Record};
 use serde_json::{Value, json};
 use store::Write;
 
@@ -33,7 +33,8 @@ impl PersonalData for Notifier {
         Box::pin(async move {
             self.release_address(user).await?;
             self.host.records().delete(NotifyAccount::key_of(user)).await?;
-            self.host.records().put_many(vec![Write::delete(Attention::key_of(user), now_ms())]).await?;
+            let revision = Write::delete(NotifyRevision { user }.key(), self.next_revision(user).await?);
+            self.host.records().put_many(vec![Write::delete(Attention::key_of(user), now_ms()), revision]).await?;
             for week in expiry::oldest_week(now_ms())..=now_ms() / NOTIFY_WEEK_MS {
                 self.delete_week(user, week).await?;
             }

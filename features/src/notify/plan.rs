@@ -54,22 +54,19 @@ impl Stored {
 }
 
 pub fn plan(reason: Reason, stored: &Stored, devices: &[PushDevice], posted: u64, now: u64) -> Plan {
-    let check_after = |since: u64| now + now.saturating_sub(since).clamp(CHECK_MIN_MS, CHECK_MAX_MS);
     if !notifies(reason) {
         let is_held = reason == Reason::Active && now < posted + HOLD_MS;
-        return Plan { deliveries: Vec::new(), check_at: is_held.then(|| check_after(posted).min(posted + HOLD_MS)) };
+        return Plan { deliveries: Vec::new(), check_at: is_held.then(|| check_after(posted, now).min(posted + HOLD_MS)) };
     }
     let (mut deliveries, mut checks) = (Vec::new(), Vec::new());
     for device in devices {
         let earlier = stored.deliveries.iter().find(|delivery| delivery.subscription == device.id);
         match earlier.map(|earlier| (earlier, earlier.retry_at)) {
             Some((_, None)) => {}
-            Some((earlier, Some(due))) if now < due => {
-                checks.push(if earlier.status == PushStatus::Sending { check_after(earlier.at).min(due) } else { due });
-            }
+            Some((earlier, Some(due))) if now < due => checks.extend(next_check(earlier, now)),
             _ => {
                 deliveries.push((begin(device, earlier, now), Some(device.clone())));
-                checks.push(check_after(now));
+                checks.push(check_after(now, now));
             }
         }
     }
@@ -79,6 +76,15 @@ pub fn plan(reason: Reason, stored: &Stored, devices: &[PushDevice], posted: u64
         }
     }
     Plan { deliveries, check_at: checks.into_iter().min() }
+}
+
+/// When to look at the delivery again. `None` if it is final.
+pub fn next_check(delivery: &PushDelivery, now: u64) -> Option<u64> {
+    delivery.retry_at.map(|due| if delivery.status == PushStatus::Sending { check_after(delivery.at, now).min(due) } else { due })
+}
+
+fn check_after(since: u64, now: u64) -> u64 {
+    now + now.saturating_sub(since).clamp(CHECK_MIN_MS, CHECK_MAX_MS)
 }
 
 pub fn begin(device: &PushDevice, earlier: Option<&PushDelivery>, now: u64) -> PushDelivery {

@@ -1,16 +1,20 @@
 //! Turns a message into the plain text that pushes, digests and the inbox show.
 
-use std::sync::LazyLock;
+use std::sync::{Arc, LazyLock};
+use std::time::Duration;
 
 use regex::Regex;
 use schema::record::User;
 use schema::{RoomKind, UserId};
+use tokio::time::Instant;
 
 use super::Notifier;
 use super::decide::Subject;
 use crate::platform::{rows, text};
 
 const PREVIEW_CHARS: usize = 300;
+/// How long pushes may show a name that has changed.
+pub const NAME_LIFETIME: Duration = Duration::from_secs(60);
 
 /// `<@id>` or `<#id|name>`.
 static TOKEN: LazyLock<Regex> = LazyLock::new(|| Regex::new(r"<[@#][^<>| ]+(?:\|[^<>]*)?>").expect("the pattern is valid"));
@@ -27,8 +31,37 @@ pub fn searchable(text: &str) -> String {
 
 impl Notifier {
     pub(super) async fn preview(&self, subject: &Subject) -> Result<Preview, store::Error> {
-        let keys = subject.mentioned.iter().copied().chain([subject.author]).map(User::key_of).collect();
-        let users = rows::get_all::<User>(&self.host, keys).await?;
+        let users = self.load_users(&named(subject)).await?;
+        Ok(Preview::new(subject, &users))
+    }
+
+    /// Like `preview`, with cached names.
+    pub(super) async fn push_preview(&self, subject: &Subject) -> Result<Preview, store::Error> {
+        let ids = named(subject);
+        let cached: Option<Vec<_>> = ids.iter().map(|id| self.names.get(id)).collect();
+        let users = match cached {
+            Some(users) => users,
+            None => self.load_users(&ids).await?,
+        };
+        Ok(Preview::new(subject, &users))
+    }
+
+    async fn load_users(&self, ids: &[UserId]) -> Result<Vec<Option<Arc<User>>>, store::Error> {
+        let (keys, read_at) = (ids.iter().copied().map(User::key_of).collect(), Instant::now());
+        let users: Vec<_> = rows::get_all::<User>(&self.host, keys).await?.into_iter().map(|user| user.map(Arc::new)).collect();
+        for (id, user) in ids.iter().zip(&users) {
+            self.names.insert(*id, user.clone(), read_at);
+        }
+        Ok(users)
+    }
+}
+
+fn named(subject: &Subject) -> Vec<UserId> {
+    subject.mentioned.iter().copied().chain([subject.author]).collect()
+}
+
+impl Preview {
+    fn new(subject: &Subject, users: &[Option<Arc<User>>]) -> Self {
         let name = |id: UserId| {
             let user = users.iter().flatten().find(|user| user.id == id)?;
             Some(if user.display.is_empty() { user.name.as_str() } else { user.display.as_str() })
@@ -42,6 +75,6 @@ impl Notifier {
             (RoomKind::Channel, room) => format!("{author} · #{room}"),
             (_, room) => format!("{author} · {room}"),
         };
-        Ok(Preview { title, text })
+        Self { title, text }
     }
 }

@@ -33,11 +33,11 @@ impl Notifier {
         let mut sends = Vec::new();
         for recipient in &recipients {
             let situation = Situation { is_active: false, has_read: false, ..recipient.situation };
-            if decide(&subject, &recipient.account.preferences, &situation, now_ms()).is_err() {
+            if decide(&subject, &recipient.profile.account.preferences, &situation, now_ms()).is_err() {
                 continue;
             }
-            let payload = if recipient.account.preferences.hide_previews || kind.is_silent() { &hidden } else { &named };
-            for device in &recipient.account.devices {
+            let payload = if recipient.profile.account.preferences.hide_previews || kind.is_silent() { &hidden } else { &named };
+            for device in &recipient.devices {
                 if !kind.is_silent() || accepts_silent_push(device) {
                     sends.push(gateway.send(device, payload));
                 }

@@ -1,24 +1,37 @@
 //! Loads the current state of a message.
 
 use std::collections::HashSet;
+use std::sync::Arc;
 
 use schema::ciphertext::PLACEHOLDER;
-use schema::{EventBody, RoomId, UserId, mention};
+use schema::{Event, EventBody, RoomId, UserId, mention};
 
 use super::decide::Subject;
 use super::{Notifier, preview};
+
+/// A message this close to the head is read with the events after it, which usually costs no statement, instead of with its annotations.
+const RECENT_EVENTS: u64 = 64;
+
+/// The deletion or latest edit of the message `seq` among the events.
+fn last_change(seq: u64, events: &[Arc<Event>]) -> Option<Event> {
+    let is_change =
+        |event: &&Arc<Event>| event.annotation_key().is_some_and(|(target, kind)| target == seq && matches!(kind.as_slice(), b"d" | b"e"));
+    events.iter().rfind(is_change).map(|event| Event::clone(event))
+}
 
 impl Notifier {
     /// The message without `followers` and `quoted_author`, and the seq that it quotes. `None` if there is no message at `seq`.
     pub(super) async fn message(&self, room: RoomId, seq: u64) -> Result<Option<(Subject, Option<u64>)>, store::Error> {
         let Some(view) = self.host.room(room).await?.filter(|view| (1..=view.head).contains(&seq)) else { return Ok(None) };
-        let Some(event) = self.host.events(room, seq, seq).await?.pop() else { return Ok(None) };
+        let is_recent = view.head - seq < RECENT_EVENTS;
+        let events = self.host.events(room, seq, if is_recent { view.head } else { seq }).await?;
+        let Some(event) = events.first().filter(|event| event.seq == seq) else { return Ok(None) };
         let message = match &event.body {
             EventBody::Message(message) => Some(message),
             EventBody::Erased => None,
             _ => return Ok(None),
         };
-        let change = if seq < view.head { self.host.last_change(room, seq).await? } else { None };
+        let change = if is_recent { last_change(seq, &events) } else { self.host.last_change(room, seq).await? };
         let text = message.and_then(|message| match change.map(|change| change.body) {
             None => Some(message.text.clone()),
             Some(EventBody::Edit { text, .. }) => Some(text),

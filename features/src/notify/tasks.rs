@@ -6,25 +6,22 @@ use schema::{RoomId, UserId};
 use serde::{Deserialize, Serialize};
 
 use super::Notifier;
+use super::dispatch::Cause;
 use crate::jobs::{Handler, Job};
 
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Task {
     /// Decides again for users whose notification was not final.
-    FollowUp {
-        room: RoomId,
-        seq: u64,
-        users: Vec<UserId>,
-    },
+    FollowUp { room: RoomId, seq: u64, users: Vec<UserId> },
     /// Mails the user's unread mentions from before `until`.
-    Digest {
-        user: UserId,
-        until: u64,
-    },
-    Expire {
-        week: u64,
-    },
+    Digest { user: UserId, until: u64 },
+    /// Deletes the rows of the users whom `NotifiedUser` lists.
+    Expire { week: u64 },
+    /// Schedules `ExpireShard` for the week's shards from `first` on.
+    ExpireShards { week: u64, first: u16 },
+    /// Deletes the rows of the shard's users after `after`.
+    ExpireShard { week: u64, shard: u16, after: Option<UserId> },
 }
 
 impl Notifier {
@@ -42,11 +39,13 @@ impl Handler for Runner {
     async fn run(&self, job: &Job) -> anyhow::Result<()> {
         match serde_json::from_slice::<Task>(&job.payload)? {
             Task::FollowUp { room, seq, users } => match self.0.subject(room, seq).await? {
-                Some(subject) => self.0.dispatch(&subject, &users).await,
+                Some(subject) => self.0.dispatch(&subject, &users, Cause::FollowUp).await,
                 None => Ok(()),
             },
             Task::Digest { user, until } => self.0.send_digest(user, until).await,
             Task::Expire { week } => self.0.expire(week).await,
+            Task::ExpireShards { week, first } => self.0.schedule_shards(week, first).await,
+            Task::ExpireShard { week, shard, after } => self.0.expire_shard(week, shard, after).await,
         }
     }
 }

@@ -44,6 +44,7 @@ pub struct Content<'a> {
 #[derive(Default)]
 struct Annotations {
     edits: HashMap<(RoomId, u64), Vec<String>>,
+    custom_edits: HashMap<(RoomId, u64), Vec<Value>>,
     reactions: BTreeMap<(RoomId, u64, String), u64>,
 }
 
@@ -58,13 +59,13 @@ impl Content<'_> {
             described.extend(self.describe_room(room).await?);
         }
         add_json(archive, "rooms.json", &Value::Array(described)).await?;
-        let Annotations { edits, reactions } = self.annotations(&spans).await?;
+        let Annotations { edits, custom_edits, reactions } = self.annotations(&spans).await?;
         let reactions: Value = reactions
             .into_iter()
             .map(|((room, seq, emoji), at)| json!({ "room": room, "seq": seq, "emoji": emoji, "at": time(at) }))
             .collect();
         add_json(archive, "reactions.json", &reactions).await?;
-        self.write_messages(archive, &spans, edits).await?;
+        self.write_messages(archive, &spans, edits, custom_edits).await?;
         for file in &files {
             self.write_file(archive, file).await?;
         }
@@ -103,6 +104,9 @@ impl Content<'_> {
             for event in index::read(self.host, *span).await?.0 {
                 match &event.body {
                     EventBody::Edit { target, text } => found.edits.entry((span.room, *target)).or_default().push(text.clone()),
+                    EventBody::EditCustom { target, custom } => {
+                        found.custom_edits.entry((span.room, *target)).or_default().push(json!(custom))
+                    }
                     EventBody::React { target, emoji, on: true } => {
                         _ = found.reactions.insert((span.room, *target, emoji.clone()), event.at)
                     }
@@ -121,6 +125,7 @@ impl Content<'_> {
         archive: &mut ZipStream,
         spans: &[AuthorSpan],
         mut edits: HashMap<(RoomId, u64), Vec<String>>,
+        mut custom_edits: HashMap<(RoomId, u64), Vec<Value>>,
     ) -> anyhow::Result<()> {
         archive.start("messages.json", spans.len() as u64 * AuthorSpan::EVENTS * limits::TEXT_BYTES_MAX as u64)?;
         archive.write(b"[").await?;
@@ -128,7 +133,10 @@ impl Content<'_> {
         for span in spans {
             let mut text = String::new();
             for event in index::read(self.host, *span).await?.0 {
-                if let Some(message) = describe_message(&event, edits.remove(&(span.room, event.seq)).unwrap_or_default()) {
+                if let Some(mut message) = describe_message(&event, edits.remove(&(span.room, event.seq)).unwrap_or_default()) {
+                    for custom in custom_edits.remove(&(span.room, event.seq)).unwrap_or_default() {
+                        replace_custom(&mut message, custom);
+                    }
                     text += &format!("{separator}\n{message}");
                     separator = ",";
                 }
@@ -162,6 +170,15 @@ fn describe_message(event: &Event, mut edits: Vec<String>) -> Option<Value> {
         described["earlier_versions"] = json!(edits);
     }
     Some(described)
+}
+
+/// Keeps the replaced data in `earlier_custom`.
+fn replace_custom(message: &mut Value, custom: Value) {
+    let replaced = std::mem::replace(&mut message["custom"], custom);
+    match &mut message["earlier_custom"] {
+        Value::Array(earlier) => earlier.push(replaced),
+        absent => *absent = json!([replaced]),
+    }
 }
 
 /// RFC 3339, in UTC.

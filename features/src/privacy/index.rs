@@ -61,6 +61,10 @@ impl Consumer for Indexer {
             self.buffered.lock().insert(span);
             self.known.insert(span, ());
         }
+        // The purge that a floor starts must not be followed by a write of the spans below it.
+        if events.iter().any(|event| matches!(event.body, EventBody::HistoryDropped { .. })) {
+            self.flush().await?;
+        }
         Ok(self.waker.handle(room, events).await?)
     }
 
@@ -92,7 +96,7 @@ fn spans_of(event: &Event) -> impl Iterator<Item = AuthorSpan> {
         EventBody::Message(_) | EventBody::Edit { .. } | EventBody::EncryptedEdit { .. } | EventBody::React { .. } | EventBody::Erased => {
             (Some(event.user), &[][..])
         }
-        EventBody::Delete { reason: Some(_), .. } => (Some(event.user), &[][..]),
+        EventBody::Delete { reason: Some(_), .. } | EventBody::EditCustom { .. } => (Some(event.user), &[][..]),
         _ => (None, &[][..]),
     };
     let (room, span) = (event.room, (event.seq - 1) / AuthorSpan::EVENTS);

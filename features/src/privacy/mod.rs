@@ -14,5 +14,5 @@ pub use contributions::{Contributions, DocumentData};
 pub use eraser::{Accounts, Eraser};
 pub use erasures::{Erasures, is_erased};
 pub use exports::Exports;
-pub use index::Indexer;
+pub use index::{Indexer, rooms as rooms_ever_joined};
 pub use ledger::{Ledger, LedgerEntry};

@@ -1,8 +1,10 @@
 //! Retention, disappearing messages, and the purge of deleted rooms.
 //!
-//! An expired message is removed with an ordinary `Delete` event. History therefore stays gapless, request ids stay known, and every
-//! client and feed consumer handles expiry as it handles any deletion.
+//! A recent message expires with an ordinary `Delete` event, which every client handles. The room's floor then rises to its first
+//! remaining message, and the rows below it are purged. Old messages at the start of a room are removed by the floor alone.
 
+mod backfill;
+mod floor;
 mod plan;
 mod purge;
 mod sweep;
@@ -39,6 +41,14 @@ enum Task {
         workspace: RoomId,
         after: RoomId,
     },
+    /// Free the rows that the `history_dropped` event at `seq` announced.
+    Purge {
+        room: RoomId,
+        seq: u64,
+        after: u64,
+        through: u64,
+        is_repeat: bool,
+    },
 }
 
 #[derive(Clone)]
@@ -54,7 +64,7 @@ impl Retention {
 
     /// Deletes expired messages until the future is dropped.
     pub async fn work(self) {
-        jobs::run(self.queue.clone(), self).await;
+        tokio::join!(jobs::run(self.queue.clone(), self.clone()), self.backfill());
     }
 
     pub async fn policy(&self, user: UserId, room: RoomId) -> Result<RetentionPolicy, Error> {

@@ -7,13 +7,13 @@ use std::time::Duration;
 use anyhow::Context;
 use schema::RoomId;
 use schema::fate::Removal;
-use schema::record::{Channel, EXPIRED_REASON, ExpiredRanges, MessageTimer, RetentionRow};
+use schema::record::{Channel, ExpiredRanges, MessageTimer, RetentionRow};
 use schema::wire::from_msgpack;
 use store::{Put, Range, RecordsExt, Write};
 use tokio::time::Instant;
 
 use super::wake::POLL_FOR_MS;
-use super::{Retention, Task, plan};
+use super::{Retention, Task, floor, plan};
 use crate::jobs::{Handler, Job};
 use crate::{feed, now_ms};
 
@@ -22,15 +22,30 @@ const PAGE_CHANNELS: usize = 100;
 /// A room with a backlog yields to other rooms after this long.
 const TIME_SLICE: Duration = Duration::from_secs(2);
 const YIELD_MS: u64 = 500;
+/// How often a purge checks whether its event is projected.
+const PURGE_POLL_MS: u64 = 2_000;
+/// A purge is repeated once, for rows that a replaced node or a concurrent erasure wrote after it.
+const PURGE_REPEAT_MS: u64 = 15 * 60_000;
 /// The signal whose data is the room's expired ranges as JSON. Clients lower their unread counts with it.
 const EXPIRED_SIGNAL: &str = "expired";
 
 impl Handler for Retention {
+    /// Each step of a floor waits for the store's write barrier.
+    const TIMEOUT: Duration = Duration::from_secs(600);
+
     async fn run(&self, job: &Job) -> anyhow::Result<()> {
         match from_msgpack(&job.payload)? {
             Task::Sweep(room) => self.sweep(room, 0).await,
             Task::Wake(room) => self.sweep(room, now_ms() + POLL_FOR_MS).await,
             Task::WakeChannels { workspace, after } => self.wake_channels(workspace, after).await,
+            task @ Task::Purge { room, seq, after, through, is_repeat } => {
+                if !self.host.purge_dropped(room, seq, after, through).await? {
+                    self.schedule(now_ms() + PURGE_POLL_MS, task).await?;
+                } else if !is_repeat {
+                    self.schedule(now_ms() + PURGE_REPEAT_MS, Task::Purge { room, seq, after, through, is_repeat: true }).await?;
+                }
+                Ok(())
+            }
         }
     }
 }
@@ -68,6 +83,10 @@ impl Retention {
             }
             let is_saved = row == stored || matches!(self.host.records().store(&row, expect).await?, Put::Done { .. });
             if is_saved && !continues {
+                // Last, because it may wait for the write barrier, which must not delay the next expiry.
+                if next != Some(now) && floor::expired_prefix(&row) > 0 {
+                    self.drop_deleted_prefix(room).await?;
+                }
                 return Ok(());
             }
         }
@@ -85,8 +104,7 @@ impl Retention {
         let mut due = Vec::new();
         for timer in whole_room.iter_mut().chain(&mut row.timers) {
             let (from, end) = (timer.cursor + 1, timer.through.unwrap_or(view.head));
-            let events = self.host.events(row.room, from, end.min(timer.cursor + PAGE_EVENTS)).await?;
-            let step = plan::advance(timer, &events, now);
+            let step = self.advance(row.room, timer, end, floor::last_old_ordinal(view.ordinal), now).await?;
             if let Some(range) = step.expired {
                 plan::merge(&mut row.expired, range);
                 (row.pending, row.revision) = (Some((from, range.seq)), row.revision + 1);
@@ -102,23 +120,57 @@ impl Retention {
         Ok(due.into_iter().min())
     }
 
+    /// Applies the timer to the next page of events. Old messages at the start of the room are taken in larger steps, one floor each.
+    async fn advance(&self, room: RoomId, timer: &mut MessageTimer, end: u64, last_old: u64, now: u64) -> anyhow::Result<plan::Step> {
+        let (limit, mut expired) = (end.min(timer.cursor + floor::STEP_EVENTS_MAX), None);
+        loop {
+            let events = self.host.events(room, timer.cursor + 1, limit.min(timer.cursor + PAGE_EVENTS)).await?;
+            let step = plan::advance(timer, &events, now);
+            expired = step.expired.or(expired);
+            let is_old = timer.after_ordinal == 0 && events.last().is_some_and(|event| event.ordinal < last_old);
+            if step.due.is_some() || !is_old || timer.cursor >= limit {
+                return Ok(plan::Step { expired, ..step });
+            }
+        }
+    }
+
     async fn delete_pending(&self, row: &RetentionRow) -> anyhow::Result<()> {
-        let (room, Some((from, to))) = (row.room, row.pending) else { return Ok(()) };
+        let (room, Some((mut from, to))) = (row.room, row.pending) else { return Ok(()) };
         // Before the deletions: readers cache the ranges until the room's head moves.
         self.host.records().put_many(vec![Write::put(&ExpiredRanges { room, ranges: row.expired.clone() }, row.revision)]).await?;
+        let last_old = floor::last_old_ordinal(self.host.room(room).await?.context("the room does not exist")?.ordinal);
+        if last_old > 0
+            && to <= floor::expired_prefix(row)
+            && self.host.events(room, from, from).await?.iter().any(|event| event.ordinal <= last_old)
+        {
+            self.drop_old_messages(room, to, last_old).await?;
+            from = from.max(self.host.floor(room).await?.through + 1);
+        }
+        while from <= to {
+            self.delete_range(room, from, to.min(from + PAGE_EVENTS - 1)).await?;
+            from += PAGE_EVENTS;
+        }
+        self.host.signal_room(room, EXPIRED_SIGNAL, serde_json::to_string(&row.expired)?);
+        Ok(())
+    }
+
+    async fn delete_range(&self, room: RoomId, from: u64, to: u64) -> anyhow::Result<()> {
+        let head = self.host.room(room).await?.context("the room does not exist")?.head;
         let events = self.host.events(room, from, to).await?;
-        let targets: Vec<u64> = events.iter().filter(|event| event.body.is_message()).map(|event| event.seq).collect();
-        self.host.delete_messages(room, &targets, Some(EXPIRED_REASON)).await?;
+        let (messages, others): (Vec<_>, Vec<_>) = events.into_iter().partition(|event| event.body.is_message());
+        let targets: Vec<u64> = messages.iter().map(|message| message.seq).collect();
+        self.host.expire_messages(room, &targets, head).await?;
+        self.host.purge_mentions(&messages).await?;
         // Reactions and deletion reasons expire too, unless they belong to a message from before the timer.
         let mut orphans = Vec::new();
-        for event in events.into_iter().filter(|event| event.redacted(Removal::Retention).is_some()) {
+        for event in others {
             let target = event.body.target().unwrap_or(event.seq);
-            if !self.host.events(room, target, target).await?.iter().any(|event| event.body.is_message()) {
+            if event.redacted(Removal::Retention).is_some()
+                && !self.host.events(room, target, target).await?.iter().any(|event| event.body.is_message())
+            {
                 orphans.push(event);
             }
         }
-        self.host.redact(&orphans, Removal::Retention).await?;
-        self.host.signal_room(room, EXPIRED_SIGNAL, serde_json::to_string(&row.expired)?);
-        Ok(())
+        Ok(self.host.redact(&orphans, Removal::Retention).await?)
     }
 }

@@ -29,7 +29,7 @@ impl Waker {
 
     pub fn wants(&self, event: &Event) -> bool {
         match &event.body {
-            EventBody::Created { .. } | EventBody::RoomDeleted { .. } => true,
+            EventBody::Created { .. } | EventBody::RoomDeleted { .. } | EventBody::HistoryDropped { .. } => true,
             EventBody::Message(_) => self.checked.get(&event.room).is_none(),
             _ => false,
         }
@@ -46,6 +46,10 @@ impl Waker {
                 EventBody::RoomDeleted { .. } => {
                     super::purge::schedule(&self.retention.host, room, 1).await?;
                     true
+                }
+                &EventBody::HistoryDropped { after, through, .. } => {
+                    self.retention.schedule(0, Task::Purge { room, seq: event.seq, after, through, is_repeat: false }).await?;
+                    false
                 }
                 // Every wake stores the row, also in a channel that only inherits its policy.
                 _ => self.retention.load(room).await?.1 != Expect::Absent,

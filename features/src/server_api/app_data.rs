@@ -52,8 +52,7 @@ impl AppData {
     }
 
     /// Sets the external id, and the custom data unless the room already has some.
-    pub(super) async fn initialize_room(&self, external_id: &str, custom: Option<Custom>) -> Result<(), Error> {
-        let room = room_id(external_id);
+    pub(super) async fn initialize_room(&self, room: RoomId, external_id: &str, custom: Option<Custom>) -> Result<(), Error> {
         let change = |data: Option<RoomAppData>| {
             let custom = data.and_then(|data| data.custom).or_else(|| custom.clone());
             Ok(RoomAppData { room, external_id: Some(external_id.to_owned()), custom })

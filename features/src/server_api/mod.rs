@@ -3,8 +3,10 @@
 mod app_data;
 pub mod batch;
 mod keys;
+mod list;
 mod rooms;
 
 pub use app_data::{AppData, room_id};
 pub use keys::{ApiKeys, KEY_PREFIX};
+pub use list::RoomFilter;
 pub use rooms::ServerRooms;

@@ -1,21 +1,23 @@
-//! Creates rooms and changes their members and access policy as the system principal.
+//! Creates rooms and changes their settings, members and access policy as the system principal.
 
 use std::collections::HashSet;
 
 use schema::access::RoomAccess;
 use schema::client::RoomCommand;
-use schema::rest::{AddMember, BatchResults, ChangeMembers, EnsureRoom, ServerRoom};
+use schema::rest::{AddMember, BatchResults, ChangeMembers, EnsureRoom, ServerRoom, UpdateRoom};
 use schema::{ErrorCode, Role, RoomId, RoomKind, UserId};
 use uuid::Uuid;
 
-use super::app_data::{AppData, room_id};
+use super::app_data::AppData;
 use super::batch::{self, Item};
 use crate::integrations::validate;
+use crate::tenants::{prepare_room, room_id_in};
+use crate::workspaces::deliberate_cmid;
 use crate::{Error, Host, Rejected, derive_cmid};
 
 #[derive(Clone)]
 pub struct ServerRooms {
-    host: Host,
+    pub(super) host: Host,
     data: AppData,
 }
 
@@ -43,14 +45,21 @@ impl ServerRooms {
     }
 
     pub async fn ensure(&self, request: EnsureRoom) -> Result<ServerRoom, Error> {
+        self.ensure_in(None, request).await
+    }
+
+    /// With a `tenant`, the external id is unique within that workspace, and the room belongs to it.
+    pub async fn ensure_in(&self, tenant: Option<RoomId>, request: EnsureRoom) -> Result<ServerRoom, Error> {
         let EnsureRoom { external_id, kind, settings, owner, members, custom } = request;
         validate::line("external_id", &external_id, 1..=512)?;
         validate::require(kind != Some(RoomKind::Direct), "field `kind`: a direct room cannot have an external id; use a group of two")?;
-        let (room, mut created) = (room_id(&external_id), false);
+        let (room, mut created) = (room_id_in(tenant, &external_id), false);
         if self.host.room(room).await?.is_none() {
+            let kind = kind.unwrap_or(RoomKind::Group);
+            prepare_room(&self.host, tenant, room, kind).await?;
             // Stored first, so that the webhook for the room's first event can name it.
-            self.data.initialize_room(&external_id, None).await?;
-            let act = RoomCommand::Create { kind: kind.unwrap_or(RoomKind::Group), settings, members };
+            self.data.initialize_room(room, &external_id, None).await?;
+            let act = RoomCommand::Create { kind, settings, members };
             let cmid = derive_cmid(&[Uuid::now_v7().as_bytes()]);
             match self.host.submit(owner.unwrap_or(UserId::SYSTEM), room, cmid, act).await {
                 Ok(_) => created = true,
@@ -62,8 +71,27 @@ impl ServerRooms {
         // A deleted room must not get its data back.
         self.get(room).await?;
         // Also for an existing room, so that a retry completes an interrupted request.
-        self.data.initialize_room(&external_id, Some(custom.unwrap_or_default())).await?;
+        self.data.initialize_room(room, &external_id, Some(custom.unwrap_or_default())).await?;
         Ok(ServerRoom { created, ..self.get(room).await? })
+    }
+
+    /// Adds no event if the room already has these settings.
+    pub async fn update(&self, room: RoomId, update: UpdateRoom) -> Result<ServerRoom, Error> {
+        self.host.read_barrier(room).await?;
+        let current = self.get(room).await?;
+        let settings = update.apply(&current.settings);
+        if settings == current.settings {
+            return Ok(current);
+        }
+        // A room does not consult its workspace for the system principal.
+        if let Some(workspace) = settings.workspace
+            && self.host.room(workspace).await?.is_some_and(|view| view.settings.archived)
+        {
+            return Err(Error::new(ErrorCode::Archived, "the channel's workspace is archived; restore that first"));
+        }
+        self.host.submit(UserId::SYSTEM, room, deliberate_cmid(), RoomCommand::UpdateSettings(Box::new(update))).await?;
+        self.host.read_barrier(room).await?;
+        self.get(room).await
     }
 
     pub async fn access(&self, room: RoomId) -> Result<RoomAccess, Error> {

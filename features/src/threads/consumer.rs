@@ -28,11 +28,12 @@ impl Consumer for Threads {
     }
 
     fn wants(&self, event: &Event) -> bool {
-        root_of(event).is_some() || matches!(event.body, EventBody::Delete { .. })
+        root_of(event).is_some() || matches!(event.body, EventBody::Delete { .. } | EventBody::HistoryDropped { .. })
     }
 
     async fn handle(&self, room: RoomId, events: &[Arc<Event>]) -> anyhow::Result<()> {
-        let deleted = self.deleted_replies(room, events).await?;
+        let (events, dropped) = self.expand_floors(events).await?;
+        let deleted = self.deleted_replies(room, &events).await?;
         let targets: Vec<u64> = events.iter().filter_map(|event| event.body.target()).collect();
         let mut by_root: BTreeMap<u64, Vec<Arc<Event>>> = BTreeMap::new();
         // A reply that this batch also deletes is never counted.
@@ -48,7 +49,7 @@ impl Consumer for Threads {
                 self.apply(thread, &events, &deleted).await?;
             }
         }
-        Ok(())
+        Ok(self.purge_replies(&dropped).await?)
     }
 }
 

@@ -4,18 +4,16 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::try_join_all;
 use schema::authz::Action;
 use schema::mention::Mentions;
-use schema::record::{ThreadFollowersRow, ThreadMarker, ThreadRow};
+use schema::record::{ThreadFollowersRow, ThreadMarker, ThreadRow, ThreadUpdate};
 use schema::{ErrorCode, Event, RoomId, UserId};
 use tokio::time::{Instant, sleep};
 
-use super::{Threads, markers, rows};
+use super::{Threads, list, markers, rows};
 use crate::{Error, Host};
 
 const FOLLOWERS_MAX: usize = 10_000;
-const USERS_AT_ONCE: usize = 16;
 const CATCH_UP_WITHIN: Duration = Duration::from_secs(5);
 
 /// The room's current members who follow the thread. Waits briefly until the reply with the seq `reply` has been counted.
@@ -29,19 +27,9 @@ pub async fn followers(host: &Host, room: RoomId, root: u64, reply: u64) -> Resu
     members_among(host, room, &row.following).await
 }
 
-/// The user's read marker in the thread, or 0.
-pub async fn read_seq(host: &Host, user: UserId, room: RoomId, root: u64) -> Result<u64, store::Error> {
-    let list = rows::load(host, rows::followed(user)).await?;
-    Ok(markers::position(&list.threads, room, root).map_or(0, |index| list.threads[index].read))
-}
-
 async fn members_among(host: &Host, room: RoomId, users: &[UserId]) -> Result<Vec<UserId>, store::Error> {
-    let mut members = Vec::new();
-    for chunk in users.chunks(USERS_AT_ONCE) {
-        let roles = host.roles(room, chunk).await?;
-        members.extend(chunk.iter().zip(roles).filter_map(|(user, role)| role.map(|_| *user)));
-    }
-    Ok(members)
+    let are_members = host.are_members(room, users).await?;
+    Ok(users.iter().zip(are_members).filter_map(|(user, is_member)| is_member.then_some(*user)).collect())
 }
 
 /// Has no effect if the user unfollowed at or after the seq `as_of`.
@@ -66,27 +54,28 @@ impl Threads {
         // Viewers can reply but cannot follow. Listing them would fill the row, and erasure would not find them there.
         let authors: BTreeSet<UserId> = replies.iter().map(|reply| reply.user).collect();
         let authors = members_among(&self.host, room, &Vec::from_iter(authors)).await?;
-        let row = rows::update(&self.host, rows::followers(room, root), |row| {
+        let add = |row: &mut ThreadFollowersRow| {
             involved.iter().for_each(|user| add_follower(row, *user, 0));
             replies.iter().filter(|reply| authors.contains(&reply.user)).for_each(|reply| add_follower(row, reply.user, reply.seq));
-        })
-        .await?;
+        };
+        let stored = rows::load(&self.host, rows::followers(room, root)).await?;
+        let mut row = stored.clone();
+        add(&mut row);
         let followers = members_among(&self.host, room, &row.following).await?;
-        let Some(last) = replies.last().map(|reply| reply.seq) else { return Ok(followers) };
-        for chunk in followers.chunks(USERS_AT_ONCE) {
-            let mut updates = Vec::new();
-            for user in chunk {
-                let own = replies.iter().rfind(|reply| reply.user == *user).map_or(0, |reply| reply.seq);
-                updates.push(self.move_to_top(*user, ThreadMarker { room, root, last, read: before.last_seq }, own));
-            }
-            try_join_all(updates).await?;
+        let Some(last) = replies.last() else { return Ok(followers) };
+        let added = &row.following[stored.following.len()..];
+        let update_for = |&user: &UserId| {
+            let own = replies.iter().rfind(|reply| reply.user == user).map_or(0, |reply| reply.seq);
+            let is_personal = own > 0 || added.contains(&user);
+            ThreadUpdate { user, room, root, last: last.seq, at: last.at, previous: before.last_seq, own, is_personal }
+        };
+        let updates: Vec<ThreadUpdate> = followers.iter().map(update_for).collect();
+        // New followers are stored afterwards, so that a replay still finds them new.
+        list::record(&self.host, &updates).await?;
+        if row != stored {
+            rows::update(&self.host, rows::followers(room, root), add).await?;
         }
         Ok(followers)
-    }
-
-    async fn move_to_top(&self, user: UserId, new: ThreadMarker, read: u64) -> Result<(), store::Error> {
-        let update = rows::update(&self.host, rows::followed(user), |list| markers::move_to_top(&mut list.threads, new, read));
-        update.await.map(drop)
     }
 
     /// The room's head. Errors: `NotFound` if the user may not read the room, or it has no event `root`.
@@ -107,7 +96,8 @@ impl Threads {
         if !row.following.contains(&user) {
             return Err(Error::new(ErrorCode::TooLong, format!("a thread can have at most {FOLLOWERS_MAX} followers")));
         }
-        self.move_to_top(user, ThreadMarker { room, root, last: thread.last_seq.max(root), read: head }, 0).await?;
+        let marker = ThreadMarker { room, root, last: thread.last_seq.max(root), read: head };
+        list::change(&self.host, user, |threads| markers::move_to_top(threads, marker, 0)).await?;
         self.host.signal_user(user, "threads", "");
         Ok(())
     }
@@ -122,7 +112,7 @@ impl Threads {
             row.unfollowed.truncate(FOLLOWERS_MAX);
         })
         .await?;
-        rows::update(&self.host, rows::followed(user), |list| markers::unfollow(&mut list.threads, room, root)).await?;
+        list::change(&self.host, user, |threads| markers::unfollow(threads, room, root)).await?;
         self.host.signal_user(user, "threads", "");
         Ok(())
     }
@@ -130,7 +120,7 @@ impl Threads {
     /// The marker only rises.
     pub async fn mark_read(&self, user: UserId, room: RoomId, root: u64, seq: u64) -> Result<(), Error> {
         let seq = seq.min(self.head_for(user, room, root).await?);
-        rows::update(&self.host, rows::followed(user), |list| markers::mark_read(&mut list.threads, room, root, seq)).await?;
+        list::change(&self.host, user, |threads| markers::mark_read(threads, room, root, seq)).await?;
         self.host.signal_user(user, "threads", "");
         Ok(())
     }

@@ -3,7 +3,7 @@
 //! A reply can notify a user who does not follow its thread, so reading any thread must be recorded.
 
 use schema::RoomId;
-use schema::record::ThreadMarker;
+use schema::record::{ThreadMarker, ThreadUpdate};
 
 /// A thread that drops off a user's list stays followed, and returns with its next reply.
 const LISTED_MAX: usize = 500;
@@ -22,6 +22,18 @@ pub fn move_to_top(markers: &mut Vec<ThreadMarker>, new: ThreadMarker, read: u64
     let read = if is_followed(&old) { read } else { read.max(new.read) };
     markers.insert(0, ThreadMarker { last: old.last.max(new.last), read: old.read.max(read), ..new });
     markers.truncate(LISTED_MAX);
+}
+
+/// Applies the updates, oldest first. One that the markers already include does not move its thread.
+pub fn apply(markers: &mut Vec<ThreadMarker>, updates: &[ThreadUpdate]) {
+    let mut updates = updates.to_vec();
+    updates.sort_by_key(|update| (update.at, update.last, !update.is_personal));
+    for ThreadUpdate { room, root, last, previous, own, .. } in updates {
+        match position(markers, room, root).filter(|index| markers[*index].last >= last) {
+            Some(index) => markers[index].read = markers[index].read.max(own),
+            None => move_to_top(markers, ThreadMarker { room, root, last, read: previous }, own),
+        }
+    }
 }
 
 pub fn mark_read(markers: &mut Vec<ThreadMarker>, room: RoomId, root: u64, read: u64) {

@@ -4,16 +4,21 @@
 //! posting costs nothing extra. Clients receive the signals `thread` (a room's summary changed), `threads` and `saved`.
 
 mod consumer;
+mod dropped;
 mod following;
+mod list;
 mod markers;
 mod read;
 mod rows;
 mod saved;
 
-use schema::UserId;
-use schema::record::Record;
+use std::collections::BTreeSet;
 
-pub use self::following::{followers, read_seq};
+use schema::record::Record;
+use schema::{RoomId, UserId};
+
+pub use self::following::followers;
+pub use self::list::read_seq;
 use crate::Host;
 use crate::personal::{BoxFuture, PersonalData};
 
@@ -36,7 +41,7 @@ impl PersonalData for Threads {
 
     fn export(&self, user: UserId) -> BoxFuture<'_, anyhow::Result<serde_json::Value>> {
         Box::pin(async move {
-            let threads = rows::load(&self.host, rows::followed(user)).await?.threads;
+            let threads = list::load(&self.host, user).await?;
             let (followed, read): (Vec<_>, Vec<_>) = threads.into_iter().partition(markers::is_followed);
             let saved = rows::load(&self.host, rows::saved(user)).await?.messages;
             let saved: Vec<_> =
@@ -47,10 +52,14 @@ impl PersonalData for Threads {
 
     fn erase(&self, user: UserId) -> BoxFuture<'_, anyhow::Result<()>> {
         Box::pin(async move {
-            for thread in rows::load(&self.host, rows::followed(user)).await?.threads {
-                rows::update(&self.host, rows::followers(thread.room, thread.root), |row| row.following.retain(|each| *each != user))
-                    .await?;
+            let updates = list::updates(&self.host, user).await?;
+            let listed = rows::load(&self.host, rows::followed(user)).await?.threads;
+            let mut threads: BTreeSet<(RoomId, u64)> = listed.iter().map(|thread| (thread.room, thread.root)).collect();
+            threads.extend(updates.iter().map(|update| (update.room, update.root)));
+            for (room, root) in threads {
+                rows::update(&self.host, rows::followers(room, root), |row| row.following.retain(|each| *each != user)).await?;
             }
+            list::delete_updates(&self.host, &updates).await?;
             self.host.records().delete(rows::followed(user).key()).await?;
             self.host.records().delete(rows::saved(user).key()).await?;
             Ok(())

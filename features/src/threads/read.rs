@@ -9,7 +9,7 @@ use schema::{ErrorCode, RoomId, UserId};
 use store::{Range, RecordsExt};
 
 use super::markers::is_followed;
-use super::{Threads, read_seq, rows};
+use super::{Threads, list, read_seq, rows};
 use crate::Error;
 use crate::platform::current;
 
@@ -79,7 +79,7 @@ impl Threads {
 
     /// Starts at the entry `offset` of the user's list.
     pub async fn followed(&self, user: UserId, only_unread: bool, offset: usize, limit: usize) -> Result<FollowedThreads, Error> {
-        let mut markers = rows::load(&self.host, rows::followed(user)).await?.threads;
+        let mut markers = list::load(&self.host, user).await?;
         markers.retain(is_followed);
         let (mut threads, mut next) = (Vec::<FollowedThread>::new(), offset);
         while next < markers.len() && threads.len() < limit {

@@ -79,7 +79,7 @@ impl BeforeSend {
             Ok(true) => return Verdict::Allow,
             Err(error) => return Verdict::Reject(error.into()),
         }
-        let target = if let RoomCommand::Edit { target, .. } = act { Some(*target) } else { None };
+        let target = if let RoomCommand::Edit { target, .. } | RoomCommand::EditCustom { target, .. } = act { Some(*target) } else { None };
         let response = self.call(record, user, order, &message, target).await;
         response.and_then(|response| verdict(response, message, target)).unwrap_or_else(|error| {
             tracing::warn!(%error, "before-send hook failed");
@@ -101,7 +101,8 @@ impl BeforeSend {
         target: Option<u64>,
     ) -> Result<Response, Failure> {
         let external_id = self.data.external_id(order.room).await.map_err(|error| Failure::new(error.detail))?;
-        let data = json!({ "room": order.room, "room_external_id": external_id, "user": user, "message": message, "target": target });
+        let mut data = json!({ "room": order.room, "room_external_id": external_id, "user": user, "message": message, "target": target });
+        self.registry.external_ids.complete(&mut data, user, order.room).await.map_err(|error| Failure::new(error.detail))?;
         let timeout = Duration::from_millis(record.hook.timeout_ms.into());
         let hook = Endpoint { url: &record.hook.url, secret: &record.secret, previous_secret: None, timeout };
         // Not the cmid: a client chooses that, and could reuse the id of an approved message with an endpoint that caches its answers.
@@ -119,6 +120,7 @@ fn content(act: &RoomCommand) -> Option<Message> {
     match act {
         RoomCommand::Post { text, reply, origin: None } => Some(Message { text: text.clone(), reply: *reply, ..Message::default() }),
         RoomCommand::PostMessage(message) if message.encrypted.is_none() => Some((**message).clone()),
+        RoomCommand::EditCustom { custom, .. } => Some(Message { custom: Some(custom.clone()), ..Message::default() }),
         RoomCommand::Edit { text, .. } => Some(Message { text: text.clone(), ..Message::default() }),
         _ => None,
     }
@@ -138,6 +140,10 @@ fn verdict(response: Response, message: Message, target: Option<u64>) -> Result<
             let (text, custom) = (text.unwrap_or_else(|| message.text.clone()), custom.or_else(|| message.custom.clone()));
             Ok(match target {
                 _ if text == message.text && custom == message.custom => Verdict::Allow,
+                // Of all edits, only one of custom data has any.
+                Some(target) if message.custom.is_some() => {
+                    Verdict::Rewrite(RoomCommand::EditCustom { target, custom: custom.unwrap_or_default() })
+                }
                 Some(target) => Verdict::Rewrite(RoomCommand::Edit { target, text }),
                 None => Verdict::Rewrite(RoomCommand::post(Message { text, custom, rewritten: true, ..message })),
             })

@@ -1,18 +1,22 @@
-//! The delivery log: one bounded row per webhook, into which each node merges its attempts once a second.
+//! The delivery log: bounded rows for each webhook. Once a second, each node merges its attempts into a random one of them.
 
 use std::collections::HashMap;
 use std::time::Duration;
 
 use parking_lot::Mutex;
 use schema::IntegrationId;
-use schema::record::WebhookLog;
+use schema::level::FeatureLevel;
+use schema::record::{Key, WebhookLogShard};
 use schema::rest::WebhookDelivery;
 
 use crate::integrations::Registry;
 use crate::platform::rows;
+use crate::{Error, Host};
 
 /// Successes and failures are counted apart, so that a busy webhook's failures stay visible.
 const KEPT_PER_OUTCOME: usize = 100;
+/// Part of the stored format.
+const SHARDS: u8 = 64;
 const FLUSH_EVERY: Duration = Duration::from_secs(1);
 
 #[derive(Default)]
@@ -38,18 +42,31 @@ impl DeliveryLog {
                 if !registry.current().webhooks.contains_key(&webhook) {
                     continue;
                 }
-                let merge = |stored: Option<WebhookLog>| {
+                let shard = registry.host.has_level(FeatureLevel::SCALABLE_FEATURES).then(|| rand::random_range(0..SHARDS));
+                let merge = |stored: Option<WebhookLogShard>| {
                     let mut deliveries = stored.map(|log| log.deliveries).unwrap_or_default();
                     deliveries.extend_from_slice(&recent);
                     keep_latest(&mut deliveries);
-                    Ok(WebhookLog { webhook, deliveries })
+                    Ok(WebhookLogShard { webhook, shard, deliveries })
                 };
-                if let Err(error) = rows::update(&registry.host, WebhookLog::key_of(webhook), merge).await {
+                if let Err(error) = rows::update(&registry.host, WebhookLogShard::key_of(webhook, shard), merge).await {
                     tracing::warn!(%webhook, %error, "cannot store webhook log entries; deliveries are not affected");
                 }
             }
         }
     }
+}
+
+/// Every row of a webhook's log, including the single one of release 0.2.0.
+pub fn keys(webhook: IntegrationId) -> Vec<Key> {
+    (0..SHARDS).map(Some).chain([None]).map(|shard| WebhookLogShard::key_of(webhook, shard)).collect()
+}
+
+pub async fn read(host: &Host, webhook: IntegrationId) -> Result<Vec<WebhookDelivery>, Error> {
+    let shards = rows::get_all::<WebhookLogShard>(host, keys(webhook)).await?;
+    let mut deliveries: Vec<_> = shards.into_iter().flatten().flat_map(|shard| shard.deliveries).collect();
+    keep_latest(&mut deliveries);
+    Ok(deliveries)
 }
 
 fn keep_latest(deliveries: &mut Vec<WebhookDelivery>) {

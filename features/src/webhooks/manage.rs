@@ -1,12 +1,13 @@
 //! Creates, changes and deletes webhooks.
 
-use schema::record::{BeforeSendRecord, WebhookLog, WebhookRecord};
+use schema::level::FeatureLevel;
+use schema::record::{BeforeSendRecord, StoredWebhook, WebhookRecord};
 use schema::rest::{self, CreateWebhook, CreatedWebhook, SigningSecret, UpdateWebhook, Webhook, WebhookDelivery};
 use schema::{ErrorCode, IntegrationId};
 use store::{Expect, RecordsExt};
 use uuid::Uuid;
 
-use super::Webhooks;
+use super::{Webhooks, coverage, log};
 use crate::integrations::{secret, validate};
 use crate::platform::rows;
 use crate::{Error, now_ms};
@@ -26,7 +27,7 @@ impl Webhooks {
         self.outbound.check(&url).await?;
         validate::capacity("webhooks", self.registry.current().webhooks.len(), WEBHOOKS_MAX)?;
         let webhook = Webhook { id: IntegrationId(Uuid::now_v7()), url, events, rooms, paused: false, created_at: now_ms() };
-        check_filters(&webhook)?;
+        self.check_filters(&webhook)?;
         let record = WebhookRecord { webhook, secret: secret::signing()?, previous: None };
         self.registry.host.records().store(&record, Expect::Absent).await?;
         self.registry.publish().await?;
@@ -37,36 +38,38 @@ impl Webhooks {
         if let Some(url) = &request.url {
             self.outbound.check(url).await?;
         }
-        let record = rows::update(&self.registry.host, WebhookRecord::key_of(&id), |record: Option<WebhookRecord>| {
-            let WebhookRecord { webhook: old, secret, previous } = record.ok_or(ErrorCode::NotFound)?;
+        let stored = rows::update(&self.registry.host, WebhookRecord::key_of(&id), |stored: Option<StoredWebhook>| {
+            let mut stored = stored.ok_or(ErrorCode::NotFound)?;
             let UpdateWebhook { url, events, rooms, paused } = request.clone();
-            let webhook = Webhook {
+            if let Some(rooms) = &rooms {
+                stored.extra = coverage::with_rooms(&stored, rooms, now_ms());
+            }
+            let old = stored.record.webhook.clone();
+            stored.record.webhook = Webhook {
                 url: url.unwrap_or(old.url),
                 events: events.unwrap_or(old.events),
                 rooms: rooms.unwrap_or(old.rooms),
                 paused: paused.unwrap_or(old.paused),
                 ..old
             };
-            check_filters(&webhook)?;
-            Ok(WebhookRecord { webhook, secret, previous })
+            self.check_filters(&stored.record.webhook)?;
+            Ok(stored)
         })
         .await?;
         self.registry.publish().await?;
-        Ok(record.webhook)
+        Ok(stored.record.webhook)
     }
 
     pub async fn rotate_secret(&self, id: IntegrationId) -> Result<SigningSecret, Error> {
-        let record = rows::update(&self.registry.host, WebhookRecord::key_of(&id), |record: Option<WebhookRecord>| {
-            let old = record.ok_or(ErrorCode::NotFound)?;
-            Ok(WebhookRecord {
-                webhook: old.webhook,
-                secret: secret::signing()?,
-                previous: Some((old.secret, now_ms() + ROTATION_OVERLAP_MS)),
-            })
+        let stored = rows::update(&self.registry.host, WebhookRecord::key_of(&id), |stored: Option<StoredWebhook>| {
+            let mut stored = stored.ok_or(ErrorCode::NotFound)?;
+            let old = std::mem::replace(&mut stored.record.secret, secret::signing()?);
+            stored.record.previous = Some((old, now_ms() + ROTATION_OVERLAP_MS));
+            Ok(stored)
         })
         .await?;
         self.registry.publish().await?;
-        Ok(SigningSecret { secret: record.secret })
+        Ok(SigningSecret { secret: stored.record.secret })
     }
 
     pub async fn delete(&self, id: IntegrationId) -> Result<(), Error> {
@@ -76,15 +79,18 @@ impl Webhooks {
 
     pub async fn deliveries(&self, id: IntegrationId) -> Result<Vec<WebhookDelivery>, Error> {
         self.stored(id).await?.ok_or(ErrorCode::NotFound)?;
-        Ok(rows::get::<WebhookLog>(&self.registry.host, WebhookLog::key_of(id)).await?.map(|log| log.deliveries).unwrap_or_default())
+        log::read(&self.registry.host, id).await
     }
 
     pub(super) async fn stored(&self, id: IntegrationId) -> Result<Option<WebhookRecord>, Error> {
         rows::get(&self.registry.host, WebhookRecord::key_of(&id)).await
     }
-}
 
-fn check_filters(webhook: &Webhook) -> Result<(), Error> {
-    validate::require(webhook.events.len() <= 10, "field `events`: must have at most 10 items")?;
-    validate::require(webhook.rooms.len() <= 200, "field `rooms`: must have at most 200 items")
+    fn check_filters(&self, webhook: &Webhook) -> Result<(), Error> {
+        if webhook.events.iter().any(|kind| kind.feature_level() >= FeatureLevel::APPLICATIONS) {
+            self.registry.require_level("these event types")?;
+        }
+        validate::require(webhook.events.len() <= 32, "field `events`: must have at most 32 items")?;
+        validate::require(webhook.rooms.len() <= 200, "field `rooms`: must have at most 200 items")
+    }
 }

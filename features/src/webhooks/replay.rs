@@ -25,6 +25,9 @@ struct Replay {
     room: RoomId,
     from: u64,
     to: u64,
+    /// The requests for the event at `from` that have succeeded.
+    #[serde(default)]
+    parts_sent: usize,
 }
 
 impl Webhooks {
@@ -36,7 +39,7 @@ impl Webhooks {
         let head = self.registry.host.room(room).await?.ok_or_else(|| Error::new(ErrorCode::NotFound, "field `room`: no such room"))?.head;
         let (from, to) = (from.max(1), to.unwrap_or(head).min(head));
         validate::require(from <= to, format!("field `from`: must not exceed {to}, the last seq to send"))?;
-        self.replays.schedule(now_ms(), to_msgpack(&Replay { webhook: id, room, from, to })).await?;
+        self.replays.schedule(now_ms(), to_msgpack(&Replay { webhook: id, room, from, to, parts_sent: 0 })).await?;
         Ok(())
     }
 
@@ -47,10 +50,15 @@ impl Webhooks {
             let events = self.registry.host.events(replay.room, replay.from, replay.to.min(replay.from + EVENTS_PER_READ - 1)).await?;
             anyhow::ensure!(!events.is_empty(), "the room's history is not available");
             for event in events {
-                if matches_filters(&record.webhook, &event) {
-                    self.deliver(record, &event, true).await?;
+                let parts = if matches_filters(&record.webhook, &event) { self.parts(&event).await? } else { Vec::new() };
+                for part in parts.into_iter().skip(replay.parts_sent) {
+                    self.deliver(record, &event, part, true).await?;
+                    replay.parts_sent += 1;
+                    if started.elapsed() >= STEP {
+                        return Ok(());
+                    }
                 }
-                replay.from = event.seq + 1;
+                (replay.from, replay.parts_sent) = (event.seq + 1, 0);
                 if started.elapsed() >= STEP {
                     return Ok(());
                 }
@@ -65,9 +73,9 @@ impl Handler for Webhooks {
         let mut replay: Replay = from_msgpack(&job.payload).ok().context("cannot decode a webhook replay")?;
         let Some(record) = self.stored(replay.webhook).await? else { return Ok(()) };
         anyhow::ensure!(!record.webhook.paused, "the webhook is paused");
-        let first = replay.from;
+        let first = (replay.from, replay.parts_sent);
         let result = self.replay_step(&record, &mut replay).await;
-        if replay.from == first {
+        if (replay.from, replay.parts_sent) == first {
             return result;
         }
         if replay.from <= replay.to {

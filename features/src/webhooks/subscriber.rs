@@ -5,12 +5,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use schema::record::WebhookRecord;
+use schema::record::StoredWebhook;
 use schema::{Event, EventBody, RoomId};
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep};
 
 use super::Webhooks;
+use super::coverage::starts_at;
 use super::delivery::matches_filters;
 use crate::feed::{Consumer, last_seq_before};
 
@@ -20,17 +21,20 @@ const RETRY_AFTER_MAX: Duration = Duration::from_secs(600);
 pub struct Subscriber {
     name: &'static str,
     webhooks: Webhooks,
-    record: watch::Receiver<Arc<WebhookRecord>>,
-    /// The seq at which a room's batch failed. The feed repeats the whole batch, and the events before it are skipped.
-    resume_at: Mutex<HashMap<RoomId, u64>>,
+    record: watch::Receiver<Arc<StoredWebhook>>,
+    /// The `rooms` filter when the consumer started, sorted.
+    rooms: Vec<RoomId>,
+    /// The seq and part at which a room's batch failed. The feed repeats the whole batch, and everything before it is skipped.
+    resume_at: Mutex<HashMap<RoomId, (u64, Option<u64>)>>,
     /// Set while no attempt of any room succeeds.
     failing_since: Mutex<Option<Instant>>,
     recovered: Notify,
 }
 
 impl Subscriber {
-    pub fn new(name: &'static str, webhooks: Webhooks, record: watch::Receiver<Arc<WebhookRecord>>) -> Self {
-        Self { name, webhooks, record, resume_at: Mutex::default(), failing_since: Mutex::default(), recovered: Notify::new() }
+    pub fn new(name: &'static str, webhooks: Webhooks, record: watch::Receiver<Arc<StoredWebhook>>, mut rooms: Vec<RoomId>) -> Self {
+        rooms.sort_unstable();
+        Self { name, webhooks, record, rooms, resume_at: Mutex::default(), failing_since: Mutex::default(), recovered: Notify::new() }
     }
 
     /// Waits for half the length of the outage. It occupies a feed worker, which bounds the load on a dead endpoint however many rooms
@@ -44,15 +48,16 @@ impl Subscriber {
         }
     }
 
-    async fn deliver(&self, event: &Event) -> anyhow::Result<()> {
+    async fn deliver(&self, event: &Event, part: Option<u64>) -> anyhow::Result<()> {
         let mut changes = self.record.clone();
-        let record = changes.borrow_and_update().clone();
+        let stored = changes.borrow_and_update().clone();
+        let record = &stored.record;
         if record.webhook.paused {
             changes.changed().await?;
             // The feed reads the batch again, because messages may have been deleted meanwhile.
             anyhow::bail!("the webhook was paused");
         }
-        if let Err(failure) = self.webhooks.deliver(&record, event, false).await {
+        if let Err(failure) = self.webhooks.deliver(record, event, part, false).await {
             tokio::select! {
                 () = self.back_off(failure.retry_after) => {}
                 _ = changes.changed() => {}
@@ -72,25 +77,36 @@ impl Consumer for Subscriber {
     }
 
     fn wants(&self, event: &Event) -> bool {
-        let record = self.record.borrow();
+        let stored = self.record.borrow();
         let is_imported = matches!(&event.body, EventBody::Message(message) if message.origin.is_some());
-        event.at >= record.webhook.created_at && !is_imported && matches_filters(&record.webhook, event)
+        !is_imported && matches_filters(&stored.record.webhook, event) && event.at >= starts_at(&stored, event.room)
+    }
+
+    fn rooms(&self) -> Option<&[RoomId]> {
+        (!self.rooms.is_empty()).then_some(&self.rooms[..])
+    }
+
+    fn starts_at(&self, room: RoomId) -> u64 {
+        starts_at(&self.record.borrow(), room)
     }
 
     async fn bootstrap(&self, room: RoomId, head: u64) -> anyhow::Result<u64> {
-        let created_at = self.record.borrow().webhook.created_at;
-        last_seq_before(&self.webhooks.registry.host, room, head, created_at).await
+        last_seq_before(&self.webhooks.registry.host, room, head, self.starts_at(room)).await
     }
 
     async fn handle(&self, room: RoomId, events: &[Arc<Event>]) -> anyhow::Result<()> {
-        let first = self.resume_at.lock().remove(&room).unwrap_or(0);
-        let delivered = events.partition_point(|event| event.seq < first);
-        for event in &events[delivered..] {
-            if let Err(error) = self.deliver(event).await {
-                self.resume_at.lock().insert(room, event.seq);
-                return Err(error);
+        let first = self.resume_at.lock().get(&room).copied().unwrap_or_default();
+        for event in events.iter().skip(events.partition_point(|event| event.seq < first.0)) {
+            let mut parts = self.webhooks.parts(event).await?;
+            parts.retain(|part| (event.seq, *part) >= first);
+            for part in parts {
+                if let Err(error) = self.deliver(event, part).await {
+                    self.resume_at.lock().insert(room, (event.seq, part));
+                    return Err(error);
+                }
             }
         }
+        self.resume_at.lock().remove(&room);
         Ok(())
     }
 }

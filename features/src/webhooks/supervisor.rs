@@ -4,14 +4,16 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use futures_util::FutureExt;
-use schema::record::{ERASURE_STAMP, FeedCursor, WebhookLog, WebhookRecord};
+use schema::level::FeatureLevel;
+use schema::record::{ERASURE_STAMP, FeedCursor, StoredWebhook, WebhookRecord};
 use schema::{IntegrationId, RoomId, SlotId};
 use store::{Range, Write};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
-use super::Webhooks;
+use super::notices::NoticeSender;
 use super::subscriber::Subscriber;
+use super::{Webhooks, log};
 use crate::{Host, feed, jobs};
 
 /// Requests in flight per webhook and node, each for a different room.
@@ -22,11 +24,17 @@ impl Webhooks {
     /// Delivers the events of this node's rooms. It does nothing until the first webhook exists.
     pub async fn run(self) {
         let _ = self.registry.watch().wait_for(|snapshot| !snapshot.webhooks.is_empty()).await.is_ok();
-        tokio::join!(self.supervise(), self.log.run(&self.registry), jobs::run(self.replays.clone(), self.clone()));
+        tokio::join!(self.supervise(), self.log.run(&self.registry), jobs::run(self.replays.clone(), self.clone()), self.send_notices());
+    }
+
+    async fn send_notices(&self) {
+        self.registry.host.until_level(FeatureLevel::APPLICATIONS).await;
+        let run = |queue: &jobs::Queue| jobs::run(queue.clone(), NoticeSender(self.clone())).boxed();
+        tokio::join!(run(&self.notices.accounts), run(&self.notices.clicks));
     }
 
     async fn supervise(&self) {
-        let mut running: HashMap<IntegrationId, watch::Sender<Arc<WebhookRecord>>> = HashMap::new();
+        let mut running: HashMap<IntegrationId, watch::Sender<Arc<StoredWebhook>>> = HashMap::new();
         let (mut snapshots, mut tasks) = (self.registry.watch(), JoinSet::new());
         loop {
             let snapshot = snapshots.borrow_and_update().clone();
@@ -47,13 +55,21 @@ impl Webhooks {
     }
 
     /// Runs until the sender of `record` is dropped.
-    async fn consume(self, id: IntegrationId, mut record: watch::Receiver<Arc<WebhookRecord>>) {
+    async fn consume(self, id: IntegrationId, mut record: watch::Receiver<Arc<StoredWebhook>>) {
         // The feed needs a static name. This leaks 44 bytes for each webhook that an administrator creates.
         let name: &'static str = format!("webhook:{id}").leak();
-        let subscriber = Subscriber::new(name, self.clone(), record.clone());
-        tokio::select! {
-            () = feed::run(self.registry.host.clone(), subscriber, feed::Limits { concurrency: CONCURRENCY, ..feed::Limits::default() }) => {}
-            () = async { while record.changed().await.is_ok() {} } => {}
+        // A change of rooms restarts the consumer, whose scan then covers the new ones.
+        loop {
+            let rooms = record.borrow_and_update().record.webhook.rooms.clone();
+            let subscriber = Subscriber::new(name, self.clone(), record.clone(), rooms.clone());
+            let limits = feed::Limits { concurrency: CONCURRENCY, ..feed::Limits::default() };
+            let is_changed = tokio::select! {
+                () = feed::run(self.registry.host.clone(), subscriber, limits) => false,
+                is_changed = async { record.wait_for(|stored| stored.record.webhook.rooms != rooms).await.is_ok() } => is_changed,
+            };
+            if !is_changed {
+                break;
+            }
         }
         // Otherwise the last values would keep an alert firing.
         metrics::gauge!("hubbub_feed_lag_seconds", "consumer" => name).set(0.0);
@@ -81,5 +97,9 @@ async fn clean_up(host: &Host, id: IntegrationId, consumer: &str) -> Result<(), 
             records.put_many(deletions).await?;
         }
     }
-    records.delete(WebhookLog::key_of(id)).await
+    let found = records.scan_all(log::keys(id).into_iter().map(Range::one).collect()).await?;
+    for row in found.into_iter().flatten() {
+        records.delete(row.key).await?;
+    }
+    Ok(())
 }

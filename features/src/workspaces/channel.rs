@@ -5,12 +5,24 @@ use std::sync::Arc;
 
 use futures_util::future::join_all;
 use schema::client::RoomCommand;
-use schema::{ErrorCode, Event, EventBody, RoomId, RoomKind, RoomSettings, UserId};
+use schema::{Cmid, ErrorCode, Event, EventBody, RoomId, RoomKind, RoomSettings, UserId};
+
+use uuid::Uuid;
 
 use crate::{Host, Rejected};
 
 /// Members that are looked up and removed together.
 const PAGE: usize = 64;
+
+/// Starts the request id of a change of settings that the system user makes for the server API.
+const DELIBERATE: &[u8; 6] = b"server";
+
+/// A new request id for a change of settings by the system user that the cascade must not take for its own and undo.
+pub(crate) fn deliberate_cmid() -> Cmid {
+    let mut bytes = Uuid::new_v4().into_bytes();
+    bytes[..DELIBERATE.len()].copy_from_slice(DELIBERATE);
+    Cmid(Uuid::new_v8(bytes))
+}
 
 /// What may be inconsistent.
 #[derive(Default)]
@@ -116,10 +128,16 @@ impl Reconciler<'_> {
             return Ok(false);
         };
         let archived = workspace.settings.archived;
-        if channel.settings.archived == archived || !archived && self.host.settings_author(self.channel).await? != Some(UserId::SYSTEM) {
+        if channel.settings.archived == archived || !archived && !self.wrote_settings().await? {
             return Ok(false);
         }
         Ok(self.submit(RoomCommand::Settings { settings: RoomSettings { archived, ..(*channel.settings).clone() } }).await?)
+    }
+
+    /// Whether the channel's current settings come from the cascade.
+    async fn wrote_settings(&self) -> anyhow::Result<bool> {
+        let request = self.host.settings_request(self.channel).await?;
+        Ok(request.is_some_and(|(author, cmid)| author == UserId::SYSTEM && !cmid.as_bytes().starts_with(DELIBERATE)))
     }
 
     /// Returns false if the member or the channel is already gone.

@@ -13,6 +13,7 @@ use schema::record::{Channel, RoomListEntry};
 use schema::{Event, EventBody, RoomId, RoomKind, UserId};
 use store::{Range, RecordsExt, Write};
 
+pub(crate) use self::channel::deliberate_cmid;
 use self::channel::{Changes, Check, Reconciler};
 use crate::Host;
 use crate::feed::Consumer;

@@ -1,13 +1,24 @@
 //! The platform and the logic of features, on real actors.
 
+mod chat;
+mod counting;
 mod failover;
 mod feed;
 mod fixture;
+mod inboxes;
 mod jobs;
 mod moderation;
 mod notify;
+mod push_budget;
+mod retention;
+mod room_list;
 mod rows;
+mod server_api;
+mod streams;
+mod threads;
 mod viewers;
+mod views;
+mod webhooks;
 
 use std::sync::Arc;
 

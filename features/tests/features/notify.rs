@@ -6,21 +6,35 @@ use features::moderation::Blocks;
 use features::notify::{Config, Notifier};
 use features::outbound::{Outbound, Policy};
 use features::{jobs, now_ms};
-use schema::record::{InboxRow, NOTIFY_WEEK_MS, NotifiedUser, OutcomeRow};
+use schema::record::{InboxRow, NOTIFY_WEEK_MS, NotifiedUser, NotifyExpiryRow, OutcomeRow};
 use schema::rest::{ActivityKind, NotifyReason};
 use schema::{RoomId, UserId};
 use store::Write;
 use tokio::task::JoinSet;
 
-use crate::fixture::{self, Cluster, until};
+use crate::fixture::{self, Cluster, Process, until};
 
-/// Several pages of users in each of two shards.
-fn rows(week: u64) -> Vec<Write> {
+/// Pushes only to loopback.
+pub fn start(node: &Process, tasks: &mut JoinSet<()>) -> Arc<Notifier> {
+    let _runtime = node.runtime.enter();
+    let config = Config {
+        outbound: Outbound::new(Policy { networks: vec!["127.0.0.1/32".parse().unwrap()], public: false }, &[]).unwrap(),
+        contact: String::new(),
+        mobile: Arc::default(),
+        mailer: None,
+        public_url: String::new(),
+        digest_interval_ms: 1,
+    };
+    Notifier::start(node.host.clone(), Blocks::new(node.host.clone()), config, tasks)
+}
+
+/// Several pages of users in each of two shards, which are far apart in the current index.
+fn rows(week: u64, index: fn(u64, UserId) -> Write) -> Vec<Write> {
     let (room, at) = (RoomId::default(), week * NOTIFY_WEEK_MS);
     let of_user = |number: u128| {
-        let user = UserId::from_bytes((number * 8 + 7).to_be_bytes());
+        let user = UserId::from_bytes(((number << 16) + number % 2 * 1_016 + 7).to_be_bytes());
         [
-            Write::put(&NotifiedUser { week, user }, 1),
+            index(week, user),
             Write::put(&InboxRow { user, at, kind: ActivityKind::Mention, room, seq: 2, actor: user, emoji: None }, at),
             Write::put(&OutcomeRow { user, week, room, seq: 2, reason: NotifyReason::NoDevice, delivery: None }, at),
         ]
@@ -28,29 +42,29 @@ fn rows(week: u64) -> Vec<Write> {
     (0..110).flat_map(of_user).collect()
 }
 
-#[test]
-fn an_expired_week_is_deleted_and_the_next_one_stays() {
+fn expires_one_week(task: &'static str, index: fn(u64, UserId) -> Write) {
     let folder = tempfile::tempdir().unwrap();
     let store = crate::embedded(&folder);
     let cluster = Cluster::start(1, || fixture::store(store.clone()));
     let (host, runtime, mut tasks) = (&cluster.nodes[0].host, &cluster.nodes[0].runtime, JoinSet::new());
+    start(&cluster.nodes[0], &mut tasks);
     runtime.block_on(async {
-        host.records().put_many([rows(100), rows(101)].concat()).await.unwrap();
-        let outbound = Outbound::new(Policy { networks: Vec::new(), public: false }, &[]).unwrap();
-        let config = Config {
-            outbound,
-            contact: String::new(),
-            mobile: Arc::default(),
-            mailer: None,
-            public_url: String::new(),
-            digest_interval_ms: 1,
-        };
-        Notifier::start(host.clone(), Blocks::new(host.clone()), config, &mut tasks);
+        host.records().put_many([rows(100, index), rows(101, index)].concat()).await.unwrap();
         for _node in 0..2 {
-            jobs::Queue::new(host.clone(), "notify").schedule(now_ms(), r#"{"expire":{"week":100}}"#.into()).await.unwrap();
+            jobs::Queue::new(host.clone(), "notify").schedule(now_ms(), task.into()).await.unwrap();
         }
     });
     let exists = |row: Write| runtime.block_on(host.records().get(row.key)).unwrap().is_some();
-    until("the week is deleted", || !rows(100).into_iter().any(exists));
-    assert!(rows(101).into_iter().all(exists));
+    until("the week is deleted", || !rows(100, index).into_iter().any(exists));
+    assert!(rows(101, index).into_iter().all(exists));
+}
+
+#[test]
+fn an_expired_week_is_deleted_and_the_next_one_stays() {
+    expires_one_week(r#"{"expire_shards":{"week":100,"first":0}}"#, |week, user| Write::put(&NotifyExpiryRow { week, user }, 1));
+}
+
+#[test]
+fn a_week_of_an_earlier_release_expires_too() {
+    expires_one_week(r#"{"expire":{"week":100}}"#, |week, user| Write::put(&NotifiedUser { week, user }, 1));
 }

@@ -8,8 +8,10 @@ if find_spec("websockets") is None:
 from .client import RealtimeClient
 from .credentials import BotKey, Credentials, Password, TokenCallback
 from .errors import RealtimeError
+from .inbox import InboxPage, InboxRoom, LastMessage, Participant
 from .models import (
     Authors,
+    ButtonClick,
     HistoryPage,
     InstallationChanged,
     Message,
@@ -22,15 +24,21 @@ from .models import (
     Subscription,
     Typing,
 )
+from .stream import StreamWriter
 
 __all__ = [
     "Authors",
     "BotKey",
+    "ButtonClick",
     "Credentials",
     "HistoryPage",
+    "InboxPage",
+    "InboxRoom",
     "InstallationChanged",
+    "LastMessage",
     "Message",
     "Notice",
+    "Participant",
     "Password",
     "Positions",
     "ReadMarker",
@@ -39,6 +47,7 @@ __all__ = [
     "Retrying",
     "RoomClosed",
     "Sent",
+    "StreamWriter",
     "Subscription",
     "TokenCallback",
     "Typing",

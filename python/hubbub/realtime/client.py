@@ -4,17 +4,19 @@ import asyncio
 import json
 from collections.abc import AsyncIterator, Callable, Sequence, Sized
 from typing import Self, TypeVar
-from urllib.parse import urlsplit
+from urllib.parse import urlencode, urlsplit
 
 from ..models import Json
 from .credentials import Authenticator, Credentials, TokenCallback, checked_id
 from .delivery import PAGE_EVENTS
 from .errors import RealtimeError
 from .events import history_page
+from .inbox import InboxPage, inbox_page
 from .link import encode
 from .models import HistoryPage, Message, Notice, Positions, Sent, Subscription
 from .outbox import uuid7
 from .session import Session
+from .stream import StreamWriter
 
 T = TypeVar("T")
 
@@ -104,7 +106,7 @@ class RealtimeClient:
         return _Stream(self._session, self._session.delivery.queue, self._take_message)
 
     def notices(self) -> AsyncIterator[Notice]:
-        """Iterate over typing, read markers, closed rooms and retried failures. Only the latest 1,000 are kept until you take them."""
+        """Iterate over button clicks, typing, read markers, closed rooms and retried failures. Only the latest 1,000 are kept."""
         return _Stream(self._session, self._session.notices, self._session.notices.popleft)
 
     async def send(self, room: str, text: str, *, reply: int | None = None, thread: int | None = None, custom: Json | None = None) -> Sent:
@@ -129,6 +131,26 @@ class RealtimeClient:
         # Decoding copies `custom`, so that a retry is identical even if the caller changes it.
         return await self._session.post(json.loads(frame)["post"])
 
+    def stream(self, room: str, *, reply: int | None = None, thread: int | None = None, key: str | None = None) -> StreamWriter:
+        """Stream a message as a bot: `async with client.stream(room) as stream`.
+
+        Args:
+            room: The room's id.
+            reply: The `seq` of the message to answer.
+            thread: The `seq` of a thread's first message.
+            key: Streams with the same key store one message. Derive it from the question to answer only once.
+        """
+        self._require_user()
+        room = checked_id(room, "room")
+
+        async def call(request: Json) -> Json:
+            body = {"room": room, "service": "streams", "data": json.dumps(request, ensure_ascii=False, allow_nan=False)}
+            _checked_frame("rpc", body)
+            status: Json = json.loads((await self._session.request("rpc", body))["data"])
+            return status
+
+        return StreamWriter(call, {"key": key, "reply": reply, "thread": None if thread is None else {"root": thread}})
+
     async def history(self, room: str, *, before: int | None = None, limit: int = 50) -> HistoryPage:
         """Return the latest `limit` messages, or those below the seq `before`. Each request for up to 200 counts towards the rate limit."""
         if limit < 1:
@@ -141,6 +163,12 @@ class RealtimeClient:
             if page.before is None:
                 break
         return page
+
+    async def inbox(self, *, cursor: str | None = None, limit: int = 50, unread: bool = False) -> InboxPage:
+        """Return a page of up to 200 of the user's rooms by recent activity. With `unread`, only rooms with unread messages are listed."""
+        self._require_user()
+        query = urlencode({"cursor": cursor or "", "limit": limit, "unread": json.dumps(bool(unread))})
+        return inbox_page(await self._connection.get(f"/v1/inbox?{query}"))
 
     async def typing(self, room: str, on: bool = True) -> None:
         """Show or clear the typing indicator. It expires after 5 s, so repeat it every 3 s. While offline, nothing is sent."""

@@ -69,6 +69,7 @@ class Connection:
         self.viewers = 0
         """Subscriptions that exist or are being made. An anonymous client connects only while there are any."""
         self._urls = urls
+        self._url = urls[0]
         self._authenticator = authenticator
         self._handler = handler
         self._tasks: set[asyncio.Task[None]] = set()
@@ -121,6 +122,13 @@ class Connection:
                 await self.until(lambda: False, max(error.retry_after, backoff(failures)))
                 failures += 1
 
+    async def get(self, path: str) -> Json:
+        """Repeat a REST request at the connected node until it succeeds or fails permanently."""
+        authenticator = self._authenticator
+        assert authenticator
+        # Shielded, because an interrupted refresh would lose the only valid refresh token.
+        return await self.call(lambda _: asyncio.shield(authenticator.get(self._url, path)), lambda link: bool(link and link.is_ready))
+
     async def request(self, link: Link, kind: str, body: Json, on_response: Callable[[Json, bool], None] | None = None) -> Json:
         """Send one request. `on_response` runs before the next frame is read, and learns whether the caller is still waiting."""
         future: asyncio.Future[Json | RealtimeError] = asyncio.get_running_loop().create_future()
@@ -161,6 +169,7 @@ class Connection:
                 failures += 1
 
     async def _serve(self, url: str) -> None:
+        self._url = url
         token = await self._authenticator.access(url) if self._authenticator else None
         link = self.link = Link(await open_socket(url), self._receive, self._handler.pump)
         if self._authenticator:

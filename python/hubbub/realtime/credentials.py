@@ -51,7 +51,7 @@ Credentials = Password | BotKey | TokenCallback
 
 
 class Authenticator:
-    """Caches the access token. Only the connection loop calls it, so one refresh runs at a time."""
+    """Caches the access token. One refresh runs at a time, because a refresh token works once."""
 
     def __init__(self, credentials: Credentials, device: str | None, callback_timeout: float) -> None:
         if isinstance(credentials, BotKey):
@@ -66,19 +66,32 @@ class Authenticator:
         self._callback_timeout = callback_timeout
         self._tokens: Json = {}
         self._expires_at = 0.0
+        self._renewal = asyncio.Lock()
 
     def invalidate(self) -> None:
         self._expires_at = 0
 
     async def access(self, url: str) -> str:
         """Return an access token, from the node at `url` if a new one is needed."""
-        if time.time() >= self._expires_at:
-            tokens = await self._renew(url)
-            if tokens["user"] != self._tokens.get("user", tokens["user"]):
-                # Queued posts must not be sent as somebody else.
-                raise RealtimeError("the credentials now belong to another user; create a new client", "login_revoked")
-            self._tokens, self._expires_at = tokens, time.time() + tokens["expires_in_s"] - EXPIRY_MARGIN_S
-        return cast(str, self._tokens["access"])
+        async with self._renewal:
+            if time.time() >= self._expires_at:
+                tokens = await self._renew(url)
+                if tokens["user"] != self._tokens.get("user", tokens["user"]):
+                    # Queued posts must not be sent as somebody else.
+                    raise RealtimeError("the credentials now belong to another user; create a new client", "login_revoked")
+                self._tokens, self._expires_at = tokens, time.time() + tokens["expires_in_s"] - EXPIRY_MARGIN_S
+            return cast(str, self._tokens["access"])
+
+    async def get(self, url: str, path: str) -> Json:
+        """Make one REST request as the user. A refused access token is a temporary error, and is replaced for the next attempt."""
+        request = Request(url + path)
+        request.add_unredirected_header("Authorization", f"Bearer {await self.access(url)}")
+        try:
+            return cast(Json, await _in_thread(lambda: send_request(request, HTTP_TIMEOUT_S)))
+        except ApiError as error:
+            if is_refused := error.code in ("unauthenticated", "token_expired"):
+                self.invalidate()
+            raise RealtimeError(str(error), error.code, temporary=error.temporary or is_refused, retry_after=error.retry_after) from error
 
     async def _renew(self, url: str) -> Json:
         credentials = self._credentials

@@ -1,9 +1,12 @@
 """Converts the protocol's events, pages and ephemeral frames. Unknown bodies and fields are ignored."""
 
+import json
 from dataclasses import replace
 
 from ..models import Json
-from .models import Authors, HistoryPage, Message, Notice, ReadMarker, Typing
+from .models import Authors, ButtonClick, HistoryPage, Message, Notice, ReadMarker, Typing
+
+SYSTEM_USER = "ffffffff-ffff-ffff-ffff-ffffffffffff"
 
 
 def body_of(event: Json, kind: str) -> Json | None:
@@ -44,6 +47,8 @@ def history_page(frame: Json) -> HistoryPage:
             messages[message.seq] = message
         elif (edit := body_of(event, "edit")) and edit["target"] in messages:
             messages[edit["target"]] = replace(messages[edit["target"]], text=edit["text"])
+        elif (edit := body_of(event, "edit_custom")) and edit["target"] in messages:
+            messages[edit["target"]] = replace(messages[edit["target"]], custom=edit["custom"])
         elif delete := body_of(event, "delete"):
             messages.pop(delete["target"], None)
     return HistoryPage(tuple(messages.values()), frame["from"] if frame["from"] > 1 else None, _names(frame))
@@ -56,6 +61,9 @@ def notices_of(kind: str, frame: Json, user: str | None) -> list[Notice]:
         return [Typing(frame["room"], others, frame["count"] - (user in frame["users"]))]
     if kind == "read":
         return [ReadMarker(frame["room"], mark["user"], mark["seq"]) for mark in frame["marks"] if mark["user"] != user and mark["seq"]]
+    if kind == "signal" and frame["user"] == SYSTEM_USER and frame["kind"] == "button.clicked":
+        click = json.loads(frame["data"])
+        return [ButtonClick(**{name: click[name] for name in ("id", "room", "seq", "button", "user")})]
     if kind == "authors":
         return [Authors(frame["room"], _names(frame))]
     return []

@@ -129,7 +129,7 @@ class Link:
             self.is_ready = self.was_served = True
             self._heartbeat_s = body["heartbeat_ms"] / 1000
             self._schedule_ping()
-        if kind not in ("ok", "error", "history", "messages", "subscribed"):
+        if kind not in ("ok", "error", "history", "messages", "rpc", "subscribed"):
             return self._on_frame(kind, body)
         number = self._subscribing.pop(body["room"], 0) if kind == "subscribed" else body["id"]
         reply = error_of(body) if kind == "error" else body

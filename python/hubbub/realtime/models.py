@@ -138,5 +138,16 @@ class Retrying:
     error: RealtimeError
 
 
-Notice = Typing | ReadMarker | Authors | RoomClosed | InstallationChanged | Retrying
+@dataclass(frozen=True, slots=True)
+class ButtonClick:
+    """`user` clicked the `button` of this bot's message at `seq`. A repeated request has the same `id`."""
+
+    id: str
+    room: str
+    seq: int
+    button: str
+    user: str
+
+
+Notice = ButtonClick | Typing | ReadMarker | Authors | RoomClosed | InstallationChanged | Retrying
 """What `RealtimeClient.notices` yields. Later versions may add types."""

@@ -24,6 +24,7 @@ impl Event {
                 encrypted: _,
             })
             | EventBody::Edit { target: _, text: _ }
+            | EventBody::EditCustom { target: _, custom: _ }
             | EventBody::EncryptedEdit { target: _, encrypted: _ } => return None,
             EventBody::Delete { target, reason } => {
                 reason.as_ref().filter(|reason| *reason != EXPIRED_REASON)?;
@@ -41,6 +42,7 @@ impl Event {
             | EventBody::RoomDeleted { workspace: _ }
             | EventBody::EncryptionEnabled {}
             | EventBody::DevicesChanged { user: _ }
+            | EventBody::HistoryDropped { after: _, through: _, ordinal: _ }
             | EventBody::AccessChanged(RoomAccess { viewers: _, post: _, react: _ }) => return None,
         };
         Some(Self { body, ..*self })

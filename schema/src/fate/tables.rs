@@ -5,7 +5,7 @@ use super::{Fate, TableFate};
 use crate::record::Table;
 
 const EVENTS: &str = "The event rate limit, and retention";
-const MEMBERSHIPS: &str = "10,000 rooms per user";
+const MEMBERSHIPS: &str = "one per room of the user";
 const FIXED: &str = "A fixed number of rows";
 const ADMINS: &str = "Administrators and API keys only";
 const FILES: &str = "`files.user_bytes_max`";
@@ -41,14 +41,22 @@ impl Table {
             }
             Mentions | RequestKeys | AuthorSpans | Threads | ThreadReplies => ids(POSITIONS, None, EVENTS),
             Markers | Receipts | NotifyWatchers => ids(POSITIONS, None, MEMBERSHIPS),
+            DroppedEvents => ids(POSITIONS, None, "A few bytes per expired event"),
             Drafts => text(USER_IN_ROOM, Some("rooms.json"), "One per room"),
             Statuses | NotifyAttention => ids(USER, None, FIXED),
 
             Users | Usernames | UserSearch | UserSettings => text(USER, Some("profile.json"), FIXED),
+            UserTerms => ids(USER, None, "Up to two per character of a user's names"),
+            UserIndex => ids([Unrelated; 3], None, "One"),
             FormerNames => text(USER, None, "One rename a minute"),
             Credentials | PasswordResets => ids(USER, None, FIXED),
             TotpFactors => ids(USER, Some("sign_in.json"), FIXED),
             ExternalIdentities => ids(USER, Some("sign_in.json"), "16 per user"),
+            Tenants => ids([IdsRemain, IdsRemain, Unrelated], None, "One per user, room and API key of a tenant"),
+            SanctionCarryover => {
+                let hash = Keeps("a keyed hash of a sanctioned user's external identity, until that identity returns");
+                ids([hash, IdsRemain, Unrelated], None, "One per sanctioned user and workspace")
+            }
             ManagedAccounts => text(USER, Some("sign_in.json"), "16 per user"),
             Logins => text(USER, Some("devices.json"), "`auth.logins_per_user_max`"),
             Revocations => ids([IdsRemain, Unrelated, Unrelated], None, "Deleted after ten minutes"),
@@ -78,6 +86,7 @@ impl Table {
             AssistantRooms => text(USER_IN_ROOM, Some("assistant.json"), "One per room"),
 
             ThreadFollowers => ids([Removed, IdsRemain, IdsRemain], Some("threads.json"), EVENTS),
+            ThreadUpdates => ids([Removed, IdsRemain, IdsRemain], Some("threads.json"), "Two rows per followed thread"),
             FollowedThreads | SavedMessages => ids([Removed, IdsRemain, IdsRemain], Some("threads.json"), "One bounded row per user"),
             NotifyAccounts | NotifyState => text([Removed, IdsRemain, Unrelated], Some("notifications.json"), "One bounded row per user"),
             NotifyInbox => ids([Removed, IdsRemain, IdsRemain], Some("notifications.json"), "Entries expire"),
@@ -85,7 +94,12 @@ impl Table {
             KeyAccounts => text([Removed, REVEALED, REVEALED], Some("encryption_keys.json"), "Bounded rows per user"),
             PreKeys | KeyLogs | KeyLogSegments => ids(USER, None, "A quota per device and backup"),
 
-            Jobs | JobCursors => ids([Unrelated; 3], None, "Deleted when they have run"),
+            Jobs => text(
+                [Keeps("the external id in a webhook event, until it is delivered"), Unrelated, Unrelated],
+                None,
+                "Deleted when they have run",
+            ),
+            JobCursors | JobIndexes => ids([Unrelated; 3], None, "Deleted when they have run"),
             Watermarks | SigningKeys | Installations | ImportCursors | Grants | ActiveUsers | Engagement => {
                 ids([Unrelated; 3], None, FIXED)
             }

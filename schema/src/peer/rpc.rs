@@ -44,6 +44,10 @@ pub enum PeerRequest {
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         again: bool,
     },
+    /// To a user's session owner, from feature level 2: continues a `RoomsPart` that ended with the room `after`. The response is `Rooms`.
+    RoomsAfter { user: UserId, after: RoomId },
+    /// To the owner of `rooms`, from feature level 2: returns their latest activity.
+    Activity { rooms: Vec<RoomId> },
     /// To a user's session owner: returns the user's rooms.
     Rooms { user: UserId },
     /// To the session owner of `users`: returns their presence as visible to `user`, who is a member of `rooms`.
@@ -125,6 +129,14 @@ pub enum PeerResponse {
         /// can skip this RPC for other users. `None`: no complete list is available.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         named: Option<(u64, Vec<UserId>)>,
+    },
+    /// Each requested room's head, ordinal and time of its latest event. `None`: the responder does not serve the room.
+    Activity {
+        rooms: Vec<Option<(u64, u64, u64)>>,
+    },
+    /// Replaces `Rooms` if the list exceeds one frame: its first rooms in ID order. `RoomsAfter` fetches the rest.
+    RoomsPart {
+        rooms: Vec<SessionRoom>,
     },
     /// The user's rooms, in response to `Attach` or `Rooms`.
     Rooms {

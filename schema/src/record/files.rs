@@ -135,8 +135,11 @@ pub struct FileBucket {
 }
 
 impl FileBucket {
+    /// Part of the stored format.
+    pub const SEQS: u64 = 1 << 16;
+
     pub fn of(room: RoomId, seq: u64) -> Self {
-        Self { room, first_seq: seq & !0xffff }
+        Self { room, first_seq: seq - seq % Self::SEQS }
     }
 }
 

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::account::hash_bytes;
-use super::{Key, Record, Table};
+use super::{Extended, Key, Record, Table};
 use crate::content::Custom;
 use crate::rest::{ApiScope, BeforeSendHook, IncomingWebhook, RemoteCommand, Webhook, WebhookDelivery};
 use crate::{IntegrationId, RoomId, UserId};
@@ -56,6 +56,17 @@ pub struct WebhookRecord {
     /// The secret before the last rotation, and the time until which it also signs.
     pub previous: Option<(String, u64)>,
 }
+
+/// From when a webhook receives each room's events, in Unix milliseconds. Its creation time is the minimum.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct WebhookCoverage {
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub room_starts: Vec<(RoomId, u64)>,
+    #[serde(default)]
+    pub others_start: u64,
+}
+
+pub type StoredWebhook = Extended<WebhookRecord, WebhookCoverage>;
 
 /// Marks an account as a bot.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -115,6 +126,29 @@ impl Record for WebhookLog {
     codec!();
     fn key(&self) -> Key {
         Self::key_of(self.webhook)
+    }
+}
+
+/// One partition of a webhook's log. Without a `shard` it is the [`WebhookLog`] row.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct WebhookLogShard {
+    pub webhook: IntegrationId,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub shard: Option<u8>,
+    pub deliveries: Vec<WebhookDelivery>,
+}
+
+impl WebhookLogShard {
+    pub fn key_of(webhook: IntegrationId, shard: Option<u8>) -> Key {
+        Key::new(Table::WebhookLogs, &[webhook.as_bytes(), shard.as_slice()], &[])
+    }
+}
+
+impl Record for WebhookLogShard {
+    const TABLE: Table = Table::WebhookLogs;
+    codec!();
+    fn key(&self) -> Key {
+        Self::key_of(self.webhook, self.shard)
     }
 }
 

@@ -26,6 +26,7 @@ mod e2ee;
 mod extended;
 mod feature;
 mod files;
+mod floor;
 mod folder;
 mod grant;
 mod history;
@@ -33,6 +34,7 @@ mod identity;
 mod import;
 mod integration;
 mod invite_link;
+mod jobs;
 mod keyring;
 mod member;
 mod moderation;
@@ -43,6 +45,7 @@ mod profile;
 mod rules;
 mod search;
 mod session;
+mod tenant;
 
 use bytes::Bytes;
 use serde::{Serialize, de::DeserializeOwned};
@@ -58,6 +61,7 @@ pub use e2ee::*;
 pub use extended::Extended;
 pub use feature::{FeedCursor, JobCursor, JobRow, StoredLevel};
 pub use files::*;
+pub use floor::{DroppedEvents, DroppedRequests, FloorBackfill, RoomFloor};
 pub use folder::*;
 pub use grant::*;
 pub use history::{Annotation, HistoryRow, RequestKey};
@@ -65,6 +69,7 @@ pub use identity::*;
 pub use import::MappedAuthor;
 pub use integration::*;
 pub use invite_link::InviteLink;
+pub use jobs::{JobIndex, JobMigration, ListedBucket};
 pub use keyring::Keyring;
 pub use member::{
     Channel, ChannelName, LastRemoval, MemberRow, RoomAccessRow, RoomHead, RoomListEntry, RoomRow, RoomSize, RoomTombstone, SettingsRow,
@@ -73,10 +78,11 @@ pub use moderation::*;
 pub use node::{ActiveDay, BackupHold, ClusterInvite, ImportCursor, Installation, LastGrant, SLOTS, Watermark};
 pub use notify::*;
 pub use privacy::*;
-pub use profile::{DirectoryBackfill, DirectoryEntry, DirectoryVersion, PasswordReset, UserSettings};
+pub use profile::{DirectoryBackfill, DirectoryEntry, DirectoryVersion, PasswordReset, UserIndexState, UserSettings, UserTerm};
 pub use rules::*;
 pub use search::*;
 pub use session::{ChosenStatus, DraftRow, Marker, MentionRow, Receipt};
+pub use tenant::*;
 
 /// How a table's rows are written. Each table has one mode, so plain and conditional writes never mix.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -117,6 +123,8 @@ tables! {
     Drafts = 12, Stamped, "unsent texts";
     Users = 13, Conditional, "user accounts";
     Usernames = 14, Conditional, "the owner of each username";
+    Tenants = 237, Conditional, "the workspace that owns a user, room or API key";
+    SanctionCarryover = 238, Conditional, "the sanctions that follow an external identity through erasure";
     Credentials = 15, Conditional, "password hashes";
     Logins = 16, Conditional, "signed-in devices and their refresh tokens";
     SigningKeys = 17, Conditional, "keys of access tokens";
@@ -137,8 +145,12 @@ tables! {
     FeedCursors = 31, Stamped, "how far each feed consumer has processed each room";
     // Before `Jobs`, so that an online backup never holds a cursor that is newer than the jobs.
     JobCursors = 32, Conditional, "how far each job queue has been processed";
+    // Directly before `Jobs`, so that an online backup reads the two at nearly the same time.
+    JobIndexes = 210, Conditional, "the time buckets of each slot that have jobs";
     Jobs = 33, Conditional, "scheduled jobs";
-    UserSearch = 34, Stamped, "the search index of user names";
+    UserSearch = 34, Stamped, "the copy of user names that nodes of feature level 1 search";
+    UserTerms = 225, Stamped, "the user search index: keyed hashes of parts of names";
+    UserIndex = 226, Conditional, "the secret of the user search index, and the progress of building it";
     WorkspaceInvites = 35, Conditional, "workspace invitation links";
     UserSettings = 36, Conditional, "profile and privacy settings";
     PasswordResets = 37, Conditional, "password reset codes";
@@ -172,6 +184,8 @@ tables! {
     Threads = 85, Stamped, "the reply count of each thread";
     ThreadReplies = 86, Stamped, "which messages belong to each thread";
     ThreadFollowers = 87, Conditional, "who follows each thread";
+    // Before `FollowedThreads`, so that an online backup misses no update that a merge moves.
+    ThreadUpdates = 215, Stamped, "new replies in each user's followed threads";
     FollowedThreads = 88, Conditional, "each user's followed threads and their read markers";
     SavedMessages = 89, Conditional, "each user's saved messages";
 
@@ -179,7 +193,7 @@ tables! {
     NotifyAccounts = 95, Conditional, "notification preferences, push subscriptions and e-mail addresses";
     NotifyState = 96, Conditional, "the VAPID key, the e-mail address index and expiry progress";
     NotifyWatchers = 97, Stamped, "who asked for the ordinary messages of a room";
-    NotifyAttention = 98, Stamped, "which device a user is using";
+    NotifyAttention = 98, Stamped, "which device a user is using, and when the user's account last changed";
     NotifyOutcomes = 99, Stamped, "why a message did or did not notify a user";
     NotifyInbox = 100, Stamped, "mentions, replies and reactions";
     NotifyExpiry = 101, Stamped, "the users with notification rows in a week";
@@ -204,6 +218,8 @@ tables! {
     FormerNames = 127, Conditional, "a user's previous usernames";
     Exports = 128, Conditional, "each user's latest data export";
     Retention = 129, Conditional, "retention policies and their progress";
+    // After `Rooms`, so that an online backup describes every event below a floor that it holds.
+    DroppedEvents = 233, Stamped, "the kinds and request fingerprints of the events below each room's floor";
 
     // End-to-end encryption: 150 to 169.
     KeyAccounts = 150, Conditional, "each user's public keys and signatures, and text revealed in reports";

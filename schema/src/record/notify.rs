@@ -149,6 +149,20 @@ impl Record for Attention {
     }
 }
 
+/// Follows each change of a user's account or logins. Only the stamp matters: nodes compare it with that of their cached copy.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NotifyRevision {
+    pub user: UserId,
+}
+
+impl Record for NotifyRevision {
+    const TABLE: Table = Table::NotifyAttention;
+    codec!();
+    fn key(&self) -> Key {
+        Key::new(Self::TABLE, &[self.user.as_bytes()], &[b"revision"])
+    }
+}
+
 /// The decision about a message for a user or, with `delivery`, its state on one device. The stamp is the time of the write.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OutcomeRow {
@@ -207,6 +221,31 @@ impl Record for InboxRow {
 
 /// A user who has inbox entries or outcomes in a week, so that they can be deleted when it expires.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NotifyExpiryRow {
+    pub week: u64,
+    pub user: UserId,
+}
+
+impl NotifyExpiryRow {
+    /// Part of the stored format.
+    pub const SHARDS: u16 = 1_024;
+
+    pub fn partition(week: u64, shard: u16) -> Key {
+        Key::new(Self::TABLE, &[&week.to_be_bytes(), &shard.to_be_bytes()], &[])
+    }
+}
+
+impl Record for NotifyExpiryRow {
+    const TABLE: Table = Table::NotifyExpiry;
+    codec!();
+    fn key(&self) -> Key {
+        let id = self.user.as_bytes();
+        Key { sort: id.to_vec().into(), ..Self::partition(self.week, u16::from_be_bytes([id[14], id[15]]) % Self::SHARDS) }
+    }
+}
+
+/// The predecessor of [`NotifyExpiryRow`], which is written below the feature level `SCALABLE_FEATURES`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NotifiedUser {
     pub week: u64,
     pub user: UserId,
@@ -228,7 +267,7 @@ impl Record for NotifiedUser {
     }
 }
 
-/// How far a week's rows have been deleted. Rows before this position are tombstones and must not be read.
+/// How far a week's [`NotifiedUser`] rows have been deleted. Rows before this position are tombstones and must not be read.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NotifySweep {
     pub week: u64,

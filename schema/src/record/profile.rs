@@ -1,5 +1,6 @@
 //! Account data kept apart from the `User` row: settings, the search directory and password resets.
 
+use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
 use super::account::hash_bytes;
@@ -30,7 +31,49 @@ impl Record for UserSettings {
     }
 }
 
-/// A copy of a user's names, grouped into shards so that all users can be read with a few scans.
+/// A row of the user search index. Its key is a keyed hash of a part of the user's names, and is not repeated in the value.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct UserTerm {
+    pub user: UserId,
+    #[serde(skip)]
+    pub partition: Bytes,
+    #[serde(skip)]
+    pub sort: Bytes,
+}
+
+impl Record for UserTerm {
+    const TABLE: Table = Table::UserTerms;
+    codec!();
+    fn key(&self) -> Key {
+        Key { table: Self::TABLE, partition: self.partition.clone(), sort: self.sort.clone() }
+    }
+}
+
+/// The secret of the user search index, and the progress of adding the users that predate it.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct UserIndexState {
+    #[serde(with = "hash_bytes")]
+    pub secret: [u8; 32],
+    /// The lower-case username after which the backfill resumes. Empty once it is complete.
+    pub indexed_up_to: String,
+    pub is_complete: bool,
+}
+
+impl UserIndexState {
+    pub fn key_of() -> Key {
+        Key::new(Table::UserIndex, &[b"state"], &[])
+    }
+}
+
+impl Record for UserIndexState {
+    const TABLE: Table = Table::UserIndex;
+    codec!();
+    fn key(&self) -> Key {
+        Self::key_of()
+    }
+}
+
+/// A copy of a user's names, in the shards that nodes of feature level 1 cache.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DirectoryEntry {
     pub user: UserId,

@@ -108,6 +108,38 @@ impl Record for FollowedThreadsRow {
     }
 }
 
+/// Replies that a follower's [`FollowedThreadsRow`] does not include yet. The stamp is `last`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ThreadUpdate {
+    pub user: UserId,
+    pub room: RoomId,
+    pub root: u64,
+    /// The seq of the latest reply.
+    pub last: u64,
+    /// The time of that reply.
+    pub at: u64,
+    /// The seq of the reply before these. It becomes the read marker of a thread that the list lacks.
+    pub previous: u64,
+    /// The seq of the user's own latest reply among these, or 0.
+    pub own: u64,
+    /// The user wrote one of the replies or began to follow with them. Such an update has a row that other replies do not replace.
+    pub is_personal: bool,
+}
+
+impl ThreadUpdate {
+    pub fn key_of(user: UserId, room: RoomId, root: u64, is_personal: bool) -> Key {
+        Key::new(Table::ThreadUpdates, &[user.as_bytes()], &[room.as_bytes(), &root.to_be_bytes(), &[u8::from(is_personal)]])
+    }
+}
+
+impl Record for ThreadUpdate {
+    const TABLE: Table = Table::ThreadUpdates;
+    codec!();
+    fn key(&self) -> Key {
+        Self::key_of(self.user, self.room, self.root, self.is_personal)
+    }
+}
+
 /// A user's saved messages as room, seq and time of saving, latest first. The times are unique.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SavedMessagesRow {

@@ -110,7 +110,7 @@ impl MentionRow {
     /// Seqs per partition of the index. Part of the stored format.
     pub const BUCKET: u64 = 1 << 17;
 
-    /// Where a mention of `user` is indexed. Rows are never deleted: readers start at the user's read marker.
+    /// Where a mention of `user` is indexed. Only retention deletes rows; readers start at the user's read marker.
     pub fn index_key(user: UserId, room: RoomId, seq: u64) -> Key {
         Key::new(Table::Mentions, &[room.as_bytes(), user.as_bytes(), &(seq / Self::BUCKET).to_be_bytes()], &[&seq.to_be_bytes()])
     }

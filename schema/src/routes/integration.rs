@@ -1,6 +1,6 @@
 //! Routes for the server API, webhooks and bots.
 
-use super::{CURSOR, LIMIT, Parameter, Rate, Route, operation, optional};
+use super::{CURSOR, LIMIT, Parameter, Rate, Route, SEARCH, operation, optional};
 use crate::ErrorCode::*;
 use crate::rest::*;
 
@@ -11,6 +11,16 @@ pub const TAGS: &[(&str, &str)] = &[
 ];
 
 const AFTER: Parameter = optional("after", "integer", "Return the events after this seq. Defaults to 0.");
+const USER_FILTERS: &[Parameter] = &[SEARCH, optional("disabled", "boolean", "Only disabled users, or only the others."), CURSOR, LIMIT];
+const ROOM_FILTERS: &[Parameter] = &[
+    optional("q", "string", "Any part of the room's name. Case is ignored."),
+    optional("kind", "string", "`direct`, `group`, `channel` or `workspace`."),
+    optional("archived", "boolean", "Only archived rooms, or only the others."),
+    optional("workspace", "string", "Only the channels of this workspace, named by its id or as `ext:ID`."),
+    optional("member", "string", "Only the rooms of this user, named by their id or as `ext:ID`."),
+    CURSOR,
+    LIMIT,
+];
 
 /// Like [`with_routes`](crate::with_routes).
 #[macro_export]
@@ -22,7 +32,7 @@ macro_rules! with_integration_routes {
             .description("Requires an administrator.");
         post "/v1/admin/api-keys" => integration::api_keys::create,
             operation("createApiKey", "admin", Rate::Admin, "Create an API key")
-            .sensitive().audited().request::<CreateApiKey>().response::<CreatedApiKey>().errors(&[Forbidden, ReadOnly])
+            .sensitive().audited().request::<NewApiKey>().response::<CreatedApiKey>().errors(&[Forbidden, NotFound, ReadOnly])
             .description("Requires an administrator.");
         delete "/v1/admin/api-keys/{key}" => integration::api_keys::revoke,
             operation("revokeApiKey", "admin", Rate::Admin, "Revoke an API key")
@@ -33,6 +43,14 @@ macro_rules! with_integration_routes {
             operation("upsertUser", "server", Rate::ApiKey, "Create or update a user by your own id")
             .request::<UpsertUser>().response::<ServerUser>().errors(&[Forbidden, NotFound, ReadOnly, NameTaken])
             .description("Requires an API key with the `users` scope.");
+        get "/v1/server/users" => integration::lists::users,
+            operation("serverUsers", "server", Rate::ApiKey, "List users")
+            .query(USER_FILTERS).response::<ServerUsers>().errors(&[Forbidden])
+            .description("Requires an API key with the `users` scope. Continue until a page has no `cursor`, also after an empty page.");
+        post "/v1/server/users/{user}/signals" => integration::signals::to_user,
+            operation("signalUser", "server", Rate::ApiKey, "Send a signal to a user's connections")
+            .request::<SendSignal>().errors(&[Forbidden, NotFound])
+            .description("Requires an API key with the `messages` scope. Delivery is best effort, and the signal has the nil room id.");
         get "/v1/server/users/{user}" => integration::users::show,
             operation("serverUser", "server", Rate::ApiKey, "Get a user")
             .response::<ServerUser>().errors(&[Forbidden, NotFound])
@@ -57,6 +75,32 @@ macro_rules! with_integration_routes {
             operation("serverRoom", "server", Rate::ApiKey, "Get a room")
             .response::<ServerRoom>().errors(&[Forbidden, NotFound])
             .description("Requires an API key with the `rooms` scope.");
+        get "/v1/server/rooms" => integration::lists::rooms,
+            operation("serverRooms", "server", Rate::ApiKey, "List rooms")
+            .query(ROOM_FILTERS).response::<ServerRoomList>().errors(&[Forbidden, NotFound])
+            .description("Requires an API key with the `rooms` scope. Continue until a page has no `cursor`, also after an empty page. \
+                A new room can take a few seconds to appear.");
+        patch "/v1/server/rooms/{room}" => integration::rooms::update,
+            operation("updateServerRoom", "server", Rate::ApiKey, "Rename, archive or restore a room")
+            .audited().request::<UpdateRoom>().response::<ServerRoom>().errors(&[Forbidden, NotFound, Archived, ReadOnly])
+            .description("Requires an API key with the `rooms` scope. A direct room has no settings.");
+        delete "/v1/server/rooms/{room}" => integration::rooms::delete,
+            operation("deleteServerRoom", "server", Rate::ApiKey, "Delete a room")
+            .ordered().audited()
+            .description("Requires an API key with the `rooms` scope. It permanently deletes a group, a channel, or a workspace with its \
+                channels. The external id cannot be used again.");
+        put "/v1/server/rooms/{room}/picture" => files::assets::set_room_by_key,
+            operation("setServerRoomPicture", "server", Rate::ApiKey, "Set a room's picture")
+            .raw().audited().errors(&[Forbidden, NotFound, Archived, TooLong, QuotaExceeded, ReadOnly])
+            .description("Requires an API key with the `rooms` scope. The request body is a JPEG, PNG, WebP or GIF image.");
+        delete "/v1/server/rooms/{room}/picture" => files::assets::remove_room_by_key,
+            operation("removeServerRoomPicture", "server", Rate::ApiKey, "Remove a room's picture")
+            .audited().errors(&[Forbidden, NotFound, Archived])
+            .description("Requires an API key with the `rooms` scope.");
+        post "/v1/server/rooms/{room}/signals" => integration::signals::to_room,
+            operation("signalRoom", "server", Rate::ApiKey, "Send a signal to a room")
+            .request::<SendSignal>().errors(&[Forbidden, NotFound])
+            .description("Requires an API key with the `messages` scope. Delivery is best effort.");
         put "/v1/server/rooms/{room}/custom" => integration::rooms::set_custom,
             operation("setRoomCustom", "server", Rate::ApiKey, "Replace a room's custom data")
             .request::<CustomData>().errors(&[Forbidden, NotFound, ReadOnly])
@@ -73,6 +117,14 @@ macro_rules! with_integration_routes {
             operation("serverHistory", "server", Rate::ApiKey, "Read history, oldest first")
             .query(&[AFTER, LIMIT]).response::<Page>().errors(&[Forbidden, NotFound])
             .description("Requires an API key with the `messages` scope.");
+        post "/v1/server/rooms/{room}/messages" => integration::messages::post_system,
+            operation("postSystemMessage", "server", Rate::ApiKey, "Post a system message")
+            .ordered().request::<SystemMessage>()
+            .description("Requires an API key with the `messages` scope. The author is the system user, who needs no membership.");
+        patch "/v1/server/rooms/{room}/messages/{seq}" => integration::messages::edit,
+            operation("serverEdit", "server", Rate::ApiKey, "Edit any message's text or custom data")
+            .ordered().audited().request::<UpdateMessage>()
+            .description("Requires an API key with the `messages` scope. Each field makes one event, and the response describes the last.");
         delete "/v1/server/rooms/{room}/messages/{seq}" => integration::messages::delete,
             operation("serverDelete", "server", Rate::ApiKey, "Delete a message")
             .ordered().audited()
@@ -153,6 +205,30 @@ macro_rules! with_integration_routes {
             operation("postToIncomingWebhook", "bots", Rate::Public, "Post through an incoming webhook")
             .public().raw().headers(&["Idempotency-Key"]).errors(&[Forbidden, NotFound, ReadOnly, Archived, IdConflict, TooLong])
             .description("Accepts Slack's JSON payload with `text`, as the body or as the form field `payload`. Returns the text `ok`.");
+        get "/v1/rooms/{room}/streams" => integration::streams::list,
+            operation("messageStreams", "bots", Rate::Read, "List the messages that bots are streaming")
+            .response::<MessageStreams>().errors(&[NotFound])
+            .description("Open to members. Call it after connecting and after a missed `stream` signal.");
+        post "/v1/rooms/{room}/streams" => integration::streams::open,
+            operation("openStream", "bots", Rate::Stream, "Start streaming a message")
+            .request::<OpenStream>().response::<StreamStatus>().errors(&[Forbidden, NotFound, Archived, IdConflict])
+            .description("Open to bots that may post in the room. After 60 s without a request, the text so far is stored.");
+        post "/v1/rooms/{room}/streams/{stream}/append" => integration::streams::append,
+            operation("appendToStream", "bots", Rate::Stream, "Add text to a stream")
+            .request::<AppendToStream>().response::<StreamStatus>().errors(&[Forbidden, NotFound, IdConflict])
+            .description("Open to the stream's bot. After `not_found`, open the stream again with the same `key` and the text so far.");
+        post "/v1/rooms/{room}/streams/{stream}/finish" => integration::streams::finish,
+            operation("finishStream", "bots", Rate::Stream, "Store a stream as a message")
+            .request::<FinishStream>().response::<StreamStatus>().errors(&[Forbidden, NotFound, ReadOnly, Archived])
+            .description("Open to the stream's bot. A retry returns the same message.");
+        delete "/v1/rooms/{room}/streams/{stream}" => integration::streams::cancel,
+            operation("cancelStream", "bots", Rate::Stream, "Discard a stream")
+            .errors(&[Forbidden, NotFound])
+            .description("Open to the stream's bot.");
+        post "/v1/rooms/{room}/messages/{seq}/clicks" => integration::streams::click,
+            operation("clickButton", "bots", Rate::Event, "Click a message's button")
+            .headers(&["Idempotency-Key"]).request::<ClickButton>().response::<ButtonClick>().errors(&[Forbidden, NotFound, ReadOnly, Archived])
+            .description("Open to members who may react. The click reaches the bot as a signal, and webhooks that name `button.clicked`.");
         get "/v1/commands" => integration::commands::list,
             operation("slashCommands", "bots", Rate::Read, "List slash commands")
             .response::<SlashCommands>()

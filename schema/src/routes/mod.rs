@@ -7,6 +7,7 @@ macro_rules! describe {
     };
 }
 
+mod acting;
 mod assistant;
 mod audience;
 mod body;
@@ -15,6 +16,7 @@ mod documents;
 mod e2ee;
 mod files;
 mod identity;
+mod inbox;
 mod integration;
 mod moderation;
 mod notify;
@@ -52,6 +54,7 @@ pub static ROUTES: LazyLock<Vec<Route>> = LazyLock::new(|| {
         e2ee::ROUTES,
         transfer::ROUTES,
         audience::ROUTES,
+        inbox::ROUTES,
     ]
     .concat()
 });
@@ -78,7 +81,11 @@ pub static TAGS: LazyLock<Vec<(&str, &str)>> = LazyLock::new(|| {
 });
 
 const CURSOR: Parameter = optional("cursor", "string", "The `cursor` of the previous page. Omit it for the first page.");
-const SEARCH: Parameter = optional("q", "string", "Any part of a username or display name. Case and accents are ignored.");
+const SEARCH: Parameter = optional(
+    "q",
+    "string",
+    "Any part of a username or display name. Case and accents are ignored. One Latin letter may match only the start of a word.",
+);
 const LIMIT: Parameter = optional("limit", "integer", "Page size: 50 by default, at most 200.");
 
 /// One operation of the REST API.

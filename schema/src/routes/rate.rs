@@ -16,15 +16,18 @@ pub enum Rate {
     Public,
     /// Needs an API key.
     ApiKey,
+    /// Open to bots only, and limited for each room by the room's owner node.
+    Stream,
 }
 
 impl Rate {
-    pub const ALL: [Self; 8] = [Self::Event, Self::Read, Self::Write, Self::Search, Self::Archive, Self::Admin, Self::Public, Self::ApiKey];
+    pub const ALL: [Self; 9] =
+        [Self::Event, Self::Read, Self::Write, Self::Search, Self::Archive, Self::Admin, Self::Public, Self::ApiKey, Self::Stream];
 
-    /// The default requests per minute and burst on one node. `None` if the class has its own configuration keys.
+    /// The default requests per minute and burst on one node. `None` if the class has its own limits.
     pub fn limit(self) -> Option<(u32, u32)> {
         match self {
-            Self::Event | Self::ApiKey => None,
+            Self::Event | Self::ApiKey | Self::Stream => None,
             Self::Read => Some((12_000, 5_000)),
             Self::Write => Some((6_000, 2_000)),
             Self::Search => Some((120, 100)),

@@ -132,7 +132,8 @@ macro_rules! with_routes {
 
         get "/v1/rooms" => rooms::list, operation("rooms", "rooms", Rate::Read, "List your rooms")
             .response::<Rooms>()
-            .description("Returns the same list as the `ready` event.");
+            .description("Returns the list of the `ready` event, with `unread`. If over 200 rooms have new messages, the least recently active \
+                of them lack it. `GET /v1/inbox` returns pages.");
         post "/v1/rooms" => rooms::create, operation("createRoom", "rooms", Rate::Event, "Create a room")
             .ordered().request::<CreateRoom>().errors(&[NameTaken])
             .description("Two users share one direct room. Creating it again returns the position of its first event.");
@@ -194,7 +195,8 @@ macro_rules! with_routes {
         post "/v1/rooms/{room}/messages" => messages::post, operation("post", "messages", Rate::Event, "Post a message")
             .ordered().request::<PostMessage>();
         patch "/v1/rooms/{room}/messages/{seq}" => messages::edit, operation("edit", "messages", Rate::Event, "Edit your message")
-            .ordered().request::<EditMessage>();
+            .ordered().request::<UpdateMessage>()
+            .description("Replaces the text, the custom data, or both. Each makes one event, and the response describes the last.");
         delete "/v1/rooms/{room}/messages/{seq}" => messages::delete,
             operation("deleteMessage", "messages", Rate::Event, "Delete a message")
             .ordered().query(&[optional("reason", "string", "The moderator's reason. It is ignored for other users.")]).errors(&[TooLong])

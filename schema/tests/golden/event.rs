@@ -49,6 +49,8 @@ pub fn bodies() -> Vec<(&'static str, EventBody)> {
         EncryptionEnabled "encryption_enabled" => EventBody::EncryptionEnabled {},
         DevicesChanged "devices_changed" => EventBody::DevicesChanged { user: bob() },
         EncryptedEdit "encrypted_edit" => EventBody::EncryptedEdit { target: 3, encrypted: ciphertext() },
+        EditCustom "edit_custom" => EventBody::EditCustom { target: 3, custom: schema::wire::from_json(br#"{"offer":"accepted"}"#).unwrap() },
+        HistoryDropped "history_dropped" => EventBody::HistoryDropped { after: 2, through: 5, ordinal: 3 },
         AccessChanged "access_changed" => EventBody::AccessChanged(access()),
         AccessChanged "access_changed_closed" => EventBody::AccessChanged(RoomAccess::default()),
         AccessChanged "access_changed_token" => EventBody::AccessChanged(RoomAccess {

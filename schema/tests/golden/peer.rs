@@ -73,10 +73,14 @@ fn messages() -> Vec<(&'static str, PeerMessage)> {
     let done = ServerEvent::Ok(Done { id: 7, room: None, seq: None, ordinal: None, at: None });
     let pin = event(9, 8, EventBody::Pin { target: 7, on: true });
     let read = ClientEvent::Read(Read { id: 7, room, seq: 41, ordinal: 30 });
+    let template = request.clone();
+    let forwarded = |act| PeerMessage::Requests { room, requests: vec![Forwarded { act, ..template.clone() }], followed: Vec::new() };
     let set_access = Forwarded { act: RoomCommand::SetAccess(access()), ..request.clone() };
     let receipts = || vec![ReceiptAdvance { user: bob(), from: (7, 9), to: (41, 42) }];
     let covered = vec![MessageReceipts { seq: 40, author: user, read: 120, delivered: 300 }];
     samples!(PeerMessage {
+        Requests "requests_edit_custom" => forwarded(RoomCommand::EditCustom { target: 3, custom: schema::wire::from_json(br#"{"offer":"accepted"}"#).unwrap() }),
+        Requests "requests_update_settings" => forwarded(RoomCommand::UpdateSettings(schema::wire::from_json(br#"{"name":"Sold","archived":true}"#).unwrap())),
         Begin "begin" => PeerMessage::Begin { missed: false },
         Begin "begin_missed" => PeerMessage::Begin { missed: true },
         End "end" => PeerMessage::End {},
@@ -144,6 +148,8 @@ fn requests() -> Vec<(&'static str, PeerRequest)> {
         Attach "attach" => PeerRequest::Attach { user, connection: CONNECTION, login: login(), again: false },
         Attach "attach_again" => PeerRequest::Attach { user, connection: CONNECTION, login: login(), again: true },
         Rooms "rooms" => PeerRequest::Rooms { user },
+        RoomsAfter "rooms_after" => PeerRequest::RoomsAfter { user, after: room },
+        Activity "activity" => PeerRequest::Activity { rooms: vec![room] },
         RecentMemberships "recent_memberships" => PeerRequest::RecentMemberships { user },
         Presence "presence" => PeerRequest::Presence { user, rooms: vec![room], users: vec![bob()] },
         Trace "trace" => PeerRequest::Trace { message: TraceQuery::Id { cmid: cmid() } },
@@ -175,6 +181,8 @@ fn responses() -> Vec<(&'static str, PeerResponse)> {
         Memberships "memberships_served" => PeerResponse::Memberships { changes: Vec::new(), served: Some(vec![1 << 63, 5]), others: Vec::new(), named: None },
         Memberships "memberships_named" => PeerResponse::Memberships { changes: Vec::new(), served: None, others: Vec::new(), named: Some((5, vec![ann()])) },
         Memberships "memberships_of_many" => PeerResponse::Memberships { changes: Vec::new(), served: None, others: vec![vec![(room(), None, 5)]], named: None },
+        Activity "activity" => PeerResponse::Activity { rooms: vec![Some((41, 30, 1_700_000_000_000)), None] },
+        RoomsPart "rooms_part" => PeerResponse::RoomsPart { rooms: vec![session_room()] },
         Rooms "rooms" => PeerResponse::Rooms { rooms: vec![session_room()] },
         Rooms "rooms_since" => PeerResponse::Rooms { rooms: vec![SessionRoom { since: 4, ..session_room() }] },
         Presence "presence" => PeerResponse::Presence { users: vec![status] },

@@ -129,6 +129,8 @@ fn features() {
     check("stored_level", &StoredLevel { level: schema::level::FeatureLevel::WORKSPACES });
     check("feed_cursor", &FeedCursor { consumer: "search".into(), slot, room: room(), seq: 41 });
     check("job_row", &JobRow { queue: "export".into(), slot, bucket: 7, due: AT, id, attempt: 2, payload: vec![1, 2].into() });
+    check("job_index", &JobIndex { slot, buckets: vec![ListedBucket { queue: "export".into(), bucket: 7, seal: Some(9) }] });
+    check("job_migration", &JobMigration { is_done: true });
     check("job_cursor", &JobCursor { queue: "export".into(), slot, open: 8, bucket: 7, from: vec![3].into() });
 }
 
@@ -136,6 +138,8 @@ fn accounts() {
     let (user, code_hash) = (ann(), [0xab; 32]);
     check("user_settings", &UserSettings { user, status_text: "At lunch".into(), hide_last_seen: true });
     check("directory_entry", &DirectoryEntry { user, name: "ann".into(), display: "Ann".into() });
+    check("user_term", &UserTerm { user, partition: Default::default(), sort: Default::default() });
+    check("user_index_state", &UserIndexState { secret: code_hash, indexed_up_to: "ann".into(), is_complete: false });
     check("directory_version", &DirectoryVersion { shard: 7 });
     check("directory_backfill", &DirectoryBackfill { finished_at: AT });
     check("password_reset", &PasswordReset { user, code_hash, created_by: user, expires_at: AT });

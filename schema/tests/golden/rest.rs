@@ -78,6 +78,7 @@ fn user_response_bodies_match_the_golden_files() {
             detail: "you are not a member of this room".into(),
             temporary: false,
             request: Some("r1".into()),
+            reason: None,
         },
     );
 }

@@ -209,6 +209,7 @@ fn room_state() -> BoxedStrategy<server::RoomState> {
                     at,
                     read_seq,
                     read_ordinal,
+                    unread: None,
                     unread_from,
                     mentions,
                     draft,

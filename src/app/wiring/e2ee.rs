@@ -3,15 +3,22 @@
 use std::sync::Arc;
 
 use features::e2ee::KeyServer;
+use features::notify::Notifier;
 
 use super::context::Wiring;
 
 pub fn start(cx: &mut Wiring<'_>) {
     let keys = KeyServer::start(cx.host.clone(), &mut cx.tasks);
-    let listener = keys.clone();
+    // `Auth` takes one hook, so this one also serves notifications, which start earlier.
+    let listeners = (keys.clone(), cx.get::<Arc<Notifier>>());
     cx.auth.on_signed_out(Box::new(move |user| {
-        let keys = listener.clone();
-        Box::pin(async move { keys.signed_out(user).await })
+        let (keys, notifier) = listeners.clone();
+        Box::pin(async move {
+            if let Some(notifier) = notifier {
+                notifier.signed_out(user).await;
+            }
+            keys.signed_out(user).await;
+        })
     }));
     cx.personal_data.push(Arc::new(keys.clone()));
     cx.provide(keys);

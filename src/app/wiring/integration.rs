@@ -8,16 +8,18 @@ use features::bots::Bots;
 use features::commands::{Commands, Shrug};
 use features::integrations::Registry;
 use features::server_api::{ApiKeys, AppData, ServerRooms};
-use features::webhooks::{BeforeSend, Webhooks};
+use features::streams::{self, Streams};
+use features::webhooks::{BeforeSend, Notices, Webhooks};
 use futures_util::FutureExt;
 
 use super::context::Wiring;
 use crate::http::ServerApi;
 
 const LOAD_RETRIES: usize = 30;
+const STREAM_IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 
 pub async fn start(cx: &mut Wiring<'_>) -> anyhow::Result<()> {
-    let registry = Registry::new(cx.host.clone());
+    let registry = Registry::with_issuer(cx.host.clone(), cx.config.jwt.issuer.clone());
     if cx.host.is_upgraded() {
         load(&registry).await?;
     }
@@ -39,7 +41,13 @@ pub async fn start(cx: &mut Wiring<'_>) -> anyhow::Result<()> {
     let webhooks = Webhooks::new(registry.clone(), cx.outbound.clone(), data.clone());
     cx.tasks.spawn(webhooks.clone().run().boxed());
     cx.provide(webhooks);
-    cx.provide(BeforeSend::new(registry.clone(), cx.outbound.clone(), data.clone()));
+    cx.auth.announce_to(Notices::new(registry.clone()));
+    let hook = BeforeSend::new(registry.clone(), cx.outbound.clone(), data.clone());
+    cx.provide(hook.clone());
+
+    let settings = streams::Settings { idle_timeout: STREAM_IDLE_TIMEOUT, secret: cx.secret("streams") };
+    let moderation = cx.get().context("moderation must start first")?;
+    cx.provide(Streams::new(registry.clone(), moderation, hook, settings));
 
     let bots = Bots::new(registry.clone());
     cx.personal_data.push(Arc::new(bots.clone()));

@@ -1,114 +1,97 @@
-//! Keeps the directory rows in step with the `User` table, and backfills users that were stored without one.
+//! Keeps the search index in step with the `User` table.
+//!
+//! A row's stamp is the version of the `User` row that it was derived from, so writers can finish in any order.
 
-use std::sync::atomic::Ordering;
-use std::time::Duration;
-
-use futures_util::{StreamExt, TryStreamExt, stream};
 use schema::UserId;
-use schema::record::{DirectoryBackfill, DirectoryEntry, DirectoryVersion, Record, User};
+use schema::level::FeatureLevel;
+use schema::record::{DirectoryEntry, ERASURE_STAMP, Key, User, UserIndexState, UserTerm};
 use store::{RecordsExt, Write};
 
-use crate::auth::rows::CONFLICT_RETRIES;
-use crate::auth::{Auth, Error, READS_IN_FLIGHT};
+use super::terms::Terms;
+use crate::auth::erase::is_anonymous;
+use crate::auth::{Auth, Error, secret};
 
-/// How long a search waits for the backfill before it falls back to username prefixes.
-const BACKFILL_WAIT: Duration = Duration::from_secs(15);
-const BACKFILL_PAGE: usize = 1_000;
+/// Far more users than a node writes between the cluster's upgrade and its learning of it.
+const DEFERRED_MAX: usize = 10_000;
 
 impl Auth {
-    /// Must run before the `User` row is written, so that a crash cannot leave a user who is missing from the directory.
+    /// Must run before the `User` row is written, so that a crash cannot leave a user who cannot be found.
     pub(in crate::auth) async fn index_new_user(&self, user: &User) -> Result<(), Error> {
-        if self.defers_indexing() {
-            return Ok(());
+        if self.defers_indexing(user.id) {
+            return self.add_legacy_entry(user).await;
         }
-        self.records().put_many(vec![Write::put(&entry_of(user), 1)]).await?;
-        self.raise_shard_version(user.id).await
+        Ok(self.records().put_many(insertions(self.terms().await?, user, 1)).await?)
     }
 
-    /// Copies the user's current names. Each write is read back, so concurrent calls converge on the latest names.
+    /// Indexes the user's current names.
     pub(in crate::auth) async fn reindex_user(&self, id: UserId) -> Result<(), Error> {
-        if self.defers_indexing() {
+        if self.defers_indexing(id) {
+            return self.update_legacy_entry(id).await;
+        }
+        let Some((user, version)) = self.records().fetch::<User>(User::key_of(id)).await? else { return Ok(()) };
+        Ok(self.records().put_many(insertions(self.terms().await?, &user, version)).await?)
+    }
+
+    /// Removes the rows that only the previous names had. `version` is that of the `User` row with the new names.
+    pub(in crate::auth) async fn unindex_previous_names(&self, previous: &User, current: &User, version: u64) -> Result<(), Error> {
+        if !self.has_index() {
             return Ok(());
         }
-        for _ in 0..CONFLICT_RETRIES {
-            let (stored, stamp) = self.records().fetch::<DirectoryEntry>(DirectoryEntry::key_of(id)).await?.unzip();
-            let Some(entry) = self.user(id).await?.as_ref().map(entry_of) else { return Ok(()) };
-            if stored.as_ref() == Some(&entry) {
-                return self.raise_shard_version(id).await;
-            }
-            self.records().put_many(vec![Write::put(&entry, stamp.unwrap_or(0) + 1)]).await?;
+        let terms = self.terms().await?;
+        let (previous, current) = (terms.keys(previous), terms.keys(current));
+        let deletions: Vec<Write> = previous.difference(&current).map(|key| Write::delete(key.clone(), version)).collect();
+        if !deletions.is_empty() {
+            self.records().put_many(deletions).await?;
         }
-        Err(Error::Again)
-    }
-
-    /// Two writers may choose the same version. Both wrote their rows before either stored it, so no reader misses one.
-    pub(in crate::auth) async fn raise_shard_version(&self, user: UserId) -> Result<(), Error> {
-        let row = DirectoryVersion { shard: DirectoryEntry::shard_of(user) };
-        let version = self.records().get(row.key()).await?.map_or(0, |row| row.stamp);
-        Ok(self.records().put_many(vec![Write::put(&row, version + 1)]).await?)
-    }
-
-    fn defers_indexing(&self) -> bool {
-        let defers = !self.is_upgraded();
-        self.0.directory.needs_backfill.fetch_or(defers, Ordering::SeqCst);
-        defers
-    }
-
-    /// Another node may have finished its backfill just before this node learnt of the upgrade, so deferred users need their own.
-    pub(in crate::auth) fn index_deferred_users(&self) {
-        if self.is_upgraded() && self.0.directory.needs_backfill.load(Ordering::SeqCst) {
-            self.start_backfill();
-        }
-    }
-
-    /// Starts the backfill if it has never finished, and waits a limited time for it.
-    pub(super) async fn directory_is_ready(&self) -> Result<bool, Error> {
-        if !self.is_upgraded() {
-            return Ok(false);
-        }
-        if self.is_backfilled().await? {
-            return Ok(true);
-        }
-        self.start_backfill();
-        drop(tokio::time::timeout(BACKFILL_WAIT, self.0.directory.backfill.lock()).await);
-        self.is_backfilled().await
-    }
-
-    async fn is_backfilled(&self) -> Result<bool, Error> {
-        Ok(self.records().get(DirectoryBackfill::key_of()).await?.is_some())
-    }
-
-    fn start_backfill(&self) {
-        let Ok(running) = self.0.directory.backfill.clone().try_lock_owned() else { return };
-        let auth = self.clone();
-        features::task::spawn(async move {
-            auth.0.directory.needs_backfill.store(false, Ordering::SeqCst);
-            if let Err(error) = auth.backfill().await {
-                auth.0.directory.needs_backfill.store(true, Ordering::SeqCst);
-                tracing::warn!(%error, "failed to build the user directory; retrying within 30 s");
-            }
-            drop(running);
-        });
-    }
-
-    async fn backfill(&self) -> Result<(), Error> {
-        let (mut after, mut indexed) = (String::new(), 0);
-        loop {
-            let users = self.users(&after, BACKFILL_PAGE).await?;
-            let ids: Vec<UserId> = users.iter().map(|user| user.id).collect();
-            stream::iter(ids).map(|id| self.reindex_user(id)).buffer_unordered(READS_IN_FLIGHT).try_collect::<()>().await?;
-            indexed += users.len();
-            let Some(last) = users.get(BACKFILL_PAGE - 1) else { break };
-            after.clone_from(&last.name);
-            tracing::info!(users = indexed, "building the user directory");
-        }
-        self.records().sync().await?;
-        self.records().put_many(vec![Write::put(&DirectoryBackfill { finished_at: self.now() }, 1)]).await?;
-        tracing::info!(users = indexed, "user directory built");
         Ok(())
+    }
+
+    /// Removes the user for good. It must run while the `User` row still has the names from which the keys derive.
+    pub(in crate::auth) async fn unindex_user(&self, id: UserId) -> Result<(), Error> {
+        let mut keys: Vec<Key> = vec![DirectoryEntry::key_of(id)];
+        if self.has_index()
+            && let Some(user) = self.user(id).await?.filter(|user| !is_anonymous(user))
+        {
+            keys.extend(self.terms().await?.keys(&user));
+        }
+        self.records().put_many(keys.into_iter().map(|key| Write::delete(key, ERASURE_STAMP)).collect()).await?;
+        self.raise_legacy_version(id).await
+    }
+
+    /// Whether every node maintains the index.
+    pub(super) fn has_index(&self) -> bool {
+        self.has_level(FeatureLevel::SCALABLE_FEATURES)
+    }
+
+    /// Another node may already have upgraded and passed this user in its backfill, so this node indexes the user later.
+    fn defers_indexing(&self, user: UserId) -> bool {
+        if self.has_index() {
+            return false;
+        }
+        let mut deferred = self.0.directory.deferred.lock();
+        if deferred.len() == DEFERRED_MAX {
+            deferred.pop_front();
+        }
+        deferred.push_back(user);
+        true
+    }
+
+    /// The first call in an installation creates the secret.
+    pub(super) async fn terms(&self) -> Result<Terms, Error> {
+        self.0.directory.terms.get_or_try_init(|| self.load_terms()).await.copied()
+    }
+
+    async fn load_terms(&self) -> Result<Terms, Error> {
+        let new = UserIndexState { secret: secret::salt()?, indexed_up_to: String::new(), is_complete: false };
+        let keep = |stored: Option<UserIndexState>| Ok(stored.unwrap_or_else(|| new.clone()));
+        Ok(Terms(self.update(UserIndexState::key_of(), keep).await?.secret))
     }
 }
 
-fn entry_of(user: &User) -> DirectoryEntry {
-    DirectoryEntry { user: user.id, name: user.name.clone(), display: user.display.clone() }
+pub(super) fn insertions(terms: Terms, user: &User, version: u64) -> Vec<Write> {
+    if is_anonymous(user) {
+        return Vec::new();
+    }
+    let insertion = |key: Key| Write::put(&UserTerm { user: user.id, partition: key.partition, sort: key.sort }, version);
+    terms.keys(user).into_iter().map(insertion).collect()
 }

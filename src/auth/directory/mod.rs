@@ -1,31 +1,43 @@
-//! User search by any part of a username or display name.
+//! User search by any part of a username or display name. A node keeps no users in memory, and a search reads a limited number of rows.
 //!
-//! The store holds one directory row per user (`index`). A node that serves searches caches those rows (`cache`) and
-//! scans them in memory. Matches are then read from the `User` table, which remains the source of truth.
+//! Candidates come from the `Usernames` table, which is ordered, and from a stored index (`terms`). Each is checked against its `User`
+//! row, which remains the source of truth.
 
-mod cache;
+mod backfill;
+mod candidates;
 mod index;
+mod legacy;
+mod list;
+mod terms;
 
-use std::collections::HashSet;
+use std::collections::{HashSet, VecDeque};
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
-use futures_util::{StreamExt, TryStreamExt, stream};
 use schema::UserId;
 use schema::record::User;
-use tokio::sync::Mutex;
+use tokio::sync::{Mutex, OnceCell};
 
-use self::cache::{Cache, Entry, Shard};
-use super::{Auth, Error, READS_IN_FLIGHT, name, unicode};
+pub use self::list::UserPage;
+use self::terms::Terms;
+use super::erase::is_anonymous;
+use super::{Auth, Error, name, unicode};
+
+/// Candidates that are read at once. Up to this many matches are all ranked; of more, a search ranks those that it finds first.
+const BATCH: usize = 128;
+/// The limits on the index rows that a search reads of each shard.
+const SHARD_ROWS_MIN: usize = 24;
+const SHARD_ROWS_MAX: usize = 1_000;
 
 /// A node's search state.
 #[derive(Default)]
 pub(super) struct Directory {
-    cache: Mutex<Cache>,
+    terms: OnceCell<Terms>,
+    is_complete: AtomicBool,
     /// Held while a backfill runs.
     backfill: Arc<Mutex<()>>,
-    /// Set when this node wrote a user but not their directory row.
-    needs_backfill: AtomicBool,
+    /// The latest users that this node wrote before it learnt that the cluster has the index.
+    deferred: parking_lot::Mutex<VecDeque<UserId>>,
 }
 
 #[derive(Clone, Debug)]
@@ -47,76 +59,108 @@ pub enum UserOrder {
 }
 
 impl Auth {
-    /// Until the cluster is upgraded and the directory is built, only username prefixes match.
-    pub async fn search(&self, mut query: UserQuery) -> Result<Vec<User>, Error> {
-        query.text = unicode::fold(query.text.trim().trim_start_matches('@'));
-        if !self.directory_is_ready().await? {
-            return self.search_by_prefix(query).await;
-        }
-        let shards = self.0.directory.cache.lock().await.refresh(self.records()).await?;
-        let limit = query.limit;
-        let found = tokio::task::spawn_blocking(move || query.best_matches(&shards)).await;
-        let found = found.map_err(|_| Error::Broken("user search task failed"))?;
+    /// `NameAfter` reads until it has `limit` users; [`Self::search_page`] limits that work.
+    pub async fn search(&self, query: UserQuery) -> Result<Vec<User>, Error> {
+        let UserQuery { text, among, order, limit } = query;
+        let filter = Filter::new(&text, among);
         let mut users = Vec::new();
-        for ids in found.chunks(limit.max(1)) {
-            if users.len() >= limit {
-                break;
+        match order {
+            _ if limit == 0 => {}
+            UserOrder::Relevance => {
+                users = self.find_relevant(&filter, limit).await?;
+                users.sort_by_cached_key(|user| (filter.rank(user), user.name.to_ascii_lowercase()));
+                users.dedup_by_key(|user| user.id);
+                users.truncate(limit);
             }
-            let rows: Vec<_> = stream::iter(ids.to_vec()).map(|id| self.user(id)).buffered(READS_IN_FLIGHT).try_collect().await?;
-            users.extend(rows.into_iter().flatten());
+            UserOrder::NameAfter(after) => {
+                let mut next = Some(after);
+                while let Some(after) = next.take().filter(|_| users.len() < limit) {
+                    let page = self.page(&filter, &after, limit - users.len()).await?;
+                    users.extend(page.users);
+                    next = page.next;
+                }
+            }
         }
-        users.truncate(limit);
         Ok(users)
     }
 
-    async fn search_by_prefix(&self, query: UserQuery) -> Result<Vec<User>, Error> {
-        if !query.text.bytes().all(|byte| name::ALLOWED_CHARS.contains(&byte)) {
-            return Ok(Vec::new());
+    /// Tries one source after another until it has `limit` matches. They are unordered and may repeat.
+    async fn find_relevant(&self, filter: &Filter, limit: usize) -> Result<Vec<User>, Error> {
+        let mut scope: Vec<UserId> = filter.among.iter().flatten().copied().collect();
+        if filter.among.is_some() && scope.len() <= 2 * BATCH {
+            return self.matching(filter, &scope).await;
         }
-        let mut users = self.scan_names(query.text.as_bytes(), query.after().as_bytes(), query.limit).await?;
-        users.retain(|user| query.includes(user.id));
-        Ok(users)
+        let mut found = Vec::new();
+        if filter.text.bytes().all(|byte| name::ALLOWED_CHARS.contains(&byte)) {
+            found = self.scan_names(filter.text.as_bytes(), b"", limit).await?;
+            found.retain(|user| filter.matches(user));
+        }
+        if found.len() >= limit {
+            return Ok(found);
+        }
+        if self.is_index_complete().await? {
+            let candidates = self.candidates(&filter.text, (limit / 2).clamp(SHARD_ROWS_MIN, SHARD_ROWS_MAX)).await?;
+            self.add_matches(filter, candidates.users, limit, &mut found).await?;
+            if candidates.is_complete {
+                return Ok(found);
+            }
+        } else if filter.among.is_none() {
+            self.start_backfill();
+            found.extend(self.walk(filter, "", limit.max(BATCH)).await?.users);
+        }
+        // Other users' matches may have crowded out those in the scope, so the scope itself is read.
+        scope.sort_unstable();
+        self.add_matches(filter, scope, limit, &mut found).await?;
+        Ok(found)
+    }
+
+    async fn add_matches(&self, filter: &Filter, mut candidates: Vec<UserId>, limit: usize, found: &mut Vec<User>) -> Result<(), Error> {
+        let known: HashSet<UserId> = found.iter().map(|user| user.id).collect();
+        candidates.retain(|user| !known.contains(user) && filter.includes(*user));
+        for batch in candidates.chunks(BATCH) {
+            if found.len() >= limit {
+                break;
+            }
+            found.extend(self.matching(filter, batch).await?);
+        }
+        Ok(())
+    }
+
+    async fn matching(&self, filter: &Filter, candidates: &[UserId]) -> Result<Vec<User>, Error> {
+        let rows = self.versioned_users(candidates).await?;
+        Ok(rows.into_iter().flatten().map(|(user, _)| user).filter(|user| filter.matches(user)).collect())
     }
 }
 
-impl UserQuery {
-    /// Extra candidates that make up for directory rows whose sign-up never finished.
-    const SPARE_MATCHES: usize = 200;
+struct Filter {
+    /// Folded.
+    text: String,
+    among: Option<HashSet<UserId>>,
+}
 
-    fn after(&self) -> &str {
-        match &self.order {
-            UserOrder::Relevance => "",
-            UserOrder::NameAfter(name) => name,
-        }
+impl Filter {
+    fn new(text: &str, among: Option<HashSet<UserId>>) -> Self {
+        Self { text: unicode::fold(text.trim().trim_start_matches('@')), among }
     }
 
     fn includes(&self, user: UserId) -> bool {
         self.among.as_ref().is_none_or(|users| users.contains(&user))
     }
 
-    fn rank(&self, entry: &Entry) -> u8 {
-        match self.order {
-            UserOrder::NameAfter(_) => 0,
-            UserOrder::Relevance if entry.text.starts_with(&self.text) => 0,
-            UserOrder::Relevance if entry.text.split(' ').any(|word| word.starts_with(&self.text)) => 1,
-            UserOrder::Relevance => 2,
-        }
+    fn matches(&self, user: &User) -> bool {
+        let names = folded_names(user);
+        self.includes(user.id) && !is_anonymous(user) && self.text.split_whitespace().all(|word| names.contains(word))
     }
 
-    fn best_matches(&self, shards: &[Shard]) -> Vec<UserId> {
-        let words: HashSet<&str> = self.text.split_whitespace().collect();
-        let mut found: Vec<_> = shards
-            .iter()
-            .flat_map(|shard| shard.iter())
-            .filter(|entry| words.iter().all(|word| entry.text.contains(word)) && entry.name() > self.after() && self.includes(entry.user))
-            .map(|entry| (self.rank(entry), entry.name(), entry.user))
-            .collect();
-        let wanted = self.limit.saturating_add(Self::SPARE_MATCHES);
-        if found.len() > wanted {
-            found.select_nth_unstable(wanted);
-            found.truncate(wanted);
+    fn rank(&self, user: &User) -> u8 {
+        match folded_names(user) {
+            names if names.starts_with(&self.text) => 0,
+            names if names.contains(&format!(" {}", self.text)) => 1,
+            _ => 2,
         }
-        found.sort_unstable();
-        found.into_iter().map(|(_, _, user)| user).collect()
     }
+}
+
+fn folded_names(user: &User) -> String {
+    unicode::fold(&format!("{} {}", user.name, user.display))
 }

@@ -1,12 +1,14 @@
 //! Derives a valid username and display name from whatever an issuer supplies.
 
+use data_encoding::BASE32_DNSSEC;
 use schema::UserId;
 use schema::limits::USERNAME_BYTES_MAX;
 
 use super::ExternalUser;
-use crate::auth::{name, unicode};
+use crate::auth::{name, secret, unicode};
 
 const SUFFIX_CHARS: usize = 6;
+const GENERATED_CHARS: usize = 8;
 
 pub fn display(external: &ExternalUser) -> Option<String> {
     external.display.as_deref().map(name::clean_label).filter(|display| !display.is_empty())
@@ -17,13 +19,16 @@ pub fn candidates(external: &ExternalUser, id: UserId) -> Vec<String> {
     let subject = Some(external.subject.as_str()).filter(|subject| name::check_username(subject).is_ok());
     let preferred = [external.name.as_deref(), external.display.as_deref(), subject].into_iter().flatten().find_map(sanitise);
     let unique = unique(id);
-    let stem: String = preferred.as_deref().unwrap_or("user").chars().take(USERNAME_BYTES_MAX - SUFFIX_CHARS - 1).collect();
-    let suffixed = format!("{stem}-{}", &unique[unique.len() - SUFFIX_CHARS..]);
-    preferred.into_iter().chain([suffixed, unique]).collect()
+    let fallback = match &preferred {
+        Some(name) => format!("{}-{}", &name[..name.len().min(USERNAME_BYTES_MAX - SUFFIX_CHARS - 1)], &unique[..SUFFIX_CHARS]),
+        None => unique[..GENERATED_CHARS].to_owned(),
+    };
+    preferred.into_iter().chain([fallback, unique]).collect()
 }
 
+/// Usernames are partitioned by their first two characters, so a generated name must not start with a fixed word or with the id's time.
 pub fn unique(id: UserId) -> String {
-    id.0.simple().to_string()
+    BASE32_DNSSEC.encode(&secret::hash(id.as_bytes())[..16])
 }
 
 fn sanitise(text: &str) -> Option<String> {

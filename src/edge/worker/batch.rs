@@ -146,6 +146,7 @@ pub(super) fn estimated_bytes(event: &ServerEvent) -> usize {
             EventBody::Message(message) => message.encrypted.as_ref().map_or(message.text.len(), |encrypted| encrypted.payload.len()),
             EventBody::EncryptedEdit { encrypted, .. } => encrypted.payload.len(),
             EventBody::Edit { text, .. } => text.len(),
+            EventBody::EditCustom { .. } => schema::limits::CUSTOM_BYTES_MAX,
             EventBody::Created { members, .. } => members.len() * 80,
             _ => 0,
         },

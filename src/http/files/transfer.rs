@@ -19,6 +19,7 @@ const UPLOAD_ROUTES: &[&str] = &[
     "/v1/uploads/{file}",
     "/v1/rooms/{room}/files",
     "/v1/rooms/{room}/picture",
+    "/v1/server/rooms/{room}/picture",
     "/v1/me/picture",
     "/v1/workspaces/{room}/emoji",
 ];

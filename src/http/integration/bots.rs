@@ -16,12 +16,15 @@ use crate::http::service::Service;
 use crate::http::{Http, Problem};
 
 pub async fn list(State(http): State<Http>, mut parts: Parts) -> Result<Json<rest::Bots>, Problem> {
+    let mut bots = http.service::<Bots>()?.list();
     if api_key(&parts.headers).is_some() {
         ServerKey::from_request_parts(&mut parts, &http).await?.require(ApiScope::Bots)?;
     } else {
-        Caller::from_request_parts(&mut parts, &http).await?;
+        let Caller(who) = Caller::from_request_parts(&mut parts, &http).await?;
+        let visible = crate::http::tenants::visible(&http, who, &bots).await?;
+        bots.retain(|bot| visible.contains(bot));
     }
-    Ok(Json(rest::Bots { bots: http.service::<Bots>()?.list() }))
+    Ok(Json(rest::Bots { bots }))
 }
 
 pub async fn create(

@@ -1,4 +1,4 @@
-//! `/v1/server/messages`: posting as any user. These posts skip the user's rate limit and the before-send hook.
+//! Posts as any user or as the system, and edits and deletes any message. None of it passes users' rate limits or the before-send hook.
 
 use std::collections::{HashMap, HashSet};
 
@@ -9,12 +9,13 @@ use features::server_api::batch::{self, Item};
 use futures_util::future::try_join_all;
 use schema::client::RoomCommand;
 use schema::event::Message;
-use schema::rest::{ApiScope, BatchResults, Committed, MessageBatch, Page, ServerMessage};
+use schema::rest::{ApiScope, BatchResults, Committed, MessageBatch, Page, ServerMessage, SystemMessage, UpdateMessage};
 use schema::{ErrorCode, RoomId, UserId};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
-use super::{Api, ServerKey};
+use super::{Api, ServerApi, ServerKey};
+use crate::http::messages::{edit_commands, require_applications};
 use crate::http::request::{Body, Key, Params, QueryParams, page_limit};
 use crate::http::service::Service;
 use crate::http::{Ack, Http, Problem, json};
@@ -37,6 +38,46 @@ pub async fn post(
         return Err(Problem::new(ErrorCode::Forbidden, AUTHOR_REFUSED));
     }
     api.host.submit(user, room, cmid, act(body)).await.map(Json).map_err(|rejected| rejected.0.into())
+}
+
+pub async fn post_system(
+    key: ServerKey,
+    Service(api): Api,
+    Params(room): Params<RoomId>,
+    header: Key,
+    Body(body): Body<SystemMessage>,
+) -> Result<Json<Committed>, Problem> {
+    key.require(ApiScope::Messages)?;
+    let SystemMessage { text, reply, thread, custom } = body;
+    // Such a message would pass for the record of a call, which even an encrypted room accepts.
+    if custom.as_ref().is_some_and(|custom| custom.fields().contains_key("call")) {
+        return Err(Problem::new(ErrorCode::BadRequest, "field `custom.call`: reserved for the records of calls"));
+    }
+    let act = RoomCommand::post(Message { text, reply, thread, custom, ..Message::default() });
+    submit_as_system(&api, room, &header, act).await
+}
+
+pub async fn edit(
+    State(http): State<Http>,
+    key: ServerKey,
+    Service(api): Api,
+    Params((room, target)): Params<(RoomId, u64)>,
+    header: Key,
+    Body(body): Body<UpdateMessage>,
+) -> Result<Json<Committed>, Problem> {
+    key.require(ApiScope::Messages)?;
+    // An older owner of the room would refuse the system user's edit for good.
+    require_applications(&http)?;
+    let (first, (last_key, last)) = edit_commands(&http, target, header, body)?;
+    if let Some((key, act)) = first {
+        let _ = submit_as_system(&api, room, &key, act).await?;
+    }
+    submit_as_system(&api, room, &last_key, last).await
+}
+
+async fn submit_as_system(api: &ServerApi, room: RoomId, key: &Key, act: RoomCommand) -> Result<Json<Committed>, Problem> {
+    let cmid = key.cmid(UserId::SYSTEM, room, None);
+    api.host.submit(UserId::SYSTEM, room, cmid, act).await.map(Json).map_err(|rejected| rejected.0.into())
 }
 
 pub async fn post_batch(

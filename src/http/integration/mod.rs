@@ -1,12 +1,17 @@
 //! Handlers for the server API, webhooks and bots.
 
 mod access;
+pub mod acting;
 pub mod api_keys;
 pub mod bots;
 pub mod commands;
+mod external;
 pub mod incoming;
+pub mod lists;
 pub mod messages;
 pub mod rooms;
+pub mod signals;
+pub mod streams;
 pub mod users;
 pub mod viewers;
 pub mod webhooks;
@@ -18,7 +23,7 @@ use features::server_api::{ApiKeys, AppData, ServerRooms};
 use store::Ephemeral;
 use store::ephemeral::Budget;
 
-pub use access::{Operator, ServerKey, refuse_admin};
+pub use access::{Operator, ServerKey, api_key, refuse_admin};
 
 /// What the handlers of the server API use.
 pub struct ServerApi {

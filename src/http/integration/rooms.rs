@@ -4,13 +4,14 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use schema::authz::Action;
-use schema::rest::{ApiScope, BatchResults, ChangeMembers, CustomData, EnsureRoom, MemberEntry, Members, ServerRoom};
-use schema::{RoomId, UserId};
+use schema::client::RoomCommand;
+use schema::rest::{ApiScope, BatchResults, ChangeMembers, CustomData, EnsureRoom, MemberEntry, Members, ServerRoom, UpdateRoom};
+use schema::{ErrorCode, RoomId, UserId};
 
 use super::{Api, ServerKey, users};
-use crate::http::request::{Body, Caller, List, Params, QueryParams, cursor};
+use crate::http::request::{Body, Caller, Key, List, Params, QueryParams, cursor};
 use crate::http::service::Service;
-use crate::http::{Http, Problem};
+use crate::http::{Ack, Http, Problem};
 
 pub async fn ensure(
     State(http): State<Http>,
@@ -22,12 +23,30 @@ pub async fn ensure(
     if let Some(owner) = body.owner {
         users::find(&http, owner).await?;
     }
-    Ok(Json(api.rooms.ensure(body).await?))
+    Ok(Json(api.rooms.ensure_in(key.workspace(), body).await?))
 }
 
 pub async fn show(key: ServerKey, Service(api): Api, Params(room): Params<RoomId>) -> Result<Json<ServerRoom>, Problem> {
     key.require(ApiScope::Rooms)?;
     Ok(Json(api.rooms.get(room).await?))
+}
+
+pub async fn update(
+    key: ServerKey,
+    Service(api): Api,
+    Params(room): Params<RoomId>,
+    Body(body): Body<UpdateRoom>,
+) -> Result<Json<ServerRoom>, Problem> {
+    key.require(ApiScope::Rooms)?;
+    Ok(Json(api.rooms.update(room, body).await?))
+}
+
+pub async fn delete(State(http): State<Http>, key: ServerKey, Params(room): Params<RoomId>, header: Key) -> Result<Ack, Problem> {
+    key.require(ApiScope::Rooms)?;
+    if key.workspace() == Some(room) {
+        return Err(Problem::new(ErrorCode::Forbidden, "a key cannot delete the workspace to which it is limited"));
+    }
+    http.submit(UserId::SYSTEM, room, header, None, RoomCommand::DeleteRoom).await
 }
 
 pub async fn custom(Caller(who): Caller, Service(api): Api, Params(room): Params<RoomId>) -> Result<Json<CustomData>, Problem> {

@@ -5,6 +5,7 @@ use std::net::Ipv4Addr;
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
+use features::tenants::{issuer_in, split_issuer};
 use schema::record::User;
 use schema::rest::{ApiScope, CustomData, IssueToken, ServerUser, Tokens, UpsertUser};
 use schema::{DeviceId, ErrorCode, UserId};
@@ -14,7 +15,7 @@ use super::{Api, ServerApi, ServerKey, refuse_admin};
 use crate::auth::{ACCESS_S, Delegation, ExternalUser, Origin, SERVER_API_LABEL, check_password_hash};
 use crate::http::request::{Body, Caller, Params};
 use crate::http::service::Service;
-use crate::http::{Http, Problem};
+use crate::http::{Http, Problem, tenants};
 
 pub async fn upsert(
     State(http): State<Http>,
@@ -24,7 +25,7 @@ pub async fn upsert(
 ) -> Result<Json<ServerUser>, Problem> {
     key.require(ApiScope::Users)?;
     let UpsertUser { external_id, issuer, name, display, custom, disabled, password_hash } = body;
-    let (auth, issuer) = (&http.0.auth, issuer.unwrap_or_else(|| api.issuer.clone()));
+    let (auth, issuer) = (&http.0.auth, issuer_in(key.workspace(), issuer.as_ref().unwrap_or(&api.issuer)));
     if let Some(hash) = &password_hash {
         // A known password is as good as a token.
         key.require(ApiScope::Tokens)?;
@@ -38,6 +39,7 @@ pub async fn upsert(
         }
     }
     let (user, created) = auth.upsert_external(ExternalUser { issuer, subject: external_id.clone(), name, display }).await?;
+    tenants::place(&http, key.workspace(), user.id).await?;
     if let Some(hash) = password_hash {
         auth.import_password_hash(user.id, &hash).await?;
     }
@@ -60,17 +62,16 @@ pub async fn show(
     Params(id): Params<UserId>,
 ) -> Result<Json<ServerUser>, Problem> {
     key.require(ApiScope::Users)?;
-    let user = find(&http, id).await?;
-    let identity = http.0.auth.identities(id).await?.into_iter().max_by_key(|identity| identity.issuer == api.issuer);
-    Ok(Json(describe(&http, &api, user, identity.map(|identity| identity.subject)).await?))
+    Ok(Json(describe_stored(&http, &api, find(&http, id).await?).await?))
 }
 
 pub async fn custom(
     State(http): State<Http>,
-    _: Caller,
+    Caller(who): Caller,
     Service(api): Api,
     Params(user): Params<UserId>,
 ) -> Result<Json<CustomData>, Problem> {
+    crate::http::tenants::require_visible(&http, who, user).await?;
     find(&http, user).await?;
     Ok(Json(CustomData { custom: api.data.user(user).await? }))
 }
@@ -128,11 +129,18 @@ pub(super) async fn find(http: &Http, user: UserId) -> Result<User, Problem> {
     http.0.auth.user(user).await?.ok_or_else(|| Problem::new(ErrorCode::NotFound, "no user has this id"))
 }
 
-async fn refuse_erased(api: &ServerApi, user: UserId) -> Result<(), Problem> {
+pub(super) async fn refuse_erased(api: &ServerApi, user: UserId) -> Result<(), Problem> {
     if features::privacy::is_erased(&api.host, user).await.map_err(features::Error::from)? {
         return Err(Problem::new(ErrorCode::Forbidden, "this account was erased"));
     }
     Ok(())
+}
+
+/// Of several identities, that of the default issuer gives the external id.
+pub(super) async fn describe_stored(http: &Http, api: &ServerApi, user: User) -> Result<ServerUser, Problem> {
+    let identities = http.0.auth.identities(user.id).await?;
+    let identity = identities.into_iter().max_by_key(|identity| split_issuer(&identity.issuer).1 == api.issuer);
+    describe(http, api, user, identity.map(|identity| identity.subject)).await
 }
 
 async fn describe(http: &Http, api: &ServerApi, user: User, external_id: Option<String>) -> Result<ServerUser, Problem> {

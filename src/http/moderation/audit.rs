@@ -15,6 +15,7 @@ use serde::Deserialize;
 
 use super::access::Moderator;
 use crate::auth::Identity;
+use crate::http::integration::acting::Acting;
 use crate::http::limits::route_of;
 use crate::http::request::{Params, QueryParams, page_limit};
 use crate::http::service::Service;
@@ -76,10 +77,13 @@ pub async fn record(State(http): State<Http>, request: Request, next: Next) -> R
 }
 
 fn recorder(http: &Http, request: &Request) -> Option<Recorder> {
-    let route = route_of(request).filter(|route| route.audited)?;
+    let acting = request.extensions().get::<Acting>();
+    let route = route_of(request).filter(|route| if acting.is_some() { route.audits_acting() } else { route.audited })?;
     let segments = route.path.split('/').zip(request.uri().path().split('/'));
-    let targets = segments.filter_map(|(name, value)| Some((name.strip_prefix('{')?.strip_suffix('}')?, canonical(value)))).collect();
-    let actor = request.extensions().get::<Identity>().map(|who| AuditActor::User(who.user));
+    let targets = segments.filter_map(|(name, value)| Some((name.strip_prefix('{')?.strip_suffix('}')?, canonical(value))));
+    let targets = targets.chain(acting.map(|acting| ("as_user", acting.user.to_string()))).collect();
+    let user = request.extensions().get::<Identity>().map(|who| AuditActor::User(who.user));
+    let actor = acting.map(|acting| AuditActor::ApiKey(acting.key.to_string())).or(user);
     Some(Recorder { audit: http.service::<Audit>().ok()?, route, call: Arc::new(Mutex::new(Call { actor, targets })) })
 }
 

@@ -4,6 +4,7 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use features::moderation::{Moderation, SERVER};
+use features::tenants::Tenants;
 use schema::authz::{Action, Denial};
 use schema::client::RoomCommand;
 use schema::rest::{PutSanction, Sanction, SanctionKind, Sanctions};
@@ -96,6 +97,10 @@ async fn check_rank(http: &Http, who: Moderator, scope: RoomId, room: RoomId, us
     let account = http.0.auth.user(user).await?.ok_or_else(|| Problem::new(ErrorCode::NotFound, "no such user"))?;
     if room == SERVER {
         return if account.admin { Err(protected()) } else { Ok(()) };
+    }
+    // Another tenant's user cannot write here, and a sanction would reach them as a signal and outlast their erasure.
+    if who.user != UserId::SYSTEM && http.service::<Tenants>()?.is_foreign(user, room).await? && node.role(room, user).await?.is_none() {
+        return Err(Problem::new(ErrorCode::NotFound, "no such user"));
     }
     let in_workspace = if scope == SERVER { None } else { node.role(scope, user).await? };
     let (target, in_workspace) = (node.role(room, user).await?.unwrap_or(Role::Guest), in_workspace.unwrap_or(Role::Guest));

@@ -154,6 +154,7 @@ fn rest(bytes: &[u8]) {
     body::<CreateRoom>(bytes);
     body::<PostMessage>(bytes);
     body::<EditMessage>(bytes);
+    body::<schema::rest::UpdateRoom>(bytes);
     body::<PutMember>(bytes);
     body::<PutRead>(bytes);
     body::<Page>(bytes);

@@ -32,11 +32,28 @@ beforeEach(async () => {
 });
 afterAll(() => backend.stop().finally(() => hook.stop()));
 
+test("it reviews an author's edit of custom data, but not the server API's", async () => {
+  const { seq } = await backend.server.post({ room, user: ann.id, text: 'offer' });
+  const edit = (key = uuidv7()) =>
+    ann.client.auth.ask<Landed>(`/v1/rooms/${room}/messages/${seq}`, { method: 'PATCH', body: { custom: { price: 1 } }, key });
+  hook.respond = () => ({ body: { action: 'rewrite', custom: { price: 10 } } });
+  const first = await edit('first');
+  expect(hook.attempts.at(-1)).toMatchObject({ data: { target: seq, message: { text: '', custom: { price: 1 } } } });
+  hook.respond = () => REJECT;
+  await expect(edit()).rejects.toMatchObject({ code: 'forbidden', message: 'No phone numbers' });
+  expect(await edit('first')).toEqual(first);
+  await backend.server.editMessage(room, seq, { custom: { price: 20 } });
+  expect((await backend.server.history(room, seq)).events.map(({ body }) => body)).toEqual(
+    [10, 20].map((price) => ({ edit_custom: { target: seq, custom: { price } } })),
+  );
+});
+
 test('it rewrites and rejects posts and edits, but not those of the server API', async () => {
   hook.respond = ({ data }) => ({ body: { action: 'rewrite', text: data.message.text.toUpperCase(), custom: { checked: true } } });
   await send(ann, { post: { text: 'hello' } });
   await send(ann, { edit: { target: 2, text: 'edited' } });
-  expect(hook.attempts.at(-1)).toMatchObject({ type: 'message.before_send', data: { room, user: ann.id, target: 2 } });
+  const author = { user: ann.id, user_external_id: (await backend.server.user(ann.id)).external_id };
+  expect(hook.attempts.at(-1)).toMatchObject({ type: 'message.before_send', data: { room, ...author, target: 2 } });
   hook.respond = () => REJECT;
   for (const request of [
     () => rest('555'),

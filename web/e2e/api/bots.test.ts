@@ -95,7 +95,14 @@ test('a command answers privately or in the room', async () => {
   expect(await run()).toEqual({});
   expect(endpoint.attempts[0]).toMatchObject({
     type: 'command.invoked',
-    data: { command: 'deploy', text: 'shop', user: ann.id, room, room_external_id: 'ops' },
+    data: {
+      command: 'deploy',
+      text: 'shop',
+      user: ann.id,
+      user_external_id: (await backend.server.user(ann.id)).external_id,
+      room,
+      room_external_id: 'ops',
+    },
   });
   endpoint.respond = () => ({ body: 'Queued' });
   expect(await run()).toEqual({ text: 'Queued' });

@@ -105,7 +105,11 @@ test('two imports at once and a crash leave each message once and in order', asy
 test('a matching name gives no account the history, with or without a password', () => {
   node.command(['user', 'add-all', node.file('users', jsonLines([{ name: 'service' }]))]);
   const { authors } = run(jsonLines([line('a', ben.name), line('b', 'service'), line('c', '李雷')]), '--room', 'names');
-  expect(authors.map((author) => author.username)).toEqual([`${ben.name}.imported`, 'service.imported', expect.stringMatching(/^user-/)]);
+  expect(authors.map((author) => author.username)).toEqual([
+    `${ben.name}.imported`,
+    'service.imported',
+    expect.stringMatching(/^[0-9a-v]{8}$/),
+  ]);
 });
 
 test('the messages and name of an erased author do not come back', async () => {

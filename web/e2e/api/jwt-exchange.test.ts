@@ -63,7 +63,7 @@ test('any subject names one stable user', async () => {
   expect(new Set(users.map((user) => user.id)).size).toBe(subjects.length);
   for (const [index, sub] of subjects.entries())
     expect(await profile({ sub: String(sub) })).toMatchObject({ id: users[index]!.id, admin: false });
-  expect(users[1]!.name).toMatch(/^user-\w{6}$/);
+  expect(users[1]!.name).toMatch(/^[0-9a-v]{8}$/);
 });
 
 test('a matching name or subject never selects an existing account', async () => {

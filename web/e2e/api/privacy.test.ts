@@ -1,26 +1,18 @@
 // Data export and account erasure: content, permissions, handover and crashes.
 
-import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { fetchErasureReceipt, uuidv7, type ErasureReceipt, type ErasureReceipts, type Page } from '@hubbub/sdk';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Api, type Person } from '../src/api';
 import { HubbubNode } from '../src/node';
 import { deleteAccount, exportData, PATIENT, postFile, postMany, untilErased } from '../src/privacy';
+import { unzip } from '../src/unzip';
 
 let node: HubbubNode, api: Api, admin: Person, ben: Person, key: Person, otherKey: Person;
 
 async function apiKey(scope: string): Promise<Person> {
   const { secret } = await api.ask<{ secret: string }>('POST', '/v1/admin/api-keys', admin, { name: scope, scopes: [scope] });
   return { ...admin, access: secret };
-}
-
-/** Reads the archive with another implementation, which also verifies its checksums. */
-async function unzip(url: string): Promise<Record<string, string>> {
-  const script =
-    'import io,json,sys,zipfile as z; a=z.ZipFile(io.BytesIO(sys.stdin.buffer.read())); print(json.dumps({n:a.read(n).decode() for n in a.namelist()}))';
-  const input = Buffer.from(await (await fetch(url)).arrayBuffer());
-  return JSON.parse(execFileSync('python3', ['-c', script], { input, encoding: 'utf8', maxBuffer: 1 << 24 }));
 }
 
 async function roles(room: string) {

@@ -13,6 +13,11 @@ const set = (room: string, changes: object, by: Person | null = ann) => api.ask(
 const texts = (room: string) => expect.poll(() => api.texts(ann, room), PATIENT);
 const state = (room: string) => api.ask<RoomState>('GET', `/v1/rooms/${room}`, ben);
 
+async function floorOf(room: string): Promise<number> {
+  const { events } = await api.ask<Page>('GET', `/v1/rooms/${room}/messages?limit=200`, ben);
+  return Math.max(0, ...events.map(({ body }) => (body !== 'erased' && 'history_dropped' in body ? body.history_dropped.through : 0)));
+}
+
 beforeAll(async () => {
   node = await HubbubNode.start();
   api = new Api(node.url);
@@ -96,7 +101,8 @@ test('unread counts, resume and state hashes stay correct, and a retry does not 
     await unread().toEqual([301, 301]);
     clients[1].connection.stop();
     await set(room, { max_age_s: 1 });
-    await expect.poll(() => state(room), PATIENT).toMatchObject({ head: 303 + 301 });
+    // The floor passes the messages and their deletions, except for a remainder that is not worth an event.
+    await expect.poll(() => floorOf(room), PATIENT).toBeGreaterThan(303 + 301 - 64);
     await set(room, { max_age_s: 0 });
     expect(await post()).toEqual(landed);
     const { seq } = await api.post(ann, room, 'new');

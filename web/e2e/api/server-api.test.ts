@@ -27,6 +27,7 @@ test('every route checks its caller and its scope', async () => {
   const routes: Record<string, [string, object?][]> = {
     users: [
       ['POST server/users', { external_id: '' }],
+      ['GET server/users'],
       ['GET server/users/*'],
       ['PUT server/users/*/custom', { custom: {} }],
       ['POST server/users/*/disconnect'],
@@ -34,7 +35,12 @@ test('every route checks its caller and its scope', async () => {
     tokens: [['POST server/users/*/tokens']],
     rooms: [
       ['POST server/rooms', { external_id: '' }],
+      ['GET server/rooms'],
       ['GET server/rooms/*'],
+      ['PATCH server/rooms/*', {}],
+      ['DELETE server/rooms/*'],
+      ['PUT server/rooms/*/picture', {}],
+      ['DELETE server/rooms/*/picture'],
       ['PUT server/rooms/*/custom', { custom: {} }],
       ['GET server/rooms/*/members'],
       ['POST server/rooms/*/members', {}],
@@ -46,6 +52,10 @@ test('every route checks its caller and its scope', async () => {
       ['POST server/messages', { room: id, user: id, text: 'x' }],
       ['POST server/messages/batch', { messages: [] }],
       ['GET server/rooms/*/messages'],
+      ['POST server/rooms/*/messages', { text: 'x' }],
+      ['PATCH server/rooms/*/messages/1', { text: 'x' }],
+      ['POST server/rooms/*/signals', { kind: 'app.x' }],
+      ['POST server/users/*/signals', { kind: 'app.x' }],
       ['DELETE server/rooms/*/messages/1'],
     ],
     webhooks: [

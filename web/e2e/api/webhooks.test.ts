@@ -1,6 +1,6 @@
 // Outgoing webhooks on one node.
 
-import type { CreateWebhook, ServerClient } from '@hubbub/sdk';
+import type { CreateWebhook, ServerClient, WebhookEventType } from '@hubbub/sdk';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { Backend, range, type AppUser } from '../src/backend';
 import { eventually } from '../src/browser';
@@ -9,11 +9,13 @@ import { Receiver } from '../src/receiver';
 let backend: Backend;
 let server: ServerClient;
 let ann: AppUser;
+let annExternalId: string;
 
 beforeAll(async () => {
   backend = await Backend.start();
   server = backend.server;
   ann = await backend.user();
+  annExternalId = (await server.user(ann.id)).external_id!;
 });
 afterAll(() => backend.stop());
 
@@ -38,6 +40,7 @@ test('events arrive signed, typed and filtered', async () => {
     data: {
       ...landed,
       user: ann.id,
+      user_external_id: annExternalId,
       room_external_id: 'ticket-1',
       replay: false,
       body: { message: { text: 'grüß 👋', custom: { order: 7 } } },
@@ -51,8 +54,41 @@ test('events arrive signed, typed and filtered', async () => {
     'message.deleted',
     'member.changed',
   ]);
+  for (const index of [0, 3])
+    expect(receiver.accepted[index]).toMatchObject({ data: { external_ids: { [ann.id]: { user_external_id: annExternalId } } } });
   await eventually(() => filtered.receiver.seqs(room)).toEqual([3]);
   expect(JSON.stringify(await server.webhooks.list())).not.toContain('whsec_');
+});
+
+test('a change of custom data has its own type', async () => {
+  const [{ receiver }, room] = [await subscribe({ events: ['message.edited', 'message.custom_changed'] }), await backend.room(ann)];
+  await post(room);
+  await ann.client.auth.ask(`/v1/rooms/${room}/messages/2`, { method: 'PATCH', body: { custom: { state: 'accepted' } } });
+  await eventually(() => receiver.accepted).toMatchObject([
+    { type: 'message.custom_changed', data: { body: { edit_custom: { target: 2, custom: { state: 'accepted' } } } } },
+  ]);
+});
+
+test('account events reach only webhooks that name them, and an erased user is still named', async () => {
+  const events: WebhookEventType[] = ['user.created', 'user.updated', 'user.disabled', 'user.enabled', 'user.erased'];
+  const [{ receiver }, unfiltered] = [await subscribe({ events }), await subscribe()];
+  const account = { external_id: 'customer|17', issuer: 'https://shop.test' };
+  const changes = [{ display: 'Ann' }, { display: 'Ann B' }, { disabled: true }, { disabled: false }];
+  for (const [index, change] of changes.entries()) {
+    await server.upsertUser({ ...account, ...change });
+    // A request that changes nothing sends nothing.
+    const { id: user, display, disabled } = await server.upsertUser({ ...account, ...change });
+    const data = { user, display, disabled, user_external_id: account.external_id, user_issuer: account.issuer };
+    await eventually(() => receiver.accepted.slice(index)).toMatchObject([{ type: events[index], data }]);
+  }
+  const { user } = receiver.accepted[0]!.data;
+  await fetch(`${backend.node.url}/v1/server/users/${user}`, { method: 'DELETE', headers: { authorization: `Bearer ${backend.apiKey}` } });
+  await eventually(() => receiver.accepted.find(({ type }) => type === 'user.erased')).toMatchObject({
+    id: `usr_${user}_erased`,
+    data: { user, user_external_id: account.external_id, display: 'Deleted user' },
+  });
+  expect((await server.upsertUser(account)).created).toBe(true);
+  expect(unfiltered.receiver.attempts.filter(({ type }) => type.startsWith('user.'))).toEqual([]);
 });
 
 test('a failing event holds back only its own room and endpoint, and is logged without its text', async () => {

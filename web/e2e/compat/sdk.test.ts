@@ -91,6 +91,23 @@ test('expired messages arrive as deletions on resume, and are not unread', async
   expect([sdk.contiguousSeq(logOf(room)), unread()]).toEqual([5, 0]);
 });
 
+test('below a floor it reads a contiguous history, drops its copies, and can still post', async () => {
+  const room = await createRoom('group', {});
+  for (let count = 0; count < 70; count++) await api.post(ann, room, 'secret');
+  await eventually(() => sdk.contiguousSeq(logOf(room))).toBe(71);
+  receiver.connection.stop();
+  await api.ask('PATCH', `/v1/rooms/${room}/retention`, ann, { max_age_s: 1 });
+  const oldest = async () => (await api.ask<Sdk.Page>('GET', `/v1/rooms/${room}/messages?after=70&limit=1`, ann)).events[0]!;
+  await eventually(async () => (await oldest()).user === ann.id, 45_000).toBe(false);
+  await api.ask('PATCH', `/v1/rooms/${room}/retention`, ann, { max_age_s: 0 });
+  receiver.connection.start();
+  const messages = Array.from({ length: 70 }, (_, index) => index + 2);
+  await eventually(() => messages.filter((seq) => !sdk.marksOf(logOf(room), seq).deleted)).toEqual([]);
+  await receiver.post(room, 'new');
+  await eventually(() => api.texts(ann, room)).toEqual(['new']);
+  expect(logOf(room).spans).toHaveLength(1);
+});
+
 test('in an encrypted room it receives ciphertext, or placeholders if it predates that, and cannot post plain text', async () => {
   const room = await createRoom('group', {});
   const encrypted = { payload: 'opaque', recipients_at: 2 };

@@ -11,15 +11,18 @@ import { Emitter } from './emitter';
 import { LEVEL } from './generated/types';
 import { NIL, uuidv7 } from './ids';
 import type { Link } from './link';
-import { contiguousSeq, EMPTY_LOG, marksOf } from './log';
+import { EMPTY_LOG, marksOf } from './log';
 import { spellingsOf } from './marks';
 import { MemoryOutbox, Outbox, type Entry, type OutboxStore } from './outbox';
+import { presenceRequests, type PresenceRequests } from './presence';
+import { readMarkers, type ReadMarkers } from './read-markers';
 import { reads } from './rest';
 import { fitHello, gapsOf } from './resume';
+import { retry, sharePending } from './retry';
 import { Rooms } from './rooms';
 import { SharedLink, SHOWN_MAX, type Channel } from './shared';
 import type { Ticker } from './ticker';
-import type { Act, Done, Event, Hello, Order, OutgoingMessage, Page, Ready, Resume, RoomId, RoomKind, RoomSettings, ServerEvent, Status, UserId } from './types';
+import type { Act, Done, Event, Hello, HistoryQuery, Order, OutgoingMessage, Page, Ready, Resume, RoomId, RoomKind, RoomSettings, ServerEvent, Status, UserId } from './types';
 
 export interface ClientOptions extends Omit<AuthOptions, 'addresses'> {
   /** `http://…`; of several nodes a list: any of them will do. */
@@ -54,12 +57,7 @@ export interface ClientEvents {
   error: Error;
 }
 
-const READ_EVERY_MS = 800;
-const DELIVERED_EVERY_MS = 2_500;
 const TYPING_EVERY_MS = 3_000;
-const TRIES_MAX = 5;
-/** A node saves a status up to 10 s after confirming it. */
-const STATUS_SAVE_MS = 15_000;
 
 export class Client extends Emitter<ClientEvents> {
   readonly auth: Auth;
@@ -71,17 +69,11 @@ export class Client extends Emitter<ClientEvents> {
   ready: Ready | null = null;
   /** Return true for a room that must get no receipts, markers or typing notices, such as a pending message request. */
   isConcealed: (room: RoomId) => boolean = () => false;
-  private readDue = new Map<RoomId, { seq: number; ordinal: number }>();
-  private unreadDue = new Map<RoomId, number>();
+  private readonly markers: ReadMarkers;
+  private readonly statuses: PresenceRequests;
   /** Rooms that did not fit into the last `hello`. */
   private notResumed: Resume[] = [];
-  private readTimer: ReturnType<typeof setTimeout> | null = null;
-  private deliveredDue = new Map<RoomId, number>();
-  private deliveredTimer: ReturnType<typeof setTimeout> | null = null;
   private typedAt = new Map<RoomId, number>();
-  /** Sent again after a reconnect until the server has saved it. Sending it later could undo another device's choice. */
-  private chosen: { status: Status; savedAt: number } | null = null;
-  private watched: UserId[] = [];
   private readyAt = 0;
   private readonly confirmations = new Confirmations();
   private readonly ownsStore: boolean;
@@ -105,9 +97,11 @@ export class Client extends Emitter<ClientEvents> {
     const { share, ticker } = options;
     this.shared = share ? new SharedLink({ direct, page: uuidv7(), snapshot: () => this.snapshot(), ...share, ...(ticker ? { ticker } : {}) }) : null;
     this.connection = this.shared ?? direct;
+    // After `behind`, the room's log and ordered delivery need the same pages.
+    const history = sharePending((query: { room: RoomId } & HistoryQuery) => this.connection.history(query));
     this.rooms = new Rooms({
-      history: (query) => this.patient(() => this.connection.history(query)),
-      backlog: (query) => this.connection.history(query).then((page) => this.confirmPage(page)),
+      history: (query) => retry(() => history(query)),
+      backlog: (query) => history(query).then((page) => this.confirmPage(page)),
       positions: options.positions,
       compactHistory: options.compactHistory ? this.rest.compactPage : undefined,
       stateHash: async (room, from, to) => {
@@ -123,8 +117,11 @@ export class Client extends Emitter<ClientEvents> {
     });
     // What was missed may come as a page: an event with our cmid is the answer there too.
     this.rooms.on('page', (page) => this.confirmPage(page));
-    this.rooms.on('error', (error) => this.emit('error', error));
-    this.connection.on('error', (error) => this.emit('error', error));
+    const onError = (error: Error): void => this.emit('error', error);
+    this.markers = readMarkers(this.connection, this.rooms, (room) => this.isConcealed(room));
+    this.statuses = presenceRequests(this.connection, onError);
+    this.rooms.on('error', onError);
+    this.connection.on('error', onError);
     this.connection.on('ready', (ready) => this.onReady(ready));
     this.connection.on('said', (said) => this.onSaid(said));
     this.connection.on('state', (state) => {
@@ -179,7 +176,7 @@ export class Client extends Emitter<ClientEvents> {
 
   /** Reads a page of messages over REST, so it needs no connection. It does not change the room's log. */
   history(room: RoomId, options: HistoryOptions = {}): Promise<HistoryPage> {
-    return readHistory((query) => this.patient(() => this.rest.compactPage(room, query)), options);
+    return readHistory((query) => retry(() => this.rest.compactPage(room, query)), options);
   }
 
   /** Queues a message, and resolves once it is in the outbox. `stored` waits for the server. `reply` is the seq of a message to quote. */
@@ -221,7 +218,7 @@ export class Client extends Emitter<ClientEvents> {
   /** An ordered request that a person waits for: tried again, verbatim, while that can help. Not kept over a reload. */
   now(room: RoomId, act: Act): Promise<Done> {
     const order = { room, cmid: uuidv7(), after: this.headOf(room) };
-    return this.patient(() => this.submit(order, act));
+    return retry(() => this.submit(order, act));
   }
 
   /** Called by `@hubbub/sdk/e2ee`. Without an encryptor, posts and edits in encrypted rooms wait in the outbox. */
@@ -252,29 +249,17 @@ export class Client extends Emitter<ClientEvents> {
 
   /** Read up to here: shown at once, sent soon, never falls back. */
   read(room: RoomId, seq: number, ordinal: number): void {
-    const state = this.rooms.all.get(room)?.state;
-    if (!state || this.isConcealed(room) || (seq <= state.read_seq && state.unread_from == null)) return;
-    if (state.unread_from != null) this.sayUnread(room);
-    this.unreadDue.delete(room);
-    this.rooms.raise(room, seq, ordinal);
-    this.readDue.set(room, { seq, ordinal });
-    this.readTimer ??= setTimeout(() => this.sayRead(), READ_EVERY_MS);
+    this.markers.read(room, seq, ordinal);
   }
 
   /** What was read before is said before: a `read` that came later would end the mark. */
   unread(room: RoomId, from: number): void {
-    if (this.isConcealed(room)) return;
-    this.rooms.setUnreadFrom(room, from);
-    this.unreadDue.set(room, from);
-    this.sayRead();
+    this.markers.unread(room, from, true);
   }
 
   /** Like `unread`, but batched like `read`: for moving the mark forward while the user reads. */
   moveUnread(room: RoomId, from: number): void {
-    if (this.isConcealed(room) || this.rooms.all.get(room)?.state.unread_from === from) return;
-    this.rooms.setUnreadFrom(room, from);
-    this.unreadDue.set(room, from);
-    this.readTimer ??= setTimeout(() => this.sayRead(), READ_EVERY_MS);
+    this.markers.unread(room, from);
   }
 
   /** Says whether the node has it; if not, it is the caller's to say again. */
@@ -300,25 +285,12 @@ export class Client extends Emitter<ClientEvents> {
 
   /** Sets the user's status on all devices. It can be called while offline, and survives reconnects. */
   presence(status: Status): void {
-    const chosen = (this.chosen = { status, savedAt: Infinity });
-    this.whileOpen(async () => {
-      if (this.chosen !== chosen) return;
-      await this.connection.request('presence', { status });
-      chosen.savedAt = Date.now() + STATUS_SAVE_MS;
-    });
+    this.statuses.choose(status);
   }
 
   /** Replaces the list of users whose presence arrives. The list survives reconnects. */
   watch(users: UserId[]): void {
-    const watched = (this.watched = [...users]);
-    this.whileOpen(async () => { if (this.watched === watched) await this.connection.request('watch', { users: watched.slice(0, this.ready?.limits.watch_max ?? 200) }); });
-  }
-
-  /** For requests that `onReady` repeats. */
-  private whileOpen(request: () => Promise<void>): void {
-    const { ready } = this;
-    if (this.connection.state === 'moving') this.connection.probe();
-    this.patient(async () => { if (this.connection.state === 'open' && this.ready === ready) await request(); }).catch((error: Error) => this.emit('error', error));
+    this.statuses.watch(users);
   }
 
   /**
@@ -349,7 +321,6 @@ export class Client extends Emitter<ClientEvents> {
   }
 
   private onReady(ready: Ready): void {
-    if (this.ready && this.ready.user !== ready.user) this.chosen = null;
     this.ready = ready;
     this.readyAt = Date.now();
     this.rooms.greet(ready);
@@ -357,30 +328,19 @@ export class Client extends Emitter<ClientEvents> {
     if (this.connection.state !== 'open') this.rooms.pause();
     // Only now are the heads known that a queued message needs for `after`.
     this.outbox.setOnline(this.connection.state === 'open');
-    if (this.chosen) this.presence(this.chosen.status);
-    if (this.watched.length > 0) this.watch(this.watched);
+    this.statuses.onReady(ready);
     if (this.shown) this.show(this.shown);
-    for (const state of ready.rooms) {
-      const ours = this.rooms.all.get(state.room)?.state;
-      // A node that was killed may have forgotten it. To say it again would end a mark that was made since.
-      if (ours && ours.read_seq > state.read_seq && state.unread_from == null) this.readDue.set(state.room, { seq: ours.read_seq, ordinal: ours.read_ordinal });
-    }
-    for (const [room, from] of this.unreadDue) this.rooms.setUnreadFrom(room, from);
-    this.sayRead();
+    this.markers.onReady(ready);
     this.emit('ready', ready);
     for (const gap of gapsOf(this.notResumed.splice(0), ready)) this.emit('said', { gap });
   }
 
   private onSaid(said: ServerEvent): void {
-    if (this.chosen && Date.now() > this.chosen.savedAt) this.chosen = null;
+    this.statuses.onFrame();
     this.rooms.hear(said);
-    // Another of our devices marked it: what was read here before that, and not said yet, must not end the mark.
-    if ('read' in said && said.read.marks.some((mark) => mark.user === this.rooms.me && mark.unread_from != null)) this.readDue.delete(said.read.room);
+    this.markers.onFrame(said);
     // After the room has it: own text is in one place or the other at every moment.
-    if ('event' in said) {
-      if (said.event.user === this.rooms.me) this.confirm(said.event);
-      else this.noteDelivered(said.event.room);
-    }
+    if ('event' in said && said.event.user === this.rooms.me) this.confirm(said.event);
     this.emit('said', said);
   }
 
@@ -394,53 +354,13 @@ export class Client extends Emitter<ClientEvents> {
     return page;
   }
 
-  private noteDelivered(room: RoomId): void {
-    this.deliveredDue.set(room, 0);
-    this.deliveredTimer ??= setTimeout(() => {
-      this.deliveredTimer = null;
-      for (const each of this.deliveredDue.keys()) {
-        const known = this.rooms.all.get(each);
-        const seq = known ? contiguousSeq(known.log) : 0;
-        if (known && seq > known.state.read_seq && !this.isConcealed(each)) this.connection.tell('delivered', { room: each, seq });
-      }
-      this.deliveredDue.clear();
-    }, DELIVERED_EVERY_MS);
-  }
-
   /** Says at once what was read; by itself it is said a little later. */
   sayRead(): void {
-    if (this.readTimer) clearTimeout(this.readTimer);
-    this.readTimer = null;
-    for (const [room, mark] of this.readDue) {
-      this.readDue.delete(room);
-      this.connection.request('read', { room, ...mark }).catch((error: unknown) => {
-        if (!(error instanceof RequestError) || !error.temporary || this.readDue.has(room)) return;
-        this.readDue.set(room, mark);
-        if (error.code !== 'offline') this.readTimer ??= setTimeout(() => this.sayRead(), Math.max(1_500, error.retryAfterMs ?? 0));
-      });
-    }
-    if (this.connection.state !== 'open') return;
-    for (const [room, from] of this.unreadDue) this.sayUnread(room, from);
-    this.unreadDue.clear();
-  }
-
-  private sayUnread(room: RoomId, from?: number): void {
-    this.connection.request('unread', from === undefined ? { room } : { room, from }).catch(() => undefined);
+    this.markers.flush();
   }
 
   private headOf(room: RoomId): number {
     const known = this.rooms.all.get(room);
     return known ? Math.max(known.log.head, known.state.head) : 0;
-  }
-
-  private async patient<T>(act: () => Promise<T>): Promise<T> {
-    for (let attempt = 1; ; attempt++) {
-      try {
-        return await act();
-      } catch (error) {
-        if (!(error instanceof RequestError) || !error.temporary || attempt >= TRIES_MAX) throw error;
-        await new Promise((resolve) => setTimeout(resolve, Math.max(error.retryAfterMs ?? 0, 250 * 2 ** attempt)));
-      }
-    }
   }
 }

@@ -22,11 +22,14 @@ export const isRevoked = (code: number): boolean => code === 4102;
 export class RequestError extends Error {
   readonly code: string;
   readonly retryAfterMs: number | undefined;
-  constructor(code: string, message: string, retryAfterMs?: number) {
+  /** Which restriction caused a `forbidden`, such as `banned`, `timed_out` or `slow_mode`. */
+  declare readonly reason: string | undefined;
+  constructor(code: string, message: string, retryAfterMs?: number, reason?: string | null) {
     super(message);
     this.name = 'RequestError';
     this.code = code;
     this.retryAfterMs = retryAfterMs;
+    if (reason) this.reason = reason;
   }
   get temporary(): boolean {
     return this.code === 'offline' || isTemporary(this.code);

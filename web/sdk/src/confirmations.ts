@@ -44,7 +44,7 @@ export class Confirmations {
       this.current.set(cmid, outcome);
       this.byEntry.set(entry, outcome);
       if (seq !== undefined) outcome.resolve({ seq });
-      else if (error) outcome.reject(new RequestError(error.code, error.message, error.retryAfterMs));
+      else if (error) outcome.reject(new RequestError(error.code, error.message, error.retryAfterMs, error.reason));
     }
     for (const { reject } of previous.values()) reject(gone());
   }

@@ -40,6 +40,7 @@ const REQUESTS_MAX = 16;
 const QUEUE_MAX = 256;
 const PROBE_MS = 4_000;
 const HELLO_MS = 12_000;
+const EXTRA_HELLO_MS_MAX = 48_000;
 /** Where there are other nodes to ask, the first tries are short. */
 const HELLO_STEP_MS = 3_000;
 /** What is under way when a node sends us away gets its answers first. */
@@ -57,6 +58,7 @@ export class Connection extends Emitter<ConnectionEvents> implements Link {
   private limit = REQUESTS_MAX;
   private heardAt = 0;
   private saidAt = 0;
+  private extraMs = 0;
   private wake: ReturnType<typeof setTimeout> | null = null;
   private stopBeat: (() => void) | null = null;
   /** The node said `reconnect`: no request begins here any more. */
@@ -173,7 +175,12 @@ export class Connection extends Emitter<ConnectionEvents> implements Link {
     }
     this.socket = socket;
     const patienceMs = addresses.count > 1 ? Math.min(HELLO_MS, HELLO_STEP_MS * (1 + Math.floor(this.attempt / addresses.count))) : HELLO_MS;
-    const patience = setTimeout(() => { if (generation === this.generation && this.state === 'connecting') this.lost(0); }, patienceMs);
+    const patience = setTimeout(() => {
+      if (generation !== this.generation || this.state !== 'connecting') return;
+      // The initial sync of a user in many rooms can take longer, so an open socket's next attempt gets more time.
+      if (socket.readyState === 1 && patienceMs === HELLO_MS) this.extraMs = Math.min(this.extraMs + HELLO_MS, EXTRA_HELLO_MS_MAX);
+      this.lost(0);
+    }, patienceMs + this.extraMs);
     socket.onopen = () => { if (generation === this.generation) this.send({ hello }); };
     socket.onmessage = (message) => { if (generation === this.generation) this.hear(String(message.data)); };
     socket.onclose = (close) => {
@@ -189,12 +196,16 @@ export class Connection extends Emitter<ConnectionEvents> implements Link {
     const said = decodeFrame(text);
     if ('ready' in said) return this.greet(said.ready);
     if ('reconnect' in said) this.leaveSoon(said.reconnect.delay_ms);
-    if ('error' in said && this.state !== 'open') this.retryAfterMs = said.error.retry_after_ms;
+    if ('error' in said && this.state !== 'open') {
+      this.retryAfterMs = said.error.retry_after_ms;
+      // The user is in too many rooms. The close code that follows does not say so.
+      if (said.error.code === 'too_long') this.emit('error', new RequestError('too_long', said.error.message));
+    }
     const answer = answerOf(said);
     if (answer) {
       const waiting = this.inFlight.get(answer);
       this.inFlight.delete(answer);
-      if ('error' in said) waiting?.reject(new RequestError(said.error.code, said.error.message, said.error.retry_after_ms ?? undefined));
+      if ('error' in said) waiting?.reject(new RequestError(said.error.code, said.error.message, said.error.retry_after_ms ?? undefined, said.error.reason));
       else waiting?.resolve(said);
       this.pump();
     }
@@ -219,8 +230,7 @@ export class Connection extends Emitter<ConnectionEvents> implements Link {
   }
 
   private greet(ready: Ready): void {
-    this.attempt = 0;
-    this.staleTries = 0;
+    this.attempt = this.staleTries = this.extraMs = 0;
     this.options.addresses.learn(ready.nodes ?? []);
     this.limit = Math.max(1, Math.min(REQUESTS_MAX, ready.limits.requests_in_flight_max));
     // Before the listeners run, because one of them may stop the connection.

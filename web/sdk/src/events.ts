@@ -19,7 +19,9 @@ const KINDS = [
   'encryption_enabled',
   'devices_changed',
   'encrypted_edit',
+  'edit_custom',
   'access_changed',
+  'history_dropped',
 ];
 
 export const isKnownKind = ({ body }: Event): boolean =>

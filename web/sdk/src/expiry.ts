@@ -2,22 +2,30 @@
 
 import { SYSTEM_USER } from './events';
 import type { RoomLog } from './log';
-import { NO_MARKS } from './marks';
+import { NO_MARKS, targetOf } from './marks';
 import type { Event, RoomState } from './types';
 import { raiseRead } from './unread';
 
-/** Drops the content of the messages that the server itself deleted in `events`, so that no copy stays in memory or in a cache. */
+/** Drops the content that the server itself deleted or dropped in `events`, so that no copy stays in memory or in a cache. */
 export function eraseRemoved(log: RoomLog, events: readonly Event[]): RoomLog {
-  const targets = new Set(
-    events.flatMap(({ user, body }) => (user === SYSTEM_USER && typeof body !== 'string' && 'delete' in body ? body.delete.target : [])),
-  );
-  if (targets.size === 0) return log;
-  const isRemoved = ({ seq, body }: Event): boolean =>
-    typeof body !== 'string' &&
-    targets.has('edit' in body ? body.edit.target : 'encrypted_edit' in body ? body.encrypted_edit.target : seq);
+  const targets = new Set<number>();
+  let floor = 0;
+  for (const { user, body } of events) {
+    if (user !== SYSTEM_USER || typeof body === 'string') continue;
+    if ('delete' in body) targets.add(body.delete.target);
+    if ('history_dropped' in body) floor = body.history_dropped.through;
+  }
+  if (targets.size + floor === 0) return log;
+  const isGone = (seq: number): boolean => seq <= floor || targets.has(seq);
+  const isRemoved = (event: Event): boolean => {
+    const { seq, body } = event;
+    if (typeof body === 'string' || 'delete' in body) return false;
+    if ('react' in body || 'pin' in body) return seq <= floor;
+    return isGone('message' in body ? seq : (targetOf(event) ?? Infinity));
+  };
   const erase = (event: Event): Event => (isRemoved(event) ? { ...event, body: 'erased' } : event);
   const marks = new Map(log.marks);
-  for (const target of targets) marks.set(target, { ...NO_MARKS, deleted: marks.get(target)?.deleted ?? null });
+  for (const [target, { deleted }] of marks) if (isGone(target)) marks.set(target, { ...NO_MARKS, deleted });
   return {
     ...log,
     marks,

@@ -36,16 +36,16 @@ export async function send<T>(url: string, init: RequestInit, timeoutMs: number,
 }
 
 /**
- * Returns undefined for a response without content, and for a download that is not JSON.
- * A truncated body, or a proxy's page, is a temporary error.
+ * Returns undefined for a response without content, and if `isDownload` and the body is not JSON.
+ * Otherwise a truncated body, or a proxy's page, is a temporary error.
  */
-export async function readJson<T>(response: Response): Promise<T> {
+export async function readJson<T>(response: Response, isDownload: boolean = false): Promise<T> {
   const text = await response.text().catch(throwNetworkError);
   if (response.status === 204 || (!text && !response.headers.get('content-type')?.includes('json'))) return undefined as T;
   try {
     return JSON.parse(text) as T;
   } catch {
-    if (response.headers.has('content-disposition')) return undefined as T;
+    if (isDownload) return undefined as T;
     throw new RequestError('unavailable', 'the response is truncated or is not JSON');
   }
 }
@@ -59,5 +59,5 @@ export async function readError(response: Response, byStatus: Record<number, str
   );
   const fallback = byStatus[status] ?? (status === 429 ? 'rate_limited' : status >= 500 || status === 408 ? 'unavailable' : 'bad_request');
   const message = problem?.detail ?? problem?.title ?? `the server returned status ${status}`;
-  return new RequestError(problem?.code ?? fallback, message, Number(headers.get('retry-after')) * 1000 || undefined);
+  return new RequestError(problem?.code ?? fallback, message, Number(headers.get('retry-after')) * 1000 || undefined, problem?.reason);
 }

@@ -1,7 +1,7 @@
 // What later events said about a message: edits, deletion, reactions, pin. Pure.
 // Order does not matter: per (kind, user, emoji) the higher seq wins, and a deletion is final. So pages and live events may meet in any order.
 
-import type { Event, UserId } from './types';
+import type { Custom, Event, Message, UserId } from './types';
 
 /** An encrypted edit has an empty `text`, and the `event` to decrypt. */
 export interface Edit { seq: number; at: number; text: string; event?: Event }
@@ -10,6 +10,8 @@ export interface Marks {
   readonly edits: readonly Edit[];
   readonly deleted: { seq: number; user: UserId; reason?: string | null } | null;
   readonly pin: { seq: number; on: boolean; user: UserId } | null;
+  /** The latest replacement of the message's custom data. */
+  readonly custom?: { seq: number; custom: Custom };
   /** By emoji, then by user. */
   readonly reactions: ReadonlyMap<string, ReadonlyMap<UserId, { seq: number; on: boolean }>>;
 }
@@ -22,6 +24,7 @@ export function targetOf(event: Event): number | null {
   if (typeof body === 'string') return null;
   if ('edit' in body) return body.edit.target;
   if ('encrypted_edit' in body) return body.encrypted_edit.target;
+  if ('edit_custom' in body) return body.edit_custom.target;
   if ('delete' in body) return body.delete.target;
   if ('react' in body) return body.react.target;
   if ('pin' in body) return body.pin.target;
@@ -39,6 +42,9 @@ export function mark(marks: Marks, event: Event): Marks {
   if ('delete' in body) {
     return marks.deleted && marks.deleted.seq <= seq ? marks : { ...marks, deleted: { seq, user, reason: body.delete.reason } };
   }
+  if ('edit_custom' in body) {
+    return marks.custom && marks.custom.seq >= seq ? marks : { ...marks, custom: { seq, custom: body.edit_custom.custom } };
+  }
   if ('pin' in body) {
     return marks.pin && marks.pin.seq >= seq ? marks : { ...marks, pin: { seq, on: body.pin.on, user } };
   }
@@ -53,6 +59,9 @@ export function mark(marks: Marks, event: Event): Marks {
   }
   return marks;
 }
+
+/** The message with its current custom data. */
+export const withCustom = (message: Message, marks: Marks): Message => (marks.custom ? { ...message, custom: marks.custom.custom } : message);
 
 export interface Reaction { emoji: string; users: UserId[] }
 

@@ -22,7 +22,7 @@ export interface Entry {
   seq?: number;
   /** Set if the room was encrypted when the entry was made. It then never leaves as plaintext, even after a restart. */
   encrypt?: true;
-  error?: { code: string; message: string; retryAfterMs?: number };
+  error?: { code: string; message: string; retryAfterMs?: number; reason?: string };
 }
 
 export interface OutboxStore {
@@ -122,10 +122,10 @@ export class Outbox extends Emitter<{ change: readonly Entry[]; failed: Entry }>
 
   /** In the list at once; on its way once it is stored. */
   async add(room: RoomId, act: Act): Promise<Entry> {
-    // Entries that will not be sent again must not block new ones.
-    const finished = this.entries.length >= OUTBOX_MAX && this.entries.find(({ state }) => state === 'acked' || state === 'failed');
-    if (finished) this.discard(finished.cmid).catch(() => undefined);
-    if (this.entries.length >= OUTBOX_MAX) throw new RequestError('busy', 'too much is waiting to be sent');
+    // The server has an acknowledged entry's text. A failed entry's text exists only here, so it stays until the application discards it.
+    const acked = this.entries.length >= OUTBOX_MAX && this.entries.find(({ state }) => state === 'acked');
+    if (acked) this.discard(acked.cmid).catch(() => undefined);
+    if (this.entries.length >= OUTBOX_MAX) throw new RequestError('busy', 'the outbox is full; wait, or discard failed entries');
     const at = Math.max((this.options.now ?? Date.now)(), this.lastAt + 1);
     this.lastAt = at;
     const entry: Entry = { cmid: uuidv7(at), room, act, at, after: null, state: 'queued' };
@@ -195,7 +195,7 @@ export class Outbox extends Emitter<{ change: readonly Entry[]; failed: Entry }>
     const entry = this.entries.find((each) => each.cmid === cmid);
     if (!entry) return;
     if (error instanceof RequestError && !error.temporary) {
-      const failed: Entry = { ...entry, state: 'failed', error: { code: error.code, message: error.message, ...(error.retryAfterMs ? { retryAfterMs: error.retryAfterMs } : {}) } };
+      const failed: Entry = { ...entry, state: 'failed', error: { code: error.code, message: error.message, ...(error.retryAfterMs ? { retryAfterMs: error.retryAfterMs } : {}), ...(error.reason && { reason: error.reason }) } };
       this.update(failed);
       await Promise.all([this.write(failed), this.unlink(failed)]);
       this.emit('failed', failed);

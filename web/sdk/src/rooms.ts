@@ -8,6 +8,7 @@ import { isKnownKind, messageOf, SYSTEM_USER } from './events';
 import { eraseRemoved, skipExpired } from './expiry';
 import { roleGiven } from './join-search';
 import { apply, contiguousSeq, EMPTY_LOG, liveSpan, mergeCompactPage, mergePage, missing, noteHead, spanAt, trim, type RoomLog } from './log';
+import { sharePending } from './retry';
 import { indexAt, lastOf, withoutMarks } from './span';
 import { advance, raiseRead } from './unread';
 import type { Event, HistoryQuery, Page, ReadCount, ReadMark, Ready, ReceiptEntry, Resume, RoomId, RoomState, ServerEvent, UserId } from './types';
@@ -21,6 +22,8 @@ export interface Room {
   readonly readCounts: ReadonlyMap<number, { read: number; delivered: number }>;
   /** How many connections view the room. Current only while `Client.show` names the room. */
   readonly viewers: number;
+  /** The seqs of own and deleted messages that `trackUnread` has found. */
+  readonly uncounted?: readonly number[];
 }
 
 export interface RoomsOptions {
@@ -67,7 +70,6 @@ export class Rooms extends Emitter<RoomsEvents> {
   readonly all = new Map<RoomId, Room>();
   /** The `encrypted_since` of every room that was ever seen encrypted. Nothing that the server says removes an entry. */
   readonly encrypted = new Map<RoomId, number>();
-  private loading = new Map<string, Promise<Page>>();
   /** Events after this seq may have been missed, and may have changed messages that are loaded. */
   private staleAfter = new Map<RoomId, number>();
   private away = new Map<RoomId, number>();
@@ -152,12 +154,12 @@ export class Rooms extends Emitter<RoomsEvents> {
 
   /** Loads a page once, however many ask. Resolves when it is merged. */
   async load(room: RoomId, query: HistoryQuery, keep = 0): Promise<void> {
-    await this.page(room, query, keep);
+    await this.page({ room, limit: PAGE, ...query }, keep);
   }
 
   /** Like `load`. With `compactHistory` it also reaches the messages beyond a long run of edits or reactions. */
   async loadMessages(room: RoomId, query: HistoryQuery, keep = 0): Promise<void> {
-    const page = await this.page(room, query, keep);
+    const page = await this.page({ room, limit: PAGE, ...query }, keep);
     const more = (query.after === undefined && page.from > 1) || (query.before === undefined && page.to < page.head);
     if (!more || page.events.filter(messageOf).length >= PAGE_MESSAGES_MIN) return;
     // An older server refuses compact pages. Ordinary paging gets there too, more slowly.
@@ -195,21 +197,16 @@ export class Rooms extends Emitter<RoomsEvents> {
     if (!live || live.events.length - indexAt(live, after + 1) < lastOf(live) - after) {
       let done = 0;
       for (const { seq } of old.spans.flatMap((span) => span.events.filter(messageOf))) {
-        if (seq > done) done = (await this.page(room, { after: seq - 1, limit: 200 }, old.head)).to;
+        if (seq > done) done = (await this.page({ room, limit: 200, after: seq - 1 }, old.head)).to;
       }
     }
     this.staleAfter.delete(room);
   }
 
-  private page(room: RoomId, query: HistoryQuery, keep: number): Promise<Page> {
-    const key = `${room} ${JSON.stringify(query)}`;
-    const work = this.loading.get(key) ?? this.options.history({ room, limit: PAGE, ...query }).then((page) => {
-      this.merge(room, page, mergePage, keep);
-      return page;
-    }).finally(() => this.loading.delete(key));
-    this.loading.set(key, work);
-    return work;
-  }
+  private readonly page = sharePending((query: { room: RoomId } & HistoryQuery, keep: number) => this.options.history(query).then((page) => {
+    this.merge(query.room, page, mergePage, keep);
+    return page;
+  }));
 
   private merge(room: RoomId, page: Page, merge: typeof mergePage, keep: number): void {
     this.noteEncryption(page);
@@ -241,6 +238,11 @@ export class Rooms extends Emitter<RoomsEvents> {
 
   setUnreadFrom(room: RoomId, from: number | undefined): void {
     this.change(room, (was) => ({ ...was, state: { ...was.state, unread_from: from } }));
+  }
+
+  /** Called by `trackUnread`. */
+  setUncounted(room: RoomId, uncounted: readonly number[]): void {
+    this.change(room, (was) => ({ ...was, uncounted }));
   }
 
   setDraft(room: RoomId, text: string): void {

@@ -5,11 +5,13 @@ import { uuidv7 } from './ids';
 import { BotsApi, WebhooksApi } from './integrations';
 import { ModerationApi } from './moderation';
 import { ask, type Ask, type Asking } from './rest';
+import { ActingUser, askWithKey, type FileContent, type KeyRequest } from './server-acting';
 import type {
   BatchResults,
   ChangeMembers,
   CreateViewerToken,
   Custom,
+  EditMessage,
   EnsureRoom,
   IssueToken,
   Landed,
@@ -17,10 +19,17 @@ import type {
   Page,
   RoomAccess,
   RoomId,
+  RoomKind,
+  SendSignal,
   ServerMessage,
   ServerRoom,
+  ServerRoomList,
   ServerUser,
+  ServerUsers,
+  SystemMessage,
   Tokens,
+  Transcript,
+  UpdateRoom,
   UpsertUser,
   UserId,
   ViewerToken,
@@ -32,6 +41,25 @@ export interface ServerClientOptions {
   apiKey: string;
   /** How often a request that is safe to repeat is retried after a temporary error. Defaults to 5. */
   retries?: number;
+  /** Limits every request to one tenant: a workspace's id, or its external id as it is. */
+  workspace?: string;
+}
+
+export interface ServerUserFilter {
+  /** Part of a username or display name. */
+  q?: string;
+  disabled?: boolean;
+}
+
+export interface ServerRoomFilter {
+  /** Part of the room's name. */
+  q?: string;
+  kind?: RoomKind;
+  archived?: boolean;
+  /** Only the channels of this workspace. */
+  workspace?: RoomId;
+  /** Only the rooms of this user. */
+  member?: UserId;
 }
 
 const FIRST_DELAY_MS = 250;
@@ -48,13 +76,15 @@ export class ServerClient {
   readonly #apiKey: string;
   private readonly bases: string[];
   private readonly retries: number;
+  private readonly workspace?: string;
   private current = 0;
 
-  constructor({ base, apiKey, retries = 5 }: ServerClientOptions) {
+  constructor({ base, apiKey, retries = 5, workspace }: ServerClientOptions) {
     if (!apiKey || !base?.length) throw new TypeError('ServerClient needs `base` and `apiKey`; create a key with `hubbub apikey create`');
     this.bases = [base].flat().map((url) => url.replace(/\/+$/, ''));
     this.#apiKey = apiKey.trim();
     this.retries = retries;
+    this.workspace = workspace;
   }
 
   /** Creates or updates the user with this `external_id`. */
@@ -64,6 +94,21 @@ export class ServerClient {
 
   user(user: UserId): Promise<ServerUser> {
     return this.request(`/v1/server/users/${user}`);
+  }
+
+  /** Yields every matching user, and fetches pages as needed. */
+  async *users({ q, disabled }: ServerUserFilter = {}): AsyncGenerator<ServerUser> {
+    for await (const page of this.pages<ServerUsers>('/v1/server/users', { q, disabled: disabled?.toString() })) yield* page.users;
+  }
+
+  /** Acts as a user or bot on the routes of users: files, pictures, the inbox and more. */
+  as(user: UserId): ActingUser {
+    return new ActingUser(user, (path, request, retries) => this.request(path, request, retries));
+  }
+
+  /** Reaches the user's open connections, at most once. `kind` must start with `app.`. */
+  signalUser(user: UserId, body: SendSignal): Promise<void> {
+    return this.request(`/v1/server/users/${user}/signals`, { method: 'POST', body }, 0);
   }
 
   setUserCustom(user: UserId, custom: Custom): Promise<void> {
@@ -87,6 +132,34 @@ export class ServerClient {
 
   room(room: RoomId): Promise<ServerRoom> {
     return this.request(`/v1/server/rooms/${room}`);
+  }
+
+  /** Yields every matching room, and fetches pages as needed. */
+  async *rooms({ q, kind, archived, workspace, member }: ServerRoomFilter = {}): AsyncGenerator<ServerRoom> {
+    // `ext` has already encoded an external id, and the query encodes it again.
+    const ids = { workspace: workspace && decodeURIComponent(workspace), member: member && decodeURIComponent(member) };
+    const query = { q, kind, archived: archived?.toString(), ...ids };
+    for await (const page of this.pages<ServerRoomList>('/v1/server/rooms', query)) yield* page.rooms;
+  }
+
+  /** Renames, archives or restores a room. Omitted fields keep their values. */
+  updateRoom(room: RoomId, body: UpdateRoom): Promise<ServerRoom> {
+    return this.request(`/v1/server/rooms/${room}`, { method: 'PATCH', body });
+  }
+
+  /** Deletes a room and its messages for good. Its external id cannot be used again. */
+  deleteRoom(room: RoomId): Promise<Landed> {
+    return this.request(`/v1/server/rooms/${room}`, { method: 'DELETE', key: uuidv7() });
+  }
+
+  /** Sets the picture from a JPEG, PNG, WebP or GIF image. `null` removes it. */
+  setRoomPicture(room: RoomId, image: FileContent | null): Promise<void> {
+    return this.request(`/v1/server/rooms/${room}/picture`, image === null ? { method: 'DELETE' } : { method: 'PUT', file: image });
+  }
+
+  /** Reaches those who are connected to the room, at most once. `kind` must start with `app.`. */
+  signalRoom(room: RoomId, body: SendSignal): Promise<void> {
+    return this.request(`/v1/server/rooms/${room}/signals`, { method: 'POST', body }, 0);
   }
 
   setRoomCustom(room: RoomId, custom: Custom): Promise<void> {
@@ -132,15 +205,41 @@ export class ServerClient {
     return this.request('/v1/server/messages/batch', { method: 'POST', body: { messages }, key }, retries);
   }
 
+  /** Messages with their edits and reactions applied, oldest first. Without `before` and `after`, the newest ones. */
+  transcript(room: RoomId, query: { before?: number; after?: number; limit?: number } = {}): Promise<Transcript> {
+    return this.request(`/v1/server/rooms/${room}/transcript`, { query });
+  }
+
+  /** Posts a message without a member as its author. Calls with the same `key` post once. */
+  postSystemMessage(room: RoomId, body: SystemMessage, key: string = uuidv7()): Promise<Landed> {
+    return this.request(`/v1/server/rooms/${room}/messages`, { method: 'POST', body, key });
+  }
+
+  /** Replaces any message's text, its custom data, or both. */
+  editMessage(room: RoomId, seq: number, body: EditMessage): Promise<Landed> {
+    return this.request(`/v1/server/rooms/${room}/messages/${seq}`, { method: 'PATCH', body, key: uuidv7() });
+  }
+
   deleteMessage(room: RoomId, seq: number): Promise<Landed> {
     return this.request(`/v1/server/rooms/${room}/messages/${seq}`, { method: 'DELETE', key: uuidv7() });
   }
 
-  private async request<T>(path: string, asking?: Asking, retries: number = this.retries): Promise<T> {
+  private async *pages<T extends { cursor?: string }>(path: string, query: Asking['query']): AsyncGenerator<T> {
+    let cursor: string | undefined;
+    do {
+      const page: T = await this.request<T>(path, { query: { ...query, cursor, limit: 200 } });
+      yield page;
+      cursor = page.cursor;
+    } while (cursor);
+  }
+
+  private async request<T>(path: string, asking: KeyRequest = {}, retries: number = this.retries): Promise<T> {
     for (let attempt = 0; ; attempt++) {
       const node = this.current;
       try {
-        return await ask<T>(this.bases[node]!, path, this.#apiKey, asking);
+        const request = { ...asking, workspace: this.workspace };
+        const isPlain = (request.user ?? request.file ?? request.workspace) === undefined;
+        return await (isPlain ? ask : askWithKey)<T>(this.bases[node]!, path, this.#apiKey, request);
       } catch (error) {
         if (!(error instanceof RequestError) || !error.temporary) throw error;
         this.current = (node + 1) % this.bases.length;

@@ -30,7 +30,7 @@ export interface SharedOptions {
 
 type Call = { request: keyof Requests; body: object } | { history: { room: RoomId } & HistoryQuery } | { ordered: Omit<Order, 'id'>; act: Act };
 type News = { state: ConnectionState } | { ready: Ready } | { said: ServerEvent; except?: string } | { stopped: ConnectionEvents['stopped'] }
-  | { answer: number; value: unknown } | { answer: number; error: { code: string; message: string; retryAfterMs?: number } };
+  | { answer: number; value: unknown } | { answer: number; error: { code: string; message: string; retryAfterMs?: number; reason?: string } };
 type Question = { join: true } | { probe: true } | { leave: true } | { ask: number; call: Call } | { tell: keyof Remarks; body: object };
 /** `to: null`: to everybody. */
 type Word = { from: string; to: string | null } & ({ lead: true } | { news: News } | { question: Question });
@@ -237,7 +237,7 @@ export class SharedLink extends Emitter<ConnectionEvents> implements Link {
     else {
       this.perform(page, question.call).then(
         (value) => news({ answer: question.ask, value }),
-        (error: unknown) => news({ answer: question.ask, error: error instanceof RequestError ? { code: error.code, message: error.message, ...(error.retryAfterMs === undefined ? {} : { retryAfterMs: error.retryAfterMs }) } : { code: 'offline', message: String(error) } }),
+        (error: unknown) => news({ answer: question.ask, error: error instanceof RequestError ? { code: error.code, message: error.message, ...(error.reason && { reason: error.reason }), ...(error.retryAfterMs === undefined ? {} : { retryAfterMs: error.retryAfterMs }) } : { code: 'offline', message: String(error) } }),
       );
     }
   }
@@ -250,7 +250,7 @@ export class SharedLink extends Emitter<ConnectionEvents> implements Link {
     else {
       const waiting = this.asked.get(news.answer);
       this.asked.delete(news.answer);
-      if ('error' in news) waiting?.reject(new RequestError(news.error.code, news.error.message, news.error.retryAfterMs));
+      if ('error' in news) waiting?.reject(new RequestError(news.error.code, news.error.message, news.error.retryAfterMs, news.error.reason));
       else waiting?.resolve(news.value as never);
     }
   }

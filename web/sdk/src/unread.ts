@@ -4,6 +4,7 @@ import { eventAt, type RoomLog } from './log';
 import { mentionsUser } from './mentions';
 import type { Event, RoomState, UserId } from './types';
 
+/** The messages above the read marker, including own and deleted ones. For a badge, use `unreadCount`. */
 export function unreadOf(state: RoomState, log: RoomLog): number {
   const ordinal = Math.max(state.ordinal, log.ordinal);
   const since = Math.max(0, ordinal - state.read_ordinal);

@@ -213,3 +213,14 @@ test('a page that shares a socket gets everything, through `behind` and a change
   await advance(5_000);
   expect([first.seqs.a, second.seqs.a]).toEqual([range(2, 332), range(2, 332)]);
 });
+
+test('after `behind`, the log and the listeners share each page', async () => {
+  const { seqs } = await listen(server);
+  server.post('a');
+  await advance(1_000);
+  server.fallBehind('a');
+  server.post('a', 250);
+  await advance(5_000);
+  expect(seqs.a).toEqual(range(2, 253));
+  expect(server.all('history').map(({ after }) => after)).toEqual([2, 202]);
+});

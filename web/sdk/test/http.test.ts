@@ -99,3 +99,14 @@ test("the encodings agree with Node's, also for broken surrogate pairs", () => {
   });
   fc.assert(agrees, { seed: 54 });
 });
+
+test('only the route decides whether a body that is not JSON is a download', async () => {
+  const request = (path: string, headers = {}): Promise<unknown> => {
+    vi.stubGlobal('fetch', async () => new Response('# Notes', { headers }));
+    return ask('http://server', path, null);
+  };
+  for (const path of ['/v1/rooms/a/documents/b/export?format=markdown', '/v1/rooms/a/archive', '/v1/files/a']) {
+    expect(await request(path)).toBeUndefined();
+  }
+  await expect(request('/v1/me/export', { 'content-disposition': 'attachment' })).rejects.toMatchObject({ code: 'unavailable' });
+});

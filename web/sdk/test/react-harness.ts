@@ -30,12 +30,15 @@ export class FakeServer {
   /** While set, `history` is refused with this code. */
   historyError?: string;
   openSockets = 0;
+  /** Stands in for the global `fetch`. By default, no room has uncounted messages. */
+  readonly fetch = vi.fn(async (_url: string) => Response.json({ rooms: [] }));
   private readonly frames: Record<string, Request>[] = [];
   private socket?: WebSocket;
 
   constructor() {
     vi.useFakeTimers();
-    onTestFinished(() => void vi.useRealTimers());
+    vi.stubGlobal('fetch', this.fetch);
+    onTestFinished(() => void vi.useRealTimers().unstubAllGlobals());
     this.client = new Client({ base: 'http://node', open: () => this.accept() });
     vi.spyOn(this.client.auth, 'access').mockResolvedValue('token');
     for (const room of [ROOM, OTHER_ROOM]) this.store({ created: { kind: 'group', settings: {}, members: [] } }, { room });

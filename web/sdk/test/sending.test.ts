@@ -78,13 +78,16 @@ test('refused, oversized and discarded entries reject, and block nothing', async
   expect(outcomes).toMatchObject([{ code: 'forbidden' }, { code: 'too_long' }, { seq: 2 }, { code: 'not_found' }]);
 });
 
-test('an outbox full of refused entries accepts a new one', { timeout: 60_000 }, async () => {
+test('a full outbox keeps its failed entries, and accepts a new one after a discard', { timeout: 60_000 }, async () => {
   const outbox = new MemoryOutbox();
   const error = { code: 'forbidden', message: '' };
   for (const at of range(1, OUTBOX_MAX)) {
     await outbox.put({ cmid: String(at), room: 'a', act: { post: { text: 'bad' } }, at, after: 0, state: 'failed', error });
   }
   const { client } = await listen(server, { outbox });
+  await expect(client.post('a', 'refused')).rejects.toMatchObject({ code: 'busy' });
+  expect(outbox.entries.size).toBe(OUTBOX_MAX);
+  await client.outbox.discard('1');
   await client.post('a', 'good');
   await advance(1_000);
   expect([sent(), outbox.entries.size]).toEqual([['good'], OUTBOX_MAX - 1]);

@@ -19,11 +19,14 @@ fn limits() -> Vec<(&'static str, Value)> {
     vec![
         ("SignUp.name ChangeProfile.name CreateBot.name", username),
         ("SignUp.password ChangePassword.new ResetPassword.password", bytes(PASSWORD_BYTES_MIN, PASSWORD_BYTES_MAX)),
-        ("SignUp.display ChangeProfile.display CreateBot.display RoomSettings.name", bytes(0, NAME_BYTES_MAX)),
+        (
+            "SignUp.display ChangeProfile.display CreateBot.display RoomSettings.name UpdateRoom.name",
+            json!({ "minLength": 0, "maxLength": NAME_CHARS_MAX }),
+        ),
         ("ChangeProfile.status_text", json!({ "maxLength": 140 })),
-        ("RoomSettings.topic", bytes(0, TOPIC_BYTES_MAX)),
-        ("PostMessage.text EditMessage.text ServerMessage.text", bytes(0, TEXT_BYTES_MAX)),
-        ("EditMessage.text", json!({ "minLength": 1 })),
+        ("RoomSettings.topic UpdateRoom.topic", json!({ "minLength": 0, "maxLength": TOPIC_CHARS_MAX })),
+        ("PostMessage.text EditMessage.text ServerMessage.text SystemMessage.text", bytes(0, TEXT_BYTES_MAX)),
+        ("EditMessage.text SystemMessage.text", json!({ "minLength": 1 })),
         ("CreateRoom.members", json!({ "maxItems": CREATE_MEMBERS_MAX })),
         ("MakeInvite.uses CreateWorkspaceInvite.uses", json!({ "minimum": 1, "maximum": 1000 })),
         ("MakeInvite.days CreateWorkspaceInvite.days", json!({ "minimum": 1, "maximum": 365 })),

@@ -22,7 +22,7 @@ pub fn render(types: &Types, examples: &Examples) -> Value {
         paths.entry(route.path).or_default().insert(route.method.to_owned(), operation(types, route));
     }
     for (path, item) in &mut paths {
-        let parameters: Vec<Value> = path.split('/').filter_map(parameters::path).collect();
+        let parameters: Vec<Value> = path.split('/').filter_map(|segment| parameters::path(path, segment)).collect();
         if !parameters.is_empty() {
             item.insert("parameters".into(), parameters.into());
         }
@@ -50,6 +50,13 @@ pub fn render(types: &Types, examples: &Examples) -> Value {
                     "in": "header",
                     "description": "`native`: return the refresh token in the body instead of a cookie. Other values are ignored.",
                     "schema": { "type": "string", "anyOf": [{ "enum": ["native"] }, { "type": "string" }] },
+                },
+                "HubbubUser": {
+                    "name": "Hubbub-User",
+                    "in": "header",
+                    "description": "With an API key: the user as whom the key acts. A user id, or `ext:` and a percent-encoded external \
+                        id. The user's permissions in the room apply. Administrators and disabled accounts are refused.",
+                    "schema": { "type": "string", "minLength": 1 },
                 },
                 "IdempotencyKey": {
                     "name": "Idempotency-Key",
@@ -111,7 +118,7 @@ fn security(route: &Route) -> Option<Value> {
     match () {
         () if !route.authenticated => Some(json!([])),
         () if route.path.starts_with("/v1/server/") => Some(json!([{ "apiKey": [] }])),
-        () => accepts_key.then(|| json!([{ "access": [] }, { "apiKey": [] }])),
+        () => (accepts_key || route.acting_scope().is_some()).then(|| json!([{ "access": [] }, { "apiKey": [] }])),
     }
 }
 
@@ -133,6 +140,10 @@ fn operation(types: &Types, route: &Route) -> Value {
     if !route.description.is_empty() {
         operation["description"] = route.description.into();
     }
+    if let Some(scope) = route.acting_scope() {
+        let description = format!("{} An API key needs `Hubbub-User` and the `{}` scope.", route.description, scope.name());
+        operation["description"] = description.trim_start().into();
+    }
     if let Some(security) = security(route) {
         operation["security"] = security;
     }
@@ -151,6 +162,11 @@ fn operation(types: &Types, route: &Route) -> Value {
         operation["parameters"] = parameters.into();
     }
     binary::describe(route, &mut operation);
+    if route.acting_scope().is_some() {
+        let mut all = operation["parameters"].as_array().cloned().unwrap_or_default();
+        all.push(parameters::header("HubbubUser"));
+        operation["parameters"] = all.into();
+    }
     operation
 }
 
@@ -167,7 +183,8 @@ fn responses(types: &Types, route: &Route) -> Value {
         }
     }
     // A path parameter that cannot be parsed yields `not_found`.
-    for code in route.error_codes().into_iter().chain(route.path.contains('{').then_some(ErrorCode::NotFound)) {
+    let acting = route.acting_scope().into_iter().flat_map(|_| [ErrorCode::Forbidden, ErrorCode::NotFound]);
+    for code in route.error_codes().into_iter().chain(route.path.contains('{').then_some(ErrorCode::NotFound)).chain(acting) {
         let status = code.http_status().to_string();
         let refusal = json!({ "$ref": format!("#/components/responses/Refused{status}") });
         responses.insert(status, refusal);

@@ -7,10 +7,13 @@ use serde_json::{Value, json};
 use super::types::reference;
 
 /// `None` for a literal path segment.
-pub fn path(segment: &str) -> Option<Value> {
+pub fn path(template: &str, segment: &str) -> Option<Value> {
     let name = segment.strip_prefix('{')?.strip_suffix('}')?;
     let generic = format!("Identifies the {}.", name.replace('_', " "));
     let (schema, description) = match name {
+        "room" | "user" if template.starts_with("/v1/server/") => {
+            (json!({ "type": "string", "minLength": 1 }), "The id, or `ext:` and the external id.")
+        }
         "room" | "workspace" => (reference("RoomId"), "The room id."),
         "user" | "bot" => (reference("UserId"), "The user id."),
         "login" => (reference("LoginId"), "The `login` of a signed-in device."),
@@ -33,7 +36,9 @@ pub fn query(operation: &str, query: &Parameter) -> Value {
         (_, "integer") => json!({ "type": "integer", "minimum": 0 }),
         ("workspace" | "user", "string") if !query.description.contains("name") => json!({ "type": "string", "format": "uuid" }),
         ("reason", "string") => json!({ "type": "string", "maxLength": REASON_BYTES_MAX }),
-        ("kind" | "type", _) if matches!(operation, "activity" | "search") => json!({ "type": "string", "enum": stated_values(query) }),
+        ("kind" | "type", _) if matches!(operation, "serverRooms" | "activity" | "search") => {
+            json!({ "type": "string", "enum": stated_values(query) })
+        }
         ("name", _) if operation == "uploadFile" => json!({ "type": "string", "minLength": 1, "maxLength": 255 }),
         (_, kind) => json!({ "type": kind }),
     };
@@ -54,7 +59,7 @@ fn stated_maximum(query: &Parameter) -> Option<usize> {
 /// `name` is a shared parameter of the document, or a literal header name.
 pub fn header(name: &str) -> Value {
     match name.replace('-', "").as_str() {
-        shared @ ("HubbubClient" | "IdempotencyKey") => json!({ "$ref": format!("#/components/parameters/{shared}") }),
+        shared @ ("HubbubClient" | "HubbubUser" | "IdempotencyKey") => json!({ "$ref": format!("#/components/parameters/{shared}") }),
         _ => json!({ "name": name, "in": "header", "schema": { "type": "string" } }),
     }
 }

@@ -14,8 +14,10 @@ limits_table! {
     TEXT_BYTES_MAX: "The text of a message, and of a draft.";
     REASON_BYTES_MAX: "The reason for a deletion.";
     EMOJI_BYTES_MAX: "The emoji of a reaction.";
-    NAME_BYTES_MAX: "A room name or display name.";
-    TOPIC_BYTES_MAX: "The topic of a room.";
+    NAME_CHARS_MAX: "A room name or display name, in Unicode code points.";
+    TOPIC_CHARS_MAX: "The topic of a room, in Unicode code points.";
+    NAME_BYTES_MAX: "The kind of a signal. Also a room name, while the cluster has a node of release 0.2.0.";
+    TOPIC_BYTES_MAX: "The topic of a room, while the cluster has a node of release 0.2.0.";
     USERNAME_BYTES_MAX: "A username.";
     PASSWORD_BYTES_MIN: "A password has at least this many bytes.";
     PASSWORD_BYTES_MAX: "A password has at most this many bytes.";
@@ -26,6 +28,7 @@ limits_table! {
     SHOWN_ROOMS_MAX: "Rooms in one `show`.";
     SUBSCRIPTIONS_MAX: "Rooms that one connection may subscribe to as a viewer.";
     RECEIPT_MEMBERS_MAX: "Members of a room above which receipts go only to the authors they concern.";
+    CONNECTED_ROOMS_MAX: "Rooms of a user who connects; beyond that `hello` gets `too_long`.";
     PAGE_DEFAULT: "Default size of a history page.";
     PAGE_MAX: "Maximum size of a history page.";
     RESUME_ROOM_EVENTS_MAX: "Events replayed per room after `ready`; beyond that the server sends `gap`.";

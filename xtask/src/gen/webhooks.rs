@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 use super::types::{Schemas, Types, reference};
 
 const SIGNED: &str = "The request is signed as Standard Webhooks defines. Verify the signature before you parse the body.";
+const ACCOUNT_EVENTS: [&str; 5] = ["user.created", "user.updated", "user.disabled", "user.enabled", "user.erased"];
 
 pub fn operations() -> Value {
     let room_event = "Delivery is at least once, and in order within a room. A failed attempt is retried until it succeeds.";
@@ -21,13 +22,25 @@ pub fn operations() -> Value {
     let command = "Respond within 5 seconds. The server does not retry.";
     let mut command = operation("onSlashCommand", "A user ran a slash command", command, "SlashCommandPayload");
     command["responses"] = responses("SlashCommandReply", "Shows nothing.");
-    json!({ "roomEvent": { "post": room_event }, "beforeSend": { "post": before_send }, "slashCommand": { "post": command } })
+    let named = "Sent to webhooks whose `events` name the type, at least once and in no particular order.";
+    let mut account = operation("onAccountEvent", "An account changed", named, "AccountEventPayload");
+    let mut click = operation("onButtonClick", "A user clicked a button", named, "ButtonClickPayload");
+    for operation in [&mut account, &mut click] {
+        operation["responses"] = room_event["responses"].clone();
+    }
+    json!({
+        "roomEvent": { "post": room_event },
+        "accountEvent": { "post": account },
+        "buttonClick": { "post": click },
+        "beforeSend": { "post": before_send },
+        "slashCommand": { "post": command },
+    })
 }
 
 /// It has no tag, because OpenAPI Generator would overwrite that tag's client class with it.
 fn operation(id: &str, summary: &str, description: &str, payload: &str) -> Value {
     let headers = [
-        ("webhook-id", "string", "Identifies the request. A room event has the same id in every attempt."),
+        ("webhook-id", "string", "Identifies the request. A webhook event has the same id in every attempt."),
         ("webhook-timestamp", "integer", "When this attempt was made, as Unix time in seconds."),
         ("webhook-signature", "string", "One signature for each valid secret, separated by spaces."),
     ];
@@ -53,12 +66,20 @@ fn responses(body: &str, without_body: &str) -> Value {
 pub fn schemas(types: &Types) -> Schemas {
     let schemas = [
         ("WebhookPayload", payload("The body of a webhook request.", reference("WebhookEventType"), "WebhookEvent")),
-        ("WebhookEvent", webhook_event(types)),
+        ("WebhookEvent", in_room(webhook_event(types))),
+        ("ExternalUserId", with_user(json!({ "description": "How your system knows a user.", "type": "object", "properties": {} }))),
+        (
+            "AccountEventPayload",
+            payload("The body of an account event.", json!({ "type": "string", "enum": ACCOUNT_EVENTS }), "AccountEvent"),
+        ),
+        ("AccountEvent", with_user(account_event())),
+        ("ButtonClickPayload", payload("The body of a click event.", literal("button.clicked"), "ButtonClickEvent")),
+        ("ButtonClickEvent", in_room(click_event(types))),
         ("BeforeSendPayload", payload("The body of a before-send request.", literal("message.before_send"), "BeforeSendData")),
-        ("BeforeSendData", before_send_data()),
+        ("BeforeSendData", in_room(before_send_data())),
         ("BeforeSendVerdict", before_send_verdict()),
         ("SlashCommandPayload", payload("The body of a slash command request.", literal("command.invoked"), "SlashCommandData")),
-        ("SlashCommandData", slash_command_data()),
+        ("SlashCommandData", in_room(slash_command_data())),
         ("SlashCommandReply", slash_command_reply()),
     ];
     schemas.into_iter().map(|(name, schema)| (name.to_owned(), schema)).collect()
@@ -79,11 +100,58 @@ fn payload(description: &str, kind: Value, data: &str) -> Value {
 
 fn webhook_event(types: &Types) -> Value {
     let mut event = types.all["Event"].clone();
-    event["description"] = "An `Event`, with two more fields.".into();
-    event["properties"]["room_external_id"] = json!({ "type": "string", "description": "The room's id in your system, if it has one." });
+    event["description"] = "An `Event`, with the ids that your system uses.".into();
+    event["properties"]["room_external_id"] = room_external_id();
+    event["properties"]["external_ids"] = json!({
+        "type": "object",
+        "additionalProperties": reference("ExternalUserId"),
+        "description": "By user id, the members in a `member` or `created` body who have an external id.",
+    });
     event["properties"]["replay"] = json!({ "type": "boolean", "description": "Whether a replay sent the event." });
     event["required"].as_array_mut().expect("an event has required fields").push("replay".into());
     event
+}
+
+fn click_event(types: &Types) -> Value {
+    let mut click = types.all["ButtonClick"].clone();
+    click["description"] = "A `ButtonClick`, with the ids that your system uses.".into();
+    click["properties"]["room_external_id"] = room_external_id();
+    click
+}
+
+fn account_event() -> Value {
+    json!({
+        "description": "An account as it is when the request is sent.",
+        "type": "object",
+        "properties": {
+            "user": reference("UserId"),
+            "name": { "type": "string" },
+            "display": { "type": "string" },
+            "disabled": { "type": "boolean" },
+        },
+        "required": ["user", "name", "display", "disabled"],
+    })
+}
+
+fn with_user(mut data: Value) -> Value {
+    let properties = &mut data["properties"];
+    properties["user_external_id"] = json!({ "type": "string", "description": "The user's id in your system, if they have one." });
+    properties["user_issuer"] = json!({ "type": "string", "description": "The issuer of that id, unless it is `jwt.issuer`." });
+    properties["user_tenant"] = tenant();
+    data
+}
+
+fn in_room(mut data: Value) -> Value {
+    data["properties"]["room_tenant"] = tenant();
+    with_user(data)
+}
+
+fn tenant() -> Value {
+    json!({ "type": "string", "format": "uuid", "description": "The workspace of the tenant that the external id belongs to, if any." })
+}
+
+fn room_external_id() -> Value {
+    json!({ "type": "string", "description": "The room's id in your system, if it has one." })
 }
 
 fn nullable_external_id() -> Value {

@@ -70,6 +70,11 @@ impl Window {
         match (&event.body, event.annotation_key()) {
             (EventBody::Message(_), _) => self.add_message(event),
             (EventBody::Delete { target, .. }, _) => self.delete(*target),
+            (EventBody::HistoryDropped { through, .. }, _) => {
+                let edited = self.events.iter().filter_map(|event| event.body.edited());
+                let dropped: Vec<u64> = self.messages.keys().copied().chain(edited).filter(|seq| seq <= through).collect();
+                dropped.into_iter().for_each(|target| self.delete(target));
+            }
             (EventBody::React { on: false, .. } | EventBody::Pin { on: false, .. }, Some(key)) => _ = self.marks.remove(&key),
             (EventBody::React { .. }, Some(key)) if self.marks.len() >= REACTIONS_MAX && self.messages.contains_key(&key.0) => {
                 // Reactions to older messages make way.
@@ -106,7 +111,9 @@ impl Window {
         self.marks.retain(|(annotated, _), _| *annotated != target);
         let mut author = self.messages.remove(&target).map(|message| message.user);
         for event in &mut self.events {
-            if event.seq == target || matches!(event.body, EventBody::Edit { target: edited, .. } if edited == target) {
+            if event.seq == target
+                || matches!(event.body, EventBody::Edit { target: edited, .. } | EventBody::EditCustom { target: edited, .. } if edited == target)
+            {
                 author = Some(event.user);
                 self.bytes -= weight(event);
                 *event = Arc::new(erased(event));

@@ -30,6 +30,11 @@ pub async fn rows(records: &dyn Records, delete: &Event) -> Result<Vec<Write>, E
                 // The row stays without its text, so that a retry after a partial write finds the edit again.
                 let blank = Annotation(Event { body: EventBody::Edit { target, text: String::new() }, ..event });
                 writes.push(Write { key: row.key.clone(), ..Write::put(&blank, stamp) });
+            } else if matches!(event.body, EventBody::EditCustom { .. }) {
+                writes.push(Write::put(&HistoryRow(erased(&event)), stamp));
+                writes.push(Write::delete(Annotation::key_of(room, target, b"c"), stamp));
+                let blank = Annotation(Event { body: EventBody::EditCustom { target, custom: Default::default() }, ..event });
+                writes.push(Write { key: row.key.clone(), ..Write::put(&blank, stamp) });
             }
         }
         let Some(last) = page.get(EDITS_PAGE - 1) else { break };

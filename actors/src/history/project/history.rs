@@ -18,7 +18,7 @@ pub fn rows(event: &Event, writes: &mut Vec<Write>) {
             writes.push(if *on { Write { key, ..last.clone() } } else { Write::delete(key, event.seq) });
             writes.push(last);
         }
-        EventBody::Edit { target, .. } | EventBody::EncryptedEdit { target, .. } => {
+        EventBody::Edit { target, .. } | EventBody::EncryptedEdit { target, .. } | EventBody::EditCustom { target, .. } => {
             let last = Write::put(&Annotation(event.clone()), event.seq);
             // Each edit is also stored under its own seq, so that a deletion can find and erase it.
             let key = Annotation::key_of(event.room, *target, &edit_sort(event.seq));
@@ -38,6 +38,7 @@ pub fn rows(event: &Event, writes: &mut Vec<Write>) {
         | EventBody::RoomDeleted { .. }
         | EventBody::EncryptionEnabled {}
         | EventBody::DevicesChanged { .. }
+        | EventBody::HistoryDropped { .. }
         | EventBody::AccessChanged(_) => {}
     }
 }

@@ -1,7 +1,7 @@
 //! Pure. Membership rows: a room's members, settings and size, a user's rooms, and a workspace's channels.
 
 use schema::record::{
-    Channel, LastRemoval, MemberRow, RoomAccessRow, RoomEncryption, RoomListEntry, RoomRow, RoomSize, RoomTombstone, SettingsRow,
+    Channel, LastRemoval, MemberRow, RoomAccessRow, RoomEncryption, RoomFloor, RoomListEntry, RoomRow, RoomSize, RoomTombstone, SettingsRow,
 };
 use schema::{Event, EventBody, Role, RoomKind, RoomSettings, UserId};
 use store::Write;
@@ -36,10 +36,12 @@ pub fn rows(event: &Event, writes: &mut Vec<Write>) {
             writes.push(Write::delete(Channel::key_of(*workspace, room), seq));
         }
         EventBody::EncryptionEnabled {} => writes.push(Write::put(&RoomEncryption { room, since: seq }, seq)),
+        EventBody::HistoryDropped { .. } => writes.extend(RoomFloor::of(event).map(|floor| Write::put(&floor, seq))),
         EventBody::AccessChanged(access) => writes.push(Write::put(&RoomAccessRow { room, access: *access }, seq)),
         EventBody::Message(_)
         | EventBody::Edit { .. }
         | EventBody::EncryptedEdit { .. }
+        | EventBody::EditCustom { .. }
         | EventBody::Delete { .. }
         | EventBody::React { .. }
         | EventBody::Pin { .. }

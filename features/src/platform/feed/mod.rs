@@ -34,6 +34,16 @@ pub trait Consumer: Send + Sync + 'static {
         !self.wants(event)
     }
 
+    /// The only rooms that concern the consumer, sorted; `None` for all. Others cost no read and no cursor. It must not change.
+    fn rooms(&self) -> Option<&[RoomId]> {
+        None
+    }
+
+    /// A time before which `wants` selects none of the room's events. A room that has been quiet since then gets no cursor.
+    fn starts_at(&self, _room: RoomId) -> u64 {
+        0
+    }
+
     /// Returns the initial cursor, at most `head`, of a room that has events but no stored cursor. The default backfills all history.
     ///
     /// Such a room is older than the consumer, or was created shortly before its slot moved.

@@ -10,6 +10,7 @@ use tokio::time::{Instant, sleep};
 
 use super::Consumer;
 use super::worker::Feed;
+use crate::platform::rows;
 
 const PAGE: usize = 500;
 const PAUSE: Duration = Duration::from_millis(10);
@@ -44,24 +45,37 @@ impl<C: Consumer> Feed<C> {
         // Memory first: an event that is projected meanwhile is in the stored heads by the time they are read.
         let Some(recent) = self.host.unprojected_heads(slot) else { return Ok(false) };
         for (room, head) in recent {
-            self.enqueue_paced(slot, room, head).await;
+            if self.covers(room) {
+                self.enqueue_paced(slot, room, head).await;
+            }
+        }
+        if let Some(rooms) = self.consumer.rooms() {
+            let keys = rooms.iter().filter(|room| self.host.slot_of(**room) == slot).map(|room| RoomHead::key_of(slot, *room)).collect();
+            let mut heads: Vec<RoomHead> = rows::get_all::<RoomHead>(&self.host, keys).await?.into_iter().flatten().collect();
+            heads.retain(|row| row.at >= self.consumer.starts_at(row.room));
+            for row in heads {
+                self.enqueue_paced(slot, row.room, row.head).await;
+            }
+            return Ok(true);
         }
         let (records, mut from) = (self.host.records(), Vec::new());
         loop {
-            let heads = records.list::<RoomHead>(Range::all(RoomHead::key_of(slot, RoomId::default()), PAGE).from(from.clone())).await?;
+            let mut heads =
+                records.list::<RoomHead>(Range::all(RoomHead::key_of(slot, RoomId::default()), PAGE).from(from.clone())).await?;
             let Some((last, _)) = heads.last() else { return Ok(true) };
-            let to = [&last.room.as_bytes()[..], &[0]].concat();
+            let (to, is_last_page) = ([&last.room.as_bytes()[..], &[0]].concat(), heads.len() < PAGE);
+            heads.retain(|(row, _)| row.at >= self.consumer.starts_at(row.room));
             // A cursor that is missing from this page is looked up by the worker.
             let range =
                 Range::all(FeedCursor::key_of(self.consumer.cursor_name(), slot, RoomId::default()), PAGE).from(from).to(to.clone());
-            let cursors: HashMap<RoomId, u64> =
-                records.list::<FeedCursor>(range).await?.iter().map(|(row, _)| (row.room, row.seq)).collect();
+            let cursors = if heads.is_empty() { Vec::new() } else { records.list::<FeedCursor>(range).await? };
+            let cursors: HashMap<RoomId, u64> = cursors.iter().map(|(row, _)| (row.room, row.seq)).collect();
             for (row, _) in &heads {
                 if cursors.get(&row.room) < Some(&row.head) {
                     self.enqueue_paced(slot, row.room, row.head).await;
                 }
             }
-            if heads.len() < PAGE {
+            if is_last_page {
                 return Ok(true);
             }
             from = to;

@@ -58,7 +58,7 @@ impl<C: Consumer> BatchListener for Feed<C> {
         let since = since.saturating_duration_since(self.started).as_millis() as u64;
         self.update(|backlog| {
             let mut is_queued = false;
-            for (slot, event) in events {
+            for (slot, event) in events.iter().filter(|(_, event)| self.covers(event.room)) {
                 // All consumers share the caller. A panic recurs in the room's own delivery, which reports it.
                 let can_skip = catch_unwind(AssertUnwindSafe(|| self.consumer.can_skip(event))).unwrap_or(false);
                 is_queued |= backlog.committed(*slot, event, !can_skip, since);
@@ -72,7 +72,7 @@ impl<C: Consumer> BatchListener for Feed<C> {
         let (recent, now) = (self.host.unprojected_heads(slot).unwrap_or_default(), self.now());
         self.update(|backlog| {
             backlog.request_scan(slot);
-            recent.into_iter().filter(|(room, head)| backlog.found(slot, *room, *head, now)).count() > 0
+            recent.into_iter().filter(|(room, head)| self.covers(*room) && backlog.found(slot, *room, *head, now)).count() > 0
         });
         self.scan_requested.notify_one();
     }
@@ -81,6 +81,10 @@ impl<C: Consumer> BatchListener for Feed<C> {
 impl<C: Consumer> Feed<C> {
     pub fn now(&self) -> u64 {
         self.started.elapsed().as_millis() as u64
+    }
+
+    pub fn covers(&self, room: RoomId) -> bool {
+        self.consumer.rooms().is_none_or(|rooms| rooms.binary_search(&room).is_ok())
     }
 
     /// Sleeps until the time, or forever.

@@ -39,6 +39,10 @@ impl Host {
         self.node.reader().slots()
     }
 
+    pub(crate) fn slot_of(&self, room: RoomId) -> SlotId {
+        self.node.reader().slot(room)
+    }
+
     pub(crate) fn serves(&self, slot: SlotId) -> bool {
         self.node.reader().is_serving(slot)
     }

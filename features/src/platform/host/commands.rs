@@ -3,6 +3,8 @@
 use actors::{Command, Reply};
 use anyhow::{Context, ensure};
 use schema::client::{RequestHeader, RoomCommand};
+use schema::level::FeatureLevel;
+use schema::record::EXPIRED_REASON;
 use schema::rest::Committed;
 use schema::server::Refusal;
 use schema::{Cmid, ErrorCode, RoomId, UserId};
@@ -42,6 +44,27 @@ impl Host {
     ///
     /// Unlike `submit`, it therefore needs no stored request key per message.
     pub async fn delete_messages(&self, room: RoomId, targets: &[u64], reason: Option<&str>) -> anyhow::Result<()> {
+        self.submit_deletions(room, targets, |target| RoomCommand::Delete { target, reason: reason.map(str::to_owned) }).await
+    }
+
+    /// Like `delete_messages` for expiry, but saves the room a read per message. The caller must have read the head `as_of`, and after that
+    /// found each target to be a message.
+    pub(crate) async fn expire_messages(&self, room: RoomId, targets: &[u64], as_of: u64) -> anyhow::Result<()> {
+        if !self.has_level(FeatureLevel::SCALABLE_FEATURES) {
+            return self.delete_messages(room, targets, Some(EXPIRED_REASON)).await;
+        }
+        self.submit_deletions(room, targets, |target| RoomCommand::ExpireMessage { target, as_of }).await
+    }
+
+    /// Submits a command of the system user that the room refuses to repeat. Unlike `submit`, it stores no request key.
+    pub(crate) async fn submit_repeatable(&self, room: RoomId, act: RoomCommand) -> anyhow::Result<Result<Committed, Rejected>> {
+        let after = self.room(room).await?.context("the room does not exist")?.head;
+        let order = RequestHeader { id: 0, room, cmid: Cmid(Uuid::now_v7()), after, prev: None };
+        let result = self.submit_ordered(vec![(UserId::SYSTEM, order, act)]).await.pop().context("the room did not answer")?;
+        Ok(result.map_err(Rejected))
+    }
+
+    async fn submit_deletions(&self, room: RoomId, targets: &[u64], deletion: impl Fn(u64) -> RoomCommand + Send) -> anyhow::Result<()> {
         if targets.is_empty() {
             return Ok(());
         }
@@ -51,7 +74,7 @@ impl Host {
             for &target in batch {
                 let (reply, response) = oneshot::channel();
                 let order = RequestHeader { id: 0, room, cmid: Cmid(Uuid::now_v7()), after, prev: None };
-                let act = RoomCommand::Delete { target, reason: reason.map(str::to_owned) };
+                let act = deletion(target);
                 commands.push(Command { user: UserId::SYSTEM, order, act, reply: Reply::Once(reply) });
                 responses.push((target, response));
             }

@@ -4,13 +4,16 @@ pub(crate) mod access;
 mod cluster;
 mod commands;
 mod errors;
+mod floor;
 mod history;
 mod notices;
 mod rooms;
 mod rpc;
 mod users;
+mod views;
 
 use std::fmt;
+use std::sync::Arc;
 
 use actors::Node;
 pub(crate) use actors::error::code_of;
@@ -25,6 +28,8 @@ pub(crate) use users::SESSION_STAMP_LEAD_MS;
 #[derive(Clone)]
 pub struct Host {
     node: Node,
+    views: Arc<views::Views>,
+    pub(super) agenda: Arc<super::jobs::Agenda>,
 }
 
 /// A room's refusal of a command.
@@ -41,7 +46,7 @@ impl std::error::Error for Rejected {}
 
 impl Host {
     pub fn new(node: Node) -> Self {
-        Self { node }
+        Self { node, views: Arc::new(views::Views::new()), agenda: Arc::default() }
     }
 
     pub fn records(&self) -> &dyn Records {

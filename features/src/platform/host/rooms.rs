@@ -15,10 +15,6 @@ impl Host {
         self.node.reader().read_barrier(room).await
     }
 
-    pub async fn room(&self, room: RoomId) -> Result<Option<View>, Error> {
-        self.node.reader().view(room).await
-    }
-
     /// Like `room`, but cheap enough for every request: the owner answers from memory while the room has no new event.
     pub async fn cached_room(&self, room: RoomId) -> Result<Option<View>, store::Error> {
         self.node.cached_view(room).await
@@ -41,6 +37,11 @@ impl Host {
     /// The author of the room's current settings.
     pub async fn settings_author(&self, room: RoomId) -> Result<Option<UserId>, Error> {
         self.node.reader().settings_author(room).await
+    }
+
+    /// The author and the request id of the room's current settings.
+    pub(crate) async fn settings_request(&self, room: RoomId) -> Result<Option<(UserId, schema::Cmid)>, Error> {
+        self.node.reader().settings_request(room).await
     }
 
     /// The role of each user, in the same order.

@@ -15,7 +15,12 @@ impl Host {
         Ok(self.node.reader().rooms_of(user).await?.into_keys().collect())
     }
 
-    /// Unlike `joined_rooms`, it fails during a takeover instead of leaving out a room.
+    /// Asks only the user's session owner, so it may miss a change of the last moment. After `None`, use `all_rooms_of`.
+    pub(crate) async fn routed_rooms_of(&self, user: UserId) -> Result<Option<Vec<RoomId>>, store::Error> {
+        self.node.reader().routed_rooms_of(user).await
+    }
+
+    /// Asks every node. Unlike `joined_rooms`, it fails during a takeover instead of leaving out a room.
     pub(crate) async fn all_rooms_of(&self, user: UserId) -> Result<Vec<RoomId>, store::Error> {
         self.node.reader().all_rooms_of(user).await
     }

@@ -2,7 +2,7 @@
 
 mod html;
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 
 use anyhow::Context as _;
 use schema::authz::Action;
@@ -109,6 +109,13 @@ impl Archive<'_> {
             let mut page = self.cx.host.page_between(room, from, to).await?.filter(|page| page.to >= from).context("history is missing")?;
             page.marks.sort_by_key(|mark| mark.seq);
             let mut fold = RoomFold::of(room, page.events.iter().chain(&page.marks));
+            // The fold leaves custom data out.
+            let mut edited_custom = HashMap::new();
+            for event in page.events.iter().chain(&page.marks) {
+                if let EventBody::EditCustom { target, custom } = &event.body {
+                    edited_custom.insert(*target, custom.clone());
+                }
+            }
             for event in page.events {
                 let (EventBody::Message(posted), Some(state)) = (event.body, fold.messages.remove(&event.seq)) else { continue };
                 let Some(text) = state.text else { continue };
@@ -122,7 +129,7 @@ impl Archive<'_> {
                     reply: posted.reply.map(|seq| seq.to_string()),
                     label: posted.origin.and_then(|origin| origin.thread),
                     pinned: state.pinned,
-                    custom: posted.custom,
+                    custom: edited_custom.remove(&event.seq).or(posted.custom),
                     text,
                     ..Message::default()
                 };
@@ -147,7 +154,9 @@ impl Archive<'_> {
     /// Adds the user to the manifest and returns their key.
     async fn author(&mut self, id: UserId) -> anyhow::Result<String> {
         let key = id.to_string();
-        if !self.authors.contains_key(&key)
+        if id == UserId::SYSTEM {
+            self.authors.insert(key.clone(), Author { key: key.clone(), name: "system".into(), display: UserId::SYSTEM_NAME.into() });
+        } else if !self.authors.contains_key(&key)
             && let Some(user) = self.cx.accounts.by_id(id).await?
         {
             self.authors.insert(key.clone(), Author { key: key.clone(), name: user.name, display: user.display });

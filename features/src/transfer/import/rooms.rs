@@ -2,7 +2,8 @@
 
 use anyhow::Context as _;
 use schema::client::RoomCommand;
-use schema::limits::{NAME_BYTES_MAX, TOPIC_BYTES_MAX};
+use schema::level::FeatureLevel;
+use schema::limits::{NAME_BYTES_MAX, NAME_CHARS_MAX, TOPIC_BYTES_MAX, TOPIC_CHARS_MAX};
 use schema::{Role, RoomId, RoomKind, RoomSettings, UserId};
 
 use super::ids;
@@ -96,7 +97,11 @@ impl Run<'_> {
         };
         let workspace = self.workspace.as_ref().filter(|_| room.kind == RoomKind::Channel).map(|workspace| workspace.id);
         let public = workspace.is_some() && room.public && !self.options.private;
-        let (name, topic) = (label(&name, NAME_BYTES_MAX), label(&room.topic, TOPIC_BYTES_MAX));
+        let (mut name, mut topic) = (label(&name, NAME_CHARS_MAX), label(&room.topic, TOPIC_CHARS_MAX));
+        if !self.cx.host.has_level(FeatureLevel::APPLICATIONS) {
+            name.truncate(name.floor_char_boundary(NAME_BYTES_MAX));
+            topic.truncate(topic.floor_char_boundary(TOPIC_BYTES_MAX));
+        }
         let settings = RoomSettings { name, topic, workspace, public, archived: false };
         for user in members.iter().filter(|_| !self.options.dry_run) {
             crate::moderation::waive_request(&self.cx.host, *user, target.id).await?;
@@ -120,9 +125,9 @@ impl Run<'_> {
 }
 
 /// One line without control or direction characters, cut to the limit.
-fn label(text: &str, bytes_max: usize) -> String {
+fn label(text: &str, chars_max: usize) -> String {
     let is_unprintable =
         |c: char| c.is_control() || matches!(c, '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
-    let line = text.replace(is_unprintable, " ");
-    line[..line.floor_char_boundary(bytes_max)].trim().to_owned()
+    let line: String = text.replace(is_unprintable, " ").chars().take(chars_max).collect();
+    line.trim().to_owned()
 }

@@ -143,7 +143,9 @@ response_bodies! {
         created_at: u64,
         #[serde(default, skip_serializing_if = "Option::is_none")]
         revoked_at: Option<u64>,
-    }
+        /// The workspace that the key is limited to.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        workspace: Option<RoomId>,    }
     ApiKeys { keys: Vec<ApiKey> }
     /// `secret` cannot be retrieved later.
     CreatedApiKey { key: ApiKey, secret: String }

@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::level::FeatureLevel;
 use crate::{EventBody, IntegrationId, RoomId};
 
 /// The `type` of a webhook payload.
@@ -28,14 +29,40 @@ pub enum WebhookEventType {
     RoomUpdated,
     #[serde(rename = "room.deleted")]
     RoomDeleted,
+    #[serde(rename = "message.custom_changed")]
+    MessageCustomChanged,
+    #[serde(rename = "button.clicked")]
+    ButtonClicked,
+    #[serde(rename = "user.created")]
+    UserCreated,
+    #[serde(rename = "user.updated")]
+    UserUpdated,
+    #[serde(rename = "user.disabled")]
+    UserDisabled,
+    #[serde(rename = "user.enabled")]
+    UserEnabled,
+    #[serde(rename = "user.erased")]
+    UserErased,
 }
 
 impl WebhookEventType {
+    /// The level from which every node can read a webhook that names this type.
+    pub fn feature_level(self) -> FeatureLevel {
+        use WebhookEventType::*;
+        match self {
+            MessageCreated | MessageEdited | MessageDeleted | MessageErased | ReactionChanged | PinChanged => FeatureLevel::WORKSPACES,
+            MemberChanged | RoomCreated | RoomUpdated | RoomDeleted => FeatureLevel::WORKSPACES,
+            MessageCustomChanged | ButtonClicked => FeatureLevel::APPLICATIONS,
+            UserCreated | UserUpdated | UserDisabled | UserEnabled | UserErased => FeatureLevel::APPLICATIONS,
+        }
+    }
+
     pub fn of(body: &EventBody) -> Self {
         match body {
             EventBody::Message(_) => Self::MessageCreated,
             EventBody::Edit { .. } | EventBody::EncryptedEdit { .. } => Self::MessageEdited,
-            EventBody::Delete { .. } => Self::MessageDeleted,
+            EventBody::EditCustom { .. } => Self::MessageCustomChanged,
+            EventBody::Delete { .. } | EventBody::HistoryDropped { .. } => Self::MessageDeleted,
             EventBody::Erased => Self::MessageErased,
             EventBody::React { .. } => Self::ReactionChanged,
             EventBody::Pin { .. } => Self::PinChanged,
@@ -64,8 +91,8 @@ request_bodies! {
     CreateWebhook {
         #[cfg_attr(feature = "generate", schemars(length(min = 1, max = 2048)))]
         url: String,
-        /// Empty for all types.
-        #[cfg_attr(feature = "generate", schemars(length(min = 0, max = 10)))]
+        /// Empty for all room events. `button.clicked` and the `user` types are sent only if they are named.
+        #[cfg_attr(feature = "generate", schemars(length(min = 0, max = 32)))]
         #[serde(default)]
         events: Vec<WebhookEventType>,
         /// Empty for all rooms.
@@ -78,7 +105,7 @@ request_bodies! {
         #[cfg_attr(feature = "generate", schemars(length(min = 1, max = 2048)))]
         #[serde(default, skip_serializing_if = "Option::is_none")]
         url: Option<String>,
-        #[cfg_attr(feature = "generate", schemars(length(min = 0, max = 10)))]
+        #[cfg_attr(feature = "generate", schemars(length(min = 0, max = 32)))]
         #[serde(default, skip_serializing_if = "Option::is_none")]
         events: Option<Vec<WebhookEventType>>,
         #[cfg_attr(feature = "generate", schemars(length(min = 0, max = 200)))]
@@ -123,7 +150,7 @@ response_bodies! {
     CreatedWebhook { webhook: Webhook, secret: String }
     /// The secret that signs requests to an endpoint, as Standard Webhooks defines it.
     SigningSecret { secret: String }
-    /// One delivery attempt.
+    /// One delivery attempt. An account event has the nil `room` and the `seq` 0.
     WebhookDelivery {
         room: RoomId,
         seq: u64,

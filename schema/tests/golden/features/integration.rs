@@ -15,9 +15,12 @@ pub fn records() {
     check("api_key", &ApiKeyRecord { id, hash, name: "backend".into(), scopes, created_at: AT, revoked_at: Some(AT + 1) });
 
     let webhook = rest::Webhook { id, url: url(), events: vec![event], rooms: vec![room()], paused: true, created_at: AT };
-    check("webhook", &WebhookRecord { webhook, secret: secret(), previous: Some((secret(), AT)) });
+    let record = WebhookRecord { webhook, secret: secret(), previous: Some((secret(), AT)) };
+    check("webhook", &record);
+    check("webhook_coverage", &StoredWebhook { record, extra: WebhookCoverage { room_starts: vec![(room(), AT)], others_start: AT + 1 } });
     let (status, error) = (Some(500), Some("HTTP 500".to_owned()));
     let delivery = rest::WebhookDelivery { room: room(), seq: 4, event, at: AT, duration_ms: 12, replay: false, status, error };
+    check("webhook_log_shard", &WebhookLogShard { webhook: id, shard: Some(63), deliveries: vec![delivery.clone()] });
     check("webhook_log", &WebhookLog { webhook: id, deliveries: vec![delivery] });
     let hook = rest::BeforeSendHook { url: url(), timeout_ms: 1000, on_failure: rest::HookFailurePolicy::Block };
     check("before_send_hook", &BeforeSendRecord { hook, secret: secret() });

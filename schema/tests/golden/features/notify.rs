@@ -30,6 +30,8 @@ pub fn records() {
     check("outcome_row", &OutcomeRow { user, week, room, seq: 7, reason: NotifyReason::Mention, delivery: Some(delivery) });
     check("inbox_row", &InboxRow { user, at: AT, kind: ActivityKind::Reaction, room, seq: 7, actor: bob(), emoji: Some("👋".into()) });
     check("notified_user", &NotifiedUser { week, user });
+    check("notify_expiry_row", &NotifyExpiryRow { week, user });
+    check("notify_revision", &NotifyRevision { user });
     check("notify_sweep", &NotifySweep { week, shard: 3, from: Bytes::from_static(b"from") });
 }
 

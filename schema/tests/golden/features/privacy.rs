@@ -27,6 +27,14 @@ pub fn records() {
         erased: vec!["files".into()],
     };
     check("erasure", &erasure);
+    check("room_floor", &RoomFloor { room, through: 260, ordinal: 202, seq: 300, at: AT });
+    let (times, identities) = (vec![(259, AT), (260, AT + 1)], vec![(260, cmid(), Some(user))]);
+    check("dropped_events", &DroppedEvents { room, chunk: 1, ordinal: 200, codes: vec![1, 2, 3, 6], times, identities });
+    check(
+        "dropped_requests",
+        &DroppedRequests { room, chunk: 1, fingerprints: vec![DroppedRequests::fingerprint(cmid())], users: vec![user] },
+    );
+    check("floor_backfill", &FloorBackfill { finished_at: AT });
     let expired = vec![ExpiredRange { after: 4, after_ordinal: 2, seq: 9, ordinal: 6 }];
     check("expired_ranges", &ExpiredRanges { room, ranges: expired.clone() });
     let timers = vec![MessageTimer { seconds: 30, after: 4, after_ordinal: 2, through: Some(12), cursor: 9 }];

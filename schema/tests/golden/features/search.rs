@@ -11,5 +11,6 @@ pub fn records() {
     check("thread_reply", &ThreadReplyRow { room, root, number: 3, seq: 11, deleted: false });
     check("thread_followers", &ThreadFollowersRow { room, root, following: vec![ann()], unfollowed: vec![(bob(), 12)] });
     check("followed_threads", &FollowedThreadsRow { user: ann(), threads: vec![ThreadMarker { room, root, last: 11, read: 9 }] });
+    check("thread_update", &ThreadUpdate { user: ann(), room, root, last: 11, at: AT, previous: 9, own: 10, is_personal: true });
     check("saved_messages", &SavedMessagesRow { user: ann(), messages: vec![(room, 7, AT)] });
 }

@@ -1,7 +1,8 @@
-// Above the composer: the notice that the assistant is on, its answer in progress, and the user's private summary.
+// Above the composer: the streams of bots, the notice that the assistant is on, its answer in progress, and the user's private summary.
 
 import { AnswerWatcher, ASSISTANT_USER, AssistantApi, type AssistantAnswer, type RoomId } from '@hubbub/sdk';
 import { useEffect, useState, type ReactNode } from 'react';
+import { Streams } from '../bots/Streams';
 import { useApi } from '../model/api';
 import { useApp } from '../model/state';
 import { useEngine, useFreshProfile } from '../model/use';
@@ -18,7 +19,12 @@ export interface DockProps {
 
 export default function Dock(props: DockProps): ReactNode {
   const [settings] = useAssistant(props.room);
-  return settings?.state === 'on' && <ActiveDock key={props.room} {...props} settings={settings} />;
+  return (
+    <>
+      <Streams {...props} />
+      {settings?.state === 'on' && <ActiveDock key={props.room} {...props} settings={settings} />}
+    </>
+  );
 }
 
 function ActiveDock({ room, thread, settings }: DockProps & { settings: Settings }): ReactNode {

@@ -1,7 +1,8 @@
 // A card with a streaming answer or a private summary.
 
 import type { AssistantAnswer } from '@hubbub/sdk';
-import { useLayoutEffect, useRef, type ReactNode } from 'react';
+import type { ReactNode } from 'react';
+import { LiveText } from '../bots/LiveText';
 import { Icon } from '../components/Icon';
 import { personName } from '../model/names';
 import { useApp } from '../model/state';
@@ -14,14 +15,6 @@ export function LiveAnswer({ answer, onStop }: { answer: AssistantAnswer; onStop
   const { summary, text, outcome } = answer;
   const asker = useApp((state) => personName(state.people, answer.asker));
   const title = summary ? t(`summary.${summary.scope}`) : t('answering', { name: asker });
-  const body = useRef<HTMLDivElement>(null);
-  const lastHeight = useRef(0);
-  // An answer follows its end unless the user has scrolled up. A summary is read from its start.
-  useLayoutEffect(() => {
-    const element = body.current!;
-    if (!summary && element.scrollTop + element.clientHeight >= lastHeight.current - 8) element.scrollTop = element.scrollHeight;
-    lastHeight.current = element.scrollHeight;
-  }, [text, summary]);
 
   return (
     <section aria-label={title} className="rounded-xl border border-line bg-panel">
@@ -38,16 +31,9 @@ export function LiveAnswer({ answer, onStop }: { answer: AssistantAnswer; onStop
           </button>
         )}
       </header>
-      <div
-        ref={body}
-        tabIndex={0}
-        aria-live={summary && 'polite'}
-        aria-busy={!outcome}
-        className="overflow-y-auto px-3 pb-2"
-        style={{ maxHeight: '28dvh' }}
-      >
+      <LiveText text={text} follows={!summary} isBusy={!outcome}>
         {text || outcome ? <AnswerText text={text} outcome={outcome} /> : <p className="text-sm text-ink-2">{t('waiting')}</p>}
-      </div>
+      </LiveText>
     </section>
   );
 }

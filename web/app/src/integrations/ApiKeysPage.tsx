@@ -23,12 +23,13 @@ export function ApiKeysPage(): ReactNode {
   const create = async (field: (name: string) => string): Promise<string> => {
     const scopes = SCOPES.filter(field);
     if (scopes.length === 0) throw new Error(t('chooseOne'));
-    return (await api.create({ name: field('name'), scopes }).finally(keys.reload)).secret;
+    const workspace = field('workspace').trim() || undefined;
+    return (await api.create({ name: field('name'), scopes, workspace }).finally(keys.reload)).secret;
   };
   return (
     <Section title={t('keys')} text={t('keys.text')} action={t('keys.new')} onAction={() => setCreating(true)}>
       <List source={keys} items={keys.data ?? []} empty={t('keys.none')}>
-        {({ id, name, scopes, created_at: created, revoked_at: revoked }) => (
+        {({ id, name, scopes, workspace, created_at: created, revoked_at: revoked }) => (
           <Row
             key={id}
             icon={<Icon name="lock" className="text-ink-3" />}
@@ -39,6 +40,11 @@ export function ApiKeysPage(): ReactNode {
                 <bdi>{scopes.join(', ')}</bdi> · {dayOf(created)}
                 <br />
                 <bdi className="text-xs">{id}</bdi>
+                {workspace && (
+                  <span className="block text-xs">
+                    {t('keys.limited')} <bdi>{workspace}</bdi>
+                  </span>
+                )}{' '}
               </>
             }
           >
@@ -71,6 +77,7 @@ export function ApiKeysPage(): ReactNode {
           onClose={() => setCreating(false)}
         >
           <Field required data-first name="name" maxLength={80} label={t('name')} />
+          <Field name="workspace" maxLength={512} label={t('keys.workspace')} hint={t('keys.workspaceHint')} />
           <Checkboxes legend={t('keys.scopes')} options={SCOPES} checked={USUAL_SCOPES} describe={(scope) => t(`scope.${scope}`)} />
         </FormDialog>
       )}

@@ -13,7 +13,7 @@ const checked = new Set<UserId>();
 const BATCH_MS = 300;
 let timer: ReturnType<typeof setTimeout> | undefined;
 
-export function BotBadge({ user }: { user: UserId }): ReactNode {
+export function useIsBot(user: UserId): boolean {
   const { ask } = useEngine().client.auth;
   const mustCheck = useApp((state) => state.connection === 'open' && state.me !== user);
   useEffect(() => {
@@ -24,9 +24,9 @@ export function BotBadge({ user }: { user: UserId }): ReactNode {
       ask<Bots>('/v1/bots').then(useBots.setState, () => checked.clear());
     }, BATCH_MS);
   }, [ask, mustCheck, user]);
-  return (
-    useBots(({ bots }) => bots.includes(user)) && (
-      <span className="shrink-0 rounded bg-pressed px-1 text-xs font-medium text-ink-2">{t('bot')}</span>
-    )
-  );
+  return useBots(({ bots }) => bots.includes(user));
+}
+
+export function BotBadge({ user }: { user: UserId }): ReactNode {
+  return useIsBot(user) && <span className="shrink-0 rounded bg-pressed px-1 text-xs font-medium text-ink-2">{t('bot')}</span>;
 }

@@ -40,20 +40,26 @@ export function DeliveryLog({ webhook, onClose }: { webhook: Webhook; onClose: (
               <>
                 <bdi>{delivery.error ?? `HTTP ${delivery.status}`}</bdi> · {t('milliseconds', { ms: delivery.duration_ms })} ·{' '}
                 {exactOf(delivery.at)}
-                <br />
-                <bdi>{names.get(delivery.room) ?? delivery.room}</bdi> · {t('log.seq', { seq: delivery.seq })}
+                {delivery.seq > 0 && (
+                  <>
+                    <br />
+                    <bdi>{names.get(delivery.room) ?? delivery.room}</bdi> · {t('log.seq', { seq: delivery.seq })}
+                  </>
+                )}
               </>
             }
           >
-            <button
-              type="button"
-              className="icon-btn"
-              aria-label={t('log.replay')}
-              title={t('log.replay')}
-              onClick={() => setReplayFrom(delivery)}
-            >
-              <Icon name="retry" />
-            </button>
+            {delivery.seq > 0 && delivery.event !== 'button.clicked' && (
+              <button
+                type="button"
+                className="icon-btn"
+                aria-label={t('log.replay')}
+                title={t('log.replay')}
+                onClick={() => setReplayFrom(delivery)}
+              >
+                <Icon name="retry" />
+              </button>
+            )}
           </Row>
         )}
       </List>

@@ -15,9 +15,11 @@ import { BeforeSend } from './BeforeSend';
 import { DeliveryLog, ReplayDialog } from './DeliveryLog';
 import { Checkboxes, FormDialog, Section, UrlField } from './parts';
 
-const EVENTS: WebhookEventType[] = [
+/** What a webhook without a filter receives. */
+const ROOM_EVENTS: WebhookEventType[] = [
   'message.created',
   'message.edited',
+  'message.custom_changed',
   'message.deleted',
   'message.erased',
   'reaction.changed',
@@ -26,6 +28,15 @@ const EVENTS: WebhookEventType[] = [
   'room.created',
   'room.updated',
   'room.deleted',
+];
+const EVENTS: WebhookEventType[] = [
+  ...ROOM_EVENTS,
+  'button.clicked',
+  'user.created',
+  'user.updated',
+  'user.disabled',
+  'user.enabled',
+  'user.erased',
 ];
 
 export function WebhooksPage(): ReactNode {
@@ -102,8 +113,8 @@ function WebhookForm({ webhook, onClose }: { webhook?: Webhook; onClose: () => v
   const save = async (field: (name: string) => string): Promise<string | void> => {
     const chosen = EVENTS.filter(field);
     if (chosen.length === 0) throw new Error(t('chooseOne'));
-    // An empty list also covers the event types of later releases.
-    const body = { url: field('url'), events: chosen.length === EVENTS.length ? [] : chosen };
+    // An empty list also covers the room events of later releases.
+    const body = { url: field('url'), events: chosen.join() === ROOM_EVENTS.join() ? [] : chosen };
     if (!webhook) return (await api.create(body)).secret;
     await api.update(webhook.id, body);
   };
@@ -116,7 +127,7 @@ function WebhookForm({ webhook, onClose }: { webhook?: Webhook; onClose: () => v
       onClose={onClose}
     >
       <UrlField value={webhook?.url} />
-      <Checkboxes legend={t('hooks.events')} options={EVENTS} checked={webhook?.events.length ? webhook.events : EVENTS} />
+      <Checkboxes legend={t('hooks.events')} options={EVENTS} checked={webhook?.events.length ? webhook.events : ROOM_EVENTS} />
     </FormDialog>
   );
 }

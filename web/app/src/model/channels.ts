@@ -41,8 +41,7 @@ export async function checkNameIsFree(client: Client, workspace: RoomId, name: s
 
 /** Throws a message for the user if the name is missing, or the name or topic is too long. */
 export function checkSettings({ name = '', topic = '' }: RoomSettings, nameRequired: boolean = true): void {
-  const encoder = new TextEncoder();
   if (nameRequired && !name) throw new Error(say('form.nameRequired'));
-  if (encoder.encode(name).length > LIMITS.NAME_BYTES_MAX) throw new Error(say('sign.displayLong'));
-  if (encoder.encode(topic).length > LIMITS.TOPIC_BYTES_MAX) throw new Error(say('form.topicLong'));
+  if (Array.from(name).length > LIMITS.NAME_CHARS_MAX) throw new Error(say('sign.displayLong'));
+  if (Array.from(topic).length > LIMITS.TOPIC_CHARS_MAX) throw new Error(say('form.topicLong'));
 }

@@ -1,12 +1,12 @@
 // How rooms and people are called, and in which order rooms stand. Pure but for the language of the page.
 
-import { type Profile, type Room, type RoomId, type UserId } from '@hubbub/sdk';
+import { SYSTEM_USER, type Profile, type Room, type RoomId, type UserId } from '@hubbub/sdk';
 import type { RoomPreferences } from './roomPreferences';
 import type { State } from './state';
 import { listOf, say } from '../words';
 import { timelineUnread } from './threads';
 
-export const personName = (people: State['people'], id: UserId): string => people[id]?.display || people[id]?.name || say('names.somebody');
+export const personName = (people: State['people'], id: UserId): string => people[id]?.display || people[id]?.name || say(id === SYSTEM_USER ? 'names.system' : 'names.somebody');
 
 export function roomName(room: Room, people: State['people'], members?: readonly { user: UserId }[], me?: string): string {
   const { kind, settings, peer } = room.state;

@@ -24,7 +24,7 @@ export function checked({ name, display, password }: SignForm, signup: boolean):
 }
 
 export function displayNameError(display: string): string | null {
-  if (bytes(display) > LIMITS.NAME_BYTES_MAX) return say('sign.displayLong');
+  if ([...display].length > LIMITS.NAME_CHARS_MAX) return say('sign.displayLong');
   return TREACHEROUS.test(display) ? say('sign.displayInvisible') : null;
 }
 

@@ -1,6 +1,6 @@
 // What the room's timeline needs to know about threads. The screens in `threads/` load later and fill the store.
 
-import { indexAt, messageOf, unreadOf, type Event, type Room, type ThreadSummary } from '@hubbub/sdk';
+import { indexAt, messageOf, unreadCount, type Event, type Room, type ThreadSummary } from '@hubbub/sdk';
 import { create } from 'zustand';
 
 /** Both are keyed by `threadKey`. */
@@ -31,13 +31,13 @@ const counted = new WeakMap<Room, number>();
 /** The room's unread count without the loaded thread replies. In a direct room every message counts. */
 export function timelineUnread(room: Room): number {
   const { state, log } = room;
-  const all = unreadOf(state, log);
+  const all = unreadCount(room);
   if (all === 0 || state.kind === 'direct' || state.unread_from != null) return all;
   const replies =
     counted.get(room) ??
     log.spans
       .flatMap((span) => span.events.slice(indexAt(span, state.read_seq + 1)))
-      .filter((event) => threadOnlyRoot(event) && !state.mentions?.includes(event.seq)).length;
+      .filter((event) => threadOnlyRoot(event) && !state.mentions?.includes(event.seq) && !room.uncounted?.includes(event.seq)).length;
   counted.set(room, replies);
   return Math.max(0, all - replies);
 }

@@ -1,6 +1,6 @@
 // One message: who, when, what, and what others said about it. Looks the same before and after it is acknowledged.
 
-import { isPinned, mentionsUser, messageOf, standing, SYSTEM_USER, type Entry, type Event, type Marks, type RoomKind } from '@hubbub/sdk';
+import { isPinned, mentionsUser, messageOf, standing, SYSTEM_USER, withCustom, type Entry, type Event, type Marks, type RoomKind } from '@hubbub/sdk';
 import { lazy, memo, Suspense, useState } from 'react';
 import { CallHistory } from '../calls/lazy';
 import { Avatar } from '../components/Avatar';
@@ -53,7 +53,8 @@ export const MessageRow = memo(function MessageRow({ event, marks, pending, room
   const pinned = isPinned(marks);
   const loud = !deleted && !mine && mentionsUser(text, me, messageOf(event)?.origin != null);
   const failed = pending?.state === 'failed';
-  const stored = deleted ? null : messageOf(event);
+  const posted = deleted ? null : messageOf(event);
+  const stored = posted && withCustom(posted, marks);
   const message = stored && attachments ? { ...stored, attachments } : stored;
   const textHidden = message && MESSAGE_PARTS.some((part) => part.when(message, text, event.user) && part.hidesText?.(message, text));
   const [revealed, setRevealed] = useState(false);
@@ -64,7 +65,7 @@ export const MessageRow = memo(function MessageRow({ event, marks, pending, room
       </article>
     );
   }
-  if (event.user === SYSTEM_USER && message?.custom?.call) {
+  if (event.user === SYSTEM_USER && posted?.custom?.call) {
     return <article data-key={rowKey(event, me)} data-seq={event.seq} tabIndex={active ? 0 : -1} className="min-h-8 px-5 py-1.5 text-sm focus-visible:-outline-offset-2 md:px-7"><Suspense><CallHistory event={event} /></Suspense></article>;
   }
   return (

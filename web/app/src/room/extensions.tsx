@@ -47,6 +47,10 @@ interface RoomPanel {
 /** Drawn below the text of a message that is not deleted. */
 export const MESSAGE_PARTS: MessagePart[] = [
   { when: (_, __, author) => author === ASSISTANT_USER, hidesText: () => true, Component: lazy(() => import('../assistant/PostedAnswer')) },
+  {
+    when: ({ custom }) => Boolean(custom?.['hubbub:buttons'] ?? custom?.['hubbub:stream']),
+    Component: lazy(() => import('../bots/BotMessage')),
+  },
   { when: (message) => Boolean(message.attachments?.length), hidesText: isFallbackText, Component: Attachments },
   {
     when: (message, text, author) => author !== ASSISTANT_USER && !message.origin && /https?:\/\//i.test(text),

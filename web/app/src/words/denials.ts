@@ -12,6 +12,7 @@ const CAUSES = [
   ['you have blocked the creator', 'blockedInviter'],
   ['you have blocked', 'ownBlock'],
   ['this user does not accept', 'block'],
+  ['this user is not in your workspace', 'block'],
   ['this user has left the room', 'declined'],
   ['you are in too many rooms', 'ownRoomLimit'],
   ['this user is in too many rooms', 'roomLimit'],

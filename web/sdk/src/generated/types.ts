@@ -100,6 +100,8 @@ export interface ApiKey {
   scopes: ApiScope[];
   created_at: number;
   revoked_at?: number;
+  /** The workspace that the key is limited to. */
+  workspace?: RoomId;
 }
 
 export interface ApiKeys {
@@ -115,6 +117,14 @@ export interface AppendKeyBackup {
   id: string;
   /** Encrypted room keys, at most 32 KiB. */
   data: string;
+}
+
+/** `POST /v1/rooms/{room}/streams/{stream}/append` */
+export interface AppendToStream {
+  /** Empty text keeps the stream open. */
+  text: string;
+  /** Where `text` starts, in UTF-8 bytes. It makes the request safe to retry. Defaults to the end. */
+  offset?: number;
 }
 
 /** `POST /v1/admin/workspaces/{room}/owner` */
@@ -291,6 +301,21 @@ export interface BulkDeleted {
   before?: number;
 }
 
+/** A click on a message's button. It is also the data of the `button.clicked` signal. */
+export interface ButtonClick {
+  /** The same when the request is retried with the same idempotency key. */
+  id: Cmid;
+  room: RoomId;
+  /** The seq of the message. */
+  seq: number;
+  /** The author of the message. */
+  author: UserId;
+  button: string;
+  /** The user who clicked. */
+  user: UserId;
+  at: number;
+}
+
 /** A call or stream in progress. Times are Unix time in milliseconds. */
 export interface Call {
   id: CallId;
@@ -432,6 +457,12 @@ export interface ClaimedKey {
 /** Devices that are unknown or unreachable for the caller are left out. */
 export interface ClaimedKeys {
   keys: ClaimedKey[];
+}
+
+/** `POST /v1/rooms/{room}/messages/{seq}/clicks` */
+export interface ClickButton {
+  /** The `id` of a button in the message's `custom["hubbub:buttons"]`. */
+  button: string;
 }
 
 /** Sync a draft to your other devices. Empty text clears it. */
@@ -618,6 +649,8 @@ export interface Create {
 export interface CreateApiKey {
   name: string;
   scopes: ApiScope[];
+  /** Limits the key to one workspace, given by its id or external id. Such a key cannot have the scopes `webhooks` and `bots`. */
+  workspace?: string;
 }
 
 /** `POST /v1/bots` */
@@ -682,7 +715,7 @@ export interface CreateViewerToken {
 /** `POST /v1/webhooks` */
 export interface CreateWebhook {
   url: string;
-  /** Empty for all types. */
+  /** Empty for all room events. `button.clicked` and the `user` types are sent only if they are named. */
   events?: WebhookEventType[];
   /** Empty for all rooms. */
   rooms?: RoomId[];
@@ -987,9 +1020,11 @@ export interface EditEncrypted {
   prev?: Cmid;
 }
 
-/** `PATCH /v1/rooms/{room}/messages/{seq}` */
+/** A change of a message's text, its custom data, or both. */
 export interface EditMessage {
-  text: string;
+  /** Replaces the whole object; `{}` clears it. */
+  custom?: Custom;
+  text?: string;
 }
 
 /** The code in an e-mailed link. */
@@ -1169,8 +1204,22 @@ export type EventBody =
       target: number;
       encrypted: Ciphertext;
     } }
+  /** The custom data of the message at `target` was replaced. Requires level 4. */
+  | { edit_custom: {
+      target: number;
+      custom: Custom;
+    } }
   /** The room's policy for viewers was replaced. Requires level 4. */
-  | { access_changed: RoomAccess };
+  | { access_changed: RoomAccess }
+  /**
+   * Retention raised the room's floor from `after` to `through`: no message up to that seq remains. `ordinal` is the number of messages
+   * up to it. Requires level 4.
+   */
+  | { history_dropped: {
+      after: number;
+      through: number;
+      ordinal: number;
+    } };
 
 /** A batch of consecutive events of one room, equivalent to separate `event`s. Requires protocol level 2. */
 export interface Events {
@@ -1235,6 +1284,36 @@ export interface FinishOidc {
   label?: string;
 }
 
+/** `POST /v1/rooms/{room}/streams/{stream}/finish` */
+export interface FinishStream {
+  custom?: Custom;
+  /** Replaces the streamed text. */
+  text?: string;
+}
+
+/** A message with its edits, reactions and pin applied. */
+export interface FinishedMessage {
+  seq: number;
+  user: UserId;
+  /** When it was sent, as Unix time in milliseconds. An imported message has its original time. */
+  at: number;
+  text: string;
+  attachments?: Attachment[];
+  /** Absent for the system user. */
+  author?: Participant;
+  custom?: Custom;
+  /** When the text was last edited, as Unix time in milliseconds. */
+  edited_at?: number;
+  /** Whether the message is end-to-end encrypted. `text` is then a placeholder. */
+  encrypted?: boolean;
+  pinned?: boolean;
+  /** In the order of each emoji's oldest remaining reaction. */
+  reactions?: ReactionSummary[];
+  /** Seq of the message that this one replies to. */
+  reply?: number;
+  thread?: Thread;
+}
+
 /** `GET /v1/rooms/{room}/folder` */
 export interface FolderPage {
   /** The latest version of each path, including deletions, in no particular order. */
@@ -1266,6 +1345,9 @@ export interface FollowedThreads {
   cursor?: string;
 }
 
+/** Why a request is `forbidden`, if a restriction rather than a role is the cause. Later releases may add values. */
+export type ForbiddenReason = "banned" | "timed_out" | "slow_mode" | "announcement_only" | "blocked" | "target_banned" | "moderation_rule" | "not_permitted" | "not_a_contact";
+
 /** Too many events to replay: fetch `from` to `to`, inclusive, with `history`. */
 export interface Gap {
   room: RoomId;
@@ -1292,6 +1374,49 @@ export interface IceServer {
   urls: string[];
   username: string;
   credential: string;
+}
+
+/** A page of a user's rooms, the most recently active first. */
+export interface InboxPage {
+  rooms: InboxRoom[];
+  /** Absent on the last page. A filtered page can be short or empty and still have one. */
+  cursor?: string;
+}
+
+/** A room's state, with what a conversation list shows. */
+export interface InboxRoom {
+  room: RoomId;
+  kind: RoomKind;
+  settings: RoomSettings;
+  role: Role;
+  head: number;
+  ordinal: number;
+  /** Time of the latest event, as Unix time in milliseconds. */
+  at: number;
+  read_seq: number;
+  read_ordinal: number;
+  members: number;
+  /** Up to 10 members, ordered by id. `members` is the full count. */
+  participants: Participant[];
+  custom?: Custom;
+  draft?: string;
+  /** The seq of the event that turned on end-to-end encryption. */
+  encrypted_since?: number;
+  external_id?: string;
+  /** The newest message that is not deleted. */
+  last_message?: FinishedMessage;
+  /** Seqs above `read_seq` that mention this user by name; at most 100, the oldest first. */
+  mentions?: number[];
+  /** Number of members online. If 0, an `online` event follows with the count. */
+  online?: number;
+  /** The other user in a direct room. */
+  peer?: UserId;
+  /**
+   * Unread messages, without own and deleted ones. Only REST responses have it. It is exact if the marker is within the room's
+   * newest 200 events, and can be too high otherwise.
+   */
+  unread?: number;
+  unread_from?: number;
 }
 
 /** A secret URL that posts to one room as a bot. */
@@ -1602,6 +1727,27 @@ export interface MessageReports {
   cursor?: string;
 }
 
+/** A message that a bot is writing. It is also the data of the `stream` signal. */
+export interface MessageStream {
+  id: JobId;
+  room: RoomId;
+  /** The bot. */
+  user: UserId;
+  /** Starts at 0, also when a lost stream is opened again, and rises by 1 with each signal. */
+  version: number;
+  /** The text so far. In a signal, only the text added since the previous version. */
+  text: string;
+  /** Present in the last signal. */
+  outcome?: StreamOutcome;
+  reply?: number;
+  thread?: Thread;
+}
+
+/** A room's open streams. */
+export interface MessageStreams {
+  streams: MessageStream[];
+}
+
 /** Fetch the messages before a seq, or the latest ones, with their authors' names. Requires level 4. */
 export interface Messages {
   id: number;
@@ -1685,6 +1831,17 @@ export interface OnlineMembers {
   cursor?: string;
 }
 
+/** `POST /v1/rooms/{room}/streams` */
+export interface OpenStream {
+  /** Opening with the same key again continues the same stream, and stores no second message. */
+  key?: string;
+  /** The seq of the message that this one replies to. */
+  reply?: number;
+  /** The text so far. */
+  text?: string;
+  thread?: Thread;
+}
+
 /** Source metadata of an imported message. */
 export interface Origin {
   /** When the message was originally sent, as Unix time in milliseconds. */
@@ -1702,6 +1859,15 @@ export interface Page {
   ordinal: number;
   events: Event[];
   marks: Event[];
+}
+
+/** A member of a room, or the author of a message. */
+export interface Participant {
+  user: UserId;
+  name: string;
+  display: string;
+  /** An API key gets every user's external id. A user gets only their own. */
+  external_id?: string;
 }
 
 /** A single-use code for `POST /v1/auth/password/reset`. It cannot be retrieved later. */
@@ -1832,6 +1998,7 @@ export interface Problem {
   number: number;
   detail: string;
   temporary: boolean;
+  reason?: ForbiddenReason;
   request?: string;
 }
 
@@ -1961,6 +2128,16 @@ export interface React {
   prev?: Cmid;
 }
 
+/** The reactions to a message with one emoji. */
+export interface ReactionSummary {
+  emoji: string;
+  count: number;
+  /** The first 20 users who reacted. */
+  users: UserId[];
+  /** Whether the caller is among those who reacted. */
+  own?: boolean;
+}
+
 /** The number of other members who have read and received the message at `seq`. */
 export interface ReadCount {
   seq: number;
@@ -2049,6 +2226,7 @@ export interface Refusal {
   code: ErrorCode;
   /** An explanation for the client's developer. */
   message: string;
+  reason?: ForbiddenReason;
   retry_after_ms?: number;
 }
 
@@ -2217,7 +2395,7 @@ export interface RoomSettings {
   workspace?: RoomId;
 }
 
-/** A room as one member sees it. Unread messages = `ordinal` − `read_ordinal`, unless `unread_from` is set. */
+/** A room as one member sees it. `ordinal` − `read_ordinal` messages lie above the read marker, including own and deleted ones. */
 export interface RoomState {
   room: RoomId;
   kind: RoomKind;
@@ -2239,6 +2417,11 @@ export interface RoomState {
   online?: number;
   /** The other user in a direct room. */
   peer?: UserId;
+  /**
+   * Unread messages, without own and deleted ones. Only REST responses have it. It is exact if the marker is within the room's
+   * newest 200 events, and can be too high otherwise.
+   */
+  unread?: number;
   unread_from?: number;
 }
 
@@ -2353,6 +2536,13 @@ export interface SearchStatus {
   documents?: number;
   /** Present while history is being indexed. An estimate from 0 to 99. */
   indexed_percent?: number;
+}
+
+/** A signal from the system user. `kind` and `data` may have 4 KiB together. */
+export interface SendSignal {
+  /** Starts with `app.`, such as `app.order_shipped`, and has at most 80 bytes. */
+  kind: string;
+  data?: string;
 }
 
 /** `POST /v1/keys/messages` */
@@ -2507,6 +2697,13 @@ export interface ServerRoom {
   external_id?: string;
 }
 
+/** A page of rooms. It may be short or empty although more follow. */
+export interface ServerRoomList {
+  rooms: ServerRoom[];
+  /** Absent on the last page. */
+  cursor?: string;
+}
+
 /** Settings that administrators change at run time. First-run setup in the web client turns both on. */
 export interface ServerSettings {
   /** Whether a room from a user who shares no workspace with you is a request that you can accept or decline. */
@@ -2548,6 +2745,13 @@ export interface ServerUser {
   /** Whether this request created the user. */
   created: boolean;
   external_id?: string;
+}
+
+/** A page of users. It may be short or empty although more follow. */
+export interface ServerUsers {
+  users: ServerUser[];
+  /** Absent on the last page. */
+  cursor?: string;
 }
 
 /** `PUT /v1/webhooks/before-send` */
@@ -2703,6 +2907,20 @@ export interface StorageUsage {
   file_bytes_max: number;
 }
 
+/** How a stream ended. `complete` and `interrupted` (the bot fell silent) store a message; `cancelled` and `blocked` do not. */
+export type StreamOutcome = "complete" | "interrupted" | "cancelled" | "blocked";
+
+/** A stream as its bot sees it. */
+export interface StreamStatus {
+  id: JobId;
+  /** The length of the text in UTF-8 bytes, which is the `offset` of the next append. */
+  length: number;
+  /** Present once the stream has ended. */
+  outcome?: StreamOutcome;
+  /** The seq of the stored message. */
+  seq?: number;
+}
+
 /**
  * View an open room without joining it. Give either `room` or `name`. As the first message, in place of `hello`, it opens an anonymous
  * connection. Requires level 4.
@@ -2752,6 +2970,15 @@ export interface SummaryCoverage {
 
 /** What a summary is about. `recent` applies if nothing is unread. */
 export type SummaryScope = "unread" | "recent" | "thread";
+
+/** `POST /v1/server/rooms/{room}/messages`: a message whose author is the system user. */
+export interface SystemMessage {
+  text: string;
+  /** The key `call` is reserved. */
+  custom?: Custom;
+  reply?: number;
+  thread?: Thread;
+}
 
 /** The thread that a reply belongs to. */
 export interface Thread {
@@ -2819,6 +3046,17 @@ export interface TotpEnrollment {
   uri: string;
 }
 
+/** A page of finished messages, oldest first. Deleted and expired messages are left out. */
+export interface Transcript {
+  messages: FinishedMessage[];
+  /** The room's last seq when the page was read. */
+  head: number;
+  /** The `after` of the next newer page. Absent if there is none. */
+  after?: number;
+  /** The `before` of the next older page. Absent if there is none. */
+  before?: number;
+}
+
 /** `POST /v1/rooms/{room}/transfer` */
 export interface TransferRoom {
   user: UserId;
@@ -2829,6 +3067,22 @@ export interface Unread {
   id: number;
   room: RoomId;
   from?: number;
+}
+
+/** A room's unread count as of `head`. */
+export interface UnreadCount {
+  room: RoomId;
+  head: number;
+  unread: number;
+  /** The seqs of the own and deleted messages that `unread` leaves out. With them, a client can keep the count current. */
+  uncounted: number[];
+}
+
+/** The rooms with messages above the read marker, the most recently active first. */
+export interface UnreadCounts {
+  rooms: UnreadCount[];
+  /** Absent on the last page. */
+  cursor?: string;
 }
 
 /** Stop viewing a room. Requires level 4. */
@@ -2861,6 +3115,15 @@ export interface UpdateRetention {
   disappear_after_s?: number;
   /** Delete all messages, including existing ones, at this age in seconds. */
   max_age_s?: number;
+}
+
+/** `PATCH /v1/server/rooms/{room}`: omitted fields keep their values. */
+export interface UpdateRoom {
+  archived?: boolean;
+  name?: string;
+  /** Only for channels. */
+  public?: boolean;
+  topic?: string;
 }
 
 /** Absent fields stay unchanged. */
@@ -2994,7 +3257,7 @@ export interface WebhookDeliveries {
   deliveries: WebhookDelivery[];
 }
 
-/** One delivery attempt. */
+/** One delivery attempt. An account event has the nil `room` and the `seq` 0. */
 export interface WebhookDelivery {
   room: RoomId;
   seq: number;
@@ -3009,7 +3272,7 @@ export interface WebhookDelivery {
 }
 
 /** The `type` of a webhook payload. */
-export type WebhookEventType = "message.created" | "message.edited" | "message.deleted" | "message.erased" | "reaction.changed" | "pin.changed" | "member.changed" | "room.created" | "room.updated" | "room.deleted";
+export type WebhookEventType = "message.created" | "message.edited" | "message.deleted" | "message.erased" | "reaction.changed" | "pin.changed" | "member.changed" | "room.created" | "room.updated" | "room.deleted" | "message.custom_changed" | "button.clicked" | "user.created" | "user.updated" | "user.disabled" | "user.enabled" | "user.erased";
 
 export interface Webhooks {
   webhooks: Webhook[];
@@ -3044,7 +3307,7 @@ export type ClientEventName = "announce_devices" | "create" | "delete" | "delete
 export type ServerEventName = "authors" | "behind" | "draft" | "draining" | "error" | "event" | "events" | "gap" | "history" | "messages" | "notify" | "ok" | "online" | "pong" | "presence" | "read" | "read_counts" | "ready" | "reconnect" | "room" | "rpc" | "signal" | "state_hash" | "subscribed" | "typing" | "unsubscribed" | "viewers";
 
 /** The names of what a room journals. */
-export type EventBodyName = "access_changed" | "created" | "delete" | "devices_changed" | "edit" | "encrypted_edit" | "encryption_enabled" | "erased" | "member" | "message" | "pin" | "react" | "room_deleted" | "settings";
+export type EventBodyName = "access_changed" | "created" | "delete" | "devices_changed" | "edit" | "edit_custom" | "encrypted_edit" | "encryption_enabled" | "erased" | "history_dropped" | "member" | "message" | "pin" | "react" | "room_deleted" | "settings";
 
 export interface ErrorInfo {
   /** Never changes its meaning. */
@@ -3121,9 +3384,13 @@ export const LIMITS = {
   REASON_BYTES_MAX: 500,
   /** The emoji of a reaction. */
   EMOJI_BYTES_MAX: 64,
-  /** A room name or display name. */
+  /** A room name or display name, in Unicode code points. */
+  NAME_CHARS_MAX: 80,
+  /** The topic of a room, in Unicode code points. */
+  TOPIC_CHARS_MAX: 500,
+  /** The kind of a signal. Also a room name, while the cluster has a node of release 0.2.0. */
   NAME_BYTES_MAX: 80,
-  /** The topic of a room. */
+  /** The topic of a room, while the cluster has a node of release 0.2.0. */
   TOPIC_BYTES_MAX: 500,
   /** A username. */
   USERNAME_BYTES_MAX: 32,
@@ -3145,6 +3412,8 @@ export const LIMITS = {
   SUBSCRIPTIONS_MAX: 100,
   /** Members of a room above which receipts go only to the authors they concern. */
   RECEIPT_MEMBERS_MAX: 100,
+  /** Rooms of a user who connects; beyond that `hello` gets `too_long`. */
+  CONNECTED_ROOMS_MAX: 55000,
   /** Default size of a history page. */
   PAGE_DEFAULT: 50,
   /** Maximum size of a history page. */

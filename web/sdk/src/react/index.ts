@@ -1,11 +1,15 @@
 // `@hubbub/sdk/react`: hooks over a `Client` or a `RoomViewer`. They use no DOM, and connect only in effects.
 
 export { useConnection, type ConnectionStatus } from './connection';
+export type { InboxFilter } from '../inbox';
+export { useInbox } from './inbox';
+export type { InboxState } from './inbox-list';
 export { useMessages, type MessageActions, type MessagesOptions } from './messages';
 export { usePresence } from './presence';
 export { useDisplayName, useProfile } from './profiles';
 export { HubbubProvider, useClient, type HubbubProviderProps } from './provider';
 export { useRoom, useRooms, useTotalUnread, useUnreadCount, type RoomSummary } from './rooms';
+export { useStreams } from './streams';
 export type { TimelineState } from './timeline';
 export type { TimelineMessage } from './timeline-messages';
 export { useTyping, type TypingState } from './typing';

@@ -35,7 +35,7 @@ export interface MessageActions {
   readonly markRead: () => void;
 }
 
-/** The server counts a user's own messages as unread. This moves the marker over one that directly follows it. */
+/** Moves the read marker over an own message that directly follows it, so that the marker does not fall behind. */
 class OwnMessageReader {
   constructor(client: Client) {
     client.on('said', (frame) => {

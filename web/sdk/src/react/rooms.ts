@@ -4,7 +4,7 @@ import { useCallback, useSyncExternalStore } from 'react';
 import type { Client } from '../client';
 import type { Room } from '../rooms';
 import type { Role, RoomId, RoomKind, UserId } from '../types';
-import { unreadOf } from '../unread';
+import { trackUnread, unreadCount } from '../unread-tracker';
 import { storeOf, useClient } from './provider';
 import { reuse } from './snapshots';
 import { Subscribers } from './subscribers';
@@ -31,7 +31,7 @@ export interface RoomSummary {
   readonly members: number;
   /** The time of the latest event, in Unix milliseconds. */
   readonly at: number;
-  /** The number of unread messages. */
+  /** The number of unread messages, without the user's own and deleted ones. */
   readonly unread: number;
   /** The number of unread messages that mention the user; at most 100. */
   readonly mentions: number;
@@ -40,10 +40,11 @@ export interface RoomSummary {
 const NO_ROOMS: readonly RoomSummary[] = [];
 const ANY_ROOM = Symbol('any room');
 
-function summarize({ state, log }: Room): RoomSummary {
+function summarize(room: Room): RoomSummary {
+  const { state } = room;
   const { room: id, kind, settings, peer, role, members, at } = state;
   const { name = '', topic = '', archived = false, workspace } = settings;
-  const [unread, mentions] = [kind === 'workspace' ? 0 : unreadOf(state, log), state.mentions?.length ?? 0];
+  const [unread, mentions] = [kind === 'workspace' ? 0 : unreadCount(room), state.mentions?.length ?? 0];
   return { id, kind, name, topic, archived, workspace, peer, role, members, at, unread, mentions };
 }
 
@@ -56,6 +57,7 @@ export class RoomStore {
 
   constructor(client: Client) {
     this.client = client;
+    trackUnread(client);
     client.rooms.on('change', (room) => this.changed(room));
     client.rooms.on('removed', (room) => {
       this.summaries.delete(room);

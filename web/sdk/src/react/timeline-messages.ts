@@ -2,7 +2,7 @@
 
 import { messageOf } from '../events';
 import { marksOf, type RoomLog } from '../log';
-import { isPinned, mark, NO_MARKS, standing, targetOf, type Marks, type Reaction } from '../marks';
+import { isPinned, mark, NO_MARKS, standing, targetOf, withCustom, type Marks, type Reaction } from '../marks';
 import type { Entry } from '../outbox';
 import type { Span } from '../span';
 import type { Event, EventBody, Message, UserId } from '../types';
@@ -72,7 +72,7 @@ function storedMessage(event: Event, content: Message, marks: Marks, me: UserId)
   const { seq, user, at, cmid } = event;
   const edit = marks.edits[marks.edits.length - 1];
   const message: TimelineMessage = {
-    ...content,
+    ...withCustom(content, marks),
     // An encrypted edit has no readable text, so the message's placeholder stays.
     text: edit && !edit.event ? edit.text : content.text,
     // A cmid is unique only per user.

@@ -184,7 +184,7 @@ export class ViewerConnection extends Emitter<{ state: ViewerState; frame: Serve
     const request = this.inFlight.get(id);
     this.inFlight.delete(id);
     if ('error' in frame) {
-      const error = new RequestError(frame.error.code, frame.error.message, frame.error.retry_after_ms ?? undefined);
+      const error = new RequestError(frame.error.code, frame.error.message, frame.error.retry_after_ms ?? undefined, frame.error.reason);
       // A refused `hello` is handled by the close code that follows it.
       if (this.subscribing && (id === SUBSCRIBE_ID || this.state !== 'live')) this.onSubscribeError(error);
       request?.reject(error);

@@ -1,7 +1,7 @@
 // A bounded list of a room's latest messages, with their edits, pins, reactions and authors' names applied. Pure.
 
 import { messageOf } from '../events';
-import { isPinned, mark, NO_MARKS, standing, targetOf, type Marks, type Reaction } from '../marks';
+import { isPinned, mark, NO_MARKS, standing, targetOf, withCustom, type Marks, type Reaction } from '../marks';
 import type { Event, Message, UserId } from '../types';
 
 export interface ViewerMessage {
@@ -16,7 +16,7 @@ export interface ViewerMessage {
   readonly edited: boolean;
   readonly pinned: boolean;
   readonly reactions: readonly Reaction[];
-  /** The message as it was posted, with its reply, thread, attachments and custom data. */
+  /** The message as it was posted, with its reply, thread and attachments, and its current custom data. */
   readonly message: Message;
 }
 
@@ -105,6 +105,8 @@ export class MessageList {
       const name = this.names.get(event.user);
       if (name !== undefined) this.remember(event.user, name);
       this.entries.set(event.seq, { event, message, marks: NO_MARKS });
+    } else if (typeof event.body !== 'string' && 'history_dropped' in event.body) {
+      for (const seq of this.entries.keys()) if (seq <= event.body.history_dropped.through) this.entries.delete(seq);
     } else {
       const entry = this.entries.get(targetOf(event) ?? 0);
       if (!entry) return;
@@ -146,7 +148,7 @@ export class MessageList {
       edited: edit !== undefined,
       pinned: isPinned(marks),
       reactions: standing(marks),
-      message,
+      message: withCustom(message, marks),
     });
   }
 }

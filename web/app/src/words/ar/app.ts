@@ -159,6 +159,7 @@ export default {
   'names.group': 'مجموعة',
   'names.self': '{name} (أنت)',
   'names.somebody': 'شخص ما',
+  'names.system': 'النظام',
   'names.workspace': 'مساحة عمل',
 
   'people.alreadyAdded': 'كل من يطابق «{query}» مضاف بالفعل.',

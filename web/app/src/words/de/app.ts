@@ -156,6 +156,7 @@ export default {
   'names.group': 'Gruppe',
   'names.self': '{name} (du)',
   'names.somebody': 'Jemand',
+  'names.system': 'System',
   'names.workspace': 'Arbeitsbereich',
 
   'people.alreadyAdded': 'Alle Treffer für „{query}“ sind schon dabei.',

@@ -152,6 +152,7 @@ export default {
   'names.group': 'Group',
   'names.self': '{name} (you)',
   'names.somebody': 'Someone',
+  'names.system': 'System',
   'names.workspace': 'Workspace',
 
   'people.alreadyAdded': 'Everyone matching “{query}” is already included.',

@@ -4,6 +4,8 @@ package hubbub
 
 import kotlinx.coroutines.NonCancellable
 import kotlinx.coroutines.suspendCancellableCoroutine
+import kotlinx.coroutines.sync.Mutex
+import kotlinx.coroutines.sync.withLock
 import kotlinx.coroutines.withContext
 import kotlinx.coroutines.withTimeoutOrNull
 import kotlinx.serialization.json.JsonObject
@@ -27,12 +29,16 @@ internal const val LOGIN_TIMEOUT_MS = 60_000L
 private const val EXPIRY_MARGIN_MS = 30_000L
 private const val RESPONSE_BYTES_MAX = 65_536L
 
-/** Holds the client's tokens. Only the connection loop asks for them, so there is one refresh at a time. */
+/** Above an inbox page of 200 rooms with the largest messages. */
+private const val PAGE_BYTES_MAX = 32L shl 20
+
+/** Holds the client's tokens. One refresh runs at a time, because a refresh token works once. */
 internal class Authenticator(private val credentials: Credentials, private val http: OkHttpClient, private val timing: Timing) {
     private val store = (credentials as? Credentials.Password)?.store ?: (credentials as? Credentials.Stored)?.store
     private var refresh: String? = null
     private var access: String? = null
     private var expiresAt = 0L
+    private val renewal = Mutex()
 
     var device: String = UUID.randomUUID().toString()
         private set
@@ -40,12 +46,27 @@ internal class Authenticator(private val credentials: Credentials, private val h
     /** Returns null for an anonymous client. */
     suspend fun accessToken(base: HttpUrl): String? {
         if (credentials is Credentials.Anonymous) return null
-        if (access == null || timing.now() >= expiresAt) {
-            val tokens = if (credentials is Credentials.Token) fetch(base, credentials) else renew(base)
-            access = tokens.access
-            expiresAt = timing.now() + tokens.expiresInS * 1000 - EXPIRY_MARGIN_MS
+        return renewal.withLock {
+            if (access == null || timing.now() >= expiresAt) {
+                val tokens = if (credentials is Credentials.Token) fetch(base, credentials) else renew(base)
+                access = tokens.access
+                expiresAt = timing.now() + tokens.expiresInS * 1000 - EXPIRY_MARGIN_MS
+            }
+            access
         }
-        return access
+    }
+
+    /** Makes one REST request as the user. A refused access token is a temporary error, and is replaced for the next attempt. */
+    suspend fun get(base: HttpUrl, url: HttpUrl): String {
+        val request = Request.Builder().url(url).header("Authorization", "Bearer ${accessToken(base)}").build()
+        try {
+            return withTimeoutOrNull(CALL_TIMEOUT_MS) { http.newCall(request).readBody(PAGE_BYTES_MAX) }
+                ?: throw HubbubException("timeout", "no response to the request", true)
+        } catch (error: HubbubException) {
+            if (error.code != "token_expired" && error.code != "unauthenticated") throw error
+            invalidate()
+            throw HubbubException("token_expired", "the server refused the access token", true, cause = error)
+        }
     }
 
     /** Discards an access token that the server refused. */
@@ -131,7 +152,7 @@ internal class Authenticator(private val credentials: Credentials, private val h
 
 internal fun Response.retryAfterMs(): Long? = header("Retry-After")?.toLongOrNull()?.coerceIn(0, 86_400)?.times(1000)
 
-private suspend fun Call.readBody(): String = suspendCancellableCoroutine { continuation ->
+private suspend fun Call.readBody(bytesMax: Long = RESPONSE_BYTES_MAX): String = suspendCancellableCoroutine { continuation ->
     continuation.invokeOnCancellation { cancel() }
     val callback = object : Callback {
         override fun onFailure(call: Call, e: IOException) {
@@ -140,7 +161,7 @@ private suspend fun Call.readBody(): String = suspendCancellableCoroutine { cont
 
         override fun onResponse(call: Call, response: Response) {
             val text = try {
-                response.use { it.peekBody(RESPONSE_BYTES_MAX).string() }
+                response.use { it.peekBody(bytesMax).string() }
             } catch (error: IOException) {
                 return onFailure(call, error)
             }

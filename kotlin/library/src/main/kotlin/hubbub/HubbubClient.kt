@@ -162,6 +162,20 @@ public class HubbubClient internal constructor(
         return call { session.history(id, before, limit) }
     }
 
+    /**
+     * Returns a page of the user's rooms by recent activity, with their last messages and unread counts.
+     *
+     * @param cursor [InboxPage.cursor] of the previous page.
+     * @param limit The number of rooms, from 1 to 200.
+     * @param unread Whether to list only rooms with unread messages.
+     */
+    public suspend fun inbox(cursor: String? = null, limit: Int = 50, unread: Boolean = false): InboxPage {
+        require(limit in 1..PAGE_SIZE) { "limit must be from 1 to $PAGE_SIZE" }
+        awaitUser()
+        val query = mapOf("cursor" to cursor.orEmpty(), "limit" to "$limit", "unread" to "$unread")
+        return call { readInbox(connection, authenticator, query) }
+    }
+
     /** Moves the user's read marker forward to [message], on all their devices. */
     public suspend fun markRead(message: Message) {
         requireUser()

@@ -59,6 +59,22 @@ class ClientTest {
     private fun JsonObject.text(key: String) = get(key)?.jsonPrimitive?.content
 
     @Test
+    fun `the inbox is read again with a new token, and a permanent error is thrown`() = runTest {
+        val client = connected()
+        val last = """"last_message":{"seq":2,"at":5,"user":"u","text":"hi"}"""
+        val members = """"members":2,"participants":[{"user":"u","name":"ann","display":"Ann"}]"""
+        val room = """{"room":"$ROOM","kind":"group","settings":{},"at":5,"unread":1,"external_id":"t-1",$members,$last}"""
+        server.responses.add(401 to """{"code":"token_expired","detail":"expired","temporary":false}""")
+        server.responses.add(200 to """{"access":"new","refresh":"new","expires_in_s":600}""")
+        server.responses.add(200 to """{"rooms":[$room],"cursor":"next"}""")
+        server.responses.add(400 to """{"code":"bad_request","detail":"invalid cursor","temporary":false}""")
+        val expected = InboxRoom(ROOM, "group", "", 5, 1, 2, mapOf("u" to "Ann"), LastMessage(2, 5, "u", "hi", null), "t-1", null)
+        assertEquals(InboxPage(listOf(expected), "next"), client.inbox())
+        assertEquals(listOf("login", "inbox", "refresh", "inbox"), server.calls.map { it.first })
+        assertEquals("bad_request", errorOf { client.inbox("wrong") }.await())
+    }
+
+    @Test
     fun `a refused token is refreshed, and a stored login continues`() = runTest {
         val client = connected()
         socket.closeWith(4101)
@@ -262,8 +278,10 @@ class ClientTest {
         for (text in listOf("one", "two", "three")) log.post(text)
         for (text in listOf("edited", "edited again")) log.add(fields("edit" to fields("target" to 3, "text" to text)))
         log.add(fields("delete" to fields("target" to 4)))
+        log.add(fields("edit_custom" to fields("target" to 3, "custom" to fields("price" to 35))))
         val page = Page(ROOM, from = 3, events = log.events.subList(2, 4), marks = log.events.drop(4).asReversed()).toHistory()
         assertEquals(listOf("edited again"), page.messages.map { it.text })
+        assertEquals(fields("price" to 35), page.messages.single().custom)
         assertEquals(3, page.before)
         assertNull(Page(ROOM, from = 2, events = log.events.subList(1, 4)).toHistory().before)
     }

@@ -37,7 +37,7 @@ internal class FakeServer : OkHttpClient() {
         val unstarted = super.newCall(request)
         return object : Call by unstarted {
             override fun enqueue(responseCallback: Callback) {
-                val body = Buffer().also { request.body?.writeTo(it) }.readUtf8()
+                val body = Buffer().also { request.body?.writeTo(it) }.readUtf8().ifEmpty { "{}" }
                 calls.add(request.url.pathSegments.last() to json.parseToJsonElement(body).jsonObject)
                 if (!isResponding) return
                 val tokens = fields("access" to "access ${calls.size}", "refresh" to "refresh ${calls.size}", "expires_in_s" to 600)

@@ -1,0 +1,47 @@
+//! Counts a member's unread messages at read time: those above the read marker, without the member's own and the deleted ones.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use schema::server::RoomState;
+use schema::{Event, EventBody, UserId, limits};
+use store::Error;
+
+use super::Reader;
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Unread {
+    pub count: u64,
+    /// The seqs of the messages that `count` leaves out, in ascending order.
+    pub uncounted: Vec<u64>,
+}
+
+impl Reader {
+    /// Reads at most the newest `limits::UNREAD_EVENTS_MAX` events. Older messages above the marker count, whoever wrote them.
+    pub(crate) async fn count_unread(&self, user: UserId, state: &RoomState) -> Result<Unread, Error> {
+        if state.unread_from.is_none() && state.ordinal <= state.read_ordinal {
+            return Ok(Unread::default());
+        }
+        let after = state.unread_from.map_or(state.read_seq, |from| from.saturating_sub(1)).clamp(1, state.head.max(1));
+        let read_ordinal = match state.unread_from {
+            Some(_) => self.events(state.room, after, after).await?.first().map_or(0, |event| event.ordinal),
+            None => state.read_ordinal,
+        };
+        let first = after.max(state.head.saturating_sub(limits::UNREAD_EVENTS_MAX));
+        let uncounted = uncounted(user, after, &self.events(state.room, first, state.head).await?);
+        let count = state.ordinal.saturating_sub(read_ordinal).saturating_sub(uncounted.len() as u64);
+        // A room that was marked as unread always shows a badge.
+        Ok(Unread { count: count.max(u64::from(state.unread_from.is_some())), uncounted })
+    }
+}
+
+/// The own and deleted messages above `after`. The first event only supplies an ordinal, which tells an erased message from an erased edit.
+fn uncounted(user: UserId, after: u64, events: &[Arc<Event>]) -> Vec<u64> {
+    let seqs = events.iter().zip(events.iter().skip(1)).filter_map(|(previous, event)| match event.body {
+        EventBody::Message(_) if event.user == user => Some(event.seq),
+        EventBody::Erased if event.ordinal > previous.ordinal => Some(event.seq),
+        EventBody::Delete { target, .. } if target > after => Some(target),
+        _ => None,
+    });
+    Vec::from_iter(seqs.collect::<BTreeSet<u64>>())
+}

@@ -1,0 +1,164 @@
+//! A user's rooms by recent activity, unread counts, and pages of messages. Everything is computed at read time, with bounded work.
+
+use std::cmp::Reverse;
+
+use futures_util::future::{join_all, try_join_all};
+use schema::peer::SessionRoom;
+use schema::server::RoomState;
+use schema::{ErrorCode, RoomId, RoomKind, UserId};
+
+use super::Node;
+use crate::delivery::room_state;
+use crate::error::{Refused, code_of};
+use crate::history::{AnnotatedMessages, PageStart, Unread, View};
+use crate::limits::shed::Class;
+
+/// The rooms that one request tests against its filters. After that the page is returned short.
+const EXAMINED_MAX: usize = 1_000;
+const BATCH_MIN: usize = 8;
+const BATCH_MAX: usize = 32;
+/// The rooms of one list whose unread messages are counted.
+const COUNTED_MAX: usize = 200;
+const PARTICIPANTS_MAX: usize = 10;
+
+/// A room's place in the inbox: the time of its latest event, and its ID to break ties. Higher positions come first.
+pub type InboxPosition = (u64, RoomId);
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum UnreadFilter {
+    #[default]
+    Any,
+    /// Rooms with messages above the read marker, even if none of them counts.
+    AboveMarker,
+    /// Rooms whose unread count is above 0.
+    Unread,
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+pub struct InboxQuery {
+    /// The `next` of the previous page.
+    pub after: Option<InboxPosition>,
+    pub limit: usize,
+    pub kind: Option<RoomKind>,
+    pub workspace: Option<RoomId>,
+    pub archived: Option<bool>,
+    pub unread: UnreadFilter,
+}
+
+impl InboxQuery {
+    fn matches(&self, view: &View) -> bool {
+        view.kind != RoomKind::Workspace
+            && self.kind.is_none_or(|kind| kind == view.kind)
+            && self.workspace.is_none_or(|workspace| view.settings.workspace == Some(workspace))
+            && self.archived.is_none_or(|archived| archived == view.settings.archived)
+    }
+}
+
+#[derive(Clone, Debug)]
+pub struct InboxEntry {
+    /// Includes `unread`.
+    pub state: RoomState,
+    /// The seqs of the messages that `state.unread` leaves out.
+    pub uncounted: Vec<u64>,
+    /// The view as of which the user is a member.
+    view: View,
+}
+
+impl Node {
+    /// Returns a page of the user's rooms, and where the next page starts. Workspaces are left out, because they have no messages.
+    pub async fn inbox(&self, user: UserId, query: InboxQuery) -> Result<(Vec<InboxEntry>, Option<InboxPosition>), Refused> {
+        self.services.shed.check(Class::History)?;
+        let mut listed = self.services.sessions.rooms_of(user).await?;
+        listed.retain(|entry| query.kind.is_none_or(|kind| (kind == RoomKind::Direct) == entry.room.is_direct()));
+        let ids: Vec<RoomId> = listed.iter().map(|entry| entry.room).collect();
+        let activity = self.reader().activity_of(&ids).await.map_err(code_of)?;
+        let mut candidates: Vec<(InboxPosition, &SessionRoom)> = Vec::new();
+        for (entry, (_, ordinal, at)) in listed.iter().zip(activity) {
+            let (position, may_be_unread) = ((at, entry.room), ordinal > entry.mark.ordinal || entry.unread_from.is_some());
+            if query.after.is_none_or(|after| position < after) && (may_be_unread || query.unread == UnreadFilter::Any) {
+                candidates.push((position, entry));
+            }
+        }
+        candidates.sort_unstable_by_key(|(position, _)| Reverse(*position));
+        let (mut page, mut examined, end) = (Vec::new(), 0, candidates.len().min(EXAMINED_MAX));
+        while page.len() < query.limit && examined < end {
+            let batch = &candidates[examined..end.min(examined + (query.limit - page.len()).clamp(BATCH_MIN, BATCH_MAX))];
+            let reads: Vec<_> = batch.iter().map(|(_, entry)| self.inbox_entry(user, entry, &query)).collect();
+            for entry in try_join_all(reads).await? {
+                if page.len() < query.limit {
+                    examined += 1;
+                    page.extend(entry);
+                }
+            }
+        }
+        let next = candidates[..examined].last().filter(|_| examined < candidates.len()).map(|(position, _)| *position);
+        Ok((page, next))
+    }
+
+    async fn inbox_entry(&self, user: UserId, entry: &SessionRoom, query: &InboxQuery) -> Result<Option<InboxEntry>, ErrorCode> {
+        let reader = self.reader();
+        let Some(view) = self.view(entry.room).await?.filter(|view| query.matches(view)) else { return Ok(None) };
+        // The session may not have heard of a removal yet.
+        if !view.is_still_member(entry.since) && !reader.has_member(entry.room, &view, user).await.map_err(code_of)? {
+            return Ok(None);
+        }
+        let state = room_state(user, &reader.with_mentions(user, entry.clone(), &view).await, &view);
+        let Unread { count, uncounted } = reader.count_unread(user, &state).await.map_err(code_of)?;
+        let is_listed = count > 0 || query.unread != UnreadFilter::Unread;
+        Ok(is_listed.then_some(InboxEntry { state: RoomState { unread: Some(count), ..state }, uncounted, view }))
+    }
+
+    /// Returns the room's last message, and its first members.
+    pub async fn inbox_preview(&self, entry: &InboxEntry) -> Result<(AnnotatedMessages, Vec<UserId>), store::Error> {
+        let (reader, room) = (self.reader(), entry.state.room);
+        let last_message = reader.annotated_messages(room, &entry.view, PageStart::NEWEST, 1).await?;
+        let mut members: Vec<UserId> = match entry.view.pair {
+            Some((first, second)) => vec![first.min(second), first.max(second)],
+            None => reader.members(room, None, PARTICIPANTS_MAX).await?.into_iter().map(|(user, _)| user).collect(),
+        };
+        members.dedup();
+        Ok((last_message, members))
+    }
+
+    /// Sets `unread` where it is 0, and in the most recently active of the other rooms. A failed count is left unset.
+    pub async fn set_unread(&self, user: UserId, states: &mut [RoomState]) {
+        let mut to_count = Vec::new();
+        for state in states {
+            if state.ordinal > state.read_ordinal || state.unread_from.is_some() {
+                to_count.push(state);
+            } else {
+                state.unread = Some(0);
+            }
+        }
+        to_count.sort_unstable_by_key(|state| Reverse(state.at));
+        to_count.truncate(COUNTED_MAX);
+        for batch in to_count.chunks_mut(BATCH_MAX) {
+            if self.services.shed.check(Class::History).is_err() {
+                return;
+            }
+            let counts: Vec<_> = batch.iter().map(|state| self.reader().count_unread(user, state)).collect();
+            let counts = join_all(counts).await;
+            for (state, unread) in batch.iter_mut().zip(counts) {
+                state.unread = unread.ok().map(|unread| unread.count);
+            }
+        }
+    }
+
+    /// Returns up to `limit` messages. With no `member`, it checks no permission. Errors: `not_found`.
+    pub async fn transcript(
+        &self,
+        member: Option<UserId>,
+        room: RoomId,
+        start: PageStart,
+        limit: usize,
+    ) -> Result<AnnotatedMessages, Refused> {
+        self.services.shed.check(Class::History)?;
+        let view = self.view(room).await?.ok_or(ErrorCode::NotFound)?;
+        if let Some(user) = member
+            && !self.reader().has_member(room, &view, user).await.map_err(code_of)?
+        {
+            return Err(ErrorCode::NotFound.into());
+        }
+        Ok(self.reader().annotated_messages(room, &view, start, limit).await.map_err(code_of)?)
+    }
+}

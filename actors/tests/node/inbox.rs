@@ -1,0 +1,213 @@
+//! The inbox, unread counts and pages of messages on one node.
+
+use std::cmp::Reverse;
+use std::sync::Arc;
+
+use actors::history::PageStart;
+use actors::node::{InboxQuery, UnreadFilter};
+use actors::{Config, Node};
+use schema::client::RoomCommand;
+use schema::record::{RoomListEntry, Table};
+use schema::server::RoomState;
+use schema::{ErrorCode, Event, Role, RoomId, RoomKind, RoomSettings, UserId, limits};
+use store::{Records, Write};
+use uuid::Uuid;
+
+use crate::node::counting_store::CountingStore;
+use crate::support::{TestNode, header, post, user};
+
+/// Returns the event's seq.
+async fn append(fixture: &TestNode, author: u8, room: RoomId, act: RoomCommand) -> u64 {
+    let head = fixture.node.head(room).await.unwrap();
+    fixture.execute(user(author), header(room, head), act).await.unwrap().seq
+}
+
+fn delete(target: u64) -> RoomCommand {
+    RoomCommand::Delete { target, reason: None }
+}
+
+fn edit(target: u64) -> RoomCommand {
+    RoomCommand::Edit { target, text: "edited".into() }
+}
+
+fn page_of(limit: usize) -> InboxQuery {
+    InboxQuery { limit, ..InboxQuery::default() }
+}
+
+async fn all_pages(node: &Node, user: UserId, mut query: InboxQuery) -> Vec<RoomId> {
+    let mut rooms = Vec::new();
+    loop {
+        let (page, next) = node.inbox(user, query).await.unwrap();
+        assert!(page.len() <= query.limit);
+        rooms.extend(page.iter().map(|entry| entry.state.room));
+        if next.is_none() {
+            return rooms;
+        }
+        query.after = next;
+    }
+}
+
+async fn unread(node: &Node, user: UserId, state: RoomState) -> Option<u64> {
+    let mut states = [state];
+    node.set_unread(user, &mut states).await;
+    states[0].unread
+}
+
+fn seqs(events: &[Event]) -> Vec<u64> {
+    events.iter().map(|event| event.seq).collect()
+}
+
+#[tokio::test]
+async fn pages_list_each_room_once_by_recent_activity() {
+    let (fixture, mut rooms) = (TestNode::new().await, Vec::new());
+    for _ in 0..25 {
+        rooms.push(fixture.create_group(user(1), &[user(2)]).await);
+    }
+    for room in [rooms[3], rooms[17], rooms[0]] {
+        // The previous round has cached the room's activity.
+        append(&fixture, 1, room, post("hello")).await;
+        for _ in ["in the tail", "projected"] {
+            let mut states = fixture.node.rooms(user(2)).await.unwrap();
+            states.sort_by_key(|state| Reverse((state.at, state.room)));
+            let expected: Vec<RoomId> = states.iter().map(|state| state.room).collect();
+            assert_eq!(all_pages(&fixture.node, user(2), page_of(7)).await, expected);
+            fixture.node.flush().await.unwrap();
+        }
+    }
+}
+
+#[tokio::test]
+async fn filters_select_rooms() {
+    let fixture = TestNode::new().await;
+    let mut groups = Vec::new();
+    for _ in 0..3 {
+        groups.push(fixture.create_group(user(1), &[user(2)]).await);
+    }
+    let (direct, workspace) = (RoomId::direct(user(1), user(2)), RoomId(Uuid::now_v7()));
+    for (room, kind, name) in [(direct, RoomKind::Direct, ""), (workspace, RoomKind::Workspace, "Team")] {
+        let act =
+            RoomCommand::Create { kind, settings: RoomSettings { name: name.into(), ..RoomSettings::default() }, members: vec![user(2)] };
+        fixture.execute(user(1), header(room, 0), act).await.unwrap();
+    }
+    append(&fixture, 1, groups[0], post("unread")).await;
+    append(&fixture, 2, groups[1], post("own")).await;
+    append(&fixture, 1, groups[2], RoomCommand::Settings { settings: RoomSettings { archived: true, ..RoomSettings::default() } }).await;
+    let all = page_of(1);
+    assert_eq!(all_pages(&fixture.node, user(2), all).await.len(), 4, "a workspace is not listed");
+    assert_eq!(all_pages(&fixture.node, user(2), InboxQuery { kind: Some(RoomKind::Direct), ..all }).await, [direct]);
+    assert_eq!(all_pages(&fixture.node, user(2), InboxQuery { archived: Some(true), ..all }).await, [groups[2]]);
+    assert_eq!(all_pages(&fixture.node, user(2), InboxQuery { unread: UnreadFilter::Unread, ..all }).await, [groups[0]]);
+    assert_eq!(all_pages(&fixture.node, user(2), InboxQuery { unread: UnreadFilter::AboveMarker, ..all }).await.len(), 2);
+    assert_eq!(all_pages(&fixture.node, user(2), InboxQuery { workspace: Some(workspace), ..all }).await, []);
+}
+
+#[tokio::test]
+async fn a_repeated_page_reads_the_heads_of_no_other_rooms() {
+    let fixture = TestNode::new().await;
+    for _ in 0..100 {
+        fixture.create_group(user(1), &[]).await;
+    }
+    fixture.node.flush().await.unwrap();
+    fixture.store.with(|core| core.restart());
+    let counting = CountingStore::new(&fixture.store);
+    counting.may_read.add_permits(10_000);
+    let config = Config { slots: 4, ..Config::default() };
+    let node = Node::start(config, Arc::new(fixture.store.clone()), counting.clone(), Vec::new()).await.unwrap();
+    node.inbox(user(1), page_of(10)).await.unwrap();
+    let before = counting.reads(Table::RoomHeads);
+    assert_eq!(node.inbox(user(1), page_of(10)).await.unwrap().0.len(), 10);
+    assert!(counting.reads(Table::RoomHeads) - before <= 10);
+}
+
+#[tokio::test]
+async fn unread_leaves_out_own_and_deleted_messages() {
+    let fixture = TestNode::new().await;
+    let room = fixture.create_group(user(1), &[user(2)]).await;
+    let first = append(&fixture, 1, room, post("first")).await;
+    let own = append(&fixture, 2, room, post("own")).await;
+    let deleted = append(&fixture, 1, room, post("deleted")).await;
+    let own_deleted = append(&fixture, 2, room, post("own, deleted")).await;
+    append(&fixture, 1, room, edit(deleted)).await;
+    append(&fixture, 1, room, delete(deleted)).await;
+    append(&fixture, 2, room, delete(own_deleted)).await;
+    let last = append(&fixture, 1, room, post("last")).await;
+    for _ in ["in the tail", "projected"] {
+        let entry = fixture.node.inbox(user(2), page_of(1)).await.unwrap().0.remove(0);
+        assert_eq!((entry.state.unread, entry.state.ordinal), (Some(2), 5));
+        assert_eq!(entry.uncounted, [own, deleted, own_deleted]);
+        let state = RoomState { unread: None, ..entry.state };
+        let read_up_to = |read_seq, read_ordinal| RoomState { read_seq, read_ordinal, ..state.clone() };
+        assert_eq!(unread(&fixture.node, user(1), state.clone()).await, Some(1));
+        assert_eq!(unread(&fixture.node, user(2), read_up_to(deleted, 3)).await, Some(1));
+        assert_eq!(unread(&fixture.node, user(2), read_up_to(last, 5)).await, Some(0));
+        assert_eq!(unread(&fixture.node, user(2), RoomState { unread_from: Some(first), ..read_up_to(last, 5) }).await, Some(2));
+        assert_eq!(unread(&fixture.node, user(1), RoomState { unread_from: Some(last), ..read_up_to(last, 5) }).await, Some(1));
+        fixture.node.flush().await.unwrap();
+    }
+}
+
+#[tokio::test]
+async fn own_messages_before_the_examined_events_count_as_unread() {
+    let fixture = TestNode::new().await;
+    let room = fixture.create_group(user(1), &[]).await;
+    for after in 1..=limits::UNREAD_EVENTS_MAX + 3 {
+        fixture.post(user(1), room, after, "own").await.unwrap();
+    }
+    let state = fixture.node.room(user(1), room).await.unwrap();
+    assert_eq!(unread(&fixture.node, user(1), state).await, Some(3));
+}
+
+#[tokio::test]
+async fn the_preview_has_the_newest_undeleted_message_with_its_edit() {
+    let fixture = TestNode::new().await;
+    let room = fixture.create_group(user(1), &(2..=15).map(user).collect::<Vec<_>>()).await;
+    let (kept, deleted) = (append(&fixture, 1, room, post("kept")).await, append(&fixture, 1, room, post("deleted")).await);
+    let edited = append(&fixture, 1, room, edit(kept)).await;
+    append(&fixture, 1, room, delete(deleted)).await;
+    let entry = fixture.node.inbox(user(2), page_of(1)).await.unwrap().0.remove(0);
+    let (last, members) = fixture.node.inbox_preview(&entry).await.unwrap();
+    assert_eq!((seqs(&last.messages), seqs(&last.annotations)), (vec![kept], vec![edited]));
+    assert_eq!(members, (1..=10).map(user).collect::<Vec<_>>());
+}
+
+#[tokio::test]
+async fn transcript_pages_count_messages_in_both_directions() {
+    let fixture = TestNode::new().await;
+    let (room, mut kept) = (fixture.create_group(user(1), &[]).await, Vec::new());
+    for number in 0..9 {
+        let seq = append(&fixture, 1, room, post("text")).await;
+        append(&fixture, 1, room, edit(seq)).await;
+        if number % 3 == 1 {
+            append(&fixture, 1, room, delete(seq)).await;
+        } else {
+            kept.push(seq);
+        }
+    }
+    let page = async |start| fixture.node.transcript(Some(user(1)), room, start, 4).await.unwrap();
+    for _ in ["in the tail", "projected"] {
+        let newest = page(PageStart::NEWEST).await;
+        let older = page(PageStart::Before(newest.before.unwrap())).await;
+        assert_eq!((seqs(&older.messages), seqs(&newest.messages)), (kept[..2].to_vec(), kept[2..].to_vec()));
+        assert_eq!((older.before, newest.after), (None, None));
+        assert_eq!(page(PageStart::After(older.after.unwrap())).await.messages, newest.messages);
+        assert!(kept[2..].iter().all(|seq| seqs(&newest.annotations).contains(&(seq + 1))), "each message has its edit");
+        let oldest = page(PageStart::After(0)).await;
+        let newer = page(PageStart::After(oldest.after.unwrap())).await;
+        assert_eq!((seqs(&oldest.messages), seqs(&newer.messages)), (kept[..4].to_vec(), kept[4..].to_vec()));
+        assert_eq!((oldest.before, newer.after), (None, None));
+        assert!(page(PageStart::After(u64::MAX)).await.messages.is_empty() && page(PageStart::Before(0)).await.messages.is_empty());
+        fixture.node.flush().await.unwrap();
+    }
+    assert_eq!(fixture.node.transcript(Some(user(2)), room, PageStart::NEWEST, 4).await.unwrap_err().code, ErrorCode::NotFound);
+}
+
+#[tokio::test]
+async fn a_user_in_too_many_rooms_gets_an_error_when_connecting() {
+    let fixture = TestNode::new().await;
+    let entry = |number| RoomListEntry { user: user(1), room: RoomId(Uuid::from_u128(number)), role: Role::Member, seq: 1 };
+    let writes = (0..=limits::CONNECTED_ROOMS_MAX as u128).map(|number| Write::put(&entry(number), 1)).collect();
+    fixture.store.put_many(writes).await.unwrap();
+    let refusal = fixture.connect(user(1), 1, Vec::new()).await.unwrap_err();
+    assert_eq!(refusal.code, ErrorCode::TooLong);
+    assert!(refusal.message.contains("is in 55001 rooms"), "{}", refusal.message);
+}

@@ -1,0 +1,57 @@
+//! Completes inbox pages and transcripts: finished messages, the names of their users, and an application's data about rooms.
+
+mod finish;
+
+use std::collections::{BTreeSet, HashMap};
+
+use schema::record::{ManagedAccount, RoomAppData, User};
+use schema::rest::Participant;
+use schema::{RoomId, UserId};
+
+pub use finish::finish;
+
+use crate::Host;
+use crate::platform::rows::get_all;
+
+const ROWS_PER_CALL: usize = 256;
+
+/// Whose external IDs a caller may see. They can be email addresses or customer numbers, so users do not see each other's.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ExternalIds {
+    All,
+    Only(UserId),
+}
+
+/// Describes those of `users` that have an account. A user with several identities gets the subject of `issuer`, if there is one.
+pub async fn participants(
+    host: &Host,
+    users: BTreeSet<UserId>,
+    visible: ExternalIds,
+    issuer: &str,
+) -> Result<HashMap<UserId, Participant>, store::Error> {
+    let (users, mut found) = (Vec::from_iter(users), HashMap::new());
+    for batch in users.chunks(ROWS_PER_CALL) {
+        let keys = batch.iter().map(|user| User::key_of(*user)).collect();
+        let accounts = get_all::<User>(host, keys).await?;
+        for User { id, name, display, .. } in accounts.into_iter().flatten() {
+            found.insert(id, Participant { user: id, name, display, external_id: None });
+        }
+        let disclosed = batch.iter().filter(|user| visible == ExternalIds::All || visible == ExternalIds::Only(**user));
+        let keys = disclosed.map(|user| ManagedAccount::key_of(*user)).collect();
+        let accounts = get_all::<ManagedAccount>(host, keys).await?;
+        for account in accounts.into_iter().flatten() {
+            if let Some(participant) = found.get_mut(&account.user) {
+                let identity = account.identities.into_iter().max_by_key(|identity| identity.issuer == issuer);
+                participant.external_id = identity.map(|identity| identity.subject);
+            }
+        }
+    }
+    Ok(found)
+}
+
+/// The external ID and custom data of each room, in the same order.
+pub async fn room_data(host: &Host, rooms: &[RoomId]) -> Result<Vec<RoomAppData>, store::Error> {
+    let keys = rooms.iter().map(|room| RoomAppData::key_of(*room)).collect();
+    let rows = get_all::<RoomAppData>(host, keys).await?;
+    Ok(rows.into_iter().map(Option::unwrap_or_default).collect())
+}

@@ -1,0 +1,88 @@
+//! Names users by the ids that an application gave them.
+
+use std::time::Duration;
+
+use schema::record::ManagedAccount;
+use schema::{RoomId, UserId};
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use store::RecordsExt;
+use tokio::time::Instant;
+
+use crate::platform::cache::Expiring;
+use crate::tenants::{Tenants, split_issuer};
+use crate::{Error, Host};
+
+const CACHED_USERS: usize = 20_000;
+/// Bounds how long a node misses a newly linked identity, or names an erased user.
+const LIFETIME: Duration = Duration::from_secs(60);
+
+/// A user's fields in a payload. All are absent for a user without an external identity.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct ExternalId {
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub user_external_id: Option<String>,
+    /// Absent for the default issuer. Two issuers may use the same id for different users.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub user_issuer: Option<String>,
+    /// The workspace within which the id is unique, for a tenant's user.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub user_tenant: Option<RoomId>,
+}
+
+pub struct ExternalIds {
+    host: Host,
+    tenants: Tenants,
+    default_issuer: String,
+    cache: Expiring<UserId, ExternalId>,
+}
+
+impl ExternalIds {
+    pub fn new(host: Host, default_issuer: String) -> Self {
+        Self { tenants: Tenants::new(host.clone()), host, default_issuer, cache: Expiring::new(CACHED_USERS, LIFETIME) }
+    }
+
+    pub async fn get(&self, user: UserId) -> Result<ExternalId, store::Error> {
+        match self.cache.get(&user) {
+            Some(id) => Ok(id),
+            None => self.read(user).await,
+        }
+    }
+
+    /// Bypasses the cache. Of several identities, that of the default issuer is chosen.
+    pub async fn read(&self, user: UserId) -> Result<ExternalId, store::Error> {
+        let read_at = Instant::now();
+        let account = self.host.records().fetch::<ManagedAccount>(ManagedAccount::key_of(user)).await?;
+        let identities = account.map(|(account, _)| account.identities).unwrap_or_default();
+        let ids = identities.into_iter().map(|identity| {
+            let (user_tenant, issuer) = split_issuer(&identity.issuer);
+            let user_issuer = (issuer != self.default_issuer).then(|| issuer.to_owned());
+            ExternalId { user_external_id: Some(identity.subject), user_issuer, user_tenant }
+        });
+        let id = ids.max_by_key(|id| id.user_issuer.is_none()).unwrap_or_default();
+        self.cache.insert(user, id.clone(), read_at);
+        Ok(id)
+    }
+
+    /// The workspace within which the room's external id is unique, if a tenant gave it one.
+    pub async fn room_tenant(&self, room: RoomId, external_id: Option<&str>) -> Result<Option<RoomId>, Error> {
+        if external_id.is_some() { self.tenants.of_room(room).await } else { Ok(None) }
+    }
+
+    /// Adds the user's fields to a payload that has `room_external_id`, and `room_tenant` to that.
+    pub async fn complete(&self, data: &mut Value, user: UserId, room: RoomId) -> Result<(), Error> {
+        self.get(user).await?.add_to(data);
+        if let Some(tenant) = self.room_tenant(room, data["room_external_id"].as_str()).await? {
+            data["room_tenant"] = json!(tenant);
+        }
+        Ok(())
+    }
+}
+
+impl ExternalId {
+    pub fn add_to(&self, data: &mut Value) {
+        if let (Value::Object(data), Value::Object(fields)) = (data, json!(self)) {
+            data.extend(fields);
+        }
+    }
+}

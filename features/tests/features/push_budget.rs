@@ -1,0 +1,222 @@
+//! What a push costs in the store, and that its caches and its missing job lose nothing.
+
+use std::io::{BufRead, BufReader, Read, Write as _};
+use std::net::TcpListener;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU16, AtomicUsize, Ordering::SeqCst};
+
+use aws_lc_rs::agreement::{ECDH_P256, PrivateKey};
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use features::notify::Notifier;
+use features::{feed, now_ms};
+use schema::client::RoomCommand;
+use schema::record::{Login, NOTIFY_WEEK_MS, OutcomeRow, Table};
+use schema::rest::{NotifyReason, PushStatus};
+use schema::{DeviceId, LoginId, RoomId, UserId};
+use serde_json::json;
+use store::{Expect, Range, RecordsExt};
+use tokio::task::JoinSet;
+
+use crate::chat::{self, user};
+use crate::counting::Counting;
+use crate::fixture::{Cluster, Process, until};
+
+const ANN: UserId = UserId::from_bytes([1; 16]);
+const BOB: UserId = UserId::from_bytes([2; 16]);
+/// The status with which the service never answers.
+const HANG: u16 = 0;
+
+struct Service {
+    url: String,
+    status: AtomicU16,
+    requests: AtomicUsize,
+}
+
+impl Service {
+    fn start(status: u16) -> Arc<Self> {
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let url = format!("http://{}/push", listener.local_addr().unwrap());
+        let service = Arc::new(Self { url, status: status.into(), requests: 0.into() });
+        let served = service.clone();
+        std::thread::spawn(move || served.serve(&listener));
+        service
+    }
+
+    fn serve(&self, listener: &TcpListener) {
+        let mut unanswered = Vec::new();
+        for mut stream in listener.incoming().flatten() {
+            let mut reader = BufReader::new(&stream);
+            let head: Vec<String> = reader.by_ref().lines().map_while(Result::ok).take_while(|line| !line.is_empty()).collect();
+            let length: Option<usize> = head.iter().find_map(|line| line.strip_prefix("content-length: ")?.parse().ok());
+            let _ = reader.read_exact(&mut vec![0; length.unwrap_or(0)]);
+            let status = self.status.load(SeqCst);
+            self.requests.fetch_add(1, SeqCst);
+            if status == HANG {
+                unanswered.push(stream);
+            } else {
+                let _ = write!(stream, "HTTP/1.1 {status} Status\r\ncontent-length: 0\r\nconnection: close\r\n\r\n");
+            }
+        }
+    }
+}
+
+/// Two nodes that exchange no notices. The first owns every slot.
+struct World {
+    notifiers: Vec<Arc<Notifier>>,
+    _tasks: JoinSet<()>,
+    cluster: Cluster,
+    counting: Arc<Counting>,
+    _folder: tempfile::TempDir,
+}
+
+impl World {
+    fn start() -> Self {
+        let (folder, mut tasks) = (tempfile::tempdir().unwrap(), JoinSet::new());
+        let counting = Counting::new(crate::embedded(&folder));
+        let cluster = Cluster::start(2, || counting.store());
+        let notifiers = cluster.nodes.iter().map(|node| crate::notify::start(node, &mut tasks)).collect();
+        Self { notifiers, _tasks: tasks, cluster, counting, _folder: folder }
+    }
+
+    fn node(&self) -> &Process {
+        &self.cluster.nodes[0]
+    }
+
+    fn store_login(&self, user: UserId, revoked: bool) -> LoginId {
+        let login = Login {
+            user,
+            id: LoginId(user.0),
+            device: DeviceId(user.0),
+            label: String::new(),
+            address: String::new(),
+            created_at: 0,
+            last_used: 0,
+            expires_at: u64::MAX,
+            token_hash: [0; 32],
+            rotation: 0,
+            revoked,
+            previous: None,
+        };
+        self.node().runtime.block_on(self.node().host.records().store(&login, Expect::Any)).unwrap();
+        login.id
+    }
+
+    /// Returns the subscription's ID.
+    fn subscribe(&self, user: UserId, service: &Service) -> String {
+        let key = PrivateKey::generate(&ECDH_P256).unwrap().compute_public_key().unwrap();
+        let point: &[u8] = key.as_ref();
+        let keys = json!({ "p256dh": URL_SAFE_NO_PAD.encode(point), "auth": URL_SAFE_NO_PAD.encode([7_u8; 16]) });
+        let request = serde_json::from_value(json!({ "endpoint": service.url, "keys": keys })).unwrap();
+        let login = self.store_login(user, false);
+        self.node().runtime.block_on(self.notifiers[0].subscribe(user, login, request)).unwrap().id
+    }
+
+    /// Reads past the counter.
+    fn until_outcome(&self, user: UserId, room: RoomId, seq: u64, is_expected: impl Fn(&OutcomeRow) -> bool) {
+        let range = Range::all(OutcomeRow::key_of(user, now_ms() / NOTIFY_WEEK_MS, room, seq, ""), 1_000);
+        until("the outcome is stored", || {
+            let rows = self.node().runtime.block_on(self.counting.inner.list::<OutcomeRow>(range.clone())).unwrap();
+            rows.iter().any(|(row, _)| (row.room, row.seq) == (room, seq) && is_expected(row))
+        });
+    }
+
+    fn until_status(&self, user: UserId, room: RoomId, seq: u64, status: PushStatus) {
+        self.until_outcome(user, room, seq, |row| row.delivery.as_ref().is_some_and(|delivery| delivery.status == status));
+    }
+
+    fn push(&self, user: UserId, room: RoomId) {
+        self.until_status(user, room, chat::post(self.node(), ANN, room, "hello"), PushStatus::Sent);
+    }
+}
+
+#[test]
+fn a_prompt_push_costs_one_write_and_no_job() {
+    const MESSAGES: usize = 20;
+    let (world, service) = (World::start(), Service::start(201));
+    world.subscribe(BOB, &service);
+    let room = chat::direct(world.node(), ANN, BOB);
+    world.push(BOB, room);
+    world.cluster.project();
+    world.counting.take();
+    (0..MESSAGES).for_each(|_| world.push(BOB, room));
+
+    let mut counts = world.counting.take();
+    // Idle job workers poll and move their cursors.
+    counts.reads.retain(|table| !table.name().starts_with("Job"));
+    counts.conditional.retain(|table| !table.name().ends_with("Cursors"));
+    counts.writes.retain(|table| table.name().starts_with("Notify"));
+    assert_eq!(counts.conditional, []);
+    assert_eq!(counts.writes, [Table::NotifyOutcomes; MESSAGES]);
+    assert!(counts.reads.len() <= 3 * MESSAGES, "{:?}", counts.reads);
+    assert_eq!(service.requests.load(SeqCst), MESSAGES + 1);
+}
+
+#[test]
+fn an_unsubscription_or_sign_out_on_another_node_stops_the_next_push() {
+    let (world, service, cy) = (World::start(), Service::start(201), user(3));
+    let (id, _) = (world.subscribe(BOB, &service), world.subscribe(cy, &service));
+    let rooms = [BOB, cy].map(|user| (user, chat::direct(world.node(), ANN, user)));
+    rooms.iter().for_each(|(user, room)| world.push(*user, *room));
+
+    let (runtime, notifier) = (&world.cluster.nodes[1].runtime, &world.notifiers[1]);
+    runtime.block_on(notifier.unsubscribe(BOB, &id)).unwrap();
+    world.store_login(cy, true);
+    runtime.block_on(notifier.signed_out(cy));
+    for (user, room) in rooms {
+        let seq = chat::post(world.node(), ANN, room, &format!("<@{user}>"));
+        world.until_outcome(user, room, seq, |row| row.reason == NotifyReason::NoDevice);
+    }
+    assert_eq!(service.requests.load(SeqCst), 2);
+}
+
+#[test]
+fn a_removed_member_gets_no_push() {
+    let (world, service) = (World::start(), Service::start(201));
+    world.subscribe(BOB, &service);
+    let (node, direct) = (world.node(), chat::direct(world.node(), ANN, BOB));
+    for is_projected in [false, true] {
+        let room = chat::group(node, ANN, vec![BOB]);
+        world.push(BOB, room);
+        chat::submit(node, ANN, room, RoomCommand::Kick { user: BOB });
+        if is_projected {
+            world.cluster.project();
+        }
+        chat::post(node, ANN, room, &format!("<@{BOB}>"));
+        node.runtime.block_on(feed::barrier(&node.host, "notify")).unwrap();
+    }
+    world.push(BOB, direct);
+    assert_eq!(service.requests.load(SeqCst), 3);
+}
+
+#[test]
+fn a_push_in_flight_is_repeated_after_a_kill() {
+    let (mut world, service) = (World::start(), Service::start(HANG));
+    world.subscribe(BOB, &service);
+    let room = chat::direct(world.node(), ANN, BOB);
+    let seq = chat::post(world.node(), ANN, room, "hello");
+    until("the push is in flight", || service.requests.load(SeqCst) == 1);
+    world.cluster.kill(0);
+    service.status.store(201, SeqCst);
+    world.cluster.assign([1; 4]);
+    world.until_status(BOB, room, seq, PushStatus::Sent);
+}
+
+#[test]
+fn slow_and_failed_pushes_get_jobs_and_delay_no_other_room() {
+    let (world, [slow, failing, healthy]) = (World::start(), [HANG, 503, 201].map(Service::start));
+    let (cy, dee) = (user(3), user(4));
+    for (user, service) in [(BOB, &slow), (cy, &failing), (dee, &healthy)] {
+        world.subscribe(user, service);
+    }
+    let [stuck, failed, other] = [BOB, cy, dee].map(|user| chat::direct(world.node(), ANN, user));
+    let seqs: Vec<u64> = (0..20).map(|_| chat::post(world.node(), ANN, stuck, "hello")).collect();
+    until("all are in flight at once", || slow.requests.load(SeqCst) >= seqs.len());
+    world.push(dee, other);
+
+    let seq = chat::post(world.node(), ANN, failed, "hello");
+    until("the push has failed", || failing.requests.load(SeqCst) > 0);
+    failing.status.store(201, SeqCst);
+    world.until_status(cy, failed, seq, PushStatus::Sent);
+    world.until_outcome(BOB, stuck, seqs[0], |row| row.delivery.as_ref().is_some_and(|delivery| delivery.retry_at.is_some()));
+}

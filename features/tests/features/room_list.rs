@@ -1,0 +1,34 @@
+//! The paged list of all rooms.
+
+use std::sync::Arc;
+
+use features::room_list::page;
+use schema::ErrorCode;
+use store::SimStore;
+
+use crate::fixture::{self, Cluster};
+
+#[test]
+fn pages_of_any_size_list_every_room_once() {
+    let store = Arc::new(SimStore::default());
+    let cluster = Cluster::start(1, || fixture::store(store.clone()));
+    let rooms: Vec<_> = (1..=12).map(|number| cluster.create_room(number)).collect();
+    cluster.post(rooms[0]);
+    cluster.project();
+    let node = &cluster.nodes[0];
+    let read = |cursor: Option<&str>, limit: usize| node.runtime.block_on(page(&node.host, cursor, limit));
+    for limit in [1, 5, 12, 100] {
+        let (mut listed, mut cursor, mut pages) = (Vec::new(), None::<String>, 0);
+        while pages == 0 || cursor.is_some() {
+            let found = read(cursor.as_deref(), limit).unwrap();
+            listed.extend(found.rooms.iter().map(|room| (room.row.room, room.members, room.messages)));
+            (cursor, pages) = (found.next, pages + 1);
+        }
+        listed.sort();
+        assert_eq!(listed, rooms.iter().map(|room| (*room, 1, u64::from(*room == rooms[0]))).collect::<Vec<_>>());
+        assert_eq!(pages, rooms.len().div_ceil(limit));
+    }
+    for cursor in ["", "x", "000é0", "0000nonsense", &format!("ffff{}", rooms[0])] {
+        assert_eq!(read(Some(cursor), 5).unwrap_err().code, ErrorCode::BadRequest, "{cursor}");
+    }
+}

@@ -1,0 +1,48 @@
+"""Calls a user's routes with an API key, through the Hubbub-User header."""
+
+from collections.abc import Sequence
+from typing import Any, cast
+from urllib.parse import quote
+from uuid import uuid4
+
+from .models import InboxPage, Json, Position, UnreadCounts, UploadedFile
+from .transport import Transport, with_query
+
+
+def ext(external_id: str | int) -> str:
+    """Name a user or room by its id in your system. It works wherever the id is part of a route's path, and in `as_user`."""
+    return "ext:" + quote(str(external_id), safe="")
+
+
+class ActingUser:
+    """Acts as one user, with that user's permissions in each room. Get one from `Client.as_user`."""
+
+    def __init__(self, transport: Transport, user: str) -> None:
+        self._transport = transport
+        self._user = user
+
+    def request(self, method: str, path: str, body: Json | bytes | None = None, *, key: str | None = None, retry: bool = False) -> Any:
+        """Call any route that accepts Hubbub-User."""
+        return self._transport.request(method, path, body, key=key, retry=retry, user=self._user)
+
+    def post(self, room: str, text: str, *, attachments: Sequence[Json] = (), custom: Json | None = None, key: str | None = None) -> Position:
+        """Unlike `Client.post`, it can attach files and passes the before-send hook. Calls with the same `key` post once."""
+        body = {"text": text, "attachments": list(attachments), "custom": custom}
+        return cast(Position, self.request("POST", f"/v1/rooms/{room}/messages", body, key=key or uuid4().hex, retry=True))
+
+    def upload(self, room: str, name: str, content: bytes) -> UploadedFile:
+        """Post the result's `attachment` as the same user, or the file expires."""
+        return cast(UploadedFile, self.request("POST", with_query(f"/v1/rooms/{room}/files", name=name), content, retry=True))
+
+    def set_picture(self, image: bytes | None) -> None:
+        """Set the profile picture from a JPEG, PNG, WebP or GIF image. None removes it."""
+        self.request("DELETE" if image is None else "PUT", "/v1/me/picture", image, retry=True)
+
+    def inbox(self, *, unread: bool | None = None, archived: bool | None = None, cursor: str | None = None, limit: int = 50) -> InboxPage:
+        """Return a page of the user's rooms, the most recently active first."""
+        path = with_query("/v1/inbox", unread=unread, archived=archived, cursor=cursor, limit=limit)
+        return cast(InboxPage, self.request("GET", path, retry=True))
+
+    def unread(self, *, cursor: str | None = None) -> UnreadCounts:
+        """Return a page of the user's rooms with unread messages."""
+        return cast(UnreadCounts, self.request("GET", with_query("/v1/me/unread", cursor=cursor, limit=200), retry=True))

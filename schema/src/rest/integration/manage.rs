@@ -1,0 +1,83 @@
+//! Bodies with which a backend lists and changes its users, rooms and messages.
+
+use serde::{Deserialize, Serialize};
+
+use super::{ServerRoom, ServerUser};
+use crate::RoomSettings;
+use crate::content::{Custom, Thread};
+
+/// A change of a message's text, its custom data, or both.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "generate", derive(schemars::JsonSchema), schemars(rename = "EditMessage"))]
+#[serde(deny_unknown_fields)]
+pub struct UpdateMessage {
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub text: Option<String>,
+    /// Replaces the whole object; `{}` clears it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub custom: Option<Custom>,
+}
+
+request_bodies! {
+    /// `PATCH /v1/server/rooms/{room}`: omitted fields keep their values.
+    UpdateRoom {
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        name: Option<String>,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        topic: Option<String>,
+        /// Only for channels.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        public: Option<bool>,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        archived: Option<bool>,
+    }
+    /// `POST /v1/server/rooms/{room}/messages`: a message whose author is the system user.
+    SystemMessage {
+        text: String,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        reply: Option<u64>,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        thread: Option<Thread>,
+        /// The key `call` is reserved.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        custom: Option<Custom>,
+    }
+    /// A signal from the system user. `kind` and `data` may have 4 KiB together.
+    SendSignal {
+        /// Starts with `app.`, such as `app.order_shipped`, and has at most 80 bytes.
+        #[cfg_attr(feature = "generate", schemars(length(min = 5, max = 80), pattern(r"^app\.")))]
+        kind: String,
+        #[serde(default)]
+        data: String,
+    }
+}
+
+response_bodies! {
+    /// A page of users. It may be short or empty although more follow.
+    ServerUsers {
+        users: Vec<ServerUser>,
+        /// Absent on the last page.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        cursor: Option<String>,
+    }
+    /// A page of rooms. It may be short or empty although more follow.
+    ServerRoomList {
+        rooms: Vec<ServerRoom>,
+        /// Absent on the last page.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        cursor: Option<String>,
+    }
+}
+
+impl UpdateRoom {
+    /// The settings that result from this update.
+    pub fn apply(&self, current: &RoomSettings) -> RoomSettings {
+        RoomSettings {
+            name: self.name.as_ref().unwrap_or(&current.name).clone(),
+            topic: self.topic.as_ref().unwrap_or(&current.topic).clone(),
+            workspace: current.workspace,
+            public: self.public.unwrap_or(current.public),
+            archived: self.archived.unwrap_or(current.archived),
+        }
+    }
+}

@@ -1,0 +1,47 @@
+//! Routes for a user's inbox and unread counts, and for history as finished messages.
+
+use super::{CURSOR, LIMIT, Parameter, Rate, Route, operation, optional};
+use crate::ErrorCode::*;
+use crate::rest::*;
+
+const TRANSCRIPT_QUERY: &[Parameter] = &[
+    optional("before", "integer", "Return the newest messages before this seq."),
+    optional("after", "integer", "Return the oldest messages after this seq. Use 0 to read from the start."),
+    LIMIT,
+];
+
+/// Like [`with_routes`](crate::with_routes).
+#[macro_export]
+macro_rules! with_inbox_routes {
+    ($callback:ident) => {
+        $callback! {
+            get "/v1/inbox" => inbox::list, operation("inbox", "rooms", Rate::Read, "List your rooms by recent activity")
+                .query(&[
+                    optional("kind", "string", "Only rooms of this kind: `direct`, `group` or `channel`."),
+                    optional("workspace", "string", "Only the channels of this workspace."),
+                    optional("archived", "boolean", "Only archived rooms, or only the others."),
+                    optional("unread", "boolean", "Only rooms with unread messages."),
+                    CURSOR,
+                    LIMIT,
+                ])
+                .response::<InboxPage>()
+                .description("Rooms are ordered by `at`, the time of their latest event. Workspaces are not listed. Continue until a page \
+has no `cursor`.");
+            get "/v1/me/unread" => inbox::unread, operation("unreadCounts", "reading", Rate::Read, "List your unread counts")
+                .query(&[CURSOR, LIMIT]).response::<UnreadCounts>()
+                .description("A room whose newer messages are all your own or deleted is listed with `unread` 0.");
+            get "/v1/rooms/{room}/transcript" => inbox::transcript,
+                operation("transcript", "messages", Rate::Read, "Get a page of finished messages")
+                .query(TRANSCRIPT_QUERY).response::<Transcript>().errors(&[NotFound])
+                .description("Edits, deletions, reactions and pins are applied, and `limit` counts messages. Without `before` and `after`, \
+it returns the newest messages. A page of large messages ends early.");
+            get "/v1/server/rooms/{room}/transcript" => inbox::server_transcript,
+                operation("serverTranscript", "server", Rate::ApiKey, "Get a page of finished messages")
+                .query(TRANSCRIPT_QUERY).response::<Transcript>().errors(&[Forbidden, NotFound])
+                .description("Requires an API key with the `messages` scope. Edits, deletions, reactions and pins are applied, and `limit` \
+counts messages.");
+        }
+    };
+}
+
+with_inbox_routes!(describe);

@@ -1,0 +1,35 @@
+//! `hubbub room list`: prints each page as it arrives, so that neither the node nor this process holds all rooms.
+
+use std::io::Write;
+
+use super::connection::AdminConnection;
+use super::output;
+use crate::admin::{AdminCommand, AdminResponse};
+
+/// The JSON form is one object, `{"rooms":[…]}`, on one line.
+pub async fn list(connection: &AdminConnection, json: bool) -> anyhow::Result<()> {
+    let Ok(mut response) = connection.execute(AdminCommand::ListRoomsPage { cursor: None }).await else {
+        // A node of an earlier release has only the command without pages. Any other failure repeats here.
+        output::print_response(&connection.execute(AdminCommand::ListRooms {}).await?, None, json);
+        return Ok(());
+    };
+    let (mut text, mut separator) = (String::from(if json { r#"{"rooms":["# } else { "" }), "");
+    loop {
+        let AdminResponse::RoomPage { rooms, next } = response else {
+            anyhow::bail!("unexpected response; the node may run a different version")
+        };
+        for room in &rooms {
+            text += &if json { format!("{separator}{}", serde_json::to_value(room)?) } else { format!("{}\n", output::room_line(room)) };
+            separator = ",";
+        }
+        if next.is_none() {
+            output::print(&(text + if json { "]}\n" } else { "" }));
+            return Ok(());
+        }
+        // A closed pipe (`| head`) ends the list and is not a failure.
+        if std::io::stdout().write_all(std::mem::take(&mut text).as_bytes()).is_err() {
+            return Ok(());
+        }
+        response = connection.execute(AdminCommand::ListRoomsPage { cursor: next }).await?;
+    }
+}

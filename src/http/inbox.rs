@@ -1,0 +1,174 @@
+//! `/v1/inbox`, `/v1/me/unread` and transcripts: rooms by recent activity, and history as finished messages.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use actors::history::{AnnotatedMessages, PageStart};
+use actors::node::{InboxEntry, InboxPosition, InboxQuery, UnreadFilter};
+use axum::Json;
+use axum::extract::State;
+use axum::http::HeaderMap;
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use features::inbox::{ExternalIds, finish, participants, room_data};
+use features::server_api::KEY_PREFIX;
+use futures_util::future::try_join_all;
+use schema::rest::{ApiScope, InboxPage, InboxRoom, Transcript, UnreadCount, UnreadCounts};
+use schema::{ErrorCode, RoomId, RoomKind, UserId};
+use serde::Deserialize;
+
+use super::integration::ServerKey;
+use super::request::{Caller, List, Params, QueryParams, bearer, page_limit};
+use super::service::Service;
+use super::{Http, Problem, ServerApi};
+
+const CONCURRENT_PREVIEWS: usize = 32;
+
+type Api = Service<Arc<ServerApi>>;
+
+#[derive(Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct InboxParams {
+    cursor: String,
+    limit: Option<usize>,
+    kind: Option<RoomKind>,
+    workspace: Option<RoomId>,
+    archived: Option<bool>,
+    unread: bool,
+}
+
+pub async fn list(
+    State(http): State<Http>,
+    Caller(who): Caller,
+    Service(api): Api,
+    headers: HeaderMap,
+    QueryParams(params): QueryParams<InboxParams>,
+) -> Result<Json<InboxPage>, Problem> {
+    http.require_upgrade()?;
+    let InboxParams { cursor, limit, kind, workspace, archived, unread } = params;
+    if kind == Some(RoomKind::Workspace) {
+        return Err(Problem::new(ErrorCode::BadRequest, "`kind` must be `direct`, `group` or `channel`"));
+    }
+    let unread = if unread { UnreadFilter::Unread } else { UnreadFilter::Any };
+    let query = InboxQuery { after: parse_cursor(&cursor)?, limit: page_limit(limit)?, kind, workspace, archived, unread };
+    let (entries, next) = http.0.node.inbox(who.user, query).await?;
+    let rooms = describe(&http, &api, entries, who.user, visible_ids(&headers, who.user)).await?;
+    Ok(Json(InboxPage { rooms, cursor: next.map(format_cursor) }))
+}
+
+async fn describe(
+    http: &Http,
+    api: &ServerApi,
+    entries: Vec<InboxEntry>,
+    user: UserId,
+    visible: ExternalIds,
+) -> Result<Vec<InboxRoom>, Problem> {
+    let mut previews = Vec::new();
+    for batch in entries.chunks(CONCURRENT_PREVIEWS) {
+        let reads: Vec<_> = batch.iter().map(|entry| http.0.node.inbox_preview(entry)).collect();
+        previews.extend(try_join_all(reads).await?);
+    }
+    let mut users = BTreeSet::new();
+    for (last, members) in &previews {
+        users.extend(last.messages.iter().map(|message| message.user).chain(members.iter().copied()));
+    }
+    let users = participants(&api.host, users, visible, &api.issuer).await?;
+    let ids: Vec<RoomId> = entries.iter().map(|entry| entry.state.room).collect();
+    let data = room_data(&api.host, &ids).await?;
+    let rooms = entries.into_iter().zip(previews).zip(data).map(|((entry, (last, members)), data)| InboxRoom {
+        state: entry.state,
+        external_id: data.external_id,
+        custom: data.custom,
+        last_message: finish(&last.messages, &last.annotations, Some(user), &users).pop(),
+        participants: members.iter().filter_map(|member| users.get(member).cloned()).collect(),
+    });
+    Ok(rooms.collect())
+}
+
+pub async fn unread(
+    State(http): State<Http>,
+    Caller(who): Caller,
+    QueryParams(list): QueryParams<List>,
+) -> Result<Json<UnreadCounts>, Problem> {
+    let (after, limit) = (parse_cursor(&list.cursor)?, list.limit()?);
+    let query = InboxQuery { after, limit, unread: UnreadFilter::AboveMarker, ..InboxQuery::default() };
+    let (entries, next) = http.0.node.inbox(who.user, query).await?;
+    let rooms = entries.into_iter().map(|entry| UnreadCount {
+        room: entry.state.room,
+        head: entry.state.head,
+        unread: entry.state.unread.unwrap_or_default(),
+        uncounted: entry.uncounted,
+    });
+    Ok(Json(UnreadCounts { rooms: rooms.collect(), cursor: next.map(format_cursor) }))
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct TranscriptParams {
+    before: Option<u64>,
+    after: Option<u64>,
+    limit: Option<usize>,
+}
+
+pub async fn transcript(
+    State(http): State<Http>,
+    Caller(who): Caller,
+    Service(api): Api,
+    headers: HeaderMap,
+    Params(room): Params<RoomId>,
+    QueryParams(params): QueryParams<TranscriptParams>,
+) -> Result<Json<Transcript>, Problem> {
+    read_transcript(&http, &api, room, params, Some(who.user), visible_ids(&headers, who.user)).await.map(Json)
+}
+
+pub async fn server_transcript(
+    State(http): State<Http>,
+    key: ServerKey,
+    Service(api): Api,
+    Params(room): Params<RoomId>,
+    QueryParams(params): QueryParams<TranscriptParams>,
+) -> Result<Json<Transcript>, Problem> {
+    key.require(ApiScope::Messages)?;
+    read_transcript(&http, &api, room, params, None, ExternalIds::All).await.map(Json)
+}
+
+async fn read_transcript(
+    http: &Http,
+    api: &ServerApi,
+    room: RoomId,
+    params: TranscriptParams,
+    member: Option<UserId>,
+    visible: ExternalIds,
+) -> Result<Transcript, Problem> {
+    http.require_upgrade()?;
+    let start = match (params.before, params.after) {
+        (None, None) => PageStart::NEWEST,
+        (Some(before), None) => PageStart::Before(before),
+        (None, Some(after)) => PageStart::After(after),
+        (Some(_), Some(_)) => return Err(Problem::new(ErrorCode::BadRequest, "pass at most one of `before` and `after`")),
+    };
+    let limit = page_limit(params.limit)?;
+    let AnnotatedMessages { messages, annotations, head, before, after } = http.0.node.transcript(member, room, start, limit).await?;
+    let authors = messages.iter().map(|message| message.user).collect();
+    let users = participants(&api.host, authors, visible, &api.issuer).await?;
+    Ok(Transcript { messages: finish(&messages, &annotations, member, &users), head, before, after })
+}
+
+/// The request must be authenticated already.
+fn visible_ids(headers: &HeaderMap, user: UserId) -> ExternalIds {
+    if bearer(headers).is_some_and(|token| token.starts_with(KEY_PREFIX)) { ExternalIds::All } else { ExternalIds::Only(user) }
+}
+
+fn format_cursor((at, room): InboxPosition) -> String {
+    URL_SAFE_NO_PAD.encode([&at.to_be_bytes()[..], &room.as_bytes()[..]].concat())
+}
+
+fn parse_cursor(cursor: &str) -> Result<Option<InboxPosition>, Problem> {
+    if cursor.is_empty() {
+        return Ok(None);
+    }
+    let bytes = URL_SAFE_NO_PAD.decode(cursor).unwrap_or_default();
+    let position =
+        bytes.split_first_chunk::<8>().and_then(|(at, room)| Some((u64::from_be_bytes(*at), RoomId::from_bytes(room.try_into().ok()?))));
+    position.map(Some).ok_or_else(|| Problem::new(ErrorCode::BadRequest, "invalid `cursor`; use the one from the previous page"))
+}

@@ -1,0 +1,104 @@
+//! Where sign-outs and generated usernames are stored, and what they cost the other nodes.
+
+use std::collections::HashSet;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use futures_util::future::join_all;
+use hubbub::auth::{Auth, Config, ExternalUser, SignedIn};
+use schema::ErrorCode;
+use schema::level::FeatureLevel;
+use schema::record::{Key, Table};
+use store::{Records, SimStore};
+
+use super::observed::Observed;
+use crate::support::auth::{now_ms, origin};
+
+const BUCKET_MS: u64 = 5 * 60_000;
+
+async fn open(store: &Arc<Observed>, clock: &Arc<AtomicU64>) -> Auth {
+    let clock = clock.clone();
+    Auth::open_at(store.clone(), Config::default(), Arc::new(move || clock.load(Ordering::SeqCst))).await.unwrap()
+}
+
+async fn sign_out(auth: &Auth) -> SignedIn {
+    let session = auth.start_login(auth.ensure_imported_user("ada").await.unwrap(), origin()).await.unwrap();
+    auth.log_out(session.identity).await.unwrap();
+    session
+}
+
+fn keys_of(table: Table, keys: &[Key]) -> Vec<Key> {
+    keys.iter().filter(|key| key.table == table).cloned().collect()
+}
+
+fn partitions(keys: &[Key]) -> usize {
+    keys.iter().map(|key| &key.partition).collect::<HashSet<_>>().len()
+}
+
+#[tokio::test]
+async fn sign_outs_spread_over_partitions_reach_every_node_and_are_deleted_once() {
+    let (store, clock) = (Observed::new(&SimStore::default()), Arc::new(AtomicU64::new(now_ms())));
+    let nodes = [open(&store, &clock).await, open(&store, &clock).await, open(&store, &clock).await];
+    let mut sessions = Vec::new();
+    for n in 0..100 {
+        sessions.push(sign_out(&nodes[n % 2]).await);
+    }
+    let written = keys_of(Table::Revocations, &store.puts.lock());
+    assert!(written.len() == 101 && partitions(&written) > 20, "one marker, and a conditional write each");
+    nodes[2].maintain().await.unwrap();
+    for node in [&nodes[2], &open(&store, &clock).await] {
+        assert!(sessions.iter().all(|session| node.check(&session.access) == Err(ErrorCode::LoginRevoked)));
+    }
+
+    for _ in 0..6 {
+        clock.fetch_add(BUCKET_MS, Ordering::SeqCst);
+        join_all(nodes.iter().map(Auth::maintain)).await.into_iter().for_each(Result::unwrap);
+    }
+    assert_eq!(keys_of(Table::Revocations, &store.deletes.lock()).len(), written.len());
+    for key in written {
+        assert_eq!(store.get(key).await.unwrap(), None);
+    }
+}
+
+#[tokio::test]
+async fn a_node_reads_no_shard_while_nobody_signs_out() {
+    let (store, clock) = (Observed::new(&SimStore::default()), Arc::new(AtomicU64::new(now_ms())));
+    let node = open(&store, &clock).await;
+    node.build_user_index().await.unwrap();
+    store.take_reads();
+    node.maintain().await.unwrap();
+    assert!(store.take_reads() <= 10);
+}
+
+#[tokio::test]
+async fn sign_outs_of_every_feature_level_are_loaded() {
+    let (store, clock) = (Observed::new(&SimStore::default()), Arc::new(AtomicU64::new(now_ms())));
+    for level in [FeatureLevel::BASE, FeatureLevel::WORKSPACES, FeatureLevel::CURRENT] {
+        let node = open(&store, &clock).await;
+        node.set_feature_level_source(move || level);
+        store.puts.lock().clear();
+        let session = sign_out(&node).await;
+        let has_marker = keys_of(Table::Revocations, &store.puts.lock()).len() > 1;
+        assert_eq!(has_marker, level == FeatureLevel::CURRENT, "older nodes cannot read a marker");
+        assert_eq!(open(&store, &clock).await.check(&session.access), Err(ErrorCode::LoginRevoked));
+    }
+}
+
+#[tokio::test]
+async fn generated_usernames_spread_over_partitions_and_take_no_existing_name() {
+    let (store, clock) = (Observed::new(&SimStore::default()), Arc::new(AtomicU64::new(now_ms())));
+    let node = open(&store, &clock).await;
+    let external = |n: usize| ExternalUser { issuer: "shop".into(), subject: format!("auth0|{n}"), ..ExternalUser::default() };
+    for n in 0..100 {
+        node.upsert_external(external(n)).await.unwrap();
+    }
+    assert!(partitions(&keys_of(Table::Usernames, &store.puts.lock())) > 70);
+
+    // The account's creation is undone, and another user takes the name that was generated for it.
+    let first = node.upsert_external(external(0)).await.unwrap().0;
+    store.delete(schema::record::User::key_of(first.id)).await.unwrap();
+    clock.fetch_add(3_600_000, Ordering::SeqCst);
+    let holder = node.ensure_imported_user(&first.name).await.unwrap();
+    assert_ne!(node.upsert_external(external(0)).await.unwrap().0.name, first.name);
+    assert_eq!(node.user_named(&first.name).await.unwrap().unwrap().id, holder);
+}

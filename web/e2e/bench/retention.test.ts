@@ -1,0 +1,49 @@
+// Measures what expiry costs and frees: CPU time and backup size for one room. BENCH_MESSAGES sets its size, in thousands.
+
+import { randomBytes } from 'node:crypto';
+import { statSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { expect, onTestFinished, test } from 'vitest';
+import { Api } from '../src/api';
+import { Backend, range } from '../src/backend';
+import type { HubbubNode } from '../src/node';
+import { cpuMs } from './usage';
+
+const BATCHES = Number(process.env.BENCH_MESSAGES ?? 100);
+/** Longer than any pause between projection, indexing and purging. */
+const QUIET_MS = 6_000;
+const QUIET_CPU_MS = 150;
+
+/** The CPU time of `work` and of the background work that follows it. */
+async function cpuOf(node: HubbubNode, work: () => Promise<unknown>): Promise<number> {
+  const start = cpuMs(node);
+  await work();
+  for (let before = -Infinity; cpuMs(node) - before > QUIET_CPU_MS; await sleep(QUIET_MS)) before = cpuMs(node);
+  return cpuMs(node) - start;
+}
+
+function backupBytes(node: HubbubNode, name: string): number {
+  const directory = join(node.directory, name);
+  node.command(['backup', directory]);
+  return statSync(join(directory, 'records')).size;
+}
+
+test('expiring every message of a room', { timeout: 600_000 }, async () => {
+  const backend = await Backend.start();
+  onTestFinished(() => backend.stop());
+  const { node, admin, server } = backend;
+  const api = new Api(node.url);
+  const room = await api.room(admin, 'group', {}, []);
+  const postingCpuMs = await cpuOf(node, async () => {
+    for (let batch = 0; batch < BATCHES; batch++) {
+      const messages = range(1, 1000).map(() => ({ room, user: admin.id, text: randomBytes(63).toString('hex') }));
+      expect((await server.postBatch(messages)).failed).toBe(0);
+    }
+  });
+  const bytesBefore = backupBytes(node, 'before');
+  const expiryCpuMs = await cpuOf(node, () => api.ask('PATCH', `/v1/rooms/${room}/retention`, admin, { max_age_s: 1 }));
+  const bytesAfter = backupBytes(node, 'after');
+  console.log({ messages: BATCHES * 1000, postingCpuMs, expiryCpuMs, bytesBefore, bytesAfter });
+  expect(await backend.texts(room, BATCHES * 1000 - 100)).toEqual([]);
+});

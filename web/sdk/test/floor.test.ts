@@ -1,0 +1,37 @@
+// What a client drops when a room's floor rises.
+
+import { expect, test } from 'vitest';
+import { SYSTEM_USER } from '../src/events';
+import { eraseRemoved } from '../src/expiry';
+import { apply, EMPTY_LOG } from '../src/log';
+import type { Event } from '../src/types';
+import { MessageList } from '../src/viewer/messages';
+
+const bodies: Event['body'][] = [
+  { settings: { name: 'garden' } },
+  { message: { text: 'secret' } },
+  { react: { target: 2, emoji: 'secret', on: true } },
+  { message: { text: 'stays' } },
+  { edit: { target: 2, text: 'secret edit' } },
+  { edit: { target: 4, text: 'stays, edited' } },
+  { history_dropped: { after: 0, through: 3, ordinal: 1 } },
+];
+const events = bodies.map((body, index): Event => {
+  const seq = index + 1;
+  return { room: 'room', seq, ordinal: Math.min(2, seq >> 1), at: seq, user: seq === 7 ? SYSTEM_USER : 'ann', cmid: String(seq), body };
+});
+
+test('the log loses the messages below the floor and their later edits, and keeps the rest', () => {
+  const log = events.reduce((known, event) => eraseRemoved(apply(known, event), [event]), EMPTY_LOG);
+  expect(log.spans[0]!.events.map(({ body }) => body)).toEqual([bodies[0], 'erased', 'erased', bodies[3], 'erased', bodies[5], bodies[6]]);
+  expect([...log.marks].map(([target, { edits, reactions }]) => [target, edits.length, reactions.size])).toEqual([
+    [2, 0, 0],
+    [4, 1, 0],
+  ]);
+});
+
+test("a viewer's list loses them too", () => {
+  const list = new MessageList(10);
+  for (const event of events) list.apply(event);
+  expect(list.all.map(({ text }) => text)).toEqual(['stays, edited']);
+});

@@ -1,0 +1,77 @@
+// `useInbox`, and the unread counts of the other hooks.
+
+import { expect, test } from 'vitest';
+import type { InboxPage } from '../src';
+import { useInbox, useUnreadCount } from '../src/react';
+import { FakeServer, ME, OTHER_ROOM, renderHook, step } from './react-harness';
+import { ROOM } from './world';
+
+const hello = { message: { text: 'hello' } };
+
+/** Serves the inbox from the journals. The cursor is the last room's time. */
+function inboxServer(): FakeServer {
+  const server = new FakeServer();
+  server.fetch.mockImplementation(async (url) => {
+    const { pathname, searchParams } = new URL(url);
+    if (pathname !== '/v1/inbox') return Response.json({ rooms: [] });
+    const all = [...server.journals.keys()].map((room) => server.state(room)).toSorted((a, b) => b.at - a.at);
+    const rest = all.filter(({ at }) => at < Number(searchParams.get('cursor') ?? Infinity));
+    const rooms = rest
+      .slice(0, Number(searchParams.get('limit') ?? 50))
+      .map((state) => ({ ...state, unread: state.ordinal, participants: [] }));
+    return Response.json({ rooms, cursor: rooms.length < rest.length ? String(rooms.at(-1)!.at) : undefined } satisfies InboxPage);
+  });
+  return server;
+}
+
+test('the inbox loads further pages, and an event moves its room to the top', async () => {
+  const server = inboxServer();
+  const inbox = await renderHook(server.client, () => useInbox({ limit: 1 }));
+  const listed = (): unknown[] => inbox.current.rooms.map(({ room, unread }) => [room, unread]);
+  expect([inbox.results[0]!.loading, inbox.current.loading, inbox.current.hasMore]).toEqual([true, false, true]);
+  await step(() => Promise.all([inbox.current.loadMore(), inbox.current.loadMore()]), 2_000);
+  expect([listed(), inbox.current.hasMore]).toEqual([
+    [
+      [OTHER_ROOM, 0],
+      [ROOM, 0],
+    ],
+    false,
+  ]);
+  await step(() => server.publish(hello, { room: OTHER_ROOM }), 2_000);
+  expect(listed()).toEqual([
+    [OTHER_ROOM, 1],
+    [ROOM, 0],
+  ]);
+  await step(() => server.publish(hello), 2_000);
+  expect(listed()[0]).toEqual([ROOM, 1]);
+  await step(() => server.client.read(ROOM, 2, 1));
+  expect(listed()[0]).toEqual([ROOM, 0]);
+});
+
+test('a failed first page is reported and retried, until the component unmounts', async () => {
+  const server = inboxServer();
+  const serve = server.fetch.getMockImplementation()!;
+  server.fetch.mockRejectedValue(new TypeError('offline'));
+  const inbox = await renderHook(server.client, () => useInbox());
+  expect(inbox.current).toMatchObject({ loading: false, error: { code: 'offline' }, rooms: [] });
+  await step(() => server.fetch.mockImplementation(serve), 10_000);
+  expect([inbox.current.error, inbox.current.rooms.length]).toEqual([null, 2]);
+  await step(() => server.fetch.mockRejectedValue(new TypeError('offline')));
+  await step(() => server.publish({ settings: {} }));
+  await inbox.unmount();
+  const requests = server.fetch.mock.calls.length;
+  await step(undefined, 60_000);
+  expect(server.fetch).toHaveBeenCalledTimes(requests);
+});
+
+test('useUnreadCount leaves out own and deleted messages', async () => {
+  const server = new FakeServer();
+  const unread = await renderHook(server.client, () => useUnreadCount(ROOM));
+  await step(() => {
+    server.publish(hello);
+    server.publish(hello, { user: ME });
+    server.publish(hello);
+    server.publish({ delete: { target: 2 } });
+  });
+  expect(unread.current).toBe(1);
+});
