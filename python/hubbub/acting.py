@@ -25,7 +25,9 @@ class ActingUser:
         """Call any route that accepts Hubbub-User."""
         return self._transport.request(method, path, body, key=key, retry=retry, user=self._user)
 
-    def post(self, room: str, text: str, *, attachments: Sequence[Json] = (), custom: Json | None = None, key: str | None = None) -> Position:
+    def post(
+        self, room: str, text: str, *, attachments: Sequence[Json] = (), custom: Json | None = None, key: str | None = None
+    ) -> Position:
         """Unlike `Client.post`, it can attach files and passes the before-send hook. Calls with the same `key` post once."""
         body = {"text": text, "attachments": list(attachments), "custom": custom}
         return cast(Position, self.request("POST", f"/v1/rooms/{room}/messages", body, key=key or uuid4().hex, retry=True))

@@ -38,7 +38,14 @@ class Transport:
         self._retries = retries
 
     def request(
-        self, method: str, path: str, body: Json | bytes | None = None, *, key: str | None = None, retry: bool = False, user: str | None = None
+        self,
+        method: str,
+        path: str,
+        body: Json | bytes | None = None,
+        *,
+        key: str | None = None,
+        retry: bool = False,
+        user: str | None = None,
     ) -> Any:
         """Call any route. `key` is the Idempotency-Key, and `user` is Hubbub-User. Set `retry` only if repeating the request is safe."""
         if isinstance(body, bytes):

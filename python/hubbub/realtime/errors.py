@@ -17,7 +17,8 @@ class RealtimeError(Exception):
             `token_callback` for a failed token callback, and `protocol_error` if the server rejected the connection's frames.
         temporary: Whether the client retries. Methods raise only permanent errors; temporary ones arrive in `Retrying` notices.
         retry_after: The delay that the server asked for, in seconds.
-        reason: Which restriction caused a `forbidden`, such as `banned`, `timed_out` or `slow_mode`.    """
+        reason: Which restriction caused a `forbidden`, such as `banned`, `timed_out` or `slow_mode`.
+    """
 
     def __init__(
         self, detail: str, code: str = "offline", *, temporary: bool = False, retry_after: float = 0, reason: str | None = None
@@ -27,6 +28,7 @@ class RealtimeError(Exception):
         self.temporary = temporary or code == "offline"
         self.retry_after = retry_after
         self.reason = reason
+
 
 def error_of(frame: Json) -> RealtimeError:
     """Convert an `error` frame. An unknown code is permanent."""
