@@ -108,6 +108,7 @@ class BatchError(TypedDict):
     code: str
     detail: str
     temporary: bool
+    reason: NotRequired[str]
 
 
 class BatchResult(TypedDict, total=False):
