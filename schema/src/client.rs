@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::access::RoomAccess;
 use crate::ciphertext::{Ciphertext, EncryptedFile};
 use crate::content::{Attachment, Custom, Thread};
-use crate::event::{Message, Origin, RequestedSettings, Role, RoomKind, RoomSettings};
+use crate::event::{Message, Origin, RequestedSettings, Role, RoomKind, RoomSettings, SettingsUpdate};
 use crate::id::{Cmid, DeviceId, RoomId, UserId};
 
 pub use crate::deprecated::client::*;
@@ -54,7 +54,7 @@ pub enum RoomCommand {
     DropHistory { through: u64, ordinal: u64 },
     EditCustom { target: u64, custom: Custom },
     // Unlike `Settings`, it cannot undo a concurrent change of another field.
-    UpdateSettings(Box<crate::rest::UpdateRoom>),
+    UpdateSettings(Box<SettingsUpdate>),
 }
 
 impl RoomCommand {

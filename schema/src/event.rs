@@ -170,6 +170,32 @@ pub struct RoomSettings {
     pub archived: bool,
 }
 
+/// A change of some [`RoomSettings`], as nodes forward it. Unlike the REST body, it ignores unknown fields.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SettingsUpdate {
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub name: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub topic: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub public: Option<bool>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub archived: Option<bool>,
+}
+
+impl SettingsUpdate {
+    /// The settings that result from this update.
+    pub fn apply(&self, current: &RoomSettings) -> RoomSettings {
+        RoomSettings {
+            name: self.name.as_ref().unwrap_or(&current.name).clone(),
+            topic: self.topic.as_ref().unwrap_or(&current.topic).clone(),
+            workspace: current.workspace,
+            public: self.public.unwrap_or(current.public),
+            archived: self.archived.unwrap_or(current.archived),
+        }
+    }
+}
+
 /// Decodes [`RoomSettings`] from a client and rejects unknown fields by name. Stored rooms and peers may have newer fields.
 #[derive(Deserialize)]
 #[serde(remote = "RoomSettings", deny_unknown_fields)]

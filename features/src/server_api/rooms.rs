@@ -4,6 +4,7 @@ use std::collections::HashSet;
 
 use schema::access::RoomAccess;
 use schema::client::RoomCommand;
+use schema::event::SettingsUpdate;
 use schema::rest::{AddMember, BatchResults, ChangeMembers, EnsureRoom, ServerRoom, UpdateRoom};
 use schema::{ErrorCode, Role, RoomId, RoomKind, UserId};
 use uuid::Uuid;
@@ -79,6 +80,7 @@ impl ServerRooms {
     pub async fn update(&self, room: RoomId, update: UpdateRoom) -> Result<ServerRoom, Error> {
         self.host.read_barrier(room).await?;
         let current = self.get(room).await?;
+        let update = SettingsUpdate::from(update);
         let settings = update.apply(&current.settings);
         if settings == current.settings {
             return Ok(current);

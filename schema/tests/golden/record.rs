@@ -22,6 +22,17 @@ pub fn check<R: Record + PartialEq>(name: &str, sample: &R) {
     files::check_msgpack("record_key", name, &(key.table.name().to_owned(), key.table as u8, key.partition, key.sort));
 }
 
+/// Checks the added fields, and that the row decodes both with and without them.
+pub fn check_extended<R: Record + PartialEq, E>(name: &str, sample: &Extended<R, E>)
+where
+    E: serde::Serialize + serde::de::DeserializeOwned + PartialEq + Default + Send + Sync,
+{
+    files::check_msgpack("record", name, &sample.extra);
+    assert!(Extended::<R, E>::decode_row(&sample.encode_row()).unwrap() == *sample);
+    assert!(R::decode_row(&sample.encode_row()).unwrap() == sample.record);
+    assert!(Extended::<R, E>::decode_row(&sample.record.encode_row()).unwrap().extra == E::default());
+}
+
 #[test]
 fn record_values_and_keys_match_the_golden_files() {
     history();

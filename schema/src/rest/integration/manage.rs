@@ -3,8 +3,8 @@
 use serde::{Deserialize, Serialize};
 
 use super::{ServerRoom, ServerUser};
-use crate::RoomSettings;
 use crate::content::{Custom, Thread};
+use crate::event::SettingsUpdate;
 
 /// A change of a message's text, its custom data, or both.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -69,15 +69,8 @@ response_bodies! {
     }
 }
 
-impl UpdateRoom {
-    /// The settings that result from this update.
-    pub fn apply(&self, current: &RoomSettings) -> RoomSettings {
-        RoomSettings {
-            name: self.name.as_ref().unwrap_or(&current.name).clone(),
-            topic: self.topic.as_ref().unwrap_or(&current.topic).clone(),
-            workspace: current.workspace,
-            public: self.public.unwrap_or(current.public),
-            archived: self.archived.unwrap_or(current.archived),
-        }
+impl From<UpdateRoom> for SettingsUpdate {
+    fn from(UpdateRoom { name, topic, public, archived }: UpdateRoom) -> Self {
+        Self { name, topic, public, archived }
     }
 }

@@ -5,7 +5,7 @@ use schema::content::Custom;
 use schema::record::*;
 use schema::rest;
 
-use crate::golden::record::check;
+use crate::golden::record::{check, check_extended};
 use crate::golden::sample::*;
 
 pub fn records() {
@@ -17,7 +17,10 @@ pub fn records() {
     let webhook = rest::Webhook { id, url: url(), events: vec![event], rooms: vec![room()], paused: true, created_at: AT };
     let record = WebhookRecord { webhook, secret: secret(), previous: Some((secret(), AT)) };
     check("webhook", &record);
-    check("webhook_coverage", &StoredWebhook { record, extra: WebhookCoverage { room_starts: vec![(room(), AT)], others_start: AT + 1 } });
+    check_extended(
+        "webhook_coverage",
+        &StoredWebhook { record, extra: WebhookCoverage { room_starts: vec![(room(), AT)], others_start: AT + 1 } },
+    );
     let (status, error) = (Some(500), Some("HTTP 500".to_owned()));
     let delivery = rest::WebhookDelivery { room: room(), seq: 4, event, at: AT, duration_ms: 12, replay: false, status, error };
     check("webhook_log_shard", &WebhookLogShard { webhook: id, shard: Some(63), deliveries: vec![delivery.clone()] });
