@@ -4,7 +4,7 @@
 //! withheld, and the client receives `behind` once and catches up through `history` at its own pace. No durable event is lost. Room events
 //! may not use the last sixteenth of the limit, which leaves space for responses and `behind` itself.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::io::IoSlice;
 
 use bytes::Bytes;
@@ -12,6 +12,9 @@ use bytes::Bytes;
 use super::heartbeat::Tick;
 
 pub use crate::deprecated::edge_outbox::*;
+
+/// The `behind` notices that are queued at a time. Those of further rooms wait until the queue is empty.
+const NOTICES_AT_ONCE: usize = 32;
 
 #[derive(Clone, Copy, Debug)]
 pub struct OutboxLimits {
@@ -74,12 +77,15 @@ pub struct Outbox {
     pub held: bool,
     /// The front chunk is the initial sync. It grows with the number of rooms and does not count against the limits.
     has_initial_sync: bool,
-    pulls: Vec<Pull>,
+    pulls: BTreeMap<u32, Pull>,
+    /// Notices that wait outside the limits, at most as many as the connection has rooms. Invariant: empty if `chunks` is.
+    deferred: VecDeque<Chunk>,
 }
 
 impl Outbox {
     pub fn new(now: Tick, held: bool) -> Self {
-        Self { chunks: VecDeque::new(), bytes: 0, frames: 0, written: 0, since: now, held, has_initial_sync: false, pulls: Vec::new() }
+        let (chunks, pulls, deferred) = (VecDeque::new(), BTreeMap::new(), VecDeque::new());
+        Self { chunks, bytes: 0, frames: 0, written: 0, since: now, held, has_initial_sync: false, pulls, deferred }
     }
     pub fn bytes(&self) -> usize {
         self.bytes
@@ -97,7 +103,7 @@ impl Outbox {
 
     pub fn push(&mut self, chunk: Chunk, limits: &OutboxLimits, effects: &mut Effects) -> Result<(), Overflow> {
         if let Class::Durable { room, head } = chunk.class
-            && let Some(pull) = self.pulls.iter_mut().find(|pull| pull.room == room)
+            && let Some(pull) = self.pulls.get_mut(&room)
         {
             pull.head = pull.head.max(head);
             return Ok(());
@@ -123,6 +129,15 @@ impl Outbox {
         Ok(())
     }
 
+    /// Queues a `behind` notice. More rooms can fall behind than the outbox holds frames, for example during a bot's long initial sync.
+    pub fn push_notice(&mut self, notice: Chunk, limits: &OutboxLimits, effects: &mut Effects) -> Result<(), Overflow> {
+        if self.has_bytes() && self.pulls.len() > NOTICES_AT_ONCE.max(self.deferred.len()) {
+            self.deferred.push_back(notice);
+            return Ok(());
+        }
+        self.push(notice, limits, effects)
+    }
+
     /// Queues a chunk whose first `written` bytes have been sent, regardless of the limits.
     pub fn push_partial(&mut self, chunk: Chunk, written: usize) {
         debug_assert!(self.chunks.is_empty() && written < chunk.bytes.len());
@@ -145,13 +160,13 @@ impl Outbox {
 
     /// Withholds a room's events from now on. Those already queued stay.
     pub fn pull(&mut self, pull: Pull, effects: &mut Effects) {
-        match self.pulls.iter_mut().find(|existing| existing.room == pull.room) {
+        match self.pulls.get_mut(&pull.room) {
             Some(existing) => {
                 existing.head = existing.head.max(pull.head);
                 existing.open |= pull.open;
             }
             None => {
-                self.pulls.push(pull);
+                self.pulls.insert(pull.room, pull);
                 effects.behind.push((pull.room, pull.head));
             }
         }
@@ -159,22 +174,21 @@ impl Outbox {
 
     /// Records a page sent for a withheld room. Delivery resumes if it covers the withheld events; otherwise `behind` is repeated.
     pub fn page(&mut self, room: u32, to: u64, head: u64, effects: &mut Effects) {
-        let Some(index) = self.pulls.iter().position(|pull| pull.room == room) else { return };
-        let pull = self.pulls[index];
+        let Some(&pull) = self.pulls.get(&room) else { return };
         if to >= pull.head && (!pull.open || to >= head) {
-            self.pulls.swap_remove(index);
+            self.pulls.remove(&room);
         } else {
             effects.behind.push((room, pull.head.max(head)));
         }
     }
 
     pub fn is_pulling(&self, room: u32) -> bool {
-        self.pulls.iter().any(|pull| pull.room == room)
+        self.pulls.contains_key(&room)
     }
 
     /// Resumes delivery for a room whose subscription has restarted.
     pub fn end_pull(&mut self, room: u32) {
-        self.pulls.retain(|pull| pull.room != room);
+        self.pulls.remove(&room);
     }
 
     /// Forgets a room that the connection has left, because its number may soon be reused.
@@ -191,6 +205,7 @@ impl Outbox {
     /// sync. Otherwise only the rest of a partly written chunk remains.
     pub fn prepare_close(&mut self, keep_queued: bool) {
         self.pulls.clear();
+        self.deferred.clear();
         let should_keep = |chunk: &Chunk, held: bool| keep_queued && (!held || chunk.class == Class::Direct);
         let held = std::mem::take(&mut self.held);
         self.retain(|chunk| should_keep(chunk, held));
@@ -225,6 +240,18 @@ impl Outbox {
             self.frames -= usize::from(front.frames);
             self.chunks.pop_front();
             self.has_initial_sync = false;
+        }
+        self.queue_deferred();
+    }
+
+    fn queue_deferred(&mut self) {
+        if self.has_bytes() {
+            return;
+        }
+        while self.chunks.len() < NOTICES_AT_ONCE
+            && let Some(notice) = self.deferred.pop_front()
+        {
+            self.append(notice);
         }
     }
 
@@ -278,5 +305,6 @@ impl Outbox {
             }
             stays
         });
+        self.queue_deferred();
     }
 }

@@ -1,5 +1,7 @@
 //! Slow clients lose no durable event and do not affect other clients.
 
+use std::collections::BTreeSet;
+
 use actors::worker_queue::{EncodedEvent, EncodedPage, WorkerCommand};
 use hubbub::config::limits::Limits;
 use hubbub::edge::WorkerEvent;
@@ -226,4 +228,25 @@ fn opcode(format: Format) -> u8 {
 }
 fn history_request(id: u32) -> ClientEvent {
     ClientEvent::History(History { id, room: room(1), before: None, after: None, around: None, at: None, limit: None })
+}
+
+#[test]
+fn more_rooms_than_the_outbox_holds_frames_can_fall_behind_during_the_initial_sync() {
+    let edge = TestEdge::with(without_slow_timeout());
+    let (mut client, connection) = edge.hello(Format::Json);
+    let count = 2 * Limits::default().outbox_frames_max as u128;
+    let mut silent: BTreeSet<RoomId> = (1..=count).map(|number| RoomId::from_bytes(number.to_be_bytes())).collect();
+    for &room in &silent {
+        edge.send_command(WorkerCommand::Join { connection, user: user(1), room });
+        edge.broadcast(room, vec![message(room, 1, "during the sync")]);
+    }
+    edge.complete_sync(connection, user(1));
+    assert!(matches!(client.event(), ServerEvent::Ready(_)));
+    while !silent.is_empty() {
+        match client.event() {
+            ServerEvent::Event(event) => assert!(silent.remove(&event.room)),
+            ServerEvent::Behind(behind) => assert!(silent.remove(&behind.room)),
+            other => panic!("{other:?}"),
+        }
+    }
 }

@@ -119,7 +119,10 @@ impl FrameBatch {
     /// Returns the room's head in the initial sync, or 0 if the sync does not list the room.
     pub fn synced_head(&self, room: RoomId) -> u64 {
         let ready = self.events.iter().find_map(|event| if let ServerEvent::Ready(ready) = event.event() { Some(ready) } else { None });
-        ready.and_then(|ready| ready.rooms.iter().find(|state| state.room == room)).map_or(0, |state| state.head)
+        let rooms = ready.map_or(&[][..], |ready| &ready.rooms[..]);
+        // The rooms are in ID order, except for a few at the end that were between owners.
+        let sorted = rooms.binary_search_by_key(&room, |state| state.room).ok().map(|index| &rooms[index]);
+        sorted.or_else(|| rooms.iter().find(|state| state.room == room)).map_or(0, |state| state.head)
     }
     pub fn chunk(&self, format: Format, level: u8) -> Chunk {
         let class = if let Kind::Chunk(class) = self.kind { class } else { Class::Direct };

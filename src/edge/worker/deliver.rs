@@ -156,7 +156,7 @@ impl IoWorker {
             self.tally.behind += 1;
             let notice = ServerEvent::Behind(Behind { room: self.rooms.at(room).id, head });
             let chunk = Chunk { bytes: encode_frame(format, &notice).into(), frames: 1, class: Class::Direct };
-            outbox.push(chunk, &limits, &mut effects)?;
+            outbox.push_notice(chunk, &limits, &mut effects)?;
             behind.extend(effects.behind.drain(..));
         }
         self.tally.ephemerals_dropped += u64::from(effects.ephemerals_dropped);
