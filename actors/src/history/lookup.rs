@@ -8,7 +8,7 @@ use schema::peer::{PeerRequest, PeerResponse};
 use schema::{RoomId, SlotId, UserId};
 use tokio::time::timeout;
 
-use super::rooms::{MEMBERSHIPS_TIMEOUT, room_list, rooms_in};
+use super::rooms::{MEMBERSHIPS_TIMEOUT, rooms_in};
 use super::{Confirmation, Reader};
 use crate::journal::MembershipChange;
 
@@ -25,7 +25,7 @@ impl Reader {
     /// `None` if this node has all slots, or the session owner gives no complete answer in time.
     pub async fn routed_rooms_of(&self, user: UserId) -> Result<Option<Vec<RoomId>>, store::Error> {
         let Some(recent) = self.routed_memberships(user).await else { return Ok(None) };
-        let rows = self.records.scan(room_list(user)).await?;
+        let rows = self.room_list_rows(user).await?;
         Ok(Some(rooms_in(&rows, recent)?.into_keys().collect()))
     }
 

@@ -158,7 +158,7 @@ impl Reader {
         Ok(rooms_in(&rows, recent)?.into_keys().collect())
     }
 
-    async fn room_list_rows(&self, user: UserId) -> Result<Vec<Row>, store::Error> {
+    pub(super) async fn room_list_rows(&self, user: UserId) -> Result<Vec<Row>, store::Error> {
         let first_page = self.records.scan(room_list(user)).await?;
         with_remaining_rows(&*self.records, first_page).await
     }

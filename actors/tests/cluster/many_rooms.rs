@@ -71,6 +71,8 @@ async fn a_connection_on_another_node_gets_every_room() {
     assert_eq!(ready.rooms.iter().filter(|state| state.draft == "unsent").count() as u64, SEEDED);
     cluster.node(1).post(user, last, 1, "heard").await.unwrap();
     cluster.node(2).wait_for_broadcast(last, 2).await;
+    let routed = cluster.node(2).node.reader().routed_rooms_of(user).await.unwrap();
+    assert_eq!(routed.map(|rooms| rooms.len() as u64), Some(SEEDED + 1));
 }
 
 #[tokio::test(start_paused = true)]

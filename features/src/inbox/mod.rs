@@ -12,6 +12,7 @@ pub use finish::finish;
 
 use crate::Host;
 use crate::platform::rows::get_all;
+use crate::tenants::split_issuer;
 
 const ROWS_PER_CALL: usize = 256;
 
@@ -41,7 +42,7 @@ pub async fn participants(
         let accounts = get_all::<ManagedAccount>(host, keys).await?;
         for account in accounts.into_iter().flatten() {
             if let Some(participant) = found.get_mut(&account.user) {
-                let identity = account.identities.into_iter().max_by_key(|identity| identity.issuer == issuer);
+                let identity = account.identities.into_iter().max_by_key(|identity| split_issuer(&identity.issuer).1 == issuer);
                 participant.external_id = identity.map(|identity| identity.subject);
             }
         }
