@@ -16,7 +16,7 @@ impl Reader {
 
     /// The role of each user, in the same order.
     pub async fn roles(&self, room: RoomId, users: &[UserId]) -> Result<Vec<Option<Role>>, Error> {
-        let tail = self.tail(room).await?;
+        let tail = self.tail_outline(room).await?;
         try_join_all(users.iter().map(|user| self.role_with_tail(room, *user, &tail))).await
     }
 
@@ -29,7 +29,7 @@ impl Reader {
     }
 
     pub async fn is_deleted(&self, room: RoomId) -> Result<bool, Error> {
-        let is_in_tail = self.tail(room).await?.iter().any(|event| matches!(event.body, EventBody::RoomDeleted { .. }));
+        let is_in_tail = self.tail_outline(room).await?.iter().any(|event| matches!(event.body, EventBody::RoomDeleted { .. }));
         Ok(is_in_tail || self.records.get(RoomTombstone::key_of(room)).await?.is_some())
     }
 
@@ -40,7 +40,7 @@ impl Reader {
 
     /// The author and the request id of the room's current settings.
     pub async fn settings_request(&self, room: RoomId) -> Result<Option<(UserId, schema::Cmid)>, Error> {
-        let tail = self.tail(room).await?;
+        let tail = self.tail_outline(room).await?;
         if let Some(event) = tail.iter().rfind(|event| matches!(event.body, EventBody::Created { .. } | EventBody::Settings(_))) {
             return Ok(Some((event.user, event.cmid)));
         }

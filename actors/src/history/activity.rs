@@ -86,7 +86,7 @@ impl Reader {
             let (head, generation) = self.slot_tail(slot).head(room, grant);
             let mut activity = self.activity.0.get(&room).filter(|(cached_head, ..)| Some(*cached_head) == head);
             if activity.is_none()
-                && let Some(tail) = self.local_tail(room)
+                && let Some(tail) = self.local_excerpt(room, &super::owner::NO_MESSAGES)
             {
                 activity = tail.last().map(|event| (event.seq, event.ordinal, event.at));
                 match activity {

@@ -57,7 +57,7 @@ impl Reader {
         older: usize,
         newer: usize,
     ) -> Result<rest::Page, Error> {
-        let (tail, expired) = (self.tail(room).await?, self.expired_ranges(room).await?);
+        let (tail, expired) = (self.tail_outline(room).await?, self.expired_ranges(room).await?);
         let (mut events, below) = self.scan(room, &expired, 1..=pivot, Direction::Older, older, in_timeline).await?;
         let (later, above) = self.scan(room, &expired, pivot + 1..=view.head, Direction::Newer, newer, in_timeline).await?;
         events.reverse();

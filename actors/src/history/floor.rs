@@ -14,7 +14,7 @@ use super::Reader;
 impl Reader {
     /// The room's floor as of all applied events. Its numbers are 0 if nothing was dropped.
     pub async fn floor(&self, room: RoomId) -> Result<RoomFloor, Error> {
-        self.floor_with_tail(room, &self.tail(room).await?).await
+        self.floor_with_tail(room, &self.tail_outline(room).await?).await
     }
 
     pub(super) async fn floor_with_tail(&self, room: RoomId, tail: &[Arc<Event>]) -> Result<RoomFloor, Error> {

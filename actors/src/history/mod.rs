@@ -44,6 +44,7 @@ use crate::routing::Peers;
 use cache::PageCache;
 
 pub use crate::deprecated::history::*;
+pub(crate) use owner::ALL_MESSAGES;
 pub use owner::Confirmation;
 use owner::{FetchedTail, TailSource};
 pub use page::{EncodedPage, PageQuery};
@@ -148,7 +149,7 @@ impl Reader {
     /// applied head. Fails with the store's error, or with `Corrupt` if a gap persists.
     pub async fn events(&self, room: RoomId, from: u64, to: u64) -> Result<Vec<Arc<Event>>, store::Error> {
         for _ in 0..READS_MAX {
-            let tail = self.tail(room).await?;
+            let tail = self.tail_excerpt(room, from, to).await?;
             let (floor, mut events) = try_join(self.floor_for(room, from, &tail), self.contiguous_events(room, from, to, &tail)).await?;
             if (1..=floor.min(to)).contains(&from) {
                 // Boxed, so that the future of the common case is small.
@@ -166,7 +167,7 @@ impl Reader {
     /// Like `events`, but ignores the floor and so never returns placeholders. The range must lie above the stored floor or in the tail.
     pub(crate) async fn original_events(&self, room: RoomId, from: u64, to: u64) -> Result<Vec<Arc<Event>>, store::Error> {
         for _ in 0..READS_MAX {
-            let tail = self.tail(room).await?;
+            let tail = self.tail_excerpt(room, from, to).await?;
             if let Some(events) = self.contiguous_events(room, from, to, &tail).await? {
                 return Ok(erase_deleted(events, &tail, 0));
             }

@@ -1,11 +1,13 @@
 //! Fetches a room's tail from its owner, and confirms slot ownership with the store.
 
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
 use cluster::NodeId;
+use schema::level::FeatureLevel;
 use schema::peer::{PeerRequest, PeerResponse};
-use schema::{Event, RoomId, SlotId, UserId};
+use schema::{Cmid, Event, RoomId, SlotId, UserId};
 use store::Fenced;
 use tokio::time::Instant;
 
@@ -21,6 +23,8 @@ const RETRY_DELAY_MAX: Duration = Duration::from_millis(160);
 const CONFIRMATION_TTL: Duration = Duration::from_secs(3);
 /// Lower than any grant's epoch, so a fence with it only queries the current epoch.
 const PROBE_EPOCH: u64 = 1;
+pub(crate) const ALL_MESSAGES: Range<u64> = 0..u64::MAX;
+pub(super) const NO_MESSAGES: Range<u64> = 0..0;
 
 /// How recent the store's confirmation of slot ownership must be before the owner responds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -84,18 +88,34 @@ impl Reader {
     }
 
     /// Returns the room's applied events above the watermark, from its owner. Fails with `Unknown` if the owner is unavailable.
+    /// A busy room can have over 100,000 of them, so prefer [`Self::tail_outline`].
     pub async fn tail(&self, room: RoomId) -> Result<Vec<Arc<Event>>, store::Error> {
+        Ok(self.fetch_excerpt(room, Confirmation::Lately, ALL_MESSAGES).await?.tail)
+    }
+
+    /// Like `tail`, but may omit plain messages (those without mentions) other than the first and the last event.
+    pub async fn tail_outline(&self, room: RoomId) -> Result<Vec<Arc<Event>>, store::Error> {
         Ok(self.fetch_tail(room, Confirmation::Lately).await?.tail)
     }
 
+    /// The outline, and the tail's events in `from..=to`.
+    pub(super) async fn tail_excerpt(&self, room: RoomId, from: u64, to: u64) -> Result<Vec<Arc<Event>>, store::Error> {
+        Ok(self.fetch_excerpt(room, Confirmation::Lately, from..to.saturating_add(1)).await?.tail)
+    }
+
+    /// Fetches the tail's outline.
     pub(super) async fn fetch_tail(&self, room: RoomId, confirmation: Confirmation) -> Result<FetchedTail, store::Error> {
+        self.fetch_excerpt(room, confirmation, NO_MESSAGES).await
+    }
+
+    async fn fetch_excerpt(&self, room: RoomId, confirmation: Confirmation, messages: Range<u64>) -> Result<FetchedTail, store::Error> {
         let (slot, deadline, mut delay) = (self.slot(room), Instant::now() + TAIL_TIMEOUT, RETRY_DELAY);
         loop {
             match self.owner(room) {
                 // A slot that is not open yet is still being taken over.
-                None if self.local_tail(room).is_some() || self.wait_until_open(slot).await => {
+                None if self.is_serving(slot) || self.wait_until_open(slot).await => {
                     match self.confirm_ownership(slot, confirmation).await? {
-                        true => match self.local_tail(room) {
+                        true => match self.local_excerpt(room, &messages) {
                             Some(tail) => return Ok(FetchedTail { tail, source: TailSource::Local }),
                             None => continue,
                         },
@@ -104,7 +124,7 @@ impl Reader {
                     }
                 }
                 None => {}
-                Some(owner) => match self.fetch_remote_tail(owner, room, confirmation).await {
+                Some(owner) => match self.fetch_remote_tail(owner, room, confirmation, &messages).await {
                     Some(fetched) => return Ok(fetched),
                     None => back_off(&mut delay).await,
                 },
@@ -190,11 +210,21 @@ impl Reader {
         }
     }
 
-    async fn fetch_remote_tail(&self, owner: NodeId, room: RoomId, confirmation: Confirmation) -> Option<FetchedTail> {
+    async fn fetch_remote_tail(
+        &self,
+        owner: NodeId,
+        room: RoomId,
+        confirmation: Confirmation,
+        messages: &Range<u64>,
+    ) -> Option<FetchedTail> {
+        let (sure, has_excerpts) = (confirmation == Confirmation::Now, self.ring.feature_level() >= FeatureLevel::SCALABLE_FEATURES);
         let mut tail: Vec<Arc<Event>> = Vec::new();
         loop {
             let after = tail.last().map_or(0, |event| event.seq);
-            let request = PeerRequest::Tail { room, after, sure: confirmation == Confirmation::Now };
+            let request = match has_excerpts {
+                true => PeerRequest::TailExcerpt { room, after, sure, messages: (messages.start, messages.end) },
+                false => PeerRequest::Tail { room, after, sure },
+            };
             let PeerResponse::Tail { events, more, head } = self.peers.rpc(owner, &request).await? else { return None };
             tail.extend(events.into_iter().map(Arc::new));
             if !more {
@@ -215,8 +245,24 @@ impl Reader {
     /// Returns the room's tail, or `None` if this node does not serve the room.
     pub fn local_tail(&self, room: RoomId) -> Option<Vec<Arc<Event>>> {
         let slot = self.slot(room);
+        self.slot_tail(slot).room_events(room, self.local_grant(slot)?)
+    }
+
+    /// Like `local_tail`, for the outline and the events in `messages`.
+    pub(crate) fn local_excerpt(&self, room: RoomId, messages: &Range<u64>) -> Option<Vec<Arc<Event>>> {
+        let slot = self.slot(room);
+        self.slot_tail(slot).room_excerpt(room, self.local_grant(slot)?, messages)
+    }
+
+    /// Looks for a request id in the room's tail. Returns `None` if this node does not serve the room.
+    pub(crate) fn find_in_local_tail(&self, room: RoomId, cmid: Cmid) -> Option<Option<Arc<Event>>> {
+        let slot = self.slot(room);
+        self.slot_tail(slot).find_request(room, self.local_grant(slot)?, cmid)
+    }
+
+    fn local_grant(&self, slot: SlotId) -> Option<u64> {
         let placement = self.ring.placement(slot);
-        self.slot_tail(slot).room_events(room, placement.grant).filter(|_| placement.owner == self.ring.node())
+        (placement.owner == self.ring.node()).then_some(placement.grant)
     }
 }
 

@@ -97,7 +97,7 @@ impl Reader {
         if from > to {
             return Ok(page);
         }
-        let tail = self.tail(room).await?;
+        let tail = self.tail_outline(room).await?;
         let events = self.events(room, from, to).await?;
         let events = trim_to_fit(&events, focus);
         page.from = events.first().map_or(from, |e| e.seq);

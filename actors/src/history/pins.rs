@@ -20,7 +20,7 @@ pub struct Pinned {
 impl Reader {
     /// Returns the pinned messages with a seq above `after`, in ascending order, including changes in the tail.
     pub async fn pins(&self, room: RoomId, after: u64, limit: usize) -> Result<Pinned, store::Error> {
-        let tail = self.tail(room).await?;
+        let tail = self.tail_outline(room).await?;
         // Each tail event may remove one row from the page, so that many extra rows are read.
         let rows_max = limit + tail.len();
         let range = Range::all(Annotation::pins(room), rows_max).from(after.saturating_add(1).to_be_bytes().to_vec());

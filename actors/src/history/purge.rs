@@ -18,7 +18,7 @@ impl Reader {
     /// Purges `after + 1..=through`, which the `history_dropped` event at `seq` announced. Returns false, and does nothing, until that
     /// event is projected: before then the projector may still write these rows.
     pub async fn purge_dropped(&self, room: RoomId, seq: u64, after: u64, through: u64) -> Result<bool, Error> {
-        if self.tail(room).await?.first().is_some_and(|event| event.seq <= seq) {
+        if self.tail_outline(room).await?.first().is_some_and(|event| event.seq <= seq) {
             return Ok(false);
         }
         let mut parts = Vec::new();

@@ -16,8 +16,9 @@ const CHUNK: usize = 32;
 impl Reader {
     /// The undeleted messages among `seqs`, in that order, and their latest edits, reactions and pins.
     pub async fn messages_at(&self, room: RoomId, seqs: &[u64]) -> Result<(Vec<Event>, Vec<Event>), store::Error> {
-        let tail = self.tail(room).await?;
-        let floor = self.floor_for(room, seqs.iter().copied().min().unwrap_or(u64::MAX), &tail).await?;
+        let (from, to) = (seqs.iter().copied().min().unwrap_or(u64::MAX), seqs.iter().copied().max().unwrap_or(0));
+        let tail = self.tail_excerpt(room, from, to).await?;
+        let floor = self.floor_for(room, from, &tail).await?;
         let (mut messages, mut annotations) = (Vec::new(), Vec::new());
         for chunk in seqs.chunks(CHUNK) {
             let ranges: Vec<Range> = chunk.iter().map(|seq| Range::one(HistoryRow::key_of(room, *seq))).collect();

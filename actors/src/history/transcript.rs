@@ -77,7 +77,7 @@ impl Reader {
         if other_events == 0 {
             return Ok((Vec::new(), messages.len()));
         }
-        let tail = self.tail(room).await?;
+        let tail = self.tail_outline(room).await?;
         if other_events <= SINGLE_SCAN_EVENTS_MAX {
             return Ok((self.all_annotations(room, oldest.seq, newest, &tail).await?, messages.len()));
         }

@@ -86,7 +86,7 @@ pub(super) fn last_membership(user: UserId, tail: &[Arc<Event>]) -> Option<(Opti
 impl Reader {
     /// Returns `None` if the room does not exist.
     pub async fn view(&self, room: RoomId) -> Result<Option<View>, store::Error> {
-        let tail = self.tail(room).await?;
+        let tail = self.tail_outline(room).await?;
         let stored = match tail.first().map(|e| &e.body) {
             Some(EventBody::Created { .. }) => None,
             _ => self.stored_view(room).await?,
@@ -146,7 +146,7 @@ impl Reader {
 
     /// Returns the user's role as of all applied events.
     pub async fn role(&self, room: RoomId, user: UserId) -> Result<Option<Role>, store::Error> {
-        self.role_with_tail(room, user, &self.tail(room).await?).await
+        self.role_with_tail(room, user, &self.tail_outline(room).await?).await
     }
 
     /// Returns whether all `users` are members, according to an owner with this level of confirmation.
@@ -175,7 +175,7 @@ impl Reader {
 
     /// Returns the members after `after`, ordered by ID, including changes in the tail.
     pub async fn members(&self, room: RoomId, after: Option<UserId>, limit: usize) -> Result<Vec<(UserId, Role)>, store::Error> {
-        let tail = self.tail(room).await?;
+        let tail = self.tail_outline(room).await?;
         let from = after.map(|user| [user.as_bytes().as_slice(), &[0]].concat()).unwrap_or_default();
         // Each tail event may remove one row from the page, so that many extra rows are read.
         let range = Range::all(MemberRow::key_of(room, UserId::default()), limit + tail.len()).from(from);

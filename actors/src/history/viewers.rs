@@ -19,7 +19,7 @@ impl Reader {
 
     /// Like [`Self::access`], with the seq of the event that set it, or 0 if none did.
     pub(crate) async fn access_with_seq(&self, room: RoomId) -> Result<(u64, RoomAccess), Error> {
-        let tail = self.tail(room).await?;
+        let tail = self.tail_outline(room).await?;
         if let Some(changed) = tail.iter().rev().find_map(|event| Some((event.seq, access_after(event)?))) {
             return Ok(changed);
         }

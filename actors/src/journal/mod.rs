@@ -23,6 +23,7 @@ mod failures;
 mod heads;
 mod mailbox;
 mod memberships;
+mod room_tail;
 mod tail;
 
 pub use block::weight;

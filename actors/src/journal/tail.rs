@@ -3,13 +3,14 @@
 //! Readers take the tail first and history second: an event that leaves the tail in between is in history by then.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::RwLock;
 use schema::hash::FastMap;
 use schema::peer::PeerResponse;
-use schema::{Event, RoomId, SlotId};
+use schema::{Cmid, Event, RoomId, SlotId};
 use tokio::sync::{MutexGuard, watch};
 use tokio::time::Instant;
 
@@ -18,6 +19,7 @@ use super::budget::TailBudget;
 use super::failures::LastFailure;
 use super::heads::HeadCache;
 use super::memberships::Memberships;
+use super::room_tail::RoomTail;
 
 /// A former owner reports its watermark only for this long, because other owners may have written much since.
 const WATERMARK_TTL: Duration = Duration::from_secs(10);
@@ -57,7 +59,7 @@ struct Inner {
     /// A block number and the room heads as of that block, received from the previous owner for the next `open`.
     handover: Option<(u64, Vec<(RoomId, u64)>)>,
     blocks: BTreeMap<u64, Vec<Arc<Event>>>,
-    rooms: FastMap<RoomId, Vec<Arc<Event>>>,
+    rooms: FastMap<RoomId, RoomTail>,
     events: usize,
     bytes: usize,
 }
@@ -194,7 +196,7 @@ impl Tail {
         for event in &events {
             self.memberships.add(event);
             inner.heads.raise(event.room, event.seq);
-            inner.rooms.entry(event.room).or_default().push(event.clone());
+            inner.rooms.entry(event.room).or_default().push(event);
         }
         inner.upto = inner.upto.max(block);
         inner.blocks.insert(block, events);
@@ -202,8 +204,19 @@ impl Tail {
 
     /// Returns the room's applied events above the watermark, in order, if the slot is served under this grant.
     pub fn room_events(&self, room: RoomId, grant: u64) -> Option<Vec<Arc<Event>>> {
+        self.read_room(room, grant, |tail| tail.events().to_vec())
+    }
+    /// Like `room_events`, but of the plain messages outside `messages` it includes at most the first and the last event.
+    pub(crate) fn room_excerpt(&self, room: RoomId, grant: u64, messages: &Range<u64>) -> Option<Vec<Arc<Event>>> {
+        self.read_room(room, grant, |tail| tail.excerpt(messages))
+    }
+    /// Looks for the room's event with this request id, if the slot is served under this grant.
+    pub(crate) fn find_request(&self, room: RoomId, grant: u64, cmid: Cmid) -> Option<Option<Arc<Event>>> {
+        self.read_room(room, grant, |tail| tail.find(cmid).cloned())
+    }
+    fn read_room<T: Default>(&self, room: RoomId, grant: u64, read: impl FnOnce(&RoomTail) -> T) -> Option<T> {
         let inner = self.inner.read();
-        (inner.grant == Some(grant)).then(|| inner.rooms.get(&room).cloned().unwrap_or_default())
+        (inner.grant == Some(grant)).then(|| inner.rooms.get(&room).map(read).unwrap_or_default())
     }
 
     pub fn is_open(&self, grant: u64) -> bool {
@@ -213,7 +226,8 @@ impl Tail {
     /// Returns the heads of the rooms that have events in the tail, if the slot is served under this grant.
     pub fn room_heads(&self, grant: u64) -> Option<Vec<(RoomId, u64)>> {
         let inner = self.inner.read();
-        (inner.grant == Some(grant)).then(|| inner.rooms.iter().filter_map(|(room, events)| Some((*room, events.last()?.seq))).collect())
+        (inner.grant == Some(grant))
+            .then(|| inner.rooms.iter().filter_map(|(room, tail)| Some((*room, tail.events().last()?.seq))).collect())
     }
 
     /// Returns the events of the oldest blocks and the number of the last of them. Takes whole blocks until it has `events_min` events.
@@ -246,9 +260,9 @@ impl Tail {
             last.insert(event.room, event.seq);
         }
         for (room, seq) in last {
-            if let Some(events) = inner.rooms.get_mut(&room) {
-                events.drain(..events.partition_point(|e| e.seq <= seq));
-                if events.is_empty() {
+            if let Some(tail) = inner.rooms.get_mut(&room) {
+                tail.drop_through(seq);
+                if tail.events().is_empty() {
                     inner.rooms.remove(&room);
                 }
             }

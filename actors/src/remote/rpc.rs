@@ -1,5 +1,6 @@
 //! Handles RPC requests from other nodes.
 
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -7,7 +8,7 @@ use cluster::NodeId;
 use schema::peer::{PeerRequest, PeerResponse};
 use schema::{Event, RoomId, SlotId, UserId};
 
-use crate::history::{Confirmation, Reader};
+use crate::history::{ALL_MESSAGES, Confirmation, Reader};
 use crate::remote::Inbound;
 use crate::routing::FRAME_BYTES;
 use crate::session::Attachment;
@@ -34,15 +35,9 @@ pub async fn handle_request(ctx: &Arc<Inbound>, from: NodeId, table: u64, reques
         }
     }
     match request {
-        PeerRequest::Tail { room, after, sure } => {
-            let mut page = serve_tail(&ctx.reader, (room, after), table, if sure { Confirmation::Now } else { Confirmation::Lately }).await;
-            if let PeerResponse::Tail { head, .. } = &mut page {
-                *head = Some(room)
-                    .filter(|room| ctx.reader.is_room_caught_up(*room))
-                    .and_then(|room| ctx.subscribers.view(room))
-                    .map(|view| view.head);
-            }
-            page
+        PeerRequest::Tail { room, after, sure } => serve_tail_and_head(ctx, (room, after), ALL_MESSAGES, table, sure).await,
+        PeerRequest::TailExcerpt { room, after, sure, messages: (start, end) } => {
+            serve_tail_and_head(ctx, (room, after), start..end, table, sure).await
         }
         PeerRequest::View { room } => serve_view(ctx, room, table).await,
         PeerRequest::Receipts { room } => {
@@ -93,15 +88,35 @@ pub async fn handle_request(ctx: &Arc<Inbound>, from: NodeId, table: u64, reques
     }
 }
 
+async fn serve_tail_and_head(ctx: &Inbound, (room, after): (RoomId, u64), messages: Range<u64>, table: u64, sure: bool) -> PeerResponse {
+    let confirmation = if sure { Confirmation::Now } else { Confirmation::Lately };
+    let mut page = serve_excerpt(&ctx.reader, (room, after), messages, table, confirmation).await;
+    if let PeerResponse::Tail { head, .. } = &mut page {
+        *head =
+            Some(room).filter(|room| ctx.reader.is_room_caught_up(*room)).and_then(|room| ctx.subscribers.view(room)).map(|view| view.head);
+    }
+    page
+}
+
 /// Returns a page of the room's tail after seq `after`. `table` is the caller's table version.
 pub async fn serve_tail(reader: &Reader, (room, after): (RoomId, u64), table: u64, confirmation: Confirmation) -> PeerResponse {
+    serve_excerpt(reader, (room, after), ALL_MESSAGES, table, confirmation).await
+}
+
+async fn serve_excerpt(
+    reader: &Reader,
+    (room, after): (RoomId, u64),
+    messages: Range<u64>,
+    table: u64,
+    confirmation: Confirmation,
+) -> PeerResponse {
     let slot = reader.slot(room);
     if !reader.wait_until_served(slot, table, SERVING_TIMEOUT).await
         || !matches!(reader.confirm_ownership(slot, confirmation).await, Ok(true))
     {
         return PeerResponse::Elsewhere;
     }
-    reader.local_tail(room).map_or(PeerResponse::Elsewhere, |tail| tail_page(&tail, after))
+    reader.local_excerpt(room, &(messages.start.max(after)..messages.end)).map_or(PeerResponse::Elsewhere, |tail| tail_page(&tail, after))
 }
 
 fn serve_memberships(ctx: &Inbound, from: NodeId, user: UserId, others: Vec<UserId>) -> PeerResponse {

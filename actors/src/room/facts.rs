@@ -54,7 +54,7 @@ pub async fn fetch_fact(reader: &Reader, room: RoomId, need: Need) -> Result<Fac
         }
         Need::Search { upto, user, cmid, by_key: true, .. } => {
             // An event whose key row is not projected yet is still in the tail.
-            let found = reader.local_tail(room).ok_or_else(moved_error)?.into_iter().find(|e| e.cmid == cmid);
+            let found = reader.find_in_local_tail(room, cmid).ok_or_else(moved_error)?;
             if found.is_some() {
                 return Ok(Fact::Searched { upto, found, prev_found: false });
             }

@@ -26,7 +26,7 @@ pub fn canonical_emoji(emoji: &str) -> Option<&'static str> {
 /// Each reaction that the user has added to or removed from the message, and whether it is on.
 pub(super) async fn of_user(reader: &Reader, room: RoomId, target: u64, user: UserId) -> Result<Vec<(String, bool)>, store::Error> {
     // The tail is read first, because projection moves events from it to the store.
-    let tail = reader.tail(room).await?;
+    let tail = reader.tail_outline(room).await?;
     let prefix = Annotation::key_of(room, target, &[b"r", user.as_bytes().as_slice()].concat());
     let range = Range::all(prefix.clone(), SPELLINGS_MAX).to([&prefix.sort[..], &[u8::MAX]].concat()).from(prefix.sort);
     let mut stored = reader.records.list::<Annotation>(range).await?;

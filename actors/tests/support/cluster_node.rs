@@ -135,7 +135,10 @@ impl ClusterNode {
 
     /// Waits until this node has requested the room's tail from a peer.
     pub async fn wait_for_tail_request(&self, room: RoomId) {
-        let is_match = |(_, request): &(NodeId, PeerRequest)| matches!(request, PeerRequest::Tail { room: id, .. } if *id == room);
+        let is_match = |(_, request): &(NodeId, PeerRequest)| match request {
+            PeerRequest::Tail { room: id, .. } | PeerRequest::TailExcerpt { room: id, .. } => *id == room,
+            _ => false,
+        };
         self.traffic.requests.subscribe().wait_for(|requests| requests.iter().any(is_match)).await.expect("the recorder is alive");
     }
 

@@ -20,6 +20,9 @@ pub enum PeerRequest {
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         sure: bool,
     },
+    /// Like `Tail`, from feature level 2. The response, `Tail`, may omit messages without mentions whose seq is outside the half-open range
+    /// `messages`, except for the tail's first and last event.
+    TailExcerpt { room: RoomId, after: u64, sure: bool, messages: (u64, u64) },
     /// To a room's owner: returns the room's summary as last broadcast to its subscribers.
     View { room: RoomId },
     /// To a room's owner: returns the recent read receipts. Any node can read older ones from the store.

@@ -138,6 +138,7 @@ fn requests() -> Vec<(&'static str, PeerRequest)> {
     let (room, user) = (room(), ann());
     samples!(PeerRequest {
         Tail "tail" => PeerRequest::Tail { room, after: 41, sure: false },
+        TailExcerpt "tail_excerpt" => PeerRequest::TailExcerpt { room, after: 41, sure: true, messages: (50, 60) },
         Tail "tail_sure" => PeerRequest::Tail { room, after: 41, sure: true },
         View "view" => PeerRequest::View { room },
         Receipts "receipts" => PeerRequest::Receipts { room },

@@ -159,7 +159,9 @@ impl Node {
         let (reader, overstates_watermark) = (self.reader.clone(), self.env.has(Bug::HandoverWatermarkTooHigh));
         out.tasks.push(Box::pin(async move {
             let response = match from_msgpack(&body) {
-                Ok(PeerRequest::Tail { room, after, .. }) => serve_tail(&reader, (room, after), table, Confirmation::Lately).await,
+                Ok(PeerRequest::Tail { room, after, .. } | PeerRequest::TailExcerpt { room, after, .. }) => {
+                    serve_tail(&reader, (room, after), table, Confirmation::Lately).await
+                }
                 Ok(PeerRequest::HandOver { slot }) => match serve_handover(&reader, slot) {
                     peer::PeerResponse::HandOver { block, heads, .. } if overstates_watermark => {
                         peer::PeerResponse::HandOver { block, heads, watermark: Some(block) }

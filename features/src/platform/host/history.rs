@@ -46,7 +46,7 @@ impl Host {
 
     /// `kinds` are keys of `Event::annotation_key`. The tail is read first, because projection moves events from it to the store.
     async fn last_annotation(&self, room: RoomId, seq: u64, kinds: Vec<Vec<u8>>) -> Result<Option<Event>, Error> {
-        let tail = self.node.reader().tail(room).await?;
+        let tail = self.node.reader().tail_outline(room).await?;
         let recent = tail.iter().rfind(|event| event.annotation_key().is_some_and(|(target, kind)| target == seq && kinds.contains(&kind)));
         if let Some(event) = recent {
             return Ok(Some(Event::clone(event)));

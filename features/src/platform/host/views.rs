@@ -47,7 +47,7 @@ impl Host {
     /// `None` if events that the view lacks have left the tail.
     async fn catch_up(&self, room: RoomId, mut view: View) -> Result<Option<View>, Error> {
         let reader = self.node.reader();
-        let tail = reader.tail(room).await?;
+        let tail = reader.tail_outline(room).await?;
         let is_contiguous = match tail.first() {
             Some(first) => first.seq <= view.head + 1,
             None => {
