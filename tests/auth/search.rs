@@ -65,6 +65,11 @@ async fn a_search_reads_few_rows_and_finds_rare_names_and_colleagues_among_thous
         }
     }
 
+    store.take_reads();
+    let query = UserQuery { text: String::new(), among: Some([colleague].into()), order: UserOrder::NameAfter(String::new()), limit: 20 };
+    assert_eq!(auth.search(query).await.unwrap().len(), 1);
+    assert!(store.take_reads() <= 2, "a tenant's user list reads only its own users");
+
     let (mut after, mut names) = (Some(String::new()), Vec::new());
     while let Some(cursor) = after {
         let page = auth.search_page("o", &cursor, 500).await.unwrap();

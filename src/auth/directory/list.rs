@@ -2,6 +2,7 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use schema::UserId;
 use schema::record::User;
 
 use super::Filter;
@@ -38,16 +39,23 @@ impl Auth {
 
     /// `limit` must not be 0.
     pub(super) async fn page(&self, filter: &Filter, after: &str, limit: usize) -> Result<UserPage, Error> {
-        if filter.text.len() > 1 && self.is_index_complete().await? {
-            let candidates = self.candidates(&filter.text, SHARD_ROWS).await?;
-            if candidates.is_complete {
-                let mut users = self.matching(filter, &candidates.users).await?;
-                users.retain(|user| user.name.to_ascii_lowercase().as_str() > after);
-                users.sort_by_cached_key(|user| user.name.to_ascii_lowercase());
-                return Ok(cut(users, limit));
-            }
+        let Some(candidates) = self.all_candidates(filter).await? else { return self.walk(filter, after, limit).await };
+        let mut users = self.matching(filter, &candidates).await?;
+        users.retain(|user| user.name.to_ascii_lowercase().as_str() > after);
+        users.sort_by_cached_key(|user| user.name.to_ascii_lowercase());
+        Ok(cut(users, limit))
+    }
+
+    /// Users that include every match, if the scope or the index narrows them down.
+    async fn all_candidates(&self, filter: &Filter) -> Result<Option<Vec<UserId>>, Error> {
+        if let Some(scope) = &filter.among {
+            return Ok(Some(scope.iter().copied().collect()));
         }
-        self.walk(filter, after, limit).await
+        if filter.text.len() <= 1 || !self.is_index_complete().await? {
+            return Ok(None);
+        }
+        let candidates = self.candidates(&filter.text, SHARD_ROWS).await?;
+        Ok(candidates.is_complete.then_some(candidates.users))
     }
 
     /// Reads users in order, without the index.
