@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use quick_cache::sync::Cache;
-use schema::record::{AuthorSpan, Record};
+use schema::record::{AuthorSpan, Record, RoomFloor};
 use schema::{Event, EventBody, RoomId, UserId};
 use store::{Range, RecordsExt, Write};
 
@@ -62,8 +62,9 @@ impl Consumer for Indexer {
             self.known.insert(span, ());
         }
         // The purge that a floor starts must not be followed by a write of the spans below it.
-        if events.iter().any(|event| matches!(event.body, EventBody::HistoryDropped { .. })) {
-            self.flush().await?;
+        if let Some(floor) = events.iter().rev().find_map(|event| RoomFloor::of(event)) {
+            let first_kept = floor.through / AuthorSpan::EVENTS;
+            self.buffered.lock().retain(|span| span.room != room || span.span >= first_kept || *span == span.bucket_start());
         }
         Ok(self.waker.handle(room, events).await?)
     }

@@ -6,11 +6,12 @@ use anyhow::Context;
 use schema::client::RoomCommand;
 use schema::fate::Removal;
 use schema::level::FeatureLevel;
-use schema::record::{DroppedEvents, DroppedRequests, RetentionRow};
+use schema::record::{BackupHold, DroppedEvents, DroppedRequests, RetentionRow};
 use schema::{ErrorCode, Event, RoomId};
 use store::{RecordsExt, Write};
 
 use super::Retention;
+use crate::now_ms;
 
 /// A room's newest messages expire with `delete` events, which clients below protocol level 4 need to drop their copies.
 /// The released SDKs hold at most this many events of a room.
@@ -30,24 +31,55 @@ pub(super) fn expired_prefix(row: &RetentionRow) -> u64 {
     row.expired.first().filter(|range| range.after_ordinal == 0).map_or(0, |range| range.seq)
 }
 
+/// The outcome of one attempt to raise a floor.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Raise {
+    Finished,
+    /// The floor has risen, through this attempt or another, and may rise further.
+    Unfinished,
+    HeldByBackup,
+}
+
 impl Retention {
-    /// Drops the old messages up to `to`. Every message up to it must have expired.
+    /// Drops the old messages up to `to`, unless floors cannot rise at the moment. Every message up to it must have expired.
     pub(super) async fn drop_old_messages(&self, room: RoomId, to: u64, last_ordinal: u64) -> anyhow::Result<()> {
-        while self.raise_floor(room, (to, last_ordinal), STEP_EVENTS_MAX).await? {}
+        while self.raise_floor(room, (to, last_ordinal), STEP_EVENTS_MAX).await? == Raise::Unfinished {}
         Ok(())
     }
 
-    /// Drops the events before the room's first remaining message.
-    pub(super) async fn drop_deleted_prefix(&self, room: RoomId) -> anyhow::Result<()> {
-        while self.raise_floor(room, (0, 0), STEP_EVENTS_MIN).await? {}
-        Ok(())
+    /// Drops one step of the events before the room's first remaining message.
+    pub(super) async fn drop_deleted_prefix(&self, room: RoomId) -> anyhow::Result<Raise> {
+        self.raise_floor(room, (0, 0), STEP_EVENTS_MIN).await
+    }
+
+    /// The room's floor, if `drop_deleted_prefix` has enough events to drop.
+    pub(super) async fn raisable_floor(&self, room: RoomId) -> anyhow::Result<Option<u64>> {
+        if !self.host.has_level(FeatureLevel::SCALABLE_FEATURES) {
+            return Ok(None);
+        }
+        let floor = self.host.floor(room).await?.through;
+        if self.host.room(room).await?.is_none_or(|view| view.head < floor + STEP_EVENTS_MIN) {
+            return Ok(None);
+        }
+        let events = self.host.events(room, floor + 1, floor + STEP_EVENTS_MIN).await?;
+        Ok(events.iter().all(|event| can_drop(event, (0, 0))).then_some(floor))
+    }
+
+    /// The time until which an online backup of a database holds all floors. Such a backup copies the tables one by one and the journals
+    /// to the end, so it could otherwise contain a floor without the description of the events below it.
+    pub(super) async fn backup_hold(&self) -> Result<Option<u64>, store::Error> {
+        let hold = self.host.records().fetch::<BackupHold>(BackupHold::key_of()).await?;
+        Ok(hold.map(|(hold, _)| hold.until).filter(|until| *until > now_ms()))
     }
 
     /// Passes events without text, and any event up to the seq and the ordinal in `expired`. A step shorter than `step_min` is taken only
-    /// if it removes a message. Returns whether the floor may rise further.
-    async fn raise_floor(&self, room: RoomId, expired: (u64, u64), step_min: u64) -> anyhow::Result<bool> {
+    /// if it removes a message.
+    async fn raise_floor(&self, room: RoomId, expired: (u64, u64), step_min: u64) -> anyhow::Result<Raise> {
         if !self.host.has_level(FeatureLevel::SCALABLE_FEATURES) {
-            return Ok(false);
+            return Ok(Raise::Finished);
+        }
+        if self.backup_hold().await?.is_some() {
+            return Ok(Raise::HeldByBackup);
         }
         let floor = self.host.floor(room).await?;
         let head = self.host.room(room).await?.context("the room does not exist")?.head;
@@ -66,17 +98,26 @@ impl Retention {
             }
         }
         if !has_messages && through - floor.through < step_min {
-            return Ok(false);
+            return Ok(Raise::Finished);
         }
         // If another sweep has raised the floor meanwhile, some of the events were placeholders and must not be described.
         self.host.read_barrier(room).await?;
         if self.host.floor(room).await? != floor {
-            return Ok(true);
+            return Ok(Raise::Unfinished);
         }
         self.host.write_durably(writes).await?;
+        // A backup that starts after this check finds the description.
+        if self.backup_hold().await?.is_some() {
+            return Ok(Raise::HeldByBackup);
+        }
+        // Of the attempts that waited for the barrier together, one event is enough.
+        if self.host.floor(room).await? != floor {
+            return Ok(Raise::Unfinished);
+        }
         match self.host.submit_repeatable(room, RoomCommand::DropHistory { through, ordinal }).await? {
-            Ok(_) => Ok(through == floor.through + STEP_EVENTS_MAX),
-            Err(rejected) if rejected.0.code == ErrorCode::OutOfOrder => Ok(true),
+            Ok(_) if through == floor.through + STEP_EVENTS_MAX => Ok(Raise::Unfinished),
+            Ok(_) => Ok(Raise::Finished),
+            Err(rejected) if rejected.0.code == ErrorCode::OutOfOrder => Ok(Raise::Unfinished),
             Err(rejected) => Err(rejected.into()),
         }
     }

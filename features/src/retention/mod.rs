@@ -5,6 +5,7 @@
 
 mod backfill;
 mod floor;
+mod floor_jobs;
 mod plan;
 mod purge;
 mod sweep;
@@ -41,14 +42,6 @@ enum Task {
         workspace: RoomId,
         after: RoomId,
     },
-    /// Free the rows that the `history_dropped` event at `seq` announced.
-    Purge {
-        room: RoomId,
-        seq: u64,
-        after: u64,
-        through: u64,
-        is_repeat: bool,
-    },
 }
 
 #[derive(Clone)]
@@ -64,7 +57,7 @@ impl Retention {
 
     /// Deletes expired messages until the future is dropped.
     pub async fn work(self) {
-        tokio::join!(jobs::run(self.queue.clone(), self.clone()), self.backfill());
+        tokio::join!(jobs::run(self.queue.clone(), self.clone()), self.run_floor_jobs(), self.backfill());
     }
 
     pub async fn policy(&self, user: UserId, room: RoomId) -> Result<RetentionPolicy, Error> {

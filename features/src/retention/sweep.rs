@@ -12,6 +12,7 @@ use schema::wire::from_msgpack;
 use store::{Put, Range, RecordsExt, Write};
 use tokio::time::Instant;
 
+use super::floor_jobs::FloorTask;
 use super::wake::POLL_FOR_MS;
 use super::{Retention, Task, floor, plan};
 use crate::jobs::{Handler, Job};
@@ -22,15 +23,11 @@ const PAGE_CHANNELS: usize = 100;
 /// A room with a backlog yields to other rooms after this long.
 const TIME_SLICE: Duration = Duration::from_secs(2);
 const YIELD_MS: u64 = 500;
-/// How often a purge checks whether its event is projected.
-const PURGE_POLL_MS: u64 = 2_000;
-/// A purge is repeated once, for rows that a replaced node or a concurrent erasure wrote after it.
-const PURGE_REPEAT_MS: u64 = 15 * 60_000;
 /// The signal whose data is the room's expired ranges as JSON. Clients lower their unread counts with it.
 const EXPIRED_SIGNAL: &str = "expired";
 
 impl Handler for Retention {
-    /// Each step of a floor waits for the store's write barrier.
+    /// Dropping old messages waits for the store's write barrier.
     const TIMEOUT: Duration = Duration::from_secs(600);
 
     async fn run(&self, job: &Job) -> anyhow::Result<()> {
@@ -38,14 +35,6 @@ impl Handler for Retention {
             Task::Sweep(room) => self.sweep(room, 0).await,
             Task::Wake(room) => self.sweep(room, now_ms() + POLL_FOR_MS).await,
             Task::WakeChannels { workspace, after } => self.wake_channels(workspace, after).await,
-            task @ Task::Purge { room, seq, after, through, is_repeat } => {
-                if !self.host.purge_dropped(room, seq, after, through).await? {
-                    self.schedule(now_ms() + PURGE_POLL_MS, task).await?;
-                } else if !is_repeat {
-                    self.schedule(now_ms() + PURGE_REPEAT_MS, Task::Purge { room, seq, after, through, is_repeat: true }).await?;
-                }
-                Ok(())
-            }
         }
     }
 }
@@ -75,6 +64,10 @@ impl Retention {
             let now = now_ms();
             let next = self.plan(&mut row, now).await?;
             let continues = next == Some(now) && Instant::now() < deadline;
+            let may_raise = next != Some(now) && floor::expired_prefix(&row) > 0;
+            let raisable = if may_raise { self.raisable_floor(room).await? } else { None };
+            let held_until = if raisable.is_some() { self.backup_hold().await? } else { None };
+            let next = next.into_iter().chain(held_until).min();
             // A stored job that is due soon enough replaces this one, so duplicate jobs die out.
             let needs_job = |due: &u64| row.due <= now || row.due > *due;
             if !continues && let Some(due) = next.map(|due| due.max(now_ms() + YIELD_MS)).filter(needs_job) {
@@ -83,9 +76,8 @@ impl Retention {
             }
             let is_saved = row == stored || matches!(self.host.records().store(&row, expect).await?, Put::Done { .. });
             if is_saved && !continues {
-                // Last, because it may wait for the write barrier, which must not delay the next expiry.
-                if next != Some(now) && floor::expired_prefix(&row) > 0 {
-                    self.drop_deleted_prefix(room).await?;
+                if let Some(from) = raisable.filter(|_| held_until.is_none()) {
+                    self.schedule_floor_task(0, FloorTask::Raise { room, from }).await?;
                 }
                 return Ok(());
             }

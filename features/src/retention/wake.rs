@@ -7,6 +7,7 @@ use schema::{Event, EventBody, RoomId};
 use store::Expect;
 use tokio::time::Instant;
 
+use super::floor_jobs::FloorTask;
 use super::{Retention, Task};
 use crate::platform::cache::Expiring;
 
@@ -48,7 +49,8 @@ impl Waker {
                     true
                 }
                 &EventBody::HistoryDropped { after, through, .. } => {
-                    self.retention.schedule(0, Task::Purge { room, seq: event.seq, after, through, is_repeat: false }).await?;
+                    let purge = FloorTask::Purge { room, seq: event.seq, after, through, is_repeat: false };
+                    self.retention.schedule_floor_task(0, purge).await?;
                     false
                 }
                 // Every wake stores the row, also in a channel that only inherits its policy.

@@ -2,11 +2,12 @@
 
 use std::sync::Arc;
 
-use schema::record::{HistoryRow, Record, ThreadReplyRow};
+use schema::record::{HistoryRow, Key, Record, ThreadReplyRow, ThreadRow};
 use schema::{Event, EventBody, limits};
 use store::{Error, Range, RecordsExt, Write};
 
 use super::Threads;
+use crate::platform::rows;
 
 const REPLIES_PER_WRITE: usize = 64;
 
@@ -39,8 +40,18 @@ impl Threads {
     /// Their deletions must be counted already.
     pub(super) async fn purge_replies(&self, replies: &[ThreadReplyRow]) -> Result<(), Error> {
         for part in replies.chunks(REPLIES_PER_WRITE) {
-            let keys = part.iter().flat_map(|reply| [reply.key(), ThreadReplyRow::key_by_seq(reply.room, reply.seq)]);
-            let writes: Vec<Write> = keys.map(Write::purge).collect();
+            let thread_keys: Vec<Key> = part.iter().map(|reply| ThreadRow::key_of(reply.room, reply.root)).collect();
+            let number_keys: Vec<Key> = part.iter().map(Record::key).collect();
+            let threads = rows::get_all::<ThreadRow>(&self.host, thread_keys).await?;
+            let holders = rows::get_all::<ThreadReplyRow>(&self.host, number_keys).await?;
+            let mut writes = Vec::new();
+            for ((reply, thread), holder) in part.iter().zip(threads).zip(holders) {
+                // A number that only an interrupted batch gave to the reply belongs to a later reply, which may not exist yet.
+                if thread.is_some_and(|thread| reply.number <= thread.posted) && holder.is_some_and(|holder| holder.seq == reply.seq) {
+                    writes.push(Write::purge(reply.key()));
+                }
+                writes.push(Write::purge(ThreadReplyRow::key_by_seq(reply.room, reply.seq)));
+            }
             self.host.records().put_many(writes).await?;
         }
         Ok(())

@@ -5,15 +5,20 @@ use std::sync::Arc;
 use features::privacy::Indexer;
 use features::retention::Retention;
 use features::server_api::batch::{self, Item};
+use features::threads::Threads;
 use features::{Host, feed};
 use schema::client::RoomCommand;
 use schema::event::Origin;
-use schema::record::{Annotation, AuthorSpan, EXPIRED_REASON, ExpiredRange, HistoryRow, Key, MentionRow, Record, RetentionRow};
+use schema::record::{
+    Annotation, AuthorSpan, BackupHold, EXPIRED_REASON, ExpiredRange, HistoryRow, Key, MentionRow, Record, RetentionRow, RoomFloor,
+    ThreadReplyRow,
+};
 use schema::rest::{Committed, UpdateRetention};
 use schema::{Cmid, ErrorCode, Event, EventBody, RoomId, UserId};
 use store::{Expect, Range, RecordsExt, Write};
 use uuid::Uuid;
 
+use crate::chat;
 use crate::fixture::{self, Cluster, until};
 
 /// The fixture creates rooms as this user.
@@ -80,6 +85,13 @@ impl Room {
             self.cluster.project();
             self.run(self.host().floor(self.id)).unwrap().through >= seq && !self.has_row(HistoryRow::key_of(self.id, seq))
         });
+    }
+    /// Expires the messages before `kept` without a floor. All events after the first must be messages.
+    fn expire_as_earlier_release(&self, kept: u64) {
+        self.run(self.host().delete_messages(self.id, &Vec::from_iter(2..kept), Some(EXPIRED_REASON))).unwrap();
+        let expired = vec![ExpiredRange { after: 0, after_ordinal: 0, seq: kept - 1, ordinal: kept - 2 }];
+        let row = RetentionRow { room: self.id, cursor: kept - 1, expired, ..RetentionRow::default() };
+        self.run(self.host().records().store(&row, Expect::Absent)).unwrap();
     }
     fn fail_over(&mut self) {
         self.cluster.kill(0);
@@ -165,13 +177,42 @@ fn a_quiet_room_that_an_earlier_release_expired_gets_a_floor_below_its_first_mes
     let room = Room::new();
     room.post_many(100);
     let kept = room.send_new(post("stays")).seq;
-    room.run(room.host().delete_messages(room.id, &Vec::from_iter(2..kept), Some(EXPIRED_REASON))).unwrap();
-    let expired = vec![ExpiredRange { after: 0, after_ordinal: 0, seq: kept - 1, ordinal: 100 }];
-    let row = RetentionRow { room: room.id, cursor: kept - 1, expired, ..RetentionRow::default() };
-    room.run(room.host().records().store(&row, Expect::Absent)).unwrap();
+    room.expire_as_earlier_release(kept);
     // Without the feed, no message wakes the room.
     room.cluster.nodes[0].runtime.spawn(Retention::new(room.host().clone()).work());
     until("the floor rises", || room.run(room.host().floor(room.id)).unwrap().through > 0);
     assert_eq!(room.run(room.host().floor(room.id)).unwrap().through, kept - 1);
     assert_eq!(room.run(room.host().messages_at(room.id, &[2, kept])).unwrap().0.len(), 1);
+}
+
+#[test]
+fn a_floor_waits_for_the_online_backup_of_a_database() {
+    let room = Room::new();
+    room.post_many(100);
+    let hold = BackupHold { until: features::now_ms() + 5_000 };
+    room.run(room.host().records().store(&hold, Expect::Absent)).unwrap();
+    room.set_max_age(&room.start_retention(), 1);
+    room.until_purged(101);
+    let first = room.history().iter().find_map(|event| RoomFloor::of(event)).unwrap();
+    assert!(first.at >= hold.until);
+}
+
+#[test]
+fn a_floor_keeps_the_reply_that_took_over_the_number_of_a_dropped_one() {
+    let room = Room::new();
+    let (node, threads) = (&room.cluster.nodes[0], Threads::new(room.host().clone()));
+    let root = room.send_new(post("topic")).seq;
+    let seq = chat::reply(node, OWNER, room.id, root);
+    room.post_many(100);
+    let kept = chat::reply(node, OWNER, room.id, root);
+    // An interrupted batch numbered the first reply, which expired before the batch was repeated.
+    let stale = ThreadReplyRow { room: room.id, root, number: 1, seq, deleted: false };
+    let by_seq = ThreadReplyRow::key_by_seq(room.id, seq);
+    room.run(room.host().records().put_many(vec![Write { key: by_seq.clone(), ..Write::put(&stale, 1) }])).unwrap();
+    room.expire_as_earlier_release(kept);
+    node.runtime.spawn(feed::run(room.host().clone(), threads.clone(), feed::Limits::default()));
+    room.start_retention();
+    until("the reply's rows are purged", || !room.has_row(by_seq.clone()));
+    let page = room.run(threads.page(OWNER, room.id, root, None, 10)).unwrap();
+    assert_eq!(page.events.iter().map(|event| event.seq).collect::<Vec<_>>(), [kept]);
 }
