@@ -38,7 +38,11 @@ internal class Authenticator(private val credentials: Credentials, private val h
     private var refresh: String? = null
     private var access: String? = null
     private var expiresAt = 0L
+    private var user: String? = null
     private val renewal = Mutex()
+
+    /** Why the server refused the refresh token. Every later caller gets it too, so that none signs in again with the password. */
+    private var ended: HubbubException? = null
 
     var device: String = UUID.randomUUID().toString()
         private set
@@ -49,6 +53,8 @@ internal class Authenticator(private val credentials: Credentials, private val h
         return renewal.withLock {
             if (access == null || timing.now() >= expiresAt) {
                 val tokens = if (credentials is Credentials.Token) fetch(base, credentials) else renew(base)
+                if (user != null && user != tokens.user) throw userChanged()
+                user = tokens.user
                 access = tokens.access
                 expiresAt = timing.now() + tokens.expiresInS * 1000 - EXPIRY_MARGIN_MS
             }
@@ -95,6 +101,7 @@ internal class Authenticator(private val credentials: Credentials, private val h
     }
 
     private suspend fun renew(base: HttpUrl): Tokens {
+        ended?.let { throw it }
         if (refresh == null) {
             val saved = load()
             device = saved?.device ?: device
@@ -118,7 +125,10 @@ internal class Authenticator(private val credentials: Credentials, private val h
         try {
             return parseTokens(post(base, "refresh", fields("refresh" to refresh, "device" to device)))
         } catch (error: HubbubException) {
-            if (!error.temporary) forget()
+            if (!error.temporary) {
+                ended = error
+                forget()
+            }
             throw error
         }
     }
@@ -185,5 +195,6 @@ private fun readAccessToken(token: String): Tokens? = runCatching {
     val (header, claims) = token.split('.').take(2).map { json.parseToJsonElement(checkNotNull(it.decodeBase64()).utf8()).jsonObject }
     check(header.getValue("typ").jsonPrimitive.content == "at+jwt" && claims.getValue("aud").jsonPrimitive.content == "hubbub")
     check("login" in claims && "device" in claims)
-    Tokens(token, claims.getValue("exp").jsonPrimitive.long - claims.getValue("iat").jsonPrimitive.long)
+    val lifetimeS = claims.getValue("exp").jsonPrimitive.long - claims.getValue("iat").jsonPrimitive.long
+    Tokens(token, lifetimeS, user = claims["sub"]?.jsonPrimitive?.content)
 }.getOrNull()

@@ -9,7 +9,8 @@ package hubbub
  *   `user_changed`, `protocol_error` and `closed`.
  * @property temporary Whether the same operation can succeed later. The client retries such failures itself.
  * @property retryAfterMs The delay that the server asked for, in milliseconds.
- * @property reason Which restriction caused a `forbidden`, such as `banned`, `timed_out` or `slow_mode`. */
+ * @property reason Which restriction caused a `forbidden`, such as `banned`, `timed_out` or `slow_mode`.
+ */
 public class HubbubException internal constructor(
     public val code: String,
     detail: String,
@@ -18,6 +19,8 @@ public class HubbubException internal constructor(
     cause: Throwable? = null,
     public val reason: String? = null,
 ) : Exception("$code: $detail", cause)
+
+internal fun userChanged(): HubbubException = HubbubException("user_changed", "the token is another user's; create a new client")
 
 internal fun offline(detail: String, retryAfterMs: Long? = null, cause: Throwable? = null): HubbubException =
     HubbubException("offline", detail, true, retryAfterMs, cause)

@@ -182,7 +182,7 @@ internal class Session(val isAnonymous: Boolean, saved: Positions?, private val 
 
     private fun ready(socket: Socket, ready: Ready) {
         // Queued messages must not be sent under another user's name.
-        if (user != null && user != ready.user) throw HubbubException("user_changed", "the token is another user's; create a new client")
+        if (user != null && user != ready.user) throw userChanged()
         user = ready.user
         if (delivery.ready(ready, joinsSince)) reset(ready.installation)
         clockOffset = ready.now - timing.now()

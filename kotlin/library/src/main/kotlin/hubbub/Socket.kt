@@ -154,7 +154,10 @@ internal class Socket(val scope: CoroutineScope, http: OkHttpClient, base: HttpU
             "error" -> {
                 val error = body.decode<ErrorFrame>().toException()
                 retryAfterMs = error.retryAfterMs
-                complete(body.decode<Reply>().id, Result.failure(error))
+                val id = body.decode<Reply>().id
+                // The user is in too many rooms. The close code that follows does not say so.
+                if (!isEstablished && id == 0 && error.code == "too_long") throw error
+                complete(id, Result.failure(error))
             }
             else -> return false
         }

@@ -117,7 +117,9 @@ internal class Page(
         val reachesStart = from <= 1 || messages.values.any { it.ordinal == 1L }
         for (event in (events + marks).sortedBy { it.seq }) {
             event.bodyOf<ChangeBody>("edit")?.let { edit -> messages[edit.target]?.let { messages[it.seq] = it.copy(text = edit.text) } }
-            event.bodyOf<ChangeBody>("edit_custom")?.let { edit -> messages[edit.target]?.let { messages[it.seq] = it.copy(custom = edit.custom) } }
+            event.bodyOf<ChangeBody>("edit_custom")?.let { edit ->
+                messages[edit.target]?.let { messages[it.seq] = it.copy(custom = edit.custom) }
+            }
             event.bodyOf<ChangeBody>("delete")?.let { messages.remove(it.target) }
         }
         return HistoryPage(room, messages.values.toList(), from.takeUnless { reachesStart }, names)
@@ -167,4 +169,9 @@ private val TEMPORARY_CODES =
 internal class Problem(val code: String, val detail: String, val temporary: Boolean)
 
 @Serializable
-internal class Tokens(val access: String, @SerialName("expires_in_s") val expiresInS: Long, val refresh: String? = null)
+internal class Tokens(
+    val access: String,
+    @SerialName("expires_in_s") val expiresInS: Long,
+    val refresh: String? = null,
+    val user: String? = null,
+)

@@ -75,6 +75,35 @@ class ClientTest {
     }
 
     @Test
+    fun `a revocation that the inbox meets first does not cause a new sign-in`() = runTest {
+        val client = connected()
+        server.responses.add(401 to """{"code":"token_expired","detail":"","temporary":false}""")
+        server.responses.add(401 to """{"code":"login_revoked","detail":"","temporary":false}""")
+        assertEquals("login_revoked", errorOf { client.inbox() }.await())
+        socket.closeWith(1001)
+        delay(1_000)
+        assertEquals(listOf("login", "inbox", "refresh"), server.calls.map { it.first })
+        assertEquals("login_revoked", (client.state.value as ConnectionState.Closed).cause?.code)
+    }
+
+    @Test
+    fun `the inbox is not read as another user`() = runTest {
+        for (user in listOf(ME, "another")) server.responses.add(200 to """{"access":"a","user":"$user","expires_in_s":0}""")
+        server.responses.add(200 to """{"rooms":[]}""")
+        val client = connected(Credentials.Token { "jwt" })
+        assertEquals("user_changed", errorOf { client.inbox() }.await())
+    }
+
+    @Test
+    fun `a user in too many rooms gets the server's error`() = runTest {
+        val client = client()
+        delay(1)
+        socket.receive("""{"error":{"id":0,"code":"too_long"}}""")
+        socket.closeWith(4100)
+        assertEquals("too_long", errorOf { client.awaitUser() }.await())
+    }
+
+    @Test
     fun `a refused token is refreshed, and a stored login continues`() = runTest {
         val client = connected()
         socket.closeWith(4101)
