@@ -42,8 +42,9 @@ export async function readHistory(fetchPage: (query: HistoryQuery) => Promise<Pa
     const log = mergeCompactPage(EMPTY_LOG, page);
     const older = page.events.flatMap((event) => {
       const message = chatMessageOf(event);
-      const { edits, deleted } = marksOf(log, event.seq);
+      const { edits, deleted, custom } = marksOf(log, event.seq);
       const edit = edits[edits.length - 1];
+      if (message && custom) message.custom = custom.custom;
       // An encrypted edit has no text.
       return !message || deleted ? [] : { ...message, text: edit && !edit.event ? edit.text : message.text };
     });

@@ -10,8 +10,8 @@ export interface Asking { method?: string; body?: unknown; key?: string; query?:
 export type Ask = <T>(path: string, asking?: Asking) => Promise<T>;
 
 const TIMEOUT_MS = 15_000;
-/** The routes whose GET returns a file: uploads, a document's export and a room's archive. */
-const DOWNLOADS = /^\/v1\/(files\/|rooms\/.+\/(export|archive)(\?|$))/;
+/** The routes that need not return JSON: files, incoming webhooks, a document's export and a room's archive. */
+const DOWNLOADS = /^\/v1\/(files\/|hooks\/|rooms\/.+\/(export|archive)(\?|$))/;
 
 export async function ask<T>(base: string, path: string, access: string | null, asking: Asking = {}): Promise<T> {
   return send(`${base}${path}${queryString(asking.query)}`, {

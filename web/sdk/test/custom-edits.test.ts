@@ -1,6 +1,7 @@
 // How `edit_custom` events change a message.
 
 import { expect, test } from 'vitest';
+import { readHistory } from '../src/chat-message';
 import { mark, NO_MARKS, withCustom } from '../src/marks';
 import type { Event, EventBody } from '../src/types';
 import { MessageList } from '../src/viewer/messages';
@@ -17,6 +18,12 @@ test('the latest edit replaces the data, in any order of arrival', () => {
     expect(withCustom(offer, order.reduce(mark, NO_MARKS))).toEqual({ text: 'Offer', custom: { price: 35 } });
   }
   expect(withCustom(offer, NO_MARKS)).toBe(offer);
+});
+
+test('a page of history has the current data', async () => {
+  const page = { room: 'room', from: 1, to: 1, head: 3, ordinal: 1, events: [event(1, { message: offer })], marks: edits };
+  const { messages } = await readHistory(async () => page, {});
+  expect(messages.map(({ custom }) => custom)).toEqual([{ price: 35 }]);
 });
 
 test("a viewer's message has the current data and does not count as edited", () => {

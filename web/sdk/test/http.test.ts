@@ -105,7 +105,7 @@ test('only the route decides whether a body that is not JSON is a download', asy
     vi.stubGlobal('fetch', async () => new Response('# Notes', { headers }));
     return ask('http://server', path, null);
   };
-  for (const path of ['/v1/rooms/a/documents/b/export?format=markdown', '/v1/rooms/a/archive', '/v1/files/a']) {
+  for (const path of ['/v1/rooms/a/documents/b/export?format=markdown', '/v1/rooms/a/archive', '/v1/files/a', '/v1/hooks/a']) {
     expect(await request(path)).toBeUndefined();
   }
   await expect(request('/v1/me/export', { 'content-disposition': 'attachment' })).rejects.toMatchObject({ code: 'unavailable' });
