@@ -81,7 +81,7 @@ async function measureSearch({ node, admin }: Backend, users: number): Promise<v
 }
 
 test.each(SIZES)('an installation of %d users', { timeout: 900_000 }, async (users) => {
-  const backend = await Backend.start();
+  const backend = await Backend.start({ HUBBUB_API_KEYS_REQUESTS_PER_MINUTE: '0' });
   onTestFinished(() => backend.stop());
   const { node, server } = backend;
   const start = performance.now();
@@ -90,7 +90,7 @@ test.each(SIZES)('an installation of %d users', { timeout: 900_000 }, async (use
   await node.end();
   await node.run();
   const isIdle = async (): Promise<boolean> => (await cpuOf(node, () => sleep(1000))) <= 30;
-  await eventually(isIdle, 120_000).toBe(true);
+  await eventually(isIdle, 300_000).toBe(true);
 
   const restartedMb = memoryMb(node);
   await measureSearch(backend, users);

@@ -4,6 +4,7 @@ import { randomBytes } from 'node:crypto';
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { Page } from '@hubbub/sdk';
 import { expect, onTestFinished, test } from 'vitest';
 import { Api } from '../src/api';
 import { Backend, range } from '../src/backend';
@@ -14,6 +15,11 @@ const BATCHES = Number(process.env.BENCH_MESSAGES ?? 100);
 /** Longer than any pause between projection, indexing and purging. */
 const QUIET_MS = 6_000;
 const QUIET_CPU_MS = 150;
+/** A floor does not rise for fewer events. */
+const STEP_EVENTS_MIN = 64;
+
+const hasFinalFloor = ({ events, head }: Page): boolean =>
+  events.some(({ body }) => body !== 'erased' && 'history_dropped' in body && head - body.history_dropped.through < STEP_EVENTS_MIN);
 
 /** The CPU time of `work` and of the background work that follows it. */
 async function cpuOf(node: HubbubNode, work: () => Promise<unknown>): Promise<number> {
@@ -42,7 +48,11 @@ test('expiring every message of a room', { timeout: 600_000 }, async () => {
     }
   });
   const bytesBefore = backupBytes(node, 'before');
-  const expiryCpuMs = await cpuOf(node, () => api.ask('PATCH', `/v1/rooms/${room}/retention`, admin, { max_age_s: 1 }));
+  const expiryCpuMs = await cpuOf(node, async () => {
+    await api.ask('PATCH', `/v1/rooms/${room}/retention`, admin, { max_age_s: 1 });
+    const latest = () => api.ask<Page>('GET', `/v1/rooms/${room}/messages?limit=${STEP_EVENTS_MIN}`, admin);
+    await expect.poll(async () => hasFinalFloor(await latest()), { interval: 1_000, timeout: 400_000 }).toBe(true);
+  });
   const bytesAfter = backupBytes(node, 'after');
   console.log({ messages: BATCHES * 1000, postingCpuMs, expiryCpuMs, bytesBefore, bytesAfter });
   expect(await backend.texts(room, BATCHES * 1000 - 100)).toEqual([]);
