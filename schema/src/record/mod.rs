@@ -123,8 +123,6 @@ tables! {
     Drafts = 12, Stamped, "unsent texts";
     Users = 13, Conditional, "user accounts";
     Usernames = 14, Conditional, "the owner of each username";
-    Tenants = 237, Conditional, "the workspace that owns a user, room or API key";
-    SanctionCarryover = 238, Conditional, "the sanctions that follow an external identity through erasure";
     Credentials = 15, Conditional, "password hashes";
     Logins = 16, Conditional, "signed-in devices and their refresh tokens";
     SigningKeys = 17, Conditional, "keys of access tokens";
@@ -227,6 +225,10 @@ tables! {
     // Before the segments, so that an online backup holds every segment that a head refers to.
     KeyLogs = 152, Conditional, "the newest entries of to-device inboxes and key backups";
     KeyLogSegments = 153, Conditional, "the older entries of to-device inboxes and key backups";
+
+    // Tenants. After users, rooms and API keys, so that an online backup holds the owner of each.
+    Tenants = 237, Conditional, "the workspace that owns a user, room or API key";
+    SanctionCarryover = 238, Conditional, "the sanctions that follow an external identity through erasure";
 }
 
 /// A record's location. The parts are order-preserving bytes: IDs unchanged and numbers big-endian.
