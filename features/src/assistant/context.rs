@@ -13,6 +13,7 @@ use super::prompt::{Context, Line};
 use super::{Assistant, keywords};
 use crate::Error;
 use crate::platform::current;
+use crate::tenants::Tenants;
 use crate::threads::Threads;
 
 const SYSTEM_PROMPT: &str = "You are a helpful assistant in a team chat. Each user message starts with its author's name. \
@@ -120,13 +121,16 @@ impl Assistant {
         Ok((messages, has_more))
     }
 
-    /// The names of the authors and the mentioned users.
+    /// The names of the authors and the mentioned users. The messages must be of one room.
     pub(super) async fn names(&self, groups: &[&[CurrentMessage]]) -> Result<Names, Error> {
-        let mut users = BTreeSet::new();
+        let (mut users, mut mentioned, mut room) = (BTreeSet::new(), BTreeSet::new(), RoomId::default());
         for message in groups.iter().copied().flatten() {
+            room = message.room;
             users.insert(message.user);
-            users.extend(mention::mentions(&message.text, mention::USERS_MAX));
+            mentioned.extend(mention::mentions(&message.text, mention::USERS_MAX));
         }
+        let mentioned: Vec<UserId> = mentioned.into_iter().take(NAMES_MAX).collect();
+        users.extend(Tenants::new(self.host.clone()).nameable(room, mentioned).await?);
         let users: Vec<UserId> = users.into_iter().take(NAMES_MAX).collect();
         let mut names = HashMap::from([(UserId::SYSTEM, UserId::SYSTEM_NAME.to_owned())]);
         for chunk in users.chunks(NAMES_PER_READ) {

@@ -64,15 +64,18 @@ impl ExternalIds {
         Ok(id)
     }
 
-    /// The workspace within which the room's external id is unique, if a tenant gave it one.
-    pub async fn room_tenant(&self, room: RoomId, external_id: Option<&str>) -> Result<Option<RoomId>, Error> {
-        if external_id.is_some() { self.tenants.of_room(room).await } else { Ok(None) }
+    /// The tenant that created the room, and within which its external id is unique. The room must exist.
+    pub async fn room_tenant(&self, room: RoomId) -> Result<Option<RoomId>, Error> {
+        Ok(self.tenants.creator_of(room).await?)
     }
 
-    /// Adds the user's fields to a payload that has `room_external_id`, and `room_tenant` to that.
+    /// Adds the user's fields and `room_tenant` to a payload.
     pub async fn complete(&self, data: &mut Value, user: UserId, room: RoomId) -> Result<(), Error> {
         self.get(user).await?.add_to(data);
-        if let Some(tenant) = self.room_tenant(room, data["room_external_id"].as_str()).await? {
+        // A client can name a room that does not exist yet.
+        if self.tenants.of_room(room).await?.is_some()
+            && let Some(tenant) = self.room_tenant(room).await?
+        {
             data["room_tenant"] = json!(tenant);
         }
         Ok(())

@@ -11,6 +11,7 @@ use tokio::time::Instant;
 use super::Notifier;
 use super::decide::Subject;
 use crate::platform::{rows, text};
+use crate::tenants::Tenants;
 
 const PREVIEW_CHARS: usize = 300;
 /// How long pushes may show a name that has changed.
@@ -31,13 +32,13 @@ pub fn searchable(text: &str) -> String {
 
 impl Notifier {
     pub(super) async fn preview(&self, subject: &Subject) -> Result<Preview, store::Error> {
-        let users = self.load_users(&named(subject)).await?;
+        let users = self.load_users(&self.named(subject).await?).await?;
         Ok(Preview::new(subject, &users))
     }
 
     /// Like `preview`, with cached names.
     pub(super) async fn push_preview(&self, subject: &Subject) -> Result<Preview, store::Error> {
-        let ids = named(subject);
+        let ids = self.named(subject).await?;
         let cached: Option<Vec<_>> = ids.iter().map(|id| self.names.get(id)).collect();
         let users = match cached {
             Some(users) => users,
@@ -54,10 +55,12 @@ impl Notifier {
         }
         Ok(users)
     }
-}
 
-fn named(subject: &Subject) -> Vec<UserId> {
-    subject.mentioned.iter().copied().chain([subject.author]).collect()
+    async fn named(&self, subject: &Subject) -> Result<Vec<UserId>, store::Error> {
+        let mut users = Tenants::new(self.host.clone()).nameable(subject.room, subject.mentioned.clone()).await?;
+        users.push(subject.author);
+        Ok(users)
+    }
 }
 
 impl Preview {

@@ -9,6 +9,7 @@ use std::time::Duration;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use schema::client::{RequestHeader, RoomCommand};
+use schema::refusal::Reason;
 use schema::rest::{BatchError, BatchResult, BatchResults};
 use schema::{Cmid, ErrorCode, RoomId, UserId};
 use tokio::time::{Instant, sleep};
@@ -140,5 +141,5 @@ async fn submit_chain(host: &Host, room: RoomId, chain: &mut [Pending], mut head
 fn describe(Error { code, detail }: Error) -> BatchError {
     let detail =
         if code == ErrorCode::OutOfOrder { "an earlier item for this room did not complete; send both again".to_owned() } else { detail };
-    BatchError { code, detail, temporary: code.is_temporary() }
+    BatchError { code, reason: Reason::of(code, &detail), detail, temporary: code.is_temporary() }
 }

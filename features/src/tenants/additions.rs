@@ -45,7 +45,11 @@ impl Tenants {
         tenants.extend(own.filter(|_| creates.is_some()));
         let tenant = match creates {
             _ if tenants.is_empty() => None,
-            None => self.of_room(room).await?,
+            // The room's creation may not be committed yet.
+            None => match workspace.or(self.creator_of(room).await?) {
+                None => self.of_room(room).await?,
+                known => known,
+            },
             Some(RoomKind::Workspace) => None,
             Some(_) => workspace.or(tenants.first().copied()),
         };

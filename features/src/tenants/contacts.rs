@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use futures_util::future::try_join_all;
 use schema::access::ViewerPolicy;
 use schema::limits::PAGE_MAX;
-use schema::record::{AuthorSpan, Record};
+use schema::record::{AuthorSpan, Record, TenancyKind};
 use schema::{RoomId, UserId};
 use store::{Range, RecordsExt};
 
@@ -22,7 +22,7 @@ impl Tenants {
 
     /// Those of `users` whose profile, picture and keys `viewer` may read.
     ///
-    /// Besides contacts, a confined user sees the authors in their rooms: other members, and former members of their workspaces.
+    /// Besides contacts, a confined user sees the authors in their rooms: current and former members, and viewers who wrote there.
     pub async fn visible(&self, viewer: UserId, users: &[UserId]) -> Result<HashSet<UserId>, Error> {
         let mut visible: HashSet<UserId> = users.iter().copied().collect();
         let others: Vec<UserId> = visible.iter().copied().filter(|user| ![viewer, UserId::ASSISTANT].contains(user)).collect();
@@ -33,7 +33,7 @@ impl Tenants {
         let strangers = self.outside(&workspaces, others).await?;
         let rooms = if strangers.is_empty() { Vec::new() } else { self.host.joined_rooms(viewer).await? };
         for users in strangers.chunks(READS_AT_ONCE) {
-            let checks: Vec<_> = users.iter().map(|user| self.has_met(*user, &workspaces, &rooms)).collect();
+            let checks: Vec<_> = users.iter().map(|user| self.has_met(*user, &rooms)).collect();
             for (user, has_met) in users.iter().zip(try_join_all(checks).await?) {
                 if !has_met {
                     visible.remove(user);
@@ -41,6 +41,18 @@ impl Tenants {
             }
         }
         Ok(visible)
+    }
+
+    /// Those of `mentioned` whose names may be shown in the room. An author can write any id, including that of another tenant's user.
+    pub(crate) async fn nameable(&self, room: RoomId, mentioned: Vec<UserId>) -> Result<Vec<UserId>, store::Error> {
+        let mut nameable = Vec::with_capacity(mentioned.len());
+        for user in mentioned {
+            let tenant = self.cached(TenancyKind::User, user.0).await?;
+            if tenant.is_none() || self.workspace_of(room).await? == tenant || self.host.roles(room, &[user]).await? != [None] {
+                nameable.push(user);
+            }
+        }
+        Ok(nameable)
     }
 
     /// Whether the room is in another workspace than the user's tenant. For such a room, the user does not count as signed in.
@@ -83,15 +95,20 @@ impl Tenants {
         Ok(users)
     }
 
-    /// `rooms` is sorted.
-    async fn has_met(&self, user: UserId, workspaces: &[RoomId], rooms: &[RoomId]) -> Result<bool, Error> {
-        for &room in workspaces {
+    /// Whether the user is or was in one of the rooms, or wrote to one as a viewer. `rooms` is sorted.
+    async fn has_met(&self, user: UserId, rooms: &[RoomId]) -> Result<bool, Error> {
+        // Each read skips to the next of `rooms`, so the shorter of the two lists limits the cost.
+        let mut remaining = rooms;
+        while let Some(&room) = remaining.first() {
             let first = AuthorSpan { user, room, span: 0 }.key();
-            let spans = self.host.records().list::<AuthorSpan>(Range::all(first.clone(), 1).from(first.sort)).await?;
-            if spans.first().is_some_and(|(span, _)| span.room == room) {
+            let spans = self.host.records().list::<AuthorSpan>(Range::all(first.clone(), PAGE_MAX).from(first.sort)).await?;
+            if spans.iter().any(|(span, _)| remaining.binary_search(&span.room).is_ok()) {
                 return Ok(true);
             }
+            let Some((last, _)) = spans.get(PAGE_MAX - 1) else { break };
+            remaining = &remaining[remaining.partition_point(|room| *room <= last.room)..];
         }
-        Ok(self.host.joined_rooms(user).await?.iter().any(|room| rooms.binary_search(room).is_ok()))
+        // The author index lags, so it may lack a new member.
+        Ok(!rooms.is_empty() && self.host.joined_rooms(user).await?.iter().any(|room| rooms.binary_search(room).is_ok()))
     }
 }

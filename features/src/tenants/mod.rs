@@ -31,7 +31,18 @@ const CACHED: usize = 100_000;
 pub struct Tenants {
     host: Host,
     policy: Arc<Policy>,
-    owners: Arc<Cache<(TenancyKind, Uuid), Option<RoomId>>>,
+}
+
+/// The cached answers, which all [`Tenants`] of a host share.
+pub(crate) struct Tenancies {
+    assigned: Cache<(TenancyKind, Uuid), Option<RoomId>>,
+    workspaces: Cache<RoomId, Option<RoomId>>,
+}
+
+impl Default for Tenancies {
+    fn default() -> Self {
+        Self { assigned: Cache::new(CACHED), workspaces: Cache::new(CACHED) }
+    }
 }
 
 impl Tenants {
@@ -41,32 +52,38 @@ impl Tenants {
     }
 
     pub fn with_policy(host: Host, policy: Policy) -> Self {
-        Self { host, policy: Arc::new(policy), owners: Arc::new(Cache::new(CACHED)) }
+        Self { host, policy: Arc::new(policy) }
     }
 
     /// The tenant that owns the account. Joining a workspace does not make a user its property.
     pub async fn of_user(&self, user: UserId) -> Result<Option<RoomId>, Error> {
-        self.cached(TenancyKind::User, user.0).await
+        Ok(self.cached(TenancyKind::User, user.0).await?)
     }
 
     /// The workspace that the key is limited to.
     pub async fn of_key(&self, key: IntegrationId) -> Result<Option<RoomId>, Error> {
-        self.cached(TenancyKind::ApiKey, key.0).await
+        Ok(self.cached(TenancyKind::ApiKey, key.0).await?)
     }
 
     /// A workspace itself, a channel's workspace, or the tenant of a group or direct room. `None` also if the room does not exist.
     pub async fn of_room(&self, room: RoomId) -> Result<Option<RoomId>, Error> {
-        let key = (TenancyKind::Room, room.0);
-        if let Some(workspace) = self.owners.get(&key) {
+        Ok(self.workspace_of(room).await?)
+    }
+
+    async fn workspace_of(&self, room: RoomId) -> Result<Option<RoomId>, store::Error> {
+        if let Some(workspace) = self.host.tenancies.workspaces.get(&room) {
             return Ok(workspace);
         }
         let Some(view) = self.host.room(room).await? else { return Ok(None) };
         let own = if view.kind == RoomKind::Workspace { Some(room) } else { view.settings.workspace };
-        if own.is_none() {
-            return self.cached(TenancyKind::Room, room.0).await;
-        }
-        self.owners.insert(key, own);
-        Ok(own)
+        let workspace = if own.is_some() { own } else { self.creator_of(room).await? };
+        self.host.tenancies.workspaces.insert(room, workspace);
+        Ok(workspace)
+    }
+
+    /// The tenant by whose key, or with whose users, the room was created. The room must have admitted its first event.
+    pub(crate) async fn creator_of(&self, room: RoomId) -> Result<Option<RoomId>, store::Error> {
+        self.cached(TenancyKind::Room, room.0).await
     }
 
     /// Finds a workspace by its external id or its id. Errors: `NotFound`; `Unavailable` during a rolling upgrade.
@@ -104,15 +121,16 @@ impl Tenants {
         Ok(entries.into_iter().map(|(entry, _)| entry.0.id).collect())
     }
 
-    async fn cached(&self, kind: TenancyKind, id: Uuid) -> Result<Option<RoomId>, Error> {
-        if let Some(workspace) = self.owners.get(&(kind, id)) {
+    async fn cached(&self, kind: TenancyKind, id: Uuid) -> Result<Option<RoomId>, store::Error> {
+        if let Some(workspace) = self.host.tenancies.assigned.get(&(kind, id)) {
             return Ok(workspace);
         }
-        if !self.host.has_level(FeatureLevel::APPLICATIONS) {
-            return Ok(None);
-        }
-        let workspace = rows::get::<Tenancy>(&self.host, Tenancy::key_of(kind, id)).await?.map(|row| row.workspace);
-        self.owners.insert((kind, id), workspace);
+        // Another node can raise the level first, and a limited key that it creates must not count as unlimited here.
+        let (records, level) = (self.host.records(), FeatureLevel::APPLICATIONS);
+        let has_tenants = self.host.has_level(level) || store::level::read(records).await? >= level;
+        let row = if has_tenants { records.fetch::<Tenancy>(Tenancy::key_of(kind, id)).await? } else { None };
+        let workspace = row.map(|(row, _)| row.workspace);
+        self.host.tenancies.assigned.insert((kind, id), workspace);
         Ok(workspace)
     }
 }

@@ -85,7 +85,7 @@ impl Webhooks {
             external_ids.extend(users.iter().copied().zip(found).filter(|(_, id)| id.user_external_id.is_some()));
         }
         let (room_external_id, author) = (self.data.external_id(event.room).await?, ids.get(event.user).await?);
-        let room_tenant = ids.room_tenant(event.room, room_external_id.as_deref()).await?;
+        let room_tenant = ids.room_tenant(event.room).await?;
         Ok(Data { event, room_external_id, room_tenant, author, external_ids, replay })
     }
 

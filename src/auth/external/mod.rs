@@ -40,6 +40,7 @@ impl Auth {
     pub(crate) fn on_new_identity(&self, prepare: OnNewIdentity) {
         let _ = self.0.on_new_identity.set(prepare);
     }
+
     /// Returns the identity's user, and whether this call created it. Errors: `Rule`.
     pub async fn upsert_external(&self, external: ExternalUser) -> Result<(User, bool), Error> {
         let identity = LinkedIdentity { issuer: external.issuer.clone(), subject: external.subject.clone() };

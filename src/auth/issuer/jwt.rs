@@ -66,6 +66,7 @@ impl Issuer {
             _ => Err(invalid(&format!("`{claim}` is missing or has the wrong type"))),
         }
     }
+
     async fn verify(&self, token: &str) -> Result<Value, Error> {
         let IssuerSettings { issuer, audience, jwks_url, .. } = &self.settings;
         let expected = Expected { issuer, audience };

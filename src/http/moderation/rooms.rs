@@ -25,7 +25,8 @@ pub async fn posting(
     let node = &http.0.node;
     if http.service::<Tenants>()?.hides(who.user, room).await? {
         return Err(ErrorCode::NotFound.into());
-    } // The policy decides for viewers, rather than `Action::View`, so that a banned viewer can read the reason.
+    }
+    // The policy decides for viewers, rather than `Action::View`, so that a banned viewer can read the reason.
     if node.authorize(who.user, room, Action::Read).await.is_err() && !node.reader().access(room).await.map_err(code_of)?.admits_signed_in()
     {
         node.authorize(who.user, room, Action::ReviewModeration).await?;

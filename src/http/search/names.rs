@@ -10,8 +10,8 @@ use crate::http::{Http, Problem, directory};
 
 /// Users that one display name in a filter can stand for.
 const NAMESAKES_MAX: usize = 10;
-/// Longer than any name.
-const TEXT_BYTES_MAX: usize = 256;
+/// No name is longer.
+const TEXT_BYTES_MAX: usize = limits::NAME_CHARS_MAX * size_of::<char>();
 
 /// Names as one caller sees them.
 pub struct Names<'a> {

@@ -147,7 +147,7 @@ fn in_room(mut data: Value) -> Value {
 }
 
 fn tenant() -> Value {
-    json!({ "type": "string", "format": "uuid", "description": "The workspace of the tenant that the external id belongs to, if any." })
+    json!({ "type": "string", "format": "uuid", "description": "The tenant's workspace, if any. External ids are unique within it." })
 }
 
 fn room_external_id() -> Value {

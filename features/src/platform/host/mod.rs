@@ -30,6 +30,7 @@ pub struct Host {
     node: Node,
     views: Arc<views::Views>,
     pub(super) agenda: Arc<super::jobs::Agenda>,
+    pub(crate) tenancies: Arc<crate::tenants::Tenancies>,
 }
 
 /// A room's refusal of a command.
@@ -46,7 +47,7 @@ impl std::error::Error for Rejected {}
 
 impl Host {
     pub fn new(node: Node) -> Self {
-        Self { node, views: Arc::new(views::Views::new()), agenda: Arc::default() }
+        Self { node, views: Arc::new(views::Views::new()), agenda: Arc::default(), tenancies: Arc::default() }
     }
 
     pub fn records(&self) -> &dyn Records {

@@ -17,6 +17,7 @@ use super::model::{ARCHIVE_VERSION, Author, File, Item, MANIFEST, Message, Room}
 use crate::Error;
 use crate::platform::host::{Host, View};
 use crate::platform::zip::{Sender, ZipStream};
+use crate::tenants::Tenants;
 use html::PAGE_EVENTS;
 
 const MEMBERS_PAGE: usize = 500;
@@ -104,7 +105,7 @@ impl Archive<'_> {
     }
 
     async fn messages(&mut self, room: RoomId, mut from: u64, to: u64) -> anyhow::Result<Vec<Message>> {
-        let mut messages = Vec::new();
+        let (tenants, mut messages) = (Tenants::new(self.cx.host.clone()), Vec::new());
         while from <= to {
             let mut page = self.cx.host.page_between(room, from, to).await?.filter(|page| page.to >= from).context("history is missing")?;
             page.marks.sort_by_key(|mark| mark.seq);
@@ -133,7 +134,7 @@ impl Archive<'_> {
                     text,
                     ..Message::default()
                 };
-                for user in schema::mention::mentions(&message.text, usize::MAX) {
+                for user in tenants.nameable(room, schema::mention::mentions(&message.text, usize::MAX)).await? {
                     self.author(user).await?;
                 }
                 for (emoji, users) in state.reactions {

@@ -145,7 +145,8 @@ response_bodies! {
         revoked_at: Option<u64>,
         /// The workspace that the key is limited to.
         #[serde(default, skip_serializing_if = "Option::is_none")]
-        workspace: Option<RoomId>,    }
+        workspace: Option<RoomId>,
+    }
     ApiKeys { keys: Vec<ApiKey> }
     /// `secret` cannot be retrieved later.
     CreatedApiKey { key: ApiKey, secret: String }
@@ -173,7 +174,13 @@ response_bodies! {
         /// Whether this request created the room.
         created: bool,
     }
-    BatchError { code: ErrorCode, detail: String, temporary: bool }
+    BatchError {
+        code: ErrorCode,
+        detail: String,
+        temporary: bool,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        reason: Option<crate::refusal::Reason>,
+    }
     /// The outcome of one item. It has neither field if nothing had to change.
     BatchResult {
         #[serde(default, skip_serializing_if = "Option::is_none")]
