@@ -34,6 +34,7 @@ impl Streams {
         append(&live, "", None)?;
         let text = text.unwrap_or_else(|| live.input.borrow().clone());
         validate::require(!text.trim().is_empty(), "field `text`: the stream is empty; append text or cancel it")?;
+        super::text::check(&text)?;
         if text.len() > limits::TEXT_BYTES_MAX {
             return Err(Error::new(ErrorCode::TooLong, "field `text`: exceeds `text_bytes_max`"));
         }

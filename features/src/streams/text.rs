@@ -4,9 +4,16 @@ use schema::ErrorCode;
 use schema::limits::TEXT_BYTES_MAX;
 
 use crate::Error;
+use crate::integrations::validate;
+
+/// The room would refuse the finished message, and the whole stream would be lost.
+pub fn check(text: &str) -> Result<(), Error> {
+    validate::require(!text.contains('\0'), "field `text`: must not contain a NUL character")
+}
 
 /// `text` starts at the byte `offset`, or else at the end. The part that `received` already covers must match it.
 pub fn append(received: &mut String, text: &str, offset: Option<u32>) -> Result<(), Error> {
+    check(text)?;
     let length = received.len();
     let known = received.get(offset.map_or(length, |offset| offset as usize)..);
     let added = known.and_then(|known| if known.starts_with(text) { Some("") } else { text.strip_prefix(known) });
