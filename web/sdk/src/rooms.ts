@@ -58,6 +58,7 @@ const PAGE = 60;
 /** A page with fewer messages is mostly edits and reactions. */
 const PAGE_MESSAGES_MIN = 15;
 const CATCH_UP_PAGES_MAX = 5;
+const CONCURRENT_CATCH_UPS = 8;
 /** A node hashes no more at once. */
 const HASHED_EVENTS_MAX = 500;
 const EARLY_EVENTS_MAX = 200;
@@ -75,6 +76,7 @@ export class Rooms extends Emitter<RoomsEvents> {
   private away = new Map<RoomId, number>();
   /** Events of unknown rooms. The server subscribes a connection before it sends the room's state, so events can overtake it. */
   private early: Event[] = [];
+  private readonly catchUps = Array<Promise<void>>(CONCURRENT_CATCH_UPS).fill(Promise.resolve());
   private readonly options: RoomsOptions;
   private readonly delivery: Delivery;
 
@@ -143,7 +145,7 @@ export class Rooms extends Emitter<RoomsEvents> {
     if ('event' in said) this.onEvent(said.event);
     else if ('room' in said) this.onRoom(said.room);
     else if ('gap' in said) this.note(said.gap.room, said.gap.to);
-    else if ('behind' in said) void this.catchUp(said.behind.room, said.behind.head).catch(() => undefined);
+    else if ('behind' in said) this.onBehind(said.behind.room, said.behind.head);
     else if ('read' in said) this.onRead(said.read.room, said.read.marks);
     else if ('read_counts' in said) this.change(said.read_counts.room, (room) => ({ ...room, readCounts: raiseCounts(room.readCounts, said.read_counts.counts) }));
     else if ('viewers' in said) this.change(said.viewers.room, (room) => ({ ...room, viewers: said.viewers.count }));
@@ -289,8 +291,13 @@ export class Rooms extends Emitter<RoomsEvents> {
     if (last.from - end <= PAGE) void this.load(room, { after: end - 1 }).catch(() => undefined);
   }
 
-  private async catchUp(room: RoomId, head: number): Promise<void> {
+  /** Thousands of rooms can fall behind at once. They take turns, so that their requests do not overflow the connection's queue. */
+  private onBehind(room: RoomId, head: number): void {
     this.note(room, head);
+    this.catchUps.push(this.catchUps.shift()!.then(() => this.catchUp(room)).catch(() => undefined));
+  }
+
+  private async catchUp(room: RoomId): Promise<void> {
     for (let page = 0; page < CATCH_UP_PAGES_MAX; page++) {
       const log = this.all.get(room)?.log;
       // The head in `behind` can be stale, and only a page makes the server resume live events.

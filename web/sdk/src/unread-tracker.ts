@@ -46,7 +46,7 @@ export function trackUnread(client: Client): () => void {
   function onChange(id: RoomId): void {
     const room = rooms.all.get(id);
     if (!room) return void covered.delete(id);
-    if (unreadOf(room.state, room.log) === 0) return void covered.set(id, { after: room.state.head, head: room.state.head });
+    if (unreadOf(room.state, room.log) === 0) return void covered.set(id, { after: room.state.read_seq, head: room.state.head });
     changed.add(id);
     timer ??= setTimeout(fetchMissing, failures ? backoff(failures, Math.random()) + FETCH_DELAY_MS : FETCH_DELAY_MS);
   }

@@ -72,6 +72,20 @@ test('a client in 50,000 rooms misses nothing across a reconnect', { timeout: 60
   expect(seqs).toEqual({ 'room-50000': [2], 'room-25001': [2] });
 });
 
+test('more rooms than the request queue holds can fall behind at once', { timeout: 60_000 }, async () => {
+  const rooms = range(1, 1_500).map((number) => `room-${number}`);
+  for (const room of rooms) server.create(room);
+  await tracked();
+  await advance(1_000);
+  const socket = server.sockets.at(-1)!;
+  for (const room of rooms) {
+    socket.behind.add(room);
+    socket.push({ behind: { room, head: server.append(room, { message: { text: 'hello' } }, OTHER).seq } });
+  }
+  await advance(20_000);
+  expect(socket.behind.size).toBe(0);
+});
+
 test('a user in too many rooms gets the reason, and the client stops', async () => {
   const error = { id: 0, code: 'too_long', message: 'too many rooms' };
   server.checkToken = () => {

@@ -75,3 +75,14 @@ test('useUnreadCount leaves out own and deleted messages', async () => {
   });
   expect(unread.current).toBe(1);
 });
+
+test('a room that is marked as unread enters the list of unread rooms', async () => {
+  const server = new FakeServer();
+  const rooms: InboxPage['rooms'] = [];
+  server.fetch.mockImplementation(async (url) => Response.json({ rooms: url.includes('/v1/inbox') ? rooms : [] }));
+  const inbox = await renderHook(server.client, () => useInbox({ unread: true }));
+  await step(undefined, 3_000);
+  rooms.push({ ...server.state(ROOM), unread: 1, unread_from: 1, participants: [] });
+  await step(() => server.client.rooms.setUnreadFrom(ROOM, 1), 3_000);
+  expect(inbox.current.rooms).toEqual(rooms);
+});

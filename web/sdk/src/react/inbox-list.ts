@@ -61,7 +61,11 @@ export class InboxList {
         this.touched.add(moved.room);
         this.scheduleReload();
       }),
-      client.rooms.on('change', this.scheduleRender),
+      client.rooms.on('change', (room) => {
+        this.scheduleRender();
+        // Marking a room as unread is no event. The delay lets the mark reach the server.
+        if (this.lacksMarkedRoom(room)) setTimeout(this.scheduleReload, RELOAD_INTERVAL_MS);
+      }),
       client.rooms.on('removed', (room) => {
         this.page &&= { ...this.page, rooms: this.page.rooms.filter((row) => row.room !== room) };
         this.scheduleRender();
@@ -74,6 +78,11 @@ export class InboxList {
       for (const remove of listeners) remove();
     };
   };
+
+  private lacksMarkedRoom(room: RoomId): boolean {
+    if (!this.filter.unread || this.client.rooms.all.get(room)?.state.unread_from == null) return false;
+    return !this.page?.rooms.some((row) => row.room === room);
+  }
 
   private queueReload(): void {
     if (this.isReloadQueued) return;
@@ -88,7 +97,7 @@ export class InboxList {
     const touched = new Set(this.touched);
     this.touched.clear();
     try {
-      this.page = withFirstPage(this.page, await this.fetchPage(), touched);
+      this.page = withFirstPage(this.page, await this.fetchNewest(), touched);
       this.failures = 0;
     } catch (error) {
       for (const room of touched) this.touched.add(room);
@@ -104,10 +113,18 @@ export class InboxList {
       // A second call for the same page does nothing.
       if (!cursor || cursor !== this.page?.cursor) return;
       const older = await this.fetchPage(cursor);
-      const { rooms } = this.page;
-      const listed = new Set(rooms.map(({ room }) => room));
-      this.page = { ...older, rooms: [...rooms, ...older.rooms.filter(({ room }) => !listed.has(room))] };
+      this.page = withNextPage(this.page, older);
     });
+  }
+
+  /** The first page, and further ones until they reach the loaded rows or replace them all, so that a reload does not shorten the list. */
+  private async fetchNewest(): Promise<InboxPage> {
+    const loaded = this.page?.rooms ?? [];
+    let page = await this.fetchPage();
+    while (page.cursor && page.rooms.length < loaded.length && page.rooms[page.rooms.length - 1]!.at > loaded[0]!.at) {
+      page = withNextPage(page, await this.fetchPage(page.cursor));
+    }
+    return page;
   }
 
   /** Skips the empty pages that a filter can produce. */
@@ -140,6 +157,11 @@ export class InboxList {
     const { head, read_seq, unread_from } = room.state;
     return head > row.head || read_seq > row.read_seq || unread_from !== row.unread_from ? { ...row, unread: unreadCount(room) } : row;
   }
+}
+
+function withNextPage({ rooms }: InboxPage, next: InboxPage): InboxPage {
+  const listed = new Set(rooms.map(({ room }) => room));
+  return { ...next, rooms: [...rooms, ...next.rooms.filter(({ room }) => !listed.has(room))] };
 }
 
 /** Keeps the older rows of `loaded` only if `first` reaches back to them, so that the list has no gap. */
