@@ -44,13 +44,39 @@ test.each(['rpc', 'REST'])('over %s, members and late joiners follow a stream th
   await expect((await backend.user()).client.auth.ask(`/v1/rooms/${room}/streams`)).rejects.toMatchObject({ code: 'not_found' });
 });
 
+test('a restarted bot replaces the text of its open stream', async () => {
+  const room = await backend.room(ann, bot);
+  const shown = watch(room);
+  const write = async (text: string) => {
+    const stream = await openStream(bot.client, room, { key: 'answer' });
+    stream.append(text);
+    await stream.flush();
+    await eventually(shown).toEqual([text]);
+    return stream;
+  };
+  await write('The first wording');
+  await (await write('Another wording')).finish();
+  expect(await backend.texts(room)).toEqual(['Another wording']);
+});
+
+test('text that no message may have is refused at once, and the stream stays open', async () => {
+  const room = await backend.room(bot);
+  const call = (request: object) => bot.client.rpc<StreamStatus>(room, 'streams', request);
+  const { id } = await call({ open: { text: 'valid' } });
+  for (const request of [{ open: { text: 'a\0' } }, { append: { id, text: 'a\0' } }, { finish: { id, text: 'a\0' } }]) {
+    await expect(call(request)).rejects.toMatchObject({ code: 'bad_request' });
+  }
+  await call({ finish: { id } });
+  expect(await backend.texts(room)).toEqual(['valid']);
+});
+
 test("a bot's streams are limited in each room, and not by its limits for posts and rpc", async () => {
   const rooms = await Promise.all(range(1, 30).map(() => backend.room(bot)));
   const call = (room: string, request: object) => bot.client.rpc<StreamStatus>(room, 'streams', request);
   await Promise.all(
     rooms.map(async (room) => {
       const { id } = await call(room, { open: {} });
-      await Promise.all(range(1, 20).map(() => call(room, { append: { id, text: 'x' } })));
+      for (const _ of range(1, 20)) await call(room, { append: { id, text: 'x' } });
       expect(await call(room, { finish: { id } })).toMatchObject({ length: 20, seq: 2 });
     }),
   );

@@ -94,10 +94,14 @@ export class StreamWriter {
   async cancel(): Promise<void> {
     await this.queue;
     if (this.hasEnded) return;
+    await this.discard();
+    this.status = { ...this.status!, outcome: 'cancelled' };
+  }
+
+  private async discard(): Promise<void> {
     await this.call('cancel', {}).catch((error: RequestError) => {
       if (error.code !== 'not_found') throw error;
     });
-    this.status = { ...this.status!, outcome: 'cancelled' };
   }
 
   private async sendText(): Promise<void> {
@@ -112,15 +116,18 @@ export class StreamWriter {
   }
 
   private async attempt(request: () => Promise<StreamStatus>): Promise<void> {
-    for (let failures = 0; !this.hasEnded; failures++) {
+    for (let failures = 0, hasConflict = false; !this.hasEnded; failures++) {
       try {
+        // The server holds other text, such as this bot's from before a restart.
+        if (hasConflict) await this.discard();
         if (this.mustOpen) this.status = await this.call('open', { ...this.options, text: this.text.slice(0, this.sent.units) });
         this.mustOpen = false;
         if (!this.hasEnded) this.status = await request();
         return;
       } catch (caught) {
         const error = caught as RequestError;
-        const isLost = !this.mustOpen && (error.code === 'not_found' || error.code === 'id_conflict');
+        hasConflict = error.code === 'id_conflict';
+        const isLost = hasConflict || (!this.mustOpen && error.code === 'not_found');
         if (failures >= ATTEMPTS || !(isLost || error.temporary)) throw error;
         this.mustOpen ||= isLost;
         if (!isLost) await new Promise((resolve) => setTimeout(resolve, error.retryAfterMs ?? backoff(failures, Math.random())));
