@@ -7,6 +7,7 @@ import { cpuMs, summary } from './usage';
 
 const ROOMS = Number(process.env.BENCH_ROOMS ?? 5_000);
 const BOT_ROOMS = Number(process.env.BENCH_BOT_ROOMS ?? 50_000);
+const BUSY_ROOMS = 5_000;
 const WRITERS = 128;
 const PAGES = 40;
 const LONG = { timeout: 900_000 };
@@ -79,4 +80,15 @@ test('a bot hears all of its rooms', LONG, async () => {
   console.log(`initial sync, ${BOT_ROOMS} rooms: ${elapsed} ms, ${cpuMs(backend.node) - before} ms of CPU, ${bytes} bytes`);
   await postInEach(rooms, other);
   await expect.poll(() => heard.size, { timeout: 300_000, interval: 200 }).toBe(BOT_ROOMS);
+
+  // Events that arrive during the initial sync exceed the outbox.
+  const [busy, restart] = [rooms.slice(0, BUSY_ROOMS), performance.now()];
+  let attempts = 0;
+  bot.client.stop();
+  heard.clear();
+  bot.client.connection.on('state', (state) => (attempts += Number(state === 'connecting')));
+  bot.client.start();
+  await postInEach(busy, other);
+  await expect.poll(() => heard.size, { timeout: 300_000, interval: 200 }).toBe(busy.length);
+  console.log(`reconnect during posts in ${busy.length} rooms: ${(performance.now() - restart).toFixed(0)} ms, ${attempts} attempts`);
 });

@@ -1,21 +1,16 @@
 // Measures one bot that streams into many rooms, each with a reader. BENCH_STREAMS and BENCH_SECONDS set the size and length of a run.
 
-import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { MessageStream, StreamStatus } from '@hubbub/sdk';
 import { expect, onTestFinished, test } from 'vitest';
 import { Backend, range } from '../src/backend';
 import { connectedBot } from '../src/bot';
 import { eventually } from '../src/browser';
+import { cpuMs } from './usage';
 
 const STREAMS = Number(process.env.BENCH_STREAMS ?? 200);
 const SECONDS = Number(process.env.BENCH_SECONDS ?? 15);
 const INTERVAL_MS = 100;
-
-function cpuSeconds(pid: number | undefined): number {
-  const [userTicks, systemTicks] = readFileSync(`/proc/${pid}/stat`, 'utf8').split(' ').slice(13, 15);
-  return (Number(userTicks) + Number(systemTicks)) / 100;
-}
 
 test.each(['rpc', 'REST'])('streams at 10 updates a second each, over %s', { timeout: 300_000 }, async (transport) => {
   const backend = await Backend.start();
@@ -36,7 +31,7 @@ test.each(['rpc', 'REST'])('streams at 10 updates a second each, over %s', { tim
   const streams = await Promise.all(rooms.map((room) => bot.client.rpc<StreamStatus>(room, 'streams', { open: {} })));
 
   // Latency counts from the time at which an update was due, so a stalled sender cannot hide it.
-  const [cpu, start, updates] = [cpuSeconds(backend.node.pid), Date.now(), (SECONDS * 1000) / INTERVAL_MS];
+  const [cpu, start, updates] = [cpuMs(backend.node), Date.now(), (SECONDS * 1000) / INTERVAL_MS];
   await Promise.all(
     streams.map(async ({ id }, index) => {
       let offset = 0;
@@ -49,7 +44,7 @@ test.each(['rpc', 'REST'])('streams at 10 updates a second each, over %s', { tim
   );
   await eventually(() => latencies.length).toBe(STREAMS * updates);
   await Promise.all(streams.map(({ id }, index) => call(rooms[index]!, 'finish', id, {})));
-  const [used, seconds] = [cpuSeconds(backend.node.pid) - cpu, (Date.now() - start) / 1000];
+  const [used, seconds] = [(cpuMs(backend.node) - cpu) / 1000, (Date.now() - start) / 1000];
   latencies.sort((a, b) => a - b);
   console.log({
     transport,
