@@ -48,11 +48,10 @@ export function Chat({ room, ...header }: ChatProps): ReactElement {
               discard={discard}
             />
           ))}
-          {streams.map(({ id, text }) => (
-            <article key={id} aria-busy="true">
-              <p dir="auto">{text}…</p>
-            </article>
-          ))}        </div>
+          {streams.map(({ id, user, text }) => (
+            <Stream key={id} user={user} text={text} />
+          ))}
+        </div>
         {chat.hasOlder && (
           <button className="link" disabled={chat.loadingOlder} onClick={chat.loadOlder}>
             Show earlier messages
@@ -66,13 +65,27 @@ export function Chat({ room, ...header }: ChatProps): ReactElement {
   );
 }
 
+function Stream({ user, text }: { user: string; text: string }): ReactElement {
+  const author = useDisplayName(user);
+  return (
+    <article aria-busy="true">
+      <small>
+        <bdi>{author}</bdi> is writing
+      </small>
+      <p dir="auto">{text}…</p>
+    </article>
+  );
+}
+
 function Header({ room, title, peer, onBack }: ChatProps): ReactElement {
   const { state } = useConnection();
   const name = useDisplayName(peer) || 'Your agent';
   const online = usePresence(peer)?.status === 'online' && state === 'open';
   const unread = useUnreadCount(room);
   useEffect(() => {
+    const previous = document.title;
     document.title = `${unread > 0 ? `(${unread}) ` : ''}${title}`;
+    return () => void (document.title = previous);
   }, [unread, title]);
 
   let status = online ? `${name} is online` : onBack ? `${name} is offline` : 'Write to us, and we will reply here';

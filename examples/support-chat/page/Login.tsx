@@ -20,7 +20,8 @@ export function Login(): ReactElement {
               </option>
             ))}
           </select>
-        </label>        <label>
+        </label>
+        <label>
           Name <input name="name" required maxLength={20} autoComplete="username" />
         </label>
         <label>

@@ -13,10 +13,11 @@ interface Session {
   shop: string;
   /** A customer's conversation. An agent has the inbox instead. */
   room?: string;
-  agent: string;  token: string;
+  agent: string;
+  token: string;
 }
 
-/** Null if the customer is not logged in to the shop. */
+/** Null if the user is not logged in to the shop. */
 async function fetchSession(): Promise<Session | null> {
   const response = await fetch('/chat-session');
   if (response.status === 401) return null;

@@ -4,6 +4,7 @@ import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Backend } from '../src/backend';
 import { eventually, openBrowser, Tab } from '../src/browser';
+import { picture } from '../src/look';
 
 let backend: Backend;
 let browser: Browser;
@@ -25,7 +26,8 @@ test('a system message has its own author and follows edits, and an edit of cust
   await tab.message('Order 42 is packed').getByText('System', { exact: true }).waitFor();
   await server.editMessage(room, seq, { text: 'Order 42 has shipped', custom: { state: 'shipped' } });
   await server.updateRoom(room, { name: 'Order 42' });
-  await eventually(() => tab.list.innerText()).toMatch(/System.* (renamed|named|changed)/);
+  await eventually(() => tab.list.innerText()).toMatch(/\(edited\)\s+The conversation settings were updated/);
+  await picture(tab, 'system-message');
   expect(await tab.texts).toEqual(['Order 42 has shipped']);
   expect(await tab.list.innerText()).not.toContain('Someone');
 });

@@ -44,7 +44,7 @@ export function ApiKeysPage(): ReactNode {
                   <span className="block text-xs">
                     {t('keys.limited')} <bdi>{workspace}</bdi>
                   </span>
-                )}{' '}
+                )}
               </>
             }
           >
