@@ -174,7 +174,7 @@ export class Rooms extends Emitter<RoomsEvents> {
     const log = this.all.get(room)?.log;
     if (!log) return;
     const hole = missing(log);
-    if (hole && contiguousSeq(log) > 0 && hole.to - hole.from < PAGE * CATCH_UP_PAGES_MAX) await this.catchUp(room, hole.to);
+    if (hole && contiguousSeq(log) > 0 && hole.to - hole.from < PAGE * CATCH_UP_PAGES_MAX) await this.catchUp(room);
     else if (!liveSpan(log)) await this.loadMessages(room, {});
     await this.reachMessages(room, liveSpan(log) ? 1 : PAGE_MESSAGES_MIN);
     await this.revalidate(room, log);
