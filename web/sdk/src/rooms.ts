@@ -174,7 +174,7 @@ export class Rooms extends Emitter<RoomsEvents> {
     const log = this.all.get(room)?.log;
     if (!log) return;
     const hole = missing(log);
-    if (hole && contiguousSeq(log) > 0 && hole.to - hole.from < PAGE * CATCH_UP_PAGES_MAX) await this.catchUp(room);
+    if (hole && contiguousSeq(log) > 0 && hole.to - hole.from < PAGE * CATCH_UP_PAGES_MAX) await this.catchUp(room, hole.to);
     else if (!liveSpan(log)) await this.loadMessages(room, {});
     await this.reachMessages(room, liveSpan(log) ? 1 : PAGE_MESSAGES_MIN);
     await this.revalidate(room, log);
@@ -294,10 +294,11 @@ export class Rooms extends Emitter<RoomsEvents> {
   /** Thousands of rooms can fall behind at once. They take turns, so that their requests do not overflow the connection's queue. */
   private onBehind(room: RoomId, head: number): void {
     this.note(room, head);
-    this.catchUps.push(this.catchUps.shift()!.then(() => this.catchUp(room)).catch(() => undefined));
+    this.catchUps.push(this.catchUps.shift()!.then(() => this.catchUp(room, head)).catch(() => undefined));
   }
 
-  private async catchUp(room: RoomId): Promise<void> {
+  private async catchUp(room: RoomId, head: number): Promise<void> {
+    this.note(room, head);
     for (let page = 0; page < CATCH_UP_PAGES_MAX; page++) {
       const log = this.all.get(room)?.log;
       // The head in `behind` can be stale, and only a page makes the server resume live events.
