@@ -63,6 +63,8 @@ export class FakeSocket {
 
 export class FakeServer {
   installation = 'first';
+  /** The user in the next `ready`. */
+  user = ME;
   /** The server's clock differs from the client's by this much. */
   clockOffset = 7_200_000;
   pageSize = 200;
@@ -179,7 +181,7 @@ export class FakeServer {
     socket.subscribed = true;
     const rooms = [...this.rooms].flatMap(([room, { role }]) => (role ? this.stateOf(room) : []));
     const [{ installation }, limits, now] = [this, { requests_in_flight_max: 16, watch_max: 200 }, Date.now() + this.clockOffset];
-    socket.push({ ready: { level: 4, user: ME, installation, now, heartbeat_ms: 30_000, limits, rooms } });
+    socket.push({ ready: { level: 4, user: this.user, installation, now, heartbeat_ms: 30_000, limits, rooms } });
     for (const { room, seq } of resume) {
       const missed = this.rooms.get(room)?.role ? this.eventsOf(room).slice(seq) : [];
       if (missed.length > INLINE_EVENTS_MAX) socket.push({ gap: { room, from: seq + 1, to: seq + missed.length } });

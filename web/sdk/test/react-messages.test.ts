@@ -213,11 +213,12 @@ test("the user's own message is read, unless an unread one precedes it", async (
     await step(() => list.current.send(text));
     await step(() => server.publish({ message: { text } }, { user: ME, cmid: server.requests('post').at(-1)!.cmid }));
   };
+  const readOrdinal = (): number => server.client.rooms.all.get(ROOM)!.state.read_ordinal;
   await send('first');
-  expect(unread.current).toBe(0);
+  expect([readOrdinal(), unread.current]).toEqual([1, 0]);
   await step(() => server.publish({ message: { text: 'unseen' } }));
   await send('second');
-  expect(unread.current).toBe(2);
+  expect([readOrdinal(), unread.current]).toEqual([1, 1]);
 });
 
 test('a post that leaves the outbox before a gap is filled stays in the list', async () => {

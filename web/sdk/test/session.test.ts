@@ -149,7 +149,7 @@ test("a user's status is not sent for the next user of the client", async () => 
   client.presence('busy');
   await advance(1_000);
   client.stop();
-  client.ready = { ...client.ready!, user: 'previous' };
+  server.user = 'next';
   client.start();
   await advance(1_000);
   expect([client.connection.state, server.all('presence').length]).toEqual(['open', 1]);
