@@ -84,6 +84,15 @@ class RealtimeTest(unittest.IsolatedAsyncioTestCase):
             click = await anext(notice async for notice in client.notices() if isinstance(notice, ButtonClick))
         self.assertEqual((click.room, click.seq, click.button, click.user), (self.room, message.seq, "yes", self.user))
 
+    async def test_a_restarted_bot_replaces_the_text_of_its_open_stream(self):
+        async with RealtimeClient(URL, self.key) as client:
+            for text in ("Another answer", "The first"):
+                abandoned = await client.stream(self.room, key=text).__aenter__()
+                await abandoned.append("The first answer")
+                async with client.stream(self.room, key=text) as stream:
+                    await stream.append(text)
+                self.assertEqual(texts(await take(client, 1)), [text])
+
     async def test_saved_positions_continue_after_the_last_message_taken(self):
         async with RealtimeClient(URL, self.key) as client:
             self.post("1", "2")

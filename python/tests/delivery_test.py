@@ -226,9 +226,9 @@ class DeliveryTest(unittest.TestCase):
         self.assertEqual(world.drain(), [])
 
     def test_a_history_page_has_the_latest_custom_data(self):
-        self.world.append("a", text("offer"), *[{"edit_custom": {"target": 1, "custom": {"price": price}}} for price in (40, 35)])
+        self.world.append("a", text("offer"), *[{"edit_custom": {"target": 3, "custom": {"price": price}}} for price in (40, 35)])
         log = self.world.logs["a"]
-        page = history_page({"from": 1, "events": log[:1], "marks": log[:0:-1], "authors": []})
+        page = history_page({"from": 3, "events": log[2:3], "marks": log[:2:-1], "authors": []})
         self.assertEqual([(message.text, message.custom) for message in page.messages], [("offer", {"price": 35})])
 
     def test_a_history_page_has_its_latest_edits_and_no_deleted_message(self):

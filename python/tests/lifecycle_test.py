@@ -34,6 +34,7 @@ class LifecycleTest(unittest.IsolatedAsyncioTestCase):
         self.enterContext(mock.patch("hubbub.realtime.connection.backoff", return_value=0))
         self.enterContext(mock.patch.object(logging.getLogger("hubbub.realtime"), "handlers", [logging.NullHandler()]))
         self.sockets, self.rooms = asyncio.Queue(), [{"room": ROOM, "head": 1}]
+        self.refusal = None
         quiet = logging.Logger("server", logging.CRITICAL)
         server = await self.enterAsyncContext(serve(self.accept, "127.0.0.1", 0, logger=quiet))
         self.url = f"http://127.0.0.1:{server.sockets[0].getsockname()[1]}"
@@ -43,6 +44,9 @@ class LifecycleTest(unittest.IsolatedAsyncioTestCase):
 
     async def accept(self, socket):
         await socket.recv()
+        if self.refusal:
+            await socket.send(json.dumps({"error": self.refusal}))
+            return await socket.close(4100)
         ready = {"user": USER, "installation": "first", "now": 0, "heartbeat_ms": 600_000, "rooms": self.rooms}
         await socket.send(json.dumps({"ready": ready}))
         self.sockets.put_nowait(socket)
@@ -139,6 +143,11 @@ class LifecycleTest(unittest.IsolatedAsyncioTestCase):
                 with self.assertRaises(RealtimeError) as raised:
                     await anext(client.notices())
             self.assertEqual(raised.exception.code, "protocol_error")
+
+    async def test_a_user_in_too_many_rooms_gets_the_servers_error(self):
+        self.refusal = {"id": 0, "code": "too_long", "message": "too many rooms"}
+        with self.assertRaisesRegex(RealtimeError, "too many rooms"):
+            await self.enterAsyncContext(RealtimeClient(self.url, access_token))
 
     async def test_a_password_check_gets_a_minute(self):
         tokens = {"user": USER, "access": "access", "expires_in_s": 600}

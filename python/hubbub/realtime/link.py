@@ -135,6 +135,9 @@ class Link:
         reply = error_of(body) if kind == "error" else body
         if isinstance(reply, RealtimeError) and not self.is_ready:
             self.retry_after = reply.retry_after
+            # The user is in too many rooms. The close code that follows does not say so.
+            if number == 0 and reply.code == "too_long":
+                raise reply
         if number not in self._pending:
             return
         if kind == "ok" and self._pending[number].kind == "subscribe":

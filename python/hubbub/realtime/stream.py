@@ -61,18 +61,22 @@ class StreamWriter:
         if buttons is not None:
             custom = {**(custom or {}), "hubbub:buttons": list(buttons)}
         async with self._lock:
-            await self._send("finish", {"text": text, "custom": custom})
+            # The server can hold more text: that of a cancelled `append`, or of an earlier writer with the same key.
+            await self._send("finish", {"text": self._text if text is None else text, "custom": custom})
 
     async def cancel(self) -> None:
         """Discard the stream without a message."""
         async with self._lock:
             if self.outcome is None:
                 self.outcome = "cancelled"
-                try:
-                    await self._call({"cancel": {"id": self._id}})
-                except RealtimeError as error:
-                    if error.code != "not_found":
-                        raise
+                await self._discard()
+
+    async def _discard(self) -> None:
+        try:
+            await self._call({"cancel": {"id": self._id}})
+        except RealtimeError as error:
+            if error.code != "not_found":
+                raise
 
     async def _open(self) -> None:
         self._update(await self._call({"open": {**self._options, "text": self._text}}))
@@ -86,6 +90,9 @@ class StreamWriter:
             except RealtimeError as error:
                 if error.code not in ("not_found", "id_conflict") or reopens == REOPENS_MAX:
                     raise
+                if error.code == "id_conflict":
+                    # The server holds other text, such as this bot's from before a restart.
+                    await self._discard()
             await self._open()
 
     def _update(self, status: Json) -> None:
