@@ -86,6 +86,20 @@ test('a client that the backend has disconnected starts again, and gets what it 
   await eventually(() => texts).toEqual(['missed']);
 });
 
+test('history and pins over REST include edits of custom data', async () => {
+  const user = await backend.user();
+  const room = await backend.room(user);
+  const client = new Client({ base: backend.node.url, getToken: async () => (await backend.server.issueToken(user.id)).access });
+  onTestFinished(() => client.stop());
+  const { seq } = await backend.server.post({ room, user: user.id, text: 'Offer', custom: { price: 40 } });
+  const custom = { price: 35 };
+  await backend.server.editMessage(room, seq, { custom });
+  expect((await client.history(room)).messages).toMatchObject([{ custom }]);
+  client.start();
+  await client.stored(await client.pin(room, seq, true));
+  expect((await client.rest.pins(room)).marks.map(({ body }) => body)).toContainEqual({ edit_custom: { target: seq, custom } });
+});
+
 test('the browser core is under 18 KB, minified and compressed', async () => {
   const input = join(await scratch(packages), 'core.js');
   await writeFile(input, "export { Client } from '@hubbub/sdk';");

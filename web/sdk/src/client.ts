@@ -87,7 +87,7 @@ export class Client extends Emitter<ClientEvents> {
     const { device = options.getToken ? NIL : uuidv7(), label = '' } = options;
     const addresses = new Addresses([sockets].flat().map((socket, n) => ({ socket, base: bases[n] ?? bases[0] ?? '' })));
     this.auth = new Auth({ ...options, addresses, device, label });
-    this.rest = reads(this.auth.ask, () => (this.rooms.encrypted.size > 0 ? LEVEL : undefined));
+    this.rest = reads(this.auth.ask, () => (this.rooms.encrypted.size > 0 || (this.ready && this.ready.level >= 4) ? LEVEL : undefined));
     const direct = new Connection({
       addresses,
       ticker: options.ticker,

@@ -1,6 +1,7 @@
 // The REST side: one function that asks, with the access token, and turns problem+json into an error with the code of the one table.
 
 import { decodePage } from './events';
+import { LEVEL } from './generated/types';
 import { queryString, readError, readJson, send } from './http';
 import type {
   ChannelEntry, Device, MemberEntry, Profile, ReceiptEntry, RoomId, RoomState, RoomKind, RoomSettings, Tokens, UserId, Event, HistoryQuery, Page,
@@ -54,7 +55,8 @@ export const reads = (ask: Ask, level?: () => number | undefined) => ({
   pins: (room: RoomId, cursor?: string) => ask<{ events: Event[]; marks: Event[]; cursor?: string }>(`/v1/rooms/${room}/pins`, { query: { cursor, limit: 100, level: level?.() } }),
   putMember: (room: RoomId, user: UserId, key: string) => ask<void>(`/v1/rooms/${room}/members/${user}`, { method: 'PUT', body: {}, key }),
   page: (room: RoomId, query: Record<string, number>) => ask<Page & { events: Event[] }>(`/v1/rooms/${room}/messages`, { query: { level: level?.(), ...query } }).then(decodePage),
-  compactPage: (room: RoomId, query: HistoryQuery) => ask<Page>(`/v1/rooms/${room}/messages`, { query: { ...query, compact: 'true', level: level?.() } }).then(decodePage),
+  // Every server that has compact pages accepts a level.
+  compactPage: (room: RoomId, query: HistoryQuery) => ask<Page>(`/v1/rooms/${room}/messages`, { query: { ...query, compact: 'true', level: LEVEL } }).then(decodePage),
 });
 
 export type { Tokens };
