@@ -14,7 +14,7 @@ const texts = (room: string) => expect.poll(() => api.texts(ann, room), PATIENT)
 const state = (room: string) => api.ask<RoomState>('GET', `/v1/rooms/${room}`, ben);
 
 async function floorOf(room: string): Promise<number> {
-  const { events } = await api.ask<Page>('GET', `/v1/rooms/${room}/messages?limit=200`, ben);
+  const { events } = await api.ask<Page>('GET', `/v1/rooms/${room}/messages?limit=200&level=4`, ben);
   return Math.max(0, ...events.map(({ body }) => (body !== 'erased' && 'history_dropped' in body ? body.history_dropped.through : 0)));
 }
 

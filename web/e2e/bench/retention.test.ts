@@ -50,7 +50,7 @@ test('expiring every message of a room', { timeout: 600_000 }, async () => {
   const bytesBefore = backupBytes(node, 'before');
   const expiryCpuMs = await cpuOf(node, async () => {
     await api.ask('PATCH', `/v1/rooms/${room}/retention`, admin, { max_age_s: 1 });
-    const latest = () => api.ask<Page>('GET', `/v1/rooms/${room}/messages?limit=${STEP_EVENTS_MIN}`, admin);
+    const latest = () => api.ask<Page>('GET', `/v1/rooms/${room}/messages?limit=${STEP_EVENTS_MIN}&level=4`, admin);
     await expect.poll(async () => hasFinalFloor(await latest()), { interval: 1_000, timeout: 400_000 }).toBe(true);
   });
   const bytesAfter = backupBytes(node, 'after');
