@@ -70,7 +70,7 @@ export class Client extends Emitter<ClientEvents> {
   /** Return true for a room that must get no receipts, markers or typing notices, such as a pending message request. */
   isConcealed: (room: RoomId) => boolean = () => false;
   private readonly markers: ReadMarkers;
-  private readonly statuses: PresenceRequests;
+  private readonly presenceRequests: PresenceRequests;
   /** Rooms that did not fit into the last `hello`. */
   private notResumed: Resume[] = [];
   private typedAt = new Map<RoomId, number>();
@@ -119,7 +119,7 @@ export class Client extends Emitter<ClientEvents> {
     this.rooms.on('page', (page) => this.confirmPage(page));
     const onError = (error: Error): void => this.emit('error', error);
     this.markers = readMarkers(this.connection, this.rooms, (room) => this.isConcealed(room));
-    this.statuses = presenceRequests(this.connection, onError);
+    this.presenceRequests = presenceRequests(this.connection, onError);
     this.rooms.on('error', onError);
     this.connection.on('error', onError);
     this.connection.on('ready', (ready) => this.onReady(ready));
@@ -285,12 +285,12 @@ export class Client extends Emitter<ClientEvents> {
 
   /** Sets the user's status on all devices. It can be called while offline, and survives reconnects. */
   presence(status: Status): void {
-    this.statuses.choose(status);
+    this.presenceRequests.choose(status);
   }
 
   /** Replaces the list of users whose presence arrives. The list survives reconnects. */
   watch(users: UserId[]): void {
-    this.statuses.watch(users);
+    this.presenceRequests.watch(users);
   }
 
   /**
@@ -328,7 +328,7 @@ export class Client extends Emitter<ClientEvents> {
     if (this.connection.state !== 'open') this.rooms.pause();
     // Only now are the heads known that a queued message needs for `after`.
     this.outbox.setOnline(this.connection.state === 'open');
-    this.statuses.onReady(ready);
+    this.presenceRequests.onReady(ready);
     if (this.shown) this.show(this.shown);
     this.markers.onReady(ready);
     this.emit('ready', ready);
@@ -336,7 +336,7 @@ export class Client extends Emitter<ClientEvents> {
   }
 
   private onSaid(said: ServerEvent): void {
-    this.statuses.onFrame();
+    this.presenceRequests.onFrame();
     this.rooms.hear(said);
     this.markers.onFrame(said);
     // After the room has it: own text is in one place or the other at every moment.
