@@ -1,7 +1,7 @@
 // Messages as an application shows them: one flat object each, from an event or from pages of history.
 
+import { PAGE_DEFAULT, PAGE_MAX } from './core-limits';
 import { messageOf } from './events';
-import { LIMITS } from './generated/types';
 import { EMPTY_LOG, marksOf, mergeCompactPage } from './log';
 import type { Event, HistoryQuery, Message, Page } from './types';
 
@@ -33,12 +33,12 @@ export function chatMessageOf(event: Event): ChatMessage | null {
 
 /** Reads compact pages backwards until it has `limit` messages or reaches the start of the room. */
 export async function readHistory(fetchPage: (query: HistoryQuery) => Promise<Page>, options: HistoryOptions): Promise<HistoryPage> {
-  const { limit = LIMITS.PAGE_DEFAULT } = options;
+  const { limit = PAGE_DEFAULT } = options;
   if (!Number.isInteger(limit) || limit < 1) throw new RangeError('`limit` must be a positive integer');
   let before = options.before ?? undefined;
   let messages: ChatMessage[] = [];
   while (messages.length < limit) {
-    const page = await fetchPage({ before, limit: Math.min(limit - messages.length, LIMITS.PAGE_MAX) });
+    const page = await fetchPage({ before, limit: Math.min(limit - messages.length, PAGE_MAX) });
     const log = mergeCompactPage(EMPTY_LOG, page);
     const older = page.events.flatMap((event) => {
       const message = chatMessageOf(event);

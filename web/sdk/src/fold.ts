@@ -2,7 +2,6 @@
 // Pure but for `crypto.subtle`; loaded only when a check is made.
 
 import { Encoder } from '@msgpack/msgpack';
-import { bytesOf } from './ids';
 import type { Event, Role, RoomSettings, UserId } from './types';
 
 interface MessageFold {
@@ -143,6 +142,11 @@ function messageTo(writer: Writer, message: MessageFold): void {
 
 const byKey = (a: [string, unknown], b: [string, unknown]): number => (a[0] < b[0] ? -1 : 1);
 const utf8 = (text: string): Uint8Array => new TextEncoder().encode(text);
+function bytesOf(id: string): Uint8Array {
+  const hex = id.replaceAll('-', '');
+  return Uint8Array.from({ length: 16 }, (_, i) => parseInt(hex.slice(2 * i, 2 * i + 2), 16));
+}
+
 function compareBytes(a: Uint8Array, b: Uint8Array): number {
   for (let i = 0; i < a.length && i < b.length; i++) if (a[i] !== b[i]) return a[i]! - b[i]!;
   return a.length - b.length;

@@ -2,7 +2,7 @@
 
 import { RequestError } from './codes';
 import { utf8 } from './encoding';
-import { LIMITS } from './generated/types';
+import { MESSAGE_BYTES_MAX } from './core-limits';
 
 const DEPTH_MAX = 32;
 
@@ -22,6 +22,6 @@ export function checkFrame(frame: object): number {
   }
   if (!isShallow(JSON.parse(json), DEPTH_MAX)) throw new RequestError('bad_request', 'the request is nested too deeply');
   const bytes = utf8(json).length;
-  if (bytes > LIMITS.MESSAGE_BYTES_MAX) throw tooLarge();
+  if (bytes > MESSAGE_BYTES_MAX) throw tooLarge();
   return bytes;
 }

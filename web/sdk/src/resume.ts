@@ -1,12 +1,12 @@
 // Keeps `hello` within the frame limit of every server version, however many rooms the user is in. Pure.
 
-import { LIMITS } from './generated/types';
+import { MESSAGE_BYTES_MAX } from './core-limits';
 import type { Gap, Hello, Ready, Resume } from './types';
 
 /** The longest prefix of `rooms` that fits. All fields are ASCII, so characters are bytes. */
 export function fitHello(hello: Hello, rooms: readonly Resume[]): Resume[] {
   let bytes = JSON.stringify({ hello: { ...hello, resume: [] } }).length;
-  const over = rooms.findIndex((room) => (bytes += JSON.stringify(room).length + 1) > LIMITS.MESSAGE_BYTES_MAX);
+  const over = rooms.findIndex((room) => (bytes += JSON.stringify(room).length + 1) > MESSAGE_BYTES_MAX);
   return rooms.slice(0, over < 0 ? rooms.length : over);
 }
 
