@@ -11,13 +11,13 @@ import { summary } from './usage';
 
 const RATE = Number(process.env.RATE ?? 2_000);
 const SECONDS = Number(process.env.LOAD_SECONDS ?? 65);
-const SENDERS = 4;
-/** Below the limits of the connections and of the room, so that a stall shows as a pause and not as refusals. */
-const IN_FLIGHT_MAX = 600;
+const SENDERS = 8;
+/** The SDK sends 16 requests at a time. Further ones would wait there while their `after` grows stale. */
+const IN_FLIGHT_MAX = 16 * SENDERS;
 const TEXT = 'x'.repeat(128);
 
 test('one busy room on a periodic commit log', { timeout: 900_000 }, async () => {
-  const counted = await CountedNode.start('periodic', { HUBBUB_LIMITS_REQUESTS_IN_FLIGHT_MAX: '255' });
+  const counted = await CountedNode.start('periodic');
   onTestFinished(() => counted.stop());
   const { url, admin } = counted.node;
   const users = await pooled(SENDERS, 1, async () => new Actor(url, await exchange(url)));
@@ -31,9 +31,11 @@ test('one busy room on a periodic commit log', { timeout: 900_000 }, async () =>
   });
 
   const [start, latencies, failures] = [performance.now(), [] as number[], [] as unknown[]];
-  let [sent, lastAck, longestPause, tailBytes] = [0, start, 0, 0];
+  let [sent, head, lastAck, longestPause, tailBytes] = [0, 1, start, 0, 0];
   const post = async (number: number) => {
-    await clients[number % SENDERS]!.connection.ordered({ room, cmid: uuidv7(), after: 1 }, { post: { text: TEXT } });
+    // The room searches the events above `after` for an earlier attempt, so it must follow the head.
+    const { seq } = await clients[number % SENDERS]!.connection.ordered({ room, cmid: uuidv7(), after: head }, { post: { text: TEXT } });
+    head = Math.max(head, seq ?? 0);
     const now = performance.now();
     latencies.push(now - start - (number * 1000) / RATE);
     [longestPause, lastAck] = [Math.max(longestPause, now - lastAck), now];
@@ -42,7 +44,14 @@ test('one busy room on a periodic commit log', { timeout: 900_000 }, async () =>
     const metrics = await (await fetch(`${admin}/metrics`)).text();
     tailBytes = Math.max(tailBytes, Number(/^hubbub_actors_tail_slot_bytes (\S+)/m.exec(metrics)?.[1] ?? 0));
   };
-  const sampler = setInterval(() => void sampleTail(), 2_000);
+  const pageTimes: number[] = [];
+  const readPage = async () => {
+    const asked = performance.now();
+    await users[0]!.ask(`GET /rooms/${room}/messages`);
+    pageTimes.push(performance.now() - asked);
+  };
+  const samples: Promise<unknown>[] = [];
+  const sampler = setInterval(() => samples.push(Promise.all([sampleTail(), readPage()])), 2_000);
   onTestFinished(() => clearInterval(sampler));
   while (sent < RATE * SECONDS) {
     const due = Math.min(RATE * SECONDS, ((performance.now() - start) * RATE) / 1000, latencies.length + failures.length + IN_FLIGHT_MAX);
@@ -50,9 +59,12 @@ test('one busy room on a periodic commit log', { timeout: 900_000 }, async () =>
     await sleep(5);
   }
   await expect.poll(() => latencies.length + failures.length, { timeout: 120_000 }).toBe(sent);
+  clearInterval(sampler);
+  await Promise.all(samples);
 
   console.log(`${latencies.length} of ${sent} acknowledged, ${((latencies.length * 1000) / (lastAck - start)).toFixed(0)} a second`);
   console.log(`longest pause ${longestPause.toFixed(0)} ms; largest tail ${(tailBytes / 2 ** 20).toFixed(1)} MiB`);
   console.log('from the scheduled time to the acknowledgement:', summary(latencies));
+  console.log('reading the newest page meanwhile:', summary(pageTimes));
   expect(failures.slice(0, 3)).toEqual([]);
 });

@@ -15,7 +15,9 @@ test('statements per post with every feature', { timeout: 1_200_000 }, async () 
   onTestFinished(() => opensearch.stop());
   const load = ['--users', process.env.USERS ?? '600', '--seconds', process.env.LOAD_SECONDS ?? '60'];
   const words = ['realistic', '--server', program(), '--cql', db.address, '--opensearch', opensearch.url, ...load];
-  const bench = spawn(join(dirname(program()), 'hubbub-bench'), words, { stdio: 'inherit' });
+  // The database shares the machine with everything else, and creating the accounts is a burst.
+  const env = { HUBBUB_STORE_CALL_MS: '60000', ...process.env };
+  const bench = spawn(join(dirname(program()), 'hubbub-bench'), words, { env, stdio: 'inherit' });
   onTestFinished(() => void bench.kill('SIGINT'));
   expect((await once(bench, 'exit'))[0]).toBe(0);
 });

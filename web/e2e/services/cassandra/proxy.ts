@@ -73,7 +73,7 @@ export class ScyllaProxy {
       database.destroy();
     };
     this.sockets.add(client);
-    for (const socket of [client, database]) socket.on('error', close).on('close', close);
+    for (const socket of [client, database]) socket.setNoDelay().on('error', close).on('close', close);
     onFrames(client, (frame) => {
       if (frame.opcode === OP.prepare) preparing.set(frame.stream, new Reader(frame.body).bytes().toString());
       const statements = this.parse(frame);
