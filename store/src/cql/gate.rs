@@ -5,9 +5,11 @@
 //! statements, which still get a share of the permits.
 
 use std::future::Future;
+use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use schema::record::Key;
 use tokio::sync::Semaphore;
 use tokio::time::Instant;
 
@@ -21,6 +23,8 @@ const LIMIT_MAX: usize = 64;
 const SLOW_THRESHOLD: Duration = Duration::from_millis(100);
 /// While both lanes have a queue, this many journal statements start for each other statement.
 const JOURNAL_SHARE: usize = 4;
+/// Far more than `LIMIT_MAX`, so that two busy partitions rarely share a lock.
+const PARTITION_LOCKS: usize = 4_096;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Lane {
@@ -69,6 +73,7 @@ pub struct Gate {
     permits: Semaphore,
     /// The callers of each lane that may wait for a permit.
     heads: [Semaphore; 2],
+    partitions: Box<[tokio::sync::Mutex<()>]>,
     state: Mutex<State>,
     metrics: Metrics,
 }
@@ -84,7 +89,17 @@ impl Gate {
     pub fn new(metrics: Metrics) -> Self {
         metrics.conditional_max.set(LIMIT_INITIAL as f64);
         let state = State { limit: Limit::new(), permits: LIMIT_INITIAL, waiting: 0 };
-        Self { permits: Semaphore::new(LIMIT_INITIAL), heads: [JOURNAL_SHARE, 1].map(Semaphore::new), state: state.into(), metrics }
+        let (heads, partitions) =
+            ([JOURNAL_SHARE, 1].map(Semaphore::new), (0..PARTITION_LOCKS).map(|_| tokio::sync::Mutex::new(())).collect());
+        Self { permits: Semaphore::new(LIMIT_INITIAL), heads, partitions, state: state.into(), metrics }
+    }
+
+    /// Waits for this node's earlier statements on the row's partition. Concurrent Paxos rounds on one partition abort each other, and
+    /// their slow responses would lower the limit for appends too.
+    pub async fn lock_partition(&self, key: &Key) -> tokio::sync::MutexGuard<'_, ()> {
+        let mut hasher = DefaultHasher::new();
+        (key.table, &key.partition).hash(&mut hasher);
+        self.partitions[hasher.finish() as usize % PARTITION_LOCKS].lock().await
     }
 
     /// Runs a statement once a permit is free. Cancelling the call releases the permit.
@@ -196,6 +211,16 @@ mod tests {
         let order = start_order([vec![Lane::Journal; 20], vec![Lane::Other; 5]].concat()).await;
         let others = order[..3 * (JOURNAL_SHARE + 1)].iter().filter(|lane| **lane == Lane::Other).count();
         assert_eq!(others, 3, "{order:?}");
+    }
+
+    #[tokio::test]
+    async fn a_busy_partition_delays_only_its_own_statements() {
+        let (gate, key) = (Gate::new(Metrics::new()), schema::record::Username::key_of);
+        let is_free = |name: &str| crate::conformance::lose_response(gate.lock_partition(&key(name))).is_ready();
+        let held = gate.lock_partition(&key("user1")).await;
+        assert!(!is_free("user2") && is_free("ada"));
+        drop(held);
+        assert!(is_free("user2"));
     }
 
     #[tokio::test]

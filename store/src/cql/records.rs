@@ -49,7 +49,7 @@ impl Cql {
 
     async fn delete_row(&self, key: Key) -> Result<(), Error> {
         let statements = self.table(key.table).await?;
-        let refusal = self.conditional(&statements.delete, (&key.partition, &key.sort)).await?;
+        let refusal = self.conditional_on(&key, &statements.delete, (&key.partition, &key.sort)).await?;
         // A marker repeats its row's key, which would keep an erased username readable.
         if refusal.is_none() && self.is_upgraded() && key.table != Table::Usernames {
             // The row is gone either way, and scans tolerate missing markers.
@@ -78,14 +78,14 @@ impl Cql {
     }
 
     async fn put_new(&self, key: &Key, value: &Bytes) -> Result<Put, Error> {
-        let refusal = self.conditional(&self.table(key.table).await?.put, (&key.partition, &key.sort, value)).await?;
+        let refusal = self.conditional_on(key, &self.table(key.table).await?.put, (&key.partition, &key.sort, value)).await?;
         Ok(refusal.map_or(Put::Done { version: 1 }, conflict))
     }
 
     async fn replace(&self, key: &Key, value: &Bytes, version: u64) -> Result<Put, Error> {
         let statement = self.table(key.table).await?.replace.as_ref().expect("the table is written conditionally");
         let (old, new) = (version as i64, version as i64 + 1);
-        let refusal = self.conditional(statement, (value, new, &key.partition, &key.sort, old)).await?;
+        let refusal = self.conditional_on(key, statement, (value, new, &key.partition, &key.sort, old)).await?;
         Ok(refusal.map_or(Put::Done { version: version + 1 }, conflict))
     }
 

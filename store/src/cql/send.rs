@@ -2,7 +2,7 @@
 
 use std::ops::ControlFlow;
 
-use schema::record::Table;
+use schema::record::{Key, Table};
 use scylla::deserialize::row::DeserializeRow;
 use scylla::errors::ExecutionError;
 use scylla::response::PagingState;
@@ -25,6 +25,17 @@ impl Cql {
     /// Waits for a permit from the gate. Returns `Ok(None)` if the statement was applied.
     pub(super) async fn conditional(&self, statement: &PreparedStatement, values: impl SerializeRow) -> Result<Option<Refusal>, Error> {
         self.conditional_in(Lane::Other, statement, values).await
+    }
+
+    /// Like [`Self::conditional`], for a statement that changes the record `key`.
+    pub(super) async fn conditional_on(
+        &self,
+        key: &Key,
+        statement: &PreparedStatement,
+        values: impl SerializeRow,
+    ) -> Result<Option<Refusal>, Error> {
+        let _partition = self.gate.lock_partition(key).await;
+        self.conditional(statement, values).await
     }
 
     /// Like [`Self::conditional`], for a statement that posts wait for. It goes first at the gate.
