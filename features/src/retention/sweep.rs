@@ -16,6 +16,7 @@ use super::floor_jobs::FloorTask;
 use super::wake::POLL_FOR_MS;
 use super::{Retention, Task, floor, plan};
 use crate::jobs::{Handler, Job};
+use crate::platform::rows;
 use crate::{feed, now_ms};
 
 const PAGE_EVENTS: u64 = 256;
@@ -60,6 +61,9 @@ impl Retention {
         loop {
             let (stored, expect) = self.load(room).await?;
             self.delete_pending(&stored).await?;
+            if stored.pending.is_some() && self.is_overtaken(&stored, poll_until).await? {
+                return Ok(());
+            }
             let mut row = RetentionRow { pending: None, poll_until: stored.poll_until.max(poll_until), ..stored.clone() };
             let now = now_ms();
             let next = self.plan(&mut row, now).await?;
@@ -81,7 +85,25 @@ impl Retention {
                 }
                 return Ok(());
             }
+            if !is_saved && self.is_overtaken(&stored, poll_until).await? {
+                return Ok(());
+            }
         }
+    }
+
+    /// Whether another sweep has stored a later pending range, and will therefore continue. That sweep then inherits `poll_until`.
+    ///
+    /// Competing sweeps would submit the same deletions, which a room refuses one at a time, and would schedule a job at each conflict.
+    async fn is_overtaken(&self, seen: &RetentionRow, poll_until: u64) -> Result<bool, store::Error> {
+        let revision = seen.revision;
+        let hand_over = move |row: &mut RetentionRow| {
+            let is_overtaken = row.revision > revision && row.pending.is_some();
+            if is_overtaken {
+                row.poll_until = row.poll_until.max(poll_until);
+            }
+            Ok::<_, store::Error>(is_overtaken)
+        };
+        rows::modify(&self.host, RetentionRow { room: seen.room, ..RetentionRow::default() }, hand_over).await
     }
 
     /// Advances the row by at most one pending range. Returns when there is more to do; `None` if only a new message can cause work.
