@@ -80,7 +80,9 @@ test('more rooms than the request queue holds can fall behind at once', { timeou
   const socket = server.sockets.at(-1)!;
   for (const room of rooms) {
     socket.behind.add(room);
-    socket.push({ behind: { room, head: server.append(room, { message: { text: 'hello' } }, OTHER).seq } });
+    const head = server.append(room, { message: { text: 'hello' } }, OTHER).seq;
+    // `push` would start a timer for each frame, and every fake timer that fires scans all the others.
+    socket.onmessage?.({ data: JSON.stringify({ behind: { room, head } }) });
   }
   await advance(20_000);
   expect(socket.behind.size).toBe(0);
