@@ -3,7 +3,9 @@
 use schema::client::RoomCommand;
 use schema::content::Thread;
 use schema::event::Message;
+use schema::record::User;
 use schema::{Cmid, RoomId, RoomKind, RoomSettings, UserId};
+use store::{Expect, RecordsExt};
 use uuid::Uuid;
 
 use crate::fixture::Process;
@@ -17,16 +19,22 @@ pub fn submit(node: &Process, author: UserId, room: RoomId, command: RoomCommand
     node.runtime.block_on(node.host.submit(author, room, cmid, command)).unwrap().seq
 }
 
-pub fn direct(node: &Process, author: UserId, other: UserId) -> RoomId {
-    let room = RoomId::direct(author, other);
-    submit(node, author, room, RoomCommand::Create { kind: RoomKind::Direct, settings: RoomSettings::default(), members: vec![other] });
+/// Also creates the members' accounts, without which the room would refuse them.
+fn create(node: &Process, owner: UserId, room: RoomId, kind: RoomKind, members: Vec<UserId>) -> RoomId {
+    for &id in members.iter().chain([&owner]) {
+        let account = User { id, name: "user".into(), display: "User".into(), admin: false, created_at: 0, last_seen: None };
+        node.runtime.block_on(node.host.records().store(&account, Expect::Absent)).unwrap();
+    }
+    submit(node, owner, room, RoomCommand::Create { kind, settings: RoomSettings::default(), members });
     room
 }
 
+pub fn direct(node: &Process, author: UserId, other: UserId) -> RoomId {
+    create(node, author, RoomId::direct(author, other), RoomKind::Direct, vec![other])
+}
+
 pub fn group(node: &Process, owner: UserId, members: Vec<UserId>) -> RoomId {
-    let room = RoomId(Uuid::new_v4());
-    submit(node, owner, room, RoomCommand::Create { kind: RoomKind::Group, settings: RoomSettings::default(), members });
-    room
+    create(node, owner, RoomId(Uuid::new_v4()), RoomKind::Group, members)
 }
 
 pub fn post(node: &Process, author: UserId, room: RoomId, text: &str) -> u64 {
