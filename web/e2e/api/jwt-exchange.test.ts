@@ -76,7 +76,7 @@ test('a matching name or subject never selects an existing account', async () =>
 
 test('names are adapted, and the display name follows the issuer', async () => {
   expect(await profile({ sub: 'id|1', name: 'Zoë \u202eMüller' })).toMatchObject({ name: 'zoe.muller', display: 'Zoë Müller' });
-  expect(await profile({ sub: 'id|1', name: '名'.repeat(100) })).toMatchObject({ name: 'zoe.muller', display: '名'.repeat(26) });
+  expect(await profile({ sub: 'id|1', name: '名'.repeat(100) })).toMatchObject({ name: 'zoe.muller', display: '名'.repeat(80) });
   expect(await profile({ sub: 'id|2', preferred_username: 'kim@corp.example', name: null })).toMatchObject({ name: 'kim', display: 'kim' });
 });
 

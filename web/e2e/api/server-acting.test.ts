@@ -56,7 +56,8 @@ test('only the routes that OpenAPI marks accept it, and only with their scope', 
   type Operation = { operationId?: string; description?: string };
   const document = readFileSync(new URL('../../../docs/api/openapi.json', import.meta.url), 'utf8');
   const { paths } = JSON.parse(document) as { paths: Record<string, Record<string, Operation>> };
-  const user = (await backend.user()).id;
+  // Only a bot may stream.
+  const { id: user } = await server.bots.create({ name: 'helper' });
   const scopes = ['users', 'rooms', 'messages'];
   const keyOf = (list: string[]) => backend.node.command(['apikey', 'create', 'scoped', '--scopes', list.join()]).trim();
   const others = ['tokens', 'webhooks', 'bots', 'moderation', 'privacy'];

@@ -2,7 +2,7 @@
 
 import { randomUUID } from 'node:crypto';
 import { uuidv7 } from '@hubbub/sdk';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { HubbubNode } from '../src/node';
 import { postFile } from '../src/privacy';
 import { Actor } from './support/actor';
@@ -11,10 +11,22 @@ import { appRoom, appUser, createKey, createTenant, RequestSocket, send, TENANT_
 
 /** Part of every name, text and custom field of the other tenant. */
 const SECRET = 'confidential';
+/** The encryption device of the other tenant's user. */
+const device = uuidv7();
 const openapi = readDocument('openapi');
 
 /** Operations that accept any id, because they only remove the caller's own entry for it or return the caller's own data. */
 const OWN_DATA = new Set(['unblockUser', 'unsaveMessage', 'savedInRoom', 'unfollowThread']);
+/** Operations that accept a foreign id in the body, with a part of the response that shows that it reached nothing. */
+const WITHOUT_EFFECT: Record<string, string> = {
+  claimKeys: '"keys":[]',
+  queryKeys: '"devices":[]',
+  sendToDevices: '"unknown":[{',
+  bulkDelete: '"deleted":0',
+  dryRunModerationRules: '"scanned":0',
+  saveModerationRules: '"exempt_users"',
+  createRoom: 'id_conflict',
+};
 /** Fields that a valid request needs beyond what its schema says. */
 const FIELDS: Record<string, object> = {
   putSanction: { kind: 'ban' },
@@ -36,6 +48,8 @@ beforeAll(async () => {
 
   const custom = { note: SECRET };
   bob = await appUser(keyB, 'customer-1', { display: `Bob ${SECRET}`, custom });
+  const keys = JSON.stringify({ keys: { k: SECRET }, signatures: {} });
+  await bob.ask(`PUT /keys/devices/${device}`, { keys, pre_keys: { keys: [], fallback: { id: 'last', key: SECRET } } });
   const ticket = await appRoom(keyB, 'ticket-42', [], { owner: bob.id, custom, settings: { name: SECRET } });
   await keyB.ask(`PUT /server/rooms/${ticket}/access`, { viewers: 'signed_in', post: true, react: true });
   const channel = await bob.create('channel', [], { name: SECRET, public: true, workspace: b.workspace });
@@ -47,15 +61,20 @@ beforeAll(async () => {
   await reporter.ask(`POST /rooms/${channel}/join`);
   const report = await reporter.report(channel, await bob.post(channel, SECRET));
   rooms = [ticket, b.workspace, channel, direct];
-  parameters = { user: bob.id, seq: String(seq), file, document: document.id, report, emoji: 'x', variant: 'original' };
+  parameters = { user: bob.id, device, seq: String(seq), file, document: document.id, report, emoji: 'x', variant: 'original' };
 });
 afterAll(() => node.stop());
+// The rules that a test saves contain the ids that it sent, which the next test would take for a leak.
+afterEach(async () => {
+  const path = `/moderation/${ownWorkspace}/rules`;
+  for (const { id } of (await keyA.ask<{ rules: { id: string }[] }>(`GET ${path}`)).rules) await keyA.ask(`DELETE ${path}/${id}`);
+});
 
 /** Everything about the other tenant that a request could change. */
 async function victimState(): Promise<string[]> {
   const paths = rooms.flatMap((room) => [`/server/rooms/${room}`, `/server/rooms/${room}/members`, `/server/rooms/${room}/access`]);
   const byKey = [...paths, `/server/users/${bob.id}`, `/moderation/${rooms[1]}/sanctions`, `/moderation/${rooms[1]}/rules`];
-  const own = ['/me/requests', '/activity', `/rooms/${rooms[0]}/documents`];
+  const own = ['/me/requests', '/activity', `/keys/devices/${device}/inbox`, `/rooms/${rooms[0]}/documents`];
   const state = await Promise.all([...byKey.map((path) => keyB.read(path)), ...own.map((path) => bob.read(path))]);
   return [...state, (await bob.rooms()).toSorted().join()];
 }
@@ -74,7 +93,7 @@ function requestOf(method: string, template: string, operation: Operation, room:
   const query = (operation.parameters ?? []).filter((each) => each.in === 'query' && (each.required || each.name! in known));
   const pairs = query.map(({ name }) => `${name}=${known[name!] ?? '1'}`);
   const schema = operation.requestBody?.content['application/json']?.schema;
-  const body = schema && { ...(sample(openapi, schema, { user: bob.id, room }) as object), ...FIELDS[operation.operationId] };
+  const body = schema && { ...(sample(openapi, schema, { user: bob.id, room, device }) as object), ...FIELDS[operation.operationId] };
   return { route: `${method.toUpperCase()} ${path}${pairs.length ? '?' : ''}${pairs.join('&')}`, body };
 }
 
@@ -102,7 +121,9 @@ test.each(['user', 'key', 'key as its user', 'key as the other user', 'key in th
           const isForeign = [...rooms, parameters.report!].some((id) => route.split('?')[0]!.includes(id));
           const isAboutUser = route.split('?')[0]!.includes(bob.id);
           const isRefused = [401, 403, 404].includes(reply.status) || (!isForeign && reply.status === 400);
-          if ((isForeign || isAboutUser) && !isRefused && !OWN_DATA.has(name))
+          const hasNoEffect = name in WITHOUT_EFFECT && reply.text.includes(WITHOUT_EFFECT[name]!);
+          const isInBody = !hasNoEffect && foreign.some((id) => JSON.stringify(body ?? {}).includes(id));
+          if ((isForeign || isAboutUser || isInBody) && !isRefused && !OWN_DATA.has(name))
             failures.add(`${name}: ${reply.status} ${reply.text.replace(/"request".*/, '')}`);
         }
       }
@@ -112,6 +133,12 @@ test.each(['user', 'key', 'key as its user', 'key as the other user', 'key in th
     expect(await victimState()).toEqual(before);
   },
 );
+
+test("attaching another tenant's file gives no access to it", async () => {
+  const { attachment } = await bob.ask<{ attachment: object }>(`GET /files/${parameters.file}`);
+  await ann.post(await ann.create('group'), 'forwarded', { attachments: [{ ...attachment, name: 'copy.txt' }] });
+  expect(await ann.status(`GET /files/${parameters.file}`)).toBe(404);
+});
 
 test('searches and lists stay inside the tenant', async () => {
   const paths = ['/users?q=bob', '/users?q=customer', `/users?ids=${bob.id}`, '/search?q=bob', '/search?q=confiden&type=rooms', '/bots'];
@@ -128,7 +155,7 @@ test("no WebSocket request shows or changes another tenant's data", { timeout: 1
   for (const { properties } of asyncapi.components.schemas.ClientEvent!.oneOf!) {
     const [name, schema] = Object.entries(properties!)[0]!;
     for (const room of [...rooms, ownRoom, ownWorkspace]) {
-      const fields = sample(asyncapi, schema, { user: bob.id, room }) as object;
+      const fields = sample(asyncapi, schema, { user: bob.id, room, device }) as object;
       if (![bob.id, ...rooms].some((id) => JSON.stringify(fields).includes(id))) continue;
       if (!('id' in fields)) socket.tell(name, fields);
       else if ((await socket.request(name, fields)) === 'ok') accepted.add(name);
@@ -137,6 +164,10 @@ test("no WebSocket request shows or changes another tenant's data", { timeout: 1
   const creations = [{ kind: 'direct' }, { kind: 'group' }, { kind: 'channel', settings: { name: 'new', workspace: ownWorkspace } }];
   for (const fields of creations) expect(await socket.command('create', uuidv7(), { ...fields, members: [bob.id] })).not.toBe('ok');
   expect(await socket.request('subscribe', { name: 'ticket-42' })).toBe('not_found');
+  const documents = { document: parameters.document, session: 1, op: { sync: { state_vector: 'AA==' } } };
+  for (const [service, data] of Object.entries({ assistant: 'list', calls: 'get', streams: 'list', documents })) {
+    expect(await socket.request('rpc', { room: rooms[0], service, data: JSON.stringify(data) }), service).toBe('not_found');
+  }
 
   // Watching succeeds for any id, and reports a stranger as offline.
   expect([...accepted].filter((name) => name !== 'unsubscribe')).toEqual(['watch']);

@@ -2,25 +2,30 @@
 
 import { uuidv7 } from '@hubbub/sdk';
 import { SignJWT } from 'jose';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { LOOPBACK_WEBHOOKS } from '../src/backend';
+import { ModelServer } from '../src/model-server';
 import { HubbubNode } from '../src/node';
 import { until } from '../src/notified';
+import { Receiver } from '../src/receiver';
+import { unzip } from '../src/unzip';
 import { Actor, anonymous } from './support/actor';
 import { appRoom, appUser, appWorkspace, createKey, createTenant, outcome, RequestSocket, send } from './support/tenant';
 
 const SECRET = 'a shared secret of at least 32 bytes';
-let node: HubbubNode, root: Actor, admin: Actor;
+let node: HubbubNode, model: ModelServer, root: Actor, admin: Actor;
 let a: { workspace: string; key: Actor }, b: typeof a;
 
 beforeAll(async () => {
   const jwt = { HUBBUB_JWT_ISSUER: 'app', HUBBUB_JWT_SECRET: SECRET, HUBBUB_JWT_WORKSPACE_CLAIM: 'org' };
-  node = await HubbubNode.start([], { ...jwt, HUBBUB_AUTH_CONTACTS: 'workspace' });
+  model = await ModelServer.start();
+  node = await HubbubNode.start([], { ...jwt, ...LOOPBACK_WEBHOOKS, ...model.env, HUBBUB_AUTH_CONTACTS: 'workspace' });
   root = createKey(node);
   admin = await Actor.signUp(node.url, 'Admin');
   node.command(['user', 'promote', admin.name]);
   [a, b] = [await createTenant(node, root, 'a'), await createTenant(node, root, 'b')];
 });
-afterAll(() => node.stop());
+afterAll(() => node.stop().finally(() => model.stop()));
 
 async function exchange(claims: object): Promise<Actor> {
   const token = await new SignJWT({ iss: 'app', ...claims })
@@ -120,4 +125,51 @@ test("an invitation link admits a stranger, but not a tenant's user", async () =
   expect(outcome(await send(owned, 'POST /invites/accept', { code }))).toBe('not_a_contact');
   await a.key.ask(`POST /server/rooms/${a.workspace}/members`, { add: [{ user: owned.id, role: 'owner' }] });
   expect(outcome(await send(owned, `POST /workspaces/${a.workspace}/invites`, {}))).toBe('not_permitted');
+});
+
+test('a customer keeps seeing the name of an agent who left the ticket', async () => {
+  const [customer, agent] = [await appUser(root, 'customer'), await appUser(root, 'agent')];
+  const room = await appRoom(root, 'reassigned', [customer, agent]);
+  await agent.post(room);
+  await root.ask(`POST /server/rooms/${room}/members`, { remove: [agent.id] });
+  await until(async () => expect(await agent.rooms()).toEqual([]));
+  await until(async () => expect(await sees(customer, agent)).toBe(true));
+  expect([await sees(agent, customer), await direct(customer, agent)]).toEqual([false, 'not_a_contact']);
+});
+
+test('an invitation can follow the creation of its room without waiting for it', async () => {
+  const [amy, art] = [await appUser(a.key, 'amy'), await appUser(a.key, 'art')];
+  const [socket, room] = [await RequestSocket.open(amy), uuidv7()];
+  const requests = [socket.command('create', room, { kind: 'group' }), socket.command('invite', room, { user: art.id })];
+  expect(await Promise.all(requests)).toEqual(['ok', 'ok']);
+});
+
+test("a mention does not reveal the name of another tenant's user", async () => {
+  const [author, reader] = [await appUser(a.key, 'author'), await appUser(a.key, 'reader')];
+  const named = [await appUser(a.key, 'near', { display: 'Colleague' }), await appUser(b.key, 'far', { display: 'Stranger' })];
+  const [room, text] = [await author.create('group', [reader]), [reader, ...named].map(({ id }) => `<@${id}>`).join(' ')];
+  await author.post(room, text);
+  await author.post(await author.direct(await author.assistant()), text);
+  const call = await model.next();
+  call.finish('An answer');
+  await until(async () => expect(await reader.read('/activity')).toContain(room));
+  const archive = await unzip(`${node.url}/v1/rooms/${room}/archive`, { authorization: `Bearer ${author.access}` });
+  const outputs = [call.prompt, await reader.read('/activity'), JSON.stringify(archive)];
+  expect(outputs.map((output) => [...new Set(output.match(/Colleague|Stranger/g))])).toEqual(outputs.map(() => ['Colleague']));
+});
+
+test('a webhook names the tenant that created the room, so that equal external ids stay apart', async () => {
+  const [receiver, amy] = [await Receiver.start(), await appUser(a.key, 'amy')];
+  onTestFinished(() => receiver.stop());
+  receiver.secret = (await root.ask<{ secret: string }>('POST /webhooks', { url: receiver.url, events: ['room.created'] })).secret;
+  const channel = { kind: 'channel', settings: { name: 'news', workspace: a.workspace } };
+  const rooms = [await appRoom(a.key, 'news'), await appRoom(root, 'news', [], channel), await amy.create('group')];
+  const payloads = () => rooms.map((room) => receiver.accepted.find(({ data }) => data.room === room)?.data);
+  await until(() => expect(payloads()).not.toContain(undefined));
+  expect(payloads()[1]).not.toHaveProperty('room_tenant');
+  expect(payloads()).toMatchObject([
+    { room_external_id: 'news', room_tenant: a.workspace },
+    { room_external_id: 'news' },
+    { room_tenant: a.workspace, user_tenant: a.workspace, user_external_id: 'amy' },
+  ]);
 });

@@ -73,6 +73,8 @@ test('slow mode, a timeout and a ban keep the code `forbidden` and differ in `re
     const refusal = { code: 'forbidden', reason };
     await expect(client.auth.ask(`/v1${path}`, { method: 'POST', body: { text: 'again' } })).rejects.toMatchObject(refusal);
     await expect(client.stored(await client.post(room, 'again'))).rejects.toMatchObject(refusal);
+    const messages = [{ room, user: user.id, text: 'again' }];
+    expect(await key.ask('POST /server/messages/batch', { messages })).toMatchObject({ results: [{ error: refusal }] });
   };
   await key.ask(`POST /server/rooms/${room}/members`, { add: [{ user: user.id }] });
   await key.ask(`PUT /rooms/${room}/posting`, { slow_mode_seconds: 3600 });

@@ -5,6 +5,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { Backend, range, type AppUser } from '../src/backend';
 import { eventually } from '../src/browser';
 import { Receiver } from '../src/receiver';
+import { createKey } from './support/tenant';
 
 let backend: Backend;
 let server: ServerClient;
@@ -82,7 +83,7 @@ test('account events reach only webhooks that name them, and an erased user is s
     await eventually(() => receiver.accepted.slice(index)).toMatchObject([{ type: events[index], data }]);
   }
   const { user } = receiver.accepted[0]!.data;
-  await fetch(`${backend.node.url}/v1/server/users/${user}`, { method: 'DELETE', headers: { authorization: `Bearer ${backend.apiKey}` } });
+  await createKey(backend.node, '--scopes', 'privacy').ask(`DELETE /server/users/${user}`);
   await eventually(() => receiver.accepted.find(({ type }) => type === 'user.erased')).toMatchObject({
     id: `usr_${user}_erased`,
     data: { user, user_external_id: account.external_id, display: 'Deleted user' },

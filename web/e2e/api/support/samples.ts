@@ -35,10 +35,11 @@ export const readDocument = (name: 'openapi' | 'asyncapi'): ApiDocument =>
   JSON.parse(readFileSync(resolve(import.meta.dirname, `../../../../docs/api/${name}.json`), 'utf8')) as ApiDocument;
 
 /** A value with every required field, and every optional field that names a user or a room. */
-export function sample(document: ApiDocument, schema: Schema, ids: { user: string; room: string }): unknown {
+export function sample(document: ApiDocument, schema: Schema, ids: { user: string; room: string; device: string }): unknown {
   const of = (inner: Schema) => sample(document, inner, ids);
   const name = schema.$ref?.split('/').pop();
   if (name === 'UserId') return ids.user;
+  if (name === 'DeviceId') return ids.device;
   if (name === 'RoomId') return ids.room;
   if (name) return name === 'Cmid' ? uuidv7() : of(document.components.schemas[name]!);
   const variant = (schema.anyOf ?? schema.oneOf ?? schema.allOf)?.[0];
