@@ -93,10 +93,18 @@ test('generated models describe every field of real webhook requests', async () 
     return receiver;
   };
   const events = await register('POST', '/v1/webhooks');
+  const named = await register('POST', '/v1/webhooks', { events: ['user.created', 'button.clicked'] });
   const hook = await register('PUT', '/v1/webhooks/before-send', { timeout_ms: 5000 });
   const command = await register('PUT', '/v1/admin/commands/weather', { description: 'Show the forecast' });
   const backend = { ...admin, access: node.command(['apikey', 'create']).trim() };
-  const external = await api.ask<{ id: string }>('POST', '/v1/server/rooms', backend, { external_id: 'ticket-42', members: [admin.id] });
+  const customer = await api.ask<{ id: string }>('POST', '/v1/server/users', backend, { external_id: 'customer-17' });
+  const members = [admin.id, customer.id];
+  const external = await api.ask<{ id: string }>('POST', '/v1/server/rooms', backend, { external_id: 'ticket-42', members });
+  const question = { text: 'Solved?', custom: { 'hubbub:buttons': [{ id: 'yes', label: 'Yes' }] } };
+  const asked = await api.ask<{ seq: number }>('POST', `/v1/server/rooms/${external.id}/messages`, backend, question);
+  await api.ask('POST', `/v1/rooms/${external.id}/messages/${asked.seq}/clicks`, admin, { button: 'yes' });
+  await api.ask('PATCH', `/v1/server/rooms/${external.id}/messages/${asked.seq}`, backend, { custom: { solved: true } });
+  await api.ask('POST', '/v1/server/messages', backend, { room: external.id, user: customer.id, text: 'Thanks' });
 
   for (const room of [external.id, await api.room(admin, 'group', { name: 'Plain' }, [])]) {
     const { seq } = await api.post(admin, room, 'Hello');
@@ -106,8 +114,9 @@ test('generated models describe every field of real webhook requests', async () 
     await expect.poll(() => events.seqs(room), { timeout: 60_000 }).toContain(seq + 1);
   }
   expect([hook.accepted.length, command.accepted.length]).toEqual([4, 2]);
+  await expect.poll(() => new Set(named.accepted.map(({ type }) => type)).size, { timeout: 60_000 }).toBe(2);
 
-  const bodies = [events, hook, command].flatMap(({ accepted }) => accepted.map(({ id: _id, ...body }) => body));
+  const bodies = [events, named, hook, command].flatMap(({ accepted }) => accepted.map(({ id: _id, ...body }) => body));
   const parse = await python('webhooks_test.py');
   const parsed = JSON.parse(await parse([], JSON.stringify(bodies))) as { timestamp: string }[];
   expect(parsed.map((body) => ({ ...body, timestamp: new Date(body.timestamp).toISOString() }))).toEqual(bodies);

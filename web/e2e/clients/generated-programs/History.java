@@ -19,14 +19,14 @@ public class History {
         var out = new PrintStream(System.out, true, StandardCharsets.UTF_8);
 
         var settings = new RoomSettings().name("Launch");
-        rooms.createRoom(new CreateRoom().kind(RoomKind.GROUP).room(room).settings(settings).addMembersItem(peer), null);
-        Landed posted = messages.post(room, new PostMessage().text("Hello"), null);
+        rooms.createRoom(new CreateRoom().kind(RoomKind.GROUP).room(room).settings(settings).addMembersItem(peer), null, null);
+        Landed posted = messages.post(room, new PostMessage().text("Hello"), null, null);
         out.println("posted " + posted.getAt());
-        messages.edit(room, posted.getSeq(), new EditMessage().text("Hello again"), null);
-        messages.react(room, posted.getSeq(), "👍", null);
-        rooms.kick(room, peer, null);
+        messages.edit(room, posted.getSeq(), null, null, new EditMessage().text("Hello again"));
+        messages.react(room, posted.getSeq(), "👍", null, null);
+        rooms.kick(room, peer, null, null);
 
-        for (Event event : messages.messages(room, null, 0L, null, null, null, null, null).getEvents()) {
+        for (Event event : messages.messages(room, null, 0L, null, null, null, null, null, null).getEvents()) {
             out.println(event.getSeq() + " " + event.getAt() + " " + describe(event.getBody().getActualInstance()));
         }
     }

@@ -6,12 +6,20 @@ import sys
 import attrs
 from hubbub_rest import models
 
-MODELS = {"message.before_send": models.BeforeSendPayload, "command.invoked": models.SlashCommandPayload}
+MODELS = {
+    "message.before_send": models.BeforeSendPayload,
+    "command.invoked": models.SlashCommandPayload,
+    "user.created": models.AccountEventPayload,
+    "button.clicked": models.ButtonClickPayload,
+}
 
 
 def assert_described(value: object) -> None:
     """Fails if the document lacks a field that the server sent."""
-    if attrs.has(type(value)):
+    if isinstance(value, models.WebhookEventExternalIds):
+        for entry in value.additional_properties.values():
+            assert_described(entry)
+    elif attrs.has(type(value)) and not isinstance(value, models.Custom):
         assert not value.additional_properties, f"{type(value).__name__} lacks {value.additional_keys}"
         for field in attrs.astuple(value, recurse=False):
             assert_described(field)
