@@ -27,7 +27,9 @@ func main() {
 	must(client.RoomsAPI.CreateRoom(ctx).CreateRoom(*create).Execute())
 	posted := must(client.MessagesAPI.Post(ctx, room).PostMessage(*hubbub.NewPostMessage("Hello")).Execute())
 	fmt.Println("posted", posted.At)
-	must(client.MessagesAPI.Edit(ctx, room, posted.Seq).EditMessage(*hubbub.NewEditMessage("Hello again")).Execute())
+	edit := hubbub.NewEditMessage()
+	edit.SetText("Hello again")
+	must(client.MessagesAPI.Edit(ctx, room, posted.Seq).EditMessage(*edit).Execute())
 	must(client.MessagesAPI.React(ctx, room, posted.Seq, "👍").Execute())
 	must(client.RoomsAPI.Kick(ctx, room, peer).Execute())
 

@@ -11,7 +11,7 @@ const tokens = { user: ME, login: 'login', access: globalThis.ACCESS_TOKEN, refr
 const responses = {
   '/v1/auth/login': () => tokens,
   '/v1/auth/refresh': () => tokens,
-  '/v1/rooms/room/messages?limit=2&compact=true': () => server.page({ room: 'room', limit: 2 }),
+  '/v1/rooms/room/messages?limit=2&compact=true&level=4': () => server.page({ room: 'room', limit: 2 }),
 };
 
 globalThis.WebSocket = function () {
