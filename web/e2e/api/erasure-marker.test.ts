@@ -18,7 +18,7 @@ const MARKERS: Record<Removal, Markers> = {
   Retention: { gone: 'zq7aged', kept: 'zq8aged' },
 };
 /** Tables with text that no request can put a marker into, each with the reason. */
-const EXEMPT: Record<string, string> = {};
+const EXEMPT: Record<string, string> = { UserSearch: 'written only while the cluster has nodes of feature level 1' };
 const SCANNING = { timeout: 50_000, interval: 2000 };
 
 const fates = declaredFates();

@@ -6,7 +6,7 @@ import { FolderClient } from '../../src/folder';
 import { png } from '../../src/media';
 import type { ModelServer } from '../../src/model-server';
 import { until } from '../../src/notified';
-import { postFile } from '../../src/privacy';
+import { postFile, untilErased } from '../../src/privacy';
 import { Actor, anonymous } from './actor';
 import type { Mailbox } from './mailbox';
 
@@ -125,6 +125,15 @@ export class Planter {
     await this.author.sanction(scope, offender, 'timeout', `${word}sanction`);
   }
 
+  /** Erases an account whose `user.created` event waits for a paused webhook. */
+  async undeliveredAccountEvent(word: string): Promise<void> {
+    const { admin, key } = this.fixture;
+    const { webhook } = await admin.ask<{ webhook: { id: string } }>('POST /webhooks', { url: admin.url, events: ['user.created'] });
+    await admin.ask(`PATCH /webhooks/${webhook.id}`, { paused: true });
+    const { id } = await key.ask<{ id: string }>('POST /server/users', { external_id: `${word}id` });
+    await untilErased(admin.url, await admin.ask(`DELETE /admin/users/${id}`));
+  }
+
   /** Also makes the author an administrator, and stores something for every entry of the export. */
   async account({ gone, kept }: Markers, room: string): Promise<void> {
     const [author, { admin, mailbox }] = [this.author, this.fixture];
@@ -173,6 +182,7 @@ export function plantAccounts(fixture: Fixture, markers: Markers): Promise<{ aut
     await planter.account(markers, channel);
     await planter.belongings(channel, gone);
     const { id } = await fixture.key.ask<{ id: string }>('POST /server/users', { external_id: `${gone}id`, custom: { tag: gone } });
+    await planter.undeliveredAccountEvent(kept);
     return { author, managed: id };
   });
 }
