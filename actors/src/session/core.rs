@@ -112,6 +112,7 @@ impl Input {
 }
 
 #[derive(Debug, PartialEq)]
+#[expect(clippy::large_enum_variant, reason = "`Send` is the common effect, so a box would add an allocation to most")]
 pub enum Effect {
     Send {
         connection: ConnectionId,

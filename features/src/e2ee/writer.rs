@@ -32,9 +32,11 @@ pub enum Change {
     },
 }
 
+type PendingAppend = (Entry, oneshot::Sender<Result<bool, Error>>);
+
 #[derive(Default)]
 struct Inbox {
-    waiting: Mutex<VecDeque<(Entry, oneshot::Sender<Result<bool, Error>>)>>,
+    waiting: Mutex<VecDeque<PendingAppend>>,
     writing: tokio::sync::Mutex<()>,
 }
 
