@@ -11,7 +11,6 @@ import type {
   ChangeMembers,
   CreateViewerToken,
   Custom,
-  EditMessage,
   EnsureRoom,
   IssueToken,
   Landed,
@@ -29,6 +28,7 @@ import type {
   SystemMessage,
   Tokens,
   Transcript,
+  UpdateMessage,
   UpdateRoom,
   UpsertUser,
   UserId,
@@ -216,7 +216,7 @@ export class ServerClient {
   }
 
   /** Replaces any message's text, its custom data, or both. */
-  editMessage(room: RoomId, seq: number, body: EditMessage): Promise<Landed> {
+  editMessage(room: RoomId, seq: number, body: UpdateMessage): Promise<Landed> {
     return this.request(`/v1/server/rooms/${room}/messages/${seq}`, { method: 'PATCH', body, key: uuidv7() });
   }
 

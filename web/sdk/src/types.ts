@@ -3,6 +3,9 @@
 import type { ClientDraft, ClientHistory, ClientPresence, ClientRead, ClientSignal, ClientStateHash, ClientTyping, Cmid, Create, Delete, Delivered, Edit, EditEncrypted, EnableEncryption, PostEncrypted, AnnounceDevices, Invite, Join, Kick, Leave, Ping, Pin, Post, React, RoomId, Rpc, SetRole, Settings, Unread, Watch } from './generated/types';
 
 export type * from './generated/types';
+export type { EditMessage as UpdateMessage } from './generated/types';
+/** An edit of a message's text. `UpdateMessage` can change its custom data instead. */
+export interface EditMessage { text: string }
 
 /** What makes an ordered request happen once. */
 export interface Order { id: number; room: RoomId; cmid: Cmid; after: number; prev?: Cmid }
