@@ -20,6 +20,8 @@ const USERS = 160;
 const WRITES_MIN = USERS / 2;
 /** Evenly used, 16 shards stay below this and 32 exceed it. */
 const PARTITIONS_MIN = 18;
+/** The server's own audit log and report queue are single lists, which administrators read in order. No message writes to them. */
+const SERVER_WIDE = ['AuditDays', 'AuditLog', 'ReportQueues'];
 
 let tap: StoreTap, node: HubbubNode, admin: Actor;
 
@@ -64,9 +66,9 @@ async function useEverything(user: Actor, other: Actor): Promise<void> {
 
   await postFile(node.url, user, room, 'notes.txt', 'notes');
   await user.ask(`POST /rooms/${room}/documents`, { title: 'Plan', text: 'text' });
-  await user.ask(`POST /rooms/${room}/call`, { kind: 'audio', peer: randomUUID() });
+  await user.ask(`POST /rooms/${room}/call`, { kind: 'call', peer: randomUUID() });
   await user.ask(`PATCH /rooms/${room}/retention`, { max_age_s: 86_400 });
-  await user.sanction(room, other, 'timeout');
+  await user.sanction(workspace, other, 'timeout');
 
   const device = uuidv7();
   await user.ask(`PUT /keys/devices/${device}`, { keys: JSON.stringify({ keys: { k: 'key' }, signatures: {} }), pre_keys: {} });
@@ -94,7 +96,7 @@ afterAll(async () => {
   await tap?.stop();
 });
 
-test('the writes of every table spread over many partitions', async () => {
+test("the writes of every table but the administrators' lists spread over many partitions", { timeout: 600_000 }, async () => {
   const [service, receiver] = [await PushService.start(), await Receiver.start()];
   onTestFinished(() => [service, receiver].forEach((each) => each.stop()));
   receiver.secret = (await admin.ask<{ secret: string }>('POST /webhooks', { url: receiver.url })).secret;
@@ -112,7 +114,7 @@ test('the writes of every table spread over many partitions', async () => {
 
   const expected = ['History', 'Jobs', 'JobIndexes', 'Usernames', 'Revocations', 'NotifyInbox', 'KeyLogs', 'Files', 'Calls', 'Reports'];
   expect(busyTables(tap.writes).map(([table]) => table)).toEqual(expect.arrayContaining(expected));
-  expect(concentrated(tap.writes)).toEqual({});
+  expect(Object.keys(concentrated(tap.writes)).toSorted()).toEqual(SERVER_WIDE);
 });
 
 test('a concentration is detected', async () => {

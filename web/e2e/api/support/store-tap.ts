@@ -54,7 +54,13 @@ export class StoreTap {
   /** The settings of a node that uses this store. */
   get env(): Record<string, string> {
     const address = `127.0.0.1:${(this.server.address() as AddressInfo).port}`;
-    return { HUBBUB_STORE_BACKEND: 'remote', HUBBUB_STORE_ADDRESS: address, HUBBUB_STORE_SECRET_FILE: this.secret };
+    const files = join(this.directory, 'files');
+    return {
+      HUBBUB_STORE_BACKEND: 'remote',
+      HUBBUB_STORE_ADDRESS: address,
+      HUBBUB_STORE_SECRET_FILE: this.secret,
+      HUBBUB_FILES_DIR: files,
+    };
   }
 
   async stop(): Promise<void> {
