@@ -23,6 +23,8 @@ class ActingUser:
 
     def request(self, method: str, path: str, body: Json | bytes | None = None, *, key: str | None = None, retry: bool = False) -> Any:
         """Call any route that accepts Hubbub-User."""
+        if isinstance(body, bytes):
+            return self._transport.request(method, path, file=body, key=key, retry=retry, user=self._user)
         return self._transport.request(method, path, body, key=key, retry=retry, user=self._user)
 
     def post(

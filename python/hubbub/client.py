@@ -113,7 +113,7 @@ class Client(Transport):
 
     def set_room_picture(self, room: str, image: bytes | None) -> None:
         """Set the picture from a JPEG, PNG, WebP or GIF image. None removes it."""
-        self.request("DELETE" if image is None else "PUT", f"/v1/server/rooms/{room}/picture", image, retry=True)
+        self.request("DELETE" if image is None else "PUT", f"/v1/server/rooms/{room}/picture", file=image, retry=True)
 
     def signal_room(self, room: str, kind: str, data: str = "") -> None:
         """Reach those who are connected to the room, at most once. `kind` must start with "app."."""

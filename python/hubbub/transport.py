@@ -41,15 +41,16 @@ class Transport:
         self,
         method: str,
         path: str,
-        body: Json | bytes | None = None,
+        body: Json | None = None,
         *,
+        file: bytes | None = None,
         key: str | None = None,
         retry: bool = False,
         user: str | None = None,
     ) -> Any:
         """Call any route. `key` is the Idempotency-Key, and `user` is Hubbub-User. Set `retry` only if repeating the request is safe."""
-        if isinstance(body, bytes):
-            request = Request(self._base_url + path, body, {"Content-Type": "application/octet-stream"}, method=method)
+        if file is not None:
+            request = Request(self._base_url + path, file, {"Content-Type": "application/octet-stream"}, method=method)
         else:
             data = None if body is None else json.dumps({name: value for name, value in body.items() if value is not None}).encode()
             request = Request(self._base_url + path, data, {"Content-Type": "application/json"}, method=method)
