@@ -20,7 +20,7 @@ const USERS = 160;
 const WRITES_MIN = USERS / 2;
 /** Evenly used, 16 shards stay below this and 32 exceed it. */
 const PARTITIONS_MIN = 18;
-/** The server's own audit log and report queue are single lists, which administrators read in order. No message writes to them. */
+/** The server's own audit log and report queue are single lists, which administrators read in order. No post writes to them. */
 const SERVER_WIDE = ['AuditDays', 'AuditLog', 'ReportQueues'];
 
 let tap: StoreTap, node: HubbubNode, admin: Actor;

@@ -238,6 +238,7 @@ export interface BatchError {
   code: ErrorCode;
   detail: string;
   temporary: boolean;
+  reason?: ForbiddenReason;
 }
 
 /** The outcome of one item. It has neither field if nothing had to change. */
