@@ -1,9 +1,10 @@
 // The protocol's types, as generated, and the few shapes that only the SDK needs: what is kept in the outbox, what a request takes.
 
-import type { ClientDraft, ClientHistory, ClientPresence, ClientRead, ClientSignal, ClientStateHash, ClientTyping, Cmid, Create, Delete, Delivered, Edit, EditEncrypted, EnableEncryption, PostEncrypted, AnnounceDevices, Invite, Join, Kick, Leave, Ping, Pin, Post, React, RoomId, Rpc, SetRole, Settings, Unread, Watch } from './generated/types';
+import type { ClientDraft, ClientHistory, ClientPresence, ClientRead, ClientSignal, ClientStateHash, ClientTyping, Cmid, Create, Custom, Delete, Delivered, Edit, EditEncrypted, EnableEncryption, PostEncrypted, AnnounceDevices, Invite, Join, Kick, Leave, Ping, Pin, Post, React, RoomId, Rpc, SetRole, Settings, Unread, Watch } from './generated/types';
 
 export type * from './generated/types';
-export type { EditMessage as UpdateMessage } from './generated/types';
+/** A change of a message's text, its custom data, or both. */
+export interface UpdateMessage { text?: string; custom?: Custom }
 /** An edit of a message's text. `UpdateMessage` can change its custom data instead. */
 export interface EditMessage { text: string }
 
