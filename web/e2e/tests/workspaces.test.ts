@@ -70,7 +70,7 @@ test('channel names lose a leading # and cannot repeat, on creation and on renam
   for (const [name, warning] of [
     ['#General', 'A channel named #general already exists.'],
     ['#', 'Enter a name.'],
-    ['語'.repeat(40), 'That name is too long.'],
+    ['語'.repeat(81), 'That name is too long.'],
   ] as const) {
     await field(member, 'Name').fill(name);
     await button(member, 'Create channel').click();
