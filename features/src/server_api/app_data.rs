@@ -7,11 +7,11 @@ use schema::content::Custom;
 use schema::record::{RoomAppData, UserAppData};
 use schema::{RoomId, UserId};
 use serde_json::Value;
-use uuid::{Builder, Version};
+use uuid::Version;
 
 use crate::personal::{BoxFuture, PersonalData, RoomData};
 use crate::platform::rows;
-use crate::{Error, Host, derive_cmid};
+use crate::{Error, Host};
 
 const CACHED_IDS: usize = 10_000;
 /// The name-based version. Clients may only create version 7 ids, and version 8 is reserved for direct rooms.
@@ -25,8 +25,7 @@ pub struct AppData {
 
 /// The id of the room with this external id, whether or not it exists. Concurrent requests therefore create one room.
 pub fn room_id(external_id: &str) -> RoomId {
-    let hash = derive_cmid(&[b"external room", external_id.as_bytes()]);
-    RoomId(Builder::from_bytes(*hash.as_bytes()).with_version(EXTERNAL_VERSION).into_uuid())
+    crate::tenants::room_id_in(None, external_id)
 }
 
 impl AppData {

@@ -15,7 +15,6 @@ use std::sync::Arc;
 pub(crate) use additions::Entry;
 pub use names::{issuer_in, room_id_in, split_issuer};
 pub use policy::{Contacts, Permission, Policy};
-use quick_cache::sync::Cache;
 use schema::level::FeatureLevel;
 use schema::record::{Record, Tenancy, TenancyKind, TenantEntry};
 use schema::{ErrorCode, IntegrationId, RoomId, RoomKind, UserId};
@@ -25,24 +24,10 @@ use uuid::Uuid;
 use crate::platform::rows;
 use crate::{Error, Host};
 
-const CACHED: usize = 100_000;
-
 #[derive(Clone)]
 pub struct Tenants {
     host: Host,
     policy: Arc<Policy>,
-}
-
-/// The cached answers, which all [`Tenants`] of a host share.
-pub(crate) struct Tenancies {
-    assigned: Cache<(TenancyKind, Uuid), Option<RoomId>>,
-    workspaces: Cache<RoomId, Option<RoomId>>,
-}
-
-impl Default for Tenancies {
-    fn default() -> Self {
-        Self { assigned: Cache::new(CACHED), workspaces: Cache::new(CACHED) }
-    }
 }
 
 impl Tenants {

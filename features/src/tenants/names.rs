@@ -9,8 +9,10 @@ const ISSUER_PREFIX: &str = "hubbub-tenant:";
 
 /// The id of the room with this external id, whether or not it exists.
 pub fn room_id_in(workspace: Option<RoomId>, external_id: &str) -> RoomId {
-    let Some(workspace) = workspace else { return crate::server_api::room_id(external_id) };
-    let hash = derive_cmid(&[b"tenant room", workspace.as_bytes(), external_id.as_bytes()]);
+    let hash = match workspace {
+        None => derive_cmid(&[b"external room", external_id.as_bytes()]),
+        Some(workspace) => derive_cmid(&[b"tenant room", workspace.as_bytes(), external_id.as_bytes()]),
+    };
     RoomId(Builder::from_bytes(*hash.as_bytes()).with_version(Version::Sha1).into_uuid())
 }
 

@@ -9,6 +9,7 @@ mod history;
 mod notices;
 mod rooms;
 mod rpc;
+mod tenancies;
 mod users;
 mod views;
 
@@ -30,7 +31,7 @@ pub struct Host {
     node: Node,
     views: Arc<views::Views>,
     pub(super) agenda: Arc<super::jobs::Agenda>,
-    pub(crate) tenancies: Arc<crate::tenants::Tenancies>,
+    pub(crate) tenancies: Arc<tenancies::Tenancies>,
 }
 
 /// A room's refusal of a command.
