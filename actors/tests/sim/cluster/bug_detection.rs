@@ -19,5 +19,7 @@ caught! {
     detects_a_room_that_never_catches_up: NeverCaughtUp by healed::NAME;
     detects_a_stale_slot_restart: StaleRestart by healed::NAME;
     detects_a_subscribe_request_that_is_never_retried: NoSubscribeRetry by healed::NAME;
-    detects_a_handover_with_too_high_a_watermark: HandoverWatermarkTooHigh by watermark::NAME, seqs::NAME, acked::NAME, cmid_once::NAME;
+    // If no block follows the handover, the stored watermark never passes the skipped blocks, which only `healed` sees.
+    detects_a_handover_with_too_high_a_watermark:
+        HandoverWatermarkTooHigh by watermark::NAME, seqs::NAME, acked::NAME, cmid_once::NAME, healed::NAME;
 }
