@@ -11,7 +11,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use features::notify::Notifier;
 use features::{feed, now_ms};
 use schema::client::RoomCommand;
-use schema::record::{Login, NOTIFY_WEEK_MS, OutcomeRow, Table};
+use schema::record::{JobMigration, Login, NOTIFY_WEEK_MS, OutcomeRow, Table};
 use schema::rest::{NotifyReason, PushStatus};
 use schema::{DeviceId, LoginId, RoomId, UserId};
 use serde_json::json;
@@ -138,6 +138,8 @@ fn a_prompt_push_costs_one_write_and_no_job() {
     let room = chat::direct(world.node(), ANN, BOB);
     world.push(BOB, room);
     world.cluster.project();
+    let migration = || world.node().runtime.block_on(world.counting.inner.fetch::<JobMigration>(JobMigration::key_of())).unwrap();
+    until("the job migration at start-up is done", || migration().is_some_and(|(state, _)| state.is_done));
     world.counting.take();
     (0..MESSAGES).for_each(|_| world.push(BOB, room));
 
