@@ -68,13 +68,15 @@ fn format(rule: &Value, value: &Value) -> Result<(), String> {
     if is_valid || value.is_null() { Ok(()) } else { Err(format!("is no {rule}")) }
 }
 
-/// xtask has no regular expressions, so this knows only the pattern of a username.
+/// xtask has no regular expressions, so this knows only the patterns of a username and of a signal's kind.
 fn pattern(rule: &Value, value: &Value) -> Result<(), String> {
-    if rule != USERNAME_PATTERN {
-        return Err(format!("has an unsupported pattern: {rule}"));
-    }
     let is_allowed = |(index, c): (usize, char)| c.is_ascii_alphanumeric() || (index > 0 && "._-".contains(c));
-    if value.as_str().is_none_or(|text| text.char_indices().all(is_allowed)) { Ok(()) } else { Err(format!("does not match {rule}")) }
+    let is_match = match rule.as_str() {
+        Some(USERNAME_PATTERN) => value.as_str().is_none_or(|text| text.char_indices().all(is_allowed)),
+        Some(r"^app\.") => value.as_str().is_none_or(|text| text.starts_with("app.")),
+        _ => return Err(format!("has an unsupported pattern: {rule}")),
+    };
+    if is_match { Ok(()) } else { Err(format!("does not match {rule}")) }
 }
 
 fn length(value: &Value) -> Value {
