@@ -51,6 +51,11 @@ impl Records for Counting {
         Records::scan(&*self.inner, range)
     }
 
+    fn partitions(&self, after: Key, limit: usize) -> StoreFuture<'_, Result<Vec<Key>, Error>> {
+        self.counts.lock().reads.push(after.table);
+        Records::partitions(&*self.inner, after, limit)
+    }
+
     fn put(&self, key: Key, value: Bytes, expect: Expect) -> StoreFuture<'_, Result<Put, Error>> {
         self.counts.lock().conditional.push(key.table);
         Records::put(&*self.inner, key, value, expect)
