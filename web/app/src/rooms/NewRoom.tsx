@@ -39,7 +39,7 @@ export function NewChannel({ workspace, onClose }: { workspace: string; onClose:
   return (
     <Dialog title={say('channel.new')} onClose={onClose}>
       <form onSubmit={submit} className="space-y-4">
-        <label className="block"><span className="text-sm font-medium">{say('name')}</span><input name="name" className="field mt-1" required maxLength={60} dir="auto" placeholder={say('channel.example')} data-first /></label>
+        <label className="block"><span className="text-sm font-medium">{say('name')}</span><input name="name" className="field mt-1" required dir="auto" placeholder={say('channel.example')} data-first /></label>
         <label className="block"><span className="text-sm font-medium">{say('channel.topic')} <i className="font-normal text-ink-3 not-italic">{say('optional')}</i></span><input name="topic" dir="auto" className="field mt-1" maxLength={200} /></label>
         <fieldset className="grid gap-2">
           <legend className="mb-1 text-sm font-medium">{say('channel.who')}</legend>
