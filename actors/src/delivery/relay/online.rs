@@ -8,6 +8,7 @@ use schema::server::Online as OnlineEvent;
 use schema::{RoomId, ServerEvent};
 
 use super::TickEvents;
+use crate::routing::directory::shrink_if_sparse;
 
 /// Minimum ticks between a room's counts, staggered by room. While the count keeps changing, the wait doubles up to `WAIT_MAX` ticks.
 pub const TICKS_PER_COUNT: usize = 4;
@@ -37,12 +38,13 @@ struct RemoteCount {
     table: u64,
 }
 
+/// Kept small, because every room has one while a node's users reconnect. 32 bits hold 34 years of ticks.
 #[derive(Default)]
 struct Schedule {
     has_changed: bool,
     /// The first tick at which the count may be sent again, and the current backoff in ticks.
-    next: usize,
-    wait: usize,
+    next: u32,
+    wait: u8,
 }
 
 impl Online {
@@ -126,19 +128,22 @@ impl Online {
         }
         let mut schedules = std::mem::take(&mut self.schedules);
         schedules.retain(|room, schedule| {
+            let next = schedule.next as usize;
             let is_room_tick = (usize::from(room.as_bytes()[15]) + tick).is_multiple_of(TICKS_PER_COUNT);
             // While sessions move, only reports to a remote room owner are sent, because that owner waits for them.
-            let is_due = if are_moving { !is_local(*room) } else { tick >= schedule.next };
+            let is_due = if are_moving { !is_local(*room) } else { tick >= next };
             if !schedule.has_changed || !is_due || !is_room_tick {
-                return schedule.has_changed || tick < schedule.next + WAIT_MAX;
+                return schedule.has_changed || tick < next + WAIT_MAX;
             }
             // A remote room owner receives only this node's share.
             let count = if is_local(*room) { self.total(room) } else { self.local_count(room) };
             events.insert(*room, ServerEvent::Online(OnlineEvent { room: *room, count }));
-            let wait = (2 * schedule.wait).clamp(TICKS_PER_COUNT, WAIT_MAX);
-            *schedule = Schedule { has_changed: false, next: tick + wait, wait };
+            let wait = (2 * usize::from(schedule.wait)).clamp(TICKS_PER_COUNT, WAIT_MAX);
+            *schedule = Schedule { has_changed: false, next: (tick + wait) as u32, wait: wait as u8 };
             true
         });
+        shrink_if_sparse(&mut schedules);
+        shrink_if_sparse(&mut self.local);
         self.schedules = schedules;
     }
 }
@@ -169,6 +174,16 @@ mod tests {
         online.set_remote_count(ROOM, (NodeId(2), 1), 2);
         assert_eq!(sent_counts(&mut online, 0..100, true), [(0, 6)]);
         online
+    }
+
+    #[test]
+    fn tables_shrink_after_a_burst_of_connections() {
+        let mut online = Online::default();
+        for is_online in [true, false] {
+            (0..2_000_u128).for_each(|room| online.update(RoomId::from_bytes(room.to_be_bytes()), is_online));
+        }
+        sent_counts(&mut online, 0..100, true);
+        assert!(online.schedules.capacity() + online.local.capacity() < 200);
     }
 
     #[test]

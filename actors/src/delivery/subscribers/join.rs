@@ -166,7 +166,11 @@ impl PendingJoin<'_> {
         self.subscribers.flush_reactions(self.room, entry);
         match entry.workers.iter_mut().find(|(worker, _)| *worker == connection.lot) {
             Some((_, count)) => *count += 1,
-            None => entry.workers.push((connection.lot, 1)),
+            None => {
+                // Most rooms are on one or two workers.
+                entry.workers.reserve_exact(1);
+                entry.workers.push((connection.lot, 1));
+            }
         }
         self.subscribers.worker_queue(connection).push(command);
     }
