@@ -94,3 +94,26 @@ async fn journal_replay_does_not_restore_deleted_text() {
     let restarted = TestNode::on_store(fixture.store.clone()).await;
     assert_erased(&read_everything(&restarted, room, 3).await);
 }
+
+#[tokio::test]
+async fn deletions_that_are_projected_together_erase_any_number_of_edits() {
+    let fixture = TestNode::new().await;
+    let (room, _) = post_and_edit(&fixture).await;
+    let (mut head, mut targets) = (4, vec![2]);
+    let mut execute = async |act| {
+        head = fixture.execute(user(1), header(room, head), act).await.unwrap().seq;
+        head
+    };
+    for edits in [20, 0, 16] {
+        let target = execute(post(SECRET)).await;
+        for number in 0..edits {
+            execute(RoomCommand::Edit { target, text: format!("{EDITED} {number}") }).await;
+        }
+        targets.push(target);
+    }
+    for target in targets {
+        execute(RoomCommand::Delete { target, reason: None }).await;
+    }
+    fixture.node.flush().await.unwrap();
+    assert_erased(&read_everything(&fixture, room, 1).await);
+}

@@ -28,6 +28,19 @@ impl Tracker {
     pub fn new(files: Files) -> Self {
         Self { files, unhandled: Cache::new(UNHANDLED_MAX) }
     }
+
+    async fn delete(&self, room: RoomId, from: u64, to: u64) -> Result<(), Error> {
+        for seq in from..=to {
+            if let Some((author, ids)) = self.unhandled.get(&(room, seq)) {
+                self.files.attach(room, seq, author, &ids).await?;
+            }
+        }
+        self.files.detach_range(room, from, to).await?;
+        for seq in from..=to {
+            self.unhandled.remove(&(room, seq));
+        }
+        Ok(())
+    }
 }
 
 impl Consumer for Tracker {
@@ -51,29 +64,31 @@ impl Consumer for Tracker {
     }
 
     async fn handle(&self, room: RoomId, events: &[Arc<Event>]) -> anyhow::Result<()> {
-        for event in events {
-            if matches!(event.body, EventBody::RoomDeleted { .. }) {
-                self.files.clear_folder(room).await?;
-            }
-            if let EventBody::HistoryDropped { after, through, .. } = event.body {
-                self.files.detach_range(room, after + 1, through).await?;
-                continue;
-            }
-            let seq = if let EventBody::Delete { target, .. } = event.body {
-                if let Some((author, ids)) = self.unhandled.get(&(room, target)) {
-                    self.files.attach(room, target, author, &ids).await?;
+        let mut rest = events;
+        while let Some(event) = rest.first() {
+            let mut handled = 1;
+            match event.body {
+                EventBody::RoomDeleted { .. } => self.files.clear_folder(room).await?,
+                EventBody::HistoryDropped { after, through, .. } => self.files.detach_range(room, after + 1, through).await?,
+                EventBody::Delete { target, .. } => {
+                    handled = consecutive_deletions(rest, target);
+                    self.delete(room, target, target + handled as u64 - 1).await?;
                 }
-                self.files.detach(room, target).await?;
-                target
-            } else {
-                self.files.attach(room, event.seq, event.user, &attached(event)).await?;
-                self.files.list_in_folder(event).await?;
-                event.seq
-            };
-            self.unhandled.remove(&(room, seq));
+                _ => {
+                    self.files.attach(room, event.seq, event.user, &attached(event)).await?;
+                    self.files.list_in_folder(event).await?;
+                    self.unhandled.remove(&(room, event.seq));
+                }
+            }
+            rest = &rest[handled..];
         }
         Ok(())
     }
+}
+
+/// The number of leading events that delete the message `first` and those right after it, as retention does.
+fn consecutive_deletions(events: &[Arc<Event>], first: u64) -> usize {
+    events.iter().zip(first..).take_while(|(event, seq)| matches!(event.body, EventBody::Delete { target, .. } if target == *seq)).count()
 }
 
 pub fn attached(event: &Event) -> Vec<FileId> {
@@ -126,19 +141,17 @@ impl Files {
                 .from(from.to_be_bytes().to_vec())
                 .to(end.to_be_bytes().to_vec());
             for (row, _) in self.0.host.records().list::<MessageFiles>(range).await? {
-                self.detach(room, row.seq).await?;
+                self.detach(&row).await?;
             }
             from = end;
         }
         Ok(())
     }
 
-    async fn detach(&self, room: RoomId, seq: u64) -> Result<(), Error> {
-        let records = self.0.host.records();
-        let Some((row, _)) = records.fetch::<MessageFiles>(MessageFiles::key_of(room, seq)).await? else { return Ok(()) };
+    async fn detach(&self, row: &MessageFiles) -> Result<(), Error> {
         for &id in &row.files {
             let release = |file: &mut FileRecord| {
-                file.messages.retain(|message| *message != seq);
+                file.messages.retain(|message| *message != row.seq);
                 // A file that was uploaded for the folder outlives the messages that show it.
                 if file.messages.is_empty() && (!file.exact || file.versions.is_empty()) {
                     file.state = FileState::Removing;
@@ -150,7 +163,7 @@ impl Files {
                 self.discard(id, file.owner).await?;
             }
         }
-        Ok(records.put_many(vec![Write::delete(row.key(), ERASURE_STAMP)]).await?)
+        Ok(self.0.host.records().put_many(vec![Write::delete(row.key(), ERASURE_STAMP)]).await?)
     }
 
     /// The files of up to `limit` messages before the given seq, newest first.

@@ -25,7 +25,7 @@ const WRITES_MAX: usize = 2_048;
 const PACED_WRITE_DELAY: Duration = Duration::from_millis(5);
 /// A regular round trims a journal only this often per full segment, because nothing but whole segments can be dropped.
 const TRIMS_PER_SEGMENT: u64 = 4;
-const CONCURRENT_ERASURES: usize = 16;
+const DELETIONS_PER_READ: usize = 64;
 
 /// A slot, a block, and the slot's unprojected events up to that block.
 pub(super) type Batch = (SlotId, u64, Vec<Arc<Event>>);
@@ -59,9 +59,8 @@ impl Projector {
         self.write(head_rows(batches), pacing).await?;
         let events = batches.iter().flat_map(|(_, _, events)| events);
         let deletions: Vec<Arc<Event>> = events.filter(|event| matches!(event.body, EventBody::Delete { .. })).cloned().collect();
-        for part in deletions.chunks(CONCURRENT_ERASURES) {
-            let reads: Vec<_> = part.iter().map(|delete| erasure::rows(&*self.reader.records, delete)).collect();
-            let writes = try_join_all(reads).await?.concat();
+        for part in deletions.chunks(DELETIONS_PER_READ) {
+            let writes = erasure::rows(&*self.reader.records, part).await?;
             self.write(writes, pacing).await?;
         }
         Ok(())
