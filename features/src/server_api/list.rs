@@ -62,7 +62,10 @@ impl ServerRooms {
         limit: usize,
     ) -> Result<(Vec<RoomId>, Option<String>), Error> {
         let mut ids = match (filter.member, filter.workspace, filter.tenant) {
-            (Some(member), ..) => self.host.all_rooms_of(member).await?,
+            (Some(member), ..) => match self.host.routed_rooms_of(member).await? {
+                Some(rooms) => rooms,
+                None => self.host.all_rooms_of(member).await?,
+            },
             (None, Some(workspace), _) if self.host.room(workspace).await?.is_none_or(|view| view.kind != RoomKind::Workspace) => {
                 Vec::new()
             }
