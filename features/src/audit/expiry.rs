@@ -10,6 +10,7 @@ use store::{Range, RecordsExt, Write};
 use super::{Audit, DAY_MS, room_of};
 use crate::now_ms;
 use crate::platform::SERVER;
+use crate::platform::shard::Shard;
 
 const CHECK_EVERY: Duration = Duration::from_secs(3_600);
 const OWNER_POLL: Duration = Duration::from_secs(10);
@@ -34,12 +35,19 @@ impl Audit {
 
     /// Deletes the entries before a UTC day, counted from 1970. The server's log leads to the copies in the workspaces' logs.
     pub async fn delete_before(&self, day: u32) -> Result<(), store::Error> {
+        for shard in Shard::all(SERVER) {
+            self.delete_in(shard, day).await?;
+        }
+        Ok(())
+    }
+
+    async fn delete_in(&self, shard: Shard, day: u32) -> Result<(), store::Error> {
         let records = self.host.records();
-        let oldest = Range::all(AuditDay { scope: SERVER, day: 0 }.key(), 1).to(day.to_be_bytes().to_vec());
+        let oldest = Range::all(shard.key(AuditDay { scope: SERVER, day: 0 }.key()), 1).to(day.to_be_bytes().to_vec());
         while let Some((bucket, _)) = records.list::<AuditDay>(oldest.clone()).await?.pop() {
             let (mut workspaces, mut from) = (HashMap::new(), Vec::new());
             loop {
-                let page = records.list::<AuditRow>(Range::all(AuditRow::key_of(bucket, ""), PAGE).from(from)).await?;
+                let page = records.list::<AuditRow>(Range::all(shard.key(AuditRow::key_of(bucket, "")), PAGE).from(from)).await?;
                 let Some((last, _)) = page.last() else { break };
                 from = [last.entry.id.as_bytes(), &[0]].concat();
                 let mut copies = Vec::new();
@@ -56,12 +64,12 @@ impl Audit {
                 copies.sort_unstable();
                 copies.dedup();
                 // The copies go first, so that an interruption leaves the way to them.
-                for keys in [copies, page.iter().map(|(row, _)| row.key()).collect()] {
+                for keys in [copies, page.iter().map(|(row, _)| shard.key(row.key())).collect()] {
                     records.put_many(keys.into_iter().map(|key| Write::delete(key, DELETED)).collect()).await?;
                     records.sync().await?;
                 }
             }
-            records.put_many(vec![Write::delete(bucket.key(), DELETED)]).await?;
+            records.put_many(vec![Write::delete(shard.key(bucket.key()), DELETED)]).await?;
         }
         Ok(())
     }

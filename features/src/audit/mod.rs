@@ -4,12 +4,14 @@
 
 mod expiry;
 mod query;
+mod reader;
 mod rooms;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use schema::record::{AuditDay, AuditRow};
+use schema::level::FeatureLevel;
+use schema::record::{AuditDay, AuditRow, Record};
 use schema::rest::{AuditActor, AuditEntry};
 use schema::{RoomId, RoomKind};
 use store::Write;
@@ -18,6 +20,7 @@ use uuid::Uuid;
 pub use self::query::Query;
 use crate::platform::SERVER;
 use crate::platform::retry::back_off;
+use crate::platform::shard::Shard;
 use crate::{Host, now_ms};
 
 const DAY_MS: u64 = 86_400_000;
@@ -73,18 +76,24 @@ impl Audit {
     async fn write(&self, room: Option<RoomId>, entries: &[AuditEntry]) -> Result<(), store::Error> {
         let workspace = self.workspace_of(room).await?;
         let (mut writes, mut days) = (Vec::new(), BTreeSet::new());
+        let is_sharded = self.host.has_level(FeatureLevel::SCALABLE_FEATURES);
         for scope in workspace.into_iter().chain([SERVER]) {
             for entry in entries {
                 let bucket = AuditDay { scope, day: (entry.at / DAY_MS) as u32 };
-                if days.insert((scope, bucket.day)) {
-                    writes.push(Write::put(&bucket, 1));
+                let shard = if is_sharded { Shard::of(scope, entry.id.as_bytes()) } else { Shard::base(scope) };
+                if days.insert((shard, bucket.day)) {
+                    writes.push(put(shard, &bucket));
                 }
-                writes.push(Write::put(&AuditRow { bucket, entry: entry.clone() }, 1));
+                writes.push(put(shard, &AuditRow { bucket, entry: entry.clone() }));
             }
         }
         self.host.records().put_many(writes).await?;
         self.host.records().sync().await
     }
+}
+
+fn put(shard: Shard, record: &impl Record) -> Write {
+    Write { key: shard.key(record.key()), stamp: 1, value: Some(record.encode_row()) }
 }
 
 fn room_of(entry: &AuditEntry) -> Option<RoomId> {

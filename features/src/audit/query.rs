@@ -1,16 +1,16 @@
 //! Reads an audit log, newest first.
 
-use schema::record::{AuditDay, AuditRow, Record};
+use futures_util::future::try_join_all;
 use schema::rest::{AuditActor, AuditEntries, AuditEntry};
 use schema::{ErrorCode, RoomId};
-use store::{Range, RecordsExt};
 
+use super::reader::ShardReader;
 use super::{Audit, DAY_MS};
 use crate::Error;
+use crate::platform::shard::Shard;
 
-const PAGE: usize = 200;
 /// Bounds the work of a filter that matches little.
-const READS_MAX: usize = 50;
+const READS_MAX: usize = 200;
 const CURSOR_BYTES_MAX: usize = 64;
 
 /// Empty strings select everything.
@@ -49,15 +49,14 @@ impl Audit {
         let end =
             query.days_end().ok_or_else(|| Error::new(ErrorCode::BadRequest, "invalid `cursor`; use the one from the previous page"))?;
         let records = self.host.records();
-        let range = Range::all(AuditDay { scope, day: 0 }.key(), READS_MAX).to(end).newest_first();
-        let days = records.list::<AuditDay>(range).await?;
-        let (mut entries, mut cursor, mut day) = (Vec::new(), query.cursor.clone(), 0);
-        for _ in 0..READS_MAX {
-            let Some((bucket, _)) = days.get(day) else { return Ok(AuditEntries { entries, cursor: None }) };
-            let rows = records.list::<AuditRow>(Range::all(AuditRow::key_of(*bucket, ""), PAGE).to(cursor.clone()).newest_first()).await?;
-            day += usize::from(rows.len() < PAGE);
-            for (AuditRow { entry, .. }, _) in rows {
-                if entries.len() == query.limit {
+        let reads: Vec<_> =
+            Shard::all(scope).into_iter().map(|shard| ShardReader::open(records, shard, end.clone(), query.cursor.clone())).collect();
+        let mut readers = try_join_all(reads).await?;
+        let (mut entries, mut cursor, mut reads) = (Vec::new(), query.cursor.clone(), 0);
+        while let Some((reader, entry)) = take_newest(&mut readers) {
+            // A write that was repeated while the feature level rose is in two shards.
+            if entry.id != cursor {
+                if entries.len() == query.limit || reads >= READS_MAX {
                     return Ok(AuditEntries { entries, cursor: Some(cursor) });
                 }
                 cursor.clone_from(&entry.id);
@@ -65,7 +64,16 @@ impl Audit {
                     entries.push(entry);
                 }
             }
+            reads += usize::from(reader.entries.is_empty());
+            reader.fill(records).await?;
         }
-        Ok(AuditEntries { entries, cursor: Some(cursor) })
+        Ok(AuditEntries { entries, cursor: None })
     }
+}
+
+fn take_newest(readers: &mut [ShardReader]) -> Option<(&mut ShardReader, AuditEntry)> {
+    let reader =
+        readers.iter_mut().max_by(|a, b| a.entries.front().map(|entry| &entry.id).cmp(&b.entries.front().map(|entry| &entry.id)))?;
+    let entry = reader.entries.pop_front()?;
+    Some((reader, entry))
 }

@@ -49,7 +49,7 @@ impl RoomData for Moderation {
     fn purge(&self, room: RoomId) -> BoxFuture<'_, anyhow::Result<()>> {
         Box::pin(async move {
             let records = self.host.records();
-            for (_, id) in self.reports.queue(room).await?.open {
+            for (_, id) in super::report_queue::load(&self.host, room).await?.open {
                 self.reports.release(&self.reports.get(id).await?).await?;
             }
             records.delete(ReportQueue::key_of(room)).await?;

@@ -14,6 +14,7 @@ mod dry_run;
 mod enforce;
 mod evidence;
 mod flags;
+mod report_queue;
 mod reports;
 mod requests;
 mod restrictions;

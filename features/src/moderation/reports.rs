@@ -1,25 +1,21 @@
-//! Report queues. A report holds ids, and its context is read from history. Only `evidence` copies text.
+//! Reports of messages. A report holds ids, and its context is read from history. Only `evidence` copies text.
 
 use std::sync::Arc;
 
 use futures_util::future::try_join_all;
 use schema::client::RoomCommand;
 use schema::id::{ReportId, RuleId};
-use schema::record::ReportQueue;
 use schema::rest::{ContextMessage, CreateReport, MessageReport, MessageReports, ReportContext, ReportOutcome, ReportResolution, Reporter};
 use schema::{ErrorCode, Event, EventBody, RoomId, UserId};
 use store::RecordsExt;
 
-use super::SERVER;
 use super::alerts::Alerts;
+use super::{SERVER, report_queue};
 use crate::e2ee::revealed;
 use crate::platform::quota::Quota;
 use crate::platform::rows;
 use crate::{Error, Host, derive_cmid, now_ms};
 
-/// Rules can fill only half of a queue, so that users can still report.
-const OPEN_MAX: usize = 10_000;
-const RESOLVED_MAX: usize = 1_000;
 const REPORTERS_MAX: usize = 100;
 /// On each side of the message.
 const CONTEXT_EVENTS: u64 = 20;
@@ -62,11 +58,8 @@ impl Reports {
         let head = self.host.room(room).await?.map_or(0, |view| view.head);
         let event = if (1..=head).contains(&seq) { self.host.events(room, seq, seq).await?.pop() } else { None };
         let author = event.filter(|event| event.body.is_message()).ok_or_else(|| Error::new(ErrorCode::NotFound, "no such message"))?.user;
-        let (source, capacity) = if reporter.is_some() { ("user", OPEN_MAX) } else { ("rule", OPEN_MAX / 2) };
-        if self.queue(scope).await?.open.len() >= capacity {
-            return Err(Error::new(ErrorCode::Busy, "the report queue is full; retry after moderators have resolved reports"));
-        }
         let id = ReportId(derive_cmid(&[b"report", scope.as_bytes(), room.as_bytes(), &seq.to_be_bytes()]).0);
+        report_queue::check_capacity(&self.host, scope, id, reporter.is_some()).await?;
         if let Some(reporter) = reporter {
             open_reports(scope).claim(&self.host, reporter.user, id.0).await?;
         }
@@ -99,10 +92,10 @@ impl Reports {
         if let Some(omitted) = reporter.filter(|new| report.reporters.iter().all(|listed| listed.user != new.user)) {
             open_reports(scope).release(&self.host, omitted.user, id.0).await?;
         }
-        if self.requeue(scope, id).await? {
+        if report_queue::requeue(&self.host, scope, id).await? {
             self.alert(scope, author);
         }
-        super::telemetry::reported(source).increment(1);
+        super::telemetry::reported(if reporter.is_some() { "user" } else { "rule" }).increment(1);
         Ok(id)
     }
 
@@ -112,7 +105,7 @@ impl Reports {
 
     /// Open reports oldest first, or resolved ones newest first. `cursor` is a queue position.
     pub async fn list(&self, scope: RoomId, resolved: bool, cursor: Option<u64>, limit: usize) -> Result<MessageReports, Error> {
-        let queue = self.queue(scope).await?;
+        let queue = report_queue::load(&self.host, scope).await?;
         let open = queue.open.len() as u32;
         let remaining: Vec<(u64, ReportId)> = if resolved {
             queue.resolved.into_iter().rev().filter(|(position, _)| *position < cursor.unwrap_or(u64::MAX)).collect()
@@ -148,7 +141,7 @@ impl Reports {
             Ok(MessageReport { resolution: Some(ReportResolution { outcome, by, at: now_ms() }), ..current.ok_or(ErrorCode::NotFound)? })
         };
         let resolved = rows::update(&self.host, MessageReport::key_of(report.id), change).await?;
-        self.requeue(report.workspace.unwrap_or(SERVER), report.id).await?;
+        report_queue::requeue(&self.host, report.workspace.unwrap_or(SERVER), report.id).await?;
         self.release(&resolved).await?;
         Ok(resolved)
     }
@@ -183,28 +176,6 @@ impl Reports {
             }
         }
         Ok(())
-    }
-
-    pub(super) async fn queue(&self, scope: RoomId) -> Result<ReportQueue, Error> {
-        Ok(self.host.records().fetch::<ReportQueue>(ReportQueue::key_of(scope)).await?.map(|(queue, _)| queue).unwrap_or_default())
-    }
-
-    /// Moves the report to the list that matches its state. The state is read after the queue, so concurrent writers converge.
-    /// Returns whether it moved.
-    async fn requeue(&self, scope: RoomId, id: ReportId) -> Result<bool, Error> {
-        let change = |current: Option<ReportQueue>| async move {
-            let is_open = self.get(id).await?.resolution.is_none();
-            let ReportQueue { position, mut open, mut resolved, .. } = current.unwrap_or_default();
-            let (into, out_of) = if is_open { (&mut open, &mut resolved) } else { (&mut resolved, &mut open) };
-            out_of.retain(|(_, other)| *other != id);
-            let moves = into.iter().all(|(_, other)| *other != id);
-            if moves {
-                into.push((position + 1, id));
-            }
-            let excess = resolved.len().saturating_sub(RESOLVED_MAX);
-            Ok((Some(ReportQueue { scope, position: position + 1, open, resolved: resolved.split_off(excess) }), moves))
-        };
-        rows::transact(self.host.records(), ReportQueue::key_of(scope), change).await
     }
 }
 

@@ -15,6 +15,7 @@ pub mod outbound;
 pub(crate) mod quota;
 pub(crate) mod retry;
 pub mod rows;
+pub(crate) mod shard;
 pub mod task;
 pub mod text;
 pub(crate) mod zip;

@@ -14,6 +14,7 @@ mod retention;
 mod room_list;
 mod rows;
 mod server_api;
+mod server_lists;
 mod streams;
 mod threads;
 mod viewers;

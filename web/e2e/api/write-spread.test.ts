@@ -20,8 +20,6 @@ const USERS = 160;
 const WRITES_MIN = USERS / 2;
 /** Evenly used, 16 shards stay below this and 32 exceed it. */
 const PARTITIONS_MIN = 18;
-/** The server's own audit log and report queue are single lists, which administrators read in order. No post writes to them. */
-const SERVER_WIDE = ['AuditDays', 'AuditLog', 'ReportQueues'];
 
 let tap: StoreTap, node: HubbubNode, admin: Actor;
 
@@ -96,7 +94,7 @@ afterAll(async () => {
   await tap?.stop();
 });
 
-test("the writes of every table but the administrators' lists spread over many partitions", { timeout: 600_000 }, async () => {
+test('the writes of every table spread over many partitions', { timeout: 600_000 }, async () => {
   const [service, receiver] = [await PushService.start(), await Receiver.start()];
   onTestFinished(() => [service, receiver].forEach((each) => each.stop()));
   receiver.secret = (await admin.ask<{ secret: string }>('POST /webhooks', { url: receiver.url })).secret;
@@ -112,9 +110,22 @@ test("the writes of every table but the administrators' lists spread over many p
   await pooled(USERS, 16, (index) => users[index]!.ask('POST /auth/logout', { refresh: accounts[index]!.refresh }));
   await settle();
 
-  const expected = ['History', 'Jobs', 'JobIndexes', 'Usernames', 'Revocations', 'NotifyInbox', 'KeyLogs', 'Files', 'Calls', 'Reports'];
+  const expected = [
+    'History',
+    'Jobs',
+    'JobIndexes',
+    'Usernames',
+    'Revocations',
+    'NotifyInbox',
+    'KeyLogs',
+    'Files',
+    'Calls',
+    'Reports',
+    'ReportQueues',
+    'AuditLog',
+  ];
   expect(busyTables(tap.writes).map(([table]) => table)).toEqual(expect.arrayContaining(expected));
-  expect(Object.keys(concentrated(tap.writes)).toSorted()).toEqual(SERVER_WIDE);
+  expect(concentrated(tap.writes)).toEqual({});
 });
 
 test('a concentration is detected', async () => {
