@@ -28,6 +28,7 @@ import { useMode, type Mode } from './useMode';
 import { useReceipts } from './useReceipts';
 import { useRoom } from './useRoom';
 import { useShown } from './useShown';
+import { useTypeToCompose } from './useTypeToCompose';
 import { say } from '../words';
 import { sentence } from '../words/errors';
 import { RoomThreads } from '../threads/lazy';
@@ -61,6 +62,7 @@ function Conversation({ room, seq, onOpen }: { room: Room; seq: number | null; o
   useRoomFacts(id, connected);
   useReceipts(room);
   useShown(id);
+  useTypeToCompose();
   useEscape(mode, finish, panel, setPanel, () => { latest(); list.current?.toEnd(); });
 
   const actions = useMemo<Actions>(() => {

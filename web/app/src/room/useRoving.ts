@@ -10,6 +10,8 @@ export function useRoving(rows: readonly Row[], virtualizer: Virtualizer<HTMLDiv
   const [chosen, setChosen] = useState<string | null>(null);
   const [hover, setHover] = useState<string | null>(null);
   const [focused, setFocused] = useState<string | null>(null);
+  /** The row that a pointer focused. It takes no commands, because the user expects to be typing a message. */
+  const clicked = useRef<string>(undefined);
   const now = useRef(rows);
   now.current = rows;
   // Only rendered rows can take the focus, so the tab stop is the chosen one among them, or else the last in the window.
@@ -35,6 +37,8 @@ export function useRoving(rows: readonly Row[], virtualizer: Virtualizer<HTMLDiv
       const element = event.target as HTMLElement;
       const key = element.dataset.key;
       if (!key || event.ctrlKey || event.metaKey || event.altKey) return;
+      if (event.key === 'ArrowUp' || event.key === 'ArrowDown') clicked.current = undefined;
+      if (key === clicked.current) return;
       const row = now.current.find((each) => each.key === key);
       if (row?.kind !== 'message') return;
       const box = element.getBoundingClientRect();
@@ -46,6 +50,12 @@ export function useRoving(rows: readonly Row[], virtualizer: Virtualizer<HTMLDiv
       if (!act[event.key] || (!element.dataset.seq && !event.key.startsWith('Arrow'))) return;
       event.preventDefault();
       act[event.key]!();
+    },
+    onKeyUpCapture(event: React.KeyboardEvent) {
+      if (event.key === 'Tab') clicked.current = undefined;
+    },
+    onPointerDownCapture(event: React.PointerEvent) {
+      clicked.current = (event.target as HTMLElement).closest<HTMLElement>('[data-key]')?.dataset.key;
     },
     onPointerOver(event: React.PointerEvent) {
       if (event.pointerType === 'mouse') setHover((event.target as HTMLElement).closest<HTMLElement>('[data-key]')?.dataset.key ?? null);
