@@ -1,6 +1,6 @@
 // The service worker's notifications: one per room, showing its newest message. The build appends this file to sw.js.
 
-/** @typedef {{ type: 'message' | 'clear' | 'test' | 'call' | 'call_handled' | 'call_missed' | 'report', room: string, seq: number, title?: string, body?: string }} Push */
+/** @typedef {{ type: 'message' | 'clear' | 'test' | 'call' | 'call_handled' | 'call_missed' | 'report', room: string, seq: number, title?: string, body?: string, silent?: boolean }} Push */
 
 const FALLBACK_TEXT = {
   en: {
@@ -29,9 +29,17 @@ const OTHER_PAGES = /^(v1|docs|email|join|oidc|reset|setup)|^[^/?]*\./;
 // Each push reads the notification that the previous one showed, so they are handled one at a time.
 let pushes = Promise.resolve();
 
-self.addEventListener('push', (event) => {
-  pushes = pushes.catch(() => undefined).then(() => showPush(event.data.json()));
+/** @type {(event: ExtendableEvent, push: Push) => void} */
+function enqueue(event, push) {
+  pushes = pushes.catch(() => undefined).then(() => showPush(push));
   event.waitUntil(pushes);
+}
+
+self.addEventListener('push', (event) => enqueue(event, event.data.json()));
+
+// A page without Web Push passes on the messages from its socket.
+self.addEventListener('message', (event) => {
+  if (event.data?.show) enqueue(event, event.data.show);
 });
 
 self.addEventListener('notificationclick', (event) => {
@@ -58,6 +66,7 @@ async function showPush(push) {
     body: newest.body ?? fallbackText(push),
     icon: 'icon.svg',
     tag: push.room,
+    silent: push.silent,
     renotify: push.type === 'test' || !earlier.includes(push.seq),
     data: { ...newest, seqs },
   });

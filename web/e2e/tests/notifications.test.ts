@@ -149,3 +149,26 @@ test('preferences are saved, and follow changes from another device', async () =
   await sees(tab, 'Notifications are off in this browser.');
   expect(await notify.subscriptions()).toEqual({ subscriptions: [] });
 });
+
+test('without a push service, the open page notifies of mentions and followed threads', async () => {
+  await field(tab, 'Quiet hours').click();
+  await field(tab, 'Hide previews').click();
+  await field(tab, 'Do not disturb').selectOption({ index: 0 });
+  await eventually(() => notificationsOf(node.url, ben).preferences()).toMatchObject({ paused_until: 0 });
+  await tab.page.evaluate(() => {
+    PushManager.prototype.subscribe = () => Promise.reject(new Error('unreachable'));
+    document.hasFocus = () => false;
+    dispatchEvent(new Event('blur'));
+  });
+  await button(tab, 'Turn on').click();
+  await sees(tab, 'only while Hubbub is open');
+  await picture(tab, 'notify-local');
+  await worker.evaluate(`self.bodies = []; registration.showNotification = async (title, { body }) => bodies.push(title + ': ' + body)`);
+  await mention('in a muted room');
+  await api.post(ann, general, 'for nobody');
+  const { seq: root } = await api.post(ben, general, 'lunch?');
+  await api.post(ann, general, `<@${ben.id}> **yes**`);
+  await eventually(() => worker.evaluate('bodies')).toEqual(['Ann · #general: @Ben yes']);
+  await api.ask('POST', `/v1/rooms/${general}/messages`, ann, { text: 'at noon', thread: { root } });
+  await eventually(() => worker.evaluate('bodies.slice(1)')).toEqual(['Ann · #general: at noon']);
+});

@@ -16,7 +16,7 @@ export function DeviceSettings(): ReactNode {
   const { busy, error, run } = useBusy();
   const [tested, setTested] = useState<PushDelivery[]>();
   useLoad('permission', () => refreshPush(api));
-  const isOn = state === 'on';
+  const isOn = state === 'on' || state === 'local';
   return (
     <div className="space-y-3 rounded-xl bg-panel p-4" aria-live="polite">
       <p className="text-sm font-medium">{t(`device.${state}`)}</p>

@@ -8,6 +8,7 @@ import { useEngine, useMarks } from '../model/use';
 import { reportAttention } from './attention';
 import { isUndecided, usePush } from './browserPush';
 import { startSync } from './sync';
+import { useAlerts } from './useAlerts';
 
 const Offer = lazy(() => import('./Offer').catch(() => ({ default: (): ReactNode => null })));
 
@@ -20,6 +21,7 @@ export default function Notifications(): ReactNode {
   const [offered, setOffered] = useState(false);
   if (!offered && mentions > 0 && isUndecided()) setOffered(true);
 
+  useAlerts();
   useEffect(() => startSync(client, api), [client, api]);
   useEffect(() => (hasDevices ? reportAttention(api) : undefined), [api, hasDevices]);
   useEffect(() => {

@@ -12,11 +12,18 @@ import { EmailSettings } from './EmailSettings';
 import { LevelField } from './LevelField';
 import { usePreferences } from './preferences';
 import { PauseField, QuietHoursFields } from './Schedule';
+import { isSoundOn, playMessageSound, setSoundOn } from './sound';
 
 export default function NotifySettings(): ReactNode {
   const { preferences, source, update } = usePreferences();
   const { error, run } = useBusy();
   const [draft, setDraft] = useState<string | null>(null);
+  const [sound, setSound] = useState(isSoundOn);
+  const changeSound = (on: boolean): void => {
+    setSoundOn(on);
+    setSound(on);
+    if (on) playMessageSound();
+  };
   if (!preferences) return <Pending source={source} />;
   const save = (change: UpdateNotifyPreferences): void => void run(() => update(change));
   const saveKeywords = async (): Promise<void> => {
@@ -27,6 +34,7 @@ export default function NotifySettings(): ReactNode {
   return (
     <div className="space-y-4">
       <DeviceSettings />
+      <Toggle label={t('sound')} hint={t('sound.hint')} checked={sound} onChange={changeSound} />
       <LevelField level={preferences.level} hint={t('level.hint')} onChange={(level) => save({ level })} />
       <Field
         label={t('keywords')}

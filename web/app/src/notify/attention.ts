@@ -10,6 +10,12 @@ const TICK_MS = 5_000;
 
 /** Returns a function that stops reporting. */
 export function reportAttention(api: NotificationsApi): () => void {
+  // A lost report is corrected by the next one, or expires.
+  return watchAttention((active) => void api.reportAttention(active).catch(() => undefined));
+}
+
+/** Calls `onReport` at each change, and every minute while the page is in use. Returns a function that stops it. */
+export function watchAttention(onReport: (active: boolean) => void): () => void {
   const stop = new AbortController();
   let usedAt = Date.now();
   let last = { active: false, at: 0 };
@@ -18,8 +24,7 @@ export function reportAttention(api: NotificationsApi): () => void {
     const active = !document.hidden && document.hasFocus() && now - usedAt < IDLE_MS;
     if (active === last.active && now - last.at < (active ? REPEAT_MS : REPEAT_INACTIVE_MS)) return;
     last = { active, at: now };
-    // A lost report is corrected by the next one, or expires.
-    api.reportAttention(active).catch(() => undefined);
+    onReport(active);
   };
   const onEvent = ({ type }: Event): void => {
     usedAt = type === 'pagehide' ? 0 : Date.now();

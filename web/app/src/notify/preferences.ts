@@ -17,6 +17,8 @@ const useStore = create<{ preferences?: NotifyPreferences }>(() => ({}));
 let requests: Promise<unknown> = Promise.resolve();
 let waiting = 0;
 
+export const currentPreferences = (): NotifyPreferences | undefined => useStore.getState().preferences;
+
 export function setPreferences(preferences: NotifyPreferences | undefined): void {
   const rooms = Object.fromEntries(preferences?.rooms.map((each) => [each.room, each]) ?? []);
   useStore.setState({ preferences });

@@ -3,7 +3,8 @@
 import { SYSTEM_USER, type Client, type NotificationsApi } from '@hubbub/sdk';
 import { useUnreadActivity } from '../model/roomPreferences';
 import { getApp, useApp } from '../model/state';
-import { closeNotifications, dropSubscription, refreshPush, usePush } from './browserPush';
+import { closeNotifications, deliveryMode, dropSubscription, refreshPush, usePush } from './browserPush';
+import { forgetClaims } from './claim';
 import { setPreferences, syncPreferences } from './preferences';
 
 const COUNTED_MAX = 20;
@@ -46,7 +47,7 @@ export function startSync(client: Client, api: NotificationsApi): () => void {
     useApp.subscribe(({ rooms }, before) => {
       if (rooms === before.rooms || Object.values(rooms).every(({ state }) => state.read_seq === before.rooms[state.room]?.state.read_seq))
         return;
-      if (usePush.getState().state === 'on') void closeNotifications(({ room, seq }) => seq <= (rooms[room]?.state.read_seq ?? -1));
+      if (deliveryMode() !== 'none') void closeNotifications(({ room, seq }) => seq <= (rooms[room]?.state.read_seq ?? -1));
       for (const timer of timers) clearTimeout(timer);
       timers = RECOUNT_AFTER_MS.map((delay) => setTimeout(recount, delay));
     }),
@@ -66,5 +67,5 @@ function forget(): void {
   setPreferences(undefined);
   useUnreadActivity.setState({ count: 0 });
   usePush.setState({ state: 'off', devices: 0 });
-  void Promise.allSettled([dropSubscription(), closeNotifications(() => true)]);
+  void Promise.allSettled([dropSubscription(), forgetClaims(), closeNotifications(() => true)]);
 }

@@ -13,7 +13,9 @@ export const t = defineWords(
     'device.blocked': 'Your browser blocks notifications from this site. Allow them in its site settings.',
     'device.unsupported':
       'Notifications need HTTPS and a browser with push support. On an iPhone or iPad, add this site to the Home Screen first.',
-    'device.failed': 'Your browser could not reach its push service. Private windows and some networks block it.',
+    'device.local': 'Notifications appear only while Hubbub is open, because this browser’s push service is unavailable.',
+    sound: 'Message sound',
+    'sound.hint': 'Play a sound in this browser when a message notifies you.',
     'device.test': 'Send a test',
     'device.testHint': 'If a sent notification did not appear, check the device’s own notification and focus settings.',
     'device.unnamed': 'Device',
@@ -102,7 +104,10 @@ export const t = defineWords(
       'device.blocked': 'Dein Browser blockiert Benachrichtigungen dieser Website. Erlaube sie in den Website-Einstellungen.',
       'device.unsupported':
         'Benachrichtigungen brauchen HTTPS und einen Browser mit Push. Füge diese Website auf iPhone oder iPad zuerst zum Home-Bildschirm hinzu.',
-      'device.failed': 'Dein Browser konnte seinen Push-Dienst nicht erreichen. Private Fenster und manche Netzwerke blockieren ihn.',
+      'device.local':
+        'Benachrichtigungen erscheinen nur, solange Hubbub geöffnet ist, weil der Push-Dienst dieses Browsers nicht verfügbar ist.',
+      sound: 'Nachrichtenton',
+      'sound.hint': 'Bei Benachrichtigungen in diesem Browser einen Ton abspielen.',
       'device.test': 'Test senden',
       'device.testHint': 'Wenn eine gesendete Benachrichtigung nicht erscheint, prüfe die Mitteilungs- und Fokuseinstellungen des Geräts.',
       'device.unnamed': 'Gerät',
@@ -189,7 +194,9 @@ export const t = defineWords(
       'device.off': 'الإشعارات متوقفة في هذا المتصفح.',
       'device.blocked': 'يحظر متصفحك إشعارات هذا الموقع. اسمح بها من إعدادات الموقع.',
       'device.unsupported': 'تتطلب الإشعارات اتصالًا آمنًا ومتصفحًا يدعمها. على آيفون أو آيباد، أضف الموقع إلى الشاشة الرئيسية أولًا.',
-      'device.failed': 'تعذّر على متصفحك الوصول إلى خدمة الإشعارات. النوافذ الخاصة وبعض الشبكات تحظرها.',
+      'device.local': 'تظهر الإشعارات فقط عندما يكون التطبيق مفتوحًا، لأن خدمة إشعارات هذا المتصفح غير متاحة.',
+      sound: 'صوت الرسائل',
+      'sound.hint': 'تشغيل صوت في هذا المتصفح عند وصول إشعار برسالة.',
       'device.test': 'إرسال إشعار تجريبي',
       'device.testHint': 'إذا لم يظهر إشعار مُرسَل، فتحقق من إعدادات الإشعارات والتركيز في الجهاز.',
       'device.unnamed': 'جهاز',
