@@ -2,6 +2,7 @@
 
 import { expect, onTestFinished, test } from 'vitest';
 import { say, speak } from '../../app/src/words';
+import { t as identityText } from '../../app/src/words/features/identity';
 import { t as invitesText } from '../../app/src/words/features/invites';
 import { t as roomText } from '../../app/src/words/features/room-settings';
 import { t as accountsText } from '../../app/src/words/features/accounts';
@@ -64,10 +65,10 @@ test.each([
   await api.ask('PATCH', '/v1/me', everybody[1]!, { status_text: 'Back on Monday' });
   const { code } = await api.ask<{ code: string }>('POST', `/v1/workspaces/${workspace}/invites`, ann, { note: 'Design team' });
   await visit(`/join#${code}`, say('sign.haveAccount'), 'join');
-  await visit('/join#wrong', say('join.invalidTitle'), 'join-invalid');
-  await visit('/reset#code', say('reset.title'), 'reset');
+  await visit('/join#wrong', invitesText('join.invalidTitle'), 'join-invalid');
+  await visit('/reset#code', identityText('reset.title'), 'reset');
   await tab.signIn(ann);
-  await visit(`/join#${code}`, say('join.accept'), 'join-signed-in');
+  await visit(`/join#${code}`, invitesText('join.accept'), 'join-signed-in');
   await visit('/setup', say('setup.skip'), 'setup-workspace');
   await visit(`/r/${unjoined}`, say('join.channel'), 'join-channel');
   await link(tab, say('header.back')).click();

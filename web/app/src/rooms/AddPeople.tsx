@@ -10,7 +10,7 @@ import { canAddMembers } from '../model/permissions';
 import { useApp } from '../model/state';
 import { useEngine } from '../model/use';
 import { useLoad } from '../model/useLoad';
-import { say } from '../words';
+import { t } from '../words/features/room-settings';
 import { codeOf } from '../words/errors';
 import { PeoplePicker } from './PeoplePicker';
 import { useBusy } from './useBusy';
@@ -41,7 +41,7 @@ export function AddPeople({
     } catch (failure) {
       // A channel answers `not_found` for a user outside its workspace.
       if (known.kind !== 'channel' || !workspace || codeOf(failure) !== 'not_found') throw failure;
-      if (!canAddMembers(workspace)) throw new Error(say('invite.outsider', { name: person.display || person.name }), { cause: failure });
+      if (!canAddMembers(workspace)) throw new Error(t('invite.outsider', { name: person.display || person.name }), { cause: failure });
       await engine.client.now(workspace.room, invite);
       await engine.client.now(room, invite);
     }
@@ -56,20 +56,20 @@ export function AddPeople({
   };
   return (
     <Dialog
-      title={say('invite.to', { name: known.kind === 'channel' ? `#${name}` : name })}
-      hint={known.kind === 'channel' && canAddMembers(workspace) ? say('invite.alsoWorkspace') : undefined}
+      title={t('invite.to', { name: known.kind === 'channel' ? `#${name}` : name })}
+      hint={known.kind === 'channel' && canAddMembers(workspace) ? t('invite.alsoWorkspace') : undefined}
       onClose={onClose}
     >
       <form onSubmit={submit} className="space-y-3">
         <PeoplePicker chosen={chosen} onChange={setChosen} without={(members ?? []).map((member) => member.user)} />
         <ErrorText>{error}</ErrorText>
         <button type="submit" className="btn btn-accent w-full" disabled={busy || chosen.length === 0}>
-          {say('invite.add')}
+          {t('invite.add')}
         </button>
         {workspace && canAddMembers(workspace) && (
           <button type="button" className="btn btn-quiet w-full" onClick={() => onInviteLink(workspace.room)}>
             <Icon name="link" size={18} />
-            {say('invite.byLink')}
+            {t('invite.byLink')}
           </button>
         )}
       </form>

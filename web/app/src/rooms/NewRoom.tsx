@@ -9,6 +9,7 @@ import { useEngine } from '../model/use';
 import { CreateWorkspace } from '../workspace/CreateWorkspace';
 import { useBusy } from './useBusy';
 import { say } from '../words';
+import { t } from '../words/features/room-settings';
 
 export function NewWorkspace({ onClose }: { onClose: () => void }) {
   return (
@@ -39,10 +40,10 @@ export function NewChannel({ workspace, onClose }: { workspace: string; onClose:
   return (
     <Dialog title={say('channel.new')} onClose={onClose}>
       <form onSubmit={submit} className="space-y-4">
-        <label className="block"><span className="text-sm font-medium">{say('name')}</span><input name="name" className="field mt-1" required dir="auto" placeholder={say('channel.example')} data-first /></label>
-        <label className="block"><span className="text-sm font-medium">{say('channel.topic')} <i className="font-normal text-ink-3 not-italic">{say('optional')}</i></span><input name="topic" dir="auto" className="field mt-1" maxLength={200} /></label>
+        <label className="block"><span className="text-sm font-medium">{say('name')}</span><input name="name" className="field mt-1" required dir="auto" placeholder={t('channel.example')} data-first /></label>
+        <label className="block"><span className="text-sm font-medium">{t('channel.topic')} <i className="font-normal text-ink-3 not-italic">{say('optional')}</i></span><input name="topic" dir="auto" className="field mt-1" maxLength={200} /></label>
         <fieldset className="grid gap-2">
-          <legend className="mb-1 text-sm font-medium">{say('channel.who')}</legend>
+          <legend className="mb-1 text-sm font-medium">{t('channel.who')}</legend>
           {([[true, 'channel.public', 'channel.publicHint'], [false, 'channel.private', 'channel.privateHint']] as const).map(([value, label, hint]) => (
             <label key={String(value)} className="flex cursor-pointer items-start gap-3 rounded-lg border border-line p-3 has-checked:border-accent has-checked:bg-accent-soft">
               <input type="radio" name="open" className="mt-1 accent-(--accent)" checked={open === value} onChange={() => setOpen(value)} />
@@ -51,7 +52,7 @@ export function NewChannel({ workspace, onClose }: { workspace: string; onClose:
           ))}
         </fieldset>
         <ErrorText>{error}</ErrorText>
-        <button type="submit" className="btn btn-accent w-full" disabled={busy}>{say('channel.create')}</button>
+        <button type="submit" className="btn btn-accent w-full" disabled={busy}>{t('channel.create')}</button>
       </form>
     </Dialog>
   );

@@ -7,6 +7,7 @@ import { Icon } from '../components/Icon';
 import { queryKey, rankPerson, useDirectory } from '../model/search';
 import { useApp } from '../model/state';
 import { say } from '../words';
+import { t } from '../words/features/room-settings';
 import { sentence } from '../words/errors';
 
 const SHOWN_MAX = 30;
@@ -23,9 +24,9 @@ export function PeoplePicker({ chosen, onChange, without = [] }: { chosen: Profi
   const shown = Object.values(people).filter((person) => !excluded.has(person.id)).map((person) => ({ person, rank: key ? rankPerson(key, person, found.data) : 1 }))
     .filter(({ rank }) => rank > 0).sort((a, b) => b.rank - a.rank || a.person.display.localeCompare(b.person.display)).slice(0, SHOWN_MAX).map(({ person }) => person);
   const emptyText = (): string => {
-    if (!key) return say('people.typeHint');
+    if (!key) return t('people.typeHint');
     if (found.error) return sentence(found.error);
-    if (!found.data) return say('people.searching');
+    if (!found.data) return t('people.searching');
     return say(found.data.length > 0 ? 'people.alreadyAdded' : 'people.unmatched', { query });
   };
   useEffect(() => { document.getElementById(`${id}-${at}`)?.scrollIntoView({ block: 'nearest' }); }, [id, at]);
@@ -46,13 +47,13 @@ export function PeoplePicker({ chosen, onChange, without = [] }: { chosen: Profi
     <div>
       <div className="field flex min-h-11 flex-wrap items-center gap-1.5 py-1.5 focus-within:border-accent focus-within:outline-2 focus-within:outline-accent/30">
         {chosen.map((person) => (
-          <button key={person.id} type="button" aria-label={say('people.takeOff', { name: person.display || person.name })} onClick={() => onChange(chosen.filter((each) => each.id !== person.id))} className="flex items-center gap-1 rounded-md bg-accent-soft py-0.5 pe-1 ps-2 text-sm font-medium text-accent-text">
+          <button key={person.id} type="button" aria-label={t('people.takeOff', { name: person.display || person.name })} onClick={() => onChange(chosen.filter((each) => each.id !== person.id))} className="flex items-center gap-1 rounded-md bg-accent-soft py-0.5 pe-1 ps-2 text-sm font-medium text-accent-text">
             <bdi>{person.display || person.name}</bdi><Icon name="close" size={14} />
           </button>
         ))}
-        <input data-first dir="auto" aria-label={say('people.find')} role="combobox" aria-expanded aria-controls={id} aria-activedescendant={shown[at] ? `${id}-${at}` : undefined} placeholder={chosen.length ? '' : say('people.type')} value={query} onChange={(event) => { setQuery(event.target.value); setAt(0); }} onKeyDown={onKey} className="min-w-24 flex-1 bg-transparent py-1 outline-none" />
+        <input data-first dir="auto" aria-label={t('people.find')} role="combobox" aria-expanded aria-controls={id} aria-activedescendant={shown[at] ? `${id}-${at}` : undefined} placeholder={chosen.length ? '' : t('people.type')} value={query} onChange={(event) => { setQuery(event.target.value); setAt(0); }} onKeyDown={onKey} className="min-w-24 flex-1 bg-transparent py-1 outline-none" />
       </div>
-      <ul id={id} role="listbox" aria-label={say('people.list')} className="mt-2 h-64 overflow-y-auto">
+      <ul id={id} role="listbox" aria-label={t('people.list')} className="mt-2 h-64 overflow-y-auto">
         {shown.map((person, i) => (
           <li key={person.id} id={`${id}-${i}`} role="option" aria-selected={i === at} onClick={() => pick(person)} onPointerMove={() => setAt(i)} className={`menu-item min-h-11 cursor-pointer ${i === at ? 'bg-hover' : ''}`}>
             <Avatar id={person.id} size={32} />

@@ -25,10 +25,10 @@ export default function AcceptInvite({ code }: { code: string }): ReactNode {
   const [wantsSignup, setWantsSignup] = useState(true);
   const { busy, error, run } = useBusy();
   const causes: Record<string, string> = {
-    not_found: say('join.invalid'),
-    bad_request: say('join.invalid'),
+    not_found: invitesText('join.invalid'),
+    bad_request: invitesText('join.invalid'),
     archived: say('join.archived'),
-    forbidden: say('join.reused'),
+    forbidden: invitesText('join.reused'),
   };
   const accept = (): void =>
     void run(async () => {
@@ -45,7 +45,7 @@ export default function AcceptInvite({ code }: { code: string }): ReactNode {
   const cause = causes[codeOf(preview.error)];
   if (cause)
     return (
-      <AuthLayout title={say('join.invalidTitle')} text={cause}>
+      <AuthLayout title={invitesText('join.invalidTitle')} text={cause}>
         {leave}
       </AuthLayout>
     );
@@ -59,13 +59,13 @@ export default function AcceptInvite({ code }: { code: string }): ReactNode {
   const { workspace_name: name, inviter, role, allows_signup: allowsSignup } = preview.data;
   const signup = wantsSignup && allowsSignup;
   return (
-    <AuthLayout title={say('browse.joinNamed', { name })} text={say('join.text', { inviter, role: say(`role.${role}`) })}>
+    <AuthLayout title={say('browse.joinNamed', { name })} text={invitesText('join.text', { inviter, role: say(`role.${role}`) })}>
       {signedIn ? (
         <>
-          {username && <Notice>{say('join.signedIn', { name: `@${username}` })}</Notice>}
+          {username && <Notice>{invitesText('join.signedIn', { name: `@${username}` })}</Notice>}
           <ErrorText>{error}</ErrorText>
           <button type="button" className="btn btn-accent w-full" disabled={busy} onClick={accept}>
-            {say('join.accept')}
+            {invitesText('join.accept')}
           </button>
           {leave}
         </>

@@ -9,6 +9,7 @@ import { useEngine } from '../model/use';
 import { useBusy } from '../rooms/useBusy';
 import { newPassword, NewPasswordFields } from '../settings/Password';
 import { say } from '../words';
+import { t } from '../words/features/identity';
 import { AuthLayout } from './AuthLayout';
 
 export default function ResetPassword({ code }: { code: string }): ReactNode {
@@ -31,19 +32,19 @@ export default function ResetPassword({ code }: { code: string }): ReactNode {
           );
         else setChangedFor(name);
       },
-      { not_found: say('reset.invalid') },
+      { not_found: t('reset.invalid') },
     );
   };
   if (changedFor)
     return (
-      <AuthLayout title={say('reset.doneTitle')} text={say('reset.done', { name: `@${changedFor}` })}>
+      <AuthLayout title={t('reset.doneTitle')} text={t('reset.done', { name: `@${changedFor}` })}>
         <Link href="/" replace className="btn btn-accent w-full">
           {say('form.continue')}
         </Link>
       </AuthLayout>
     );
   return (
-    <AuthLayout title={say('reset.title')} text={say('reset.text')}>
+    <AuthLayout title={t('reset.title')} text={say('reset.text')}>
       <form className="space-y-4" onSubmit={submit}>
         <NewPasswordFields />
         <ErrorText>{error}</ErrorText>

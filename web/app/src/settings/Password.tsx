@@ -38,7 +38,7 @@ export function Password(): ReactNode {
       <Field name="current" label={say('password.current')} type="password" dir="ltr" autoComplete="current-password" required />
       <NewPasswordFields />
       <ErrorText>{error}</ErrorText>
-      {changed && <Notice>{say('password.changed')}</Notice>}
+      {changed && <Notice>{t('password.changed')}</Notice>}
       <button type="submit" className="btn btn-accent" disabled={busy}>
         {say('password.change')}
       </button>
@@ -51,14 +51,14 @@ export function NewPasswordFields(): ReactNode {
     <>
       <Field
         name="password"
-        label={say('password.new')}
+        label={t('password.new')}
         hint={say('sign.passwordHint', { least: LIMITS.PASSWORD_BYTES_MIN })}
         type="password"
         dir="ltr"
         autoComplete="new-password"
         required
       />
-      <Field name="confirmation" label={say('password.confirm')} type="password" dir="ltr" autoComplete="new-password" required />
+      <Field name="confirmation" label={t('password.confirm')} type="password" dir="ltr" autoComplete="new-password" required />
     </>
   );
 }
@@ -67,7 +67,7 @@ export function NewPasswordFields(): ReactNode {
 export function newPassword(value: (name: string) => string, username: string = ''): string {
   const password = value('password');
   const error =
-    passwordError(password, username) ?? (password.normalize() === value('confirmation').normalize() ? null : say('password.mismatch'));
+    passwordError(password, username) ?? (password.normalize() === value('confirmation').normalize() ? null : t('password.mismatch'));
   if (error) throw new Error(error);
   return password;
 }

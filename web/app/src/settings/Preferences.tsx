@@ -20,7 +20,7 @@ export function Preferences(): ReactNode {
   const [sends, changeSends] = useStored(enterSends, setEnterSends);
   return (
     <div className="space-y-4">
-      <Options label={say('settings.look')} options={['system', 'light', 'dark'] as const} value={mode} onChange={changeMode}>
+      <Options label={t('settings.look')} options={['system', 'light', 'dark'] as const} value={mode} onChange={changeMode}>
         {(each) => (
           <>
             <ModePreview mode={each} />
@@ -66,8 +66,8 @@ export function Preferences(): ReactNode {
       </Options>
       <LanguageField />
       <Toggle
-        label={say('settings.enter')}
-        hint={say(sends ? 'settings.enterSends' : 'settings.enterBreaks')}
+        label={t('settings.enter')}
+        hint={t(sends ? 'settings.enterSends' : 'settings.enterBreaks')}
         checked={sends}
         onChange={changeSends}
       />

@@ -12,6 +12,7 @@ import { useEngine } from '../model/use';
 import { useLoad } from '../model/useLoad';
 import { useBusy } from '../rooms/useBusy';
 import { say } from '../words';
+import { t } from '../words/features/identity';
 
 const STATUS_CHARS_MAX = 140;
 
@@ -54,7 +55,7 @@ function ProfileForm({ initial }: { initial: UserProfile }): ReactNode {
       <Field
         name="name"
         label={say('sign.userName')}
-        hint={say('profile.usernameHint')}
+        hint={t('profile.usernameHint')}
         defaultValue={initial.name}
         required
         dir="ltr"
@@ -65,14 +66,14 @@ function ProfileForm({ initial }: { initial: UserProfile }): ReactNode {
       <Field
         name="status"
         label={say('me.status')}
-        placeholder={say('profile.statusExample')}
+        placeholder={t('profile.statusExample')}
         defaultValue={initial.status_text}
         maxLength={STATUS_CHARS_MAX}
         autoComplete="off"
       />
       <Toggle
-        label={say('profile.hideLastSeen')}
-        hint={say('profile.hideLastSeenHint')}
+        label={t('profile.hideLastSeen')}
+        hint={t('profile.hideLastSeenHint')}
         checked={hidden}
         onChange={(checked) => {
           setHidden(checked);
@@ -80,7 +81,7 @@ function ProfileForm({ initial }: { initial: UserProfile }): ReactNode {
         }}
       />
       <ErrorText>{error}</ErrorText>
-      {saved && <Notice>{say('settings.renamed')}</Notice>}
+      {saved && <Notice>{t('settings.renamed')}</Notice>}
       <button type="submit" className="btn btn-accent" disabled={busy}>
         {say('save')}
       </button>

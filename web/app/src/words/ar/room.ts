@@ -20,7 +20,6 @@ export default {
   'code.label': 'شيفرة',
   'code.labelIn': 'شيفرة، {language}',
 
-  'keys.search': 'البحث في الرسائل',
   'thread.reply': 'رد في سلسلة',
 
   'composer.archived': 'هذه المحادثة مؤرشفة: يمكن قراءتها دون الكتابة فيها.',

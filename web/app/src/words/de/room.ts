@@ -21,7 +21,6 @@ export default {
   'code.label': 'Code',
   'code.labelIn': 'Code, {language}',
 
-  'keys.search': 'Nachrichten suchen',
   'thread.reply': 'Im Thread antworten',
 
   'composer.archived': 'Diese Unterhaltung ist archiviert und schreibgeschützt.',

@@ -20,14 +20,8 @@ export default {
   'invites.people': 'Invite people',
   'invites.title': 'Invitations',
 
-  'join.accept': 'Accept invitation',
   'join.archived': 'This workspace is archived.',
   'join.channel': 'Join channel',
-  'join.invalid': 'The link has expired, been used up or been revoked, or it is incomplete. Ask for a new one.',
-  'join.invalidTitle': 'This invite link is not valid',
-  'join.reused': 'You cannot rejoin this workspace with this link. Ask for a new one.',
-  'join.signedIn': 'You are signed in as {name}.',
-  'join.text': '{inviter} invited you to join as a {role}.',
 
   'link.copied': 'Copied',
   'link.copy': 'Copy link',
@@ -35,29 +29,17 @@ export default {
   'link.once': 'Copy this link now. It will not be shown again.',
 
   'password.change': 'Change password',
-  'password.changed': 'Password changed. Your other devices have been signed out.',
-  'password.confirm': 'Confirm new password',
   'password.current': 'Current password',
-  'password.mismatch': 'The new passwords do not match.',
-  'password.new': 'New password',
   'password.title': 'Password',
   'password.wrong': 'Your current password is incorrect.',
 
   'preferences.title': 'Preferences',
 
   'profile.edit': 'Edit profile and status',
-  'profile.hideLastSeen': 'Hide last seen',
-  'profile.hideLastSeenHint': 'Others will not see when you were last online.',
-  'profile.statusExample': 'What are you up to?',
   'profile.title': 'Profile',
-  'profile.usernameHint': 'You sign in with this, and others use it to mention you.',
 
-  'reset.done': 'You can now sign in as {name} with the new password.',
-  'reset.doneTitle': 'Password changed',
   'reset.forgot': 'Forgot your password? Ask an administrator for a reset link.',
-  'reset.invalid': 'This reset link has expired or was already used. Ask an administrator for a new one.',
   'reset.text': 'You will be signed out on all other devices.',
-  'reset.title': 'Choose a new password',
 
   'setup.closed': 'Need an account? Ask your administrator.',
   'setup.restricted': 'This server has no administrator yet, and sign-up is restricted. Create one on the server: {command}',

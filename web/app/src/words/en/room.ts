@@ -21,7 +21,6 @@ export default {
   'code.label': 'Code',
   'code.labelIn': 'Code, {language}',
 
-  'keys.search': 'Search messages',
   'thread.reply': 'Reply in thread',
 
   'composer.archived': 'This conversation is archived and read-only.',

@@ -1,4 +1,4 @@
-// Text of the colour and layout settings.
+// Text of the colour, layout and Enter key settings.
 
 import { defineWords } from '../feature';
 
@@ -17,6 +17,10 @@ export const t = defineWords(
     'layout.compact': 'Compact',
     'layout.default': 'Default',
     'layout.title': 'Message layout',
+    'settings.enter': 'Press Enter to send',
+    'settings.enterBreaks': 'Enter starts a new line. Ctrl+Enter or ⌘+Enter sends.',
+    'settings.enterSends': 'Shift+Enter starts a new line.',
+    'settings.look': 'Appearance',
   },
   {
     de: {
@@ -33,6 +37,10 @@ export const t = defineWords(
       'layout.compact': 'Kompakt',
       'layout.default': 'Standard',
       'layout.title': 'Nachrichtenlayout',
+      'settings.enter': 'Eingabetaste sendet',
+      'settings.enterBreaks': 'Die Eingabetaste bricht die Zeile um; mit Strg oder ⌘ sendet sie.',
+      'settings.enterSends': 'Mit der Umschalttaste bricht sie die Zeile um.',
+      'settings.look': 'Darstellung',
     },
     ar: {
       'colours.accent': 'لون تمييز مخصص',
@@ -48,6 +56,10 @@ export const t = defineWords(
       'layout.compact': 'مضغوط',
       'layout.default': 'افتراضي',
       'layout.title': 'تخطيط الرسائل',
+      'settings.enter': 'الإرسال بمفتاح Enter',
+      'settings.enterBreaks': 'يبدأ Enter سطرًا جديدًا؛ ومع Ctrl أو ⌘ يرسل.',
+      'settings.enterSends': 'مع Shift يبدأ سطرًا جديدًا.',
+      'settings.look': 'المظهر',
     },
   },
 );

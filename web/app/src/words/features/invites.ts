@@ -27,6 +27,12 @@ export const t = defineWords(
     'roleHint.guest': 'Guests only see the channels they are added to.',
     'roleHint.member': 'Members can browse, join and create channels.',
     'roleHint.moderator': 'Moderators can manage members, invitations and all channels.',
+    'join.accept': 'Accept invitation',
+    'join.invalid': 'The link has expired, been used up or been revoked, or it is incomplete. Ask for a new one.',
+    'join.invalidTitle': 'This invite link is not valid',
+    'join.reused': 'You cannot rejoin this workspace with this link. Ask for a new one.',
+    'join.signedIn': 'You are signed in as {name}.',
+    'join.text': '{inviter} invited you to join as a {role}.',
   },
   {
     de: {
@@ -54,6 +60,12 @@ export const t = defineWords(
       'roleHint.guest': 'Gäste sehen nur Kanäle, zu denen sie hinzugefügt werden.',
       'roleHint.member': 'Mitglieder können Kanäle finden, ihnen beitreten und neue anlegen.',
       'roleHint.moderator': 'Die Moderation verwaltet Mitglieder, Einladungen und alle Kanäle.',
+      'join.accept': 'Einladung annehmen',
+      'join.invalid': 'Der Link ist abgelaufen, aufgebraucht, widerrufen oder unvollständig. Bitte um einen neuen.',
+      'join.invalidTitle': 'Dieser Einladungslink ist ungültig',
+      'join.reused': 'Mit diesem Link kannst du nicht erneut beitreten. Bitte um einen neuen.',
+      'join.signedIn': 'Du bist als {name} angemeldet.',
+      'join.text': '{inviter} hat dich eingeladen. Deine Rolle: {role}.',
     },
     ar: {
       'invites.accountText': 'هذه الروابط تنشئ حسابًا فقط. لإضافة شخص إلى مساحة عمل أيضًا، ادعه من تلك المساحة.',
@@ -78,6 +90,12 @@ export const t = defineWords(
       'roleHint.guest': 'يرى الضيوف القنوات التي يضافون إليها فقط.',
       'roleHint.member': 'يمكن للأعضاء تصفح القنوات والانضمام إليها وإنشاؤها.',
       'roleHint.moderator': 'يدير المشرفون الأعضاء والدعوات وكل القنوات.',
+      'join.accept': 'قبول الدعوة',
+      'join.invalid': 'انتهت صلاحية الرابط أو استُنفد أو أُبطل أو أنه ناقص. اطلب رابطًا جديدًا.',
+      'join.invalidTitle': 'رابط الدعوة غير صالح',
+      'join.reused': 'لا يمكنك الانضمام مجددًا بهذا الرابط. اطلب رابطًا جديدًا.',
+      'join.signedIn': 'سجّلت الدخول باسم {name}.',
+      'join.text': 'دعاك {inviter} للانضمام بدور {role}.',
     },
   },
 );
