@@ -67,12 +67,14 @@ export class FileCache {
     const fail = (error: unknown): void =>
       codeOf(error) === 'not_found' ? this.settle(id, null, RENEW_MS_MAX) : this.settle(id, entry.info, RETRY_MS);
     clearTimeout(entry.timer);
-    entry.timer = setTimeout(
+    const timer = setTimeout(
       () => {
-        if (entry.listeners.size > 0) this.api.get(id).then((info) => this.put(info), fail);
+        // A response is outdated if another request was scheduled meanwhile, for example because the file changed.
+        if (entry.listeners.size > 0) this.api.get(id).then((info) => entry.timer === timer && this.put(info), fail);
         else this.entries.delete(id);
       },
       Math.max(0, entry.renewAt - Date.now()),
     );
+    entry.timer = timer;
   }
 }
