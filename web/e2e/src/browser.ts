@@ -87,7 +87,8 @@ export class Tab {
 
   async say(text: string): Promise<void> {
     await this.composer.fill(text);
-    await this.composer.press('Enter');
+    if ((await this.composer.getAttribute('enterkeyhint')) === 'send') await this.composer.press('Enter');
+    else await this.composer.press('Control+Enter');
   }
 
   /** The tools that show over a message under the mouse. */

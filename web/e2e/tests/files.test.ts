@@ -65,6 +65,10 @@ test('a phone photo, a video and a PDF are shared and opened', async () => {
     () => ben.page.locator('video').evaluate((element: HTMLVideoElement) => element.played.length && element.videoWidth),
     100_000,
   ).toBe(320);
+  await ben.page.goBack();
+  await ben.page.locator('.viewer').waitFor({ state: 'detached' });
+  await ben.page.goForward();
+  await ben.page.locator('.viewer').waitFor();
   await ben.page.keyboard.press('Escape');
   const [download] = await Promise.all([
     ben.page.waitForEvent('download'),

@@ -3,7 +3,8 @@
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { Api, type Person } from '../src/api';
-import { openBrowser, Tab } from '../src/browser';
+import { eventually, openBrowser, Tab } from '../src/browser';
+import { button } from '../src/controls';
 import { HubbubNode } from '../src/node';
 
 let node: HubbubNode, browser: Browser, api: Api, tab: Tab, ann: Person, ben: Person, room: string;
@@ -35,4 +36,35 @@ test('typing after a click on a message goes to the nearest composer and runs no
   await tab.page.keyboard.type('really');
   expect(await thread(tab).locator('textarea').inputValue()).toBe('really');
   expect(await tab.list.getByText('Pinned').count()).toBe(0);
+});
+
+test('a thread survives a reload, and Back and Close both return to the room', async () => {
+  await tab.tool('Ready?', 'Reply in thread');
+  expect(tab.page.url()).toContain('?thread=');
+  await tab.page.reload();
+  await thread(tab).getByText('Ready?').waitFor();
+  await tab.page.goBack();
+  await thread(tab).waitFor({ state: 'detached' });
+  await tab.page.goForward();
+  await button(tab, /^Members/).click();
+  await button(tab, 'Close panel').click();
+  await eventually(() => tab.page.url()).toBe(`${node.url}/r/${room}`);
+  await tab.page.goForward();
+  await tab.page.getByRole('complementary', { name: 'Members' }).waitFor();
+});
+
+test('on a phone, Enter starts a new line and a menu is a bottom sheet', async () => {
+  const phone = await Tab.signedIn(browser, node.url, ben, { viewport: { width: 375, height: 740 }, hasTouch: true, isMobile: true });
+  await phone.enter(room);
+  await phone.composer.pressSequentially('a\nb');
+  expect(await phone.composer.inputValue()).toBe('a\nb');
+  expect(await phone.composer.evaluate((field) => getComputedStyle(field).fontSize)).toBe('16px');
+  await button(phone, 'Actions for Launch').tap();
+  const sheet = phone.page.getByRole('dialog').locator('.card');
+  expect(await sheet.evaluate((card) => card.getBoundingClientRect().toJSON())).toMatchObject({ width: 375, bottom: 740 });
+  // The Back button lies under this point.
+  await phone.page.touchscreen.tap(28, 28);
+  await sheet.waitFor({ state: 'detached' });
+  expect(phone.page.url()).toContain(room);
+  await phone.close();
 });

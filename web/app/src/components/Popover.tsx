@@ -34,7 +34,7 @@ export function Popover({ anchor, onClose, children, label, className = '' }: { 
     };
   }, [anchor]);
   return (
-    <div ref={ref} popover="auto" role="dialog" aria-label={label} onToggle={(event) => { if (event.newState === 'closed') onClose(); }} className={`fixed inset-auto ${className}`}>
+    <div ref={ref} popover="auto" role="dialog" aria-label={label} onToggle={(event) => { if (event.newState === 'closed') onClose(); }} onClick={({ target, currentTarget }) => { if (target === currentTarget) currentTarget.hidePopover(); }} className={`sheet fixed inset-auto ${className}`}>
       <div className="card max-h-[80dvh] overflow-x-hidden overflow-y-auto p-1.5">{children}</div>
     </div>
   );

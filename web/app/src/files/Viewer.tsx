@@ -2,31 +2,51 @@
 
 import type { Attachment, FileInfo } from '@hubbub/sdk';
 import { useEffect, useRef, useState, type KeyboardEvent, type ReactNode } from 'react';
+import { useSearchParams } from 'wouter';
 import { create } from 'zustand';
 import { Icon } from '../components/Icon';
+import { closeLayer, openLayer } from '../model/layers';
+import { toast } from '../model/state';
 import { say } from '../words';
 import { t } from '../words/features/files';
 import { DownloadLink } from './FileCard';
 import { formatSize } from './format';
 import { useAttachment } from './useAttachment';
-import { useStableSource } from './useFile';
+import { useFile, useStableSource } from './useFile';
 
-const useViewer = create<{ items: Attachment[]; index: number }>(() => ({ items: [], index: 0 }));
-const closeViewer = (): void => useViewer.setState({ items: [] });
+/** The files to step through. They stay out of the browser's history, because encrypted ones carry their keys. */
+const useViewer = create<{ items: Attachment[] }>(() => ({ items: [] }));
+const show = ({ id }: Attachment): void => openLayer('viewer', 'file', id);
+const closeViewer = (): void => closeLayer('viewer');
 const showModal = (dialog: HTMLDialogElement | null): void => dialog?.showModal();
 
 export const isVideo = (attachment: Attachment): boolean => attachment.content_type.startsWith('video/');
 export const isViewable = ({ content_type, width }: Attachment): boolean => /^(video|audio)\//.test(content_type) || Boolean(width);
 
 export function openViewer(items: Attachment[], first: Attachment): void {
-  useViewer.setState(items.includes(first) ? { items, index: items.indexOf(first) } : { items: [first], index: 0 });
+  useViewer.setState({ items: items.includes(first) ? [...new Map(items.map((item) => [item.id, item])).values()] : [first] });
+  show(first);
 }
 
 export function Viewer(): ReactNode {
-  const { items, index } = useViewer();
-  useEffect(() => closeViewer, []);
-  const step = (by: number): void => useViewer.setState({ index: (index + by + items.length) % items.length });
-  return items[index] && <ViewerDialog attachment={items[index]} onStep={items.length > 1 ? step : null} />;
+  const { items } = useViewer();
+  const id = useSearchParams()[0].get('file') ?? '';
+  const index = items.findIndex((item) => item.id === id);
+  useEffect(() => () => useViewer.setState({ items: [] }), []);
+  if (!items[index]) return /^[\w-]+$/.test(id) && <LinkedFile id={id} />;
+  const step = (by: number): void => show(items.at((index + by) % items.length)!);
+  return <ViewerDialog attachment={items[index]} onStep={items.length > 1 ? step : null} />;
+}
+
+/** After a reload or a link, only the ID is known. That is not enough to show an encrypted file. */
+function LinkedFile({ id }: { id: string }): ReactNode {
+  const info = useFile(id);
+  useEffect(() => {
+    if (info === null) toast(t('gone'));
+    if (info && isViewable(info.attachment)) useViewer.setState({ items: [info.attachment] });
+    else if (info !== undefined) closeViewer();
+  }, [info]);
+  return null;
 }
 
 function ViewerDialog({ attachment, onStep }: { attachment: Attachment; onStep: ((by: number) => void) | null }): ReactNode {

@@ -15,5 +15,5 @@ export function applyTheme(): void {
   else document.documentElement.dataset.theme = now;
 }
 
-export const enterSends = (): boolean => localStorage.getItem('hubbub.enter') !== 'breaks';
+export const enterSends = (): boolean => (localStorage.getItem('hubbub.enter') ?? (matchMedia('(pointer: coarse)').matches ? 'breaks' : 'sends')) !== 'breaks';
 export const setEnterSends = (sends: boolean): void => localStorage.setItem('hubbub.enter', sends ? 'sends' : 'breaks');

@@ -25,6 +25,7 @@ import { MessageList, type ListHandle } from './MessageList';
 import { Panels, type Shown } from './Panels';
 import { TypingLine } from './TypingLine';
 import { useMode, type Mode } from './useMode';
+import { openThread, setPanel, usePanel } from './usePanel';
 import { useReceipts } from './useReceipts';
 import { useRoom } from './useRoom';
 import { useShown } from './useShown';
@@ -52,8 +53,7 @@ function Conversation({ room, seq, onOpen }: { room: Room; seq: number | null; o
   const { jump, latest, setLine } = navigation;
   const connected = useApp((state) => state.connection === 'open');
   const { mode, start, finish } = useMode(id);
-  const [panel, setPanel] = useState<PanelName | null>(null);
-  const [root, setRoot] = useState<number | null>(null);
+  const { panel, root } = usePanel();
   const [shown, setShown] = useState<Shown | null>(null);
   const [back, setBack] = useState<number | null>(null);
   const list = useRef<ListHandle>(null);
@@ -71,7 +71,7 @@ function Conversation({ room, seq, onOpen }: { room: Room; seq: number | null; o
     const copy = (text: string, done: string) => void copyText(text).then(() => toast(done), () => toast(say('message.copyFailed')));
     return {
       reply: (event) => start({ kind: 'reply', seq: event.seq }),
-      openThread: (chosen) => { setRoot(chosen); setPanel('thread'); },
+      openThread,
       edit: (event) => start({ kind: 'edit', seq: event.seq }),
       remove: (event) => void client.delete(id, event.seq).catch(fail),
       react: (event, emoji, on) => void client.react(id, event.seq, emoji, on).catch(fail),
@@ -118,7 +118,7 @@ function Conversation({ room, seq, onOpen }: { room: Room; seq: number | null; o
             <Composer view={view} mode={mode} onFinish={finish} onSent={() => { setLine(null); latest(); list.current?.toEnd(); }} onEditLast={editLast} />
           </PostingGate>
         </section>
-        <Suspense><RoomThreads view={view} place={place} root={panel === 'thread' ? root : null} onClose={() => setPanel(null)} /></Suspense>
+        <Suspense><RoomThreads view={view} place={place} root={root} onClose={() => setPanel(null)} /></Suspense>
         {panel && panel !== 'thread' && <Suspense fallback={null}><Panel view={view} panel={panel} onClose={() => setPanel(null)} onOpen={onOpen} /></Suspense>}
       </div>
       {shown && <Panels key={`${shown.what}${shown.event.seq}`} view={view} shown={shown} onShow={setShown} onClose={() => setShown((now) => (now === shown ? null : now))} />}

@@ -2,12 +2,11 @@
 
 import { eventAt, lastOf, messageOf, ThreadsApi, watchThreads, type ThreadSummary } from '@hubbub/sdk';
 import { useEffect, useEffectEvent, useMemo, useRef, type ReactNode } from 'react';
-import { useSearchParams } from 'wouter';
 import { useApi } from '../model/api';
 import { useApp } from '../model/state';
 import { threadKey, threadOnlyRoot, useThreads } from '../model/threads';
 import { useEngine } from '../model/use';
-import { useActions } from '../room/actions';
+import { openThread } from '../room/usePanel';
 import type { Place } from '../room/usePosition';
 import type { View } from '../room/useRoom';
 import { ThreadPanel } from './ThreadPanel';
@@ -27,14 +26,13 @@ export function RoomThreads({
   root: number | null;
   onClose: () => void;
 }): ReactNode {
-  const actions = useActions();
-  const [query] = useSearchParams();
   const jump = place?.align === 'center' ? place : null;
   useSummaries(view);
   const reveal = useEffectEvent((seq: number) => {
     const event = eventAt(view.room.log, seq);
-    const linked = query.get('thread') === String(seq) ? seq : event && threadOnlyRoot(event);
-    if (linked) actions.openThread(linked);
+    const linked = event && threadOnlyRoot(event);
+    // A link to a reply is one step in the history, together with its thread.
+    if (linked) openThread(linked, location.pathname.endsWith(`/${seq}`));
   });
   useEffect(() => {
     if (jump) reveal(jump.seq);
