@@ -68,3 +68,15 @@ test('on a phone, Enter starts a new line and a menu is a bottom sheet', async (
   expect(phone.page.url()).toContain(room);
   await phone.close();
 });
+
+test('a right click opens the grouped message menu', async () => {
+  await tab.message('Ready?').click({ button: 'right' });
+  await eventually(() => tab.page.locator('.menu-group > button:first-of-type').allInnerTexts()).toEqual([
+    'Reply',
+    'Copy text',
+    'Read receipts',
+    'Report message',
+  ]);
+  await button(tab, 'Pin').click();
+  await tab.message('Ready?').getByText('Pinned').waitFor();
+});

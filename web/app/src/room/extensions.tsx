@@ -9,7 +9,7 @@ import { isFallbackText } from '../files/store';
 import { say } from '../words';
 import { BotBadge } from '../integrations/BotBadge';
 import type { View } from './useRoom';
-import { ThreadMenuItems } from '../threads/lazy';
+import { ReplyMenuItem, SaveMenuItem } from '../threads/lazy';
 
 export interface MessagePartProps {
   event: Event;
@@ -61,8 +61,15 @@ export const MESSAGE_PARTS: MessagePart[] = [
 /** Drawn after the author's name. */
 export const AUTHOR_BADGES: ComponentType<{ user: string }>[] = [BotBadge];
 
+export type MenuGroup = 'respond' | 'organise' | 'details' | 'moderate';
+
 /** Added to the menu of a message that is not deleted. */
-export const MENU_ITEMS: ComponentType<MenuItemProps>[] = [ThreadMenuItems, WhyMenuItem, lazy(() => import('../moderation/MessageMenu'))];
+export const MENU_ITEMS: Record<MenuGroup, ComponentType<MenuItemProps>[]> = {
+  respond: [ReplyMenuItem],
+  organise: [SaveMenuItem],
+  details: [WhyMenuItem],
+  moderate: [lazy(() => import('../moderation/MessageMenu'))],
+};
 
 /** Each gets a button in the room's header. */
 export const ROOM_PANELS: RoomPanel[] = [

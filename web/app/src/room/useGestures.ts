@@ -1,4 +1,4 @@
-// Touch gestures on a message: a long press opens its menu, and a sideways swipe replies.
+// Gestures on a message: a long press or a right click opens its menu, and a sideways swipe replies.
 
 import { useEffect, useRef, type DOMAttributes, type PointerEvent } from 'react';
 
@@ -7,10 +7,11 @@ const HOLD_MS = 450;
 const TREMBLE_PX = 10;
 const SWIPE_PX = 64;
 
-export function useGestures(onHold: (box: DOMRect) => void, onSwipe: () => void): DOMAttributes<HTMLElement> {
+export function useGestures(onMenu: (box: DOMRect) => void, onSwipe: () => void): DOMAttributes<HTMLElement> {
   const timer = useRef<ReturnType<typeof setTimeout>>(undefined);
   const origin = useRef<{ x: number; y: number } | null>(null);
   const held = useRef(false);
+  const hadSelection = useRef(false);
   useEffect(() => () => clearTimeout(timer.current), []);
   const end = (event: PointerEvent<HTMLElement>): void => {
     clearTimeout(timer.current);
@@ -21,6 +22,8 @@ export function useGestures(onHold: (box: DOMRect) => void, onSwipe: () => void)
     onPointerDown(event) {
       end(event);
       held.current = false;
+      // On macOS, the right click itself selects a word.
+      hadSelection.current = getSelection()?.type === 'Range' && getSelection()!.containsNode(event.currentTarget, true);
       if (event.pointerType === 'mouse' || !event.isPrimary) return;
       const box = event.currentTarget.getBoundingClientRect();
       origin.current = { x: event.clientX, y: event.clientY };
@@ -28,7 +31,7 @@ export function useGestures(onHold: (box: DOMRect) => void, onSwipe: () => void)
         held.current = true;
         origin.current = null;
         navigator.vibrate?.(8);
-        onHold(box);
+        onMenu(box);
       }, HOLD_MS);
     },
     onPointerMove(event) {
@@ -48,7 +51,10 @@ export function useGestures(onHold: (box: DOMRect) => void, onSwipe: () => void)
       if (held.current && event.cancelable) event.preventDefault();
     },
     onContextMenu(event) {
-      if (origin.current || held.current) event.preventDefault();
+      if (origin.current || held.current) return event.preventDefault();
+      if (event.shiftKey || hadSelection.current || (event.target as Element).closest('a, img, video, audio')) return;
+      event.preventDefault();
+      onMenu(new DOMRect(event.clientX, event.clientY));
     },
   };
 }

@@ -19,5 +19,6 @@ function optional<Props extends object>(pick: (parts: Parts) => ComponentType<Pr
 export const Shortcuts = optional((parts) => parts.Shortcuts);
 export const RoomThreads = optional((parts) => parts.RoomThreads);
 export const ThreadLink = optional((parts) => parts.ThreadLink);
-export const ThreadMenuItems = optional((parts) => parts.ThreadMenuItems);
+export const ReplyMenuItem = optional((parts) => parts.ReplyMenuItem);
+export const SaveMenuItem = optional((parts) => parts.SaveMenuItem);
 export const ListPage = optional((parts) => parts.ListPage);

@@ -8,7 +8,7 @@ import './threads.css';
 export { RoomThreads } from './RoomThreads';
 export { Shortcuts } from './Shortcuts';
 export { ThreadLink } from './ThreadLink';
-export { ThreadMenuItems } from './ThreadMenuItems';
+export { ReplyMenuItem, SaveMenuItem } from './ThreadMenuItems';
 
 export function ListPage({ name }: { name: string }): ReactNode {
   if (name === 'search') return <SearchPage />;
