@@ -80,3 +80,14 @@ test('a right click opens the grouped message menu', async () => {
   await button(tab, 'Pin').click();
   await tab.message('Ready?').getByText('Pinned').waitFor();
 });
+
+test('shortcuts and the bar format the selection, and can be undone', async () => {
+  await button(tab, 'Formatting').click();
+  await tab.composer.fill('go');
+  await tab.composer.selectText();
+  await button(tab, 'Italic').click();
+  for (const key of ['Control+b', 'Control+e', 'Control+z']) await tab.page.keyboard.press(key);
+  expect(await tab.composer.inputValue()).toBe('_**go**_');
+  await tab.page.keyboard.press('Enter');
+  await tab.list.locator('em strong').waitFor();
+});

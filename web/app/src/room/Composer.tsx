@@ -1,7 +1,7 @@
 // Where one writes. Text is safe at every key: kept here at once, on other devices a moment later.
 
 import { eventAt, type Thread } from '@hubbub/sdk';
-import { useCallback, useEffect, useRef, useState } from 'react';
+import { lazy, Suspense, useCallback, useEffect, useRef, useState } from 'react';
 import { EmojiPicker } from '../components/EmojiPicker';
 import { Icon } from '../components/Icon';
 import { PersonName } from '../components/PersonName';
@@ -20,6 +20,7 @@ import { enterSends } from '../model/theme';
 import { useEngine } from '../model/use';
 import { Completion, useCompletion } from './Completion';
 import { DraftMarks } from './DraftMarks';
+import type { FormatBarProps } from './FormatBar';
 import { useDraft } from './useDraft';
 import type { Mode } from './useMode';
 import { useQuoted } from './useQuoted';
@@ -27,6 +28,8 @@ import type { View } from './useRoom';
 import { say } from '../words';
 import { sentence } from '../words/errors';
 import { sayNodes } from '../words/nodes';
+
+const FormatBar = lazy(() => import('./FormatBar').catch(() => ({ default: (_: FormatBarProps) => null })));
 
 const TEXT_BYTES_MAX = 16 * 1024;
 /** How many unknown names are looked up before a message is sent, and how long that may take. */
@@ -150,7 +153,7 @@ export function Composer({ view, thread, mode, onFinish, onSent, onEditLast }: {
         {commands.notice}
         {mode && <ModeLine room={id} mode={mode} onClose={onFinish} />}
         {!editing && <UploadTray composer={key} onRestore={restore} />}
-        <div className="flex items-end gap-1 p-1">
+        <div className="flex flex-wrap items-end gap-1 p-1">
           {!editing && <AttachMenu key={key} composer={key} room={id} field={field} context={context} needsEmoji={text.includes(':')} onSent={() => { onFinish(); onSent(); }}><span className="icon-btn" /></AttachMenu>}
           <button type="button" className="icon-btn" aria-label={say('emoji')} onClick={(event) => setEmoji(event.currentTarget.getBoundingClientRect())}><Icon name="smile" /></button>
           <div className="relative flex min-w-0 flex-1">
@@ -162,6 +165,7 @@ export function Composer({ view, thread, mode, onFinish, onSent, onEditLast }: {
               enterKeyHint={enterSends() ? 'send' : 'enter'} spellCheck className="composer-text relative max-h-[40dvh] min-h-9 min-w-0 flex-1 bg-transparent px-1 py-1.5 leading-6 outline-none placeholder:text-ink-3 pointer-coarse:min-h-11 pointer-coarse:py-2.5"
             />
           </div>
+          <Suspense><FormatBar field={field} hasText={text !== ''} /></Suspense>
           <button type="button" aria-label={say(editing ? 'save' : 'composer.send')} disabled={!text.trim() && !hasFiles} onPointerDown={(event) => event.preventDefault()} onClick={send} className="flex size-9 shrink-0 items-center justify-center rounded-lg bg-accent text-accent-ink transition-colors hover:bg-accent-hover disabled:bg-transparent disabled:text-ink-3 pointer-coarse:size-11"><Icon name={editing ? 'check' : 'send'} /></button>
         </div>
       </div>

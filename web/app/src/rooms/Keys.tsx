@@ -1,6 +1,7 @@
 // The shortcuts, listed.
 
 import { Dialog } from '../components/Dialog';
+import { FORMAT_KEYS, shortcutLabel } from '../room/formatKeys';
 import { say } from '../words';
 import { t } from '../words/features/keys';
 import { sayNodes } from '../words/nodes';
@@ -9,6 +10,7 @@ const keys = (ctrl: string, shift: string, enter: string): [string, keyof typeof
   [`${ctrl} K / ⌘ K`, 'keys.switch'], [`${ctrl} ${shift} F`, 'keys.search'], ['Alt ↑ ↓', 'keys.rooms'], [`Alt ${shift} ↑ ↓`, 'keys.unread'],
   [enter, 'keys.send'], [`${shift} ${enter}`, 'keys.line'], ['↑', 'keys.edit'], ['@', 'keys.mention'], ['#', 'keys.channel'], [':', 'keys.emoji'],
   ['↑ ↓', 'keys.list'], ['R · E · P', 'keys.act'], ['Esc', 'keys.close'], ['?', 'keys.this'],
+  ...FORMAT_KEYS.map((each): [string, typeof each.name] => [shortcutLabel(each.key, each.shift), each.name]),
 ];
 
 export function Keys({ onClose }: { onClose: () => void }) {

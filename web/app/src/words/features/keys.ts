@@ -1,9 +1,18 @@
-// The list of keyboard shortcuts.
+// The list of keyboard shortcuts, and the formatting bar.
 
 import { defineWords } from '../feature';
 
 export const t = defineWords(
   {
+    formatting: 'Formatting',
+    bold: 'Bold',
+    italic: 'Italic',
+    strike: 'Strikethrough',
+    code: 'Code',
+    link: 'Link',
+    numbers: 'Numbered list',
+    bullets: 'Bulleted list',
+    quote: 'Quote',
     'key.enter': 'Enter',
     'key.shift': 'Shift',
     'keys.act': 'Reply to, react to or pin the selected message',
@@ -23,6 +32,15 @@ export const t = defineWords(
   },
   {
     de: {
+      formatting: 'Formatierung',
+      bold: 'Fett',
+      italic: 'Kursiv',
+      strike: 'Durchgestrichen',
+      code: 'Code',
+      link: 'Link',
+      numbers: 'Nummerierte Liste',
+      bullets: 'Aufzählung',
+      quote: 'Zitat',
       'key.enter': 'Eingabe',
       'key.shift': 'Umschalt',
       'keys.act': 'Auf die gewählte Nachricht antworten, reagieren, sie anheften',
@@ -41,6 +59,15 @@ export const t = defineWords(
       'keys.search': 'Nachrichten suchen',
     },
     ar: {
+      formatting: 'التنسيق',
+      bold: 'غامق',
+      italic: 'مائل',
+      strike: 'يتوسطه خط',
+      code: 'شيفرة',
+      link: 'رابط',
+      numbers: 'قائمة مرقّمة',
+      bullets: 'قائمة نقطية',
+      quote: 'اقتباس',
       'key.enter': 'Enter',
       'key.shift': 'Shift',
       'keys.act': 'الرد على الرسالة المحددة أو التفاعل معها أو تثبيتها',

@@ -1,0 +1,34 @@
+// The formatting commands of the composer. `«` and `»` mark the selection.
+
+import { expect, test } from 'vitest';
+import { FORMATS, type FormatName } from '../src/room/formats';
+
+function format(name: FormatName, marked: string): string {
+  const text = marked.replace(/[«»]/g, '');
+  const { from, to, insert, selection } = FORMATS[name](text, marked.indexOf('«'), marked.indexOf('»') - 1);
+  const result = text.slice(0, from) + insert + text.slice(to);
+  return `${result.slice(0, selection[0])}«${result.slice(...selection)}»${result.slice(selection[1])}`;
+}
+
+test.each<[FormatName, string, string]>([
+  ['bold', 'a «b» c', 'a **«b»** c'],
+  ['bold', '«»', '**«»**'],
+  ['italic', '**«b»**', '**_«b»_**'],
+  ['strike', '«a\n\nb»', '«~~a~~\n\n~~b~~»'],
+  ['code', '«a\nb»', '```\n«a\nb»\n```'],
+  ['numbers', 'x\n«a\nb»\ny', 'x\n«1. a\n2. b»\ny'],
+  ['quote', '«»\na', '> «»\na'],
+])('%s toggles between %j and %j', (name, before, after) => {
+  expect([format(name, before), format(name, after)]).toEqual([after, before]);
+});
+
+test.each<[FormatName, string, string]>([
+  ['bold', 'a« b »c', 'a **«b»** c'],
+  ['bold', '«**b**»', '«b»'],
+  ['bold', '**b«»**', '**b**«»'],
+  ['bullets', '«a\n»b', '«- a»\nb'],
+  ['link', '«docs»', '[docs](«https://»)'],
+  ['link', '«https://example.org»', '[«»](https://example.org)'],
+])('%s turns %j into %j', (name, before, after) => {
+  expect(format(name, before)).toBe(after);
+});
